@@ -1,5 +1,6 @@
 // Log replication, commitment and reads, by the sentences of the Raft thesis (§3.5, §3.6, §6.4).
 #include "core/digest.hpp"
+#include "core/state.hpp"
 #include "support/catch.hpp"
 #include "support/core_cluster.hpp"
 
@@ -186,6 +187,31 @@ TEST_CASE("a read round that overtakes appends does not slow them down") {
   }
   CHECK(leader.reads.size() == 3);
   for (const PeerProgress& peer : leader.core->progress()) CHECK(peer.state == ProgressState::replicate);
+}
+
+TEST_CASE("the cache keeps the entries that a follower needs, and only a few others") {
+  CoreOptions options;
+  options.entry_cache_bytes = 160'000;
+  CoreCluster cluster(3, options, 1);
+  REQUIRE(cluster.elect());
+  CoreNode& leader = *cluster.leader();
+  const NodeId cut_off = other_than(cluster, leader).id;
+  const auto cached_bytes = [](const CoreNode& node) { return core::state_of(*node.core).log.cached_bytes(); };
+
+  cluster.passes = [&](const Message& message) { return message.route.to != cut_off; };
+  for (int i = 0; i < 50; ++i) {
+    cluster.step(leader, Propose{{Bytes(std::string(1000, 'x'))}, std::nullopt});
+    cluster.settle();
+  }
+  CHECK(cached_bytes(leader) >= 50'000);
+
+  cluster.passes = [](const Message&) { return true; };
+  cluster.run_for(seconds(1));
+  for (const CoreNode* node : cluster.nodes()) {
+    CHECK(node->applied == leader.applied);
+    CHECK(cached_bytes(*node) <= 10'000);
+  }
+  CHECK(cached_bytes(leader) > 0);
 }
 
 TEST_CASE("a long divergent log is found by term, not entry by entry (§3.5)") {

@@ -55,7 +55,8 @@ struct CoreOptions {
   /// `errc::overloaded`.
   std::size_t uncommitted_bytes_max = 64u << 20;
   /// The newest entries stay in memory for followers and the state machine, up to this size in bytes. The node reads
-  /// older entries from the storage.
+  /// older entries from the storage. Entries that are applied and that no follower needs use at most a
+  /// sixteenth of this size.
   std::size_t entry_cache_bytes = 16u << 20;
   /// The maximum number of entries in one ApplyBatch.
   std::size_t apply_entries_max = 1024;

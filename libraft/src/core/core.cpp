@@ -195,6 +195,19 @@ void settle_leader(Context& context) {
   announce_commit(context);
 }
 
+/// Drops most entries that the state machine and all followers already have, because recently used memory is faster to
+/// reuse. The newest entries stay, so that a new leader can send them to followers that are slightly behind.
+void shrink_cache(Context& context) {
+  constexpr std::size_t kFractionForDelivered = 16;
+  State& state = context.state;
+  LogIndex delivered = state.applying.applied;
+  if (const Leader* leader = context.leader()) {
+    for (const auto& [id, progress] : leader->followers) delivered = std::min(delivered, progress.match());
+  }
+  state.log.shrink_cache(state.options.entry_cache_bytes / kFractionForDelivered, delivered);
+  state.log.shrink_cache(state.options.entry_cache_bytes, state.log.last().index);
+}
+
 /// Does everything that follows from the event.
 void settle(Context& context) {
   const bool has_won = conclude_election(context);
@@ -206,7 +219,7 @@ void settle(Context& context) {
   hand_out_committed(context);
   maybe_take_snapshot(context);
   finish_batch(context);
-  context.state.log.shrink_cache(context.state.options.entry_cache_bytes);
+  shrink_cache(context);
 }
 
 }  // namespace

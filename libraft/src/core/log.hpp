@@ -62,8 +62,8 @@ class Log {
   /// Returns an entry, which is valid until the next change, or null if it is not in memory. For checks.
   [[nodiscard]] const Entry* in_memory(LogIndex index) const { return cache_.find(index); }
   [[nodiscard]] std::size_t cached_bytes() const { return cache_.bytes(); }
-  /// Drops durable entries from memory, oldest first, while they take more than `bytes_max`.
-  void shrink_cache(std::size_t bytes_max) { cache_.shrink(bytes_max, durable_); }
+  /// Drops durable entries up to `upto` from memory, oldest first, while the cache takes more than `bytes_max`.
+  void shrink_cache(std::size_t bytes_max, LogIndex upto) { cache_.shrink(bytes_max, std::min(upto, durable_)); }
 
   friend bool operator==(const Log&, const Log&) = default;
 

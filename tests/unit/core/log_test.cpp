@@ -70,7 +70,7 @@ TEST_CASE("only durable entries leave the memory, oldest first") {
   Log log = durable_log(3);
   log.append(Entries({logged(4, 1)}));
   log.handed_out({2});
-  log.shrink_cache(0);
+  log.shrink_cache(0, {4});
   CHECK_FALSE(log.slice({3}, 100, 1u << 20));
   CHECK(log.slice({4}, 100, 1u << 20)->size() == 1);
   CHECK(log.term_at({1}) == TermAt(Term{1}));
