@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <memory>
 #include <span>
 #include <utility>
@@ -91,6 +92,73 @@ inline std::size_t charged_bytes(const Entries& entries) {
   for (const Entry& entry : entries) bytes += charged_bytes(entry);
   return bytes;
 }
+
+/// A view of consecutive log entries, which may lie in several blocks of memory. Like a span, it owns nothing.
+///
+/// Storage::write gets its entries in this form, so that the node can merge writes without copying their entries.
+class EntryRange {
+ public:
+  /// Visits the entries in the order of their indexes.
+  class Iterator {
+   public:
+    using iterator_category = std::forward_iterator_tag;  ///< for the standard library
+    using value_type = Entry;                             ///< for the standard library
+    using difference_type = std::ptrdiff_t;               ///< for the standard library
+    using pointer = const Entry*;                         ///< for the standard library
+    using reference = const Entry&;                       ///< for the standard library
+
+    Iterator() = default;
+    const Entry& operator*() const { return block_.front(); }  ///< returns the current entry
+    const Entry* operator->() const { return block_.data(); }  ///< returns the current entry
+    /// Moves to the next entry.
+    Iterator& operator++() {
+      *this = Iterator(block_.subspan(1), later_);
+      return *this;
+    }
+    /// Moves to the next entry, and returns the previous position.
+    Iterator operator++(int) { return std::exchange(*this, Iterator(block_.subspan(1), later_)); }
+    /// Compares two positions in the same range.
+    friend bool operator==(const Iterator& a, const Iterator& b) {
+      return a.block_.size() == b.block_.size() && a.later_.size() == b.later_.size();
+    }
+
+   private:
+    friend EntryRange;
+    Iterator(std::span<const Entry> block, std::span<const Entries> later) : block_(block), later_(later) {
+      for (; block_.empty() && !later_.empty(); later_ = later_.subspan(1)) block_ = later_.front().view();
+    }
+
+    std::span<const Entry> block_;  // from the current entry on; empty only at the end
+    std::span<const Entries> later_;
+  };
+
+  EntryRange() = default;
+  /// Views one block of entries.
+  EntryRange(std::span<const Entry> entries) : begin_(entries, {}), size_(entries.size()) {
+    if (!entries.empty()) back_ = &entries.back();
+  }
+  /// Views the entries of a vector.
+  EntryRange(const std::vector<Entry>& entries) : EntryRange(std::span(entries)) {}
+  /// Views the entries of all `blocks`, one block after the other.
+  explicit EntryRange(std::span<const Entries> blocks) : begin_({}, blocks) {
+    for (const Entries& block : blocks) {
+      size_ += block.size();
+      if (!block.empty()) back_ = &block.back();
+    }
+  }
+
+  [[nodiscard]] Iterator begin() const { return begin_; }       ///< returns an iterator to the first entry
+  [[nodiscard]] Iterator end() const { return {}; }             ///< returns the end of the entries
+  [[nodiscard]] std::size_t size() const { return size_; }      ///< returns the number of entries
+  [[nodiscard]] bool empty() const { return size_ == 0; }       ///< returns true if there are no entries
+  [[nodiscard]] const Entry& front() const { return *begin_; }  ///< returns the first entry; there must be one
+  [[nodiscard]] const Entry& back() const { return *back_; }    ///< returns the last entry; there must be one
+
+ private:
+  Iterator begin_;
+  const Entry* back_ = nullptr;
+  std::size_t size_ = 0;
+};
 
 /// @}
 

@@ -48,7 +48,7 @@ struct WriteBatch {
   /// next entry of the log will be the one after `new_start`.
   std::optional<LogId> new_start;
   /// Appends these entries to the log, after the changes above. Their indexes continue those of the log without a gap.
-  std::span<const Entry> entries;
+  EntryRange entries;
 };
 
 /// The contents of a storage when it is opened. The node reads the entries themselves later, when it needs them.

@@ -75,24 +75,12 @@ void MergedWrite::truncate(LogIndex from) {
   truncate_from_ = truncate_from_ ? std::min(*truncate_from_, from) : from;
 }
 
-std::size_t MergedWrite::entry_count() const {
-  std::size_t count = 0;
-  for (const Entries& run : runs_) count += run.size();
-  return count;
-}
-
-WriteBatch MergedWrite::view() {
+WriteBatch MergedWrite::view() const {
   WriteBatch batch;
   batch.hard_state = hard_state_;
   batch.truncate_from = truncate_from_;
   batch.new_start = new_start_;
-  if (runs_.size() == 1) {
-    batch.entries = runs_.front().view();
-  } else {
-    flattened_.clear();
-    for (const Entries& run : runs_) flattened_.insert(flattened_.end(), run.begin(), run.end());
-    batch.entries = flattened_;
-  }
+  batch.entries = EntryRange(runs_);
   return batch;
 }
 
@@ -104,7 +92,6 @@ void MergedWrite::clear() {
   truncate_from_.reset();
   new_start_.reset();
   runs_.clear();
-  flattened_.clear();
   bytes_ = 0;
 }
 

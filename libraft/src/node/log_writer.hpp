@@ -35,10 +35,10 @@ class MergedWrite {
   /// The last batch that is durable after this write; zero if the write completes no batch.
   [[nodiscard]] PersistId proves() const { return proves_; }
   [[nodiscard]] const std::optional<SnapshotMeta>& publish() const { return publish_; }
-  [[nodiscard]] std::size_t entry_count() const;
+  [[nodiscard]] std::size_t entry_count() const { return EntryRange(runs_).size(); }
 
   /// The write for Storage. Valid until the next call of take() or clear().
-  [[nodiscard]] WriteBatch view();
+  [[nodiscard]] WriteBatch view() const;
   void clear();
 
  private:
@@ -50,8 +50,7 @@ class MergedWrite {
   std::optional<HardState> hard_state_;
   std::optional<LogIndex> truncate_from_;
   std::optional<LogId> new_start_;
-  std::vector<Entries> runs_;     // contiguous, none of them empty
-  std::vector<Entry> flattened_;  // memory for view()
+  std::vector<Entries> runs_;  // contiguous, none of them empty
   std::size_t bytes_ = 0;
 };
 

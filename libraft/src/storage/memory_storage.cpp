@@ -56,7 +56,7 @@ namespace {
 
 using Contents = MemoryDisk::Contents;
 
-std::uint64_t charged(std::span<const Entry> entries) {
+std::uint64_t charged(const EntryRange& entries) {
   std::uint64_t sum = 0;
   for (const Entry& entry : entries) sum += charged_bytes(entry);
   return sum;

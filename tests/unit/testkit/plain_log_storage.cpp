@@ -331,7 +331,7 @@ class PlainLogStorage final : public Storage {
     return is_beyond ? cut(0) : std::error_code{};
   }
 
-  std::error_code append(std::span<const Entry> entries) {
+  std::error_code append(const EntryRange& entries) {
     std::string text;
     std::vector<std::uint64_t> ends;
     for (const Entry& entry : entries) {

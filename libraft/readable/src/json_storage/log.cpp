@@ -160,7 +160,7 @@ std::error_code LogFile::cut_file(std::uint64_t end) {
 // --- Appending -----------------------------------------------------------------------------------------------------
 
 Result<LogFile::Lines> LogFile::lines_of(std::uint64_t batch, std::optional<LogIndex> cut,
-                                         std::span<const Entry> entries) const {
+                                         const EntryRange& entries) const {
   BatchPlace place{batch, 0, entries.size() + (cut ? 1 : 0)};
   Lines lines;
   if (cut) {
@@ -177,7 +177,7 @@ Result<LogFile::Lines> LogFile::lines_of(std::uint64_t batch, std::optional<LogI
   return lines;
 }
 
-std::error_code LogFile::append(std::optional<LogIndex> truncate_from, std::span<const Entry> entries) {
+std::error_code LogFile::append(std::optional<LogIndex> truncate_from, const EntryRange& entries) {
   if (!truncate_from && entries.empty()) return {};
   const auto lines = lines_of(batch_ + 1, truncate_from, entries);
   if (!lines) return lines.error();
@@ -195,7 +195,8 @@ std::error_code LogFile::append(std::optional<LogIndex> truncate_from, std::span
     index_.truncate(*truncate_from);
     last_ = previous(*truncate_from);
   }
-  for (std::size_t i = 0; i < entries.size(); ++i) index_.add({entries[i].id.index, 0, end_ + lines->offsets[i]});
+  auto offset = lines->offsets.begin();
+  for (const Entry& entry : entries) index_.add({entry.id.index, 0, end_ + *offset++});
   if (!entries.empty()) last_ = entries.back().id.index;
   end_ += lines->text.size();
   readable_end_ = end_;
@@ -221,7 +222,7 @@ std::error_code LogFile::roll_back(Position to) {
 // --- Rewriting -----------------------------------------------------------------------------------------------------
 
 std::error_code LogFile::prepare_rewrite(const LogId& base, std::optional<LogIndex> truncate_from,
-                                         std::span<const Entry> entries) {
+                                         const EntryRange& entries) {
   Rewrite rewrite;
   rewrite.base = base;
   rewrite.batch = batch_ + (entries.empty() ? 0 : 1);

@@ -14,7 +14,6 @@
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <span>
 #include <string>
 #include <system_error>
 #include <vector>
@@ -48,12 +47,12 @@ class LogFile {
   [[nodiscard]] const std::optional<TornTail>& torn_tail() const { return torn_tail_; }
 
   /// Writes a truncation and entries as one batch, with one sync.
-  [[nodiscard]] std::error_code append(std::optional<LogIndex> truncate_from, std::span<const Entry> entries);
+  [[nodiscard]] std::error_code append(std::optional<LogIndex> truncate_from, const EntryRange& entries);
 
   /// Writes and syncs a replacement for this file: the entries after `base` and before `truncate_from`, then `entries`.
   /// The replacement has no effect before commit_rewrite(), and lacks entries that are appended in between.
   [[nodiscard]] std::error_code prepare_rewrite(const LogId& base, std::optional<LogIndex> truncate_from,
-                                                std::span<const Entry> entries);
+                                                const EntryRange& entries);
   [[nodiscard]] std::error_code commit_rewrite();
   void abandon_rewrite();
 
@@ -96,7 +95,7 @@ class LogFile {
   [[nodiscard]] std::string path() const { return directory_ + "/" + std::string(kLogName); }
   [[nodiscard]] std::string temporary_path() const { return path() + std::string(kTemporarySuffix); }
   [[nodiscard]] Result<Lines> lines_of(std::uint64_t batch, std::optional<LogIndex> cut,
-                                       std::span<const Entry> entries) const;
+                                       const EntryRange& entries) const;
   /// Opens the file for writing. Opens it a second time for reading and returns that side. The caller must replace
   /// `read_side_` and `index_` together, because offsets are valid in one file only.
   [[nodiscard]] Result<std::shared_ptr<ReadSide>> open_files();

@@ -103,7 +103,7 @@ void DiskCheck::take_start(NodeId node, DiskShadow& disk, LogId start) {
   }
 }
 
-void DiskCheck::take_entries(NodeId node, DiskShadow& disk, std::span<const Entry> entries) {
+void DiskCheck::take_entries(NodeId node, DiskShadow& disk, const EntryRange& entries) {
   for (const Entry& entry : entries) {
     const LogId before = disk.log.last();
     if (!disk.log.append(entry.id)) {

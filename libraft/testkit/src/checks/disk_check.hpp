@@ -30,7 +30,7 @@ class DiskCheck final : public Watcher {
   void take_hard_state(NodeId node, DiskShadow& disk, const HardState& state);
   void take_cut(NodeId node, DiskShadow& disk, LogIndex from);
   void take_start(NodeId node, DiskShadow& disk, LogId start);
-  void take_entries(NodeId node, DiskShadow& disk, std::span<const Entry> entries);
+  void take_entries(NodeId node, DiskShadow& disk, const EntryRange& entries);
   void judge_hard_state(NodeId node, const DiskShadow& disk, const HardState& found);
   /// `covered` is the last index in the recovered snapshot.
   void judge_log(NodeId node, const DiskShadow& disk, const TermLog& found, LogIndex covered);
