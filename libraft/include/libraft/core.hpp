@@ -122,6 +122,8 @@ class LIBRAFT_EXPORT Core {
   [[nodiscard]] CoreStatus status() const;
   /// Returns what this leader knows about the other members, ascending by id. Empty unless this node leads.
   [[nodiscard]] std::vector<PeerProgress> progress() const;
+  /// Replaces the contents of `followers` with progress(), and reuses the memory of the vector.
+  void read_progress(std::vector<PeerProgress>& followers) const;
   /// Returns the current configuration, which is the newest one in the log. It may not be committed yet.
   [[nodiscard]] const ConfigurationAt& configuration() const;
   /// Returns the newest configuration that this node knows to be committed.

@@ -316,15 +316,21 @@ CoreStatus Core::status() const {
 }
 
 std::vector<PeerProgress> Core::progress() const {
-  std::vector<PeerProgress> result;
+  std::vector<PeerProgress> followers;
+  read_progress(followers);
+  return followers;
+}
+
+void Core::read_progress(std::vector<PeerProgress>& followers) const {
+  followers.clear();
   const auto* leader = std::get_if<Leader>(&state_->role);
-  if (leader == nullptr) return result;
+  if (leader == nullptr) return;
   for (const auto& [id, progress] : leader->followers) {
     const Duration silent_for = state_->timers.now - progress.heard_at();
     const bool is_active = silent_for < state_->options.election_timeout;
-    result.push_back({id, progress.state(), progress.match(), progress.next(), is_active, silent_for, progress.disk()});
+    followers.push_back(
+        {id, progress.state(), progress.match(), progress.next(), is_active, silent_for, progress.disk()});
   }
-  return result;
 }
 
 const ConfigurationAt& Core::configuration() const {

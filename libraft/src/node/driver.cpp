@@ -85,10 +85,9 @@ const Peer* Driver::find_moved(const Peer& stored) const {
   return is_moved ? find(*options_.bootstrap, stored.id) : nullptr;
 }
 
-std::vector<PeerProgress> Driver::progress() const {
-  std::vector<PeerProgress> followers = core_.progress();
+void Driver::read_progress(std::vector<PeerProgress>& followers) const {
+  core_.read_progress(followers);
   for (PeerProgress& follower : followers) follower.round_trip = round_trips_.of(follower.id);
-  return followers;
 }
 
 std::vector<Peer> Driver::moved() const {

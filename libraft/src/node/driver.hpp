@@ -81,8 +81,8 @@ class Driver final : private EventSink {
 
   [[nodiscard]] const CoreStatus& status() const { return status_; }
   [[nodiscard]] const Core& core() const { return core_; }
-  /// The followers, if this node leads.
-  [[nodiscard]] std::vector<PeerProgress> progress() const;
+  /// Replaces the contents of `followers`. There are none unless this node leads.
+  void read_progress(std::vector<PeerProgress>& followers) const;
   /// Members that do not answer at their stored address, and the address in the options, where the transport looks for
   /// them now.
   [[nodiscard]] std::vector<Peer> moved() const;

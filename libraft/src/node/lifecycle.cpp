@@ -19,7 +19,7 @@ bool has_other_voters(const Configuration& configuration, NodeId self) {
 
 void Node::enter(NodeState state) {
   state_ = state;
-  publish();
+  publish_life();
   reporter_.on_state(state);
 }
 

@@ -1,4 +1,4 @@
-// The way from the inbox to the driver, and the published status. lifecycle.cpp has the rest of the class.
+// The way from the inbox to the driver. lifecycle.cpp has the rest of the class.
 #include "node/node.hpp"
 
 #include <libraft/error.hpp>
@@ -30,7 +30,7 @@ Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomn
       reporter_(components_.observer, components_.logger),
       inbox_({options_.inbox_messages_max, options_.inbox_bytes_max}, runtime, inbox_job_, components_.logger) {
   options_.core = within(components_.transport->limits(), options_.core);
-  publish();
+  publish_life();
 }
 
 Node::~Node() = default;
@@ -87,17 +87,17 @@ void Node::snapshot(Duration timeout, Completion<LogId> done) {
 }
 
 Status Node::status() const {
-  return published_.read([](const Published& published) { return published.status; });
+  return board_.status();
 }
 
 Metrics Node::metrics() const {
-  Metrics metrics = published_.read([](const Published& published) { return published.metrics; });
+  Metrics metrics = board_.metrics();
   metrics.messages_dropped += inbox_.dropped();
   return metrics;
 }
 
 std::optional<NodeId> Node::leader() const {
-  return published_.read([](const Published& published) { return published.status.leader; });
+  return board_.leader();
 }
 
 // On the protocol lane: from the inbox to the driver.
@@ -196,37 +196,8 @@ void Node::arm() {
   runtime_.arm(deadline, timer_job_);
 }
 
-// The published status.
-
-void Node::publish() {
-  reporter_.metrics().requests_waiting = driver_ ? driver_->requests_waiting() : 0;
-  const bool takes_part = state_ == NodeState::running || state_ == NodeState::stopping;
-  published_.update([&](Published& published) {
-    published.metrics = reporter_.metrics();
-    Status& status = published.status;
-    status.identity = identity_;
-    status.state = state_;
-    status.failure = failure_;
-    if (!driver_) return;
-    const CoreStatus& core = driver_->status();
-    status.role = takes_part ? core.role : Role::follower;
-    status.term = core.term;
-    status.voted_for = core.vote;
-    status.leader = takes_part ? core.leader : std::nullopt;
-    status.commit = core.commit;
-    status.applied = core.applied;
-    status.log_start = core.log_start;
-    status.log_last = core.log_last;
-    status.snapshot = core.snapshot;
-    status.is_removed = core.is_removed;
-    const ConfigurationAt& configuration = driver_->core().configuration();
-    if (status.configuration != configuration.value) status.configuration = configuration.value;
-    status.configuration_at = configuration.at;
-    status.moved = driver_->moved();
-    status.progress.clear();
-    if (status.role == Role::leader) status.progress = driver_->progress();
-    status.silent = driver_->silent();
-  });
+void Node::publish_life() {
+  board_.note_life({identity_, state_, failure_}, driver_.get(), reporter_.metrics());
 }
 
 Gauges Node::gauges() const {

@@ -8,13 +8,13 @@
 //                           +---------------+
 #pragma once
 
-#include "base/published.hpp"
 #include "node/driver.hpp"
 #include "node/inbox.hpp"
 #include "node/inspection.hpp"
 #include "node/recovery.hpp"
 #include "node/reporter.hpp"
 #include "node/request.hpp"
+#include "node/status_board.hpp"
 
 #include <libraft/components.hpp>
 #include <libraft/core.hpp>
@@ -109,12 +109,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
     Lane lane_ = Lane::background;
   };
 
-  struct Published {
-    Status status;
-    Metrics metrics;
-  };
-
-  // node.cpp: the way from the inbox to the driver, and the published status.
+  // node.cpp: the way from the inbox to the driver.
   void on_inbox() noexcept;
   void on_timer() noexcept;
   void take_inbox() noexcept;
@@ -125,11 +120,11 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void take(IncomingRequest&& incoming);
   [[nodiscard]] bool is_for_this_node(const Routing& route) const;
   [[nodiscard]] std::error_code refusal() const;
-  void on_round() override { publish(); }
+  void on_round() override { board_.note_round(*driver_, reporter_.metrics()); }
   void on_turn_needed() override { inbox_.wake(); }
   void on_settled() override;
-  void publish();
   void arm();
+  void publish_life();
 
   // lifecycle.cpp: starting, failing and stopping.
   void enter(NodeState state);
@@ -152,7 +147,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   Identity identity_;
   Reporter reporter_;
   CoreListener* core_listener_ = nullptr;
-  base::Published<Published> published_;
+  StatusBoard board_;
 
   NodeState state_ = NodeState::created;
   std::optional<Failure> failure_;

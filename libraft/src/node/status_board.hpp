@@ -1,0 +1,51 @@
+// StatusBoard: lets any thread read the state of a node without waiting for the protocol lane.
+#pragma once
+
+#include <libraft/configuration.hpp>
+#include <libraft/core.hpp>
+#include <libraft/status.hpp>
+
+#include <mutex>
+#include <optional>
+#include <vector>
+
+namespace libraft::node {
+
+class Driver;
+
+/// Thread-safe. A round only notes its numbers, usually without allocating memory. The Status is built by the thread
+/// that asks for it.
+class StatusBoard {
+ public:
+  /// The part of the status that only changes when the node starts, fails or stops.
+  struct Life {
+    Identity identity;
+    NodeState state = NodeState::created;
+    std::optional<Failure> failure;
+  };
+
+  /// `driver` is null until the node has read its storage.
+  void note_life(Life life, const Driver* driver, const Metrics& metrics);
+  void note_round(const Driver& driver, const Metrics& metrics);
+
+  [[nodiscard]] Status status() const;
+  [[nodiscard]] Metrics metrics() const;
+  [[nodiscard]] std::optional<NodeId> leader() const;
+
+ private:
+  // Call these with the lock.
+  void note(const Driver& driver);
+  [[nodiscard]] bool takes_part() const;
+
+  mutable std::mutex mutex_;
+  // By mutex_:
+  Life life_;
+  Metrics metrics_;
+  CoreStatus core_;
+  ConfigurationAt members_;
+  std::vector<PeerProgress> followers_;
+  std::vector<Peer> moved_;
+  std::vector<NodeId> silent_;
+};
+
+}  // namespace libraft::node
