@@ -1,8 +1,5 @@
 #include "runtime/asio_runtime.hpp"
 
-#include <asio/post.hpp>
-#include <asio/strand.hpp>
-
 #include <algorithm>
 #include <future>
 
@@ -25,11 +22,11 @@ bool are_all_given(const Executors& executors) {
 AsioRuntime::AsioRuntime(const Executors& executors, const std::shared_ptr<Logger>& logger)
     : pool_(are_all_given(executors) ? nullptr : threads::ThreadPool::shared()),
       is_protocol_given_(executors.protocol),
-      protocol_(std::make_shared<LaneQueue>(strand_on(executors.protocol), nullptr)),
-      lanes_{std::make_shared<LaneQueue>(strand_on(executors.storage), protocol_),
-             std::make_shared<LaneQueue>(strand_on(executors.reads), protocol_),
-             std::make_shared<LaneQueue>(strand_on(executors.apply), protocol_),
-             std::make_shared<LaneQueue>(strand_on(executors.background), protocol_)},
+      protocol_(std::make_shared<LaneQueue>(executors.protocol, pool_.get(), nullptr)),
+      lanes_{std::make_shared<LaneQueue>(executors.storage, pool_.get(), protocol_),
+             std::make_shared<LaneQueue>(executors.reads, pool_.get(), protocol_),
+             std::make_shared<LaneQueue>(executors.apply, pool_.get(), protocol_),
+             std::make_shared<LaneQueue>(executors.background, pool_.get(), protocol_)},
       timer_(std::make_shared<LaneTimer>(protocol_->executor())) {
   if (pool_) pool_->report_to(logger);
 }
@@ -38,9 +35,9 @@ AsioRuntime::~AsioRuntime() {
   shut_down();
 }
 
-asio::any_io_executor AsioRuntime::strand_on(const asio::any_io_executor& given) const {
-  if (given) return asio::make_strand(given);
-  return asio::make_strand(pool_->executor());
+const asio::any_io_executor& AsioRuntime::executor_for_user() {
+  if (!is_protocol_given_) std::call_once(executor_shared_, [this] { work_of_user_.emplace(*pool_); });
+  return executor();
 }
 
 void AsioRuntime::post(Job& job) {
@@ -48,7 +45,7 @@ void AsioRuntime::post(Job& job) {
 }
 
 void AsioRuntime::submit(Lane lane, Job& job) {
-  lanes_[static_cast<std::size_t>(lane)]->push({Work::Part::run_and_return, &job, nullptr});
+  lanes_[static_cast<std::size_t>(lane)]->push({Work::Part::run, &job, nullptr});
 }
 
 void AsioRuntime::arm(TimePoint deadline, Job& job) {
@@ -75,7 +72,7 @@ void AsioRuntime::shut_down() {
   if (!pool_) return;
   // Users can post functions to the executor of the node. Those that wait are not lost.
   std::promise<void> last;
-  asio::post(protocol_->executor(), [&last] { last.set_value(); });
+  pool_->schedule(protocol_->executor(), [&last] { last.set_value(); });
   last.get_future().wait();
 }
 

@@ -11,6 +11,8 @@
 
 #include <array>
 #include <memory>
+#include <mutex>
+#include <optional>
 
 namespace libraft::runtime {
 
@@ -33,6 +35,8 @@ class AsioRuntime final : public Runtime, public detail::HandlerQueue {
   [[nodiscard]] const asio::any_io_executor& executor() const override { return protocol_->executor(); }
   [[nodiscard]] bool needs_work() const override { return is_protocol_given_; }
 
+  /// Returns executor(), on which the user may then run functions, timers and sockets.
+  [[nodiscard]] const asio::any_io_executor& executor_for_user();
   /// True if the calling thread must not wait for the node, because the node may need it: it runs one of the lanes at
   /// the moment, or the protocol of another node.
   [[nodiscard]] bool is_needed_here() const;
@@ -40,12 +44,11 @@ class AsioRuntime final : public Runtime, public detail::HandlerQueue {
   void shut_down();
 
  private:
-  /// Returns a strand on `given`, or on the library's own threads if that is empty.
-  [[nodiscard]] asio::any_io_executor strand_on(const asio::any_io_executor& given) const;
-
   // First, because the lanes and the timer use it to the end. Null if the user has given all executors.
   const std::shared_ptr<threads::ThreadPool> pool_;
   const bool is_protocol_given_;
+  std::once_flag executor_shared_;
+  std::optional<threads::ThreadPool::Unwatched> work_of_user_;  // from the first call of executor_for_user() on
   const std::shared_ptr<LaneQueue> protocol_;
   const std::array<std::shared_ptr<LaneQueue>, kLaneCount> lanes_;  // in the order of Lane
   const std::shared_ptr<LaneTimer> timer_;

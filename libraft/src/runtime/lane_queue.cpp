@@ -1,16 +1,21 @@
 #include "runtime/lane_queue.hpp"
 
-#include "threads/thread_pool.hpp"
-
-#include <asio/defer.hpp>
 #include <asio/post.hpp>
 #include <asio/strand.hpp>
 
+#include <chrono>
+#include <optional>
 #include <typeinfo>
 #include <utility>
 
 namespace libraft::runtime {
 namespace {
+
+using threads::Relief;
+using threads::ThreadPool;
+
+/// The lane whose job the calling thread runs. The protocol lane does not set it.
+thread_local const LaneQueue* lane_of_job = nullptr;
 
 /// True if `executor` is a strand on an `Inner`, and the calling thread runs it. Asio does not check the type itself.
 template <class Inner>
@@ -19,10 +24,30 @@ bool is_within(const asio::any_io_executor& executor) {
          executor.target<asio::strand<Inner>>()->running_in_this_thread();
 }
 
+/// On the pool, only the protocol lane needs a strand, because it shares its executor with the timer and the user.
+asio::any_io_executor executor_of(const asio::any_io_executor& given, ThreadPool* pool, const LaneQueue* protocol) {
+  if (given) return asio::make_strand(given);
+  if (protocol == nullptr) return asio::make_strand(pool->executor());
+  return pool->executor();
+}
+
+void call(const Work& work) {
+  switch (work.part) {
+    case Work::Part::run:
+      return work.job->run();
+    case Work::Part::done:
+      return work.job->done();
+    case Work::Part::handler:
+      return work.handler->invoke();
+  }
+}
+
 }  // namespace
 
-LaneQueue::LaneQueue(asio::any_io_executor executor, std::shared_ptr<LaneQueue> protocol)
-    : executor_(std::move(executor)), protocol_(std::move(protocol)) {}
+LaneQueue::LaneQueue(const asio::any_io_executor& given, ThreadPool* pool, std::shared_ptr<LaneQueue> protocol)
+    : pool_(given ? nullptr : pool),
+      executor_(executor_of(given, pool, protocol.get())),
+      protocol_(std::move(protocol)) {}
 
 void LaneQueue::push(Work work) {
   {
@@ -40,32 +65,27 @@ void LaneQueue::wait_idle() {
 }
 
 bool LaneQueue::is_here() const {
-  return is_within<asio::any_io_executor>(executor_) || is_within<threads::ThreadPool::Executor>(executor_);
+  return lane_of_job == this || is_within<asio::any_io_executor>(executor_) ||
+         is_within<ThreadPool::Executor>(executor_);
 }
 
-// The function keeps the lane alive, because the user's executor may destroy it after the node. A thread that may block
-// now cannot run the batch soon, so another one must.
 void LaneQueue::schedule() {
-  auto next = [self = shared_from_this()] { self->run_batch(); };
-  if (threads::ThreadPool::must_not_block()) {
-    asio::defer(executor_, std::move(next));
-  } else {
-    asio::post(executor_, std::move(next));
-  }
+  if (pool_ != nullptr) relief_.on_scheduled(pool_->activity());
+  enqueue();
 }
 
-// Each call runs one batch, so that others can use the executor in between.
+// The function keeps the lane alive, because the user's executor may destroy it after the node.
+void LaneQueue::enqueue() {
+  auto next = [self = shared_from_this()] { self->protocol_ ? self->run_job() : self->run_batch(); };
+  if (pool_ != nullptr) return pool_->schedule(executor_, std::move(next));
+  asio::post(executor_, std::move(next));
+}
+
+// The protocol lane. Each call runs one batch, so that others can use the executor in between.
 void LaneQueue::run_batch() {
-  if (batch_next_ == batch_.size()) {
-    batch_.clear();
-    batch_next_ = 0;
-    const std::lock_guard lock(mutex_);
-    batch_.swap(waiting_);
-  }
+  begin_batch();
   try {
-    // A job of another lane may block. So the result of the job before it must go out first.
-    do run_one(batch_[batch_next_++]);
-    while (protocol_ == nullptr && batch_next_ < batch_.size());
+    while (batch_next_ < batch_.size()) call(batch_[batch_next_++]);
   } catch (...) {  // A handler of the user threw. Its executor gets the exception, and the next call continues.
     end_batch();
     throw;
@@ -73,20 +93,31 @@ void LaneQueue::run_batch() {
   end_batch();
 }
 
-void LaneQueue::run_one(const Work& work) {
-  switch (work.part) {
-    case Work::Part::run:
-      return work.job->run();
-    case Work::Part::run_and_return: {
-      const threads::ThreadPool::Blocking blocking;
-      work.job->run();
-    }
-      return protocol_->push({Work::Part::done, work.job, nullptr});
-    case Work::Part::done:
-      return work.job->done();
-    case Work::Part::handler:
-      return work.handler->invoke();
+// The other lanes. Each call runs one job, because the next job may block and must not delay the result of this one.
+void LaneQueue::run_job() {
+  const std::optional<Relief> relief = pool_ != nullptr ? relief_.choose(pool_->activity()) : Relief::at_once;
+  if (!relief) return enqueue();
+  begin_batch();
+  const Work work = batch_[batch_next_++];
+  {
+    const ThreadPool::Blocking blocking(*relief);
+    const auto begin = std::chrono::steady_clock::now();
+    const LaneQueue* const outer = std::exchange(lane_of_job, this);
+    call(work);
+    lane_of_job = outer;
+    relief_.on_finished(std::chrono::steady_clock::now() - begin);
   }
+  protocol_->push({Work::Part::done, work.job, nullptr});
+  end_batch();
+}
+
+/// Takes the work that waits, unless a part of the last batch is left.
+void LaneQueue::begin_batch() {
+  if (batch_next_ < batch_.size()) return;
+  batch_.clear();
+  batch_next_ = 0;
+  const std::lock_guard lock(mutex_);
+  batch_.swap(waiting_);
 }
 
 void LaneQueue::end_batch() {

@@ -4,6 +4,9 @@
 // the library's own pool runs the lanes that it wakes itself, as soon as its current lane has a pause.
 #pragma once
 
+#include "threads/relief_policy.hpp"
+#include "threads/thread_pool.hpp"
+
 #include <libraft/detail/handler_operation.hpp>
 #include <libraft/runtime.hpp>
 
@@ -20,10 +23,9 @@ namespace libraft::runtime {
 /// A function of a job or a handler that a lane calls.
 struct Work {
   enum class Part {
-    run,             ///< job->run()
-    run_and_return,  ///< job->run(), then job->done() on the protocol lane
-    done,            ///< job->done()
-    handler,         ///< handler->invoke()
+    run,      ///< job->run(); a lane that may block then returns the job to the protocol lane
+    done,     ///< job->done()
+    handler,  ///< handler->invoke()
   };
   Part part = Part::run;
   Job* job = nullptr;
@@ -33,8 +35,9 @@ struct Work {
 /// Invariant: a batch is scheduled on the executor exactly while work waits or a batch runs.
 class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
  public:
-  /// `executor` runs one function at a time. Finished jobs return to `protocol`, which is null for the protocol lane.
-  LaneQueue(asio::any_io_executor executor, std::shared_ptr<LaneQueue> protocol);
+  /// Runs on `given`, or on `pool` if `given` is empty. Finished jobs return to `protocol`, which is null for the
+  /// protocol lane.
+  LaneQueue(const asio::any_io_executor& given, threads::ThreadPool* pool, std::shared_ptr<LaneQueue> protocol);
 
   /// Any thread.
   void push(Work work);
@@ -46,10 +49,13 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
 
  private:
   void schedule();
+  void enqueue();
   void run_batch();
-  void run_one(const Work& work);
+  void run_job();
+  void begin_batch();
   void end_batch();
 
+  threads::ThreadPool* const pool_;  // null on an executor of the user
   const asio::any_io_executor executor_;
   const std::shared_ptr<LaneQueue> protocol_;
 
@@ -62,6 +68,8 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
   // By the batch that runs.
   std::vector<Work> batch_;
   std::size_t batch_next_ = 0;
+
+  threads::ReliefPolicy relief_;  // by the thread that has set `is_scheduled_`, then by the batch
 };
 
 }  // namespace libraft::runtime

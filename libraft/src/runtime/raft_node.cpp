@@ -220,7 +220,7 @@ std::optional<NodeId> RaftNode::leader() const {
 }
 
 RaftNode::executor_type RaftNode::get_executor() const {
-  return impl_->runtime.executor();
+  return impl_->runtime.executor_for_user();
 }
 
 void RaftNode::begin_start(Completion<> done) {

@@ -14,6 +14,9 @@ namespace {
 thread_local ThreadPool* here = nullptr;
 thread_local bool is_blocking = false;
 
+/// If more threads than this block, the next one takes over at once. Otherwise, the delays of many hung disks add up.
+constexpr std::size_t kBlockedWithDelayMax = 2;
+
 void name_this_thread(const std::string& name) {
 #if defined(__APPLE__)
   pthread_setname_np(name.c_str());
@@ -31,7 +34,8 @@ std::shared_ptr<ThreadPool> ThreadPool::shared() {
   const std::lock_guard lock(mutex);
   std::shared_ptr<ThreadPool> pool = known.lock();
   if (!pool || process != ::getpid()) {
-    pool = std::make_shared<ThreadPool>();
+    // The other half of the processors is for threads that write to disks, and for the rest of the program.
+    pool = std::make_shared<ThreadPool>(Options{.active_max = std::max(1U, std::thread::hardware_concurrency() / 2)});
     known = pool;
     process = ::getpid();
   }
@@ -42,10 +46,8 @@ bool ThreadPool::must_not_block() {
   return here != nullptr && !is_blocking;
 }
 
-/// The other half of the processors is for threads that write to disks, and for the rest of the program.
-///
 /// The second thread shows now whether the system has enough. It rests until the first one blocks.
-ThreadPool::ThreadPool() : active_max_(std::max(1U, std::thread::hardware_concurrency() / 2)) {
+ThreadPool::ThreadPool(const Options& options) : options_(options) {
   try {
     const std::lock_guard lock(mutex_);
     add_thread();
@@ -65,8 +67,8 @@ void ThreadPool::end() {
   {
     const std::lock_guard lock(mutex_);
     is_ending_ = true;
-    called_.notify_all();
   }
+  alarm_.ring();
   for (std::thread& thread : threads_) thread.join();  // none blocks any more, so none adds another one
 }
 
@@ -79,6 +81,7 @@ void ThreadPool::add_thread() {
 // An exception in a handler of the user must not end the process. It is logged, and the thread continues.
 void ThreadPool::run(std::size_t number) noexcept {
   here = this;
+  { const std::lock_guard lock(mutex_); }  // waits until add_thread() has counted this thread
   name_this_thread("raft-" + std::to_string(number));
   while (!context_.stopped()) {
     try {
@@ -92,33 +95,56 @@ void ThreadPool::run(std::size_t number) noexcept {
 }
 
 void ThreadPool::work() {
-  if (active_ <= active_max_) {
+  if (active_ <= options_.active_max) {
     context_.run_one();
   } else if (context_.poll_one() == 0) {
-    rest();
+    return rest();
   }
+  functions_run_.fetch_add(1, std::memory_order_relaxed);
 }
 
 void ThreadPool::rest() {
   std::unique_lock lock(mutex_);
-  if (active_ <= active_max_ || is_ending_) return;
+  if (active_ <= options_.active_max) return;
   --active_;
   ++resting_;
-  called_.wait(lock, [this] { return calls_ > 0 || is_ending_; });
-  if (calls_ > 0) --calls_;
+  while (active_ > 0 && !is_ending_) {
+    lock.unlock();
+    alarm_.wait();
+    lock.lock();
+  }
+  --resting_;
+  ++active_;
+  if (is_ending_) alarm_.ring();  // for the next resting thread
 }
 
-/// If this was the last active thread, another one takes its place.
-void ThreadPool::begin_to_block() {
+void ThreadPool::wake() {
+  if (active_ == 0) alarm_.ring();
+}
+
+void ThreadPool::watch(int socket) {
+  alarm_.watch(socket);
+}
+
+/// If this was the last active thread, arranges for another one to take its place. Returns true if input now rings the
+/// alarm.
+bool ThreadPool::begin_to_block(Relief relief) {
   {
     const std::lock_guard lock(mutex_);
-    if (--active_ > 0) return;
-    if (resting_ == 0) return add_thread();
-    --resting_;
-    ++calls_;
-    ++active_;
+    if (--active_ > 0) return false;
+    if (resting_ == 0) {
+      add_thread();
+      return false;
+    }
+    // schedule() counts its function and then reads `active_`. So either it wakes a thread, or its count is seen here.
+    if (relief == Relief::on_input && unwatched_ > 0) relief = Relief::at_once;
+    if (threads_.size() - resting_ > kBlockedWithDelayMax) relief = Relief::at_once;
+    if (relief != Relief::at_once) alarm_.ring_within(options_.relief_delay_max);
   }
-  called_.notify_one();  // without the lock, which that thread needs
+  // Without the lock, which the woken thread needs.
+  if (relief == Relief::at_once) alarm_.ring();
+  if (relief == Relief::on_input) alarm_.ring_on_input();
+  return relief == Relief::on_input;
 }
 
 void ThreadPool::report_to(const std::shared_ptr<Logger>& logger) {
@@ -139,11 +165,15 @@ void ThreadPool::report(const std::string& line) {
   logger->log(LogLevel::error, line);
 }
 
-ThreadPool::Blocking::Blocking() : pool_(must_not_block() ? here : nullptr) {
-  if (pool_ == nullptr) return;
+ThreadPool::Blocking::Blocking(Relief relief) : pool_(must_not_block() ? here : nullptr) {
+  if (here == nullptr) return;
+  if (is_blocking) {
+    if (relief == Relief::at_once) here->wake();  // the outer section may have delayed the relief
+    return;
+  }
   is_blocking = true;
   try {
-    pool_->begin_to_block();
+    watches_input_ = pool_->begin_to_block(relief);
   } catch (const std::exception& error) {
     pool_->report(std::string("a blocked thread delays everything else, because no other one can start: ") +
                   error.what());
@@ -153,6 +183,7 @@ ThreadPool::Blocking::Blocking() : pool_(must_not_block() ? here : nullptr) {
 ThreadPool::Blocking::~Blocking() {
   if (pool_ == nullptr) return;
   is_blocking = false;
+  if (watches_input_) pool_->alarm_.ignore_input();
   ++pool_->active_;
 }
 

@@ -2,30 +2,56 @@
 //
 // Waking another thread takes longer than most of their work. So a thread goes on with the work that it has caused: it
 // reads a message, makes the step of the protocol, writes the log and sends the answer. Other threads rest, until one
-// blocks.
+// blocks and there is work for them (docs/decisions/0019 and 0021).
 #pragma once
+
+#include "threads/alarm.hpp"
 
 #include <libraft/export.hpp>
 #include <libraft/logger.hpp>
 
+#include <asio/defer.hpp>
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
+#include <asio/post.hpp>
 
 #include <atomic>
-#include <condition_variable>
+#include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 namespace libraft::threads {
 
-/// Invariant: at least one thread neither rests nor blocks. So the protocol goes on, however many disks hang.
+/// Says when a resting thread takes over after the last active one has blocked.
+enum class Relief {
+  at_once,      ///< other work may be waiting
+  on_input,     ///< when a watched socket has input, or after `relief_delay_max`
+  after_delay,  ///< after `relief_delay_max`; for sections that usually end before a thread could wake
+};
+
+/// Invariant: at least one thread is active, or a resting one wakes within `relief_delay_max`. So the protocol goes on,
+/// however many disks hang.
 class LIBRAFT_EXPORT ThreadPool {
  public:
   using Executor = asio::io_context::executor_type;
+
+  struct Options {
+    /// Threads beyond this number rest when they have nothing to do.
+    std::size_t active_max = 1;
+    /// A blocked thread delays other work at most this long: longer than the sync of an SSD, and much shorter than a
+    /// heartbeat interval.
+    std::chrono::nanoseconds relief_delay_max = std::chrono::milliseconds(4);
+  };
+  struct Activity {
+    std::size_t active_threads = 0;
+    std::uint64_t functions_run = 0;
+  };
 
   /// Returns the pool of this process. It ends with the last copy of the pointer, which must not be destroyed on a
   /// thread of the pool. Throws std::system_error if a thread cannot be created.
@@ -33,12 +59,32 @@ class LIBRAFT_EXPORT ThreadPool {
   /// True if the calling thread belongs to the pool and must not block now. It runs functions that it defers soon.
   [[nodiscard]] static bool must_not_block();
 
-  ThreadPool();
+  explicit ThreadPool(const Options& options);
   ~ThreadPool();
   ThreadPool(const ThreadPool&) = delete;
   ThreadPool& operator=(const ThreadPool&) = delete;
 
   [[nodiscard]] Executor executor() { return context_.get_executor(); }
+  [[nodiscard]] Activity activity() const { return {active_, functions_run_.load(std::memory_order_relaxed)}; }
+
+  /// Runs `function` on `target`, which is executor() or a strand on it, but never inside this call. An active thread
+  /// of the pool wakes no other one for it.
+  template <class Target, class Function>
+  void schedule(const Target& target, Function function) {
+    if (must_not_block()) return asio::defer(target, std::move(function));
+    // Both come before the post, because the pool may be destroyed as soon as the function has run.
+    ++unwatched_;
+    wake();
+    asio::post(target, [this, function = std::move(function)]() mutable {
+      --unwatched_;
+      function();
+    });
+  }
+  /// Wakes a resting thread if none is active. Call it when you post urgent work without schedule().
+  void wake();
+  /// Lets input on `socket` wake a resting thread. Call it for each socket that uses the pool.
+  void watch(int socket);
+
   /// Exceptions that nobody catches go to the newest logger that still exists.
   void report_to(const std::shared_ptr<Logger>& logger);
 
@@ -48,13 +94,27 @@ class LIBRAFT_EXPORT ThreadPool {
   /// deferred, and do not defer any within the section.
   class Blocking {
    public:
-    Blocking();
+    explicit Blocking(Relief relief = Relief::at_once);
     ~Blocking();
     Blocking(const Blocking&) = delete;
     Blocking& operator=(const Blocking&) = delete;
 
    private:
     ThreadPool* const pool_;
+    bool watches_input_ = false;
+  };
+
+  /// Stands for work that can arrive without wake() and without input on a watched socket. While such an object exists,
+  /// Relief::on_input acts like Relief::at_once.
+  class Unwatched {
+   public:
+    explicit Unwatched(ThreadPool& pool) : pool_(pool) { ++pool_.unwatched_; }
+    ~Unwatched() { --pool_.unwatched_; }
+    Unwatched(const Unwatched&) = delete;
+    Unwatched& operator=(const Unwatched&) = delete;
+
+   private:
+    ThreadPool& pool_;
   };
 
  private:
@@ -63,19 +123,20 @@ class LIBRAFT_EXPORT ThreadPool {
   void run(std::size_t number) noexcept;
   void work();
   void rest();
-  void begin_to_block();
+  [[nodiscard]] bool begin_to_block(Relief relief);
   void report(const std::string& line);
 
-  const std::size_t active_max_;  // threads beyond this number rest when they have nothing to do
+  const Options options_;
+  std::atomic<std::size_t> unwatched_{0};  // Unwatched objects, and functions from other threads that have not begun
+  Alarm alarm_;
   asio::io_context context_;
   asio::executor_work_guard<Executor> work_{context_.get_executor()};
   std::atomic<std::size_t> active_{0};  // threads that neither rest nor block
+  std::atomic<std::uint64_t> functions_run_{0};
 
   std::mutex mutex_;
   // By mutex_:
-  std::condition_variable called_;
   std::size_t resting_ = 0;
-  std::size_t calls_ = 0;  // threads that were called, and are active again, but have not woken yet
   bool is_ending_ = false;
   std::vector<std::thread> threads_;
   std::vector<std::weak_ptr<Logger>> loggers_;

@@ -1,13 +1,16 @@
 // Disks that hang. The nodes of a process share their threads, and the protocol must go on with all of them.
 #include <libraft/raft_node.hpp>
+#include <libraft/transport/tcp_transport.hpp>
 
 #include "node_fixture.hpp"
 #include "support/catch.hpp"
+#include "support/loopback.hpp"
 
 #include <condition_variable>
 #include <memory>
 #include <mutex>
 #include <set>
+#include <string>
 #include <vector>
 
 namespace libraft::test {
@@ -41,13 +44,20 @@ class Disks {
   std::set<NodeId> hung_;
 };
 
+enum class Wire { local, tcp };
+
+std::string address_of(NodeId id) {
+  return loopback_address() + ":" + std::to_string(7000 + id.value);
+}
+
 struct Cluster {
-  explicit Cluster(std::uint64_t size) {
+  Cluster(std::uint64_t size, Wire wire) {
     for (std::uint64_t id = 1; id <= size; ++id) {
       NodeOptions options = options_of(id, size);
       options.disk_stall_max = std::chrono::milliseconds(200);
+      for (Peer& peer : options.bootstrap->voters) peer.address = address_of(peer.id);
       Components components;
-      components.transport = network.endpoint({id});
+      components.transport = wire == Wire::tcp ? tcp_transport({.listen = address_of({id})}) : network.endpoint({id});
       components.storage = disks.storage({id});
       components.state_machine = std::make_unique<Journal>();
       nodes.push_back(RaftNode::create(options, std::move(components)).value());
@@ -66,7 +76,7 @@ struct Cluster {
 }  // namespace
 
 TEST_CASE("followers whose disks hang do not stop a cluster") {
-  Cluster cluster(5);
+  Cluster cluster(5, GENERATE(Wire::local, Wire::tcp));
   propose_on_leader(cluster.nodes, "a");
   const NodeId leader = cluster.leader();
   std::vector<RaftNode*> hung;
@@ -89,7 +99,7 @@ TEST_CASE("followers whose disks hang do not stop a cluster") {
 }
 
 TEST_CASE("a leader whose disk hangs makes room for another one") {
-  Cluster cluster(3);
+  Cluster cluster(3, GENERATE(Wire::local, Wire::tcp));
   propose_on_leader(cluster.nodes, "a");
   const NodeId old = cluster.leader();
   cluster.disks.hang(old);

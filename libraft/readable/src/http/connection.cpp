@@ -78,8 +78,13 @@ class Connection::Question {
   std::atomic<bool> is_answered_{false};
 };
 
-Connection::Connection(ConnectionHost& host, asio::io_context::executor_type executor, std::shared_ptr<void> in_use)
-    : in_use_(std::move(in_use)), host_(host), strand_(executor), socket_(strand_), timer_(strand_) {}
+Connection::Connection(ConnectionHost& host, threads::ThreadPool& pool, std::shared_ptr<void> in_use)
+    : in_use_(std::move(in_use)),
+      host_(host),
+      pool_(pool),
+      strand_(pool.executor()),
+      socket_(strand_),
+      timer_(strand_) {}
 
 void Connection::start() {
   asio::dispatch(strand_, [self = shared_from_this()] {
@@ -87,6 +92,7 @@ void Connection::start() {
     std::error_code ignored;
     self->socket_.non_blocking(true, ignored);
     self->socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
+    self->pool_.watch(self->socket_.native_handle());
     self->is_local_ = is_from_this_machine(self->socket_);
     self->wait_for_request();
     self->read();
@@ -224,6 +230,7 @@ void Connection::finish(HttpReply reply) {
   if (strand_.running_in_this_thread()) {
     asio::post(strand_, std::move(next));  // the handler still reads the request
   } else {
+    pool_.wake();
     asio::dispatch(strand_, std::move(next));
   }
 }

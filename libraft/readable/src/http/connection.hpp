@@ -2,6 +2,7 @@
 #pragma once
 
 #include "http/http_head.hpp"
+#include "threads/thread_pool.hpp"
 
 #include <libraft/readable/http_server.hpp>
 
@@ -43,7 +44,7 @@ class ConnectionHost {
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
   /// `in_use` lives as long as this object.
-  Connection(ConnectionHost& host, asio::io_context::executor_type executor, std::shared_ptr<void> in_use);
+  Connection(ConnectionHost& host, threads::ThreadPool& pool, std::shared_ptr<void> in_use);
 
   /// Accept the client with this socket before start().
   [[nodiscard]] asio::ip::tcp::socket& socket() { return socket_; }
@@ -91,6 +92,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   const std::shared_ptr<void> in_use_;  // first, because it must be destroyed last
   ConnectionHost& host_;
+  threads::ThreadPool& pool_;
   asio::strand<asio::io_context::executor_type> strand_;
   asio::ip::tcp::socket socket_;
   bool is_local_ = false;  // the client has a loopback address

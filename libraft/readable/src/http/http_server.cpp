@@ -106,6 +106,7 @@ std::error_code Listener::listen() {
   // If many clients connect at once and the queue is full, each client waits a second before it retries.
   if (!error) acceptor_.listen(asio::socket_base::max_listen_connections, error);
   if (error) return {error.value(), std::system_category()};  // Asio's own category does not equal std::errc
+  pool_->watch(acceptor_.native_handle());
   asio::post(acceptor_.get_executor(), [this, in_use = in_use_] { accept(in_use); });
   return {};
 }
@@ -117,7 +118,7 @@ Listener::~Listener() {
     is_ending_ = true;
     for (const auto& connection : connections_) connection->close_soon();
   }
-  asio::post(acceptor_.get_executor(), [this, in_use = in_use_] {
+  pool_->schedule(acceptor_.get_executor(), [this, in_use = in_use_] {
     std::error_code ignored;
     acceptor_.close(ignored);  // so that new clients look elsewhere at once
     accept_again_.cancel();
@@ -136,7 +137,7 @@ void Listener::on_unused() {
 }
 
 void Listener::accept(const std::shared_ptr<void>& in_use) {
-  const auto connection = std::make_shared<Connection>(*this, pool_->executor(), in_use);
+  const auto connection = std::make_shared<Connection>(*this, *pool_, in_use);
   acceptor_.async_accept(connection->socket(), [this, connection, in_use](std::error_code error) {
     if (is_ending()) return;
     if (!error) {

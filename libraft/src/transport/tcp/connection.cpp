@@ -87,6 +87,7 @@ void Connection::end(const Problem& problem) {
 
 void Connection::close() {
   is_closed_ = true;
+  writing_.reset();
   deadline_.cancel();
   std::error_code ignored;
   if (stream_) stream_->socket().close(ignored);
@@ -99,6 +100,7 @@ void Connection::start(Tcp::socket socket) {
     std::error_code ignored;
     remote_ = socket.remote_endpoint(ignored);
     configure(socket, shared_.options.silence_max);
+    shared_.pool.watch(socket.native_handle());
     stream_ = shared_.streams->make(std::move(socket), is_dialled_ ? Side::dials : Side::accepts);
     deadline_.expires_after(shared_.options.silence_max);
     deadline_.async_wait(then(&Connection::on_deadline));
@@ -234,7 +236,7 @@ bool Connection::send(std::span<const Bytes> frame) {
 
 void Connection::flush() {
   run([this] {
-    if (!is_writing_ && !queue_.empty()) on_written({}, 0);
+    if (!writing_ && !queue_.empty()) on_written({}, 0);
   });
 }
 
@@ -251,11 +253,12 @@ void Connection::on_written(std::error_code error, std::size_t size) {
     is_full_ = false;
     shared_.sink.peer_changed(peer_, PeerEvent::writable);
   }
-  is_writing_ = !queue_.empty();
-  if (!is_writing_) {
+  if (queue_.empty()) {
+    writing_.reset();
     if (refusal_) end(*refusal_);
     return;
   }
+  if (!writing_) writing_.emplace(shared_.pool);
   const std::size_t count = std::min(queue_.size(), pieces_.size());
   for (std::size_t i = 0; i < count; ++i) pieces_[i] = asio::buffer(queue_[i].view());
   stream_->write_some({pieces_.data(), count}, then(&Connection::on_written));

@@ -1,6 +1,7 @@
 // Connection: one TCP connection between this node and another one.
 #pragma once
 
+#include "threads/thread_pool.hpp"
 #include "transport/tcp/frame.hpp"
 #include "transport/tcp/stream.hpp"
 
@@ -23,6 +24,7 @@ namespace libraft::transport {
 
 /// What the parts of a running transport share. All of them run on the executor.
 struct Shared {
+  threads::ThreadPool& pool;
   asio::any_io_executor executor;  ///< runs one function at a time
   Identity self;
   TcpOptions options;
@@ -132,9 +134,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Sending.
   std::deque<Bytes> queue_;
   std::deque<Bytes> held_;
-  std::size_t queued_bytes_ = 0;  ///< in both queues
-  bool is_full_ = false;          ///< and the sink knows it
-  bool is_writing_ = false;
+  std::size_t queued_bytes_ = 0;                           ///< in both queues
+  bool is_full_ = false;                                   ///< and the sink knows it
+  std::optional<threads::ThreadPool::Unwatched> writing_;  // the pool does not watch for room in the socket
   std::array<asio::const_buffer, 64> pieces_;  ///< the pieces of `queue_` that are written now; Asio takes at most 64
 };
 

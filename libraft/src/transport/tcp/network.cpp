@@ -104,6 +104,7 @@ std::error_code Network::listen(std::string& problem) {
     problem = fmt::format("cannot listen on {}: {}. {}", listen, error.message(), advice);
     return {error.value(), std::system_category()};  // Asio's own category does not equal std::errc
   }
+  shared_.pool.watch(acceptor_.native_handle());
   shared_.sink.log(LogLevel::info, fmt::format("listens for other nodes on {}", to_string(acceptor_.local_endpoint())));
   return {};
 }

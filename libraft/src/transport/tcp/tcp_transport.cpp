@@ -8,8 +8,6 @@
 #include <libraft/error.hpp>
 
 #include <fmt/format.h>
-#include <asio/defer.hpp>
-#include <asio/post.hpp>
 #include <asio/strand.hpp>
 
 #include <algorithm>
@@ -45,7 +43,7 @@ std::string validate(const TcpOptions& options) {
 class RunningTransport {
  public:
   RunningTransport(const Identity& self, const TcpOptions& options, MessageSink& sink)
-      : shared_{asio::make_strand(pool_->executor()), self, options, sink, {}, {}}, network_(shared_) {}
+      : shared_{*pool_, asio::make_strand(pool_->executor()), self, options, sink, {}, {}}, network_(shared_) {}
   RunningTransport(const RunningTransport&) = delete;
   RunningTransport& operator=(const RunningTransport&) = delete;
   ~RunningTransport() {
@@ -60,7 +58,7 @@ class RunningTransport {
     if (!shared_.streams) return errc::invalid_options;
     if (const std::error_code error = network_.listen(problem)) return error;
     shared_.in_use = std::shared_ptr<void>(this, [this](void*) { on_unused(); });
-    asio::post(shared_.executor, [this] { network_.accept(); });
+    pool_->schedule(shared_.executor, [this] { network_.accept(); });
     return {};
   }
 
@@ -91,12 +89,7 @@ class RunningTransport {
   /// so its thread goes on with it, and no other one must wake.
   void wake() {
     if (std::exchange(is_awake_, true)) return;
-    const auto next = [this] { shared_.guard([this] { take(); }); };
-    if (threads::ThreadPool::must_not_block()) {
-      asio::defer(shared_.executor, next);
-    } else {
-      asio::post(shared_.executor, next);
-    }
+    pool_->schedule(shared_.executor, [this] { shared_.guard([this] { take(); }); });
   }
 
   void take() {
@@ -116,7 +109,7 @@ class RunningTransport {
   /// Closes everything, and waits until no function of this transport is left on the threads.
   void stop() {
     const threads::ThreadPool::Blocking blocking;
-    asio::post(shared_.executor, [this] {
+    pool_->schedule(shared_.executor, [this] {
       network_.close();
       shared_.in_use.reset();
     });
