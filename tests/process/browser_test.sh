@@ -124,11 +124,15 @@ wait "$demo" || fail "the demo ended with $?"
 data_of_demo() { find "$scratch" -name 'kvserver-demo-*' 2>/dev/null; }
 expect_equal "the files that the demo left behind" "$(data_of_demo)" ""
 
-# If somebody kills the demo, its nodes delete the data and end.
+# If somebody kills the demo, its nodes delete the data and end, even if they are paused.
 TMPDIR=$scratch "$KVSERVER" --demo >"$scratch/killed.out" 2>&1 &
 demo=$! pids+=("$demo")
-wait_for_line "$scratch/killed.out" '(http[^ ]*\/ui)' >/dev/null
+page=$(wait_for_line "$scratch/killed.out" '(http[^ ]*\/ui)')
 [ -n "$(data_of_demo)" ] || fail "the demo has no folder"
+for node in n1 n2 n3; do
+  wait_for_line "$(data_of_demo)/$node.log" '(the node is running)' >/dev/null
+  curl -fsS -o /dev/null -X POST "${page%/ui}/demo?node=$node&action=pause" || fail "cannot pause $node"
+done
 kill -KILL "$demo"
 deadline=$((SECONDS + 60))
 while [ -n "$(data_of_demo)" ]; do

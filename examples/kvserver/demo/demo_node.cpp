@@ -1,8 +1,10 @@
 #include "demo/demo_node.hpp"
 
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <atomic>
+#include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <system_error>
@@ -48,6 +50,7 @@ class CuttableTransport final : public libraft::Transport, private libraft::Mess
 std::unique_ptr<libraft::Transport> with_demo_commands(std::unique_ptr<libraft::Transport> transport) {
   const char* const folder = std::getenv(kDemoVariable);
   if (folder == nullptr) return transport;
+  ::prctl(PR_SET_PDEATHSIG, SIGCONT);  // a paused node must wake up to notice that the demo has ended
   auto cuttable = std::make_unique<CuttableTransport>(std::move(transport));
   std::thread([&cuttable = *cuttable, folder] {  // the process ends before the transport does
     for (char command = 0; ::read(STDIN_FILENO, &command, 1) == 1;) cuttable.cut_off(command == kCutOff);
