@@ -66,6 +66,8 @@ void Load::begin(Clock::time_point due) {
 }
 
 void Load::complete(Clock::time_point due, std::error_code error) {
+  // Back-pressure: the followers can commit so fast that the leader's own disk falls behind.
+  if (error == errc::overloaded && !settings_.rate) return begin(due);
   const Clock::time_point now = Clock::now();
   bool goes_on = false;
   {
