@@ -21,8 +21,8 @@ struct LogState {
   storage::ConfigurationsInLog configurations;
 
   void append(const LogId& entry, const Place& place) {
-    if (!term_runs.empty() && term_runs.back().term == entry.term) term_runs.pop_back();
-    term_runs.push_back(entry);
+    if (term_runs.empty() || term_runs.back().term != entry.term) term_runs.emplace_back();
+    term_runs.back() = entry;
     head.last = entry;
     marks.add({entry.index, place.segment, place.offset});
   }

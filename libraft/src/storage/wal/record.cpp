@@ -37,12 +37,17 @@ std::uint64_t checksum_of(std::string_view record, const Place& place) {
   return base::digest64(record.substr(kPreviousAt), seed_of(place));
 }
 
+/// Returns the header checksum of a header in which both checksums are still zero.
+std::uint64_t checksum_of_blank(std::string_view header, const Place& place) {
+  return base::digest64(header, seed_of(place)) & 0xffff;
+}
+
 /// Shows that the length is right before the whole record is read.
 std::uint64_t header_checksum_of(std::string_view record, const Place& place) {
   std::array<char, kHeaderBytes> header{};
   record.copy(header.data() + kPreviousAt, kHeaderBytes - kPreviousAt, kPreviousAt);
   put_number(header.data() + kHeaderChecksumAt, 0, 2);
-  return base::digest64({header.data(), header.size()}, seed_of(place)) & 0xffff;
+  return checksum_of_blank({header.data(), header.size()}, place);
 }
 
 }  // namespace
@@ -82,22 +87,23 @@ std::optional<Record> parse_record(std::string_view bytes, const Place& place) {
   return record;
 }
 
+/// Writes the header in whole words. A processor stalls if it reads a word that it has just written in parts.
 void WriteEncoder::add(RecordType type, const LogId& id, std::string_view data) {
   const std::size_t at = bytes_.size();
   const Place place{place_.segment, place_.offset + at};
-  std::array<char, kHeaderBytes> header{};
-  put_number(header.data() + kPreviousAt, checksum_);
-  put_number(header.data() + kLengthAt, data.size(), 4);
-  header[kTypeAt] = static_cast<char>(type);
-  header[kFlagsAt] = at == 0 ? kBeginsWrite : char{0};
-  put_number(header.data() + kTermAt, id.term.value);
-  put_number(header.data() + kIndexAt, id.index.value);
-  put_number(header.data() + kHeaderChecksumAt, header_checksum_of({header.data(), header.size()}, place), 2);
-  bytes_.append(header.data(), header.size());
-  bytes_.append(data);
   bytes_.resize(at + record_bytes(data.size()), '\0');
+  char* const record = bytes_.data() + at;
+  const auto field = [](std::size_t field_at, std::uint64_t value) { return value << (8 * (field_at - kLengthAt)); };
+  const std::uint64_t fields = field(kLengthAt, data.size()) | field(kTypeAt, static_cast<std::uint8_t>(type)) |
+                               field(kFlagsAt, at == 0 ? std::uint8_t{kBeginsWrite} : 0u);
+  put_number(record + kPreviousAt, checksum_);
+  put_number(record + kLengthAt, fields);
+  put_number(record + kTermAt, id.term.value);
+  put_number(record + kIndexAt, id.index.value);
+  data.copy(record + kHeaderBytes, data.size());
+  put_number(record + kLengthAt, fields | field(kHeaderChecksumAt, checksum_of_blank({record, kHeaderBytes}, place)));
   checksum_ = checksum_of(std::string_view(bytes_).substr(at), place);
-  put_number(bytes_.data() + at, checksum_);
+  put_number(record, checksum_);
 }
 
 namespace {
