@@ -58,8 +58,9 @@ struct CoreOptions {
   /// older entries from the storage. Entries that are applied and that no follower needs use at most a
   /// sixteenth of this size.
   std::size_t entry_cache_bytes = 16u << 20;
-  /// The maximum number of entries in one ApplyBatch.
-  std::size_t apply_entries_max = 1024;
+  /// The maximum number of entries in one ApplyBatch. With larger batches, the first commands wait longer for their
+  /// replies, and the disks are idle in the meantime.
+  std::size_t apply_entries_max = 512;
   /// The maximum size in bytes of the commands in one ApplyBatch. A single command is applied even if it is larger.
   std::size_t apply_bytes_max = 4u << 20;
   /// The maximum number of linearizable reads in progress. Beyond it, reads end with `errc::overloaded`.

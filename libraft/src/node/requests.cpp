@@ -15,7 +15,7 @@ namespace {
 constexpr Duration kHoldMax = std::chrono::milliseconds(1);
 /// Proposals of this size go out at once. To share a write with later ones would save less time than it takes to wait
 /// for them.
-constexpr std::size_t kHeldBytesMax = 64u << 10;
+constexpr std::size_t kHeldBytesMax = 128u << 10;
 
 /// The core appends or refuses a Propose as a whole. Small events let it use the room for uncommitted bytes almost up
 /// to its bound.

@@ -48,7 +48,7 @@ TEST_CASE("the defaults are those that the header promises, and they are valid")
   CHECK(core.in_flight_messages_max == 64);
   CHECK(core.command_bytes_max == 1u << 20);
   CHECK(core.uncommitted_bytes_max == 64u << 20);
-  CHECK(core.apply_entries_max == 1024);
+  CHECK(core.apply_entries_max == 512);
   CHECK(core.snapshot_after_bytes == 64u << 20);
   CHECK(core.trailing_entries == 10000);
   CHECK(core.snapshot_chunk_bytes == 256u << 10);
