@@ -10,9 +10,7 @@ void StatusBoard::note_life(Life life, const Driver* driver, const Metrics& metr
   const std::lock_guard lock(mutex_);
   life_ = std::move(life);
   metrics_ = metrics;
-  if (driver == nullptr) return;
-  members_ = driver->core().configuration();  // note() would miss the first configuration, which has no log entry
-  note(*driver);
+  if (driver != nullptr) note(*driver);
 }
 
 void StatusBoard::note_round(const Driver& driver, const Metrics& metrics) {
@@ -25,7 +23,7 @@ void StatusBoard::note(const Driver& driver) {
   metrics_.requests_waiting = driver.requests_waiting();
   core_ = driver.status();
   const ConfigurationAt& members = driver.core().configuration();
-  if (members_.at != members.at) members_ = members;
+  if (members_ != members) members_ = members;
   driver.read_progress(followers_);
   moved_ = driver.moved();
   silent_ = driver.silent();
