@@ -1,6 +1,9 @@
 #include "load.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <cstdio>
 #include <stdexcept>
 #include <string>
 
@@ -38,6 +41,8 @@ Latencies Load::measure(const std::function<void()>& mark) {
   }
   mark();
   stop();
+  if (refusals_ > 0)
+    fmt::print(stderr, "raft_bench: the leader was overloaded, and refused {} times\n", refusals_.load());
   return result(measured.count());
 }
 
@@ -61,13 +66,21 @@ void Load::begin(Clock::time_point due) {
   if (is_read) {
     leader_.async_read_index([this, due](std::error_code error, LogIndex) { complete(due, error); });
   } else {
-    leader_.async_propose(command_, [this, due](std::error_code error, const Applied&) { complete(due, error); });
+    propose(due);
   }
 }
 
+/// The leader applies back-pressure if its own disk falls behind those of the followers. A closed loop then retries.
+void Load::propose(Clock::time_point due) {
+  leader_.async_propose(command_, [this, due](std::error_code error, const Applied&) {
+    if (error != errc::overloaded || settings_.rate) return complete(due, error);
+    ++refusals_;
+    if (is_stopping_) return complete(due, {});  // after the measurement, so it does not count
+    propose(due);
+  });
+}
+
 void Load::complete(Clock::time_point due, std::error_code error) {
-  // Back-pressure: the followers can commit so fast that the leader's own disk falls behind.
-  if (error == errc::overloaded && !settings_.rate) return begin(due);
   const Clock::time_point now = Clock::now();
   bool goes_on = false;
   {

@@ -39,6 +39,7 @@ class Load {
   using Clock = std::chrono::steady_clock;
 
   void begin(Clock::time_point due);
+  void propose(Clock::time_point due);
   void complete(Clock::time_point due, std::error_code error);
   void pace(double rate);
   void stop();
@@ -49,6 +50,7 @@ class Load {
   const Bytes command_;
   std::thread pacer_;  // with a rate
   std::atomic<std::uint64_t> begun_ = 0;
+  std::atomic<std::uint64_t> refusals_{0};
   std::atomic<bool> is_stopping_ = false;
 
   std::mutex mutex_;
