@@ -195,8 +195,8 @@ void settle_leader(Context& context) {
   announce_commit(context);
 }
 
-/// Drops most entries that the state machine and all followers already have, because recently used memory is faster to
-/// reuse. The newest entries stay, so that a new leader can send them to followers that are slightly behind.
+/// A small cache is faster, because its memory stays close to the processor. So entries that the state machine and all
+/// followers have stay only while the cache is almost empty. A new leader needs them for followers that are behind.
 void shrink_cache(Context& context) {
   constexpr std::size_t kFractionForDelivered = 16;
   State& state = context.state;

@@ -18,8 +18,8 @@ class Alarm {
   void wait();
 
   void ring();
-  /// Rings after half of `delay` at the earliest and after `delay` at the latest. Replaces the previous call. Always
-  /// pass the same positive delay, and call this function from one thread at a time.
+  /// Rings once, between half of `delay` and `delay` after the latest call. Always pass the same positive delay, and
+  /// call this function from one thread at a time.
   void ring_within(std::chrono::nanoseconds delay);
   /// Rings once if a watched socket has unread input, now or before ignore_input() is called.
   void ring_on_input();

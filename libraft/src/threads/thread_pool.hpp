@@ -67,8 +67,8 @@ class LIBRAFT_EXPORT ThreadPool {
   [[nodiscard]] Executor executor() { return context_.get_executor(); }
   [[nodiscard]] Activity activity() const { return {active_, functions_run_.load(std::memory_order_relaxed)}; }
 
-  /// Runs `function` on `target`, which is executor() or a strand on it, but never inside this call. An active thread
-  /// of the pool wakes no other one for it.
+  /// Runs `function` on `target`, which is executor() or a strand on it, but never inside this call. If an active
+  /// thread of the pool calls this, no other thread wakes.
   template <class Target, class Function>
   void schedule(const Target& target, Function function) {
     if (must_not_block()) return asio::defer(target, std::move(function));
@@ -88,7 +88,8 @@ class LIBRAFT_EXPORT ThreadPool {
   /// Exceptions that nobody catches go to the newest logger that still exists.
   void report_to(const std::shared_ptr<Logger>& logger);
 
-  /// Surrounds code that may block. Does nothing on other threads, or within another such section.
+  /// Surrounds code that may block. Does nothing on other threads. Within another section, Relief::at_once ends the
+  /// delay of the outer one.
   ///
   /// Asio runs deferred functions only after the current one has ended. So never wait for a function that this one has
   /// deferred, and do not defer any within the section.
@@ -104,8 +105,8 @@ class LIBRAFT_EXPORT ThreadPool {
     bool watches_input_ = false;
   };
 
-  /// Stands for work that can arrive without wake() and without input on a watched socket. While such an object exists,
-  /// Relief::on_input acts like Relief::at_once.
+  /// Turns Relief::on_input into Relief::at_once while it exists. Keep one while work can arrive that wakes no resting
+  /// thread, such as a write that waits for room in a socket.
   class Unwatched {
    public:
     explicit Unwatched(ThreadPool& pool) : pool_(pool) { ++pool_.unwatched_; }

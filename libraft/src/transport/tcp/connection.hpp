@@ -134,9 +134,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Sending.
   std::deque<Bytes> queue_;
   std::deque<Bytes> held_;
-  std::size_t queued_bytes_ = 0;                           ///< in both queues
-  bool is_full_ = false;                                   ///< and the sink knows it
-  std::optional<threads::ThreadPool::Unwatched> writing_;  // the pool does not watch for room in the socket
+  std::size_t queued_bytes_ = 0;  ///< in both queues
+  bool is_full_ = false;          ///< and the sink knows it
+  // Set while a write is in progress, because room in the socket wakes no resting thread.
+  std::optional<threads::ThreadPool::Unwatched> writing_;
   std::array<asio::const_buffer, 64> pieces_;  ///< the pieces of `queue_` that are written now; Asio takes at most 64
 };
 
