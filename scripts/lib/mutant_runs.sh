@@ -24,7 +24,7 @@ run_killer() {
   local killer=$1 words status=0 name
   outcome=broken evidence='' named='' seed=''
   case "$killer" in
-    explore\ *) words=(raft_explore --bound "${killer#explore }" --minutes 0.25 --memory 3000) ;;
+    explore\ *) words=(raft_explore --bound "${killer#explore }" --minutes 0.5 --memory 3000) ;;
     sim\ *)
       read -ra words <<<"${killer#sim }"
       words=(raft_sim --first 1 --jobs 1 --no-shrink --seeds "${words[@]}")
