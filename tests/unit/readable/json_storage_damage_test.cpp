@@ -342,7 +342,7 @@ TEST_CASE("json storage: files with another format are refused with unsupported_
   (void)node->reopen();
   REQUIRE_FALSE(publish(*node->storage, meta_of(4, 1, "s"), "s", {}));
   node->storage->close();
-  const std::string format = GENERATE("1", "3");
+  const std::string format = GENERATE("0", "3");
   const auto refused = [&](const std::string& path, const std::string& member, bool is_line) {
     const std::string text = node->file(path);
     const auto seal = text.find(is_line ? ",\"checksum\"" : ",\n  \"checksum\"");
@@ -351,8 +351,8 @@ TEST_CASE("json storage: files with another format are refused with unsupported_
     node->disk.put(path, is_line ? storage::sealed_line(object) : storage::sealed_text(object));
     const auto [error, detail] = node->refusal();
     CHECK(error == errc::unsupported_version);
-    CHECK_THAT(detail, StartsWith(path) &&
-                           contains_text("the file has format " + format + ", but this release only reads format 2"));
+    CHECK_THAT(detail, StartsWith(path) && contains_text("the file has format " + format +
+                                                         ", but this release only reads formats 1 to 2"));
   };
   SECTION("raft_state.json") {
     refused(kStatePath, "\"format\": ", false);

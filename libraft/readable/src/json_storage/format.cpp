@@ -2,6 +2,7 @@
 
 #include "base/digest.hpp"
 #include "json/hex.hpp"
+#include "json_storage/format_1.hpp"
 
 #include <libraft/error.hpp>
 
@@ -53,10 +54,12 @@ BatchPlace read_place(json::Fields& from) {
   return place;
 }
 
-Result<LogLine> read_entry(json::Fields& from, const BatchPlace& place, NodeNames& names) {
+Result<LogLine> read_entry(json::Fields& from, const BatchPlace& place, std::uint64_t format, NodeNames& names) {
   EntryLine line{place, {}};
   line.entry.id = read_log_id(from, "index", "term");
-  if (!read_content(from, line.entry, &names)) return errc::unknown_kind;
+  const bool is_known =
+      format == kFormat1 ? read_format_1_content(from, line.entry) : read_content(from, line.entry, &names);
+  if (!is_known) return errc::unknown_kind;
   if (line.entry.id.index.value == 0) from.fail("index", "is 0");
   if (!from.ok()) return errc::corrupt_data;
   return LogLine(std::move(line));
@@ -64,11 +67,12 @@ Result<LogLine> read_entry(json::Fields& from, const BatchPlace& place, NodeName
 
 }  // namespace
 
-std::error_code check_format(json::Fields& from, std::string& why) {
+Result<std::uint64_t> read_format(json::Fields& from, std::string& why) {
   const std::uint64_t version = from.u64("format");
   if (!from.ok()) return errc::corrupt_data;
-  if (version == kFormatVersion) return {};
-  why = fmt::format("the file has format {}, but this release only reads format {}", version, kFormatVersion);
+  if (version >= kFormat1 && version <= kFormatVersion) return version;
+  why = fmt::format("the file has format {}, but this release only reads formats {} to {}", version, kFormat1,
+                    kFormatVersion);
   return errc::unsupported_version;
 }
 
@@ -120,19 +124,28 @@ Result<StateRecord> read_state(std::string_view text, NodeNames& names, std::str
   const auto value = json::parse(text, why);
   if (!value) return errc::corrupt_data;
   json::Fields from(*value, why);
-  if (const auto error = check_format(from, why)) return error;
+  const auto format = read_format(from, why);
+  if (!format) return format.error();
   if (!is_sealed_text(text)) {
     why = "the checksum does not match";
     return errc::corrupt_data;
   }
   StateRecord state;
+  state.format = *format;
   state.identity = read_identity(from, &names);
   state.hard_state.term = Term{from.u64("currentTerm")};
   if (!from.string("votedForId").empty()) state.hard_state.vote = NodeId{from.hex("votedForId")};
   state.base = read_log_id(from, "baseIndex", "baseTerm");
-  state.configuration = read_configuration(from, &names);
+  state.configuration =
+      *format == kFormat1 ? read_format_1_configuration(from, names) : read_configuration(from, &names);
   if (!from.ok()) return errc::corrupt_data;
   return state;
+}
+
+std::error_code check_format_against(const StateRecord& state, std::uint64_t format, std::string& why) {
+  if (format != kFormat1 || state.format == kFormat1) return {};
+  why = fmt::format("the file has format {}, but raft_state.json has format {}", format, state.format);
+  return errc::corrupt_data;
 }
 
 // --- raft_log.jsonl --------------------------------------------------------------------------------------------------
@@ -171,8 +184,10 @@ Result<LogHeader> read_header(std::string_view line, std::string& why) {
   const auto value = json::parse(line, why);
   if (!value) return errc::corrupt_data;
   json::Fields from(*value, why);
-  if (const auto error = check_format(from, why)) return error;
+  const auto format = read_format(from, why);
+  if (!format) return format.error();
   LogHeader header;
+  header.format = *format;
   header.identity = read_identity(from);
   header.base = read_log_id(from, "baseIndex", "baseTerm");
   header.batch = from.u64("batch");
@@ -181,12 +196,12 @@ Result<LogHeader> read_header(std::string_view line, std::string& why) {
   return header;
 }
 
-Result<LogLine> read_line(std::string_view line, NodeNames& names, std::string& why) {
+Result<LogLine> read_line(std::string_view line, std::uint64_t format, NodeNames& names, std::string& why) {
   const auto value = json::parse(line, why);
   if (!value) return errc::corrupt_data;
   json::Fields from(*value, why);
   const BatchPlace place = read_place(from);
-  if (from.ok() && !from.has("truncateFrom")) return read_entry(from, place, names);
+  if (from.ok() && !from.has("truncateFrom")) return read_entry(from, place, format, names);
   const LogIndex index{from.u64("truncateFrom")};
   if (!from.ok()) return errc::corrupt_data;
   return LogLine(TruncateLine{place, index});

@@ -23,6 +23,8 @@ namespace libraft::readable::storage {
 
 /// The version of all three files.
 inline constexpr std::uint64_t kFormatVersion = 2;
+/// The format that a start migrates. See migration.hpp.
+inline constexpr std::uint64_t kFormat1 = 1;
 
 inline constexpr std::string_view kStateName = "raft_state.json";
 inline constexpr std::string_view kLogName = "raft_log.jsonl";
@@ -30,8 +32,8 @@ inline constexpr std::string_view kSnapshotName = "snapshot.json";
 inline constexpr std::string_view kLockName = "lock";
 inline constexpr std::string_view kTemporarySuffix = ".tmp";
 
-/// Checks the member `format` of a file. Fails with errc::corrupt_data or errc::unsupported_version and sets `why`.
-[[nodiscard]] std::error_code check_format(json::Fields& from, std::string& why);
+/// Reads the member `format` of a file. Fails with errc::corrupt_data or errc::unsupported_version and sets `why`.
+[[nodiscard]] Result<std::uint64_t> read_format(json::Fields& from, std::string& why);
 
 // --- Seals -----------------------------------------------------------------------------------------------------------
 
@@ -55,6 +57,7 @@ struct StateRecord {
   HardState hard_state;
   LogId base;  ///< the entry before the first one of the log
   ConfigurationAt configuration;
+  std::uint64_t format = kFormatVersion;  ///< of the file that was read; state_text() ignores it
 
   friend bool operator==(const StateRecord&, const StateRecord&) = default;
 };
@@ -64,14 +67,19 @@ struct StateRecord {
 /// Adds the names beside the ids to `names`. Fails with errc::corrupt_data or errc::unsupported_version and sets `why`.
 [[nodiscard]] Result<StateRecord> read_state(std::string_view text, NodeNames& names, std::string& why);
 
+/// Checks the `format` of the log or the snapshot against `state`. A migration replaces raft_state.json last, so a file
+/// of format 1 beside a newer raft_state.json is a stale copy. Fails with errc::corrupt_data and sets `why`.
+[[nodiscard]] std::error_code check_format_against(const StateRecord& state, std::uint64_t format, std::string& why);
+
 // --- raft_log.jsonl --------------------------------------------------------------------------------------------------
 
 /// The first line of the log.
 struct LogHeader {
   Identity identity;
-  LogId base;                    ///< the entry before the first line
-  std::uint64_t batch = 0;       ///< the number of the last batch in the kept bytes
-  std::uint64_t kept_bytes = 0;  ///< the bytes after this line that a compaction copied and synced with it
+  LogId base;                             ///< the entry before the first line
+  std::uint64_t batch = 0;                ///< the number of the last batch in the kept bytes
+  std::uint64_t kept_bytes = 0;           ///< the bytes after this line that a compaction copied and synced with it
+  std::uint64_t format = kFormatVersion;  ///< of the file that was read; header_line() ignores it
 
   friend bool operator==(const LogHeader&, const LogHeader&) = default;
 };
@@ -105,7 +113,8 @@ using LogLine = std::variant<EntryLine, TruncateLine>;
 // These functions parse a line with a valid seal. On failure, they set `why` and return errc::corrupt_data,
 // unsupported_version or unknown_kind.
 [[nodiscard]] Result<LogHeader> read_header(std::string_view line, std::string& why);
-/// Adds the names beside the ids to `names`.
-[[nodiscard]] Result<LogLine> read_line(std::string_view line, NodeNames& names, std::string& why);
+/// `format` is that of the header. Adds the names beside the ids to `names`.
+[[nodiscard]] Result<LogLine> read_line(std::string_view line, std::uint64_t format, NodeNames& names,
+                                        std::string& why);
 
 }  // namespace libraft::readable::storage

@@ -2,6 +2,7 @@
 
 #include "json_storage/format.hpp"
 #include "json_storage/log.hpp"
+#include "json_storage/migration.hpp"
 #include "json_storage/snapshot.hpp"
 #include "storage/batch_rules.hpp"
 
@@ -68,6 +69,7 @@ class JsonStorage final : public Storage {
   std::error_code check_never_used(const Present& present);
   std::error_code load_state();
   std::error_code load_snapshot(const Present& present);
+  Result<std::string> migrate_format_1(bool is_fresh);
   std::error_code remove_temporary_files();
   [[nodiscard]] RecoveredState recovered(LogFile::Contents log) const;
 
@@ -167,6 +169,8 @@ Result<std::optional<RecoveredState>> JsonStorage::load(const Present& present) 
   std::string why;
   const bool is_fresh = state_.hard_state == HardState{} && state_.base == LogId{} && !snapshot_;
   log_ = std::make_unique<LogFile>(*files_, folder_, *names_);
+  auto migration = state_.format == kFormat1 ? migrate_format_1(is_fresh) : Result<std::string>(std::string());
+  if (!migration) return migration.error();
   auto contents = log_->open(state_, is_fresh, why);
   if (!contents) return fail(contents.error(), kLogName, why);
   if (const auto error = remove_temporary_files()) return error;
@@ -175,7 +179,7 @@ Result<std::optional<RecoveredState>> JsonStorage::load(const Present& present) 
   {
     const std::lock_guard guard(mutex_);
     formatted_ = true;
-    detail_ = log_->torn_tail() ? sentence_of(*log_->torn_tail(), path(kLogName)) : std::string();
+    detail_ = log_->torn_tail() ? sentence_of(*log_->torn_tail(), path(kLogName)) : *std::move(migration);
   }
   return std::optional(recovered(std::move(*contents)));
 }
@@ -236,6 +240,7 @@ std::error_code JsonStorage::load_snapshot(const Present& present) {
   std::string why;
   auto snapshot = read_snapshot(std::move(*text), state_.identity, *names_, why);
   if (!snapshot) return fail(snapshot.error(), kSnapshotName, why);
+  if (const auto error = check_format_against(state_, snapshot->format, why)) return fail(error, kSnapshotName, why);
   const LogId last = snapshot->meta.last;
   if (last.index < state_.base.index || (last.index == state_.base.index && last.term != state_.base.term)) {
     return fail(errc::corrupt_data, kSnapshotName,
@@ -245,6 +250,26 @@ std::error_code JsonStorage::load_snapshot(const Present& present) {
   const std::lock_guard lock(mutex_);
   snapshot_ = std::make_shared<const Snapshot>(std::move(*snapshot));
   return {};
+}
+
+/// Returns the sentences for the log of the node.
+Result<std::string> JsonStorage::migrate_format_1(bool is_fresh) {
+  std::string why;
+  const auto scan = log_->inspect(state_, is_fresh, why);
+  if (!scan) return fail(scan.error(), kLogName, why);
+  if (const auto error = remove_temporary_files()) return error;  // the migration may need their space
+  if (const auto error = migrate(*files_, {folder_, state_, snapshot_.get(), *scan}, *names_)) {
+    return fail(
+        error, "",
+        error == errc::no_space
+            ? "the disk is too full to migrate the files from format 1. Free a little more space than the "
+              "folder takes, and start again."
+            : fmt::format("the migration from format 1 failed: {}. The next start repeats it.", error.message()));
+  }
+  state_.format = kFormatVersion;
+  std::string sentence = fmt::format("{}: migrated the files from format 1 to format {}.", folder_, kFormatVersion);
+  if (!scan->torn_tail) return sentence;
+  return fmt::format("{} {}", sentence, sentence_of(*scan->torn_tail, path(kLogName)));
 }
 
 /// Removes the files that an interrupted replacement left behind.

@@ -81,6 +81,7 @@ std::error_code LogFile::check(const LogScan& scan, const StateRecord& state, bo
                               : "line 1 (byte 0) is damaged";
     return errc::corrupt_data;
   }
+  if (const auto error = check_format_against(state, scan.header.format, why)) return error;
   if (scan.header.identity != state.identity) {
     why = "the file belongs to another node or cluster than raft_state.json";
     return errc::identity_mismatch;
@@ -96,6 +97,15 @@ std::error_code LogFile::check(const LogScan& scan, const StateRecord& state, bo
     return errc::corrupt_data;
   }
   return {};
+}
+
+Result<LogScan> LogFile::inspect(const StateRecord& state, bool is_fresh, std::string& why) const {
+  const auto file = files_->open(path(), OpenMode::read);
+  if (!file) return file.error();
+  auto scan = scan_log(**file, names_, why);
+  if (!scan) return scan;
+  if (const auto error = check(*scan, state, is_fresh, why)) return error;
+  return scan;
 }
 
 Result<LogFile::Contents> LogFile::open(const StateRecord& state, bool is_fresh, std::string& why) {
@@ -350,7 +360,7 @@ class EntryReader {
     const auto line = read_line();
     if (!line) return line.error();
     std::string what;
-    auto content = storage::read_line(line->text, names, what);  // parses the line
+    auto content = storage::read_line(line->text, kFormatVersion, names, what);  // parses the line
     if (!content) return damaged(index, line->offset, what);
     auto* entry = std::get_if<EntryLine>(&*content);
     if (entry == nullptr || entry->entry.id.index != index)

@@ -43,6 +43,9 @@ class LogFile {
   /// (see write_again()). On an error, sets `why` and changes nothing.
   [[nodiscard]] Result<Contents> open(const StateRecord& state, bool is_fresh, std::string& why);
 
+  /// Reads and checks the file as open() does, but changes nothing. Unlike open(), it also takes a file of format 1.
+  [[nodiscard]] Result<LogScan> inspect(const StateRecord& state, bool is_fresh, std::string& why) const;
+
   /// The torn write that open() removed, if any.
   [[nodiscard]] const std::optional<TornTail>& torn_tail() const { return torn_tail_; }
 

@@ -83,7 +83,7 @@ class Scanner {
 
   Result<LogLine> parsed(const LineScanner::Line& line) {
     std::string what;
-    auto parsed = read_line(line.text, names_, what);
+    auto parsed = read_line(line.text, found_.header.format, names_, what);
     if (!parsed) (void)corrupt(line.offset, what);
     return parsed;
   }

@@ -3,6 +3,7 @@
 #include "base/digest.hpp"
 #include "json/base64.hpp"
 #include "json/hex.hpp"
+#include "json_storage/format_1.hpp"
 
 #include <libraft/readable/json.hpp>
 
@@ -165,7 +166,8 @@ Result<Snapshot> read_snapshot(std::string text, const Identity& identity, NodeN
   std::string().swap(text);
 
   json::Fields from(*value, why);
-  if (const auto error = check_format(from, why)) return error;
+  const auto format = read_format(from, why);
+  if (!format) return format.error();
   if (!is_sealed) {
     why = "the checksum does not match";
     return errc::corrupt_data;
@@ -176,8 +178,10 @@ Result<Snapshot> read_snapshot(std::string text, const Identity& identity, NodeN
     return errc::identity_mismatch;
   }
   Snapshot snapshot;
+  snapshot.format = *format;
   snapshot.meta.last = {LogIndex{from.u64("lastIndex")}, Term{from.u64("lastTerm")}};
-  snapshot.meta.configuration = read_configuration(from, &names);
+  snapshot.meta.configuration =
+      *format == kFormat1 ? read_format_1_configuration(from, names) : read_configuration(from, &names);
   snapshot.meta.size = from.u64("size");
   snapshot.meta.digest = read_digest(from);
   const std::string encoding(from.string("encoding"));

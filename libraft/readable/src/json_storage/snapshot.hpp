@@ -24,6 +24,7 @@ namespace libraft::readable::storage {
 struct Snapshot {
   SnapshotMeta meta;
   std::string data;
+  std::uint64_t format = kFormatVersion;  ///< of the file that was read; write_snapshot() ignores it
 };
 
 /// RapidJSON cannot read a larger file, because it counts in 32 bits.
