@@ -33,7 +33,7 @@ bool is_from_this_machine(const asio::ip::tcp::socket& socket) {
 }
 
 /// Returns the error to answer if the request must not be read further.
-std::optional<HttpReply> refusal(const HttpHead& head, std::size_t body_bytes_max) {
+std::optional<HttpReply> refusal(const HttpHead& head, const HttpServerOptions& options) {
   if (head.has_transfer_encoding) {
     return error_reply(411, "length_required", "Chunked bodies are not supported. Send a Content-Length.");
   }
@@ -41,8 +41,8 @@ std::optional<HttpReply> refusal(const HttpHead& head, std::size_t body_bytes_ma
     return error_reply(415, "unsupported_encoding",
                        "Encoded bodies are not supported. Send the body without a Content-Encoding.");
   }
-  if (head.body_bytes > body_bytes_max) {
-    return error_reply(413, "too_large", fmt::format("The body is larger than {} bytes.", body_bytes_max));
+  if (head.body_bytes > options.body_bytes_max) {
+    return error_reply(413, "too_large", fmt::format("The body is larger than {} bytes.", options.body_bytes_max));
   }
   // A proxy may ignore the body of these, and take it for the next request.
   constexpr std::array<std::string_view, 6> kWithoutBody{"GET", "HEAD", "OPTIONS", "TRACE", "CONNECT", "PRI"};
@@ -50,9 +50,11 @@ std::optional<HttpReply> refusal(const HttpHead& head, std::size_t body_bytes_ma
     return error_reply(400, "bad_request", fmt::format("A {} request must not have a body.", head.method));
   }
   // Browsers show the replies to pages of other sites only if the handler allows it.
-  if (head.may_be_forged && head.method != "GET" && head.method != "HEAD") {
+  if (head.may_be_forged && head.method != "GET" && head.method != "HEAD" &&
+      !is_allowed_origin(head.origin, options.allowed_origins)) {
     return error_reply(403, "web_page",
-                       "A web page may only change something here if you opened it from this server, by IP address.");
+                       "A web page may only change something here if you opened it from this server, by IP address, "
+                       "or if its origin is among the allowed origins of this server.");
   }
   return std::nullopt;
 }
@@ -182,7 +184,7 @@ bool Connection::take_head() {
     return false;
   }
   const auto flaw = read_head(received.substr(0, bytes), head_);
-  auto refused = flaw ? error_reply(400, "bad_request", *flaw) : refusal(head_, options.body_bytes_max);
+  auto refused = flaw ? error_reply(400, "bad_request", *flaw) : refusal(head_, options);
   if (refused) {
     refuse_rest(*refused);
     return false;

@@ -75,7 +75,10 @@ class HeadReader {
     return take(name, trimmed(line));
   }
 
-  void finish() { head_.may_be_forged = may_be_forged(origin_, host_); }
+  void finish() {
+    head_.origin = origin_;
+    head_.may_be_forged = may_be_forged(origin_, host_);
+  }
 
  private:
   std::optional<std::string> take(std::string_view name, std::string_view value) {

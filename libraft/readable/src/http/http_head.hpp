@@ -12,6 +12,7 @@ namespace libraft::readable {
 struct HttpHead {
   std::string method;
   std::string target;            ///< the path and the query, as they were sent
+  std::string origin;            ///< the header Origin; empty if there is none
   std::uint64_t body_bytes = 0;  ///< the Content-Length; the maximum also stands for larger numbers
   bool has_transfer_encoding = false;
   bool has_content_encoding = false;

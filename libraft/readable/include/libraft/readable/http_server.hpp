@@ -2,6 +2,7 @@
 #pragma once
 
 #include <libraft/export.hpp>
+#include <libraft/readable/url.hpp>
 
 #include <chrono>
 #include <cstddef>
@@ -9,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -63,6 +65,17 @@ struct HttpReply {
 /// Pass the headers `Origin` and `Host` of the request, or empty texts if they are missing.
 [[nodiscard]] LIBRAFT_EXPORT bool may_be_forged(std::string_view origin, std::string_view host);
 
+/// Parses a list of origins, such as "https://admin.example.com, http://proxy:8000", for
+/// HttpServerOptions::allowed_origins.
+///
+/// Commas or white space separate the origins. Letter case, a slash at the end and a default port make no difference.
+/// Returns nullopt if an element is not an origin. `why` is then a sentence that names the element.
+[[nodiscard]] LIBRAFT_EXPORT std::optional<std::vector<NodeUrl>> parse_origins(std::string_view list, std::string& why);
+
+/// Returns true if `origin`, the header `Origin` of a request, is one of `allowed`. Such a request is trusted even if
+/// may_be_forged() returns true.
+[[nodiscard]] LIBRAFT_EXPORT bool is_allowed_origin(std::string_view origin, const std::vector<NodeUrl>& allowed);
+
 /// Sends the reply to a request. Call it once, on any thread, now or later. If you destroy all copies of this function
 /// without calling it, the client gets status 500.
 using HttpAnswer = std::function<void(HttpReply)>;
@@ -91,6 +104,9 @@ struct HttpServerOptions {
   std::chrono::milliseconds head_timeout{5000};    ///< the longest time to receive the head of a request
   std::chrono::milliseconds body_timeout{30000};   ///< the longest time to receive a body
   std::chrono::milliseconds write_timeout{10000};  ///< the longest time to send a reply
+  /// Web pages from these origins may send changes, for example through a reverse proxy. Scheme, host and port must be
+  /// those in the address bar of the browser. Make the list with parse_origins(). The server adds no CORS headers.
+  std::vector<NodeUrl> allowed_origins = {};
 };
 
 /// A strict HTTP server with limits.
@@ -102,8 +118,9 @@ struct HttpServerOptions {
 /// ```
 /// It refuses these requests before a handler sees them: malformed heads and queries (400), chunked bodies (411),
 /// compressed bodies (415), too large bodies (413), too large heads (431), unknown paths (404), unsupported methods
-/// (405), and changes that come from a web page of another site (403, see may_be_forged()). If it did not read a
-/// request to its end, it closes the connection after the reply.
+/// (405), and changes that come from a web page of another site (403, see may_be_forged() and
+/// HttpServerOptions::allowed_origins). If it did not read a request to its end, it closes the connection after the
+/// reply.
 ///
 /// **Threads.** Connections and non-blocking handlers run on the threads that all nodes of the process share. Each
 /// blocking handler needs another thread while it runs. Call route() before start(). Do not call start() and stop() at
