@@ -37,6 +37,8 @@ constexpr std::array kVariables{
     Variable{"KV_CLUSTER", "the members' names", "name of the cluster; nodes of different clusters refuse each other"},
     Variable{"KV_ADVERTISE", "http://localhost:<KVSTORE_PORT>",
              "URL where clients reach this node; required if KV_BIND is 0.0.0.0 or ::"},
+    Variable{"KV_ALLOWED_ORIGINS", "none",
+             "origins of web pages that may write, separated by commas: https://kv.example.com"},
     Variable{"KV_REQUEST_TIMEOUT_MS", "3000", "longest time that a client's request waits, in milliseconds"},
     Variable{"KV_LOG_LEVEL", "info", "debug, info, warning or error"},
     Variable{"KV_ELECTION_TIMEOUT_MS", "1000",

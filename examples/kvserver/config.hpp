@@ -4,6 +4,7 @@
 #include <libraft/configuration.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/options.hpp>
+#include <libraft/readable/url.hpp>
 #include <libraft/transport/tcp_transport.hpp>
 #include <libraft/types.hpp>
 
@@ -63,6 +64,7 @@ struct Config {
   std::chrono::milliseconds election_timeout{1000};
   std::chrono::milliseconds heartbeat{100};
   libraft::LogLevel log_level = libraft::LogLevel::info;
+  std::vector<libraft::readable::NodeUrl> allowed_origins;  ///< KV_ALLOWED_ORIGINS
 
   /// RAFT_DATA_DIR/<NODE_ID>.
   [[nodiscard]] std::filesystem::path folder() const { return data_dir / node_id; }

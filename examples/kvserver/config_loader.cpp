@@ -1,6 +1,7 @@
 // Reads and checks the environment variables.
 #include "config.hpp"
 
+#include <libraft/readable/http_server.hpp>
 #include <libraft/readable/json.hpp>
 #include <libraft/readable/url.hpp>
 
@@ -76,8 +77,8 @@ class Loader {
   explicit Loader(const Environment& environment) : environment_(environment) {}
 
   std::variant<Config, ConfigError> load() {
-    const bool is_right =
-        load_ports() && load_name() && load_addresses() && load_adapters() && load_members() && load_rest();
+    const bool is_right = load_ports() && load_name() && load_addresses() && load_adapters() && load_members() &&
+                          load_origins() && load_rest();
     if (!is_right) return ConfigError{std::move(sentence_)};
     return std::move(config_);
   }
@@ -96,6 +97,7 @@ class Loader {
   bool load_adapters();
   bool check_tcp_port(const char* variable, std::uint16_t raft_port);
   bool load_tls();
+  bool load_origins();
   bool load_rest();
   bool load_peer_list(const char*& variable, std::vector<NodeUrl>& urls);
   bool parse_peers(const char* variable, const std::string& list, std::vector<NodeUrl>& urls);
@@ -405,6 +407,14 @@ bool Loader::load_tls() {
   }
   if (!config_.is_tcp) return fail("KV_TLS_CERT: the nodes do not use TLS over http. Set KV_TRANSPORT=tcp.");
   config_.tls = libraft::TlsFiles{*certificate, *key, *ca};
+  return true;
+}
+
+bool Loader::load_origins() {
+  std::string why;
+  auto origins = libraft::readable::parse_origins(text("KV_ALLOWED_ORIGINS").value_or(""), why);
+  if (!origins) return fail("KV_ALLOWED_ORIGINS: " + why);
+  config_.allowed_origins = *std::move(origins);
   return true;
 }
 

@@ -236,7 +236,9 @@ std::unique_ptr<libraft::Transport> Server::make_transport() const {
 }
 
 std::optional<StartRefused> Server::create_node(std::unique_ptr<libraft::Storage> storage, libraft::ClusterId cluster) {
-  raft_server_ = std::make_unique<HttpServer>(libraft::http_transport_server(config_.bind, config_.raft_port));
+  auto raft_port = libraft::http_transport_server(config_.bind, config_.raft_port);
+  raft_port.allowed_origins = config_.allowed_origins;
+  raft_server_ = std::make_unique<HttpServer>(std::move(raft_port));
   libraft::Components components;
   components.transport = with_demo_commands(make_transport());
   transport_ = components.transport.get();
@@ -270,6 +272,7 @@ std::optional<StartRefused> Server::open_ports() {
   libraft::readable::HttpServerOptions options;
   options.address = config_.bind;
   options.port = config_.client_port;
+  options.allowed_origins = config_.allowed_origins;
   client_server_ = std::make_unique<HttpServer>(options);
   api_->install(*client_server_);
   if (auto refused = open_port(*client_server_, config_.client_port_variable, config_.client_port)) return refused;
@@ -335,6 +338,7 @@ int check_config(const Config& config) {
              config.tls ? " with TLS" : "");
   fmt::print("folder    {}, {}\n", config.folder().string(), config.is_wal ? "wal" : "json");
   fmt::print("snapshot  every {} entries, less often if the data are large\n", config.snapshot_threshold);
+  for (const auto& origin : config.allowed_origins) fmt::print("origin    {} may write\n", origin.text());
   for (const std::string& warning : warnings_of(config)) fmt::print("warning   {}\n", warning);
   return 0;
 }

@@ -50,6 +50,7 @@ wrong "an unknown storage" KV_STORAGE KV_STORAGE=xml
 wrong "an unknown transport" KV_TRANSPORT KV_TRANSPORT=udp
 wrong "a certificate without a key" KV_TLS_KEY KV_TRANSPORT=tcp KV_TLS_CERT=n1.pem
 wrong "TLS over http" KV_TRANSPORT KV_TLS_CERT=n1.pem KV_TLS_KEY=n1.key KV_TLS_CA=ca.pem
+wrong "an origin without a scheme" KV_ALLOWED_ORIGINS KV_ALLOWED_ORIGINS=kv.example.com
 wrong "tcp to other machines without TLS" KV_ALLOW_INSECURE KV_TRANSPORT=tcp KV_BIND=192.0.2.1
 wrong "no room for the TCP port" KV_TRANSPORT KV_TRANSPORT=tcp KVSTORE_PORT=8081 RAFT_PORT=65000
 wrong "an address that is none" KV_BIND KV_BIND=everywhere
@@ -150,7 +151,7 @@ given=()
 run_server --help
 expect_equal "--help: exit status" "$EXIT" 0
 for variable in KVSTORE_PORT PORT RAFT_PORT NODE_ID PEERS RAFT_NODES KV_JOIN PEER_IDS RAFT_DATA_DIR RAFT_SNAPSHOT_THRESHOLD \
-  KV_STORAGE KV_TRANSPORT KV_TLS_CERT KV_TLS_KEY KV_TLS_CA KV_ALLOW_INSECURE KV_BIND KV_CLUSTER KV_ADVERTISE KV_REQUEST_TIMEOUT_MS KV_LOG_LEVEL KV_ELECTION_TIMEOUT_MS KV_HEARTBEAT_MS; do
+  KV_STORAGE KV_TRANSPORT KV_TLS_CERT KV_TLS_KEY KV_TLS_CA KV_ALLOW_INSECURE KV_BIND KV_CLUSTER KV_ADVERTISE KV_ALLOWED_ORIGINS KV_REQUEST_TIMEOUT_MS KV_LOG_LEVEL KV_ELECTION_TIMEOUT_MS KV_HEARTBEAT_MS; do
   expect_contains "--help" "$OUT" "$variable"
 done
 # has_default VARIABLE DEFAULT: the line after the one of the variable contains the default.

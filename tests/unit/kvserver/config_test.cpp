@@ -325,6 +325,16 @@ TEST_CASE("every variable is described once, with its default") {
     CHECK_FALSE(variable.default_value.empty());
     CHECK_FALSE(variable.meaning.empty());
   }
-  CHECK(seen.size() == 23);
+  CHECK(seen.size() == 24);
   for (const auto& [name, count] : seen) CHECK(count == 1);
+}
+
+TEST_CASE("KV_ALLOWED_ORIGINS is a list of origins, and a wrong one is refused by name") {
+  using libraft::readable::NodeUrl;
+  CHECK(config_of({}).allowed_origins.empty());
+  CHECK(config_of({{"KV_ALLOWED_ORIGINS", "https://KV.example/, http://proxy:8000,"}}).allowed_origins ==
+        std::vector<NodeUrl>{{"https", "kv.example", 443}, {"http", "proxy", 8000}});
+  CHECK(error_of({{"KV_ALLOWED_ORIGINS", "https://a.example,kv.example"}}) ==
+        "KV_ALLOWED_ORIGINS: \"kv.example\" is not a URL. Write each origin as https://host[:port] or "
+        "http://host[:port].");
 }
