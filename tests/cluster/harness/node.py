@@ -1,0 +1,192 @@
+"""One kvserver: its settings, its process and its HTTP endpoints."""
+
+import http.client
+import json
+import os
+import shutil
+import signal
+import subprocess
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlencode
+
+from .addresses import Address
+from .waiting import TIMEOUT_S, wait_until
+
+# Nodes inherit nothing else, so that a KV_STORAGE or PEERS in the developer's shell cannot change a test.
+INHERITED_VARIABLES = ("PATH", "LD_LIBRARY_PATH", "ASAN_OPTIONS", "UBSAN_OPTIONS", "TSAN_OPTIONS")
+REQUEST_TIMEOUT_S = 10.0
+
+
+@dataclass(frozen=True)
+class Reply:
+    status: int  # 0 if no answer arrived; `text` then has the reason
+    text: str
+    was_sent: bool = True  # false if the connection was refused
+
+    @property
+    def json(self) -> Any:
+        return json.loads(self.text)
+
+
+@dataclass(eq=False)
+class Node:
+    """A test may change the public fields while the node is down. They take effect at the next start."""
+
+    name: str
+    address: Address = field(repr=False)
+    binary: Path = field(repr=False)
+    data_root: Path = field(repr=False)  # RAFT_DATA_DIR
+    log_file: Path = field(repr=False)
+    env: dict[str, str] = field(repr=False)  # overrides the variables that follow from the other fields
+    wrapper: list[str] = field(default_factory=list, repr=False)  # a command that execs the kvserver, such as prlimit
+    is_paused: bool = field(default=False, init=False, repr=False)
+    _process: subprocess.Popen[bytes] | None = field(default=None, init=False, repr=False)
+    _log_offset: int = field(default=0, init=False, repr=False)
+
+    @property
+    def url(self) -> str:
+        return f"http://{self.address.host}:{self.address.client_port}"
+
+    @property
+    def raft_url(self) -> str:
+        return f"http://{self.address.host}:{self.address.raft_port}"
+
+    @property
+    def folder(self) -> Path:
+        return self.data_root / self.name
+
+    @property
+    def is_running(self) -> bool:
+        return self._process is not None and self._process.poll() is None
+
+    @property
+    def unclaimed_exit(self) -> int | None:
+        """The exit status of a process that has ended although no test waited for that."""
+        return None if self._process is None else self._process.poll()
+
+    def start(self) -> None:
+        """Starts the process and waits until it answers. Fails if the process ends instead."""
+        self.spawn()
+        self.wait_up()
+
+    def spawn(self) -> None:
+        """Starts the process without waiting. The process is killed when the calling thread ends."""
+        assert self._process is None, f"{self.name} was started before: call stop, kill or wait_exit first"
+        with self.log_file.open("ab", buffering=0) as log:
+            log.write(f"--- start of {self.binary}\n".encode())
+            self._log_offset = log.tell()
+            self._process = subprocess.Popen(
+                self._command(), env=self._environment(), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def run(self, *arguments: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
+        """Runs the kvserver with the settings of this node until it exits, such as for --recover."""
+        return subprocess.run([*self._command(), *arguments], env=self._environment(), input=stdin,
+                              capture_output=True, text=True, timeout=TIMEOUT_S)
+
+    def wait_up(self) -> None:
+        def answers() -> bool:
+            assert self.is_running, f"{self.name} exited with status {self.unclaimed_exit}:\n{self.log()}"
+            return bool(self.status())
+
+        wait_until(answers, f"{self.name} answers")
+
+    def stop(self) -> None:
+        """Sends SIGTERM and expects a clean exit."""
+        self.send_signal(signal.SIGTERM)
+        status = self.wait_exit()
+        assert status == 0, f"{self.name} exited with status {status} after SIGTERM"
+
+    def kill(self) -> None:
+        """Sends SIGKILL and waits for the exit. Does nothing if the node is down."""
+        if self._process is not None:
+            self._process.kill()
+            self.wait_exit()
+
+    def wait_exit(self) -> int:
+        """Waits until the process ends, and returns its exit status."""
+        assert self._process is not None, f"{self.name} was not started"
+        status = self._process.wait(TIMEOUT_S)
+        self._process = None
+        self.is_paused = False
+        return status
+
+    def pause(self) -> None:
+        self.send_signal(signal.SIGSTOP)
+        assert self._process is not None
+        os.waitid(os.P_PID, self._process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        self.is_paused = True
+
+    def resume(self) -> None:
+        self.send_signal(signal.SIGCONT)
+        self.is_paused = False
+
+    def send_signal(self, number: signal.Signals) -> None:
+        assert self._process is not None and self.is_running, f"{self.name} does not run"
+        self._process.send_signal(number)
+
+    def wipe(self) -> None:
+        shutil.rmtree(self.folder)
+
+    def files(self) -> dict[str, bytes]:
+        """Returns the content of the data folder by relative path."""
+        return {str(path.relative_to(self.folder)): path.read_bytes()
+                for path in self.folder.rglob("*") if path.is_file()}
+
+    def log(self) -> str:
+        """Returns the log since the latest start."""
+        return self.log_file.read_bytes()[self._log_offset:].decode(errors="replace")
+
+    def status(self) -> dict[str, Any]:
+        """Returns /raft/status, or an empty dictionary if the node does not answer with 200."""
+        reply = self.admin("GET", "/raft/status")
+        return dict(reply.json) if reply.status == 200 else {}
+
+    def put(self, key: str, value: str) -> Reply:
+        return self.request("PUT", "/set", {"key": key, "value": value})
+
+    def get(self, key: str, consistency: str = "local") -> Reply:
+        return self.request("GET", "/get?" + urlencode({"key": key, "consistency": consistency}))
+
+    def read(self, key: str, consistency: str = "local") -> str | None:
+        """Returns the value, or None if the key does not exist. Fails on any other answer."""
+        reply = self.get(key, consistency)
+        assert reply.status in (200, 404), f"{self.name} cannot read {key}: {reply}"
+        return str(reply.json["value"]) if reply.status == 200 else None
+
+    def request(self, method: str, path: str, body: object = None, headers: dict[str, str] | None = None) -> Reply:
+        """Sends one request to the client port. A body is sent as it is if it is bytes, and otherwise as JSON."""
+        return self._exchange(self.address.client_port, method, path, body, headers or {})
+
+    def admin(self, method: str, path: str, body: object = None, headers: dict[str, str] | None = None) -> Reply:
+        """Sends one request to the Raft port."""
+        return self._exchange(self.address.raft_port, method, path, body, headers or {})
+
+    def _exchange(self, port: int, method: str, path: str, body: object, headers: dict[str, str]) -> Reply:
+        content = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
+        connection = http.client.HTTPConnection(self.address.host, port, timeout=REQUEST_TIMEOUT_S)
+        try:
+            connection.request(method, path, content, headers)
+            response = connection.getresponse()
+            return Reply(response.status, response.read().decode(errors="replace"))
+        except (OSError, http.client.HTTPException) as error:
+            return Reply(0, repr(error), was_sent=not isinstance(error, ConnectionRefusedError))
+        finally:
+            connection.close()
+
+    def _command(self) -> list[str]:
+        # The parent-death signal ends the node even if ctest kills pytest after a timeout.
+        return ["setpriv", "--pdeathsig", "KILL", *self.wrapper, str(self.binary)]
+
+    def _environment(self) -> dict[str, str]:
+        return {
+            **{name: os.environ[name] for name in INHERITED_VARIABLES if name in os.environ},
+            "NODE_ID": self.name,
+            "KV_BIND": self.address.host,
+            "KVSTORE_PORT": str(self.address.client_port),
+            "RAFT_PORT": str(self.address.raft_port),
+            "KV_ADVERTISE": self.url,
+            "RAFT_DATA_DIR": str(self.data_root),
+            **self.env,
+        }
