@@ -5,7 +5,7 @@
 # Usage: scripts/chaos.sh [--rounds N] [--writers N] [--seed S] [--binary FILE] [--keep FOLDER]
 #   --rounds N     default 30
 #   --writers N    the number of clients; default 4
-#   --seed S       repeat the faults of an earlier run, which printed this number
+#   --seed S       repeat the faults of an earlier run, which printed this number; default: the variable SEED, or a new one
 #   --binary FILE  the kvserver to run; default: the variable KVSERVER, or a release build
 #   --keep FOLDER  save the history and the final data of the nodes there
 #
@@ -30,7 +30,7 @@ set -u
 
 rounds=30
 writers=4
-seed=$((SRANDOM % 100000))
+seed=${SEED:-$((SRANDOM % 100000))}
 keep=
 while [ $# -gt 0 ]; do
   case "$1" in
@@ -120,7 +120,7 @@ round_is_served() { [ $(($(count_acknowledged) - before)) -ge 50 ]; }
 start_cluster 3
 note "chaos: $rounds rounds, $writers writers, seed $seed, nodes on $cluster_address with ${KV_STORAGE:-json} and ${KV_TRANSPORT:-http}"
 lead=$(clock_lead)
-start_writers "$writers"
+start_writers "$writers" "$seed"
 wait_until 30 has_acknowledged_writes || fail "no write was acknowledged before the first round"
 
 RANDOM=$seed

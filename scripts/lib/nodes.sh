@@ -21,15 +21,16 @@ node_log() { echo "$cluster_dir/n$1.log"; }
 node_url() { echo "http://${cluster_advertised:-$cluster_address}:$((cluster_kv_base + $1))"; }
 node_raft_url() { echo "http://$cluster_address:$((cluster_raft_base + $1))"; }
 
-# choose_address: sets cluster_address to an address whose ports are free.
+# choose_address: sets cluster_address to an address whose ports are free. It ignores the seed of RANDOM, which tests
+# that run at the same time share.
 choose_address() {
   local attempt i
   for ((attempt = 0; attempt < 50; attempt++)); do
     if [ "$(uname)" = Linux ]; then
-      cluster_address=127.$((1 + RANDOM % 254)).$((RANDOM % 256)).$((1 + RANDOM % 254))
+      cluster_address=127.$((1 + SRANDOM % 254)).$((SRANDOM % 256)).$((1 + SRANDOM % 254))
     else # other systems have one loopback address, so vary the ports
       cluster_address=127.0.0.1
-      cluster_kv_base=$((20000 + RANDOM % 200 * 100))
+      cluster_kv_base=$((20000 + SRANDOM % 200 * 100))
       cluster_raft_base=$((cluster_kv_base + 1000))
     fi
     for ((i = 1; i <= cluster_size; i++)); do

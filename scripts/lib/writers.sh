@@ -9,11 +9,12 @@ writes_per_batch=10
 shared_keys=5
 writer_pids=()
 
-# compose_batch WRITER FIRST-SEQUENCE URL: prints the curl configuration of ten writes and three reads. One write and two
-# reads use keys that all writers share. After each response curl prints a line that begins with "@" for a write or "?"
-# for a read, and a line with its duration.
+# compose_batch WRITER FIRST-SEQUENCE URL SEED: prints the curl configuration of ten writes and three reads. One write and
+# two reads use keys that all writers share. After each response curl prints a line that begins with "@" for a write or
+# "?" for a read, and a line with its duration.
 compose_batch() {
   local writer=$1 sequence key value position=0
+  RANDOM=$(($4 * 1000003 + $2))
   for ((sequence = $2; sequence < $2 + writes_per_batch; sequence++)); do
     key=$writer-$sequence
     [ $((sequence % 10)) -ne 0 ] || key=shared-$((sequence / 10 % shared_keys + 1))
@@ -37,7 +38,8 @@ compose_batch() {
 
 # A read does not end the batch if it fails, because the key may be absent, and the node too.
 compose_read() { # writer, key
-  printf 'next\nurl = "%s/get?key=%s&consistency=linearizable"\n' "$(node_url $((RANDOM % cluster_size + 1)))" "$2"
+  local node=$((RANDOM % cluster_size + 1))
+  printf 'next\nurl = "%s/get?key=%s&consistency=linearizable"\n' "$(node_url "$node")" "$2"
   printf 'write-out = "\\n? %s %s %%{http_code} %%{exitcode}\\n= %%{time_total}\\n"\n' "$1" "$2"
   printf 'max-time = 1\nnoproxy = "*"\n'
 }
@@ -115,13 +117,13 @@ look_for_leader() {
 }
 
 run_writer() {
-  local writer=$1 sequence=0 target='' batch answers status written begin
+  local writer=$1 sequence=0 target='' batch answers status written begin seed=$2
   while [ ! -e "$scratch/stop" ] && kill -0 "$$" 2>/dev/null; do # also ends if the script was killed
     if [ -z "$target" ]; then
       target=$(look_for_leader)
       [ -n "$target" ] || { sleep 0.1 && continue; }
     fi
-    batch=$(compose_batch "$writer" $((sequence + 1)) "$target")
+    batch=$(compose_batch "$writer" $((sequence + 1)) "$target" "$seed")
     begin=$(microseconds)
     answers=$(curl -s --fail-early -K - 2>/dev/null <<<"$batch")
     status=$?
@@ -136,7 +138,7 @@ run_writer() {
   echo "end $writer $sequence" >>"$scratch/history.$writer"
 }
 
-start_writers() {
+start_writers() { # count, optionally a seed
   local n
   on_exit end_writers
   for ((n = 1; n <= $1; n++)); do
@@ -144,7 +146,7 @@ start_writers() {
     : >"$scratch/operations.w$n"
     (
       trap - EXIT
-      run_writer "w$n"
+      run_writer "w$n" $((${2:-${SEED:-1}} + n))
     ) </dev/null &
     writer_pids+=($!)
   done

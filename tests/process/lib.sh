@@ -10,6 +10,9 @@ set -u
 # shellcheck source=scripts/lib/build.sh
 . "$project_root/scripts/lib/build.sh"
 
+# Random faults follow this seed. A subshell reseeds RANDOM, so draw in the main shell, or seed the subshell too.
+export SEED=${SEED:-1}
+
 begin_test() { # NAME
   need_programs curl jq awk
   ensure_kvserver

@@ -64,12 +64,13 @@ for i in 1 2 3; do
   expect_status "the move of n$i behind the proxy" 200
 done
 
-RANDOM=${SEED:=$((SRANDOM % 100000))}
+RANDOM=$SEED
 note "seed $SEED"
 start_writers 4
 wait_until 30 has_acknowledged_writes || fail "no write was acknowledged before the first partition"
 for ((round = 1; round <= ${ROUNDS:-12}; round++)); do
-  mapfile -t links < <(random_links)
+  random_links >"$scratch/links"
+  mapfile -t links <"$scratch/links"
   break_links "${links[@]}"
   sleep "$((RANDOM % 3)).$((RANDOM % 10))"
   [ $((RANDOM % 3)) -eq 0 ] || break_links

@@ -25,6 +25,8 @@ has_voters() { # node, number
   [ "$(voters)" = "$2" ]
 }
 
+RANDOM=$SEED
+note "seed $SEED"
 for ((round = 1; round <= ${1:-1}; round++)); do
   size=$((RANDOM % 2 * 2 + 3))
   start_cluster "$size"
@@ -38,7 +40,11 @@ for ((round = 1; round <= ${1:-1}; round++)); do
   for ((i = 1; i <= size; i++)); do
     ! node_is_running "$i" || node_kill "$i"
   done
-  mapfile -t order < <(seq "$size" | shuf)
+  order=()
+  for ((i = 1; i <= size; i++)); do
+    place=$((RANDOM % i))
+    order=("${order[@]:0:place}" "$i" "${order[@]:place}")
+  done
   survivors=("${order[@]:0:size / 2}")
   for i in "${order[@]:size / 2}"; do
     rm -rf "$(node_dir "$i")"

@@ -9,7 +9,7 @@ set -u
 catch_exit
 make_scratch storage-crash
 program=$1 kind=$2 rounds=$3
-seed=$((RANDOM * 32768 + RANDOM))
+seed=$SEED
 note "seed $seed"
 
 if [ "$kind" = kills ]; then
