@@ -17,6 +17,9 @@ function(libraft_test_options name)
   set_target_properties(${name} PROPERTIES CXX_EXTENSIONS OFF)
   libraft_warnings(${name})
   target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)  # -O3 would only make the build slower
+  if(LIBRAFT_SANITIZE)
+    target_compile_options(${name} PRIVATE -O0)  # halves the time to compile a test; the library stays optimised
+  endif()
 endfunction()
 
 # Most of the time to compile a test goes into Catch2, so all programs share one precompiled header with it.
@@ -92,6 +95,6 @@ endif()
 if(TARGET raftctl_lib)
   libraft_test(unit_raftctl DIR unit/raftctl LABELS unit LIBRARIES raftctl_lib libraft_admin)
 endif()
-foreach(part IN ITEMS fuzz process cluster install house docs)
+foreach(part IN ITEMS fuzz process cluster compatibility install house docs)
   add_subdirectory(${part})
 endforeach()

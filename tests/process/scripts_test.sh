@@ -131,7 +131,7 @@ done
 
 note "- every script explains itself"
 for script in setup run-cluster run-node watch-leader demo kill-leader-test validate chaos fuzz measure mutants test \
-  docs other-release; do
+  docs other-release old-release python; do
   output=$(bash "$scripts/$script.sh" --help 2>&1) || fail "$script.sh --help: $output"
   expect_contains "$script.sh --help" "$output" "Usage: scripts/$script.sh"
   ! grep -q '^shellcheck\|^#' <<<"$output" || fail "$script.sh --help shows what is not for users: $output"
