@@ -1,5 +1,6 @@
 """A group of kvserver nodes on loopback addresses."""
 
+import os
 import re
 from collections.abc import Sequence
 from pathlib import Path
@@ -7,6 +8,7 @@ from pathlib import Path
 from .addresses import AddressBlock
 from .node import Node
 from .waiting import wait_until
+from .workload import Workload
 
 STORAGES = ("json", "wal")
 TRANSPORTS = ("http", "tcp")
@@ -106,6 +108,15 @@ class Cluster:
             return len(terms) == len(indexes) == 1 and any(status.get("state") == "leader" for status in statuses)
 
         wait_until(has_converged, "the nodes have applied the same log")
+
+    def workload(self, among: Sequence[Node] | None = None) -> Workload:
+        """Returns clients for a `with` block. They use these nodes, by default all that exist now."""
+        return Workload(among or self.nodes, seed=int(os.environ.get("SEED") or 1))
+
+    def check(self, workload: Workload, among: Sequence[Node] | None = None) -> None:
+        """Checks after a workload that no node lacks an acknowledged write, and that the history is linearizable."""
+        self.wait_converged(among)
+        workload.check(among or self.awake(), self._binary.with_name("raft_linearizability"), self.folder / "history")
 
     def problems(self) -> list[str]:
         """Lists the exits that the test did not wait for, and the reports of sanitizers."""
