@@ -2,7 +2,7 @@
 # Installs the packages that libraft needs, on Debian and Ubuntu. On other systems it lists what is missing.
 #
 # Usage: scripts/setup.sh [--run] [--check]
-#   (no option)  everything: building, testing, sanitizers, documentation
+#   (no option)  everything: building, testing, sanitizers, linters, documentation
 #   --run        only what building and running the kvserver needs
 #   --check      install nothing; list what is missing and exit with 1
 #
@@ -14,12 +14,14 @@ set -euo pipefail
 packages=(g++ cmake ninja-build ccache pkg-config libasio-dev libcpp-httplib-dev rapidjson-dev libfmt-dev
   libspdlog-dev libcli11-dev libxxhash-dev libssl-dev dpkg-dev curl jq procps ca-certificates)
 test_packages=(git catch2 libbenchmark-dev libsqlite3-dev clang llvm clang-format doxygen doxygen-awesome-css shellcheck
-  python3 python3-pytest iproute2 mount debootstrap systemd-container chromium chromium-driver fish groff-base zsh)
+  clang-tidy python3 python3-pytest flake8 mypy iproute2 mount debootstrap systemd-container chromium chromium-driver fish
+  groff-base zsh)
 
 # On systems without apt: the programs and headers of these packages.
 programs=(c++ cmake ninja pkg-config curl jq)
 headers=(asio.hpp httplib.h rapidjson/reader.h fmt/format.h spdlog/spdlog.h CLI/CLI.hpp xxhash.h openssl/ssl.h)
-test_programs=(git ccache clang++ clang-format doxygen shellcheck python3 chromium chromedriver fish groff zsh)
+test_programs=(git ccache clang++ clang-format clang-tidy doxygen shellcheck python3 pytest flake8 mypy ip setpriv
+  chromium chromedriver fish groff zsh)
 test_headers=(catch2 benchmark/benchmark.h)
 
 check_only=false
