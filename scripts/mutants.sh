@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # Shows that the tests find deliberate bugs ("mutants"). Each one is applied to a copy of the sources.
 #
-# Usage: scripts/mutants.sh [ID... | all | --rotate HASH N]
+# Usage: scripts/mutants.sh [ID... | all]
 #   ID               the mutants to run, for example mP9; default: all
-#   --rotate HASH N  N mutants, chosen by a commit hash
 #   --killer NAME    run this test program instead of the one that the patch names
 #   --killer-only    do not look for another killer if the named one misses the bug
 #   --check          only check that each patch is complete and still applies
@@ -24,7 +23,7 @@ work=$project_root/build/mutants
 jobs=${LIBRAFT_JOBS:-$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2)}
 tree=$work/tree
 ladder=(paper unit_core unit_codec unit_node unit_readable unit_kvserver conformance simulation scenario 'explore elected-quick' 'sim 200')
-rotate_hash='' rotate_count=0 only_check=false killer_only=false other_killer=''
+only_check=false killer_only=false other_killer=''
 chosen=()
 
 # header_of PATCH FIELD: prints a field of the text before the diff.
@@ -158,12 +157,7 @@ choose() {
   [ "${#every[@]}" -gt 0 ] || die "there are no patches in $patches"
   twice=$(for patch in "${every[@]}"; do id_of "$patch"; done | sort | uniq -d)
   [ -z "$twice" ] || fail "several mutants share an id: ${twice//$'\n'/ }"
-  if [ -n "$rotate_hash" ]; then
-    local turn=$((16#${rotate_hash:0:6})) i
-    for ((i = 0; i < rotate_count; ++i)); do
-      chosen+=("${every[(turn * rotate_count + i) % ${#every[@]}]}")
-    done
-  elif [ "${#ids[@]}" -eq 0 ] || [ "${ids[*]}" = all ]; then
+  if [ "${#ids[@]}" -eq 0 ] || [ "${ids[*]}" = all ]; then
     chosen=("${every[@]}")
   else
     for id in "${ids[@]}"; do
@@ -180,11 +174,6 @@ choose() {
 ids=()
 while [ $# -gt 0 ]; do
   case "$1" in
-    --rotate)
-      [[ $# -ge 3 && $2 =~ ^[0-9a-fA-F]+$ && $3 =~ ^[1-9][0-9]*$ ]] || die "--rotate needs a hash and a number"
-      rotate_hash=$2 rotate_count=$3
-      shift 2
-      ;;
     --check) only_check=true ;;
     --killer)
       [ $# -ge 2 ] || die "--killer needs a value such as those in the patches"

@@ -1,16 +1,17 @@
 #!/usr/bin/env bash
 # Builds everything and runs the tests.
 #
-# Usage: scripts/test.sh [--quick | --full] [--stage NAME]...
-#   (no option)   the tests, with the slow kinds in turn; must pass before each change; up to half an hour on two cores
-#   --quick       a g++ build and the tests that need neither sanitizers nor processes
-#   --full        longer searches, all mutants and fuzzers, packages, and the other Debian release; more than an hour
+# Usage: scripts/test.sh [--quick | --ci | --full] [--stage NAME]...
+#   (no option)   a release build, its tests, and short searches; must pass before each change; 20 minutes on two cores
+#   --quick       a release build and the tests that need no processes
+#   --ci          the default run, then the linters and both sanitizers; 45 minutes
+#   --full        all that with a fresh seed, long searches, mutants, fuzzers, upgrades from 0.1.0, packages, and the other
+#                 Debian release; hours
 #   --stage NAME  only this stage, with the programs that are already built; can be repeated
 #   --list        list the stages
 #
-# Without --full, the slow stages take turns, and some run a part of their work. The current commit decides which part,
-# so that a run can be repeated and different commits cover all of it. The searches come last, and are shorter on a slow
-# machine. Logs are in build/logs/.
+# Without --full, each run does the same work with the same seeds. The variable SEED repeats the seed that a full run
+# printed. The last line counts the tests. Logs are in build/logs/.
 #
 # shellcheck disable=SC2317  # stages are called by name
 set -uo pipefail
@@ -18,19 +19,18 @@ set -uo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 cd "$project_root" || exit 1
 
-all_stages=(setup build-release test-release build-asan build-tsan docs test-asan test-tsan process-sanitized simulate
-  explore mutants fuzz)
 quick_stages=(setup build-release test-release)
-full_stages=("${all_stages[@]}" combinations packages other-release)
-process_stages=(A1 A2 B1 B2 C1 C2 D1 E1 F1 F2 G1 H1 P1 P2 P3 S1)
+default_stages=("${quick_stages[@]}" docs simulate explore)
+ci_stages=("${default_stages[@]}" lint build-asan test-asan build-tsan test-tsan process-sanitized)
+full_stages=("${ci_stages[@]}" combinations build-old old-programs upgrade mutants fuzz packages other-release)
 combinations=("json http" "wal tcp" "json tcp" "wal http") # of KV_STORAGE and KV_TRANSPORT
 stages=()
 mode=default
-takes_turns=false
 
 while [ $# -gt 0 ]; do
   case "$1" in
     --quick) mode=quick ;;
+    --ci) mode=ci ;;
     --full) mode=full ;;
     --stage)
       [[ $# -gt 1 && " ${full_stages[*]} " == *" $2 "* ]] || die "--stage needs one of these names: ${full_stages[*]}"
@@ -52,12 +52,13 @@ done
 if [ "${#stages[@]}" -eq 0 ]; then
   case "$mode" in
     quick) stages=("${quick_stages[@]}") ;;
-    default) stages=("${all_stages[@]}") takes_turns=true ;;
+    default) stages=("${default_stages[@]}") ;;
+    ci) stages=("${ci_stages[@]}") ;;
     full) stages=("${full_stages[@]}") ;;
   esac
 fi
 
-jobs=$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2)
+jobs=${LIBRAFT_JOBS:-$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2)}
 logs=$project_root/build/logs
 mkdir -p "$logs"
 # All builds, including the one in build/mutants, share one compiler cache. In depend mode ccache compares the headers
@@ -68,14 +69,16 @@ export CTEST_OUTPUT_ON_FAILURE=1
 export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_leaks=1:abort_on_error=0}
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
 export TSAN_OPTIONS=${TSAN_OPTIONS:-suppressions=$project_root/cmake/tsan.supp:halt_on_error=1}
+unset KV_STORAGE KV_TRANSPORT # each stage chooses them
 
-# The commit decides which part of their work the stages do.
-commit=0 turn=0
-choose_turn() {
-  commit=$(git rev-parse HEAD 2>/dev/null || echo 0)
-  turn=$((16#${commit:0:6}))
-}
-choose_turn
+if [ "$mode" = full ]; then
+  SEED=${SEED:-$((SRANDOM % 1000000))}
+  [[ $SEED =~ ^(0|[1-9][0-9]{0,8})$ ]] || die "SEED must be a whole number with at most nine digits"
+  echo "seed $SEED. Repeat a stage with: SEED=$SEED scripts/test.sh --full --stage NAME"
+else
+  SEED=1
+fi
+export SEED
 
 results=() # "name|seconds|outcome"
 outcome_of() {
@@ -85,46 +88,22 @@ outcome_of() {
   done
 }
 
-# is_due STAGE: without --full, the slow stages take turns.
-is_due() {
-  [ "$takes_turns" = true ] || return 0
-  case "$1" in
-    build-asan | test-asan | mutants) [ $((turn % 2)) -eq 0 ] ;;
-    build-tsan | test-tsan | explore | fuzz) [ $((turn % 2)) -eq 1 ] ;;
-  esac
-}
-
-# minutes_left: how much time the searches have. Together with them, the run takes up to 25 minutes.
-minutes_left() { [ "$takes_turns" = true ] && echo $(((25 * 60 - SECONDS) / 60)) || echo 25; }
-
-# has_time STAGE: searches begin only if there is time for them.
-has_time() { [[ ! "$1" =~ ^(simulate|explore|mutants|fuzz)$ ]] || [ "$(minutes_left)" -ge 3 ]; }
-
 # builds_for STAGE: the stages that build what it tests. If one of them failed in this run, the stage fails as well.
 builds_for() {
   case "$1" in
-    test-release | simulate | explore | mutants | combinations) echo build-release ;;
+    test-release | simulate | explore | mutants | combinations | old-programs) echo build-release ;;
     test-asan | fuzz) echo build-asan ;;
     test-tsan) echo build-tsan ;;
     process-sanitized) echo "build-asan build-tsan" ;;
+    upgrade) echo "build-release build-old" ;;
   esac
 }
 
 run_stage() {
   local name=$1 begin=$SECONDS outcome=passed need
   echo
-  if ! is_due "$name"; then
-    results+=("$name|0|not for this commit")
-    echo "=== $name: not for this commit, because the slow stages take turns"
-    return
-  fi
-  if ! has_time "$name"; then
-    results+=("$name|0|not run, because this machine is too slow")
-    echo "=== $name: not run, because this machine is too slow"
-    return
-  fi
   echo "=== $name"
-  rm -f "$logs/$name.log"
+  rm -f "$logs/$name.log" "$logs/$name.xml"
   for need in $(builds_for "$name"); do
     if [ "$(outcome_of "$need")" = FAILED ]; then
       echo "not run, because $need failed"
@@ -135,14 +114,13 @@ run_stage() {
     "stage_${name//-/_}" 2>&1 </dev/null | tee "$logs/$name.log"
     [ "${PIPESTATUS[0]}" -eq 0 ] || outcome=FAILED
   fi
-  [ "$name" != setup ] || choose_turn # setup may have installed git
   results+=("$name|$((SECONDS - begin))|$outcome")
   echo "=== $name: $outcome after $((SECONDS - begin)) s"
 }
 
-# use_combination NUMBER: sets the storage and the transport of the kvservers that this stage starts.
+# use_combination "STORAGE TRANSPORT": applies to the kvservers that the scripts of this stage start.
 use_combination() {
-  read -r KV_STORAGE KV_TRANSPORT <<<"${combinations[$1 % ${#combinations[@]}]}"
+  read -r KV_STORAGE KV_TRANSPORT <<<"$1"
   export KV_STORAGE KV_TRANSPORT
   echo "kvservers with KV_STORAGE=$KV_STORAGE and KV_TRANSPORT=$KV_TRANSPORT"
 }
@@ -184,64 +162,54 @@ build_programs() {
   build "$1" "${targets[@]}"
 }
 
-# Each part takes about as long to build as the others.
-asan_parts=('unit_(node|runtime|storage|transport|admin)'
-  'unit_(readable|kvserver|raftctl)|conformance|storage_crash|sample_[a-z_]*'
-  'unit_(core|codec|base|specification|explorer)|paper|scenario|fuzz_[a-z_]*'
-  'unit_(testkit|raft_sim)|simulation|raft_[a-z_]*')
-asan_programs() {
-  if [ "$takes_turns" = true ]; then
-    echo "${asan_parts[turn / 2 % 4]}"
-  else
-    (IFS='|' && echo "${asan_parts[*]}")
-  fi
-}
-stage_build_asan() { build_programs asan "$(asan_programs)"; }
+asan_programs='unit_[a-z_]*|conformance|storage_crash|paper|scenario|simulation|sample_[a-z_]*|fuzz_[a-z_]*|raft_[a-z_]*'
+stage_build_asan() { build_programs asan "$asan_programs"; }
 
 tsan_programs='unit_node|unit_runtime|unit_storage|unit_transport|unit_readable|unit_admin|unit_kvserver'
 stage_build_tsan() { build_programs tsan "$tsan_programs"; }
 
 stage_docs() { bash scripts/docs.sh; }
 
-run_ctest() { # preset, options
-  local preset=$1
-  shift
-  ctest --test-dir "build/$preset" --no-tests=error --timeout 300 "$@"
+stage_lint() { python3 scripts/lint.py; }
+
+run_ctest() { # stage, preset, options
+  local report=$logs/$1.xml preset=$2
+  shift 2
+  ctest --test-dir "build/$preset" -j "$jobs" --no-tests=error --timeout 300 --output-junit "$report" "$@"
 }
 
-# The tests with these programs. Those that run a program once have names such as "fuzz: codec runs its corpus".
+stage_test_release() {
+  case "$mode" in
+    quick) run_ctest test-release release -LE 'process|cluster|install' ;;
+    full) run_ctest test-release release -LE upgrade ;;
+    *) run_ctest test-release release -LE full ;;
+  esac
+}
+
+# Tests that run a whole program have names such as "fuzz: codec runs its corpus".
 stage_test_asan() {
-  local programs tests
-  programs=$(asan_programs)
-  tests="^($programs):"
-  [[ $programs != *sample_* ]] || tests+='|^docs: [a-z_]* runs'
-  [[ $programs != *fuzz_* ]] || tests+='|^fuzz: [a-z_]* runs'
-  [[ $programs != *storage_crash* ]] || tests+='|^process: .* of a storage'
-  [[ $programs != *'|raft_'* ]] || tests+='|^process: raft_'
-  run_ctest asan -j "$jobs" -R "$tests" --progress
+  run_ctest test-asan asan -R "^($asan_programs):|^(docs|fuzz): [a-z_]* runs|^process: (raft_|.* of a storage)"
 }
-stage_test_tsan() { run_ctest tsan -j "$jobs" -R "^($tsan_programs):" --progress; }
+stage_test_tsan() { run_ctest test-tsan tsan -R "^($tsan_programs):"; }
 
-# Real clusters of the kvservers with sanitizers. Without --full, two stages of the validation.
+# Real clusters of the kvservers with sanitizers. Without --full, a killed leader and a snapshot with each storage and
+# each transport.
 stage_process_sanitized() {
-  local chosen preset failed=0 count=${#process_stages[@]} first=$((turn / 2))
+  local preset combination chosen=(H1 S1) failed=0
+  [ "$mode" != full ] || chosen=()
   for preset in asan tsan; do
-    is_due "build-$preset" || continue
-    chosen=("${process_stages[@]}")
-    if [ "$mode" != full ]; then
-      chosen=("${process_stages[first % count]}" "${process_stages[(first + 8) % count]}")
-    fi
-    use_combination $((first / (count / 2)))
-    first=$((first + count / 2))
-    echo "stages ${chosen[*]} with the kvserver of build/$preset"
-    bash scripts/validate.sh --binary "build/$preset/bin/kvserver" "${chosen[@]}" || failed=1
+    for combination in "${combinations[@]:0:2}"; do
+      use_combination "$combination"
+      bash scripts/validate.sh --binary "build/$preset/bin/kvserver" "${chosen[@]}" || failed=1
+    done
   done
   return "$failed"
 }
 
-# Simulated clusters with faults: first the seeds that once failed, then new seeds for each commit.
+# Simulated clusters with faults: first the seeds that once failed, then a range of seeds.
 stage_simulate() {
-  local sim=build/release/bin/raft_sim seed first=$((turn * 1000 + 1)) failed=0
+  local sim=build/release/bin/raft_sim seed first=1 count=200 failed=0
+  [ "$mode" != full ] || first=$((SEED * 10000 + 1)) count=4000
   while read -r seed _; do
     case "$seed" in '' | '#'*) continue ;; esac
     "$sim" --seed "$seed" --no-shrink >"$logs/seed-$seed.log" 2>&1 || {
@@ -250,12 +218,8 @@ stage_simulate() {
     }
     echo "seed $seed (failed once): $(tail -n 1 "$logs/seed-$seed.log")"
   done <tests/simulation/seeds.txt
-  echo "new seeds, starting at $first"
-  if [ "$mode" = full ]; then
-    "$sim" --seeds 4000 --first "$first" --jobs "$jobs" || failed=1
-  else
-    "$sim" --seeds 1000000 --minutes $(($(minutes_left) < 10 ? 1 : 2)) --first "$first" --jobs "$jobs" || failed=1
-  fi
+  echo "$count seeds, starting at $first"
+  "$sim" --seeds "$count" --first "$first" --jobs "$jobs" || failed=1
   echo "disks that lose entries"
   "$sim" --faults disk.lost_entries --seeds 50 --first "$first" --jobs "$jobs" || failed=1
   return "$failed"
@@ -263,10 +227,13 @@ stage_simulate() {
 
 # Every state that small clusters can reach. The search must be complete.
 stage_explore() {
-  local bound bounds=(two-terms-quick elected-quick members-quick) failed=0
-  [ "$mode" != full ] || bounds=(two-terms elected members)
+  local bound bounds=(two-terms-quick elected-quick members-quick) at_once=$jobs failed=0
+  [ "$mode" != full ] || bounds=(two-terms elected members) at_once=1 # these need much memory
+  # shellcheck disable=SC2016  # the inner shell expands these
+  printf '%s\n' "${bounds[@]}" | xargs -P "$at_once" -n 1 \
+    bash -c 'build/release/bin/raft_explore --bound "$1" --minutes 20 >"$0/explore-$1.log" 2>&1' "$logs" || failed=1
   for bound in "${bounds[@]}"; do
-    build/release/bin/raft_explore --bound "$bound" --minutes 20 | tee "$logs/explore-$bound.log" || failed=1
+    cat "$logs/explore-$bound.log"
     [ "$(tail -n 1 "$logs/explore-$bound.log" | jq -r .complete)" = true ] || {
       echo "$bound: the search found a violation or is not complete"
       failed=1
@@ -278,47 +245,28 @@ stage_explore() {
   return "$failed"
 }
 
-# Deliberate bugs that the tests must notice. Without --full, at most four of them.
-stage_mutants() {
-  if [ "$mode" = full ]; then
-    bash scripts/mutants.sh all
-  else
-    local count
-    count=$(($(minutes_left) / 2))
-    bash scripts/mutants.sh --rotate "${commit:0:6}" "$((count < 4 ? count : 4))"
-  fi
-}
+stage_mutants() { bash scripts/mutants.sh all; }
 
-# Without --full, two of the fuzzers.
-stage_fuzz() {
-  local names chosen=() i
-  mapfile -t names < <(bash scripts/fuzz.sh --list)
-  if [ "$mode" = full ]; then
-    chosen=("${names[@]}")
-  else
-    for i in 0 1; do chosen+=("${names[(turn / 2 * 2 + i) % ${#names[@]}]}"); done
-  fi
-  bash scripts/fuzz.sh --seconds "$([ "$mode" = full ] && echo 60 || echo 30)" "${chosen[@]}"
-}
+stage_fuzz() { bash scripts/fuzz.sh --seconds 60; }
 
-stage_test_release() {
-  if [ "$mode" = quick ]; then
-    run_ctest release -j "$jobs" -LE 'process|install' --progress
-  else
-    use_combination "$turn"
-    run_ctest release -j "$jobs" --progress
-  fi
-}
-
-# The process tests above use one combination of storage and transport.
+# The bash tests of test-release use the default storage and transport.
 stage_combinations() {
-  local i failed=0
-  for i in "${!combinations[@]}"; do
-    use_combination "$i"
+  local combination failed=0
+  for combination in "${combinations[@]}"; do
+    use_combination "$combination"
     bash scripts/validate.sh || failed=1
     bash scripts/chaos.sh || failed=1
   done
   return "$failed"
+}
+
+stage_build_old() { bash scripts/old-release.sh kvserver; }
+
+stage_old_programs() { bash scripts/old-release.sh programs --output-junit "$logs/old-programs.xml"; }
+
+stage_upgrade() {
+  OLD_KVSERVER=${OLD_KVSERVER:-$project_root/build/old/source/build/release/bin/kvserver} \
+    run_ctest upgrade release -L upgrade
 }
 
 stage_packages() { bash scripts/package.sh --test; }
@@ -342,23 +290,38 @@ for result in "${results[@]}"; do
   [[ $result != *'|FAILED' ]] || explain_failures "$logs/${result%%|*}.log"
 done
 
-failed=0
+# outcomes_of STAGE OUTCOME: prints "outcome<TAB>test" for each test of the stage. A stage that failed without a failed
+# test counts as one, so that the last line never looks better than the run was.
+outcomes_of() {
+  local tests=''
+  [ ! -e "$logs/$1.xml" ] || tests=$(awk -f scripts/lib/test_outcomes.awk "$logs/$1.xml")
+  [ -z "$tests" ] || printf '%s\n' "$tests"
+  [ "$2" = passed ] || grep -q '^failed' <<<"$tests" || printf 'failed\tthe stage %s\n' "$1"
+}
+
+# count_tests: reads outcomes. A test that ran in several builds counts once, with its worst outcome.
+count_tests() {
+  awk -F '\t' '
+    $1 == "failed" || ($1 == "skipped" && worst[$2] != "failed") || ($1 == "passed" && worst[$2] == "") { worst[$2] = $1 }
+    END {
+      for (test in worst) ++count[worst[test]]
+      printf "%d passed, %d failed, %d skipped\n", count["passed"], count["failed"], count["skipped"]
+    }'
+}
+
+failed=0 outcomes=''
 echo
 echo "stage                 seconds  outcome"
 for result in "${results[@]}"; do
   IFS='|' read -r name seconds outcome <<<"$result"
+  tests=$(outcomes_of "$name" "$outcome")
+  outcomes+=$tests$'\n'
+  [ "$outcome" = passed ] || failed=1
+  [ ! -e "$logs/$name.xml" ] || outcome+=" ($(count_tests <<<"$tests"))"
   printf '%-20s %8d  %s\n' "$name" "$seconds" "$outcome"
-  [[ "$outcome" == passed || "$outcome" == not* ]] || failed=1
 done
 printf '%-20s %8d  %s\n' total "$SECONDS" "$([ "$failed" -eq 0 ] && echo passed || echo FAILED)"
 echo
-for result in "${results[@]}"; do
-  name=${result%%|*}
-  [[ $result != *'|not '* ]] || continue
-  count=$(grep -aE '^[0-9]+% tests passed, ' "$logs/$name.log" 2>/dev/null | tail -n 1)
-  [ -z "$count" ] || printf '%s: %s\n' "$name" "$count"
-done
-# The last line is the count of the main build, exactly as ctest prints it.
-[ -z "$(outcome_of test-release)" ] ||
-  grep -aE '^[0-9]+% tests passed, ' "$logs/test-release.log" 2>/dev/null | tail -n 1
+grep -E '^(failed|skipped)' <<<"$outcomes" | sort -u | sed 's/\t/: /; s/\t/ - /'
+count_tests <<<"$outcomes"
 exit "$failed"
