@@ -153,6 +153,14 @@ class EntryRange {
   [[nodiscard]] bool empty() const { return size_ == 0; }       ///< returns true if there are no entries
   [[nodiscard]] const Entry& front() const { return *begin_; }  ///< returns the first entry; there must be one
   [[nodiscard]] const Entry& back() const { return *back_; }    ///< returns the last entry; there must be one
+  /// Returns the entry at `position`, which must be less than size(). An iterator is faster if there are many blocks.
+  [[nodiscard]] const Entry& operator[](std::size_t position) const {
+    std::span<const Entry> block = begin_.block_;
+    for (auto later = begin_.later_.begin(); position >= block.size(); block = (later++)->view()) {
+      position -= block.size();
+    }
+    return block[position];
+  }
 
  private:
   Iterator begin_;

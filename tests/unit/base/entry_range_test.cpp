@@ -21,6 +21,7 @@ TEST_CASE("a range visits the entries of its blocks in order, without copying th
   const EntryRange range(blocks);
   CHECK(std::vector<Entry>(range.begin(), range.end()) == entries(1, 5));
   CHECK(range.size() == 5);
+  for (std::size_t i = 0; i < range.size(); ++i) CHECK(range[i].id.index == LogIndex{i + 1});
   CHECK(&range.front() == &blocks[1].front());
   CHECK(&range.back() == &blocks[4].back());
   auto at = std::next(range.begin());
@@ -33,6 +34,7 @@ TEST_CASE("a range views a vector") {
   const EntryRange range = vector;
   CHECK(std::vector<Entry>(range.begin(), range.end()) == vector);
   CHECK(range.size() == 3);
+  CHECK(&range[1] == &vector[1]);
   CHECK(&range.back() == &vector.back());
 }
 
