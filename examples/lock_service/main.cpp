@@ -10,6 +10,7 @@
 #include <iostream>
 #include <map>
 #include <sstream>
+#include <stdexcept>
 #include <string>
 #include <thread>
 
@@ -68,6 +69,8 @@ class Locks final : public libraft::StateMachine {
       locks_[name] = lock;
       return "200 " + std::to_string(lock.token);
     }
+    // A newer release may know the verb, and its nodes would then have other locks than this one.
+    if (verb != "expire" && verb != "renew" && verb != "release") throw std::runtime_error("unknown command " + verb);
     std::uint64_t number = 0;
     if (!(words >> number)) return "400 Send: LOCK TOKEN";
     if (verb == "expire") {

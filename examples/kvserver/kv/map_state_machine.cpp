@@ -1,6 +1,7 @@
 #include "kv/map_state_machine.hpp"
 
 #include <limits>
+#include <stdexcept>
 #include <vector>
 
 namespace kvserver {
@@ -8,7 +9,6 @@ namespace {
 
 constexpr std::string_view kMagic = "kvserver-map";
 constexpr std::string_view kFormatVersion = "1";
-constexpr std::string_view kBadCommand = "not a command of this release";
 constexpr std::size_t kChunkBytes = 64u << 10;
 
 using Pair = std::pair<std::string, std::string>;
@@ -66,12 +66,20 @@ std::optional<std::string_view> value_in(std::string_view query_answer) {
 }
 
 void MapStateMachine::apply(libraft::ApplyBatch& batch) {
-  for (libraft::AppliedCommand& command : batch) command.reply(std::string(execute(command.command())));
+  for (libraft::AppliedCommand& command : batch) {
+    const std::string_view reply = execute(command.command());
+    // Other nodes may execute it, so this one would serve other data if it went on.
+    if (reply.empty()) {
+      throw std::runtime_error("entry " + std::to_string(command.id().index.value) +
+                               " is not a command of this release. Upgrade this node, and keep its data");
+    }
+    command.reply(std::string(reply));
+  }
 }
 
 std::string_view MapStateMachine::execute(std::string_view bytes) {
   const auto command = decode(bytes);
-  if (!command) return kBadCommand;
+  if (!command) return {};
   if (const auto* change = std::get_if<SetCommand>(&*command)) {
     set(change->key, change->value);
     return kStoredReply;

@@ -24,7 +24,7 @@
 
 namespace kvserver {
 
-/// The replies to valid commands. The reply to an invalid command is an error message.
+/// The replies to commands.
 inline constexpr std::string_view kStoredReply = "stored";
 inline constexpr std::string_view kDeletedReply = "deleted";
 
@@ -35,8 +35,9 @@ inline constexpr std::string_view kDeletedReply = "deleted";
 /// one pointer for each pair but no keys or values.
 class MapStateMachine final : public libraft::StateMachine {
  public:
+  /// Throws at a command that this release does not understand, which fails the node.
   void apply(libraft::ApplyBatch& batch) override;
-  /// Applies a single command and returns its reply.
+  /// Applies a single command and returns its reply. If it is no command of this release, the reply is empty.
   [[nodiscard]] std::string_view execute(std::string_view command);
 
   [[nodiscard]] std::unique_ptr<libraft::SnapshotTask> begin_snapshot() override;

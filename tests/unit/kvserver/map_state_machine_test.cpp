@@ -60,17 +60,27 @@ TEST_CASE("each command of a batch is applied in order and gets its reply") {
   const auto command = [](std::uint64_t index, const std::string& bytes) {
     return libraft::AppliedCommand({{index}, {1}}, libraft::Bytes(bytes));
   };
-  libraft::ApplyBatch batch(
-      {command(2, encode(SetCommand{"a", "1"})), command(3, encode(SetCommand{"a", "2"})), command(4, "rubbish"),
-       command(5, encode(SetCommand{"b", ""})), command(6, encode(DeleteCommand{"c"}))},
-      {{7}, {1}});
+  libraft::ApplyBatch batch({command(2, encode(SetCommand{"a", "1"})), command(3, encode(SetCommand{"a", "2"})),
+                             command(5, encode(SetCommand{"b", ""})), command(6, encode(DeleteCommand{"c"}))},
+                            {{7}, {1}});
   machine.apply(batch);
   std::vector<std::string> replies;
   for (auto& applied : batch) replies.emplace_back(applied.take_reply().view());
-  CHECK(replies == std::vector<std::string>{"stored", "stored", "not a command of this release", "stored", "deleted"});
+  CHECK(replies == std::vector<std::string>{"stored", "stored", "stored", "deleted"});
   CHECK(machine.find("a") == "2");
   CHECK(machine.find("b") == "");
   CHECK(machine.size() == 2);
+}
+
+TEST_CASE("a command of another release ends the batch with an exception that names its entry") {
+  MapStateMachine machine;
+  libraft::ApplyBatch batch({{{{2}, {1}}, libraft::Bytes(encode(SetCommand{"a", "1"}))},
+                             {{{3}, {1}}, libraft::Bytes("2 set 1 1 a 2")},
+                             {{{4}, {1}}, libraft::Bytes(encode(SetCommand{"a", "3"}))}},
+                            {{4}, {1}});
+  CHECK_THROWS_WITH(machine.apply(batch),
+                    "entry 3 is not a command of this release. Upgrade this node, and keep its data");
+  CHECK(machine.find("a") == "1");
 }
 
 TEST_CASE("a write or a delete changes only its own key") {
