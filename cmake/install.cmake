@@ -41,8 +41,9 @@ endif()
 # The CMake package. It includes FindAsio.cmake, because Debian's Asio has no CMake package.
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/libraftConfig.cmake.in
   ${CMAKE_CURRENT_BINARY_DIR}/libraftConfig.cmake INSTALL_DESTINATION ${config_dir})
+# A program that was written against a release compiles against each later one.
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/libraftConfigVersion.cmake
-  COMPATIBILITY SameMinorVersion)
+  COMPATIBILITY AnyNewerVersion)
 install(FILES
   ${CMAKE_CURRENT_BINARY_DIR}/libraftConfig.cmake
   ${CMAKE_CURRENT_BINARY_DIR}/libraftConfigVersion.cmake
