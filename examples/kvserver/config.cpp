@@ -44,6 +44,7 @@ constexpr std::array kVariables{
     Variable{"KV_ELECTION_TIMEOUT_MS", "1000",
              "time without a leader after which a node starts an election, in milliseconds"},
     Variable{"KV_HEARTBEAT_MS", "100", "time between two heartbeats of a leader, in milliseconds"},
+    Variable{"KV_HOLD_VERSION", "0", "1 keeps the cluster at its version, so that nodes can return to the old release"},
 };
 
 NodeUrl url_of(const Member& node) {
@@ -107,6 +108,7 @@ libraft::NodeOptions Config::node_options() const {
   if (join.empty()) options.bootstrap = members();
   options.core.election_timeout = election_timeout;
   options.core.heartbeat_interval = heartbeat;
+  options.hold_versions = hold_version;
   options.core.command_bytes_max = kCommandBytesMax;
   options.core.snapshot_after_entries = snapshot_threshold;
   // After a snapshot, keep only the entries that a responding follower still needs.

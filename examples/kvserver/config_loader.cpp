@@ -425,12 +425,14 @@ bool Loader::load_rest() {
     return false;
   }
   auto log_level = static_cast<std::size_t>(config_.log_level);
+  std::size_t hold = 0;
   if (!milliseconds("KV_REQUEST_TIMEOUT_MS", config_.request_timeout) ||
       !choice("KV_LOG_LEVEL", {"debug", "info", "warning", "error"}, log_level) ||
       !milliseconds("KV_ELECTION_TIMEOUT_MS", config_.election_timeout) ||
-      !milliseconds("KV_HEARTBEAT_MS", config_.heartbeat)) {
+      !milliseconds("KV_HEARTBEAT_MS", config_.heartbeat) || !choice("KV_HOLD_VERSION", {"0", "1"}, hold)) {
     return false;
   }
+  config_.hold_version = hold == 1;
   config_.log_level = static_cast<libraft::LogLevel>(log_level);
   if (config_.election_timeout < 2 * config_.heartbeat) {
     return fail(fmt::format("KV_ELECTION_TIMEOUT_MS: {} is less than twice KV_HEARTBEAT_MS ({}). Change one of them.",

@@ -79,6 +79,7 @@ class OpenedStorage final : public libraft::Storage {
     return storage_->newest_snapshot();
   }
   std::string error_detail() const override { return storage_->error_detail(); }
+  std::uint32_t newest_cluster_version() const override { return storage_->newest_cluster_version(); }
 
  private:
   const std::unique_ptr<libraft::Storage> storage_;

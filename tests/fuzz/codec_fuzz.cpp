@@ -22,7 +22,7 @@ void check_fixpoint(Decode<Value> decode, std::string_view text) {
   }
   std::string again;
   encode(*value, again);
-  require(again == text, "what decodes, encodes to the same bytes");
+  require(again == text || text.front() == '\1', "what decodes, encodes to the same bytes, unless it has version 1");
   const auto same = decode(Bytes(again), CodecLimits{}, nullptr);
   require(same && *same == *value, "the same bytes decode to the same value");
 }
@@ -90,6 +90,10 @@ std::vector<std::string> seeds() {
   all.push_back(seed('\2', Entries({entry, next})));
   all.push_back(seed('\3', configuration));
   all.push_back(seed('\4', SnapshotMeta{{{9}, {2}}, {{{3}, {1}}, configuration}, 77, {1, 2}}));
+  Configuration raised = configuration;
+  raised.versions = {3, 300};
+  raised.addresses = {{{1}}, {{2}, {300}}};
+  all.push_back(seed('\3', raised));
   return all;
 }
 

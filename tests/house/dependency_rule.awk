@@ -27,7 +27,7 @@ BEGIN {
   allow("src:base", "data interface src:base xxhash posix")
   allow("src:codec", "data codec src:codec src:base")
   allow("src:core", "data interface protocol codec src:core src:base")
-  allow("src:node", "data interface protocol completion src:node src:core src:base fmt")
+  allow("src:node", "data interface protocol codec completion src:node src:core src:base fmt")
   allow("src:threads", "data interface src:threads asio posix")
   allow("src:runtime", "data interface protocol completion detail node asio src:runtime src:threads src:node src:base fmt")
   allow("src:storage", "data interface codec storage src:storage src:base fmt posix")
@@ -39,7 +39,7 @@ BEGIN {
   # Examples use public headers only, like any user.
   allow("example", "data interface protocol codec node storage transport readable admin testkit own asio fmt xxhash httplib rapidjson posix other")
 
-  split("bytes configuration entry error export message options result status types", names, " ")
+  split("bytes configuration entry error export message options result status types versions", names, " ")
   for (i in names) group_of_header[names[i]] = "data"
   split("transport storage file_system state_machine runtime components logger observer", names, " ")
   for (i in names) group_of_header[names[i]] = "interface"
@@ -51,15 +51,15 @@ BEGIN {
   group_of_header["storage/json_storage"] = group_of_header["transport/http_transport"] = "readable"
 
   # In the core, a file includes files of its own or a lower level, without circles.
-  split("members quorum term_runs log_sizes entry_cache inflight_window marks", names, " ")
+  split("members quorum term_runs log_sizes entry_cache inflight_window marks announcement", names, " ")
   for (i in names) core_level[names[i]] = 1
-  split("log progress vote_tally", names, " ")
+  split("log progress vote_tally address_history", names, " ")
   for (i in names) core_level[names[i]] = 2
   split("progress_tracker configuration_history", names, " ")
   for (i in names) core_level[names[i]] = 3
   split("state context", names, " ")
   for (i in names) core_level[names[i]] = 4
-  split("role_transition timers followers", names, " ")
+  split("role_transition timers followers cluster_version", names, " ")
   for (i in names) core_level[names[i]] = 5
   core_level["core"] = 7  # all other files, the handlers, have level 6
 }

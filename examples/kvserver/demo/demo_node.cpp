@@ -32,6 +32,7 @@ class CuttableTransport final : public libraft::Transport, private libraft::Mess
   }
   void stop() noexcept override { transport_->stop(); }
   [[nodiscard]] std::string error_detail() const override { return transport_->error_detail(); }
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return transport_->newest_cluster_version(); }
 
  private:
   void receive(std::span<libraft::Message> messages) override {

@@ -17,7 +17,10 @@ namespace libraft {
 /// @addtogroup write_a_transport
 /// @{
 
-/// The version of the encoding, which is its first byte. Decoding another version returns `errc::unsupported_version`.
+/// The oldest version of the encoding, which is its first byte.
+///
+/// An encoding with a configuration has the cluster version of that configuration instead, up to
+/// kNewestClusterVersion. Decoding another version returns `errc::unsupported_version`.
 inline constexpr std::uint8_t kCodecVersion = 2;
 
 /// The limits of a decoder. Larger input returns `errc::message_too_large` before any memory is allocated for it.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <libraft/types.hpp>
+#include <libraft/versions.hpp>
 
 #include <optional>
 #include <string>
@@ -37,6 +38,16 @@ struct Membership {
   friend bool operator==(const Membership&, const Membership&) = default;
 };
 
+/// Records which members have moved, so that a node knows whether NodeOptions::bootstrap still has their addresses.
+///
+/// Neither list has the members that joined later and have not moved, or whose past the cluster does not know.
+struct AddressHistory {
+  std::vector<NodeId> unmoved;  ///< the first members that have kept their addresses
+  std::vector<NodeId> moved;    ///< the nodes to which a change gave another address, or that a change removed
+
+  friend bool operator==(const AddressHistory&, const AddressHistory&) = default;
+};
+
 /// The members of a cluster (Ongaro's thesis, §4).
 ///
 /// Voters elect the leader and decide what is committed. Learners receive the log but do not vote.
@@ -52,6 +63,10 @@ struct Configuration {
   /// If you start a second cluster with the same ClusterId by mistake, this number differs, and the nodes of the two
   /// clusters refuse each other's messages.
   Incarnation founder = {};
+  /// The versions of the cluster from this configuration on. Leave them as they are: the leader raises them.
+  Versions versions = {};
+  /// The leader maintains it. It is empty before cluster version 3.
+  AddressHistory addresses = {};
 
   friend bool operator==(const Configuration&, const Configuration&) = default;
 };

@@ -45,6 +45,9 @@ struct CoreStart {
   bool apply_durable_only = false;
   std::uint64_t seed = 0;  ///< the seed of the random election timeouts
   TimePoint now;           ///< the current time
+  /// The versions that the driver, with its storage, transport and state machine, supports and allows. The default
+  /// keeps the cluster at kBaseClusterVersion.
+  MemberVersions versions = {};
 };
 
 /// Returns the recovered state for a log that is kept in memory, for programs that drive a Core without a Storage.
@@ -128,6 +131,8 @@ class LIBRAFT_EXPORT Core {
   [[nodiscard]] const ConfigurationAt& configuration() const;
   /// Returns the newest configuration that this node knows to be committed.
   [[nodiscard]] const ConfigurationAt& committed_configuration() const;
+  /// Returns which members have moved. Before cluster version 3, this is more than configuration() records.
+  [[nodiscard]] AddressHistory address_history() const;
 
   /// Compares the whole state, including timers and random state. Equal cores behave equally from then on.
   friend LIBRAFT_EXPORT bool operator==(const Core& a, const Core& b);

@@ -47,7 +47,7 @@ enum class errc {
   unavailable = 48,          ///< the requested entries are beyond the end of the log
   snapshot_stale = 49,       ///< the newest snapshot already covers the same entries or more
   no_snapshot = 50,          ///< there is no snapshot
-  unsupported_version = 51,  ///< another release of libraft wrote the data in another format
+  unsupported_version = 51,  ///< the data or the cluster has a version that this node does not support
   // State machine.
   state_machine_failed = 60,  ///< the state machine returned an error or threw an exception
   state_machine_ahead = 61,   ///< the state machine has stored more entries than the log contains

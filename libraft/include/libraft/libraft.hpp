@@ -15,3 +15,4 @@
 #include <libraft/storage.hpp>
 #include <libraft/transport.hpp>
 #include <libraft/types.hpp>
+#include <libraft/versions.hpp>

@@ -82,6 +82,9 @@ struct AppendEntries {
   friend bool operator==(const AppendEntries&, const AppendEntries&) = default;
 };
 /// Answers an AppendEntries.
+///
+/// An acceptance does not need `rejected`, and a refusal does not need `match`. The unused one announces the
+/// MemberVersions of the sender, because release 0.1.0 ignores it. A transport must carry both.
 struct AppendEntriesReply {
   Term term;              ///< the term of the replying node
   bool accepted = false;  ///< true if the log contained `previous` and the entries are durable

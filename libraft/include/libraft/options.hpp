@@ -110,14 +110,16 @@ struct NodeOptions {
   ClusterId cluster;
   GroupId group;  ///< the Raft group: one of several independent logs in a cluster; zero if there is only one
   NodeId id;      ///< this node; not zero, and never reused for another node
-  /// The members of a new cluster, with their addresses. Set the same value on each node.
+  /// The members of a new cluster, with their addresses. List the same members on each node.
   ///
   /// Leave it out for a new node that joins a running cluster. The node learns the members from the leader when it has
   /// been added.
   ///
   /// After the first start, the node takes the members from its storage. To change them, call
-  /// RaftNode::async_change_membership(). If a member does not answer at its stored address, the node also tries the
-  /// address in `bootstrap`.
+  /// RaftNode::async_change_membership().
+  ///
+  /// The node reaches each peer at the address given here, so the addresses may differ between nodes, as with NAT or
+  /// proxies. The stored address wins for a member that is not listed here, and for one that a change has moved.
   std::optional<Configuration> bootstrap;
 
   CoreOptions core;  ///< the options of the protocol
@@ -139,6 +141,15 @@ struct NodeOptions {
   Duration no_space_max = std::chrono::seconds(10);
   /// The seed of the random election timeouts. Without it, the node takes a seed from the system. Set it in tests only.
   std::optional<std::uint64_t> random_seed;
+
+  /// The newest version of your commands and snapshots that the state machine understands.
+  ///
+  /// Raise it in a release that adds a command. Propose that command only when `Status::versions` has reached the
+  /// number. ApplyBatch::state_machine_version() tells the state machine which version is in force.
+  std::uint32_t state_machine_version = 0;
+  /// Keeps both versions of the cluster from rising while this node is a member. Set it during a rolling upgrade to
+  /// try a release: each node can then return to the old one.
+  bool hold_versions = false;
 };
 
 /// Returns a sentence that describes the first invalid option, or an empty string if all options are valid.

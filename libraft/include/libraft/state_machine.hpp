@@ -9,6 +9,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -57,7 +58,8 @@ class AppliedCommand {
 class ApplyBatch {
  public:
   /// Creates a batch that covers the log up to `last`. See last().
-  ApplyBatch(std::vector<AppliedCommand> commands, LogId last) : commands_(std::move(commands)), last_(last) {}
+  ApplyBatch(std::vector<AppliedCommand> commands, LogId last, std::uint32_t state_machine_version = 0)
+      : commands_(std::move(commands)), last_(last), state_machine_version_(state_machine_version) {}
 
   /// Returns an iterator to the first command.
   [[nodiscard]] auto begin() { return commands_.begin(); }
@@ -70,10 +72,16 @@ class ApplyBatch {
   /// It may lie after the last command, because the log also holds entries without commands. If your state machine
   /// keeps its state on disk itself (see StateMachine::durable_index), store this position together with the state.
   [[nodiscard]] LogId last() const { return last_; }
+  /// Returns the version that all members supported at these log entries; see NodeOptions::state_machine_version.
+  ///
+  /// The entry that raises the version is a batch of its own, without commands. So the version changes at the same
+  /// last() on every node, and the state machine can migrate its state there.
+  [[nodiscard]] std::uint32_t state_machine_version() const { return state_machine_version_; }
 
  private:
   std::vector<AppliedCommand> commands_;
   LogId last_;
+  std::uint32_t state_machine_version_;
 };
 
 /// Tells a long task that it should give up. The task checks it from time to time. Thread-safe.
@@ -157,7 +165,8 @@ struct StateMachine {
 
   /// Applies the commands of `batch` in order and sets the reply to each.
   ///
-  /// Report a bad command in its reply, and do it in the same way on every node.
+  /// Report a bad command in its reply, and do it in the same way on every node. If another release of your service
+  /// may understand the command, throw an exception instead: a node that skips it would diverge from the others.
   virtual void apply(ApplyBatch& batch) = 0;
 
   /// Captures the current state for a snapshot.

@@ -62,6 +62,8 @@ struct PeerProgress {
   /// How long the follower took to acknowledge recent log entries, including the time to write them to its disk. Zero
   /// if unknown.
   Duration round_trip = {};
+  /// The versions that the follower announced last; nullopt if it has not answered this leader.
+  std::optional<MemberVersions> versions = {};
 
   friend bool operator==(const PeerProgress&, const PeerProgress&) = default;
 };
@@ -87,15 +89,18 @@ struct Status {
   LogId snapshot;                        ///< the last entry that the newest snapshot covers; zero if there is none
   Configuration configuration;           ///< the members of the cluster, and the change in progress
   LogId configuration_at;                ///< the log entry with this configuration; zero for NodeOptions::bootstrap
-  /// Members that may have moved: they do not answer at their address in `configuration`, and have another one in
-  /// NodeOptions::bootstrap. Each element contains this other address, which the node now tries.
+  /// Members that this node looks for at their address in NodeOptions::bootstrap, because it differs from that in
+  /// `configuration`. Each element contains the address in use.
   std::vector<Peer> moved;
   bool is_removed = false;             ///< true if the node knows that the cluster has removed it
   std::vector<PeerProgress> progress;  ///< the followers, ascending by id; empty unless this node leads
   /// Members that have not answered for three election timeouts. The list is empty on a follower that knows its leader,
   /// because it does not wait for answers of other members.
   std::vector<NodeId> silent;
-  std::optional<Failure> failure;  ///< the reason, if the node is in the state `failed`
+  std::optional<Failure> failure;    ///< the reason, if the node is in the state `failed`
+  Versions versions = {};            ///< the versions of the cluster, as far as this node knows them to be committed
+  MemberVersions own_versions = {};  ///< the versions that this node supports and allows
+  std::string version_hold = {};     ///< why this node holds the versions back; empty if it does not
 };
 
 /// Counts durations by their length.

@@ -194,6 +194,12 @@ struct Storage {
   ///
   /// After `open` has removed an incomplete write, the sentence says what was removed, and the node logs it.
   [[nodiscard]] virtual std::string error_detail() const { return {}; }
+
+  /// Returns the newest cluster version whose data this storage keeps whole. The cluster does not rise above it.
+  ///
+  /// If you store configurations and SnapshotMeta with encode(), return kNewestClusterVersion. If you store their
+  /// fields one by one, return the number of the version that you wrote the code for.
+  [[nodiscard]] virtual std::uint32_t newest_cluster_version() const { return kBaseClusterVersion; }
 };
 
 /// @}

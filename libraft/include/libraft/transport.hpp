@@ -7,6 +7,7 @@
 #include <libraft/types.hpp>
 
 #include <cstddef>
+#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
@@ -107,6 +108,13 @@ struct Transport {
   ///
   /// The node logs it and adds it to `Status::failure`.
   [[nodiscard]] virtual std::string error_detail() const { return {}; }
+
+  /// Returns the newest cluster version whose messages this transport carries whole. The cluster does not rise above
+  /// it.
+  ///
+  /// If you send messages with encode(), return kNewestClusterVersion. If you send their fields one by one, return the
+  /// number of the version that you wrote the code for.
+  [[nodiscard]] virtual std::uint32_t newest_cluster_version() const { return kBaseClusterVersion; }
 };
 
 /// @}

@@ -199,10 +199,29 @@ Message read_message(Reader& in) {
   return {route, read(in)};
 }
 
+// Each value has the oldest version that can express it. So an older release reads all that it understands, and refuses
+// the rest. The data of an entry is opaque here: a configuration in it has a version byte of its own.
+std::uint8_t version_of(const Configuration& configuration) {
+  return static_cast<std::uint8_t>(configuration.versions.cluster);
+}
+std::uint8_t version_of(const SnapshotMeta& meta) {
+  return version_of(meta.configuration.value);
+}
+std::uint8_t version_of(const Message& message) {
+  const auto* chunk = std::get_if<InstallSnapshot>(&message.body);
+  return chunk == nullptr ? kCodecVersion : version_of(chunk->meta);
+}
+std::uint8_t version_of(const Entry&) {
+  return kCodecVersion;
+}
+std::uint8_t version_of(const Entries&) {
+  return kCodecVersion;
+}
+
 template <class T>
 void encode_versioned(const T& value, std::string& out) {
   Writer writer(out);
-  writer.byte(kCodecVersion);
+  writer.byte(version_of(value));
   write(writer, value);
 }
 
@@ -211,7 +230,10 @@ Result<T> decode_versioned(T (*read)(Reader&), const Bytes& bytes, const CodecLi
   Reader in(bytes, limits, reason);
   in.header();
   if (in.failed()) return in.error();
+  const bool is_first = in.version() == codec::kFirstVersion;
+  if (is_first && std::is_same_v<T, Message>) in.refuse_version();  // nobody stores messages
   T value = read(in);
+  if (!is_first && version_of(value) != in.version()) in.refuse_version();
   in.finish();
   if (in.failed()) return in.error();
   return value;
@@ -242,7 +264,7 @@ void encode(const Message& message, std::string& out) {
 
 void codec::encode_head(const Message& message, std::string& out) {
   Writer writer(out);
-  writer.byte(kCodecVersion);
+  writer.byte(version_of(message));
   std::visit(
       [&](const auto& body) {
         writer.byte(kKind<std::decay_t<decltype(body)>>);

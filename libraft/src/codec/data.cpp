@@ -22,15 +22,29 @@ void write_peers(Writer& out, const std::vector<Peer>& peers) {
 }
 
 std::vector<Peer> read_peers(Reader& in, std::string_view what) {
-  const std::size_t count = in.count(what, in.limits().peers_max, kPeerBytesMin);
+  const bool has_incarnations = in.version() != kFirstVersion;
+  const std::size_t bytes_min = kPeerBytesMin - (has_incarnations ? 0 : sizeof(Incarnation::value));
+  const std::size_t count = in.count(what, in.limits().peers_max, bytes_min);
   std::vector<Peer> peers;
   peers.reserve(count);
   while (peers.size() < count && !in.failed()) {
     const NodeId id{in.fixed("the id of a peer")};
     std::string address(in.bytes("the address of a peer", in.limits().address_bytes_max).view());
-    peers.push_back({id, std::move(address), Incarnation{in.fixed("the incarnation of a peer")}});
+    peers.push_back(
+        {id, std::move(address), Incarnation{has_incarnations ? in.fixed("the incarnation of a peer") : 0}});
   }
   return peers;
+}
+
+void write_ids(Writer& out, const std::vector<NodeId>& ids) {
+  out.varint(ids.size());
+  for (const NodeId id : ids) out.fixed(id.value);
+}
+
+std::vector<NodeId> read_ids(Reader& in, std::string_view what) {
+  std::vector<NodeId> ids(in.count(what, in.limits().peers_max, sizeof(NodeId::value)));
+  for (NodeId& id : ids) id.value = in.fixed("the id of a node");
+  return ids;
 }
 
 }  // namespace
@@ -121,6 +135,10 @@ void write(Writer& out, const Configuration& configuration) {
     write_peers(out, configuration.goal->learners);
   }
   out.fixed(configuration.founder.value);
+  if (configuration.versions.cluster == kBaseClusterVersion) return;
+  out.varint(configuration.versions.state_machine);
+  write_ids(out, configuration.addresses.unmoved);
+  write_ids(out, configuration.addresses.moved);
 }
 
 Configuration read_configuration(Reader& in) {
@@ -128,12 +146,22 @@ Configuration read_configuration(Reader& in) {
   configuration.voters = read_peers(in, "the number of voters");
   configuration.outgoing_voters = read_peers(in, "the number of outgoing voters");
   configuration.learners = read_peers(in, "the number of learners");
+  if (in.version() == kFirstVersion) return configuration;
   if (in.boolean("the presence of a goal")) {
     configuration.goal.emplace();
     configuration.goal->voters = read_peers(in, "the number of voters in the goal");
     configuration.goal->learners = read_peers(in, "the number of learners in the goal");
   }
   configuration.founder = Incarnation{in.fixed("the founder")};
+  if (in.version() == kBaseClusterVersion) return configuration;
+  const std::size_t start = in.at();
+  const std::uint64_t state_machine = in.varint("the version of the state machine");
+  if (state_machine > std::numeric_limits<std::uint32_t>::max()) {
+    in.fail(errc::malformed, "a version of the state machine with more than 32 bits", start);
+  }
+  configuration.versions = {in.version(), static_cast<std::uint32_t>(state_machine)};
+  configuration.addresses.unmoved = read_ids(in, "the number of unmoved members");
+  configuration.addresses.moved = read_ids(in, "the number of moved nodes");
   return configuration;
 }
 

@@ -10,10 +10,12 @@ void Reader::fail(errc error, std::string_view what, std::size_t at) {
 
 void Reader::header() {
   if (bytes_.size() > limits_.bytes_max) return fail(errc::message_too_large, "more bytes than the limit");
-  const std::uint8_t version = byte("format version");
-  if (failed() || version == kCodecVersion) return;
-  const std::string what = "format version " + std::to_string(version);
-  fail(version == 0 ? errc::malformed : errc::unsupported_version, what, 0);
+  version_ = byte("format version");
+  if (version_ < kFirstVersion || version_ > kNewestClusterVersion) refuse_version();
+}
+
+void Reader::refuse_version() {
+  fail(version_ == 0 ? errc::malformed : errc::unsupported_version, "format version " + std::to_string(version_), 0);
 }
 
 void Reader::finish() {

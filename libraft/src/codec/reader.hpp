@@ -16,6 +16,9 @@
 
 namespace libraft::codec {
 
+/// The version of commit 03cd840. Storages of users may still hold values in it, so it is read but never written.
+inline constexpr std::uint8_t kFirstVersion = 1;
+
 class LIBRAFT_EXPORT Reader {
  public:
   Reader(const Bytes& bytes, const CodecLimits& limits, std::string* reason)
@@ -31,6 +34,9 @@ class LIBRAFT_EXPORT Reader {
 
   /// Checks the version byte and the size of the input.
   void header();
+  /// The version byte that header() has read.
+  [[nodiscard]] std::uint8_t version() const { return version_; }
+  void refuse_version();
   /// Checks that the whole input was read.
   void finish();
 
@@ -59,6 +65,7 @@ class LIBRAFT_EXPORT Reader {
   const CodecLimits& limits_;
   std::string* reason_;
   std::size_t at_ = 0;
+  std::uint8_t version_ = kCodecVersion;
   errc error_{};
 };
 

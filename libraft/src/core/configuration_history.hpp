@@ -1,6 +1,7 @@
 // The configurations in the log, since the one of the newest snapshot.
 #pragma once
 
+#include "core/address_history.hpp"
 #include "core/members.hpp"
 
 #include <libraft/configuration.hpp>
@@ -20,6 +21,7 @@ class ConfigurationHistory {
  public:
   explicit ConfigurationHistory(std::vector<ConfigurationAt> recovered) : all_(std::move(recovered)) {
     if (all_.empty()) all_.emplace_back();
+    first_addresses_ = all_.front().value.addresses;
   }
 
   /// The configuration in force.
@@ -51,6 +53,13 @@ class ConfigurationHistory {
                        [&](const ConfigurationAt& each) { return is_member(each.value, id); });
   }
 
+  /// Returns which members have moved, up to the newest configuration.
+  [[nodiscard]] AddressHistory addresses() const {
+    AddressHistory history = first_addresses_;
+    for (std::size_t i = 1; i < all_.size(); ++i) note_successor(history, all_[i - 1].value, all_[i].value);
+    return history;
+  }
+
   void append(ConfigurationAt configuration) { all_.push_back(std::move(configuration)); }
   /// The log lost this entry and all later ones.
   void truncate_from(LogIndex index) {
@@ -58,15 +67,22 @@ class ConfigurationHistory {
   }
   /// A snapshot covers the entries up to `index`, and has their last configuration.
   void forget_before(LogIndex index) {
-    while (all_.size() > 1 && all_[1].at.index <= index) all_.erase(all_.begin());
+    while (all_.size() > 1 && all_[1].at.index <= index) {
+      note_successor(first_addresses_, all_[0].value, all_[1].value);
+      all_.erase(all_.begin());
+    }
   }
   /// A snapshot replaced the log.
-  void reset(const ConfigurationAt& configuration) { all_ = {configuration}; }
+  void reset(const ConfigurationAt& configuration) {
+    note_gap(first_addresses_, all_.front().value, configuration.value);
+    all_ = {configuration};
+  }
 
   friend bool operator==(const ConfigurationHistory&, const ConfigurationHistory&) = default;
 
  private:
   std::vector<ConfigurationAt> all_;
+  AddressHistory first_addresses_;  ///< up to the first configuration
 };
 
 }  // namespace libraft::core

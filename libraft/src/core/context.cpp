@@ -1,6 +1,7 @@
 #include "core/context.hpp"
 
 #include "base/assert.hpp"
+#include "core/announcement.hpp"
 
 #include <libraft/codec.hpp>
 
@@ -47,6 +48,12 @@ void append_entries(Context& context, Entries entries) {
 
 void append_configuration(Context& context, Configuration configuration) {
   State& state = context.state;
+  if (configuration.versions != state.configuration().versions) context.mark(Mark::versions_raised);
+  if (configuration.versions.cluster > kBaseClusterVersion) {
+    AddressHistory addresses = state.configurations.addresses();
+    note_successor(addresses, state.configuration(), configuration);
+    configuration.addresses = std::move(addresses);
+  }
   std::string data;
   encode(configuration, data);
   const LogId id{next(state.log.last().index), state.term};
@@ -85,6 +92,7 @@ void send(Context& context, NodeId to, MessageBody body, Rests rests) {
 }
 
 void reply(Context& context, const Routing& request, MessageBody body, Rests rests) {
+  if (auto* answer = std::get_if<AppendEntriesReply>(&body)) announce(context.state.versions, *answer);
   send(context, request.from, std::move(body), rests);
   Routing& route = context.effects.messages.back().message.route;
   route.to_incarnation = request.from_incarnation;

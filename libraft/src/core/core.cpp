@@ -230,6 +230,7 @@ State::State(const CoreOptions& core_options, const CoreStart& start)
     : options(core_options),
       self(start.recovered.identity.node),
       incarnation(start.recovered.identity.incarnation),
+      versions(start.versions),
       configurations(start.recovered.configurations),
       term(start.recovered.hard_state.term),
       vote(start.recovered.hard_state.vote),
@@ -328,8 +329,8 @@ void Core::read_progress(std::vector<PeerProgress>& followers) const {
   for (const auto& [id, progress] : leader->followers) {
     const Duration silent_for = state_->timers.now - progress.heard_at();
     const bool is_active = silent_for < state_->options.election_timeout;
-    followers.push_back(
-        {id, progress.state(), progress.match(), progress.next(), is_active, silent_for, progress.disk()});
+    followers.push_back({id, progress.state(), progress.match(), progress.next(), is_active, silent_for,
+                         progress.disk(), Duration{}, progress.versions()});
   }
 }
 
@@ -339,6 +340,10 @@ const ConfigurationAt& Core::configuration() const {
 
 const ConfigurationAt& Core::committed_configuration() const {
   return state_->configurations.committed(state_->applying.commit);
+}
+
+AddressHistory Core::address_history() const {
+  return state_->configurations.addresses();
 }
 
 bool operator==(const Core& a, const Core& b) {

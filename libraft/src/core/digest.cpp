@@ -61,8 +61,13 @@ void add_members(Hasher& hasher, const Named& named, const std::vector<Peer>& pe
   }
 }
 
+void add_versions(Hasher& hasher, const Versions& versions) {
+  hasher.add(std::uint64_t{versions.cluster} << 32 | versions.state_machine);
+}
+
 void add_configuration(Hasher& hasher, const Named& named, const ConfigurationAt& configuration) {
   hasher.add(configuration.at);
+  add_versions(hasher, configuration.value.versions);
   add_members(hasher, named, configuration.value.voters);
   add_members(hasher, named, configuration.value.outgoing_voters);
   add_members(hasher, named, configuration.value.learners);
@@ -83,6 +88,10 @@ void add_tally(Hasher& hasher, const Named& named, const VoteTally& tally) {
 
 void add_progress(Hasher& hasher, const Progress& progress) {
   hasher.add(progress.disk().value);
+  // A follower that was never heard and one with the default versions allow the same steps in a cluster with those.
+  const MemberVersions versions = progress.versions().value_or(MemberVersions{});
+  add_versions(hasher, versions.newest);
+  hasher.add(versions.allowed);
   hasher.add(progress.is_caught_up() ? 1 : 0);
   hasher.add(progress.is_caught_up() ? 0 : progress.round_last().value);
   hasher.add(progress.match().value);

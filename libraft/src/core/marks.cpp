@@ -105,6 +105,8 @@ constexpr std::array<std::string_view, kMarkCount> kNames = {
     "lost_disk_replaced",
     "second_disk_refused",
     "another_cluster_refused",
+    "versions_raised",
+    "follower_too_old",
     "restart_with_vote",
     "restart_with_snapshot",
     "restart_with_log",

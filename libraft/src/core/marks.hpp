@@ -117,6 +117,9 @@ enum class Mark : std::uint8_t {
   lost_disk_replaced,       ///< a new disk had caught up and takes the place of the lost one
   second_disk_refused,      ///< a second node with the id of a running one was refused
   another_cluster_refused,  ///< a message of a cluster that had begun anew was refused
+  // Versions.
+  versions_raised,   ///< a leader appended a configuration with higher versions
+  follower_too_old,  ///< a follower answered that cannot read the log
   // Restart.
   restart_with_vote,      ///< a node started with a vote given in its term
   restart_with_snapshot,  ///< a node started with a snapshot

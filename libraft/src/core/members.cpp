@@ -24,13 +24,19 @@ const Peer* find(const std::vector<Peer>& members, NodeId id) {
   return found == members.end() ? nullptr : &*found;
 }
 
+const Peer* find(const Configuration& configuration, NodeId id) {
+  for (const auto* group : {&configuration.voters, &configuration.outgoing_voters, &configuration.learners}) {
+    if (const Peer* peer = find(*group, id)) return peer;
+  }
+  return nullptr;
+}
+
 bool is_voter(const Configuration& configuration, const Disk& disk) {
   return contains(configuration.voters, disk) || contains(configuration.outgoing_voters, disk);
 }
 
 bool is_member(const Configuration& configuration, NodeId id) {
-  return find(configuration.voters, id) != nullptr || find(configuration.outgoing_voters, id) != nullptr ||
-         find(configuration.learners, id) != nullptr;
+  return find(configuration, id) != nullptr;
 }
 
 std::vector<NodeId> members(const Configuration& configuration) {

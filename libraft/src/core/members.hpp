@@ -25,6 +25,8 @@ struct Disk {
 
 /// Returns the member with this id, or null.
 [[nodiscard]] LIBRAFT_EXPORT const Peer* find(const std::vector<Peer>& members, NodeId id);
+/// Returns the voter or learner with this id, or null.
+[[nodiscard]] LIBRAFT_EXPORT const Peer* find(const Configuration& configuration, NodeId id);
 /// Returns true for a member of `voters` or `outgoing_voters`.
 [[nodiscard]] bool is_voter(const Configuration& configuration, const Disk& disk);
 /// Returns true for a voter or a learner, with any disk.

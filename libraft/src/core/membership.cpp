@@ -1,5 +1,6 @@
 #include "core/membership.hpp"
 
+#include "core/cluster_version.hpp"
 #include "core/timers.hpp"
 
 #include <libraft/codec.hpp>
@@ -151,7 +152,9 @@ std::optional<Configuration> approach_goal(Context& context) {
     changes_voters = true;
     Progress* progress = context.leader()->followers.find(voter.id);
     const LogIndex last = context.state.log.last().index;
+    // A member that is too old for the state machine fails when it applies the log, so it must not count.
     const bool is_ready = progress != nullptr && !is_silent(context, *progress) &&
+                          progress->versions().value_or(MemberVersions{}).supports(now.versions) &&
                           progress->has_caught_up(last, context.now, context.state.options.election_timeout);
     if (!is_ready) return std::nullopt;
     voter.incarnation = progress->disk();
@@ -182,7 +185,12 @@ std::optional<Configuration> next_configuration(Context& context) {
   if (auto changed = begin_change(context)) return changed;
   const Configuration& now = context.state.configuration();
   if (!now.outgoing_voters.empty()) return leave_joint_consensus(now);
-  if (auto changed = take_disks(context)) return changed;
+  std::optional<Configuration> next = take_disks(context);
+  if (const Versions versions = agreed_versions(context); versions != now.versions) {
+    if (!next) next = now;
+    next->versions = versions;
+  }
+  if (next) return next;
   return now.goal ? approach_goal(context) : std::nullopt;
 }
 

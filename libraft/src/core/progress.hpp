@@ -68,6 +68,10 @@ class Progress {
   /// (§4.2.1). `last` is the end of the log now. Begins the next round if necessary.
   bool has_caught_up(LogIndex last, TimePoint now, Duration patience);
 
+  /// The versions in the last reply. nullopt: the follower was never heard.
+  [[nodiscard]] const std::optional<MemberVersions>& versions() const { return versions_; }
+  void set_versions(const MemberVersions& versions) { versions_ = versions; }
+
   /// The entry to catch up with in this round. Zero: no round has begun.
   [[nodiscard]] LogIndex round_last() const { return round_ ? round_->last : LogIndex{}; }
   [[nodiscard]] bool is_caught_up() const { return has_caught_up_; }
@@ -184,6 +188,7 @@ class Progress {
   };
 
   Incarnation disk_;
+  std::optional<MemberVersions> versions_;
   std::optional<TimePoint> rival_at_;  ///< when a rival was first heard
   std::optional<Round> round_;
   bool has_caught_up_ = false;

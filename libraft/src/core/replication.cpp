@@ -1,6 +1,8 @@
 #include "core/replication.hpp"
 
 #include "base/assert.hpp"
+#include "core/announcement.hpp"
+#include "core/cluster_version.hpp"
 #include "core/followers.hpp"
 #include "core/snapshotting.hpp"
 #include "core/timers.hpp"
@@ -60,6 +62,7 @@ void read_for_follower(Context& context, Progress& progress) {
 bool send_next(Context& context, NodeId to, Progress& progress) {
   const State& state = context.state;
   if (progress.next() > state.log.last().index || progress.state() == ProgressState::snapshot) return false;
+  if (cannot_read_log(state, progress)) return false;
   const LogIndex before = previous(progress.next());
   const TermAt term = state.log.term_at(before);
   if (!std::holds_alternative<Term>(term)) {
@@ -154,6 +157,12 @@ void on_append_entries_reply(Context& context, const Routing& route, const Appen
   const std::uint64_t round = answer.read_sequence <= leader->read_sequence ? answer.read_sequence : 0;
   progress->heard(context.now, round);
   arm_quorum_check(context);
+  progress->set_versions(announcement_in(answer));
+  if (cannot_read_log(context.state, *progress)) {
+    // Such a follower refuses entries that fit its log, so its refusals say nothing about that log.
+    if (progress->state() != ProgressState::probe) progress->become_probe();
+    return context.mark(Mark::follower_too_old);
+  }
   const Log& log = context.state.log;
   if (answer.accepted) {
     if (!progress->is_current(round)) return context.mark(Mark::acknowledgement_before_loss);
@@ -194,6 +203,7 @@ bool on_log_read_for_follower(Context& context, const LogRead& read) {
     if (!log.matches(read.entries.back().id) || !log.matches(read.entries.front().id)) return true;
     const TermAt term = log.term_at(previous(progress.next()));
     if (!progress.can_send(context.state.options) || !std::holds_alternative<Term>(term)) return true;
+    if (cannot_read_log(context.state, progress)) return true;
     send_append(context, id, progress, {previous(progress.next()), std::get<Term>(term)}, read.entries);
     return true;
   }

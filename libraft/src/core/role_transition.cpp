@@ -1,6 +1,7 @@
 #include "core/role_transition.hpp"
 
 #include "base/assert.hpp"
+#include "core/cluster_version.hpp"
 #include "core/timers.hpp"
 
 #include <utility>
@@ -117,6 +118,7 @@ void become_leader(Context& context) {
   leader.term_start = first;
   state.role = std::move(leader);
   stop_timers(context);
+  recorded.versions = agreed_versions(context);  // a leader without followers need not wait for anybody
   // A configuration follows only a committed one.
   const bool is_settled = state.configurations.newest().at.index <= state.applying.commit;
   if (is_settled && recorded != state.configuration()) {

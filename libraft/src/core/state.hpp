@@ -196,6 +196,7 @@ struct State {
   CoreOptions options;
   NodeId self;
   Incarnation incarnation;
+  MemberVersions versions;  ///< of this node
   ConfigurationHistory configurations;
   bool is_removed = false;         ///< another node said that the cluster has removed this one
   bool has_reported_loss = false;  ///< of entries that this node had acknowledged

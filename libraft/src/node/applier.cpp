@@ -3,12 +3,23 @@
 #include "base/assert.hpp"
 #include "node/checked_snapshot.hpp"
 
+#include <libraft/codec.hpp>
 #include <libraft/error.hpp>
 
 #include <exception>
+#include <optional>
 #include <utility>
 
 namespace libraft::node {
+namespace {
+
+std::optional<Versions> versions_in(const Entry& entry) {
+  if (entry.kind != EntryKind::configuration) return std::nullopt;
+  const auto configuration = decode_configuration(entry.data);
+  return configuration ? std::optional(configuration->versions) : std::nullopt;
+}
+
+}  // namespace
 
 void Applier::restore(const SnapshotMeta& meta) {
   add(Restore{meta});
@@ -121,6 +132,7 @@ void Applier::carry_out(Restore& task) {
     detail_ = "the newest snapshot of the storage is not the one to restore";
     return;
   }
+  if (!use_versions(task.meta.configuration.value.versions)) return;
   CheckedSnapshot snapshot(**reader);
   const std::error_code error = machine_.restore(snapshot);
   if (snapshot.is_damaged()) {
@@ -140,16 +152,39 @@ void Applier::carry_out(Apply& task) {
   for (const Entries& run : task.runs) count += run.size();
   std::vector<AppliedCommand> commands;
   commands.reserve(count);
+  LogId before = lane_applied_;
   for (const Entries& run : task.runs) {
     for (const Entry& entry : run) {
-      if (entry.kind == EntryKind::command) commands.emplace_back(entry.id, entry.data);
+      if (entry.kind == EntryKind::command) {
+        commands.emplace_back(entry.id, entry.data);
+      } else if (const auto versions = versions_in(entry); versions && versions->state_machine > lane_version_) {
+        // Batches differ between nodes. This entry is one of its own, so that all learn the version at the same index.
+        apply_batch(task, std::exchange(commands, {}), before);
+        if (!use_versions(*versions)) return;
+        apply_batch(task, {}, entry.id);
+      }
+      before = entry.id;
     }
   }
-  task.batch.emplace(std::move(commands), task.last());
+  apply_batch(task, std::move(commands), task.last());
+}
+
+void Applier::apply_batch(Apply& task, std::vector<AppliedCommand> commands, LogId last) {
+  if (last == lane_applied_) return;
   const TimePoint begin = runtime_.now();
-  machine_.apply(*task.batch);
-  task.took = runtime_.now() - begin;
-  lane_applied_ = task.last();
+  machine_.apply(task.batches.emplace_back(std::move(commands), last, lane_version_));
+  task.took += runtime_.now() - begin;
+  lane_applied_ = last;
+}
+
+bool Applier::use_versions(const Versions& versions) {
+  if (auto failure = parts_.versions.failure_in(versions)) {
+    error_ = failure->error;
+    detail_ = std::move(failure->reason);
+    return false;
+  }
+  lane_version_ = versions.state_machine;
+  return true;
 }
 
 void Applier::carry_out(Capture& task) {
@@ -216,9 +251,11 @@ void Applier::answer_proposals() {
   const TimePoint now = runtime_.now();
   for (Apply& task : applied) {
     if (parts_.pending.has_proposals()) {
-      auto command = task.batch->begin();
+      auto batch = task.batches.begin();
+      auto command = batch->begin();
       for (const Entries& run : task.runs) {
         for (const Entry& entry : run) {
+          if (entry.id.index > batch->last().index) command = (++batch)->begin();
           const bool is_command = entry.kind == EntryKind::command;
           const auto begun_at =
               parts_.pending.on_entry_applied(entry.id, is_command ? (command++)->take_reply() : Bytes());

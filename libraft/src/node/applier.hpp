@@ -5,6 +5,7 @@
 #include "node/inspection.hpp"
 #include "node/pending_requests.hpp"
 #include "node/reporter.hpp"
+#include "node/version_watch.hpp"
 
 #include <libraft/effects.hpp>
 #include <libraft/options.hpp>
@@ -13,10 +14,10 @@
 #include <libraft/storage.hpp>
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <system_error>
 #include <variant>
@@ -37,17 +38,19 @@ class Applier final : private Job {
     Reporter& reporter;
     /// Writes a captured state as a snapshot.
     std::function<void(const TakeSnapshot&, std::unique_ptr<SnapshotTask>)> save;
+    OwnVersions versions = {};
   };
 
-  /// `applied` is the last entry that the state machine holds.
+  /// `applied` is the last entry that the state machine holds, and `state_machine_version` is in force there.
   Applier(const CoreOptions& options, StateMachine& machine, Storage& storage, Runtime& runtime, LogId applied,
-          Parts parts)
+          Parts parts, std::uint32_t state_machine_version = 0)
       : options_(options),
         machine_(machine),
         storage_(storage),
         runtime_(runtime),
         parts_(std::move(parts)),
-        lane_applied_(applied) {}
+        lane_applied_(applied),
+        lane_version_(state_machine_version) {}
 
   void restore(const SnapshotMeta& meta);
   /// The runs are contiguous.
@@ -69,7 +72,7 @@ class Applier final : private Job {
   };
   struct Apply {
     std::vector<Entries> runs;        // contiguous
-    std::optional<ApplyBatch> batch;  // the commands among them, and their replies
+    std::vector<ApplyBatch> batches;  // the commands among them, and their replies; several if the version changes
     Duration took{};
 
     [[nodiscard]] LogId last() const { return runs.back().back().id; }
@@ -97,6 +100,9 @@ class Applier final : private Job {
   void carry_out(Apply& task);
   void carry_out(Capture& task);
   void carry_out(Query& task);
+  void apply_batch(Apply& task, std::vector<AppliedCommand> commands, LogId last);
+  /// Returns false and sets the error if the state machine is too old for `versions`.
+  [[nodiscard]] bool use_versions(const Versions& versions);
 
   // On the protocol lane.
   void report(Restore& task);
@@ -120,7 +126,8 @@ class Applier final : private Job {
   std::vector<Task> tasks_;
   std::size_t carried_out_ = 0;
   LogId lane_applied_;
-  std::error_code error_;  // fails the node
+  std::uint32_t lane_version_;  // of the state machine, in force at lane_applied_
+  std::error_code error_;       // fails the node
   std::string detail_;
 };
 

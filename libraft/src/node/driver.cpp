@@ -1,7 +1,5 @@
 #include "node/driver.hpp"
 
-#include "core/members.hpp"
-
 #include <libraft/error.hpp>
 
 #include <algorithm>
@@ -14,11 +12,20 @@ namespace {
 /// A restarted node answers within this many election timeouts, so it causes no warning.
 constexpr int kSilentElectionTimeouts = 3;
 
-const Peer* find(const Configuration& configuration, NodeId id) {
-  for (const auto* group : {&configuration.voters, &configuration.outgoing_voters, &configuration.learners}) {
-    if (const Peer* peer = core::find(*group, id)) return peer;
+/// Returns true if a live follower is receiving a snapshot.
+bool is_sending_snapshot(const std::vector<PeerProgress>& followers) {
+  return std::any_of(followers.begin(), followers.end(), [](const PeerProgress& follower) {
+    return follower.state == ProgressState::snapshot && follower.is_active;
+  });
+}
+
+/// Returns the versions that are in force at an entry of the recovered log.
+Versions versions_at(const RecoveredState& recovered, LogIndex index) {
+  Versions versions;
+  for (const ConfigurationAt& configuration : recovered.configurations) {
+    if (configuration.at.index <= index) versions = configuration.value.versions;
   }
-  return nullptr;
+  return versions;
 }
 
 }  // namespace
@@ -32,7 +39,9 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
       core_listener_(parts.core_listener),
       core_(options.core, start),
       status_(core_.status()),
+      addresses_(start.recovered.identity.node, options.bootstrap.value_or(Configuration{})),
       peer_watch_(start.recovered.identity.node, kSilentElectionTimeouts * options.core.election_timeout, reporter_),
+      version_watch_(start.versions, reporter_),
       sender_(parts.transport, start.recovered.identity, reporter_.metrics()),
       pending_([this](RequestId id, std::string query) { applier_.query(id, std::move(query)); }),
       requests_(options, start.recovered.identity.node, {pending_, reporter_, status_}),
@@ -40,9 +49,12 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
       log_writer_(options, parts.storage, runtime_, {*this, sender_, reporter_}),
       storage_reader_(parts.storage, runtime_, {*this, sender_, reporter_, status_}),
       applier_(options.core, parts.machine, parts.storage, runtime_, applied,
-               {*this, pending_, reporter_, [this](const TakeSnapshot& what, std::unique_ptr<SnapshotTask> task) {
+               {*this, pending_, reporter_,
+                [this](const TakeSnapshot& what, std::unique_ptr<SnapshotTask> task) {
                   snapshots_.save(what, std::move(task));
-                }}) {
+                },
+                parts.versions},
+               versions_at(start.recovered, applied.index).state_machine) {
   update_members();
   if (core_listener_ != nullptr) core_listener_->on_core_started(options.core, start, status_);
 }
@@ -60,29 +72,12 @@ void Driver::update_members() {
   if (members_at_ == configuration.at) return;
   members_at_ = configuration.at;
   reporter_.on_members(configuration);
+  addresses_.update(configuration.value, core_.address_history());
   use_members();
 }
 
 void Driver::use_members() {
-  if (is_transport_started_) sender_.set_peers(members_in_use());
-}
-
-/// Returns the members with the addresses where the transport looks for them.
-Configuration Driver::members_in_use() const {
-  Configuration members = core_.configuration().value;
-  for (auto* group : {&members.voters, &members.outgoing_voters, &members.learners}) {
-    for (Peer& peer : *group) {
-      if (const Peer* moved = find_moved(peer)) peer.address = moved->address;
-    }
-  }
-  return members;
-}
-
-/// Returns the member from the options if the transport looks for it there.
-const Peer* Driver::find_moved(const Peer& stored) const {
-  const auto found = moved_.find(stored.id);
-  const bool is_moved = found != moved_.end() && found->second == stored.address;  // otherwise, it is a newer address
-  return is_moved ? find(*options_.bootstrap, stored.id) : nullptr;
+  if (is_transport_started_) sender_.set_peers(addresses_.in_use());
 }
 
 void Driver::read_progress(std::vector<PeerProgress>& followers) const {
@@ -90,33 +85,13 @@ void Driver::read_progress(std::vector<PeerProgress>& followers) const {
   for (PeerProgress& follower : followers) follower.round_trip = round_trips_.of(follower.id);
 }
 
-std::vector<Peer> Driver::moved() const {
-  std::vector<Peer> found;
-  for (const auto& [id, address] : moved_) {
-    const Peer* const stored = find(core_.configuration().value, id);
-    const Peer* const moved = stored == nullptr ? nullptr : find_moved(*stored);
-    if (moved != nullptr) found.push_back(*moved);
-  }
-  return found;
-}
-
-/// A member that cannot be reached may have moved. The options may know its new address, or may be the ones that are
-/// out of date, so the two addresses take turns.
 void Driver::try_other_addresses() {
-  if (!options_.bootstrap) return;
-  bool has_changed = false;
   for (const NodeId id : peer_watch_.take_lost(runtime_.now())) {
-    const Peer* given = find(*options_.bootstrap, id);
-    if (given == nullptr || given->address.empty()) continue;
-    const Peer* stored = find(core_.configuration().value, id);
-    if (stored == nullptr || stored->address == given->address) continue;
-    const bool is_moving = find_moved(*stored) == nullptr;
-    moved_.erase(id);
-    if (is_moving) moved_.emplace(id, stored->address);
-    has_changed = true;
-    reporter_.log(LogLevel::info, "trying node {} at {}", id.value, is_moving ? given->address : stored->address);
+    const auto address = addresses_.try_other(id);
+    if (!address) continue;
+    reporter_.log(LogLevel::info, "trying node {} at {}", id.value, *address);
+    use_members();
   }
-  if (has_changed) use_members();
 }
 
 // Rounds.
@@ -161,6 +136,7 @@ void Driver::run_round() noexcept {
     applier_.answer_proposals();
     requests_.end_round();
     if (requests_.needs_turn()) host_.on_turn_needed();
+    if (machine_failure_ && (sender_.held() == 0 || runtime_.now() >= fail_at_)) fail_now(*machine_failure_);
   } catch (const InvariantViolation& violation) {
     fail(errc::invariant_violated, violation.what());
   } catch (const std::exception& exception) {
@@ -229,24 +205,19 @@ void Driver::on_time(TimePoint now) {
   begin_round();
   requests_.on_time(now);
   log_writer_.on_time(now);
-  storage_reader_.on_time(now, is_sending_snapshot());
-  peer_watch_.on_time(now, status_, members_in_use());
+  const std::vector<PeerProgress> followers = core_.progress();
+  storage_reader_.on_time(now, is_sending_snapshot(followers));
+  version_watch_.on_time(core_.committed_configuration().value.versions, followers);
+  peer_watch_.on_time(now, status_, addresses_.in_use());
   try_other_addresses();
   if (core_.next_deadline() <= now) deliver(TimeAdvanced{});
   end_round();
 }
 
-bool Driver::is_sending_snapshot() const {
-  const std::vector<PeerProgress> followers = core_.progress();
-  return std::any_of(followers.begin(), followers.end(), [](const PeerProgress& follower) {
-    return follower.state == ProgressState::snapshot && follower.is_active;
-  });
-}
-
 TimePoint Driver::next_deadline() {
   if (is_closed_) return kNever;
-  return std::min(
-      {core_.next_deadline(), requests_.next_deadline(), log_writer_.next_deadline(), storage_reader_.next_deadline()});
+  return std::min({core_.next_deadline(), requests_.next_deadline(), log_writer_.next_deadline(),
+                   storage_reader_.next_deadline(), fail_at_});
 }
 
 void Driver::read(Gauges& gauges) const {
@@ -263,8 +234,21 @@ void Driver::read(Gauges& gauges) const {
 
 void Driver::fail(std::error_code error, std::string reason) {
   if (is_closed_) return;
+  // A follower applies committed entries while it still writes them. If only its state machine is broken, the leader
+  // gets the replies that wait for this write, instead of a timeout.
+  const bool is_machine = error == errc::state_machine_failed || error == errc::unsupported_version;
+  if (!is_machine || machine_failure_ || status_.role != Role::follower || sender_.held() == 0) {
+    return fail_now({error, std::move(reason)});
+  }
+  machine_failure_ = Failure{error, std::move(reason)};
+  fail_at_ = runtime_.now() + options_.core.election_timeout / 2;
+  settle();
+}
+
+void Driver::fail_now(Failure failure) {
+  if (is_closed_) return;
   close();
-  host_.on_driver_failed({error, std::move(reason)});
+  host_.on_driver_failed(machine_failure_.value_or(std::move(failure)));
 }
 
 void Driver::close() {

@@ -8,6 +8,7 @@
 //                                 '-> Requests       answers the node's users     --> events
 #pragma once
 
+#include "node/address_book.hpp"
 #include "node/applier.hpp"
 #include "node/event_sink.hpp"
 #include "node/inspection.hpp"
@@ -21,13 +22,13 @@
 #include "node/sender.hpp"
 #include "node/snapshots.hpp"
 #include "node/storage_reader.hpp"
+#include "node/version_watch.hpp"
 
 #include <libraft/core.hpp>
 #include <libraft/options.hpp>
 
 #include <cstddef>
 #include <deque>
-#include <map>
 #include <optional>
 #include <string>
 #include <system_error>
@@ -63,6 +64,7 @@ class Driver final : private EventSink {
     Reporter& reporter;
     Host& host;
     CoreListener* core_listener = nullptr;
+    OwnVersions versions = {};
   };
 
   /// `options` respect the limits of the transport. `applied` is the last entry that the state machine holds.
@@ -83,9 +85,8 @@ class Driver final : private EventSink {
   [[nodiscard]] const Core& core() const { return core_; }
   /// Replaces the contents of `followers`. There are none unless this node leads.
   void read_progress(std::vector<PeerProgress>& followers) const;
-  /// Members that do not answer at their stored address, and the address in the options, where the transport looks for
-  /// them now.
-  [[nodiscard]] std::vector<Peer> moved() const;
+  /// Members that the transport looks for at their address in the options, instead of the stored one.
+  [[nodiscard]] const std::vector<Peer>& moved() const { return addresses_.given_in_use(); }
   [[nodiscard]] std::vector<NodeId> silent() const { return peer_watch_.silent(); }
   [[nodiscard]] std::size_t requests_waiting() const { return requests_.size(); }
   /// Fills in all gauges except those of the inbox.
@@ -105,18 +106,15 @@ class Driver final : private EventSink {
   void wake() override;
   void settle() override;
   void fail(std::error_code error, std::string reason) override;
+  void fail_now(Failure failure);
 
   [[nodiscard]] bool is_busy() const { return is_running_ || is_gathering_; }
-  /// Returns true if a live follower is receiving a snapshot from this leader.
-  [[nodiscard]] bool is_sending_snapshot() const;
   void run_round() noexcept;
   [[nodiscard]] std::optional<Event> next_event();
   void step(const Event& event);
   void carry_out(Effects& effects);
   void update_members();
   void use_members();
-  [[nodiscard]] Configuration members_in_use() const;
-  [[nodiscard]] const Peer* find_moved(const Peer& stored) const;
   void try_other_addresses();
 
   const NodeOptions& options_;
@@ -128,16 +126,19 @@ class Driver final : private EventSink {
   Core core_;
   CoreStatus status_;
   Effects effects_;
-  std::optional<LogId> members_at_;      // the log entry with the members that the transport has
-  std::map<NodeId, std::string> moved_;  // members that do not answer at this stored address
+  std::optional<LogId> members_at_;  // the log entry with the members that the transport has
+  AddressBook addresses_;
   bool is_transport_started_ = false;
 
   std::deque<Event> events_;
   bool is_running_ = false;
   bool is_gathering_ = false;
   bool is_closed_ = false;
+  std::optional<Failure> machine_failure_;  // waits until the held replies have left, or until `fail_at_`
+  TimePoint fail_at_ = kNever;
 
   PeerWatch peer_watch_;
+  VersionWatch version_watch_;
   RoundTrips round_trips_;
   Sender sender_;
   PendingRequests pending_;

@@ -32,9 +32,12 @@ void Node::start(StartRequest request) {
   }
   started_ = std::move(request.done);
   enter(NodeState::starting);
-  recovery_ =
-      std::make_unique<Recovery>(*components_.storage, *components_.state_machine, runtime_,
-                                 Recovery::Plan{identity_, options_.bootstrap.value_or(Configuration{})}, *this);
+  // The options may be a copy of Status::configuration, but only a leader raises the versions.
+  Configuration genesis = options_.bootstrap.value_or(Configuration{});
+  genesis.versions = {};
+  genesis.addresses = {};
+  recovery_ = std::make_unique<Recovery>(*components_.storage, *components_.state_machine, runtime_,
+                                         Recovery::Plan{identity_, std::move(genesis), versions_}, *this);
   recovery_->start();
 }
 
@@ -64,13 +67,17 @@ void Node::begin_to_run(const Recovered& recovered) {
   start.apply_durable_only = recovered.apply_durable_only;
   start.seed = randomness_.seed;
   start.now = runtime_.now();
+  start.versions = versions_.announced;
   driver_ =
       std::make_unique<Driver>(options_,
                                Driver::Parts{*components_.storage, *components_.transport, *components_.state_machine,
-                                             runtime_, reporter_, *this, core_listener_},
+                                             runtime_, reporter_, *this, core_listener_, versions_},
                                start, recovered.applied);
   if (!recovered.repair.empty()) reporter_.log(LogLevel::warning, "{}", recovered.repair);
   reporter_.on_recovered(driver_->status(), identity_);
+  if (!versions_.hold.empty()) {
+    reporter_.log(LogLevel::info, "this node holds the version of the cluster back, because {}", versions_.hold);
+  }
   // The transport starts last, because from then on this node answers others.
   if (const auto error = components_.transport->start(identity_, inbox_)) {
     driver_->close();

@@ -27,6 +27,7 @@ Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomn
       runtime_(runtime),
       randomness_(randomness),
       identity_{options_.cluster, options_.group, options_.id, randomness.incarnation},
+      versions_(own_versions(options_, components_)),
       reporter_(components_.observer, components_.logger),
       inbox_({options_.inbox_messages_max, options_.inbox_bytes_max}, runtime, inbox_job_, components_.logger) {
   options_.core = within(components_.transport->limits(), options_.core);
@@ -197,7 +198,7 @@ void Node::arm() {
 }
 
 void Node::publish_life() {
-  board_.note_life({identity_, state_, failure_}, driver_.get(), reporter_.metrics());
+  board_.note_life({identity_, state_, failure_, versions_}, driver_.get(), reporter_.metrics());
 }
 
 Gauges Node::gauges() const {

@@ -15,6 +15,7 @@
 #include "node/reporter.hpp"
 #include "node/request.hpp"
 #include "node/status_board.hpp"
+#include "node/version_watch.hpp"
 
 #include <libraft/components.hpp>
 #include <libraft/core.hpp>
@@ -78,6 +79,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
 
   /// Call it before start(). `listener` outlives the node.
   void listen(CoreListener& listener) { core_listener_ = &listener; }
+  /// Call it before start(). The node then announces nothing and refuses newer data, as release 0.1.0 does.
+  void act_as_first_release() { versions_ = {}; }
   /// Null until the storage is read.
   [[nodiscard]] const Core* core() const { return driver_ ? &driver_->core() : nullptr; }
   [[nodiscard]] Gauges gauges() const;
@@ -145,6 +148,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   Runtime& runtime_;
   const Randomness randomness_;
   Identity identity_;
+  OwnVersions versions_;
   Reporter reporter_;
   CoreListener* core_listener_ = nullptr;
   StatusBoard board_;

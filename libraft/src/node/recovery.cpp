@@ -62,7 +62,13 @@ void Recovery::open_storage() {
   recovered_.state = **std::move(opened);
   recovered_.repair = storage_.error_detail();
   check_identity();
+  if (!failure_) check_versions();
   if (!failure_) find_snapshot();
+}
+
+void Recovery::check_versions() {
+  const auto& configurations = recovered_.state.configurations;
+  if (!configurations.empty()) failure_ = plan_.versions.failure_in(configurations.back().value.versions);
 }
 
 void Recovery::check_identity() {

@@ -4,6 +4,8 @@
 //     apply lane     ask the state machine what it holds; if the snapshot covers more, restore it
 #pragma once
 
+#include "node/version_watch.hpp"
+
 #include <libraft/configuration.hpp>
 #include <libraft/runtime.hpp>
 #include <libraft/state_machine.hpp>
@@ -40,6 +42,7 @@ class Recovery final : private Job {
   struct Plan {
     Identity identity;      ///< expected in the storage; written to an empty one
     Configuration genesis;  ///< the first members of the cluster; written to an empty storage
+    OwnVersions versions = {};
   };
 
   Recovery(Storage& storage, StateMachine& machine, Runtime& runtime, Plan plan, Listener& listener)
@@ -54,6 +57,7 @@ class Recovery final : private Job {
   void done() noexcept override;
   void open_storage();
   void check_identity();
+  void check_versions();
   void find_snapshot();
   void replace_log_by_snapshot();
   /// The term of an entry in the log or of its start; nullopt for any other index.

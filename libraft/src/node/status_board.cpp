@@ -24,6 +24,7 @@ void StatusBoard::note(const Driver& driver) {
   core_ = driver.status();
   const ConfigurationAt& members = driver.core().configuration();
   if (members_ != members) members_ = members;
+  versions_ = driver.core().committed_configuration().value.versions;
   driver.read_progress(followers_);
   moved_ = driver.moved();
   silent_ = driver.silent();
@@ -52,6 +53,9 @@ Status StatusBoard::status() const {
   status.configuration_at = members_.at;
   status.moved = moved_;
   status.silent = silent_;
+  status.versions = versions_;
+  status.own_versions = life_.versions.announced;
+  status.version_hold = life_.versions.hold;
   return status;
 }
 

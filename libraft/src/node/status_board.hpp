@@ -1,6 +1,8 @@
 // StatusBoard: lets any thread read the state of a node without waiting for the protocol lane.
 #pragma once
 
+#include "node/version_watch.hpp"
+
 #include <libraft/configuration.hpp>
 #include <libraft/core.hpp>
 #include <libraft/status.hpp>
@@ -22,6 +24,7 @@ class StatusBoard {
     Identity identity;
     NodeState state = NodeState::created;
     std::optional<Failure> failure;
+    OwnVersions versions;
   };
 
   /// `driver` is null until the node has read its storage.
@@ -43,6 +46,7 @@ class StatusBoard {
   Metrics metrics_;
   CoreStatus core_;
   ConfigurationAt members_;
+  Versions versions_;
   std::vector<PeerProgress> followers_;
   std::vector<Peer> moved_;
   std::vector<NodeId> silent_;

@@ -249,6 +249,7 @@ class MemoryStorage final : public Storage {
     detail_.clear();
   }
 
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
   [[nodiscard]] std::string error_detail() const override {
     const std::lock_guard lock(disk_->mutex);
     return detail_;

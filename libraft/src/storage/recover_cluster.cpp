@@ -21,6 +21,12 @@ bool has(const RecoveredState& state, LogId id) {
   return id == state.start || (id.index > state.start.index && run != state.term_runs.end() && run->term == id.term);
 }
 
+Entry entry_of(LogId id, const Configuration& members) {
+  std::string data;
+  encode(members, data);
+  return {id, EntryKind::configuration, Bytes(std::move(data))};
+}
+
 class Copy {
  public:
   Copy(Storage& from, Storage& to, const RecoveredCluster& cluster, std::string& reason)
@@ -44,10 +50,11 @@ class Copy {
     if (const auto error = to_.format(identity, members)) return fail(error, "the new data could not be written", to_);
     last_ = state.start;
     if (state.snapshot) {
+      members.versions = state.snapshot->configuration.value.versions;
       if (const auto error = copy_snapshot(*state.snapshot, members)) return error;
     }
     if (has(state, last_)) {
-      if (const auto error = copy_entries(state.last)) return error;
+      if (const auto error = copy_entries(state.last, members)) return error;
     }
     return begin_cluster({state.hard_state.term.value + 1}, members);
   }
@@ -78,13 +85,18 @@ class Copy {
     return error ? fail(error, "the new snapshot could not be written", to_) : error;
   }
 
-  std::error_code copy_entries(LogId end) {
+  /// Raises the versions in `members` as the log does.
+  std::error_code copy_entries(LogId end, Configuration& members) {
     while (last_.index < end.index) {
       auto entries = from_.read(next(last_.index), end.index, kCopyBytes);
       if (!entries) return fail(entries.error(), "the old log could not be read", from_);
       for (Entry& entry : *entries) {
-        // The old members do not count any more.
-        if (entry.kind == EntryKind::configuration) entry = {entry.id, EntryKind::noop, {}};
+        if (entry.kind != EntryKind::configuration) continue;
+        const auto old = decode_configuration(entry.data);
+        if (!old) return fail(old.error(), "the old log could not be read", from_);
+        // The old members do not count any more. But each command must be applied in the same version as before.
+        const bool raises = std::exchange(members.versions, old->versions) != old->versions;
+        entry = raises ? entry_of(entry.id, members) : Entry{entry.id, EntryKind::noop, {}};
       }
       if (const auto error = write({}, *entries)) return error;
       last_ = entries->back().id;
@@ -94,10 +106,7 @@ class Copy {
 
   /// The new term is higher than that of any vote or entry of the old cluster.
   std::error_code begin_cluster(Term term, const Configuration& members) {
-    std::string data;
-    encode(members, data);
-    return write(HardState{term, std::nullopt},
-                 {{{next(last_.index), term}, EntryKind::configuration, Bytes(std::move(data))}});
+    return write(HardState{term, std::nullopt}, {entry_of({next(last_.index), term}, members)});
   }
 
   std::error_code write(const std::optional<HardState>& hard_state, const std::vector<Entry>& entries) {

@@ -58,6 +58,7 @@ class WalStorage final : public Storage {
   Result<std::shared_ptr<SnapshotReader>> newest_snapshot() override;
   void close() noexcept override;
   [[nodiscard]] std::string error_detail() const override;
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
 
  private:
   static std::string trimmed(std::string folder) {

@@ -173,6 +173,7 @@ class LocalTransport final : public Transport {
   ~LocalTransport() override { stop(); }
 
   [[nodiscard]] TransportLimits limits() const override { return network_->options.limits; }
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
 
   [[nodiscard]] std::error_code start(const Identity& self, MessageSink& sink) override {
     if (self.node != id_ || port_) return errc::invalid_argument;

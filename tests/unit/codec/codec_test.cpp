@@ -139,10 +139,38 @@ TEST_CASE("bytes behind a message are malformed") {
   }
 }
 
+TEST_CASE("an encoding with a configuration has its cluster version, and the bytes of version 3 are fixed") {
+  using namespace std::string_literals;
+  SnapshotMeta meta;
+  Configuration& configuration = meta.configuration.value;
+  configuration.versions = {3, 300};
+  configuration.addresses = {{{1}}, {{2}}};
+  const std::string bytes =
+      "\3\0\0\0\0"s + std::string(8, '\0') + "\xac\2\1\1"s + std::string(7, '\0') + "\1\2"s + std::string(7, '\0');
+  CHECK(encoded(configuration) == bytes);
+  CHECK(decode_configuration(Bytes(bytes)).value() == configuration);
+  CHECK(encoded(meta).front() == '\3');
+  CHECK(decode_snapshot_meta(Bytes(encoded(meta))).value() == meta);
+  const Message message{{}, InstallSnapshot{{1}, meta, 0, {}}};
+  CHECK(encoded(message).front() == '\3');
+  CHECK(decoded(encoded(message)).value() == message);
+}
+
+TEST_CASE("the values that a storage has encoded in version 1 are decoded") {
+  using namespace std::string_literals;
+  const std::string lists = "\1\7"s + std::string(7, '\0') + "\1a\0\0"s;
+  Configuration configuration;
+  configuration.voters = {{{7}, "a"}};
+  CHECK(decode_configuration(Bytes("\1" + lists)).value() == configuration);
+  CHECK(decode_snapshot_meta(Bytes("\1\4\2\0\0"s + lists + "\5" + std::string(16, '\0'))).value() ==
+        SnapshotMeta{{{4}, {2}}, {{}, configuration}, 5, {}});
+  CHECK(decode_entry(Bytes("\1\2\4\2\1x")).value() == Entry{{{4}, {2}}, EntryKind::command, Bytes("x")});
+}
+
 TEST_CASE("an unknown version is refused by name") {
   std::string bytes = encoded(Message{sample_route(), TimeoutNow{{5}}});
   std::string reason;
-  for (const char version : {'\1', '\3'}) {
+  for (const char version : {'\1', '\3', '\4'}) {
     bytes[0] = version;
     CHECK(decoded(bytes, {}, &reason).error() == errc::unsupported_version);
     CHECK(reason == "format version " + std::to_string(version) + " at byte 0");

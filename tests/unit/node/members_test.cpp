@@ -2,6 +2,8 @@
 #include "node_world.hpp"
 #include "support/catch.hpp"
 
+#include <fmt/format.h>
+
 #include <string>
 
 namespace libraft::test {
@@ -42,21 +44,53 @@ TEST_CASE("a node that finds no leader logs the members that do not answer") {
   CHECK(world[1].logger->count("node 3 at old-3 has not answered") == 1);
 }
 
-TEST_CASE("a member that does not answer at its stored address is tried at the one in the options") {
-  NodeWorld world = world_with_addresses();
+TEST_CASE("each node keeps the addresses that it was given, also while its peers do not answer") {
+  const bool is_held = GENERATE(false, true);
+  NodeWorld world(3, [is_held](NodeOptions& options) { options.hold_versions = is_held; });
+  for (const std::uint64_t id : {1u, 2u, 3u}) {
+    for (Peer& peer : world[id].options.bootstrap->voters) peer.address = fmt::format("{}-to-{}", id, peer.id.value);
+  }
   world.create_and_start_all();
-  world.elect();
+  Member& node = world.follower_of(world.elect());
+  world.pass(1s);
+  if (!is_held) {  // version 2 does not store which members have moved
+    const auto saved = node.snapshot();
+    REQUIRE(world.run_until([&] { return saved->is_done(); }));
+  }
   for (const std::uint64_t id : {1u, 2u, 3u}) world[id].crash();
-  world[1].options.bootstrap->voters.at(1).address = "new-2";
+  world.create_and_start(node);
+  world.pass(20s);
+  std::vector<Peer> given = node.options.bootstrap->voters;
+  std::erase_if(given, [&](const Peer& peer) { return peer.id == node.id; });
+  CHECK(node.status().moved == given);
+  CHECK(node.logger->count("trying node") == 0);
+  // Users build the next configuration from this one, so it keeps the stored addresses.
+  CHECK(node.status().configuration.voters.at(0).address != node.options.bootstrap->voters.at(0).address);
+}
+
+TEST_CASE("a member that a change has moved is looked for at its stored address, and then at the given one") {
+  const bool is_held = GENERATE(false, true);
+  NodeWorld world = world_with_addresses();
+  world[1].options.hold_versions = is_held;
+  world.create_and_start_all();
+  Member& leader = world.elect();
+  Membership goal{leader.options.bootstrap->voters, {}};
+  goal.voters.at(1).address = "new-2";
+  auto [done, changed] = make_plain_request();
+  leader.node->change_membership(goal, {}, std::move(done));
+  world.pass(1s);
+  REQUIRE(changed->is_done());
+  const auto saved = world[1].snapshot();
+  REQUIRE(world.run_until([&] { return saved->is_done(); }));
+  CHECK(world[1].status().moved.empty());
+
+  for (const std::uint64_t id : {1u, 2u, 3u}) world[id].crash();
   world.create_and_start(world[1]);
   world.run();
-  CHECK(world.run_until([&] { return world[1].logger->count("trying node 2 at new-2") == 1; }));
-  REQUIRE(world[1].status().moved.size() == 1);
-  CHECK(world[1].status().moved.at(0).address == "new-2");
-  // Users build the next configuration from this one, so it keeps the stored address.
-  CHECK(world[1].status().configuration.voters.at(1).address == "old-2");
-  // The stored address may be the right one after all.
-  CHECK(world.run_until([&] { return world[1].status().moved.empty(); }));
+  // In version 2, the move is forgotten with the log, so the node finds the member by trying.
+  CHECK(world[1].status().moved.size() == (is_held ? 1 : 0));
+  CHECK(world.run_until([&] { return world[1].logger->count("trying node 2 at new-2") > 0; }));
+  CHECK(world.run_until([&] { return world[1].logger->count("trying node 2 at old-2") > 0; }));
   CHECK(world[1].logger->count("trying node 3") == 0);
 }
 

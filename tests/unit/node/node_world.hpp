@@ -67,6 +67,7 @@ struct ListMachine final : StateMachine {
     std::optional<LogIndex> durable;
     bool throws_on_apply = false;
     std::error_code save_error;
+    std::map<std::uint32_t, LogIndex> versions;  ///< the end of the first batch of each state machine version
   };
   explicit ListMachine(std::shared_ptr<State> shared) : state(std::move(shared)) {}
 
@@ -77,6 +78,7 @@ struct ListMachine final : StateMachine {
   }
   void apply(ApplyBatch& batch) override {
     if (state->throws_on_apply) throw std::runtime_error("no");
+    state->versions.emplace(batch.state_machine_version(), batch.last().index);
     for (auto& command : batch) {
       state->commands.emplace_back(command.command());
       command.reply(std::to_string(state->commands.size()));

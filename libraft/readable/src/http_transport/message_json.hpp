@@ -16,9 +16,6 @@
 
 namespace libraft::readable {
 
-/// A release that changes a body so that older releases would misread it must raise the version.
-inline constexpr std::uint64_t kMessageVersion = 2;
-
 /// A message, and what the sender adds to it.
 struct WireMessage {
   Message message;               ///< `exchange` is not sent

@@ -203,10 +203,10 @@ Outcome read_message(std::string_view text, const ReadBody& read_body) {
   if (!value) return MessageRefused{trouble.word, trouble.sentence};
   Fields in(*value, trouble.sentence);
   const std::uint64_t version = in.u64("version");
-  if (in.ok() && version != kMessageVersion) {
+  if (in.ok() && (version < kBaseClusterVersion || version > kNewestClusterVersion)) {
     trouble.word = "unsupported_version";
-    in.fail("version",
-            std::to_string(version) + " is unknown; this release only reads " + std::to_string(kMessageVersion));
+    in.fail("version", std::to_string(version) + " is unknown; this release only reads " +
+                           std::to_string(kBaseClusterVersion) + " to " + std::to_string(kNewestClusterVersion));
   }
   if (!in.ok()) return MessageRefused{trouble.word, trouble.sentence};
   BodyReader reader(in, trouble);

@@ -5,6 +5,8 @@
 
 #include <libraft/readable/json.hpp>
 
+#include <algorithm>
+#include <cstdint>
 #include <vector>
 
 namespace libraft::readable {
@@ -113,6 +115,16 @@ std::string_view path_of(const MessageBody& request) {
 
 namespace {
 
+/// Returns the oldest version that can express the message.
+std::uint64_t version_of(const MessageBody& body) {
+  if (const auto* chunk = std::get_if<InstallSnapshot>(&body)) return chunk->meta.configuration.value.versions.cluster;
+  std::uint32_t version = kBaseClusterVersion;
+  if (const auto* append = std::get_if<AppendEntries>(&body)) {
+    for (const Entry& entry : append->entries) version = std::max(version, readable::version_of(entry));
+  }
+  return version;
+}
+
 void write_introductions(Writer& out, const std::vector<NodeCard>& introductions) {
   out.key("introduces").begin_array();
   for (const NodeCard& third : introductions) {
@@ -127,7 +139,7 @@ void write_introductions(Writer& out, const std::vector<NodeCard>& introductions
 std::optional<std::string> write_message(const WireMessage& wire, const NodeNames& names) {
   const Routing& route = wire.message.route;
   Writer out;
-  out.begin_object().member("version", kMessageVersion).member("cluster", to_hex(route.cluster.value));
+  out.begin_object().member("version", version_of(wire.message.body)).member("cluster", to_hex(route.cluster.value));
   out.member("group", route.group.value).member("requestId", wire.request_id);
   out.member("from", wire_name(names, route.from)).member("to", wire_name(names, route.to));
   out.member("fromIncarnation", to_hex(route.from_incarnation.value));

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include <limits>
 #include <string>
 #include <utility>
 #include <vector>
@@ -51,6 +52,34 @@ std::vector<Peer> read_peers(json::Fields& from, std::string_view member, NodeNa
   return peers;
 }
 
+void write_ids(json::Writer& to, std::string_view member, const std::vector<NodeId>& ids) {
+  to.key(member).begin_array();
+  for (const NodeId id : ids) to.string(to_hex(id.value));
+  to.end_array();
+}
+
+std::vector<NodeId> read_ids(json::Fields& from, std::string_view member) {
+  const json::Array& elements = from.array(member);
+  if (elements.size() > CodecLimits{}.peers_max) from.fail(member, "has too many elements");
+  std::vector<NodeId> ids;
+  for (std::size_t i = 0; i < elements.size() && from.ok(); ++i) {
+    const std::string* const text = elements[i].string();
+    const auto id = text == nullptr ? std::nullopt : from_hex(*text);
+    if (!id) from.fail(member, "has an element that is not a text of 16 hexadecimal digits");
+    ids.push_back({id.value_or(0)});
+  }
+  return ids;
+}
+
+Versions read_versions(json::Fields& from) {
+  const std::uint64_t cluster = from.u64("clusterVersion");
+  const std::uint64_t state_machine = from.u64("stateMachineVersion");
+  if (cluster <= kBaseClusterVersion || cluster > kNewestClusterVersion) from.fail("clusterVersion", "is unknown");
+  if (state_machine > std::numeric_limits<std::uint32_t>::max()) from.fail("stateMachineVersion", "is too large");
+  if (!from.ok()) return {};
+  return {static_cast<std::uint32_t>(cluster), static_cast<std::uint32_t>(state_machine)};
+}
+
 void write_members(json::Writer& to, const Configuration& configuration, const NodeNames& names) {
   write_peers(to, "voters", configuration.voters, names);
   write_peers(to, "outgoingVoters", configuration.outgoing_voters, names);
@@ -62,6 +91,11 @@ void write_members(json::Writer& to, const Configuration& configuration, const N
     to.end_object();
   }
   to.member("founder", to_hex(configuration.founder.value));
+  if (configuration.versions.cluster == kBaseClusterVersion) return;
+  to.member("clusterVersion", std::uint64_t{configuration.versions.cluster});
+  to.member("stateMachineVersion", std::uint64_t{configuration.versions.state_machine});
+  write_ids(to, "unmoved", configuration.addresses.unmoved);
+  write_ids(to, "moved", configuration.addresses.moved);
 }
 
 Configuration read_members(json::Fields& from, NodeNames* names) {
@@ -76,10 +110,19 @@ Configuration read_members(json::Fields& from, NodeNames* names) {
     configuration.goal->learners = read_peers(goal, "learners", names);
   }
   configuration.founder = {from.hex("founder")};
+  if (!from.has("clusterVersion")) return configuration;
+  configuration.versions = read_versions(from);
+  configuration.addresses = {read_ids(from, "unmoved"), read_ids(from, "moved")};
   return configuration;
 }
 
 }  // namespace
+
+std::uint32_t version_of(const Entry& entry) {
+  if (entry.kind != EntryKind::configuration) return kBaseClusterVersion;
+  const auto configuration = decode_configuration(entry.data);
+  return configuration ? configuration->versions.cluster : kBaseClusterVersion;
+}
 
 void write_content(json::Writer& to, const Entry& entry, const NodeNames& names) {
   to.member("kind", name_of(entry.kind));

@@ -9,9 +9,14 @@
 #include <libraft/readable/node_names.hpp>
 #include <libraft/types.hpp>
 
+#include <cstdint>
 #include <string_view>
 
 namespace libraft::readable {
+
+/// Returns the version that a file or message with this entry must state. Older releases ignore members that they do
+/// not know, so only that version keeps them from misreading the entry.
+[[nodiscard]] std::uint32_t version_of(const Entry& entry);
 
 // The functions that read add the names beside the ids to `names`, if it is given.
 

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace libraft::readable::storage {
@@ -70,9 +71,9 @@ Result<LogLine> read_entry(json::Fields& from, const BatchPlace& place, std::uin
 Result<std::uint64_t> read_format(json::Fields& from, std::string& why) {
   const std::uint64_t version = from.u64("format");
   if (!from.ok()) return errc::corrupt_data;
-  if (version >= kFormat1 && version <= kFormatVersion) return version;
+  if (version >= kFormat1 && version <= kNewestClusterVersion) return version;
   why = fmt::format("the file has format {}, but this release only reads formats {} to {}", version, kFormat1,
-                    kFormatVersion);
+                    kNewestClusterVersion);
   return errc::unsupported_version;
 }
 
@@ -109,7 +110,8 @@ bool is_sealed_text(std::string_view text) {
 std::string state_text(const StateRecord& state, const NodeNames& names) {
   const auto vote = state.hard_state.vote;
   json::Writer out(json::Style::pretty);
-  out.begin_object().member("format", kFormatVersion);
+  out.begin_object().member("format",
+                            std::max<std::uint64_t>(state.format, state.configuration.value.versions.cluster));
   write_identity(out, state.identity, names);
   out.member("currentTerm", state.hard_state.term.value)
       .member("votedFor", vote ? names.name(*vote) : std::string{})

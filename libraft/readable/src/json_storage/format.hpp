@@ -21,8 +21,9 @@
 
 namespace libraft::readable::storage {
 
-/// The version of all three files.
-inline constexpr std::uint64_t kFormatVersion = 2;
+/// The format of all three files in a cluster of the base version. Later, raft_state.json and snapshot.json have the
+/// number of the cluster version, so that an older release refuses the folder.
+inline constexpr std::uint64_t kFormatVersion = kBaseClusterVersion;
 /// The format that a start migrates. See migration.hpp.
 inline constexpr std::uint64_t kFormat1 = 1;
 
@@ -57,7 +58,7 @@ struct StateRecord {
   HardState hard_state;
   LogId base;  ///< the entry before the first one of the log
   ConfigurationAt configuration;
-  std::uint64_t format = kFormatVersion;  ///< of the file that was read; state_text() ignores it
+  std::uint64_t format = kFormatVersion;  ///< at least the version of each entry that the log has ever had
 
   friend bool operator==(const StateRecord&, const StateRecord&) = default;
 };

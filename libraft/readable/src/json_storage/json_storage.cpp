@@ -11,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <mutex>
 #include <optional>
 #include <utility>
@@ -48,6 +49,7 @@ class JsonStorage final : public Storage {
   Result<std::shared_ptr<SnapshotReader>> newest_snapshot() override;
   void close() noexcept override;
   [[nodiscard]] std::string error_detail() const override;
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
 
  private:
   struct Present {
@@ -84,7 +86,7 @@ class JsonStorage final : public Storage {
   std::error_code replace_state(const StateRecord& state);
   std::error_code write_state(const StateRecord& state);
   std::error_code restore_state(const StateRecord& before);
-  [[nodiscard]] StateRecord with_hard_state(const WriteBatch& batch) const;
+  [[nodiscard]] StateRecord state_for(const WriteBatch& batch) const;
 
   std::string folder_;
   const std::shared_ptr<FileSystem> files_;
@@ -333,9 +335,11 @@ LogIndex JsonStorage::snapshot_index() const {
   return snapshot_ ? snapshot_->meta.last.index : LogIndex{};
 }
 
-StateRecord JsonStorage::with_hard_state(const WriteBatch& batch) const {
+/// Returns what raft_state.json must say before the log gets the entries of `batch`.
+StateRecord JsonStorage::state_for(const WriteBatch& batch) const {
   StateRecord state = state_;
   if (batch.hard_state) state.hard_state = *batch.hard_state;
+  for (const Entry& entry : batch.entries) state.format = std::max<std::uint64_t>(state.format, version_of(entry));
   return state;
 }
 
@@ -360,7 +364,7 @@ std::error_code JsonStorage::apply(const WriteBatch& batch) {
 }
 
 std::error_code JsonStorage::append(const WriteBatch& batch) {
-  if (const auto error = replace_state(with_hard_state(batch))) return error;
+  if (const auto error = replace_state(state_for(batch))) return error;
   const bool cuts = batch.truncate_from && *batch.truncate_from <= log_->last();
   const auto error = log_->append(cuts ? batch.truncate_from : std::nullopt, batch.entries);
   return error ? failed_write(error, kLogName) : error;
@@ -373,7 +377,7 @@ std::error_code JsonStorage::compact(const WriteBatch& batch) {
   if (const auto error = log_->prepare_rewrite(*batch.new_start, truncate_from, batch.entries)) {
     return failed_write(error, kLogName);
   }
-  StateRecord compacted = with_hard_state(batch);
+  StateRecord compacted = state_for(batch);
   compacted.base = *batch.new_start;
   if (snapshot_) compacted.configuration = snapshot_->meta.configuration;
   if (const auto error = cuts ? cut_and_replace_state(batch, compacted) : replace_state(compacted)) {
@@ -387,7 +391,7 @@ std::error_code JsonStorage::compact(const WriteBatch& batch) {
 /// Installs a snapshot that the log contradicts. Each step is durable before the next, so that a crash cannot leave the
 /// new start of the log together with the old entries.
 std::error_code JsonStorage::cut_and_replace_state(const WriteBatch& batch, const StateRecord& compacted) {
-  if (const auto error = replace_state(with_hard_state(batch))) return error;
+  if (const auto error = replace_state(state_for(batch))) return error;
   LogFile::Position before = log_->position();
   if (const auto error = log_->append(batch.truncate_from, {})) return failed_write(error, kLogName);
   const auto error = replace_state(compacted);

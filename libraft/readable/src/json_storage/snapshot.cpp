@@ -60,7 +60,7 @@ std::string head_of(const Snapshot& snapshot, const Identity& identity, const No
                     std::string_view encoding) {
   json::Writer out(json::Style::pretty);
   out.begin_object()
-      .member("format", kFormatVersion)
+      .member("format", std::uint64_t{snapshot.meta.configuration.value.versions.cluster})
       .member("cluster", to_hex(identity.cluster.value))
       .member("group", identity.group.value)
       .member("lastIndex", snapshot.meta.last.index.value)

@@ -15,8 +15,8 @@
 
 namespace libraft::wal {
 
-/// The version of the log files and of the snapshot file. It increases with kCodecVersion, because both contain encoded
-/// configurations.
+/// The version of the log files and of the snapshot file. The configurations in them have versions of their
+/// own.
 inline constexpr std::uint64_t kFormatVersion = 2;
 /// Explains why a file with another version is refused, and says what to do.
 [[nodiscard]] std::string explain_version(std::uint64_t version);

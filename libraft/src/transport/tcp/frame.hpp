@@ -15,7 +15,7 @@
 
 namespace libraft::transport {
 
-/// The version of frames and of everything in them.
+/// The version of frames. The message in a frame has a version of its own.
 inline constexpr std::uint8_t kFrameVersion = 2;
 inline constexpr std::size_t kGreetingBytesMax = 4096;
 
@@ -23,7 +23,7 @@ inline constexpr std::size_t kGreetingBytesMax = 4096;
 struct Hello {
   Routing route;                                ///< who speaks to whom
   std::string greeting;                         ///< the text of the application
-  std::uint8_t newest_version = kFrameVersion;  ///< for a later release, which can then send newer frames
+  std::uint8_t newest_version = kFrameVersion;  ///< of frames; replies announce the cluster version
 };
 
 /// Returns a frame with `hello`.

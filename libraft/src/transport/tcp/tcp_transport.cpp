@@ -166,6 +166,7 @@ class TcpTransport final : public Transport {
   }
   void stop() noexcept override { running_.reset(); }
   [[nodiscard]] std::string error_detail() const override { return problem_; }
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
 
  private:
   const TcpOptions options_;

@@ -1,0 +1,54 @@
+#include "node/address_book.hpp"
+
+#include "core/members.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace libraft::node {
+namespace {
+
+bool contains(const std::vector<NodeId>& ids, NodeId id) {
+  return std::find(ids.begin(), ids.end(), id) != ids.end();
+}
+
+}  // namespace
+
+void AddressBook::update(Configuration stored, AddressHistory history) {
+  stored_ = std::move(stored);
+  history_ = std::move(history);
+  std::erase_if(second_choice_, [this](const auto& choice) {
+    const Peer* const member = core::find(stored_, choice.first);
+    return member == nullptr || member->address != choice.second || contains(history_.unmoved, choice.first);
+  });
+  choose();
+}
+
+std::optional<std::string> AddressBook::try_other(NodeId id) {
+  const Peer* const stored = core::find(stored_, id);
+  if (stored == nullptr || find_other(*stored) == nullptr || contains(history_.unmoved, id)) return std::nullopt;
+  if (second_choice_.erase(id) == 0) second_choice_.emplace(id, stored->address);
+  choose();
+  return core::find(in_use_, id)->address;
+}
+
+const Peer* AddressBook::find_other(const Peer& stored) const {
+  const Peer* const given = stored.id == self_ ? nullptr : core::find(given_, stored.id);
+  return given != nullptr && !given->address.empty() && given->address != stored.address ? given : nullptr;
+}
+
+void AddressBook::choose() {
+  in_use_ = stored_;
+  given_in_use_.clear();
+  for (auto* group : {&in_use_.voters, &in_use_.outgoing_voters, &in_use_.learners}) {
+    for (Peer& member : *group) {
+      const Peer* const given = find_other(member);
+      const bool is_stored_in_use = contains(history_.moved, member.id) != second_choice_.contains(member.id);
+      if (given == nullptr || is_stored_in_use) continue;
+      member.address = given->address;
+      if (core::find(given_in_use_, member.id) == nullptr) given_in_use_.push_back(*given);
+    }
+  }
+}
+
+}  // namespace libraft::node

@@ -1,0 +1,56 @@
+// JSON files and messages state the oldest version that can express them, so that 0.1.0 refuses what it would misread.
+#include "http_transport/message_json.hpp"
+#include "json_storage_fixture.hpp"
+
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace libraft::readable::test {
+namespace {
+
+Configuration members_in_version(std::uint32_t version) {
+  Configuration members;
+  members.voters = {{{1}, "a", {7}}};
+  if (version == kBaseClusterVersion) return members;
+  members.versions = {version, 5};
+  members.addresses = {{{1}}, {{2}, {3}}};
+  return members;
+}
+
+TEST_CASE("a JSON message has the version of the configuration in it, and carries all of that configuration") {
+  const std::uint32_t version = GENERATE(2u, 3u);
+  SnapshotMeta meta;
+  meta.configuration.value = members_in_version(version);
+  const Entries entries({noop(1, 1), configuration(2, 1, meta.configuration.value)});
+  for (const MessageBody& body :
+       {MessageBody(AppendEntries{{1}, {}, entries, {}, 0}), MessageBody(InstallSnapshot{{1}, meta, 0, {}})}) {
+    WireMessage wire;
+    wire.message = {{{1}, {}, {1}, {2}, {}, {}}, body};
+    const std::string text = write_message(wire, NodeNames()).value_or("");
+    CHECK(text.starts_with("{\"version\":" + std::to_string(version) + ","));
+    CHECK(std::get<WireMessage>(read_request(path_of(body), text)).message == wire.message);
+  }
+}
+
+TEST_CASE("json storage: raft_state.json has format 3 from the first entry of version 3 on") {
+  FaultFileSystem disk;
+  const auto storage = json_storage(kFolder, {.files = &disk});
+  REQUIRE(storage->open());
+  REQUIRE_FALSE(storage->format({{1}, {}, {1}, {7}}, members_in_version(2)));
+  std::uint64_t index = 0;
+  for (const std::uint32_t version : {2u, 3u}) {
+    const std::vector<Entry> entries{configuration(++index, 1, members_in_version(version))};
+    REQUIRE_FALSE(storage->write({HardState{{2 * index}, {}}, {}, {}, entries}));
+    storage->close();
+    disk.crash(0);
+    const RecoveredState state = storage->open().value().value_or(RecoveredState{});
+    REQUIRE_FALSE(state.configurations.empty());
+    CHECK(state.configurations.back().value == members_in_version(version));
+    REQUIRE_FALSE(storage->write({HardState{{2 * index + 1}, {}}, {}, {}, {}}));
+    CHECK(read_file(disk, kStatePath, SIZE_MAX).value().starts_with("{\n  \"format\": " + std::to_string(version)));
+  }
+}
+
+}  // namespace
+}  // namespace libraft::readable::test
