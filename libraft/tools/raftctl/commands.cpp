@@ -1,5 +1,7 @@
 #include "commands.hpp"
 
+#include <libraft/versions.hpp>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -96,11 +98,40 @@ bool answers(const Node& leader, const std::string& member) {
   });
 }
 
+/// Returns the object with the versions of a member: its own status or, if that is out of reach, what the leader knows.
+/// Null if neither is there.
+const json::Value* versions_of(const std::optional<Node>& node, const Node& contact, const std::string& member) {
+  if (node) return &node->status;
+  for (const json::Value& peer : list_in(contact.status, "peers")) {
+    if (text_in(peer, "id") == member && peer.find("newestClusterVersion") != nullptr) return &peer;
+  }
+  return nullptr;
+}
+
+/// The status of a node of release 0.1.0 has no versions.
+std::uint64_t cluster_version_in(const json::Value& object, std::string_view name) {
+  return std::max<std::uint64_t>(number_in(object, name), libraft::kBaseClusterVersion);
+}
+
+/// Returns "3", or "3/1" if there is a state machine version.
+std::string version_text(std::uint64_t cluster, std::uint64_t state_machine) {
+  return state_machine == 0 ? std::to_string(cluster) : fmt::format("{}/{}", cluster, state_machine);
+}
+
+std::string member_version_text(const json::Value* versions) {
+  if (versions == nullptr) return {};
+  return version_text(cluster_version_in(*versions, "newestClusterVersion"),
+                      number_in(*versions, "newestStateMachineVersion")) +
+         (is_set_in(*versions, "holdsVersions") ? " (holds)" : "");
+}
+
 std::string status_json(const Node& contact, const Members& members, const std::vector<std::optional<Node>>& nodes) {
   json::Writer out;
   out.begin_object()
       .member("leaderId", contact.leads() ? contact.name() : "")
       .member("mayFail", number_in(contact.status, "mayFail"))
+      .member("clusterVersion", cluster_version_in(contact.status, "clusterVersion"))
+      .member("stateMachineVersion", number_in(contact.status, "stateMachineVersion"))
       .key("nodes")
       .begin_array();
   for (std::size_t i = 0; i < nodes.size(); ++i) {
@@ -111,6 +142,11 @@ std::string status_json(const Node& contact, const Members& members, const std::
       for (const char* name : {"term", "commitIndex", "lastApplied", "snapshotIndex"}) {
         out.member(name, number_in(nodes[i]->status, name));
       }
+    }
+    if (const json::Value* versions = versions_of(nodes[i], contact, member.id)) {
+      out.member("newestClusterVersion", cluster_version_in(*versions, "newestClusterVersion"))
+          .member("newestStateMachineVersion", number_in(*versions, "newestStateMachineVersion"))
+          .member("holdsVersions", is_set_in(*versions, "holdsVersions"));
     }
     out.end_object();
   }
@@ -182,8 +218,10 @@ Report show_status(const Cluster& cluster, const Arguments&) {
   const Node contact = cluster.contact();
   const Members members = members_of(cluster, contact);
   const auto nodes = look_at_all(cluster, members, contact);
-  std::vector<std::array<std::string, 6>> rows{{"NODE", "STATE", "TERM", "COMMITTED", "APPLIED", "URL"}};
-  std::string notes;
+  std::vector<std::array<std::string, 7>> rows{{"NODE", "STATE", "TERM", "COMMITTED", "APPLIED", "URL", "VERSION"}};
+  std::string notes =
+      fmt::format("The cluster has version {}.\n", version_text(cluster_version_in(contact.status, "clusterVersion"),
+                                                                number_in(contact.status, "stateMachineVersion")));
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     const Member& member = members.list[i];
     const std::string state = state_of(nodes[i]);
@@ -191,7 +229,8 @@ Report show_status(const Cluster& cluster, const Arguments&) {
       return nodes[i] ? std::to_string(number_in(nodes[i]->status, name)) : std::string();
     };
     rows.push_back({member.id, member.role == "learner" && state == "follower" ? "learner" : state, number("term"),
-                    number("commitIndex"), number("lastApplied"), member.raft_url});
+                    number("commitIndex"), number("lastApplied"), member.raft_url,
+                    member_version_text(versions_of(nodes[i], contact, member.id))});
     if (!nodes[i] && answers(contact, member.id)) {
       notes += fmt::format("{} answers the leader, but its pages cannot be reached from here.\n", member.id);
     }

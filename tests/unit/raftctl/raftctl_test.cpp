@@ -144,22 +144,28 @@ TEST_CASE("a leader that does not answer at its URL is named") {
 TEST_CASE("the status tells whether a node is down or only its pages cannot be reached") {
   FakeNode leader;
   leader.status = R"({"nodeId":"n1","state":"leader","term":7,"commitIndex":9,"lastApplied":8,"mayFail":1,"peers":[)"
-                  R"({"id":"n2","answers":true},{"id":"n3","answers":false}]})";
+                  R"({"id":"n2","answers":true,"newestClusterVersion":3,"newestStateMachineVersion":1,)"
+                  R"("holdsVersions":true},{"id":"n3","answers":false}]})";
   leader.members =
       R"({"members":[{"id":"n1","role":"voter","raftUrl":"http://a"},)"
       R"({"id":"n2","role":"voter","raftUrl":"http://127.0.0.1:1"},{"id":"n3","role":"voter","raftUrl":""}]})";
   const auto report = raftctl::show_status(Cluster(leader.url, 20s), {});
   CHECK(report.text ==
-        "NODE  STATE        TERM  COMMITTED  APPLIED  URL\n"
-        "n1    leader       7     9          8        http://a\n"
-        "n2    unreachable                            http://127.0.0.1:1\n"
+        "NODE  STATE        TERM  COMMITTED  APPLIED  URL                 VERSION\n"
+        "n1    leader       7     9          8        http://a            2\n"
+        "n2    unreachable                            http://127.0.0.1:1  3/1 (holds)\n"
         "n3    unreachable\n"
         "\n"
+        "The cluster has version 2.\n"
         "n2 answers the leader, but its pages cannot be reached from here.\n"
         "n1 leads in term 1.\n");
-  CHECK_THAT(report.json, contains_text(R"({"leaderId":"n1","mayFail":1,"nodes":[{"id":"n1","role":"voter",)"));
-  CHECK_THAT(report.json,
-             contains_text(R"({"id":"n2","role":"voter","raftUrl":"http://127.0.0.1:1","state":"unreachable"})"));
+  CHECK_THAT(
+      report.json,
+      contains_text(R"({"leaderId":"n1","mayFail":1,"clusterVersion":2,"stateMachineVersion":0,"nodes":[{"id":"n1",)"));
+  CHECK_THAT(
+      report.json,
+      contains_text(
+          R"({"id":"n2","role":"voter","raftUrl":"http://127.0.0.1:1","state":"unreachable","newestClusterVersion":3,)"));
 }
 
 TEST_CASE("pages that forbid changes say who can allow them") {

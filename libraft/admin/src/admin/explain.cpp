@@ -66,6 +66,8 @@ class Explanation {
       const std::uint64_t lag = status_.commit.value - std::min(status_.commit, follower.match).value;
       if (!follower.is_active) {
         say("{} has not answered for {:.1f} s.", name, std::chrono::duration<double>(follower.silent_for).count());
+      } else if (follower.versions && !follower.versions->supports(status_.versions)) {
+        say("{} is refused: it {}. Upgrade it or remove it.", name, why_too_old(*follower.versions, status_.versions));
       } else if (follower.state == ProgressState::probe) {
         say("{} has not told the leader yet how much of the log it has.", name);
       } else if (follower.state == ProgressState::snapshot) {
@@ -91,6 +93,22 @@ class Explanation {
       say("The members are changing. The cluster waits until the new members have all data.");
     }
     describe_majority_of(members.voters, members.outgoing_voters.empty() ? "voter" : "new voter");
+  }
+
+  /// Says why the versions of the cluster are lower than those that this node supports.
+  void describe_versions() {
+    const Versions& now = status_.versions;
+    const Versions& newest = status_.own_versions.newest;
+    if (now.cluster >= newest.cluster && now.state_machine >= newest.state_machine) return;
+    const std::string stays = now.cluster < newest.cluster
+                                  ? fmt::format("The cluster stays at version {}", now.cluster)
+                                  : fmt::format("The cluster stays at state machine version {}", now.state_machine);
+    if (!status_.version_hold.empty()) say("{}: {} holds it back, because {}.", stays, self(), status_.version_hold);
+    for (const PeerProgress& follower : status_.progress) {
+      const std::string reason =
+          follower.versions && follower.is_active ? why_held_back(*follower.versions, newest) : "does not answer";
+      if (!reason.empty()) say("{}: {} {}.", stays, labels_.in_words(follower.id), reason);
+    }
   }
 
   void describe_entry(LogIndex entry) {
@@ -158,6 +176,7 @@ std::string explain(const Status& status, const Labels& labels, std::optional<Lo
   explanation.describe_leader();
   explanation.describe_followers();
   explanation.describe_majority();
+  explanation.describe_versions();
   if (entry) explanation.describe_entry(*entry);
   return explanation.take();
 }

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -36,6 +37,24 @@ void remove_member(Membership& members, NodeId id) {
   std::erase_if(members.learners, is_it);
 }
 
+Membership goal_of(const Configuration& present) {
+  return present.goal.value_or(Membership{present.voters, present.learners});
+}
+
+bool has_member(const Membership& members, NodeId id) {
+  const auto is_it = [id](const Peer& peer) { return peer.id == id; };
+  return std::any_of(members.voters.begin(), members.voters.end(), is_it) ||
+         std::any_of(members.learners.begin(), members.learners.end(), is_it);
+}
+
+/// Says why a follower is too old for the cluster of `leader`. Empty if it is not, or has not answered.
+std::string why_refused(const Status& leader, NodeId id) {
+  for (const PeerProgress& follower : leader.progress) {
+    if (follower.id == id && follower.versions) return why_too_old(*follower.versions, leader.versions);
+  }
+  return {};
+}
+
 }  // namespace
 
 HttpReply MemberChanges::add(const HttpRequest& request) const {
@@ -56,7 +75,8 @@ HttpReply MemberChanges::add(const HttpRequest& request) const {
   if (!id || !replaced_id) return error_reply(400, "bad_id", "The id must be a number in quotes, such as \"4\".");
   if (options_.names) options_.names->add(*id, name);
   const Peer peer{*id, options_.address_of(name, url->text())};
-  return change([&peer, &role, &replaced_id](Membership& goal) {
+  const Membership before = goal_of(node_.status().configuration);
+  HttpReply reply = change([&peer, &role, &replaced_id](Membership& goal) {
     const auto is_it = [&peer](const Peer& member) { return member.id == peer.id; };
     const bool is_learner = std::any_of(goal.learners.begin(), goal.learners.end(), is_it);
     remove_member(goal, peer.id);
@@ -64,6 +84,18 @@ HttpReply MemberChanges::add(const HttpRequest& request) const {
     const bool stays_learner = role.empty() && is_learner;
     (role == "learner" || stays_learner ? goal.learners : goal.voters).push_back(peer);
   });
+  const std::string reason = why_refused(node_.status(), peer.id);
+  if (reply.status / 100 != 2 || reason.empty() || has_member(before, peer.id)) return reply;
+  // The leader learns the versions of a node only from its replies, so it had to add the node first.
+  reply = change([&peer, &before, &replaced_id](Membership& goal) {
+    remove_member(goal, peer.id);
+    if (has_member(goal, *replaced_id)) return;
+    const auto is_replaced = [&replaced_id](const Peer& member) { return member.id == *replaced_id; };
+    std::copy_if(before.voters.begin(), before.voters.end(), std::back_inserter(goal.voters), is_replaced);
+    std::copy_if(before.learners.begin(), before.learners.end(), std::back_inserter(goal.learners), is_replaced);
+  });
+  if (reply.status / 100 != 2) return reply;
+  return error_reply(409, "too_old", fmt::format("The node is refused: it {}. Upgrade it, and add it again.", reason));
 }
 
 HttpReply MemberChanges::remove(const HttpRequest& request) const {
@@ -89,8 +121,7 @@ HttpReply MemberChanges::change(const Edit& edit) const {
   const auto deadline = std::chrono::steady_clock::now() + options_.timeout;
   while (true) {
     const Status now = node_.status();
-    const Configuration& present = now.configuration;
-    Membership goal = present.goal.value_or(Membership{present.voters, present.learners});
+    Membership goal = goal_of(now.configuration);
     edit(goal);
     if (goal.voters.empty()) return error_reply(409, "impossible", "At least one voter must remain.");
     ChangeOptions options;

@@ -93,6 +93,27 @@ void write_followers(Text& out, const Status& status, const Labels& labels) {
   }
 }
 
+void write_versions(Text& out, const Status& status, const Labels& labels) {
+  const MemberVersions& own = status.own_versions;
+  out.gauge("cluster_version", "The version of the cluster.", status.versions.cluster);
+  out.gauge("state_machine_version", "The state machine version of the cluster.", status.versions.state_machine);
+  out.gauge("newest_cluster_version", "The newest cluster version that the node supports.", own.newest.cluster);
+  out.gauge("newest_state_machine_version", "The newest state machine version that the node supports.",
+            own.newest.state_machine);
+  out.gauge("holds_versions", "1 if the node holds the versions back.", own.allowed < own.newest.cluster ? 1 : 0);
+  const auto write = [&](std::string_view name, std::string_view help, std::uint32_t Versions::*version) {
+    out.begin(name, help, "gauge");
+    for (const PeerProgress& peer : status.progress) {
+      if (peer.versions) out.of_follower(name, labels.text(peer.id), peer.versions->newest.*version);
+    }
+  };
+  if (status.progress.empty()) return;
+  write("follower_newest_cluster_version", "The newest cluster version that the follower supports.",
+        &Versions::cluster);
+  write("follower_newest_state_machine_version", "The newest state machine version that the follower supports.",
+        &Versions::state_machine);
+}
+
 void write_counters(Text& out, const Metrics& metrics) {
   out.gauge("requests_waiting", "Requests that have not completed yet.", metrics.requests_waiting);
   out.counter("proposals_total", "Commands appended to the log.", metrics.proposals);
@@ -116,6 +137,7 @@ std::string metrics_text(const Status& status, const Metrics& metrics, const Lab
   Text out;
   write_state(out, status);
   write_followers(out, status, labels);
+  write_versions(out, status, labels);
   write_counters(out, metrics);
   out.histogram("commit_seconds", "The time from a proposal until it is applied on the leader.", metrics.commit_times);
   out.histogram("write_seconds", "The time to write a batch of entries durably.", metrics.write_times);

@@ -44,6 +44,12 @@ void write_progress(json::Writer& out, const Status& status, const Labels& label
   out.end_object().member("mayFail", count_spare(status));
 }
 
+void write_versions(json::Writer& out, const MemberVersions& versions) {
+  out.member("newestClusterVersion", std::uint64_t{versions.newest.cluster})
+      .member("newestStateMachineVersion", std::uint64_t{versions.newest.state_machine})
+      .member("holdsVersions", versions.allowed < versions.newest.cluster);
+}
+
 void write_peers(json::Writer& out, const Status& status, const Labels& labels, const UrlOf& url_of) {
   out.key("peers").begin_array();
   const Configuration& members = status.configuration;
@@ -55,7 +61,9 @@ void write_peers(json::Writer& out, const Status& status, const Labels& labels, 
           .member("raftUrl", present_url(peer, status, url_of))
           .member("clientUrl", labels.client_url(peer.id));
       for (const PeerProgress& follower : status.progress) {
-        if (follower.id == peer.id) out.member("answers", follower.is_active);
+        if (follower.id != peer.id) continue;
+        out.member("answers", follower.is_active);
+        if (follower.versions) write_versions(out, *follower.versions);
       }
       out.end_object();
     }
@@ -121,6 +129,9 @@ std::string status_json(const Status& status, const Metrics& metrics, const Labe
   if (status.failure) out.bytes("failure", status.failure->reason);
   write_log(out, status);
   out.member("snapshotIndex", status.snapshot.index.value).member("snapshotsInstalled", metrics.snapshots_installed);
+  out.member("clusterVersion", std::uint64_t{status.versions.cluster})
+      .member("stateMachineVersion", std::uint64_t{status.versions.state_machine});
+  write_versions(out, status.own_versions);
   if (status.role == Role::leader) write_progress(out, status, labels);
   write_peers(out, status, labels, url_of);
   out.end_object();

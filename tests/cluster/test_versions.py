@@ -1,0 +1,65 @@
+"""The cluster version on real processes, and commands that a node cannot understand."""
+
+import json
+import subprocess
+
+import pytest
+
+from harness import COMBINATIONS, wait_until
+
+
+def raftctl(kvserver, node, *arguments):
+    return subprocess.run([kvserver.with_name("raftctl"), "--endpoints", node.raft_url, *arguments],
+                          capture_output=True, text=True, check=True, timeout=60).stdout
+
+
+@pytest.mark.parametrize("storage, transport", COMBINATIONS)
+def test_the_version_rises_when_the_last_hold_ends(cluster, kvserver, storage, transport):
+    nodes = cluster.create(3, storage=storage, transport=transport, env={"RAFT_SNAPSHOT_THRESHOLD": "5"})
+    holder = nodes[0]
+    holder.env["KV_HOLD_VERSION"] = "1"
+    cluster.start_nodes(nodes)
+    cluster.write("name", "luffy")
+    cluster.wait_converged()
+    status = json.loads(raftctl(kvserver, holder, "status", "-o", "json"))
+    assert status["clusterVersion"] == 2
+    assert {node["id"]: (node["newestClusterVersion"], node["holdsVersions"]) for node in status["nodes"]} == {
+        "n1": (3, True), "n2": (3, False), "n3": (3, False)}
+    assert "The cluster stays at version 2: n1 holds it back" in raftctl(kvserver, holder, "status")
+
+    holder.stop()
+    del holder.env["KV_HOLD_VERSION"]
+    holder.start()
+    wait_until(lambda: all(node.status().get("clusterVersion") == 3 for node in nodes), "the version rises")
+
+    # An empty node learns the version from a snapshot, and keeps it over a restart.
+    for number in range(20):
+        cluster.write("number", str(number))
+    follower = cluster.followers()[0]
+    follower.kill()
+    follower.wipe()
+    follower.start()
+    cluster.wait_converged()
+    assert follower.read("name") == "luffy"
+    for node in nodes:
+        node.kill()
+    follower.start()
+    assert follower.status()["clusterVersion"] == 3
+
+
+def test_a_follower_fails_at_a_command_of_a_later_release(cluster):
+    node = cluster.create(3)[0]
+    node.start()
+    zero = "0" * 16
+    commands = ["1 set 1 1 a b", "2 set 1 1 a c"]
+    append = {
+        "version": 2, "cluster": node.admin("GET", "/raft/members").json["cluster"], "group": 0, "requestId": 1,
+        "from": "n2", "to": "n1", "fromIncarnation": "00000000000000ff", "toIncarnation": zero, "founder": zero,
+        "term": 2, "prevLogIndex": 0, "prevLogTerm": 0, "leaderCommit": 2,
+        "entries": [{"index": index, "term": 2, "kind": "command", "command": command}
+                    for index, command in enumerate(commands, 1)]}
+    node.admin("POST", "/raft/appendentries", append)
+    failure = wait_until(lambda: node.status().get("failure"), "the node fails")
+    assert "entry 2 is not a command of this release" in failure
+    assert node.admin("GET", "/livez").status == 503
+    assert node.get("a").status == 503

@@ -1,0 +1,54 @@
+// The versions of the cluster and its members in the admin endpoints.
+#include "admin/explain.hpp"
+#include "admin/metrics_text.hpp"
+#include "cluster_status.hpp"
+#include "support/catch.hpp"
+
+#include <string>
+
+namespace libraft::test {
+namespace {
+
+/// n1 leads. n1 and n2 have the new release, and n3 has the old one.
+struct MixedReleases : ClusterStatus {
+  MixedReleases() {
+    lead();
+    status.own_versions = {{3, 1}, 3};
+    status.progress.at(0).versions = status.own_versions;
+    status.progress.at(1).versions = MemberVersions{};
+  }
+  [[nodiscard]] std::string explanation() const { return admin::explain(status, labels, std::nullopt); }
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(MixedReleases, "the explanation names each member that keeps the version from rising") {
+  status.version_hold = "its settings say so";
+  CHECK(explanation() ==
+        "n1 leads in term 5.\n"
+        "3 of 3 voters are available. 1 of them may fail.\n"
+        "The cluster stays at version 2: n1 holds it back, because its settings say so.\n"
+        "The cluster stays at version 2: n3 supports only version 2.\n");
+}
+
+TEST_CASE_METHOD(MixedReleases, "the explanation names both versions of a member that is too old") {
+  status.versions = {3, 1};
+  status.progress.at(1).state = ProgressState::probe;
+  CHECK(explanation() ==
+        "n1 leads in term 5.\n"
+        "n3 is refused: it supports only version 2, and the cluster has version 3. Upgrade it or remove it.\n"
+        "2 of 3 voters are available. If one of them fails, the cluster stops serving requests.\n");
+}
+
+TEST_CASE_METHOD(MixedReleases, "the metrics have the versions of the cluster and of each member") {
+  const std::string text = admin::metrics_text(status, {}, labels);
+  for (const std::string line :
+       {"cluster_version 2", "state_machine_version 0", "newest_cluster_version 3", "newest_state_machine_version 1",
+        "holds_versions 0", "follower_newest_cluster_version{follower=\"n2\"} 3",
+        "follower_newest_cluster_version{follower=\"n3\"} 2"}) {
+    INFO(line);
+    CHECK(text.find("\nlibraft_" + line + "\n") != std::string::npos);
+  }
+}
+
+}  // namespace libraft::test
