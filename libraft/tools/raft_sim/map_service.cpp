@@ -97,6 +97,7 @@ libraft::testkit::Service map_service() {
   service.command = draw_command;
   service.query = draw_key;
   service.key_value = map_language();
+  service.state_machine_version = 2;  // the map does not need versions, but the checks do
   return service;
 }
 

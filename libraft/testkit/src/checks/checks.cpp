@@ -15,6 +15,7 @@ Checks::Checks(const CheckOptions& options)
       bounds_(ledger_, options.events_per_second_max),
       liveness_(ledger_),
       refinement_(ledger_),
+      versions_(ledger_),
       has_specification_(options.specification) {}
 
 void Checks::finish() {
@@ -85,11 +86,13 @@ void Checks::on_recovered(NodeId node, const std::optional<RecoveredState>& stat
 
 void Checks::on_core_started(NodeId node, const CoreOptions& options, const CoreStart& start,
                              const CoreStatus& status) {
+  versions_.on_core_started(node, start);
   if (has_specification_) refinement_.on_core_started(node, options, start, status);
 }
 
 void Checks::on_core_step(NodeId node, const node::CoreStep& step) {
   safety_.on_core_step(node, step);
+  versions_.on_core_step(node, step);
   if (has_specification_) refinement_.on_core_step(node, step);
 }
 
@@ -99,6 +102,7 @@ void Checks::on_stepped(NodeId node, const Core& core) {
   clients_.on_stepped(node, core);
   bounds_.on_stepped(node, core);
   liveness_.on_stepped(node, core);
+  versions_.on_stepped(node, core);
   const core::Marks& marks = core::state_of(core).marks;
   core::Marks& seen = marks_[node];
   if (seen.total() != marks.total()) seen = marks;
@@ -129,11 +133,13 @@ void Checks::on_crashed(NodeId node) {
 
 void Checks::on_written(NodeId node, const WriteBatch& batch, std::error_code error) {
   disks_.on_written(node, batch, error);
+  versions_.on_written(node, batch);
 }
 
 void Checks::on_published(NodeId node, const SnapshotMeta& meta, const WriteBatch& batch, std::error_code error) {
   disks_.on_published(node, meta, batch, error);
   bounds_.on_published(node, meta, batch, error);
+  versions_.on_published(node, meta);
 }
 
 void Checks::on_entries_lost(NodeId node, LogIndex first) {
@@ -144,6 +150,11 @@ void Checks::on_disk_lost(NodeId node) {
   disks_.on_disk_lost(node);
   safety_.on_disk_lost(node);
   promises_.on_disk_lost(node);
+}
+
+void Checks::on_batch(NodeId node, const ApplyBatch& batch) {
+  versions_.on_batch(node, batch);
+  clients_.on_batch(node, batch);
 }
 
 void Checks::on_applied(NodeId node, LogId id, const Bytes& command, const Bytes& reply) {
@@ -159,6 +170,7 @@ void Checks::on_sent(const Message& message) {
   safety_.on_sent(message);
   promises_.on_sent(message);
   bounds_.on_sent(message);
+  versions_.on_sent(message);
 }
 
 void Checks::on_invoked(const Operation& operation) {

@@ -13,6 +13,7 @@
 #include "checks/promise_check.hpp"
 #include "checks/refinement_check.hpp"
 #include "checks/safety_check.hpp"
+#include "checks/version_check.hpp"
 #include "core/marks.hpp"
 #include "node/inspection.hpp"
 
@@ -74,6 +75,7 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   void on_published(NodeId node, const SnapshotMeta& meta, const WriteBatch& batch, std::error_code error) override;
   void on_entries_lost(NodeId node, LogIndex first) override;
   void on_disk_lost(NodeId node) override;
+  void on_batch(NodeId node, const ApplyBatch& batch) override;
   void on_applied(NodeId node, LogId id, const Bytes& command, const Bytes& reply) override;
   void on_restored(NodeId node, const SnapshotMeta& meta) override;
   void on_sent(const Message& message) override;
@@ -91,6 +93,7 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   BoundsCheck bounds_;
   LivenessCheck liveness_;
   RefinementCheck refinement_;
+  VersionCheck versions_;
   const bool has_specification_;
   // The marks of running nodes, and the sums of ended ones.
   std::map<NodeId, core::Marks> marks_;

@@ -187,6 +187,14 @@ TimePoint ClientCheck::oldest_open() const {
 
 // The model. It applies commands late, because a read in flight may need an older state.
 
+void ClientCheck::on_batch(NodeId, const ApplyBatch& batch) {
+  if (model_ == nullptr || batch.state_machine_version() <= queued_version_) return;
+  if (batch.last().index > ledger_.history.committed()) return;  // SafetyCheck reports it
+  queued_version_ = batch.state_machine_version();
+  queued_ = batch.last().index;
+  commands_.push_back({batch.last(), {}, queued_version_});
+}
+
 void ClientCheck::on_applied(NodeId node, LogId id, const Bytes& command, const Bytes&) {
   if (model_ == nullptr || id.index <= queued_) return;
   const LogHistory& history = ledger_.history;
@@ -237,6 +245,10 @@ void ClientCheck::feed_model(LogIndex upto) {
     const Command command = std::move(commands_.front());
     commands_.pop_front();
     try {
+      if (command.rises_to != 0) {
+        model_->use_version(command.rises_to, command.id);
+        continue;
+      }
       const Bytes reply = model_->apply(command.id, command.bytes);
       const LogHistory::AppliedAt* at = ledger_.history.find_applied(command.id.index);
       if (at != nullptr && at->reply != content_hash(reply.view())) {

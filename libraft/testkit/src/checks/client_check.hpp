@@ -29,6 +29,7 @@ class ClientCheck final : public Watcher {
   ClientCheck(Ledger& ledger, Model* model) : ledger_(ledger), model_(model) {}
 
   void on_stepped(NodeId node, const Core& core) override;
+  void on_batch(NodeId node, const ApplyBatch& batch) override;
   void on_applied(NodeId node, LogId id, const Bytes& command, const Bytes& reply) override;
   void on_invoked(const Operation& operation) override;
   void on_ended(const Operation& operation, const Outcome& outcome) override;
@@ -66,6 +67,7 @@ class ClientCheck final : public Watcher {
   struct Command {
     LogId id;
     Bytes bytes;
+    std::uint32_t rises_to = 0;  ///< not zero: no command, but the entry that raises the state machine version
   };
   struct Read {
     LogIndex index;
@@ -102,6 +104,7 @@ class ClientCheck final : public Watcher {
   std::vector<bool> acknowledged_;                // by index - 1
   std::deque<Command> commands_;                  // applied by a node, but not by the model yet
   LogIndex queued_;                               // the index of the last command that was added to commands_
+  std::uint32_t queued_version_ = 0;              // of the state machine, at queued_
   std::vector<Read> reads_;                       // to be compared with the model, ascending by index
   std::uint64_t writes_done_ = 0;
   std::uint64_t reads_done_ = 0;

@@ -148,6 +148,14 @@ bool LivenessCheck::judge_change(bool is_done, Duration allowance) {
   return false;
 }
 
+bool LivenessCheck::judge_versions(const Versions& newest, Duration allowance) {
+  if (ledger_.history.committed_configuration().value.versions == newest) return true;
+  if (is_late(kMembersTimeouts, allowance)) {
+    ledger_.verdicts.report("iL10", {}, "all members have the newest release, and the versions did not rise in time");
+  }
+  return false;
+}
+
 bool LivenessCheck::judge_removed() {
   const TimePoint now = ledger_.verdicts.now();
   const auto found = std::find_if(last_campaign_.begin(), last_campaign_.end(), [&](const auto& campaign) {

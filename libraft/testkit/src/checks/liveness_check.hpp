@@ -49,6 +49,8 @@ class LivenessCheck final : public Watcher {
   bool judge_members(Duration allowance);
   /// The same, and the cluster must have the members of `goal`.
   bool judge_members(const Membership& goal, Duration allowance);
+  /// Returns whether the cluster has committed these versions.
+  bool judge_versions(const Versions& newest, Duration allowance);
   /// Returns true if no removed node has campaigned for 3 timeouts.
   bool judge_removed();
   /// Returns true after 6 timeouts without too many elections.

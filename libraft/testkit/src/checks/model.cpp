@@ -8,10 +8,17 @@ namespace libraft::testkit {
 Bytes ReplayModel::apply(LogId id, const Bytes& command) {
   std::vector<AppliedCommand> commands;
   commands.emplace_back(id, command);
-  ApplyBatch batch(std::move(commands), id);
+  ApplyBatch batch(std::move(commands), id, version_);
   machine_->apply(batch);
   applied_ = id.index;
   return batch.begin()->take_reply();
+}
+
+void ReplayModel::use_version(std::uint32_t version, LogId since) {
+  version_ = version;
+  ApplyBatch batch({}, since, version);
+  machine_->apply(batch);
+  applied_ = since.index;
 }
 
 std::optional<Result<Bytes>> ReplayModel::query(LogIndex index, std::string_view request) {

@@ -24,6 +24,8 @@ struct Model {
 
   /// Applies the next committed command and returns the right reply. Calls come in the order of the log.
   [[nodiscard]] virtual Bytes apply(LogId id, const Bytes& command) = 0;
+  /// The following commands are applied in this state machine version, which entry `since` has introduced.
+  virtual void use_version([[maybe_unused]] std::uint32_t version, [[maybe_unused]] LogId since) {}
   /// Returns the right answer to a query in the state after entry `index`. nullopt: the model no longer has this state.
   /// An index beyond the last command means the newest state.
   [[nodiscard]] virtual std::optional<Result<Bytes>> query(LogIndex index, std::string_view request) = 0;
@@ -36,10 +38,12 @@ class ReplayModel final : public Model {
 
   [[nodiscard]] Bytes apply(LogId id, const Bytes& command) override;
   [[nodiscard]] std::optional<Result<Bytes>> query(LogIndex index, std::string_view request) override;
+  void use_version(std::uint32_t version, LogId since) override;
 
  private:
   std::unique_ptr<StateMachine> machine_;
   LogIndex applied_;
+  std::uint32_t version_ = 0;
 };
 
 class KeyValueModel final : public Model {

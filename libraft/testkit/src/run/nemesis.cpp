@@ -86,7 +86,8 @@ void Nemesis::strike(const FaultEvent& event) {
   const NodeId node = node_or_leader(target.node, event.draw);
   if (event.fault < Fault::crash) {
     strike_links(event, target, node);
-  } else if (event.fault < Fault::sync_error || event.fault == Fault::stop || event.fault == Fault::membership) {
+  } else if (event.fault < Fault::sync_error || event.fault == Fault::stop || event.fault == Fault::membership ||
+             event.fault == Fault::upgrade) {
     strike_process(event, target, node);
   } else {
     strike_disk(event, node);
@@ -201,6 +202,10 @@ void Nemesis::strike_process(const FaultEvent& event, const Target& target, Node
     case Fault::stop:
       count(event.fault);
       return stop_for(node, event.lasts);
+    case Fault::upgrade:
+      report(event.fault, node);
+      releases_.install_any(node, event.draw);
+      return stop_for(node, event.lasts);
     case Fault::slow_node:
       count(event.fault);
       simulation.slow_down(node, strength(event, 2, 20));
@@ -278,8 +283,9 @@ void Nemesis::on_stopped(NodeId id) {
   in_write_.erase(id);
 }
 
-// Acts like an administrator: repairs the disk, frees space on it and restarts the node.
-void Nemesis::on_failed(NodeId id, const Failure&) {
+// Acts like an administrator: repairs the disk, frees space on it, upgrades a node that is too old, and restarts it.
+void Nemesis::on_failed(NodeId id, const Failure& failure) {
+  if (failure.error == errc::unsupported_version) releases_.upgrade(id);
   if (given_up_.contains(id)) return;
   later(milliseconds(300), [this, id, life = cluster_.lives(id)] {
     if (life != cluster_.lives(id)) return;
@@ -384,9 +390,21 @@ void Nemesis::settle(const std::set<NodeId>& core, std::uint64_t draw) {
   simulation.heal();
   cuts_.clear();
   for (const NodeId id : core) revive(id);
+  if (settings_.faults.contains(Fault::upgrade)) {
+    for (const NodeId id : core) upgrade_if_refused(id);
+  }
   for (const NodeId id : cluster_.ids()) {
     if (!core.contains(id)) break_for_good(id, core, random);
   }
+}
+
+// Nodes of older releases must make progress too, so the administrator upgrades only those that the cluster refuses.
+void Nemesis::upgrade_if_refused(NodeId id) {
+  if (releases_.is_too_old(id) && releases_.upgrade(id)) {
+    cluster_.crash(id);
+    cluster_.start(id);
+  }
+  later(settings_.simulation.core.election_timeout, [this, id] { upgrade_if_refused(id); });
 }
 
 void Nemesis::stand_still(NodeId id) {
@@ -444,7 +462,10 @@ void Nemesis::heal_all() {
   given_up_.clear();
   healed_at_ = std::max(healed_at_, agenda_.now() + seconds(1));
   cluster_.simulation().heal();
-  for (const NodeId id : cluster_.ids()) revive(id);
+  for (const NodeId id : cluster_.ids()) {
+    if (releases_.upgrade(id)) cluster_.crash(id);
+    revive(id);
+  }
 }
 
 }  // namespace libraft::testkit

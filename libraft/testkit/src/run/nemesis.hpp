@@ -5,6 +5,7 @@
 #include "run/caretaker.hpp"
 #include "run/cluster.hpp"
 #include "run/plan.hpp"
+#include "run/releases.hpp"
 #include "simulation/watcher.hpp"
 
 #include <libraft/types.hpp>
@@ -21,8 +22,8 @@ namespace libraft::testkit {
 
 class Nemesis final : public Watcher {
  public:
-  Nemesis(Cluster& cluster, Agenda& agenda, Caretaker& caretaker, const Settings& settings)
-      : cluster_(cluster), agenda_(agenda), caretaker_(caretaker), settings_(settings) {}
+  Nemesis(Cluster& cluster, Agenda& agenda, Caretaker& caretaker, Releases& releases, const Settings& settings)
+      : cluster_(cluster), agenda_(agenda), caretaker_(caretaker), releases_(releases), settings_(settings) {}
 
   /// Schedules all events of the plan.
   void begin(const Plan& plan);
@@ -74,6 +75,7 @@ class Nemesis final : public Watcher {
   void break_for_good(NodeId id, const std::set<NodeId>& core, Random& random);
   [[nodiscard]] bool remembers_a_run(NodeId id) const;
   void revive(NodeId id);
+  void upgrade_if_refused(NodeId id);
   [[nodiscard]] NodeId node_or_leader(NodeId wanted, std::uint64_t draw) const;
   /// Calls `action` after `duration`, unless settle() or heal_all() was called meanwhile.
   void later(Duration duration, std::function<void()> action);
@@ -85,6 +87,7 @@ class Nemesis final : public Watcher {
   Cluster& cluster_;
   Agenda& agenda_;
   Caretaker& caretaker_;
+  Releases& releases_;
   const Settings& settings_;
   std::uint64_t era_ = 0;  // actions from an older era are cancelled
   TimePoint healed_at_{};

@@ -37,6 +37,7 @@ Rhythm rhythm_of(Fault fault, bool fixed_profile) {
     case Fault::transfer:
     case Fault::snapshot:
     case Fault::membership:
+    case Fault::upgrade:
       return {seconds(2), seconds(20), milliseconds(50), seconds(2)};
     case Fault::sync_error:
     case Fault::write_error:

@@ -64,6 +64,7 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
     {"disk.lost_entries", "a node loses the end of its log and restarts", 0, false},
     {"request.membership", "an administrator changes the members, and some nodes join later", 500000, false},
     {"disk.wiped", "a node crashes, loses its whole disk and restarts with an empty one", 300000, false},
+    {"process.upgrade", "nodes run different releases, and restart with newer or older ones", 350000, false},
 }};
 
 constexpr const KindOfFault& kind_of(Fault fault) {

@@ -59,8 +59,9 @@ enum class Fault : std::uint8_t {
   lost_entries,
   membership,
   lost_disk,
+  upgrade,
 };
-inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::lost_disk) + 1;
+inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::upgrade) + 1;
 inline constexpr std::size_t kFaultsOfTheWholeRun = static_cast<std::size_t>(Fault::partition);
 [[nodiscard]] constexpr bool is_of_the_whole_run(Fault fault) {
   return static_cast<std::size_t>(fault) < kFaultsOfTheWholeRun;
@@ -82,7 +83,8 @@ enum class Purpose : std::uint64_t {
   client = 1000,
   machine = 2000,
   core_of_node = 3000,
-  caretaker = 4000
+  caretaker = 4000,
+  release = 5000
 };
 [[nodiscard]] inline Random stream(std::uint64_t seed, Purpose purpose, std::uint64_t part = 0) {
   return Random(seed, static_cast<std::uint64_t>(purpose) + part);

@@ -40,7 +40,8 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
       cluster_(service_, settings_),
       agenda_(cluster_.simulation()),
       caretaker_(cluster_, agenda_, settings_),
-      nemesis_(cluster_, agenda_, caretaker_, settings_),
+      releases_(cluster_, settings_, service.state_machine_version),
+      nemesis_(cluster_, agenda_, caretaker_, releases_, settings_),
       clients_(service_, cluster_, agenda_, settings_,
                watcher != nullptr ? std::vector<Watcher*>{&checks_, watcher} : std::vector<Watcher*>{&checks_}) {
   Simulation& simulation = cluster_.simulation();
@@ -142,6 +143,7 @@ void Trial::on_crashed(NodeId id) {
 void Trial::on_failed(NodeId id, const Failure& failure) {
   if (failure.error == errc::invariant_violated || failure.error == errc::state_machine_failed) return;
   if (nemesis_.may_fail(id) || cluster_.simulation().is_damaged(id)) return;
+  if (failure.error == errc::unsupported_version && releases_.was_old(id)) return;
   find("iD7", fmt::format("node {} failed without a fault of its disk: {} ({})", id.value, failure.reason,
                           failure.error.message()));
 }
@@ -254,6 +256,9 @@ void Trial::heal_all() {
   const Duration transfer = 2 * transfer_time(all);
   if (!await([&] { return liveness.judge_members(transfer); })) return;
   if (!await([&] { return liveness.judge_removed(); })) return;
+  // A storage of the user may hold the versions back.
+  const bool is_held = !cluster_.simulation().status(ids.front()).version_hold.empty();
+  if (!is_held && !await([&] { return liveness.judge_versions(releases_.newest(), transfer); })) return;
   if (!liveness.judge_elections()) return take_verdict();
   liveness.begin(ids, timeout_max());
   await_even(all, {});

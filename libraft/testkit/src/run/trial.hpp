@@ -101,6 +101,7 @@ class Trial final : private Watcher {
   Cluster cluster_;
   Agenda agenda_;
   Caretaker caretaker_;
+  Releases releases_;
   Nemesis nemesis_;
   Clients clients_;
   std::optional<Finding> finding_;

@@ -35,6 +35,15 @@ std::string flip_bits(std::string bytes, RandomStream& random) {
   return bytes;
 }
 
+bool is_of_base_version(const Bytes& encoding, const Message& message) {
+  const auto is_base = [](const Bytes& bytes) { return bytes.view().starts_with(char{kBaseClusterVersion}); };
+  const auto* append = std::get_if<AppendEntries>(&message.body);
+  return is_base(encoding) &&
+         (append == nullptr || std::all_of(append->entries.begin(), append->entries.end(), [&](const Entry& entry) {
+            return entry.kind != EntryKind::configuration || is_base(entry.data);
+          }));
+}
+
 }  // namespace
 
 SimulatedNetwork::Link::Link(std::uint64_t seed, std::uint64_t place)
@@ -169,8 +178,16 @@ void SimulatedNetwork::on_event(std::uint64_t what) {
   heap_.mix(frame.checksum);
   auto message = decode_message(frame.bytes);
   if (!message) return refuse(frame);
+  if (first_release_.contains(frame.to) && !is_of_base_version(frame.bytes, *message)) {
+    return note("network.refused_by_old_release", frame.from, frame.to);
+  }
   watchers_.on_delivered(*message);
   sink->receive(std::span(&*message, 1));
+}
+
+void SimulatedNetwork::set_first_release(NodeId node, bool is_first) {
+  first_release_.erase(node);
+  if (is_first) first_release_.insert(node);
 }
 
 void SimulatedNetwork::refuse(const Frame& frame) {

@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -30,6 +31,8 @@ class SimulatedNetwork final : private EventTarget {
   /// Delivers messages for `node` to `sink`. Messages for a node without a sink are lost.
   void attach(NodeId node, MessageSink& sink) { sinks_[node.value - 1] = &sink; }
   void detach(NodeId node) { sinks_[node.value - 1] = nullptr; }
+  /// A node of the first release cannot read messages with anything of a newer version.
+  void set_first_release(NodeId node, bool is_first);
   /// The process of `node` has ended, so its connections close. Some of the other nodes notice that.
   void close_connections(NodeId node);
   /// Sends a message from the node `from`.
@@ -95,6 +98,7 @@ class SimulatedNetwork final : private EventTarget {
   std::vector<Link> links_;          // by sender and receiver
   std::vector<Frame> frames_;        // in flight; slots are reused
   std::vector<std::size_t> free_;
+  std::set<NodeId> first_release_;
 };
 
 /// The transport of one node.
@@ -104,6 +108,7 @@ class SimulatedCard final : public Transport {
   ~SimulatedCard() override { stop(); }
 
   [[nodiscard]] TransportLimits limits() const override { return {}; }
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
   std::error_code start(const Identity&, MessageSink& sink) override {
     network_.attach(self_, sink);
     return {};

@@ -51,6 +51,9 @@ void Simulation::begin_stop(NodeId id) {
 bool Simulation::is_up(NodeId id) const {
   return World::is_up(world_->member(id));
 }
+void Simulation::install(NodeId id, const Release& release) {
+  world_->member(id).release = release;
+}
 
 // The network.
 

@@ -61,6 +61,7 @@ class WatchedStorage final : public Storage {
   Result<std::shared_ptr<SnapshotReader>> newest_snapshot() override { return storage_->newest_snapshot(); }
   void close() noexcept override { storage_->close(); }
   [[nodiscard]] std::string error_detail() const override { return storage_->error_detail(); }
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return storage_->newest_cluster_version(); }
 
  private:
   static Result<std::unique_ptr<SnapshotWriter>> watched(Result<std::unique_ptr<SnapshotWriter>> writer) {
@@ -79,6 +80,7 @@ class WatchedMachine final : public StateMachine {
       : machine_(std::move(machine)), node_(node), watchers_(watchers) {}
 
   void apply(ApplyBatch& batch) override {
+    watchers_.on_batch(node_, batch);
     machine_->apply(batch);
     for (AppliedCommand& command : batch) {
       Bytes reply = command.take_reply();

@@ -62,6 +62,9 @@ class Watchers {
   void on_disk_lost(NodeId node) const {
     for (Watcher* watcher : list_) watcher->on_disk_lost(node);
   }
+  void on_batch(NodeId node, const ApplyBatch& batch) const {
+    for (Watcher* watcher : list_) watcher->on_batch(node, batch);
+  }
   void on_applied(NodeId node, LogId id, const Bytes& command, const Bytes& reply) const {
     for (Watcher* watcher : list_) watcher->on_applied(node, id, command, reply);
   }

@@ -88,6 +88,8 @@ void Simulation::World::start(Member& member) {
   member.node = std::make_unique<node::Node>(options_of(member), components_of(member), *member.runtime,
                                              node::Randomness{seed, {seed}});
   if (!watchers_.empty()) member.node->listen(*member.steps);
+  if (member.release.is_first) member.node->act_as_first_release();
+  network_.set_first_release(member.id, member.release.is_first);
   member.node->start(detail::make_completion<std::error_code>([](std::error_code) {}));
 }
 
@@ -98,6 +100,8 @@ NodeOptions Simulation::World::options_of(const Member& member) const {
   const auto is_self = [&](const Peer& peer) { return peer.id == member.id; };
   if (std::any_of(genesis_.voters.begin(), genesis_.voters.end(), is_self)) options.bootstrap = genesis_;
   options.core = options_.core;
+  options.state_machine_version = member.release.state_machine_version;
+  options.hold_versions = member.release.hold_versions;
   if (options_.adjust) options_.adjust(member.id, options);
   return options;
 }

@@ -62,6 +62,7 @@ class Simulation::World final : private SimulatedRuntime::Host {
     std::unique_ptr<Steps> steps;
     std::unique_ptr<node::Node> node;
     std::uint64_t lives = 0;
+    Release release;  // for the next start
     bool has_failed = false;
     std::optional<Unsynced> doom;  // if set, the node crashes as soon as none of its code runs
   };

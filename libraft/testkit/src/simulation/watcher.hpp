@@ -85,6 +85,7 @@ struct Watcher {
   virtual void on_disk_lost(NodeId) {}
 
   // Its state machine.
+  virtual void on_batch(NodeId, const ApplyBatch&) {}  ///< before the batch is applied
   virtual void on_applied(NodeId, LogId, [[maybe_unused]] const Bytes& command, [[maybe_unused]] const Bytes& reply) {}
   virtual void on_restored(NodeId, const SnapshotMeta&) {}
 

@@ -108,6 +108,9 @@ struct Service {
   /// It is called once for each run, and the returned function for each start of a node. Such storages have no disk
   /// faults.
   std::function<std::function<std::unique_ptr<Storage>(NodeId)>()> memory;
+  /// The NodeOptions::state_machine_version of your service. With the fault "process.upgrade", some nodes begin with
+  /// lower ones.
+  std::uint32_t state_machine_version = 0;
 };
 
 /// The options of simulate().

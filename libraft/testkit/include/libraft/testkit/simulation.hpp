@@ -70,6 +70,16 @@ enum class Unsynced {
   kept,   ///< all are kept, as if only the process ended
 };
 
+/// The software that a simulated node runs, and how it is set up.
+struct Release {
+  /// Acts like libraft 0.1.0: announces no versions, and reads no message and no data of a newer cluster version.
+  bool is_first = false;
+  std::uint32_t state_machine_version = 0;  ///< see NodeOptions::state_machine_version
+  bool hold_versions = false;               ///< see NodeOptions::hold_versions
+
+  friend bool operator==(const Release&, const Release&) = default;
+};
+
 /// The part of the data that Simulation::damage() damages.
 enum class DiskPart {
   hard_state,  ///< the term and the vote
@@ -160,6 +170,8 @@ class LIBRAFT_EXPORT Simulation {
   void begin_stop(NodeId id);
   /// Returns true from the start of a node until it stops or crashes, even if the node has failed.
   [[nodiscard]] bool is_up(NodeId id) const;
+  /// Chooses the release that the node runs from its next start on. Use it to test a rolling upgrade.
+  void install(NodeId id, const Release& release);
 
   /// @}
   /// @name Network

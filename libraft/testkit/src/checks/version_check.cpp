@@ -1,0 +1,148 @@
+#include "checks/version_check.hpp"
+
+#include "checks/text.hpp"
+#include "core/members.hpp"
+#include "core/state.hpp"
+
+#include <libraft/codec.hpp>
+
+#include <algorithm>
+#include <string>
+
+namespace libraft::testkit {
+namespace {
+
+/// Returns true if a node of this release agrees to a rise to `versions`.
+bool allows(const MemberVersions& release, const Versions& versions) {
+  return release.supports(versions) && release.allowed >= versions.cluster;
+}
+
+}  // namespace
+
+void VersionCheck::on_core_started(NodeId node, const CoreStart& start) {
+  const auto& configurations = start.recovered.configurations;
+  const ConfigurationAt newest = configurations.empty() ? ConfigurationAt{} : configurations.back();
+  nodes_[node] = {start.versions, newest.value, newest.at, {}};
+}
+
+void VersionCheck::on_core_step(NodeId node, const node::CoreStep& step) {
+  NodeView& view = nodes_[node];
+  if (step.before.term != step.after.term) view.too_old.clear();
+  if (const auto* received = std::get_if<MessageReceived>(&step.event))
+    view.too_old.erase(received->message.route.from);
+  if (step.effects.persist && step.after.role == Role::leader) {
+    for (const Entry& entry : step.effects.persist->entries) {
+      if (entry.kind != EntryKind::configuration) continue;
+      const auto after = decode_configuration(entry.data);
+      if (!after) continue;  // iS11 reports it
+      judge_rise(node, step.after.term, view.configuration, *after);
+      view = {view.release, *after, entry.id, {}};
+    }
+  }
+  judge_receivers(node, step);
+}
+
+void VersionCheck::judge_rise(NodeId leader, Term term, const Configuration& before, const Configuration& after) {
+  const Versions& old = before.versions;
+  const Versions& now = after.versions;
+  if (now == old) return;
+  if (now.cluster < old.cluster || now.state_machine < old.state_machine) {
+    return ledger_.verdicts.report("iV1", leader, "a version of the cluster falls");
+  }
+  for (const NodeId member : core::members(after)) {
+    const std::vector<MemberVersions>& releases = answered_as_[{term, member}];
+    const bool agrees = member == leader ? allows(nodes_[leader].release, now)
+                                         : std::any_of(releases.begin(), releases.end(),
+                                                       [&](const auto& release) { return allows(release, now); });
+    if (agrees) continue;
+    return ledger_.verdicts.report(
+        "iV1", leader,
+        fmt::format("the versions rise to {} and {}, and node {} has not answered with a release that allows them",
+                    now.cluster, now.state_machine, member.value));
+  }
+  allowed_ = std::max(allowed_, now.cluster);
+}
+
+void VersionCheck::judge_receivers(NodeId leader, const node::CoreStep& step) {
+  const std::set<NodeId>& too_old = nodes_[leader].too_old;
+  if (too_old.empty()) return;
+  const auto judge = [&](NodeId to) {
+    if (!too_old.contains(to)) return;
+    ledger_.verdicts.report("iV2", leader, fmt::format("node {} gets the log, and is too old to read it", to.value));
+  };
+  for (const Outgoing& sent : step.effects.messages) {
+    const auto* append = std::get_if<AppendEntries>(&sent.message.body);
+    if (append != nullptr && !append->entries.empty()) judge(sent.message.route.to);
+  }
+  for (const SendSnapshotChunk& chunk : step.effects.snapshot_sends) judge(chunk.to);
+}
+
+void VersionCheck::on_stepped(NodeId node, const Core& core) {
+  NodeView& view = nodes_[node];
+  const ConfigurationAt& newest = core.configuration();
+  if (view.configuration_at != newest.at) view = {view.release, newest.value, newest.at, {}};
+  view.too_old.clear();
+  const auto* leader = std::get_if<core::Leader>(&core::state_of(core).role);
+  if (leader == nullptr) return;
+  for (const auto& [id, progress] : leader->followers) {
+    const auto& versions = progress.versions();
+    if (versions && versions->newest.cluster < newest.value.versions.cluster) view.too_old.insert(id);
+  }
+}
+
+void VersionCheck::on_sent(const Message& message) {
+  const NodeId from = message.route.from;
+  if (const auto* reply = std::get_if<AppendEntriesReply>(&message.body)) {
+    std::vector<MemberVersions>& releases = answered_as_[{reply->term, from}];
+    if (releases.empty() || releases.back() != nodes_[from].release) releases.push_back(nodes_[from].release);
+  }
+  if (allowed_ == kNewestClusterVersion) return;
+  std::string encoding;
+  encode(message, encoding);
+  judge_bytes(from, encoding, "a message is sent");
+  if (const auto* append = std::get_if<AppendEntries>(&message.body)) {
+    for (const Entry& entry : append->entries) {
+      if (entry.kind == EntryKind::configuration) judge_bytes(from, entry.data.view(), "an entry is sent");
+    }
+  }
+}
+
+void VersionCheck::on_written(NodeId node, const WriteBatch& batch) {
+  for (const Entry& entry : batch.entries) {
+    if (entry.kind == EntryKind::configuration) judge_bytes(node, entry.data.view(), "an entry is stored");
+  }
+}
+
+void VersionCheck::on_published(NodeId node, const SnapshotMeta& meta) {
+  std::string encoding;
+  encode(meta, encoding);
+  judge_bytes(node, encoding, "a snapshot is stored");
+}
+
+void VersionCheck::judge_bytes(NodeId node, std::string_view encoding, std::string_view what) {
+  const std::uint32_t version = encoding.empty() ? 0 : static_cast<std::uint8_t>(encoding.front());
+  if (version <= allowed_) return;
+  ledger_.verdicts.report("iV1", node,
+                          fmt::format("{} in version {}, and the cluster has version {}", what, version, allowed_));
+}
+
+void VersionCheck::on_batch(NodeId node, const ApplyBatch& batch) {
+  const LogHistory& history = ledger_.history;
+  if (history.find(batch.last()) == nullptr) return;  // iS7 reports it
+  const ConfigurationAt& configuration = history.configuration_of(batch.last());
+  const std::uint32_t version = configuration.value.versions.state_machine;
+  const bool rises_here = configuration.at == batch.last() &&
+                          history.configuration_before(batch.last()).value.versions.state_machine != version;
+  if (batch.state_machine_version() != version) {
+    ledger_.verdicts.report("iV3", node,
+                            fmt::format("entry {} is applied in state machine version {}, and {} is in force there",
+                                        text(batch.last()), batch.state_machine_version(), version));
+  } else if (rises_here && batch.size() != 0) {
+    ledger_.verdicts.report("iV3", node,
+                            fmt::format("commands before entry {} are applied in its version", text(batch.last())));
+  } else if (version > nodes_[node].release.newest.state_machine) {
+    ledger_.verdicts.report("iV3", node, fmt::format("a state machine gets version {}, which it lacks", version));
+  }
+}
+
+}  // namespace libraft::testkit

@@ -1,0 +1,52 @@
+#include "run/releases.hpp"
+
+#include <algorithm>
+
+namespace libraft::testkit {
+
+Releases::Releases(Cluster& cluster, const Settings& settings, std::uint32_t state_machine_version)
+    : cluster_(cluster), newest_{false, state_machine_version, false} {
+  for (const NodeId id : cluster_.ids()) {
+    if (settings.faults.contains(Fault::upgrade)) {
+      install_any(id, stream(settings.seed, Purpose::release, id.value).draw());
+    } else {
+      install(id, newest_);
+    }
+  }
+}
+
+void Releases::install_any(NodeId id, std::uint64_t draw) {
+  Random random(draw, 0);
+  Release release = newest_;
+  const std::uint64_t kind = random.below(10);
+  if (kind < 2) release = {true, 0, false};
+  if (kind == 2) release.hold_versions = true;
+  if (kind == 3) {
+    release.state_machine_version = static_cast<std::uint32_t>(random.between(0, newest_.state_machine_version));
+  }
+  install(id, release);
+}
+
+bool Releases::upgrade(NodeId id) {
+  if (installed_.at(id) == newest_) return false;
+  install(id, newest_);
+  return true;
+}
+
+void Releases::install(NodeId id, const Release& release) {
+  installed_[id] = release;
+  if (release.is_first || release.state_machine_version < newest_.state_machine_version) was_old_.insert(id);
+  cluster_.simulation().install(id, release);
+}
+
+bool Releases::is_too_old(NodeId id) const {
+  const Release& release = installed_.at(id);
+  if (release == newest_) return false;
+  const MemberVersions own{
+      {release.is_first ? kBaseClusterVersion : kNewestClusterVersion, release.state_machine_version}};
+  return std::any_of(cluster_.ids().begin(), cluster_.ids().end(), [&](NodeId other) {
+    return !own.supports(cluster_.simulation().status(other).configuration.versions);
+  });
+}
+
+}  // namespace libraft::testkit
