@@ -139,11 +139,12 @@ WireMessage accepted(const std::variant<WireMessage, MessageRefused>& outcome) {
   return std::get<WireMessage>(outcome);
 }
 
-TEST_CASE("stored data: each JSON message of 912d36e is decoded, and encoded to the same bytes") {
+TEST_CASE("stored data: each JSON message since 912d36e is decoded, and encoded to the same bytes") {
+  const std::string commit = GENERATE("912d36e", "0186721");
   NodeNames names;
   for (const char* name : {"n1", "n2", "n3"}) names.add(node_id_of(name), name);
   std::set<std::size_t> kinds;
-  for (const HttpExchange& exchange : exchanges_in("912d36e/http")) {
+  for (const HttpExchange& exchange : exchanges_in(commit + "/http")) {
     INFO(exchange.name);
     const WireMessage request = accepted(read_request(exchange.path, exchange.request));
     const WireMessage reply = accepted(read_reply(request.message.body, exchange.reply));
@@ -169,7 +170,8 @@ TEST_CASE("stored data: each JSON message of 03cd840 is refused with both versio
   }
 }
 
-TEST_CASE("stored data: each TCP frame of 912d36e is decoded, and encoded to the same bytes") {
+TEST_CASE("stored data: each TCP frame since 912d36e is decoded, and encoded to the same bytes") {
+  const std::string commit = GENERATE("912d36e", "0186721");
   constexpr std::size_t kMessageBytesMax = 1u << 20u;
   transport::FrameReader reader(kMessageBytesMax);
   const auto decode = [&reader](std::string_view bytes) {
@@ -178,11 +180,11 @@ TEST_CASE("stored data: each TCP frame of 912d36e is decoded, and encoded to the
     CHECK(bytes.empty());
     return item;
   };
-  const std::string hello = bytes_of(stored("912d36e/tcp/hello.frame"));
+  const std::string hello = bytes_of(stored(commit + "/tcp/hello.frame"));
   CHECK(transport::frame_of(std::get<transport::Hello>(decode(hello))).view() == hello);
 
   std::set<std::size_t> kinds;
-  for (const auto& file : fs::directory_iterator(stored("912d36e/tcp"))) {
+  for (const auto& file : fs::directory_iterator(stored(commit + "/tcp"))) {
     if (file.path().stem() == "hello") continue;
     INFO(file.path());
     const std::string frame = bytes_of(file.path());
