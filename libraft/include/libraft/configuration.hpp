@@ -48,6 +48,12 @@ struct AddressHistory {
   friend bool operator==(const AddressHistory&, const AddressHistory&) = default;
 };
 
+// With optimisation, g++ 12 wrongly warns of this destructor in programs that call `options.bootstrap.emplace()`.
+#if defined(__GNUC__) && !defined(__clang__)
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
+#endif
+
 /// The members of a cluster (Ongaro's thesis, §4).
 ///
 /// Voters elect the leader and decide what is committed. Learners receive the log but do not vote.
@@ -70,6 +76,10 @@ struct Configuration {
 
   friend bool operator==(const Configuration&, const Configuration&) = default;
 };
+
+#if defined(__GNUC__) && !defined(__clang__)
+#pragma GCC diagnostic pop
+#endif
 
 /// A configuration and the log entry that introduced it. The bootstrap configuration has the LogId zero.
 struct ConfigurationAt {
