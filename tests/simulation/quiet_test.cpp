@@ -44,12 +44,13 @@ TEST_CASE("iL5: a day without faults has one election and no retry") {
 
   checks.finish();
   CHECK(!checks.verdicts().has_violation());
-  // Only harmless situations occurred: the disk of the third node was recorded after the election.
+  // Only harmless situations occurred: after the election, the disk of the third node was recorded and the version
+  // rose.
   std::set<std::string> hit;
   for (const auto& [name, times] : checks.marks()) {
     if (times != 0) hit.emplace(name);
   }
-  CHECK(hit == std::set<std::string>{"commit_before_own_write", "configuration_changed"});
+  CHECK(hit == std::set<std::string>{"commit_before_own_write", "configuration_changed", "versions_raised"});
   std::uint64_t elections = 0;
   for (std::uint64_t id = 1; id <= options.nodes; ++id) {
     const Metrics metrics = cluster.metrics({id});

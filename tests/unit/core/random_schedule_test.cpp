@@ -327,6 +327,8 @@ TEST_CASE("random schedules keep every safety rule, and a healed cluster converg
   for (std::size_t i = 0; i < marks.size(); ++i) {
     const std::string_view name = core::name_of(static_cast<core::Mark>(i));
     CAPTURE(name);
-    CHECK((marks[i] != 0 || may_be_missed.contains(name)));
+    // These cores announce no versions, like those of programs that were written for 0.1.0.
+    const bool needs_versions = name == "versions_raised" || name == "follower_too_old";
+    CHECK((needs_versions ? marks[i] == 0 : marks[i] != 0 || may_be_missed.contains(name)));
   }
 }
