@@ -65,7 +65,7 @@ struct Config {
   std::chrono::milliseconds heartbeat{100};
   libraft::LogLevel log_level = libraft::LogLevel::info;
   std::vector<libraft::readable::NodeUrl> allowed_origins;  ///< KV_ALLOWED_ORIGINS
-  bool hold_version = false;  ///< KV_HOLD_VERSION is 1
+  bool hold_version = false;                                ///< KV_HOLD_VERSION is 1
 
   /// RAFT_DATA_DIR/<NODE_ID>.
   [[nodiscard]] std::filesystem::path folder() const { return data_dir / node_id; }
