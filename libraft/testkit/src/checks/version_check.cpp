@@ -1,7 +1,6 @@
 #include "checks/version_check.hpp"
 
 #include "checks/text.hpp"
-#include "core/members.hpp"
 #include "core/state.hpp"
 
 #include <libraft/codec.hpp>
@@ -15,6 +14,14 @@ namespace {
 /// Returns true if a node of this release agrees to a rise to `versions`.
 bool allows(const MemberVersions& release, const Versions& versions) {
   return release.supports(versions) && release.allowed >= versions.cluster;
+}
+
+std::set<NodeId> all_members(const Configuration& configuration) {
+  std::set<NodeId> ids;
+  for (const auto* peers : {&configuration.voters, &configuration.outgoing_voters, &configuration.learners}) {
+    for (const Peer& peer : *peers) ids.insert(peer.id);
+  }
+  return ids;
 }
 
 }  // namespace
@@ -49,7 +56,7 @@ void VersionCheck::judge_rise(NodeId leader, Term term, const Configuration& bef
   if (now.cluster < old.cluster || now.state_machine < old.state_machine) {
     return ledger_.verdicts.report("iV1", leader, "a version of the cluster falls");
   }
-  for (const NodeId member : core::members(after)) {
+  for (const NodeId member : all_members(after)) {
     const std::vector<MemberVersions>& releases = answered_as_[{term, member}];
     const bool agrees = member == leader ? allows(nodes_[leader].release, now)
                                          : std::any_of(releases.begin(), releases.end(),
