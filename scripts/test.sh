@@ -173,9 +173,10 @@ stage_docs() { bash scripts/docs.sh; }
 stage_lint() { python3 scripts/lint.py; }
 
 run_ctest() { # stage, preset, options
-  local report=$logs/$1.xml preset=$2
+  local report=$logs/$1.xml preset=$2 timeout_s=900 # the longest tests take minutes with a sanitizer
+  [ "$preset" != release ] || timeout_s=300
   shift 2
-  ctest --test-dir "build/$preset" -j "$jobs" --no-tests=error --timeout 300 --output-junit "$report" "$@"
+  ctest --test-dir "build/$preset" -j "$jobs" --no-tests=error --timeout "$timeout_s" --output-junit "$report" "$@"
 }
 
 stage_test_release() {
