@@ -4,7 +4,7 @@
 # Usage: scripts/test.sh [--quick | --ci | --full] [--stage NAME]...
 #   (no option)   a release build, its tests, and short searches; must pass before each change; 20 minutes on two cores
 #   --quick       a release build and the tests that need no processes
-#   --ci          the default run, then the linters and both sanitizers; 45 minutes
+#   --ci          the default run, then the linters and both sanitizers; about an hour
 #   --full        all that with a fresh seed, long searches, mutants, fuzzers, upgrades from 0.1.0, packages, and the other
 #                 Debian release; hours
 #   --stage NAME  only this stage, with the programs that are already built; can be repeated
