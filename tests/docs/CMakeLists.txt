@@ -14,7 +14,7 @@ foreach(source IN LISTS sources)
   set_target_properties(sample_${name} PROPERTIES CXX_EXTENSIONS OFF)
   libraft_warnings(sample_${name})
   add_test(NAME "docs: ${name} runs" COMMAND sample_${name})
-  set_tests_properties("docs: ${name} runs" PROPERTIES LABELS docs TIMEOUT 120)
+  set_tests_properties("docs: ${name} runs" PROPERTIES LABELS docs TIMEOUT 600)  # slow with a sanitizer
 endforeach()
 
 if(TARGET libraft_admin)
