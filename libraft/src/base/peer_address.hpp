@@ -11,4 +11,8 @@ inline std::string_view without_name(std::string_view address) {
   return at == std::string_view::npos ? address : address.substr(at + 1);
 }
 
+inline bool is_same_place(std::string_view one, std::string_view other) {
+  return without_name(one) == without_name(other);
+}
+
 }  // namespace libraft::base

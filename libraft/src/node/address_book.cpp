@@ -1,5 +1,6 @@
 #include "node/address_book.hpp"
 
+#include "base/peer_address.hpp"
 #include "core/members.hpp"
 
 #include <algorithm>
@@ -49,7 +50,8 @@ std::vector<Peer> AddressBook::listed() const {
 
 const Peer* AddressBook::find_other(const Peer& stored) const {
   const Peer* const given = stored.id == self_ ? nullptr : core::find(given_, stored.id);
-  return given != nullptr && !given->address.empty() && given->address != stored.address ? given : nullptr;
+  if (given == nullptr || given->address.empty()) return nullptr;
+  return base::is_same_place(given->address, stored.address) ? nullptr : given;
 }
 
 void AddressBook::choose() {

@@ -1,5 +1,6 @@
 #include "node/address_poll.hpp"
 
+#include "base/peer_address.hpp"
 #include "core/members.hpp"
 
 #include <algorithm>
@@ -9,6 +10,8 @@ namespace {
 
 /// Behind proxies, the members never agree, so the rounds become rare.
 constexpr int kPauseTimeoutsMax = 10;
+/// The poll then goes on without a silent voter. When it returns, it tries both the stored addresses and its own.
+constexpr int kAbsenceTimeouts = 10;
 
 }  // namespace
 
@@ -42,7 +45,7 @@ std::vector<Peer> AddressPoll::candidates() const {
   std::vector<Peer> members = parts_.addresses.listed();
   std::erase_if(members, [&stored = stored](const Peer& peer) {
     const Peer* const member = core::find(stored, peer.id);
-    return member == nullptr || member->address == peer.address;
+    return member == nullptr || base::is_same_place(member->address, peer.address);
   });
   return members;
 }
@@ -63,7 +66,9 @@ bool AddressPoll::is_agreed(const Peer& candidate) const {
 std::optional<ChangeRequested> AddressPoll::conclude() {
   const auto& [at, stored] = parts_.core.configuration();
   for (const PeerProgress& follower : parts_.core.progress()) {
-    const bool is_needed = follower.is_active || core::find(stored.voters, follower.id) != nullptr;
+    const bool may_be_starting = core::find(stored.voters, follower.id) != nullptr &&
+                                 follower.silent_for < kAbsenceTimeouts * options_.election_timeout;
+    const bool is_needed = follower.is_active || may_be_starting;
     if (is_needed && !answers_.contains(follower.id)) return std::nullopt;
   }
   std::vector<Peer> agreed = candidates();

@@ -9,6 +9,14 @@
 #include <utility>
 
 namespace libraft::node {
+namespace {
+
+const Peer* find_in(const Membership& goal, NodeId id) {
+  const Peer* const voter = core::find(goal.voters, id);
+  return voter != nullptr ? voter : core::find(goal.learners, id);
+}
+
+}  // namespace
 
 void AddressTrial::take(ChangeRequest request, TimePoint now) {
   const Configuration& members = parts_.core.configuration().value;
@@ -18,13 +26,14 @@ void AddressTrial::take(ChangeRequest request, TimePoint now) {
     const Peer& stored = *core::find(members, follower.id);
     if (core::find(members.learners, follower.id) != nullptr || !follower.is_active) continue;
     voters.push_back(stored);
-    const Peer* wanted = core::find(request.goal.voters, follower.id);
-    if (wanted == nullptr) wanted = core::find(request.goal.learners, follower.id);
-    if (wanted != nullptr && base::without_name(stored.address) != base::without_name(wanted->address)) {
-      moved.push_back(*wanted);
-    }
+    const Peer* const wanted = find_in(request.goal, follower.id);
+    if (wanted != nullptr && !base::is_same_place(stored.address, wanted->address)) moved.push_back(*wanted);
   }
-  if (moved.empty() || request.allow_silent_majority) return parts_.proceed(std::move(request));
+  if (request.allow_silent_majority) return parts_.proceed(std::move(request));
+  if (moved.empty() && !voters.empty() && moves_self(request.goal) && !has_majority_without({{self_, {}}})) {
+    return hand_over(std::move(request), now);
+  }
+  if (moved.empty()) return parts_.proceed(std::move(request));
   if (request_) return end_with(request.done, errc::overloaded);
   // The leader must be back at the old addresses before it steps down for lack of answers.
   ends_at_ = std::min(now + options_.election_timeout / 2, request.deadline);
@@ -66,15 +75,32 @@ void AddressTrial::refuse(std::error_code error) {
   if (auto request = std::exchange(request_, std::nullopt)) end_with(request->done, error);
 }
 
+bool AddressTrial::moves_self(const Membership& goal) const {
+  const Peer* const wanted = find_in(goal, self_);
+  const auto is_at_wanted = [wanted](const Peer* peer) {
+    return peer != nullptr && base::is_same_place(peer->address, wanted->address);
+  };
+  const std::vector<Peer> listed = parts_.addresses.listed();
+  return wanted != nullptr && !is_at_wanted(core::find(parts_.core.configuration().value, self_)) &&
+         !is_at_wanted(core::find(listed, self_));
+}
+
+void AddressTrial::hand_over(ChangeRequest request, TimePoint now) {
+  auto done = detail::make_completion<std::error_code>([done = std::move(request.done)](std::error_code error) mutable {
+    done(error ? errc::no_majority : errc::not_leader);
+  });
+  const Duration timeout = options_.election_timeout;
+  parts_.transfer({std::nullopt, timeout, std::min(now + timeout, request.deadline), std::move(done)});
+}
+
 bool AddressTrial::has_majority_without(const std::vector<Peer>& doubtful) const {
   const std::vector<PeerProgress> followers = parts_.core.progress();
   const auto counts = [&](const Peer& voter) {
     const auto answers = [&voter](const PeerProgress& follower) {
       return follower.id == voter.id && follower.is_active && core::is_same(voter, {voter.id, follower.disk});
     };
-    if (voter.id == self_) return 1;
-    return core::find(doubtful, voter.id) == nullptr && std::any_of(followers.begin(), followers.end(), answers) ? 1
-                                                                                                                 : 0;
+    if (core::find(doubtful, voter.id) != nullptr) return 0;
+    return voter.id == self_ || std::any_of(followers.begin(), followers.end(), answers) ? 1 : 0;
   };
   return core::quorum_value(parts_.core.configuration().value, 0, counts) != 0;
 }

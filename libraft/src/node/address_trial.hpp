@@ -1,6 +1,7 @@
 // AddressTrial: checks that a majority answers at the new addresses, before a change stores those of living voters.
 //
-// A stored address holds at once, so a wrong one would leave no majority that could correct it.
+// A stored address holds at once, so a wrong one would leave no majority that could correct it. A leader cannot try its
+// own address. If the majority depends on that, the leader hands over, and the next one tries it.
 #pragma once
 
 #include "node/address_book.hpp"
@@ -28,6 +29,7 @@ class AddressTrial {
     Sender& sender;
     std::function<void()> use_addresses;  ///< gives the transport those of the address book
     std::function<void(ChangeRequest)> proceed;
+    std::function<void(TransferRequest)> transfer;
   };
 
   AddressTrial(const CoreOptions& options, NodeId self, Parts parts)
@@ -41,6 +43,9 @@ class AddressTrial {
   void refuse(std::error_code error);
 
  private:
+  /// Returns true if `goal` gives this node an address that it has neither in the cluster nor in its options.
+  [[nodiscard]] bool moves_self(const Membership& goal) const;
+  void hand_over(ChangeRequest request, TimePoint now);
   /// Returns true if a quorum answers without the members in `doubtful`.
   [[nodiscard]] bool has_majority_without(const std::vector<Peer>& doubtful) const;
 

@@ -76,7 +76,8 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
       health_watch_(options, reporter_),
       address_trial_(options.core, identity_.node,
                      {core_, addresses_, sender_, [this] { use_members(); },
-                      [this](ChangeRequest request) { requests_.take(Request(std::move(request))); }}),
+                      [this](ChangeRequest request) { requests_.take(Request(std::move(request))); },
+                      [this](TransferRequest request) { requests_.take(Request(std::move(request))); }}),
       address_poll_(options.core, identity_.node, {core_, status_, addresses_, sender_, reporter_}) {
   update_members();
   // The first reply to a leader must show a lack of space. The events wait for the first round.

@@ -70,6 +70,19 @@ TEST_CASE("a wrong address is refused if the majority depends on it, and a right
   CHECK(leader.status().term == term);
 }
 
+TEST_CASE("a leader lets its successor try its new address if the majority depends on it") {
+  const std::string address = GENERATE("wrong", "old-alias");
+  AddressedWorld world;
+  const NodeId first = world.elect().id;
+  world.follower_of(world.elect()).crash();
+  world.pass(2s);
+  CHECK(world.move(first, address)->error == errc::not_leader);
+  REQUIRE(world.elect().id != first);
+  const bool is_right = address != "wrong";
+  CHECK(world.move(first, address)->error == (is_right ? std::error_code() : errc::no_majority));
+  CHECK(AddressedWorld::stored(world.elect(), first) == (is_right ? address : "old-" + std::to_string(first.value)));
+}
+
 TEST_CASE("a voter that has only just died does not count for the majority without a moved one") {
   AddressedWorld world;
   Member& leader = world.elect();
@@ -97,6 +110,23 @@ TEST_CASE("the cluster stores new addresses only if all members use them") {
   for (std::uint64_t id = 1; id <= 3; ++id) {
     CHECK(AddressedWorld::stored(world.elect(), {id}) == (is_agreed ? "new-" : "old-") + std::to_string(id));
   }
+}
+
+TEST_CASE("the cluster stores the new addresses of its running members although a voter stays down") {
+  AddressedWorld world;
+  world.subnet = "new-";
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    world[id].crash();
+    AddressedWorld::give(world[id], "new-");
+  }
+  world.create_and_start(world[1]);
+  world.create_and_start(world[2]);
+  world.pass(5s);
+  CHECK(AddressedWorld::stored(world.elect(), {1}) == "old-1");
+  world.pass(30s);
+  CHECK(AddressedWorld::stored(world.elect(), {1}) == "new-1");
+  CHECK(AddressedWorld::stored(world.elect(), {2}) == "new-2");
+  CHECK(AddressedWorld::stored(world.elect(), {3}) == "old-3");
 }
 
 TEST_CASE("a joiner that never answers holds up neither another one nor the replacement of a dead voter") {
