@@ -97,11 +97,12 @@ std::string Config::address_of(const Member& node) const {
 }
 
 Member Config::member_at(const std::string& address) const {
-  if (!is_tcp) return {"", address};
   const std::size_t at = address.rfind('@');
   const std::string name = at == std::string::npos ? "" : address.substr(0, at);
+  const std::string place = address.substr(at == std::string::npos ? 0 : at + 1);
+  if (!is_tcp) return {name, place};
   std::string why;
-  auto url = libraft::readable::parse_node_url("http://" + address.substr(name.size() + (name.empty() ? 0 : 1)), why);
+  auto url = libraft::readable::parse_node_url("http://" + place, why);
   if (!url) return {name, ""};
   url->port = static_cast<std::uint16_t>(url->port - kTcpPortOffset);
   return {name, url->text()};
