@@ -13,10 +13,10 @@
 namespace libraft::node {
 namespace {
 
-std::optional<Versions> versions_in(const Entry& entry) {
+std::optional<Configuration> configuration_in(const Entry& entry) {
   if (entry.kind != EntryKind::configuration) return std::nullopt;
-  const auto configuration = decode_configuration(entry.data);
-  return configuration ? std::optional(configuration->versions) : std::nullopt;
+  auto configuration = decode_configuration(entry.data);
+  return configuration ? std::optional(*std::move(configuration)) : std::nullopt;
 }
 
 }  // namespace
@@ -152,6 +152,7 @@ void Applier::carry_out(Restore& task) {
     detail_ = "the state machine could not restore a snapshot: " + error.message();
   } else {
     lane_applied_ = task.meta.last;
+    lane_members_ = task.meta.configuration;
   }
 }
 
@@ -166,11 +167,14 @@ void Applier::carry_out(Apply& task) {
     for (const Entry& entry : run) {
       if (entry.kind == EntryKind::command) {
         commands.emplace_back(entry.id, entry.data);
-      } else if (const auto versions = versions_in(entry); versions && versions->state_machine > lane_version_) {
-        // Batches differ between nodes. This entry is one of its own, so that all learn the version at the same index.
-        apply_batch(task, std::exchange(commands, {}), before);
-        if (!use_versions(*versions)) return;
-        apply_batch(task, {}, entry.id);
+      } else if (const auto members = configuration_in(entry)) {
+        lane_members_ = {entry.id, *members};
+        if (members->versions.state_machine > lane_version_) {
+          // Batches differ between nodes. This entry is one of its own, so that all learn the version at one index.
+          apply_batch(task, std::exchange(commands, {}), before);
+          if (!use_versions(members->versions)) return;
+          apply_batch(task, {}, entry.id);
+        }
       }
       before = entry.id;
     }

@@ -74,6 +74,8 @@ class Applier final : private Job {
   [[nodiscard]] std::optional<LogId> held() const {
     return error_ && !is_state_known_ ? std::nullopt : std::optional(lane_applied_);
   }
+  /// Returns the configuration in force at held(), or nullopt if the lane has not passed one. Apply lane only.
+  [[nodiscard]] const std::optional<ConfigurationAt>& held_members() const { return lane_members_; }
 
  private:
   struct Restore {
@@ -137,6 +139,7 @@ class Applier final : private Job {
   std::vector<Task> tasks_;
   std::size_t carried_out_ = 0;
   LogId lane_applied_;
+  std::optional<ConfigurationAt> lane_members_;
   std::uint32_t lane_version_;   // of the state machine, in force at lane_applied_
   bool is_state_known_ = false;  // the error has left the state machine untouched
   std::error_code error_;        // fails the node

@@ -22,15 +22,6 @@ bool is_sending_snapshot(const std::vector<PeerProgress>& followers) {
   });
 }
 
-/// Returns the versions that are in force at an entry of the recovered log.
-Versions versions_at(const RecoveredState& recovered, LogIndex index) {
-  Versions versions;
-  for (const ConfigurationAt& configuration : recovered.configurations) {
-    if (configuration.at.index <= index) versions = configuration.value.versions;
-  }
-  return versions;
-}
-
 }  // namespace
 
 // The parts refer to each other. None of them uses a reference before all are constructed.
@@ -46,6 +37,7 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
       supports_notes_(start.versions.newest.cluster >= kNotesClusterVersion),
       core_(options.core, start),
       status_(core_.status()),
+      first_members_(core::state_of(core_).configurations.at(applied.index)),
       addresses_(start.recovered.identity.node, options.bootstrap.value_or(Configuration{})),
       peer_watch_(start.recovered.identity.node, kSilentElectionTimeouts * options.core.election_timeout, reporter_),
       version_watch_(start.versions, reporter_),
@@ -61,7 +53,7 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
                   snapshots_.save(what, std::move(task));
                 },
                 parts.versions},
-               versions_at(start.recovered, applied.index).state_machine),
+               first_members_.value.versions.state_machine),
       upkeep_(options, parts.storage, runtime_, std::move(memo),
               {*this, reporter_, [this](std::optional<std::uint64_t> free) { on_measured(free); }}),
       greeter_(options.core, start, {core_, status_, upkeep_.memo(), sender_}),
@@ -308,6 +300,7 @@ void Driver::step(const Event& event) {
     if (changed->event == PeerEvent::reachable) greeter_.hurry(runtime_.now());
   }
   if (status_.founder != upkeep_.memo().founder) upkeep_.set_founder(status_.founder);
+  if (status_.commit != before.commit) upkeep_.set_members(core_.committed_configuration());
   snapshots_.on_applied(status_.applied);
   if (status_.lacks_space != before.lacks_space) {
     status_.lacks_space ? requests_.pause(runtime_.now() + health_watch_.space_patience()) : requests_.resume();
@@ -434,9 +427,9 @@ std::optional<HeldState> Driver::hold_state(StateMachine& machine) const {
   if (!applied) return std::nullopt;
   HeldState held;
   held.meta.last = *applied;
-  held.meta.configuration = core::state_of(core_).configurations.at(applied->index);
   // If a snapshot of the leader was being installed, the core has forgotten the members at this entry.
-  if (*applied != LogId{} && applied->index >= status_.log_start.index) held.task = machine.begin_snapshot();
+  held.meta.configuration = applier_.held_members().value_or(first_members_);
+  if (*applied != LogId{}) held.task = machine.begin_snapshot();
   return held;
 }
 

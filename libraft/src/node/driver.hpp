@@ -161,6 +161,7 @@ class Driver final : private EventSink {
 
   Core core_;
   CoreStatus status_;
+  const ConfigurationAt first_members_;  // in force for the state machine when this core started
   Effects effects_;
   std::optional<LogId> members_at_;  // the log entry with the members that the transport has
   AddressBook addresses_;

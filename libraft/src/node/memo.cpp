@@ -3,6 +3,7 @@
 #include "node/start_codec.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace libraft::node {
 namespace {
@@ -45,6 +46,13 @@ std::string encode_memo(const Memo& memo) {
   out.fixed(memo.rival.value);
   write_starts(out, memo.starts);
   write_seen(out, memo.seen);
+  std::string members;
+  if (memo.members.at != LogId{}) encode(memo.members.value, members);
+  if (members.size() > Memo::kMembersBytesMax) members.clear();
+  out.text(members);
+  if (members.empty()) return bytes;
+  out.varint(memo.members.at.index.value);
+  out.varint(memo.members.at.term.value);
   return bytes;
 }
 
@@ -60,6 +68,15 @@ Result<Memo> decode_memo(std::string_view bytes) {
   memo.rival.value = in.fixed("the rival");
   memo.starts = read_starts(in);
   memo.seen = read_seen(in);
+  // A memo of release 0.3.0 ends here.
+  const Bytes members = in.at() < input.size() ? in.bytes("the members", Memo::kMembersBytesMax) : Bytes();
+  if (!members.empty()) {
+    auto configuration = decode_configuration(members);
+    if (!configuration) return configuration.error();
+    memo.members.value = *std::move(configuration);
+    memo.members.at.index.value = in.varint("the index of the members");
+    memo.members.at.term.value = in.varint("the term of the members");
+  }
   // A later release may append fields, and a node can return from it while the cluster version is held.
   if (in.failed()) return in.error();
   return memo;

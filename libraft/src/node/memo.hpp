@@ -1,6 +1,7 @@
 // Memo: what a node remembers outside of its log, by Storage::write_memo. docs/formats.md has the grammar.
 #pragma once
 
+#include <libraft/configuration.hpp>
 #include <libraft/export.hpp>
 #include <libraft/result.hpp>
 #include <libraft/types.hpp>
@@ -36,12 +37,15 @@ struct SeenStart {
 struct Memo {
   static constexpr std::size_t kStartsMax = 32;
   static constexpr std::size_t kSeenMax = 256;
+  static constexpr std::size_t kMembersBytesMax = 6u << 10;  ///< a larger configuration is not stored
 
   Incarnation founder;          ///< of the cluster, once it is committed
   Incarnation incarnation;      ///< replaces that of the storage after an old copy was recognized; mostly zero
   NodeId rival;                 ///< a member of the older cluster, if this node has served a second one; mostly zero
   std::vector<Start> starts;    ///< the latest ones of this incarnation, ascending
   std::vector<SeenStart> seen;  ///< the least recently changed one first
+  /// The newest committed members, once the cluster has notes. A snapshot may hold the only other copy.
+  ConfigurationAt members = {};
 
   void add_start(std::uint64_t nonce);
   /// Remembers the latest of the starts of a peer, unless they lack the one seen before. Returns true for a change.

@@ -21,8 +21,12 @@ void Recovery::run() noexcept {
   try {
     if (step_ == Step::storage) {
       open_storage();
-    } else {
+    } else if (step_ == Step::state_machine) {
       restore_state_machine();
+    } else {
+      snapshot_.reset();
+      storage_.close();
+      salvage_storage();
     }
   } catch (const std::exception& exception) {
     fail_by_exception(exception.what());
@@ -32,7 +36,7 @@ void Recovery::run() noexcept {
 }
 
 void Recovery::fail_by_exception(std::string_view what) {
-  const bool is_storage = step_ == Step::storage;
+  const bool is_storage = step_ != Step::state_machine;
   if (!is_storage && stop_.requested()) return fail(errc::cancelled, what);  // a read of the snapshot has failed
   failure_ = Failure{is_storage ? errc::io_error : errc::state_machine_failed,
                      fmt::format("the {} threw an exception while the node started: {}",
@@ -48,6 +52,9 @@ void Recovery::done() noexcept {
   } else if (step_ == Step::storage) {
     step_ = Step::state_machine;
     runtime_.submit(Lane::apply, *this);
+  } else if (is_snapshot_damaged_) {
+    step_ = Step::late_salvage;
+    runtime_.submit(Lane::storage, *this);
   } else {
     listener_.on_recovered(std::move(recovered_));
   }
@@ -184,6 +191,7 @@ void Recovery::leave_second_cluster(const Revelation& revelation) {
   state.loss = {};
   state.configurations.resize(1);
   recovered_.memo.founder = revelation.founder;
+  recovered_.memo.members = {};
 }
 
 Result<bool> Recovery::has_commands() {
@@ -240,6 +248,9 @@ void Recovery::restore_state_machine() {
                             durable->value, recovered_.state.last.index.value));
   }
   if (snapshot && (!durable || *durable < covered)) {
+    // After a restore from damaged data, the state is unknown. Before it, a repair is possible.
+    is_snapshot_damaged_ = plan_.may_salvage && storage_.can_salvage() && is_damaged(*snapshot_, stop_);
+    if (is_snapshot_damaged_) return;
     CheckedSnapshot checked(*snapshot_, stop_);
     const std::error_code error = machine_.restore(checked);
     if (error && stop_.requested()) return fail(errc::cancelled, "the node was stopped while it restored a snapshot");
@@ -264,7 +275,7 @@ void Recovery::restore_state_machine() {
 }
 
 void Recovery::fail(std::error_code error, std::string_view what) {
-  const std::string detail = step_ == Step::storage ? storage_.error_detail() : std::string();
+  const std::string detail = step_ != Step::state_machine ? storage_.error_detail() : std::string();
   failure_ = Failure{error, detail.empty() ? std::string(what) : fmt::format("{}: {}", what, detail)};
 }
 

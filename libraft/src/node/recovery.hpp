@@ -2,7 +2,7 @@
 //
 //     storage lane   open; if the storage is empty, format it and open it again; check its identity; find the
 //                    snapshot; note this start in the memo. If the storage is damaged, salvage it for a Repair instead
-//     apply lane     ask the state machine what it holds; if the snapshot covers more, restore it
+//     apply lane     ask the state machine what it holds; if the snapshot covers more, verify and restore it
 #pragma once
 
 #include "node/greeter.hpp"
@@ -68,7 +68,7 @@ class Recovery final : private Job {
   void cancel() { stop_.request(); }
 
  private:
-  enum class Step { storage, state_machine };
+  enum class Step { storage, state_machine, late_salvage };
 
   void run() noexcept override;
   void done() noexcept override;
@@ -98,6 +98,7 @@ class Recovery final : private Job {
   Recovered recovered_;
   std::shared_ptr<SnapshotReader> snapshot_;
   Salvage* salvage_ = nullptr;
+  bool is_snapshot_damaged_ = false;  // since the storage was opened
   StopFlag stop_;
   std::optional<Failure> failure_;
 };

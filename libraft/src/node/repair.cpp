@@ -95,13 +95,14 @@ void Repair::advance() {
 
 bool Repair::can_ask() const {
   // If the versions were in a damaged snapshot, an earlier greeting shows that the cluster has notes.
-  const bool has_notes = plan_.members().value.versions.cluster >= kNotesClusterVersion || !self_.memo.seen.empty();
+  const bool has_notes = peers().versions.cluster >= kNotesClusterVersion || !self_.memo.seen.empty();
   return has_notes && self_.versions.newest.cluster >= kNotesClusterVersion &&
          plan_.fetched_bytes() < options_.repair_bytes_max;
 }
 
-/// Falls back on the first members if only a damaged snapshot knew the current ones.
+/// If a damaged snapshot had the newest members, the memo knows them. The first members are the last resort.
 const Configuration& Repair::peers() const {
+  if (self_.memo.members.at.index > plan_.members().at.index) return self_.memo.members.value;
   const Configuration& members = plan_.members().value;
   return members.voters.empty() && options_.bootstrap ? *options_.bootstrap : members;
 }
@@ -211,7 +212,7 @@ void Repair::on_leader(const Routing& route, const AppendEntries& request) {
     core::announce(self_.versions, refusal);
     return send(reply_to(route, self_.memo.founder, refusal));
   }
-  if (can_ask() && core::is_member(plan_.members().value, route.from)) return;
+  if (can_ask() && core::is_member(peers(), route.from)) return;
   parts_.reporter.marks().hit(Mark::repair_left_to_leader);
   parts_.reporter.log(LogLevel::warning, "cutting the log before {}; the leader, node {}, sends the rest again",
                       missing_text(), route.from.value);
@@ -251,7 +252,7 @@ void Repair::end_round(TimePoint now) {
   }
   // A member may have moved while this node had no core to learn it.
   bool has_changed = false;
-  for (const Peer& voter : plan_.members().value.voters) {
+  for (const Peer& voter : peers().voters) {
     if (warn_at_ == kNever && !answers_.contains(voter.id)) has_changed = addresses_.try_other(voter.id) || has_changed;
   }
   if (has_changed) sender_.set_peers(addresses_.in_use());

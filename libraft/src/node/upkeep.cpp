@@ -3,6 +3,7 @@
 #include "node/request.hpp"
 
 #include <libraft/error.hpp>
+#include <libraft/versions.hpp>
 
 #include <algorithm>
 #include <utility>
@@ -24,6 +25,15 @@ Upkeep::Upkeep(const NodeOptions& options, Storage& storage, Runtime& runtime, M
 
 void Upkeep::set_founder(Incarnation founder) {
   if (founder == Incarnation{} || std::exchange(memo_.founder, founder) == founder) return;
+  is_memo_stored_ = false;
+  store_memo();
+}
+
+void Upkeep::set_members(const ConfigurationAt& committed) {
+  if (committed.at == memo_.members.at || committed.value.versions.cluster < kNotesClusterVersion) return;
+  // After a restart, the core learns again what is committed.
+  if (committed.at.index < memo_.members.at.index && committed.value.founder == memo_.members.value.founder) return;
+  memo_.members = committed;
   is_memo_stored_ = false;
   store_memo();
 }

@@ -37,6 +37,7 @@ class Upkeep {
 
   [[nodiscard]] const Memo& memo() const { return memo_; }
   void set_founder(Incarnation founder);
+  void set_members(const ConfigurationAt& committed);
   /// See Memo::see().
   void see(NodeId node, Incarnation incarnation, std::span<const Start> starts);
   /// Measures the free space before the regular time.

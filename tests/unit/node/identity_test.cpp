@@ -159,6 +159,7 @@ TEST_CASE("a node that repairs its data still vetoes a founding") {
   CHECK(world.leader() == nullptr);
   CHECK(mentions(survivor.status().repair, "needs an intact copy"));
   CHECK(world.follower_of(survivor).status().log_last == LogId{});
+  for (std::uint64_t id = 1; id <= 3; ++id) CHECK(world[id].logger->count("second cluster,") == 0);
 }
 
 TEST_CASE("a node that repairs its data exposes an old copy, and does not believe it") {
@@ -168,9 +169,9 @@ TEST_CASE("a node that repairs its data exposes an old copy, and does not believ
   copied.crash();
   Member& behind = world.follower_of(witness);
   const testkit::DiskImage copy = world.disk(copied).image();
+  behind.crash();  // so that only the witness sees the later start
   world.restart(copied);
   world.pass(1s);
-  behind.crash();
   world.write({"first-command", "kept"});
   world.stop_all();
   world.flip(witness, ".wal", "first-command");

@@ -61,6 +61,12 @@ TEST_CASE("a memo survives its encoding, and stays within the bound of Storage::
     memo.add_start(i);
     memo.see({i}, {i}, memo.starts);
   }
+  std::string of_release_0_3 = encode_memo(memo);
+  of_release_0_3.pop_back();
+  CHECK(decode_memo(of_release_0_3).value() == memo);
+  memo.members.at = {{7}, {2}};
+  memo.members.value.voters.assign(20, {{1}, std::string(250, 'a')});
+  for (std::size_t i = 0; i < 20; ++i) memo.members.value.voters[i].id.value += i;
   const std::string bytes = encode_memo(memo);
   CHECK(bytes.size() <= 16384);
   CHECK(decode_memo(bytes).value() == memo);

@@ -181,6 +181,28 @@ TEST_CASE("a node whose members are only in its damaged snapshot asks its first 
   CHECK(damaged.node->metrics().repairs == 1);
 }
 
+TEST_CASE("a node whose snapshot is damaged asks the newest members, and not only former ones") {
+  WalWorld world(3, keep_no_log);
+  world.start();
+  world.start_newcomer(4);
+  const auto change = world.elect().change({1, 4});
+  REQUIRE(world.run_until([&] { return change->calls == 1; }));
+  REQUIRE(change->is_done());
+  world[2].crash();
+  world[3].crash();
+  world.pass(5s);
+  world.write({"first", "second", "third"});
+  world.take_snapshots();
+  world[4].snapshot();
+  world.pass(100ms);
+  world[1].crash();
+  world.flip(world[1], "snapshot", "second");
+  world.pass(5s);
+  REQUIRE(world.leader() == nullptr);
+  world.restart(world[1]);
+  CHECK(world.all_reach(three_commands()));
+}
+
 TEST_CASE("damage below a good snapshot needs no peer") {
   WalWorld world(1);
   world.start();

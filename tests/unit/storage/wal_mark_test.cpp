@@ -36,6 +36,14 @@ TEST_CASE("a log that ends before its mark is damaged") {
   CHECK(wal.disk.digest() == before);
 }
 
+TEST_CASE("behind the mark, a damaged record before later writes is not taken for the end of the log") {
+  WalBench wal;
+  for (std::uint64_t index = 1; index <= 4; ++index) wal.run(Do().entries(index, index, 1));
+  wal.crash();
+  wal.flip(wal.entry_places().at(2));
+  CHECK(wal.storage->open().error() == errc::corrupt_data);
+}
+
 TEST_CASE("a deleted newest segment is noticed, and so are all segments") {
   WalBench wal;
   for (std::uint64_t index = 1; index <= 2; ++index) wal.run(Do().entry(large_entry(index, 1)));

@@ -37,6 +37,10 @@ void VersionCheck::on_core_started(NodeId node, const CoreStart& start) {
 
 void VersionCheck::on_salvaged(NodeId node, const RecoveredState& state) {
   for (const ConfigurationAt& configuration : state.configurations) take_version(node, configuration.value);
+  // The damage may hide the version. A note of a peer has shown it too.
+  if (std::any_of(noted_.begin(), noted_.end(), [node](const auto& link) { return link.second == node; })) {
+    may_send_notes_.insert(node);
+  }
 }
 
 void VersionCheck::take_version(NodeId node, const Configuration& configuration) {

@@ -70,11 +70,12 @@ Operation Clients::draw(Client& client) {
   operation.id = ++operations_;
   operation.client = client.id;
   operation.at = client.target;
-  if (service_.query && client.random.chance(settings_.reads_ppm)) {
+  const bool may_read = !writes_after_;
+  if (may_read && service_.query && client.random.chance(settings_.reads_ppm)) {
     operation.kind = Operation::Kind::read;
     operation.query = service_.query(client.random);
     operation.is_linearizable = !client.random.chance(settings_.local_ppm);
-  } else if (client.random.chance(settings_.index_ppm)) {
+  } else if (may_read && client.random.chance(settings_.index_ppm)) {
     operation.kind = Operation::Kind::read_index;
     operation.is_linearizable = true;
   } else if (client.again && client.random.chance(settings_.again_ppm)) {
@@ -118,6 +119,7 @@ void Clients::on_answer(std::uint64_t id, std::error_code error, Applied applied
   }
   const Request request = std::move(found->second);
   requests_.erase(found);
+  if (!error && writes_after_ && id > *writes_after_) writes_after_.reset();
   const Outcome outcome{error, std::move(applied)};
   for (Watcher* watcher : watchers_) watcher->on_ended(request.operation, outcome);
   if (clients_[request.client].waits_for == id) go_on(request.client, request.operation, error);
@@ -175,10 +177,12 @@ std::string Clients::oldest_request() const {
 }
 
 bool Clients::have_all_progressed() const {
-  return std::all_of(clients_.begin(), clients_.end(), [](const Client& client) { return client.has_progressed; });
+  const auto has_progressed = [](const Client& client) { return client.has_progressed; };
+  return !writes_after_ && std::all_of(clients_.begin(), clients_.end(), has_progressed);
 }
 
 void Clients::forget_progress() {
+  writes_after_ = operations_;
   for (Client& client : clients_) client.has_progressed = false;
 }
 

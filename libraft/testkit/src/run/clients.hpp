@@ -35,6 +35,7 @@ class Clients {
   [[nodiscard]] std::uint64_t completed() const { return completed_; }
   /// Returns whether every client completed an operation since forget_progress().
   [[nodiscard]] bool have_all_progressed() const;
+  /// Progress then also needs an acknowledged write, because reads may work without one.
   void forget_progress();
   /// Requests that a running node has not completed, including those whose client stopped waiting.
   [[nodiscard]] std::size_t requests_open() const { return requests_.size(); }
@@ -82,6 +83,7 @@ class Clients {
   std::map<std::uint64_t, Request> requests_;  // by operation
   std::vector<NodeId> preferred_;
   bool is_stopped_ = false;
+  std::optional<std::uint64_t> writes_after_;  // all operations are writes until one after this one is acknowledged
   std::uint64_t operations_ = 0;
   std::uint64_t completed_ = 0;
 };

@@ -116,7 +116,11 @@ bool FaultLimits::can_piece_together(NodeId id, const DiskSurvey& after) const {
     const TermLog& log = shadow_of(voter).log;
     for (LogIndex index = next(covered); index <= log.last().index; index = next(index)) {
       const LogId entry{index, index < log.start().index ? history.committed_at(index).term : *log.term_at(index)};
-      const auto has_copy = [&](const auto& each) { return each.second.can_read(entry); };
+      // A running node may not have noticed the damage of its snapshot yet, and can still compact its log up to it.
+      const auto has_copy = [&](const auto& each) {
+        const bool may_compact = cluster_.is_up(each.first) && index <= shadow_of(each.first).snapshot.index;
+        return each.second.can_read(entry) && !may_compact;
+      };
       if (std::any_of(surveys.begin(), surveys.end(), has_copy)) continue;
       // The node drops such an entry and all later ones, if it still knows which ones they are.
       if (!is_on_minority(entry) || own.last() < log.last()) return false;

@@ -33,6 +33,8 @@ class FaultLimits final : public Watcher {
 
   /// Returns whether the node has data that are damaged, incomplete, deleted or outdated.
   [[nodiscard]] bool is_impaired(NodeId id) const;
+  /// Returns whether the disk shows a torn write that the node has not made up for.
+  [[nodiscard]] bool suspects_loss(NodeId id) const { return cluster_.can_salvage() && survey(id).loss.is_suspected; }
   /// Returns those of `nodes` that are not impaired.
   [[nodiscard]] std::set<NodeId> sound_of(std::span<const NodeId> nodes) const;
   /// Returns whether these nodes can make progress in whichever configuration is in force, and complete each change

@@ -194,12 +194,20 @@ std::set<NodeId> Trial::draw_core() {
   };
   // Damaged nodes may need all others for their repair. A node that suspects a loss needs them to show their logs.
   const std::set<NodeId> sound = limits_.sound_of(left);
+  const bool has_repairs = sound.size() < left.size();
+  // After a torn write, a node also waits for each voter that repairs a newer log.
+  std::set<NodeId> able = sound;
+  if (has_repairs) std::erase_if(able, [this](NodeId id) { return limits_.suspects_loss(id); });
   const auto is_enough = [&] {
     std::set<NodeId> helpers = core;
-    std::erase_if(helpers, [&](NodeId id) { return !sound.contains(id); });
-    return limits_.can_decide(helpers) && !(settings_.is_patient && sound.size() < cluster_.ids().size());
+    std::erase_if(helpers, [&](NodeId id) { return !able.contains(id); });
+    return limits_.can_decide(helpers) && !(settings_.is_patient && has_repairs);
   };
+  // A leader that stays outside the core can be impaired for good, and must give way.
+  const NodeId leader = cluster_.simulation().leader();
+  const bool spares_leader = random.chance(400000) && std::erase(left, leader) != 0;
   while (!left.empty() && !is_enough()) add_one();
+  if (spares_leader && !is_enough()) core.insert(leader);
   for (std::uint64_t more = random.below(left.size() + 1); more > 0; --more) add_one();
   return core;
 }
