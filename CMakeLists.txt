@@ -1,9 +1,10 @@
 cmake_minimum_required(VERSION 3.22)
-project(libraft VERSION 0.3.0 LANGUAGES CXX
+project(libraft VERSION 0.4.0 LANGUAGES CXX
         DESCRIPTION "Raft consensus for C++20: embeddable, durable, proven by simulation")
 
 # The library is always built. These options add other parts. They are off if libraft is part of another project.
-option(LIBRAFT_BUILD_READABLE "Build libraft::admin, and libraft::readable: json_storage and http_transport, with human-readable files and messages (needs cpp-httplib and RapidJSON)" ${PROJECT_IS_TOP_LEVEL})
+option(LIBRAFT_BUILD_HTTP "Build libraft::http and libraft::admin also without LIBRAFT_BUILD_READABLE (needs RapidJSON)" OFF)
+option(LIBRAFT_BUILD_READABLE "Build libraft::http, libraft::admin and libraft::readable, which has json_storage and http_transport (needs cpp-httplib and RapidJSON)" ${PROJECT_IS_TOP_LEVEL})
 option(LIBRAFT_BUILD_TESTKIT "Build libraft::testkit, which helps to test services that use libraft" ${PROJECT_IS_TOP_LEVEL})
 option(LIBRAFT_BUILD_TOOLS "Build the programs in libraft/tools (needs the testkit)" ${PROJECT_IS_TOP_LEVEL})
 option(LIBRAFT_BUILD_EXAMPLES "Build the examples; the kvserver needs libraft::readable" ${PROJECT_IS_TOP_LEVEL})

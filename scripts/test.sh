@@ -165,7 +165,7 @@ build_programs() {
 asan_programs='unit_[a-z_]*|conformance|storage_crash|paper|scenario|simulation|sample_[a-z_]*|fuzz_[a-z_]*|raft_[a-z_]*'
 stage_build_asan() { build_programs asan "$asan_programs"; }
 
-tsan_programs='unit_node|unit_runtime|unit_storage|unit_transport|unit_readable|unit_admin|unit_kvserver'
+tsan_programs='unit_node|unit_runtime|unit_storage|unit_transport|unit_http|unit_readable|unit_admin|unit_kvserver'
 stage_build_tsan() { build_programs tsan "$tsan_programs"; }
 
 stage_docs() { bash scripts/docs.sh; }

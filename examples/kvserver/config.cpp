@@ -2,8 +2,8 @@
 
 #include "kv/command.hpp"
 
-#include <libraft/readable/node_names.hpp>
-#include <libraft/readable/url.hpp>
+#include <libraft/http/node_names.hpp>
+#include <libraft/http/url.hpp>
 
 #include <algorithm>
 #include <array>

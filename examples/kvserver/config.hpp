@@ -2,9 +2,9 @@
 #pragma once
 
 #include <libraft/configuration.hpp>
+#include <libraft/http/url.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/options.hpp>
-#include <libraft/readable/url.hpp>
 #include <libraft/transport/tcp_transport.hpp>
 #include <libraft/types.hpp>
 

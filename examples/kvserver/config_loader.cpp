@@ -1,9 +1,9 @@
 // Reads and checks the environment variables.
 #include "config.hpp"
 
-#include <libraft/readable/http_server.hpp>
-#include <libraft/readable/json.hpp>
-#include <libraft/readable/url.hpp>
+#include <libraft/http/http_server.hpp>
+#include <libraft/http/json.hpp>
+#include <libraft/http/url.hpp>
 
 #include <fmt/format.h>
 

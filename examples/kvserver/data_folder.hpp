@@ -3,7 +3,7 @@
 
 #include "config.hpp"
 
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/node_names.hpp>
 #include <libraft/storage.hpp>
 
 #include <cstdint>

@@ -1,8 +1,8 @@
 #include "join.hpp"
 
-#include <libraft/readable/json.hpp>
-#include <libraft/readable/node_names.hpp>
-#include <libraft/readable/url.hpp>
+#include <libraft/http/json.hpp>
+#include <libraft/http/node_names.hpp>
+#include <libraft/http/url.hpp>
 
 #include <fmt/format.h>
 #include <httplib.h>

@@ -3,9 +3,9 @@
 //     2026-11-23T05:17:03.123+00:00 info n1 became leader in term 4
 #pragma once
 
+#include <libraft/http/node_names.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/observer.hpp>
-#include <libraft/readable/node_names.hpp>
 
 #include <memory>
 #include <string>

@@ -9,10 +9,10 @@
 #include "log.hpp"
 
 #include <libraft/admin/admin_pages.hpp>
+#include <libraft/http/http_server.hpp>
+#include <libraft/http/node_names.hpp>
+#include <libraft/http/url.hpp>
 #include <libraft/raft_node.hpp>
-#include <libraft/readable/http_server.hpp>
-#include <libraft/readable/node_names.hpp>
-#include <libraft/readable/url.hpp>
 #include <libraft/transport/http_transport.hpp>
 #include <libraft/transport/tcp_transport.hpp>
 

@@ -1,7 +1,7 @@
 // A replicated SQLite database. docs/examples.md explains it, and shows how to run and use it.
 #include <libraft/admin/admin_pages.hpp>
+#include <libraft/http/http_server.hpp>
 #include <libraft/libraft.hpp>
-#include <libraft/readable/http_server.hpp>
 #include <libraft/storage/snapshot_file.hpp>
 #include <libraft/storage/wal_storage.hpp>
 #include <libraft/transport/tcp_transport.hpp>

@@ -1,6 +1,6 @@
 # The Debian packages. scripts/package.sh builds them with LIBRAFT_PACKAGES=ON.
 #
-#   libraft-cpp0.3        the shared libraries; 0.3 is the version of their interface
+#   libraft-cpp0.4        the shared libraries; 0.4 is the version of their interface
 #   libraft-cpp-dev       headers, and the packages for CMake and pkg-config
 #   libraft-cpp-tools     raftctl and the other programs of libraft/tools
 #   libraft-cpp-kvserver  the kvserver as a service
@@ -12,8 +12,8 @@ set(interface ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
 set(DEBIAN_VERSION ${PROJECT_VERSION}-1)
 
 # The components of `cmake --install` that each package contains.
-set(components_LIBRARY runtime readable admin testkit)
-set(components_DEV dev readable-dev admin-dev testkit-dev)
+set(components_LIBRARY runtime http readable admin testkit)
+set(components_DEV dev http-dev readable-dev admin-dev testkit-dev)
 set(components_TOOLS tools)
 set(components_KVSERVER examples kvserver-service)
 
@@ -122,5 +122,5 @@ set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS ${PROJECT_BINARY_DIR}/libraft ${PROJECT_BINARY_DIR}/libraft/readable
-  ${PROJECT_BINARY_DIR}/libraft/admin ${PROJECT_BINARY_DIR}/libraft/testkit)
+  ${PROJECT_BINARY_DIR}/libraft/http ${PROJECT_BINARY_DIR}/libraft/admin ${PROJECT_BINARY_DIR}/libraft/testkit)
 include(CPack)

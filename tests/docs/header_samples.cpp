@@ -7,9 +7,9 @@
 #include <libraft/codec.hpp>
 #include <libraft/core.hpp>
 #include <libraft/libraft.hpp>
-#include <libraft/readable/http_server.hpp>
-#include <libraft/readable/json.hpp>
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/http_server.hpp>
+#include <libraft/http/json.hpp>
+#include <libraft/http/node_names.hpp>
 #include <libraft/storage/json_storage.hpp>
 #include <libraft/storage/memory_storage.hpp>
 #include <libraft/storage/posix_file_system.hpp>

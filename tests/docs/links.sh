@@ -44,7 +44,7 @@ check_link() { # file, line, target
 # A path in the text starts at the root, at the public headers or in libraft/.
 check_path() { # file, line, path
   local place
-  for place in "$3" "libraft/include/$3" "libraft/testkit/include/$3" "libraft/readable/include/$3" "libraft/admin/include/$3" "libraft/$3"; do
+  for place in "$3" "libraft/include/$3" "libraft/testkit/include/$3" "libraft/http/include/$3" "libraft/readable/include/$3" "libraft/admin/include/$3" "libraft/$3"; do
     if [[ -e $place ]]; then return; fi
   done
   complain "$1:$2: $3 does not exist"

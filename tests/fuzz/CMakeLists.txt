@@ -22,6 +22,9 @@ function(libraft_fuzzer name)
   set_tests_properties("fuzz: ${name} runs its corpus" PROPERTIES LABELS fuzz)
 endfunction()
 
+set(http ${PROJECT_SOURCE_DIR}/libraft/http)
+set(readable ${PROJECT_SOURCE_DIR}/libraft/readable)
+
 # The preset `fuzz` compiles only the parts of the kvserver, the node and the simulator that the fuzzers use.
 if(LIBRAFT_BUILD_FUZZERS AND TARGET kvserver_lib)
   find_package(httplib REQUIRED)
@@ -29,18 +32,18 @@ if(LIBRAFT_BUILD_FUZZERS AND TARGET kvserver_lib)
   find_package(fmt REQUIRED)
   find_package(Threads REQUIRED)
   set(kvserver ${PROJECT_SOURCE_DIR}/examples/kvserver)
-  set(readable ${PROJECT_SOURCE_DIR}/libraft/readable)
   set(testkit ${PROJECT_SOURCE_DIR}/libraft/testkit/src)
   file(GLOB fuzzed CONFIGURE_DEPENDS
-    ${kvserver}/kv/*.cpp ${kvserver}/api/*.cpp ${readable}/src/json/*.cpp ${readable}/src/json_storage/*.cpp
+    ${kvserver}/kv/*.cpp ${kvserver}/api/*.cpp ${http}/src/json/*.cpp ${readable}/src/schema/*.cpp
+    ${readable}/src/json_storage/*.cpp
     ${readable}/src/http_transport/message_json_*.cpp ${readable}/src/http_transport/wire_names.cpp
-    ${readable}/src/http/*.cpp ${testkit}/disk/fault_*.cpp ${PROJECT_SOURCE_DIR}/libraft/src/storage/*.cpp
+    ${http}/src/http/*.cpp ${testkit}/disk/fault_*.cpp ${PROJECT_SOURCE_DIR}/libraft/src/storage/*.cpp
     ${PROJECT_SOURCE_DIR}/libraft/src/storage/wal/*.cpp ${PROJECT_SOURCE_DIR}/libraft/src/threads/*.cpp
     ${PROJECT_SOURCE_DIR}/libraft/admin/src/admin/labels.cpp)
   add_library(fuzzed_kvserver STATIC ${fuzzed})
   set_target_properties(fuzzed_kvserver PROPERTIES CXX_EXTENSIONS OFF)
   target_include_directories(fuzzed_kvserver PUBLIC
-    ${kvserver} ${readable}/include ${readable}/src ${PROJECT_SOURCE_DIR}/libraft/admin/include
+    ${kvserver} ${http}/include ${http}/src ${readable}/include ${readable}/src ${PROJECT_SOURCE_DIR}/libraft/admin/include
     ${PROJECT_SOURCE_DIR}/libraft/admin/src ${PROJECT_SOURCE_DIR}/libraft/src ${testkit}
     ${PROJECT_SOURCE_DIR}/libraft/testkit/include)
   target_link_libraries(fuzzed_kvserver
@@ -55,7 +58,6 @@ if(LIBRAFT_BUILD_FUZZERS AND TARGET kvserver_lib)
   set(simulation_parts fuzzed_simulation)
 elseif(TARGET kvserver_lib)
   set(kvserver_parts kvserver_lib libraft_testkit)
-  set(readable ${PROJECT_SOURCE_DIR}/libraft/readable)
   set(simulation_parts ${kvserver_parts})
 endif()
 
@@ -88,6 +90,6 @@ if(kvserver_parts)
   libraft_fuzzer(simulation LIBRARIES ${simulation_parts} SOURCES ${raft_sim}/map_service.cpp)
   target_include_directories(fuzz_simulation PRIVATE ${raft_sim})
   foreach(name IN ITEMS message_json json_storage client_api)
-    target_include_directories(fuzz_${name} PRIVATE ${readable}/src)
+    target_include_directories(fuzz_${name} PRIVATE ${http}/src ${readable}/src)
   endforeach()
 endif()

@@ -4,7 +4,7 @@
 // The first byte chooses the request, and the second one the reply of the node. The query follows, up to the first
 // newline, and then the body.
 #include <libraft/error.hpp>
-#include <libraft/readable/json.hpp>
+#include <libraft/http/json.hpp>
 
 #include <array>
 #include <optional>

@@ -2,8 +2,8 @@
 // message that stays the same when it is written and read again.
 //
 // The first byte chooses the path of the request, or the request that the body answers.
-#include <libraft/readable/json.hpp>
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/json.hpp>
+#include <libraft/http/node_names.hpp>
 
 #include "fuzz/fuzz.hpp"
 #include "http_transport/message_json.hpp"

@@ -21,8 +21,9 @@ BEGIN {
   allow("header:transport", "data interface codec transport")
   allow("header:tcp", "data interface codec transport asio")
   allow("header:testkit", "data interface protocol codec testkit")
-  allow("header:readable", "data interface readable")
-  allow("header:admin", "data interface node readable admin")
+  allow("header:http", "data interface http")
+  allow("header:readable", "data interface http readable")
+  allow("header:admin", "data interface node http admin")
   # Sources of the library.
   allow("src:base", "data interface src:base xxhash posix")
   allow("src:codec", "data codec src:codec src:base")
@@ -34,10 +35,11 @@ BEGIN {
   allow("src:transport", "data interface codec transport src:transport src:base fmt posix")
   allow("src:tcp", "data interface codec transport src:transport src:threads src:codec src:base fmt posix asio openssl")
   allow("src:testkit", "data interface protocol codec completion storage testkit src:testkit src:node src:core src:codec src:base fmt")
-  allow("src:readable", "data interface codec storage readable src:readable src:base src:storage src:threads fmt posix asio httplib rapidjson xxhash")
-  allow("src:admin", "data interface node readable admin src:admin src:http fmt")
+  allow("src:http", "data interface http src:http src:base src:threads fmt posix asio rapidjson")
+  allow("src:readable", "data interface codec storage http readable src:readable src:http src:base src:storage fmt posix httplib xxhash")
+  allow("src:admin", "data interface node http admin src:admin src:http fmt")
   # Examples use public headers only, like any user.
-  allow("example", "data interface protocol codec node storage transport readable admin testkit own asio fmt xxhash httplib rapidjson posix other")
+  allow("example", "data interface protocol codec node storage transport http readable admin testkit own asio fmt xxhash httplib rapidjson posix other")
 
   split("bytes configuration entry error export message options result status types versions", names, " ")
   for (i in names) group_of_header[names[i]] = "data"
@@ -68,7 +70,7 @@ BEGIN {
 function header_group(name) {
   sub(/\.hpp$/, "", name)
   if (name in group_of_header) return group_of_header[name]
-  if (match(name, /^(storage|transport|testkit|readable|admin|detail)\//)) return substr(name, 1, RLENGTH - 1)
+  if (match(name, /^(storage|transport|testkit|http|admin|detail)\//)) return substr(name, 1, RLENGTH - 1)
   return "unknown"
 }
 
@@ -76,6 +78,8 @@ function layer_of(path,   rest, group) {
   if (path ~ /^examples\//) return "example"
   if (path ~ /^libraft\/testkit\/include\//) return "header:testkit"
   if (path ~ /^libraft\/testkit\/src\//) return "src:testkit"
+  if (path ~ /^libraft\/http\/include\//) return "header:http"
+  if (path ~ /^libraft\/http\/src\//) return "src:http"
   if (path ~ /^libraft\/readable\/include\//) return "header:readable"
   if (path ~ /^libraft\/readable\/src\//) return "src:readable"
   if (path ~ /^libraft\/admin\/include\//) return "header:admin"
@@ -96,7 +100,8 @@ function group_of(target, quote,   dir) {
   if (quote == "\"") {
     if (layer == "example") return is_library_dir(target) ? "src:" directory(target) : "own"
     dir = directory(target)
-    if (layer == "src:readable" && dir ~ /^(http|http_transport|json|json_storage)$/) return layer
+    if (dir == "json") return "src:http"
+    if (dir ~ /^(http_transport|json_storage|schema)$/) return "src:readable"
     return "src:" (layer == "src:testkit" && dir ~ /^(checks|conformance|disk|linearizability|run|simulation|specification)$/ ? "testkit" : dir)
   }
   if (target ~ /^libraft\//) return header_group(substr(target, 9))

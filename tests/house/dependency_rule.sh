@@ -5,7 +5,7 @@ root=${1:?the root of the project}
 here=$(cd "$(dirname "$0")" && pwd)
 cd "$root"
 folders=()
-for folder in libraft/include libraft/src libraft/readable libraft/admin libraft/testkit examples; do
+for folder in libraft/include libraft/src libraft/http libraft/readable libraft/admin libraft/testkit examples; do
   if [[ -d $folder ]]; then folders+=("$root/$folder"); fi
 done
 mapfile -t files < <(find "${folders[@]}" -name '*.hpp' -o -name '*.cpp' | sort)

@@ -11,7 +11,7 @@ command -v "$compiler" >/dev/null || exit 77
 flags=(-std=c++20 -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion
   -Wold-style-cast -Wnon-virtual-dtor -Werror -DASIO_STANDALONE -DASIO_NO_DEPRECATED
   -I"$root/libraft/include" -I"$root/libraft/testkit/include" -I"$root/libraft/readable/include"
-  -I"$root/libraft/admin/include")
+  -I"$root/libraft/http/include" -I"$root/libraft/admin/include")
 if "$compiler" --version | grep -qi clang; then flags+=(-DASIO_HAS_CO_AWAIT=1); fi
 
 command=("$compiler")
@@ -30,5 +30,5 @@ compile() {
 }
 export -f compile
 
-for part in "" testkit/ readable/ admin/; do (cd "$root/libraft/${part}include" && find libraft -name '*.hpp'); done | sort |
+for part in "" testkit/ http/ readable/ admin/; do (cd "$root/libraft/${part}include" && find libraft -name '*.hpp'); done | sort |
   xargs -P 2 -I{} bash -c 'compile "$@"' compile {} "${command[@]}" "${flags[@]}"

@@ -8,7 +8,7 @@
 // proxy.
 #include "transport/tcp/frame.hpp"
 
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/node_names.hpp>
 
 #include <asio.hpp>
 

@@ -4,7 +4,7 @@
 #include "kv/command.hpp"
 #include "kv/map_state_machine.hpp"
 
-#include <libraft/readable/json.hpp>
+#include <libraft/http/json.hpp>
 
 #include <fmt/format.h>
 

@@ -6,8 +6,8 @@
 
 #include "api/kv_node.hpp"
 
-#include <libraft/readable/http_server.hpp>
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/http_server.hpp>
+#include <libraft/http/node_names.hpp>
 
 #include <atomic>
 #include <chrono>

@@ -1,7 +1,7 @@
 #include "api/status_json.hpp"
 
 #include <libraft/admin/admin_pages.hpp>
-#include <libraft/readable/json.hpp>
+#include <libraft/http/json.hpp>
 
 namespace kvserver {
 

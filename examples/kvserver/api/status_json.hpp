@@ -1,7 +1,7 @@
 // The JSON that tells clients about a node and its leader.
 #pragma once
 
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/node_names.hpp>
 #include <libraft/status.hpp>
 
 #include <string>

@@ -4,8 +4,8 @@
 #include "demo/node_process.hpp"
 
 #include <libraft/admin/admin_pages.hpp>
-#include <libraft/readable/http_server.hpp>
-#include <libraft/readable/json.hpp>
+#include <libraft/http/http_server.hpp>
+#include <libraft/http/json.hpp>
 
 #include <fmt/format.h>
 #include <httplib.h>

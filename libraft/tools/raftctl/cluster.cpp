@@ -2,7 +2,7 @@
 
 #include "base/pipe_guard.hpp"
 
-#include <libraft/readable/url.hpp>
+#include <libraft/http/url.hpp>
 
 #include <fmt/format.h>
 #include <httplib.h>

@@ -1,7 +1,7 @@
 // Cluster: talks to the nodes of a cluster through their AdminPages.
 #pragma once
 
-#include <libraft/readable/json.hpp>
+#include <libraft/http/json.hpp>
 
 #include <chrono>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "commands.hpp"
 
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/node_names.hpp>
 #include <libraft/versions.hpp>
 
 #include <fmt/format.h>

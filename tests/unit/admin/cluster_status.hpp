@@ -3,7 +3,7 @@
 
 #include "admin/labels.hpp"
 
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/node_names.hpp>
 #include <libraft/status.hpp>
 
 #include <string>

@@ -3,7 +3,7 @@
 #include "kv/command.hpp"
 #include "support/catch.hpp"
 
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/node_names.hpp>
 
 #include <map>
 #include <set>

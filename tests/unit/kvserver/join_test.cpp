@@ -2,8 +2,8 @@
 
 #include "support/catch.hpp"
 
-#include <libraft/readable/http_server.hpp>
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/http_server.hpp>
+#include <libraft/http/node_names.hpp>
 
 #include <fmt/format.h>
 

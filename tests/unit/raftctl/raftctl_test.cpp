@@ -3,7 +3,7 @@
 #include "support/catch.hpp"
 
 #include <libraft/admin/admin_pages.hpp>
-#include <libraft/readable/http_server.hpp>
+#include <libraft/http/http_server.hpp>
 #include <libraft/storage/memory_storage.hpp>
 #include <libraft/transport/local_transport.hpp>
 

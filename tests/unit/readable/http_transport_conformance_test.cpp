@@ -1,5 +1,5 @@
-#include "raw_client.hpp"
 #include "support/catch.hpp"
+#include "support/raw_client.hpp"
 
 #include <libraft/testkit/transport_conformance.hpp>
 #include <libraft/transport/http_transport.hpp>

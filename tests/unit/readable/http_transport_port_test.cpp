@@ -1,7 +1,7 @@
-#include "raw_client.hpp"
 #include "support/catch.hpp"
+#include "support/raw_client.hpp"
 
-#include <libraft/readable/http_server.hpp>
+#include <libraft/http/http_server.hpp>
 #include <libraft/transport/http_transport.hpp>
 
 #include <string>

@@ -1,8 +1,8 @@
 #include "http_transport/http_transport.hpp"
 
 #include "http_transport/wire_names.hpp"
-#include "raw_client.hpp"
 #include "support/catch.hpp"
+#include "support/raw_client.hpp"
 
 #include <libraft/error.hpp>
 

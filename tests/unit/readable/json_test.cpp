@@ -1,4 +1,5 @@
-#include "json/fields.hpp"
+#include "json/append_string.hpp"
+#include "schema/fields.hpp"
 
 #include "support/catch.hpp"
 

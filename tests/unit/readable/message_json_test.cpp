@@ -5,7 +5,7 @@
 #include "support/catch.hpp"
 #include "unit/codec/samples.hpp"
 
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/node_names.hpp>
 
 #include <random>
 #include <string>

@@ -1,9 +1,9 @@
 #include "http_transport/peer_sender.hpp"
 
-#include "raw_client.hpp"
 #include "support/catch.hpp"
+#include "support/raw_client.hpp"
 
-#include <libraft/readable/http_server.hpp>
+#include <libraft/http/http_server.hpp>
 
 #include <chrono>
 #include <condition_variable>

@@ -9,7 +9,7 @@
 #include "http/query.hpp"
 
 #include <libraft/error.hpp>
-#include <libraft/readable/json.hpp>
+#include <libraft/http/json.hpp>
 
 #include <algorithm>
 #include <array>

@@ -1,6 +1,6 @@
 #include "admin/downloads.hpp"
 
-#include <libraft/readable/json.hpp>
+#include <libraft/http/json.hpp>
 
 #include <fmt/format.h>
 

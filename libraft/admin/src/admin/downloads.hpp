@@ -1,8 +1,8 @@
 // Downloads: the backups that clients fetch from a node, piece by piece.
 #pragma once
 
+#include <libraft/http/http_server.hpp>
 #include <libraft/raft_node.hpp>
-#include <libraft/readable/http_server.hpp>
 
 #include <chrono>
 #include <cstdint>

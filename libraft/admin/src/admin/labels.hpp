@@ -1,7 +1,7 @@
 // Labels: the names of the nodes in the pages.
 #pragma once
 
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/node_names.hpp>
 #include <libraft/types.hpp>
 
 #include <optional>

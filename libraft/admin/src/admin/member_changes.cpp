@@ -3,8 +3,8 @@
 #include "admin/node_json.hpp"
 
 #include <libraft/error.hpp>
-#include <libraft/readable/json.hpp>
-#include <libraft/readable/url.hpp>
+#include <libraft/http/json.hpp>
+#include <libraft/http/url.hpp>
 
 #include <fmt/format.h>
 

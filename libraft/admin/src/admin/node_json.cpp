@@ -3,7 +3,7 @@
 #include "admin/availability.hpp"
 
 #include <libraft/admin/admin_pages.hpp>
-#include <libraft/readable/json.hpp>
+#include <libraft/http/json.hpp>
 
 #include <fmt/format.h>
 

@@ -4,7 +4,7 @@
 #include "http_transport/wire_names.hpp"
 
 #include <libraft/error.hpp>
-#include <libraft/readable/url.hpp>
+#include <libraft/http/url.hpp>
 
 #include <fmt/format.h>
 

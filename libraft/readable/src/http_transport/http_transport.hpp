@@ -6,8 +6,8 @@
 #include "http_transport/peer_sender.hpp"
 #include "http_transport/sink_gate.hpp"
 
-#include <libraft/readable/http_server.hpp>
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/http_server.hpp>
+#include <libraft/http/node_names.hpp>
 #include <libraft/transport.hpp>
 #include <libraft/transport/http_transport.hpp>
 

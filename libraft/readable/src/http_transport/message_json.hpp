@@ -4,8 +4,8 @@
 // The path of a request determines its kind. The kind of a reply follows from its request.
 #pragma once
 
+#include <libraft/http/node_names.hpp>
 #include <libraft/message.hpp>
-#include <libraft/readable/node_names.hpp>
 
 #include <cstdint>
 #include <optional>

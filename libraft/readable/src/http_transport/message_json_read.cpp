@@ -1,9 +1,9 @@
 #include "http_transport/message_json.hpp"
 #include "http_transport/wire_names.hpp"
 #include "json/base64.hpp"
-#include "json/entry_json.hpp"
-#include "json/fields.hpp"
 #include "json/hex.hpp"
+#include "schema/entry_json.hpp"
+#include "schema/fields.hpp"
 
 #include <optional>
 #include <string>

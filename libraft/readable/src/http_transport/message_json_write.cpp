@@ -1,10 +1,10 @@
 #include "http_transport/message_json.hpp"
 #include "http_transport/wire_names.hpp"
 #include "json/base64.hpp"
-#include "json/entry_json.hpp"
 #include "json/hex.hpp"
+#include "schema/entry_json.hpp"
 
-#include <libraft/readable/json.hpp>
+#include <libraft/http/json.hpp>
 
 #include <algorithm>
 #include <cstdint>

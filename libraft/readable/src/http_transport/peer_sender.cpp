@@ -3,7 +3,7 @@
 #include "base/pipe_guard.hpp"
 #include "http_transport/message_json.hpp"
 
-#include <libraft/readable/url.hpp>
+#include <libraft/http/url.hpp>
 
 #include <httplib.h>
 

@@ -4,7 +4,7 @@
 // and 16 hexadecimal digits.
 #pragma once
 
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/node_names.hpp>
 #include <libraft/types.hpp>
 
 #include <string>

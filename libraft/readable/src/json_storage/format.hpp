@@ -1,13 +1,13 @@
 // Reads and writes the texts in the files of json_storage(). docs/formats.md has the grammar.
 #pragma once
 
-#include "json/entry_json.hpp"
-#include "json/fields.hpp"
+#include "schema/entry_json.hpp"
+#include "schema/fields.hpp"
 
 #include <libraft/configuration.hpp>
 #include <libraft/entry.hpp>
-#include <libraft/readable/json.hpp>
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/json.hpp>
+#include <libraft/http/node_names.hpp>
 #include <libraft/result.hpp>
 #include <libraft/storage.hpp>
 #include <libraft/types.hpp>

@@ -1,6 +1,6 @@
 #include "json_storage/format_1.hpp"
 
-#include "json/entry_json.hpp"
+#include "schema/entry_json.hpp"
 
 #include <libraft/codec.hpp>
 

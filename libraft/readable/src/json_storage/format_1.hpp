@@ -1,11 +1,11 @@
 // Reads the parts of the files in which format 1 differs from format 2. Nothing writes format 1.
 #pragma once
 
-#include "json/fields.hpp"
+#include "schema/fields.hpp"
 
 #include <libraft/configuration.hpp>
 #include <libraft/entry.hpp>
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/node_names.hpp>
 
 namespace libraft::readable::storage {
 

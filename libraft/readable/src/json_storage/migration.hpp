@@ -16,7 +16,7 @@
 #include "json_storage/snapshot.hpp"
 
 #include <libraft/file_system.hpp>
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/node_names.hpp>
 
 #include <string>
 #include <system_error>

@@ -1,11 +1,12 @@
 #include "json_storage/snapshot.hpp"
 
 #include "base/digest.hpp"
+#include "json/append_string.hpp"
 #include "json/base64.hpp"
 #include "json/hex.hpp"
 #include "json_storage/format_1.hpp"
 
-#include <libraft/readable/json.hpp>
+#include <libraft/http/json.hpp>
 
 #include <fmt/format.h>
 #include <xxhash.h>

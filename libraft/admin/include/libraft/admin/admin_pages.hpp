@@ -3,9 +3,9 @@
 
 #include <libraft/configuration.hpp>
 #include <libraft/export.hpp>
+#include <libraft/http/http_server.hpp>
+#include <libraft/http/node_names.hpp>
 #include <libraft/raft_node.hpp>
-#include <libraft/readable/http_server.hpp>
-#include <libraft/readable/node_names.hpp>
 #include <libraft/result.hpp>
 
 #include <chrono>

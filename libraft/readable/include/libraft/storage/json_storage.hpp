@@ -3,7 +3,7 @@
 
 #include <libraft/export.hpp>
 #include <libraft/file_system.hpp>
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/node_names.hpp>
 #include <libraft/storage.hpp>
 
 #include <memory>

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <libraft/export.hpp>
-#include <libraft/readable/http_server.hpp>
-#include <libraft/readable/node_names.hpp>
+#include <libraft/http/http_server.hpp>
+#include <libraft/http/node_names.hpp>
 #include <libraft/transport.hpp>
 
 #include <chrono>

@@ -1,0 +1,5 @@
+# The HTTP server, strict JSON and the names of nodes. Services use them for the admin endpoints and their own API.
+libraft_find_rapidjson()
+
+libraft_library(libraft_http OUTPUT_NAME raft-cpp-http EXPORT_NAME http DIRS json http)
+target_link_libraries(libraft_http PUBLIC libraft PRIVATE $<BUILD_INTERFACE:libraft_rapidjson> fmt::fmt)

@@ -1,0 +1,159 @@
+// HttpServer: a strict HTTP server with limits.
+#pragma once
+
+#include <libraft/export.hpp>
+#include <libraft/http/url.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+namespace libraft::readable {
+
+/// @addtogroup http
+/// @{
+
+/// A request for a handler. The views are valid until the handler returns.
+struct HttpRequest {
+  /// The parameters of a query, decoded.
+  using Query = std::map<std::string, std::string, std::less<>>;
+
+  std::string_view method;  ///< the method; GET for a HEAD request
+  std::string_view path;    ///< the path, as it was sent
+  Query query = {};         ///< the parameters behind the question mark
+  std::string_view body;    ///< the body
+  bool is_local = false;    ///< true if the client runs on this machine
+};
+
+/// The reply to a request.
+struct HttpReply {
+  int status = 200;  ///< the status code
+  std::string body;  ///< the text, usually JSON
+  /// More headers: names and values. Never put text from the client into a value.
+  std::vector<std::pair<std::string, std::string>> headers;
+  std::string content_type = "application/json";  ///< the type of the body
+};
+
+/// Makes a reply. `body` must be JSON.
+[[nodiscard]] LIBRAFT_EXPORT HttpReply json_reply(int status, std::string body);
+/// Makes a reply for an error: `{"ok":false,"error":"<word>","message":"<sentence>"}`
+[[nodiscard]] LIBRAFT_EXPORT HttpReply error_reply(int status, std::string_view word, std::string_view sentence);
+/// Makes the reply to an HTTP request that failed because the node returned `error`:
+///
+/// | status | word              | what is certain                                     |
+/// |--------|-------------------|-----------------------------------------------------|
+/// | 307    | `not_leader`      | Nothing was done. The reply leads to `leader_url`.  |
+/// | 400    | `refused`         | Nothing was done, because the request is invalid.   |
+/// | 503    | `unavailable`     | Nothing was done. The client can retry.             |
+/// | 504    | `outcome_unknown` | It may have been done, or may be done later.        |
+///
+/// If `leader_url` is empty, `errc::not_leader` gives status 503. `curl -L` follows status 307.
+[[nodiscard]] LIBRAFT_EXPORT HttpReply error_reply(std::error_code error, const std::string& leader_url = "");
+
+/// Returns true if a request may be forged: a foreign web page may have sent it through the browser of an
+/// administrator. Refuse such a request if it changes something.
+///
+/// Pass the headers `Origin` and `Host` of the request, or empty texts if they are missing.
+[[nodiscard]] LIBRAFT_EXPORT bool may_be_forged(std::string_view origin, std::string_view host);
+
+/// Parses a list of origins, such as "https://admin.example.com, http://proxy:8000", for
+/// HttpServerOptions::allowed_origins.
+///
+/// Commas or white space separate the origins. Letter case, a slash at the end and a default port make no difference.
+/// Returns nullopt if an element is not an origin. `why` is then a sentence that names the element.
+[[nodiscard]] LIBRAFT_EXPORT std::optional<std::vector<NodeUrl>> parse_origins(std::string_view list, std::string& why);
+
+/// Returns true if `origin`, the header `Origin` of a request, is one of `allowed`. Such a request is trusted even if
+/// may_be_forged() returns true.
+[[nodiscard]] LIBRAFT_EXPORT bool is_allowed_origin(std::string_view origin, const std::vector<NodeUrl>& allowed);
+
+/// Sends the reply to a request. Call it once, on any thread, now or later. If you destroy all copies of this function
+/// without calling it, the client gets status 500.
+using HttpAnswer = std::function<void(HttpReply)>;
+/// Handles a request. It must return quickly and must not block, because its thread also serves the Raft protocol.
+/// Several threads call it at the same time.
+using HttpHandler = std::function<void(const HttpRequest&, HttpAnswer)>;
+/// Handles a request and returns the reply. It may block. Several threads call it at the same time.
+using BlockingHttpHandler = std::function<HttpReply(const HttpRequest&)>;
+
+/// The options of an HttpServer.
+struct HttpServerOptions {
+  std::string address = "127.0.0.1";  ///< an IPv4 or IPv6 address, or localhost (which is 127.0.0.1)
+  std::uint16_t port = 0;             ///< the port; 0 selects a free one, see HttpServer::port()
+  /// The maximum size of a body in bytes. A JSON string of 1 MiB fits into 8 MiB even if each byte is escaped.
+  std::size_t body_bytes_max = 8u << 20;
+  /// The maximum size of all bodies in memory together. When it is reached, requests with more than 64 KiB get 503.
+  std::size_t bodies_bytes_max = 256u << 20;
+  std::size_t head_bytes_max = 32u << 10;  ///< the maximum size of the request line and the headers in bytes
+  /// The maximum number of connections. Further clients get 503. Connections use at most half of the file
+  /// descriptors that the system allows this process, so the maximum can be lower.
+  std::size_t connections_max = 8192;
+  std::size_t threads_max = 256;  ///< how many blocking handlers may run at the same time; further requests get 503
+  std::chrono::milliseconds idle_timeout{5000};  ///< the longest time between two requests on a connection
+  std::chrono::milliseconds crowd_idle_timeout{
+      250};  ///< replaces `idle_timeout` while more than half of `connections_max` are open
+  std::chrono::milliseconds head_timeout{5000};    ///< the longest time to receive the head of a request
+  std::chrono::milliseconds body_timeout{30000};   ///< the longest time to receive a body
+  std::chrono::milliseconds write_timeout{10000};  ///< the longest time to send a reply
+  /// Web pages from these origins may send changes, for example through a reverse proxy. Scheme, host and port must be
+  /// those in the address bar of the browser. Make the list with parse_origins(). The server adds no CORS headers.
+  std::vector<NodeUrl> allowed_origins = {};
+};
+
+/// A strict HTTP server with limits.
+///
+/// ```cpp
+/// HttpServer server({.port = 8080});
+/// server.route("GET", "/health", [&](const HttpRequest&) { return json_reply(200, health()); });
+/// if (const std::error_code error = server.start()) return error;  // std::errc::address_in_use: the port is in use
+/// ```
+/// It refuses these requests before a handler sees them: malformed heads and queries (400), chunked bodies (411),
+/// compressed bodies (415), too large bodies (413), too large heads (431), unknown paths (404), unsupported methods
+/// (405), and changes that come from a web page of another site (403, see may_be_forged() and
+/// HttpServerOptions::allowed_origins). If it did not read a request to its end, it closes the connection after the
+/// reply.
+///
+/// **Threads.** Connections and non-blocking handlers run on the threads that all nodes of the process share. Each
+/// blocking handler needs another thread while it runs. Call route() before start(). Do not call start() and stop() at
+/// the same time, and never call them from a handler or a callback of a node.
+class LIBRAFT_EXPORT HttpServer {
+ public:
+  explicit HttpServer(HttpServerOptions options);  ///< creates a server that does not listen yet
+  ~HttpServer();                                   ///< stops the server
+  HttpServer(const HttpServer&) = delete;
+  HttpServer& operator=(const HttpServer&) = delete;
+
+  /// Sets the handler for `method` on exactly `path`. A GET handler serves HEAD too.
+  void route(std::string method, std::string path, BlockingHttpHandler handler);
+  /// Sets a handler that does not block, and can answer later.
+  void route(std::string method, std::string path, HttpHandler handler);
+
+  /// Starts to serve. Raises the soft limit for open descriptors if necessary.
+  ///
+  /// Returns the error of the system if it cannot listen, for example std::errc::address_in_use.
+  [[nodiscard]] std::error_code start();
+
+  /// Returns the port that the server listens on, after start().
+  [[nodiscard]] std::uint16_t port() const;
+
+  /// Accepts no more requests and waits until each handler has answered, however long that takes. Does nothing if the
+  /// server does not run.
+  void stop() noexcept;
+
+ private:
+  class Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+/// @}
+
+}  // namespace libraft::readable

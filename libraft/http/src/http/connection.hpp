@@ -1,0 +1,117 @@
+// Connection: one client of an HttpServer.
+#pragma once
+
+#include "http/http_head.hpp"
+#include "threads/thread_pool.hpp"
+
+#include <libraft/http/http_server.hpp>
+
+#include <asio/io_context.hpp>
+#include <asio/ip/tcp.hpp>
+#include <asio/steady_timer.hpp>
+#include <asio/strand.hpp>
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <system_error>
+
+namespace libraft::readable {
+
+class Connection;
+
+/// The server of a connection. Thread-safe.
+class ConnectionHost {
+ public:
+  virtual ~ConnectionHost() = default;
+
+  [[nodiscard]] virtual const HttpServerOptions& options() const = 0;
+  [[nodiscard]] virtual bool is_crowded() const = 0;
+  /// Counts the bytes of a large buffer. Returns false if all of them together would be too large.
+  [[nodiscard]] virtual bool reserve(std::size_t bytes) = 0;
+  virtual void release(std::size_t bytes) = 0;
+  virtual void handle(const HttpHead& head, std::string_view body, bool is_local, HttpAnswer answer) = 0;
+  virtual void on_ended(const std::shared_ptr<Connection>& connection) = 0;
+};
+
+/// Reads the requests of a client one after the other, and sends a reply to each before it takes the next one. Each
+/// part of a request has a deadline and a size limit, so a slow client costs a little memory for a limited time only.
+///
+/// Everything runs on its strand, except the public functions.
+class Connection : public std::enable_shared_from_this<Connection> {
+ public:
+  /// `in_use` lives as long as this object.
+  Connection(ConnectionHost& host, threads::ThreadPool& pool, std::shared_ptr<void> in_use);
+
+  /// Accept the client with this socket before start().
+  [[nodiscard]] asio::ip::tcp::socket& socket() { return socket_; }
+  void start();
+  /// Sends a reply to a client that the server has no room for, and ends the connection.
+  void refuse(HttpReply reply);
+  /// Ends the connection, but only after the reply if a handler or the client still needs time for it.
+  void close_soon();
+  /// Ends the connection now. A handler that is still at work loses its reply.
+  void close();
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  enum class Phase {
+    idle,      ///< waits for the first byte of a request
+    head,      ///< reads the head
+    body,      ///< reads the body
+    handler,   ///< waits for the reply of the handler
+    reply,     ///< sends the reply
+    farewell,  ///< ignores what the client still sends
+    ended,
+  };
+  /// A request whose handler has not answered.
+  class Question;
+
+  void read();
+  void on_read(std::error_code error, std::size_t count);
+  void take_request();
+  [[nodiscard]] bool take_head();
+  [[nodiscard]] bool grow(std::size_t bytes);
+  void release();
+  void refuse_rest(const HttpReply& reply);
+  void ask_handler();
+  void finish(HttpReply reply);
+  void send(const HttpReply& reply);
+  void drop_request();
+  void on_sent();
+  void say_farewell();
+  void end();
+
+  void wait_in(Phase phase, std::chrono::milliseconds patience);
+  void wait_for_request();
+  void watch();
+  void on_time();
+
+  const std::shared_ptr<void> in_use_;  // first, because it must be destroyed last
+  ConnectionHost& host_;
+  threads::ThreadPool& pool_;
+  asio::strand<asio::io_context::executor_type> strand_;
+  asio::ip::tcp::socket socket_;
+  bool is_local_ = false;  // the client has a loopback address
+  Phase phase_ = Phase::idle;
+
+  std::string buffer_;  // its first `size_` bytes were received
+  std::size_t size_ = 0;
+  bool is_reading_ = false;
+  std::size_t searched_ = 0;    // the end of the head is not in these bytes
+  std::size_t head_bytes_ = 0;  // 0 until the head is complete
+  HttpHead head_;
+  bool is_refused_ = false;   // the start of the next request is unknown
+  std::size_t reserved_ = 0;  // see ConnectionHost::reserve
+  std::string reply_;
+
+  // Most deadlines are later than the one before. Then the timer stays as it is, and waits again when it fires.
+  Clock::time_point deadline_;
+  asio::steady_timer timer_;
+  bool is_timer_set_ = false;
+};
+
+}  // namespace libraft::readable

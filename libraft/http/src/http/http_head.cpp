@@ -1,0 +1,151 @@
+#include "http/http_head.hpp"
+
+#include <libraft/http/http_server.hpp>
+#include <libraft/http/url.hpp>
+
+#include <algorithm>
+#include <cctype>
+#include <charconv>
+#include <cstddef>
+#include <limits>
+
+namespace libraft::readable {
+namespace {
+
+constexpr std::string_view kDigits = "0123456789";
+constexpr std::string_view kBlanks = " \t";
+constexpr std::size_t kNowhere = std::string_view::npos;
+
+/// Includes a lone CR or LF, because the line ends are removed before.
+bool is_control(char c) {
+  const auto byte = static_cast<unsigned char>(c);
+  return (byte < 0x20 && c != '\t') || byte == 0x7f;
+}
+
+/// True for a token of HTTP, such as a method or the name of a header (RFC 9110, section 5.6.2).
+bool is_token(std::string_view text) {
+  constexpr std::string_view kToken = "!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+  return !text.empty() && text.find_first_not_of(kToken) == kNowhere;
+}
+
+bool is_equal(std::string_view text, std::string_view lower_case) {
+  return std::equal(text.begin(), text.end(), lower_case.begin(), lower_case.end(),
+                    [](unsigned char a, char b) { return static_cast<char>(std::tolower(a)) == b; });
+}
+
+/// Removes spaces and tabs at both ends.
+std::string_view trimmed(std::string_view text) {
+  const std::size_t begin = text.find_first_not_of(kBlanks);
+  if (begin == kNowhere) return {};
+  return text.substr(begin, text.find_last_not_of(kBlanks) + 1 - begin);
+}
+
+/// Removes the part up to the next `separator` from `text` and returns it without the separator.
+std::string_view next_part(std::string_view& text, char separator) {
+  const std::string_view part = text.substr(0, text.find(separator));
+  text.remove_prefix(std::min(part.size() + 1, text.size()));
+  return part;
+}
+
+/// Reads the lines of one head in order.
+class HeadReader {
+ public:
+  explicit HeadReader(HttpHead& head) : head_(head) {}
+
+  /// A request line is a method, a target and a version, separated by one space each (RFC 9112, section 3).
+  std::optional<std::string> read_request_line(std::string_view line) {
+    head_.method = next_part(line, ' ');
+    head_.target = next_part(line, ' ');
+    const bool is_whole = is_token(head_.method) && !head_.target.empty() && head_.target.find('\t') == kNowhere;
+    if (!is_whole) return "The request line is malformed.";
+    if (line != "HTTP/1.1" && line != "HTTP/1.0") return "This is not a valid HTTP/1.1 request.";
+    // Clients do not send fragments, so this '#' is part of a key that was not escaped.
+    if (head_.target.find('#') != kNowhere) return "The request target contains '#'. Write it as %23.";
+    is_old_ = head_.is_last = line == "HTTP/1.0";
+    return std::nullopt;
+  }
+
+  std::optional<std::string> read_header(std::string_view line) {
+    if (line.find(':') == kNowhere) return "A header line has no colon.";
+    const std::string_view name = next_part(line, ':');
+    if (name.empty()) return "A header line has no name.";
+    if (kBlanks.find(name.front()) != kNowhere) return "A header line begins with a space or a tab.";
+    if (kBlanks.find(name.back()) != kNowhere) return "The name of a header ends with a space or a tab.";
+    if (!is_token(name)) return "The name of a header is malformed.";
+    return take(name, trimmed(line));
+  }
+
+  void finish() {
+    head_.origin = origin_;
+    head_.may_be_forged = may_be_forged(origin_, host_);
+  }
+
+ private:
+  std::optional<std::string> take(std::string_view name, std::string_view value) {
+    if (is_equal(name, "content-length")) return take_length(value);
+    if (is_equal(name, "transfer-encoding") || is_equal(name, "content-encoding")) {
+      if (value.empty()) return "The Transfer-Encoding or Content-Encoding header is empty.";
+      (is_equal(name, "transfer-encoding") ? head_.has_transfer_encoding : head_.has_content_encoding) = true;
+    } else if (is_equal(name, "host")) {
+      if (!host_.empty()) return "The Host header is repeated.";
+      host_ = value;
+    } else if (is_equal(name, "origin")) {
+      origin_ = value.empty() ? "null" : value;
+    } else if (is_equal(name, "expect")) {
+      head_.expects_continue = !is_old_ && is_equal(value, "100-continue");
+    } else if (is_equal(name, "connection")) {
+      while (!value.empty()) {
+        const std::string_view option = trimmed(next_part(value, ','));
+        if (is_equal(option, "close")) is_closing_ = true;
+        if (is_equal(option, "keep-alive")) head_.is_last = false;
+      }
+      if (is_closing_) head_.is_last = true;
+    }
+    return std::nullopt;
+  }
+
+  std::optional<std::string> take_length(std::string_view value) {
+    const bool is_number = !value.empty() && value.find_first_not_of(kDigits) == kNowhere;
+    if (has_length_ || !is_number) return "The Content-Length is repeated or is not a number.";
+    has_length_ = true;
+    const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), head_.body_bytes);
+    if (error != std::errc()) head_.body_bytes = std::numeric_limits<std::uint64_t>::max();
+    return std::nullopt;
+  }
+
+  HttpHead& head_;
+  std::string_view host_;
+  std::string_view origin_;
+  bool has_length_ = false;
+  bool is_closing_ = false;
+  bool is_old_ = false;  // clients of HTTP/1.0 would take "100 Continue" for the reply
+};
+
+}  // namespace
+
+bool may_be_forged(std::string_view origin, std::string_view host) {
+  if (origin.empty()) return false;
+  std::string ignored;
+  const auto own = parse_node_url("http://" + std::string(host), ignored);
+  const bool is_fixed = own && (own->host == "localhost" || is_ip_address(own->host));
+  return !is_fixed || parse_node_url(origin, ignored) != own;
+}
+
+std::optional<std::string> read_head(std::string_view text, HttpHead& head) {
+  HeadReader reader(head);
+  for (bool is_request_line = true;; is_request_line = false) {
+    const std::size_t end = text.find("\r\n");
+    if (end == kNowhere) return "The headers do not end with an empty line.";
+    const std::string_view line = text.substr(0, end);
+    text.remove_prefix(end + 2);
+    if (line.empty() && !is_request_line) break;
+    if (std::any_of(line.begin(), line.end(), is_control))
+      return "The request line or a header contains a control character.";
+    if (auto flaw = is_request_line ? reader.read_request_line(line) : reader.read_header(line)) return flaw;
+  }
+  reader.finish();
+  if (!text.empty()) return "There are bytes after the empty line that ends the headers.";
+  return std::nullopt;
+}
+
+}  // namespace libraft::readable

@@ -1,0 +1,35 @@
+// The origins of web pages that may send changes to an HttpServer.
+#include <libraft/http/http_server.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace libraft::readable {
+
+std::optional<std::vector<NodeUrl>> parse_origins(std::string_view list, std::string& why) {
+  constexpr std::string_view kSeparators = ", \t\r\n";
+  std::vector<NodeUrl> origins;
+  while (!list.empty()) {
+    const std::string_view element = list.substr(0, list.find_first_of(kSeparators));
+    list.remove_prefix(std::min(element.size() + 1, list.size()));
+    if (element.empty()) continue;
+    std::string problem = "has a wildcard";
+    auto origin = element.find('*') == std::string_view::npos ? parse_node_url(element, problem) : std::nullopt;
+    if (!origin) {
+      why = fmt::format("\"{}\" {}. Write each origin as https://host[:port] or http://host[:port].", element, problem);
+      return std::nullopt;
+    }
+    origins.push_back(*std::move(origin));
+  }
+  return origins;
+}
+
+bool is_allowed_origin(std::string_view origin, const std::vector<NodeUrl>& allowed) {
+  std::string ignored;
+  const auto url = parse_node_url(origin, ignored);
+  return url && std::find(allowed.begin(), allowed.end(), *url) != allowed.end();
+}
+
+}  // namespace libraft::readable
