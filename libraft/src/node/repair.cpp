@@ -271,9 +271,10 @@ void Repair::begin_transfer(NodeId from, const SnapshotMeta& meta) {
 }
 
 void Repair::take(const Routing& route, const SnapshotPart& part) {
-  if (is_busy_ || !transfer_ || transfer_->is_storing || route.from != transfer_->from ||
-      part.wanted != transfer_->wanted)
-    return;
+  if (is_busy_ || !transfer_ || transfer_->is_storing || route.from != transfer_->from) return;
+  const bool is_first = part.wanted.offset == 0 && transfer_->wanted.offset == 0;
+  if (is_first && part.wanted.meta.last.index > transfer_->wanted.meta.last.index) transfer_->wanted = part.wanted;
+  if (part.wanted != transfer_->wanted) return;
   const std::uint64_t left = part.wanted.meta.size - part.wanted.offset;
   if (part.data.size() > left || (part.data.empty() && left != 0)) return;
   transfer_->is_storing = true;

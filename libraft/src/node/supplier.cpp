@@ -58,23 +58,30 @@ void Supplier::serve(const Routing& route, const SnapshotWanted& wanted) {
   if (is_busy()) return parts_.answer(route, Declined{});
   was_asked_ = true;
   errands_.add([this, wanted] { return read_part(wanted); },
-               [this, route, wanted](Result<Bytes> data) {
-                 if (data) return parts_.answer(route, SnapshotPart{wanted, *std::move(data)});
+               [this, route](Result<SnapshotPart> part) {
+                 if (part) return parts_.answer(route, *std::move(part));
                  parts_.answer(route, Declined{});
-                 if (data.error() == errc::corrupt_data) parts_.on_damage("the snapshot does not match its digest");
+                 if (part.error() == errc::corrupt_data) parts_.on_damage("the snapshot does not match its digest");
                });
 }
 
-Result<Bytes> Supplier::read_part(const SnapshotWanted& wanted) {
-  if (!snapshot_ || snapshot_->meta() != wanted.meta) {
+/// A busy node replaces its snapshot between the offer and the request. So a transfer may begin with a newer one, and
+/// that stays open until its end.
+Result<SnapshotPart> Supplier::read_part(SnapshotWanted wanted) {
+  const auto fits = [&wanted](const SnapshotMeta& meta) {
+    return meta == wanted.meta || (wanted.offset == 0 && meta.last.index > wanted.meta.last.index);
+  };
+  if (!snapshot_ || !fits(snapshot_->meta())) {
     auto newest = parts_.open_snapshot();
     if (!newest) return newest.error();
-    if ((*newest)->meta() != wanted.meta) return errc::snapshot_stale;
+    if (!fits((*newest)->meta())) return errc::snapshot_stale;
     snapshot_.emplace(*std::move(newest));
   }
+  wanted.meta = snapshot_->meta();
   auto data = snapshot_->part(wanted.offset, options_.snapshot_chunk_bytes);
   if (!data || wanted.offset + data->size() == wanted.meta.size) snapshot_.reset();
-  return data;
+  if (!data) return data.error();
+  return SnapshotPart{std::move(wanted), *std::move(data)};
 }
 
 void Supplier::on_time(TimePoint now) {

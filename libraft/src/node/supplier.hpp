@@ -50,7 +50,7 @@ class Supplier {
 
  private:
   [[nodiscard]] bool is_busy() const;
-  [[nodiscard]] Result<Bytes> read_part(const SnapshotWanted& wanted);
+  [[nodiscard]] Result<SnapshotPart> read_part(SnapshotWanted wanted);
 
   const CoreOptions& options_;
   Errands& errands_;

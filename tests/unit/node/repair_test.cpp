@@ -203,6 +203,29 @@ TEST_CASE("a node whose snapshot is damaged asks the newest members, and not onl
   CHECK(world.all_reach(three_commands()));
 }
 
+TEST_CASE("a node repairs itself although its peers replace their snapshots all the time") {
+  WalWorld world(3, [](NodeOptions& options) {
+    keep_no_log(options);
+    options.core.snapshot_chunk_bytes = 64;
+  });
+  Member& leader = world.start();
+  Member& damaged = world.follower_of(leader);
+  world.write({"first", "second"});
+  world.take_snapshots();
+  damaged.crash();
+  world.flip(damaged, "snapshot", "first");
+  world.restart(damaged);
+  REQUIRE_FALSE(damaged.status().repair.empty());
+  for (int i = 0; i < 100; ++i) {
+    leader.propose("more");
+    world.pass(10ms);
+    for (std::uint64_t id = 1; id <= 3; ++id) {
+      if (world[id].id != damaged.id) world[id].snapshot();
+    }
+  }
+  CHECK(damaged.node->metrics().repairs == 1);
+}
+
 TEST_CASE("damage below a good snapshot needs no peer") {
   WalWorld world(1);
   world.start();
