@@ -9,8 +9,8 @@
 set -u
 # shellcheck source=scripts/lib/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../scripts/lib/common.sh"
-# shellcheck source=tests/process/documents.sh
-. "$project_root/tests/process/documents.sh"
+# shellcheck source=tests/install/documents.sh
+. "$project_root/tests/install/documents.sh"
 cd "$project_root" || exit 1
 [ "$(id -u)" -eq 0 ] || die "needs root"
 catch_exit

@@ -51,7 +51,7 @@ if(TARGET raftctl)
     COMMAND ${here}/raftctl_words_test.sh $<TARGET_FILE:raftctl>)
 endif()
 
-add_executable(storage_crash storage_crash.cpp)
+add_executable(storage_crash ../cluster/storage_crash.cpp)
 target_include_directories(storage_crash PRIVATE ${PROJECT_SOURCE_DIR}/libraft/src ${PROJECT_SOURCE_DIR}/libraft/testkit/src)
 target_link_libraries(storage_crash PRIVATE libraft_testkit)
 set_target_properties(storage_crash PROPERTIES CXX_EXTENSIONS OFF)

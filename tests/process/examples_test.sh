@@ -5,8 +5,8 @@
 set -u
 # shellcheck source=tests/process/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-# shellcheck source=tests/process/documents.sh
-. "$project_root/tests/process/documents.sh"
+# shellcheck source=tests/install/documents.sh
+. "$project_root/tests/install/documents.sh"
 need_programs curl jq
 catch_exit
 make_scratch examples

@@ -10,7 +10,7 @@ need_programs jq
 cd "$project_root/libraft/admin/monitoring"
 
 "$promtool" check config prometheus.yml # this includes alerts.yml
-"$promtool" test rules "$project_root/tests/process/alerts_test.yml"
+"$promtool" test rules "$project_root/tests/cluster/alerts_test.yml"
 
 # The queries of the dashboard, in the form of recording rules.
 jq '{groups: [{name: "dashboard", rules: [.panels[].targets[].expr] | to_entries | map({record: "query_\(.key)",

@@ -4,8 +4,8 @@
 set -u
 # shellcheck source=tests/process/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-# shellcheck source=tests/process/documents.sh
-. "$(dirname "${BASH_SOURCE[0]}")/documents.sh"
+# shellcheck source=tests/install/documents.sh
+. "$project_root/tests/install/documents.sh"
 PATH=$(dirname "${1:?the program raftctl}"):$PATH
 begin_test operations
 cluster_founders=3

@@ -4,8 +4,8 @@
 set -u
 # shellcheck source=tests/process/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-# shellcheck source=tests/process/documents.sh
-. "$(dirname "${BASH_SOURCE[0]}")/documents.sh"
+# shellcheck source=tests/install/documents.sh
+. "$project_root/tests/install/documents.sh"
 PATH=$(cd "${1:?the folder of the programs}" && pwd):$PATH
 catch_exit
 make_scratch tools-guide

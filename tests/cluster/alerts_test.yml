@@ -1,4 +1,4 @@
-# Scenarios for alerts.yml. Run them with: promtool test rules tests/process/alerts_test.yml
+# Scenarios for alerts.yml. Run them with: promtool test rules tests/cluster/alerts_test.yml
 # `1x60` means the value 1, and 60 more samples of it. `0+5x60` grows by 5 with each sample.
 rule_files: [../../libraft/admin/monitoring/alerts.yml]
 evaluation_interval: 30s
