@@ -12,6 +12,7 @@ libraft_house_test("public headers compile alone with clang++" ${house}/headers_
 libraft_house_test("a wrong completion handler is one clear error with g++" ${house}/handler_error.sh ${PROJECT_SOURCE_DIR} g++)
 libraft_house_test("a wrong completion handler is one clear error with clang++" ${house}/handler_error.sh ${PROJECT_SOURCE_DIR} clang++)
 libraft_house_test("sources are formatted" ${house}/formatting.sh ${PROJECT_SOURCE_DIR})
+libraft_house_test("scripts pass shellcheck" ${house}/shellcheck.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("no notes about unfinished work" ${house}/loose_ends.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("ctest can run tests of all names" ${house}/test_names.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("no source is longer than 600 lines" ${house}/file_length.sh ${PROJECT_SOURCE_DIR})

@@ -24,7 +24,6 @@ function(process_test name)
 endfunction()
 
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
-process_test("shellcheck" LABEL house COMMAND ${here}/shellcheck_test.sh)
 process_test("check of a history" LABEL house COMMAND ${here}/check_history_test.sh)
 process_test("alerts and dashboard" LABEL docs COMMAND ${here}/monitoring_test.sh)
 if(TARGET raft_sim)
