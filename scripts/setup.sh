@@ -14,8 +14,8 @@ set -euo pipefail
 packages=(g++ cmake ninja-build ccache pkg-config libasio-dev libcpp-httplib-dev rapidjson-dev libfmt-dev
   libspdlog-dev libcli11-dev libxxhash-dev libssl-dev dpkg-dev curl jq procps ca-certificates)
 test_packages=(git catch2 libbenchmark-dev libsqlite3-dev clang llvm clang-format doxygen doxygen-awesome-css shellcheck
-  clang-tidy python3 python3-pytest flake8 mypy iproute2 mount debootstrap systemd-container chromium chromium-driver fish
-  groff-base zsh)
+  clang-tidy python3 python3-pytest python3-selenium flake8 mypy iproute2 mount debootstrap systemd-container chromium
+  chromium-driver fish groff-base zsh)
 
 # On systems without apt: the programs and headers of these packages.
 programs=(c++ cmake ninja pkg-config curl jq)

@@ -9,12 +9,12 @@ from typing import Any
 
 import pytest
 
-from harness import Cluster, Sandbox
+from harness import PROJECT_ROOT, Cluster, Sandbox, Shell
 from harness.sandbox import SandboxUnavailable
 
 pytest_plugins = ["harness.ctest"]
 
-PROJECT_ROOT = Path(__file__).resolve().parents[2]
+KVSERVER = Path(os.environ.get("KVSERVER") or PROJECT_ROOT / "build/release/bin/kvserver")
 CLUSTER = pytest.StashKey[Cluster]()
 HAS_FAILED = pytest.StashKey[bool]()
 
@@ -43,6 +43,16 @@ def sandbox(scratch: Path) -> Iterator[Sandbox]:
 
 
 @pytest.fixture
+def shell(request: pytest.FixtureRequest, scratch: Path) -> Iterator[Shell]:
+    """Runs tools and scripts in `scratch`. Its processes end with the test."""
+    if "cluster" in request.fixturenames:
+        request.getfixturevalue("cluster")  # first, so that its addresses stay reserved until these processes end
+    made = Shell(KVSERVER.resolve(), scratch)
+    yield made
+    made.close()
+
+
+@pytest.fixture
 def scratch(request: pytest.FixtureRequest) -> Iterator[Path]:
     """A temporary folder that stays if the test fails."""
     folder = Path(tempfile.mkdtemp(prefix="kvserver-cluster."))
@@ -54,7 +64,7 @@ def scratch(request: pytest.FixtureRequest) -> Iterator[Path]:
 @pytest.fixture(scope="session")
 def kvserver() -> Path:
     """The program under test. Tools such as raftctl are in the same folder."""
-    return _program(os.environ.get("KVSERVER") or PROJECT_ROOT / "build/release/bin/kvserver", "KVSERVER")
+    return _program(KVSERVER, "KVSERVER")
 
 
 @pytest.fixture(scope="session")

@@ -14,10 +14,11 @@ FIRST_PORT = 20000
 class Address:
     host: str
     client_port: int
+    raft_offset: int = 1000  # the default of the kvserver
 
     @property
     def raft_port(self) -> int:
-        return self.client_port + 1000
+        return self.client_port + self.raft_offset
 
     @property
     def tcp_port(self) -> int:

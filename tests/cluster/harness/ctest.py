@@ -7,6 +7,7 @@ import pytest
 
 SKIP_STATUS = 77
 TIMEOUT_S = 300
+SERIAL_TIMEOUT_S = 600
 FULL_TIMEOUT_S = 1200
 
 
@@ -34,13 +35,17 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
 
 def _declaration(item: pytest.Item) -> str:
     """Returns the CMake commands for one test. discover.cmake defines the variables."""
-    name = f"[==[cluster: {item.nodeid}]==]"
-    labels = ["cluster"]
+    label = item.get_closest_marker("label")
+    labels = [label.args[0] if label else "cluster"]
+    name = f"[==[{labels[0]}: {item.nodeid}]==]"
     if "old_kvserver" in getattr(item, "fixturenames", ()):
         labels += ["full", "upgrade"]
     elif item.get_closest_marker("full"):
         labels += ["full"]
-    timeout_s = FULL_TIMEOUT_S if "full" in labels else TIMEOUT_S
+    is_serial = item.get_closest_marker("serial") is not None
+    timeout_s = FULL_TIMEOUT_S if "full" in labels else SERIAL_TIMEOUT_S if is_serial else TIMEOUT_S
+    # The cost lets the serial tests begin first, so that the others run beside them.
+    order = " RESOURCE_LOCK serial COST 100" if is_serial else ""
     return (f"add_test({name} ${{pytest}} --ctest [==[{item.nodeid}]==])\n"
-            f'set_tests_properties({name} PROPERTIES LABELS "{";".join(labels)}" TIMEOUT {timeout_s}\n'
+            f'set_tests_properties({name} PROPERTIES LABELS "{";".join(labels)}" TIMEOUT {timeout_s}{order}\n'
             f'  SKIP_RETURN_CODE {SKIP_STATUS} WORKING_DIRECTORY "${{folder}}" ENVIRONMENT "KVSERVER=${{kvserver}}")\n')

@@ -3,6 +3,7 @@
 import http.client
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -10,7 +11,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
-from urllib.parse import urlencode
+from urllib.parse import urlencode, urljoin, urlsplit
 
 from .addresses import Address
 from .waiting import TIMEOUT_S, wait_until
@@ -25,10 +26,27 @@ class Reply:
     status: int  # 0 if no answer arrived; `text` then has the reason
     text: str
     was_sent: bool = True  # false if the connection was refused
+    headers: dict[str, str] = field(default_factory=dict, repr=False, compare=False)  # the names are in lower case
 
     @property
     def json(self) -> Any:
         return json.loads(self.text)
+
+    def is_error(self, status: int, code: str = "[a-z_]+") -> bool:
+        """Tells whether this is an error with this status and code, in the form that docs/kvserver.md describes."""
+        return (self.status == status and "application/json" in self.headers.get("content-type", "")
+                and sorted(self.json) == ["error", "message", "ok"] and self.json["ok"] is False
+                and bool(re.fullmatch(code, self.json["error"]) and self.json["message"]))
+
+
+def fetch(method: str, url: str, body: object = None, timeout_s: float = REQUEST_TIMEOUT_S) -> Reply:
+    """Sends a request to a server that is no Node, and follows redirects."""
+    parts = urlsplit(url)
+    connection = http.client.HTTPConnection(parts.netloc, timeout=timeout_s)
+    reply = _send(connection, method, url.partition(parts.netloc)[2], body, {})
+    if reply.status // 100 == 3:
+        return fetch(method, urljoin(url, reply.headers["location"]), body, timeout_s)
+    return reply
 
 
 @dataclass(eq=False)
@@ -105,6 +123,13 @@ class Node:
             self._process.kill()
             self.wait_exit()
 
+    def stop_within(self, timeout_s: float, number: signal.Signals = signal.SIGTERM) -> None:
+        """Sends the signal and expects a clean exit within this time."""
+        self.send_signal(number)
+        wait_until(lambda: not self.is_running, f"{self.name} exits after {number.name}", timeout_s)
+        status = self.wait_exit()
+        assert status == 0, f"{self.name} exited with status {status} after {number.name}"
+
     def wait_exit(self) -> int:
         """Waits until the process ends, and returns its exit status."""
         assert self._process is not None, f"{self.name} was not started"
@@ -138,6 +163,10 @@ class Node:
     def log(self) -> str:
         """Returns the log since the latest start."""
         return self.log_file.read_bytes()[self._log_offset:].decode(errors="replace")
+
+    def wait_logged(self, pattern: str) -> re.Match[str]:
+        """Waits until the log since the latest start matches. ^ and $ match at each line."""
+        return wait_until(lambda: re.search(pattern, self.log(), re.MULTILINE), f"{self.name} logs {pattern}")
 
     def status(self) -> dict[str, Any]:
         """Returns /raft/status, or an empty dictionary if the node does not answer with 200."""
@@ -190,16 +219,8 @@ class Node:
         return self._exchange(self.address.raft_port, method, path, body, headers or {})
 
     def _exchange(self, port: int, method: str, path: str, body: object, headers: dict[str, str]) -> Reply:
-        content = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
         connection = http.client.HTTPConnection(self.address.host, port, timeout=REQUEST_TIMEOUT_S)
-        try:
-            connection.request(method, path, content, headers)
-            response = connection.getresponse()
-            return Reply(response.status, response.read().decode(errors="replace"))
-        except (OSError, http.client.HTTPException) as error:
-            return Reply(0, repr(error), was_sent=not isinstance(error, ConnectionRefusedError))
-        finally:
-            connection.close()
+        return _send(connection, method, path, body, headers)
 
     def _command(self) -> list[str]:
         # The parent-death signal ends the node even if ctest kills pytest after a timeout.
@@ -216,3 +237,17 @@ class Node:
             "RAFT_DATA_DIR": str(self.data_root),
             **self.env,
         }
+
+
+def _send(connection: http.client.HTTPConnection, method: str, path: str, body: object,
+          headers: dict[str, str]) -> Reply:
+    content = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
+    try:
+        connection.request(method, path, content, headers)
+        response = connection.getresponse()
+        return Reply(response.status, response.read().decode(errors="replace"),
+                     headers={name.lower(): value for name, value in response.getheaders()})
+    except (OSError, http.client.HTTPException) as error:
+        return Reply(0, repr(error), was_sent=not isinstance(error, ConnectionRefusedError))
+    finally:
+        connection.close()

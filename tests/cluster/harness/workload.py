@@ -29,6 +29,7 @@ class Operation:
     outcome: str
     invoked_ns: int
     responded_ns: int
+    index: int = 0  # of the entry of an acknowledged write
 
     def line(self) -> str:
         responded = "-" if self.outcome == "unknown" else self.responded_ns
@@ -108,8 +109,9 @@ class Workload:
 
     def _put(self, client: str, node: Node, key: str, value: str) -> bool:
         invoked_ns = time.monotonic_ns()
-        outcome = _outcome_of_write(node.put(key, value))
-        self.history.append(Operation(client, "put", key, value, outcome, invoked_ns, time.monotonic_ns()))
+        reply = node.put(key, value)
+        outcome, index = _outcome_of_write(reply), int(reply.headers.get("x-raft-index", 0))
+        self.history.append(Operation(client, "put", key, value, outcome, invoked_ns, time.monotonic_ns(), index))
         return outcome == "ok"
 
     def _get(self, client: str, node: Node, key: str) -> None:

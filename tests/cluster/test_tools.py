@@ -1,0 +1,131 @@
+"""The exit status and the output of the tools that need no cluster. The stage test-asan also runs this file."""
+
+import base64
+import json
+import re
+
+import pytest
+
+from harness import wal
+
+pytestmark = pytest.mark.label("unit")
+
+# tests/unit/storage/wal_storage_test.cpp writes the same file.
+SEGMENT = base64.b64decode("""
+bcGC/6nhaHsAAAAAAAAAAJEAAABAAYYiAAAAAAAAAAABAAAAAAAAAAIAAAAAAAAABwAAAAAAAAAAAAAAAAAAAAEAAAAAAAAAEQAA
+AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
+AAACAQEAAAAAAAAAA2E6MQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA8DLvOEa2g9ttwYL/qeFoewgAAABBAWwTAQAAAAAAAAAA
+AAAAAAAAAAEAAAAAAAAAE/cB2AqQqWXwMu84RraD2yEAAAADAAJ0AQAAAAAAAAABAAAAAAAAAAIBAQAAAAAAAAADYToxEQAAAAAA
+AAAAAAARAAAAAAAAAAAAAAAAAABfY9Oyn9sc9RP3AdgKkKllBQAAAAIAusUBAAAAAAAAAAIAAAAAAAAAYWRkIDUAAAA=
+""")
+
+
+@pytest.mark.label("simulation")
+def test_raft_sim_reports_its_runs_and_repeats_them(shell):
+    def run(arguments, status=0):
+        done = shell.attempt("raft_sim", *arguments.split())
+        assert done.returncode == status, (arguments, done.stdout, done.stderr)
+        return done.stderr if status else done.stdout
+
+    shell.need("raft_sim")
+    assert "Exit status" in run("--help")
+    assert re.search(r"(?m)^network\.partition +[a-z]", run("--faults list"))
+    for wrong in ("--no-such-option", "--seeds x", "--nodes 0", "--nodes 10", "--faults network.gremlins",
+                  "--profile slow", "--seeds 0", "--seeds -1", f"--seeds {2**64}", "--first -1", "--seed -1",
+                  "--jobs -1", "--trace", "--html x.html", "--events 1", "--seed 1 --seeds 2", "--seed 1 --events x",
+                  "--seed 1 --seconds 2 --html none/page.html"):
+        run(wrong, 2)
+    assert "A cluster has 1 to 9 nodes" in run("--seed 1 --nodes 10", 2)
+    assert f'"{2**64}" is not a whole number from 0 to {2**64 - 1}' in run(f"--first {2**64}", 2)
+    assert "At most 1024 runs can be parallel" in run("--jobs 100000", 2)
+
+    output = run("--seeds 3 --first 7 --jobs 1 --seconds 10")
+    assert re.fullmatch(r'\{"seeds":3,"first_seed":7,"simulated_hours":[\d.]+,"real_seconds":[\d.]+,"jobs":1,'
+                        r'"events":[1-9]\d*,"violations":0,"marks_hit":[1-9]\d*,"marks_total":[1-9]\d*,'
+                        r'"requests":[1-9]\d*,"crashes":\d+\}', output.splitlines()[-1])
+    assert re.search(r"(?m)^3 runs \(seeds 7 to 9\): no violation", output)
+    assert re.search(r"(?m)^ +\d+  commit_announced$", run("--seeds 2 --seconds 5 --counts"))
+    assert '"seeds":1,' in run("--minutes 0 --jobs 1 --seconds 5")
+    assert '"crashes":0}\n' in run("--seed 3 --seconds 5 --faults none")
+
+    first, second = ("\n".join(re.findall(r"(?m)^ +\d+\.\d{6} .*", run(f"--seed 3 --seconds 5 --trace {more}")))
+                     for more in ("--html page.html", ""))
+    assert first == second and "AppendEntries term" in first and "is leader in term" in first
+    page = (shell.cwd / "page.html").read_text()
+    assert '<svg id="chart">' in page and "\nconst bars=" in page
+    assert not re.search(r"(src|href)=|https?://|fetch\(|import ", page), "the page loads something from elsewhere"
+
+
+def test_raft_explore_refuses_wrong_usage_with_status_2(shell):
+    shell.need("raft_explore")
+    assert "two-terms" in shell.run("raft_explore", "--list")
+    assert "stop after this many minutes" in shell.run("raft_explore", "--help")
+    for minutes in ("0", "-1", "nan", "inf", "1x", "1e999"):
+        assert "is not a number of at least 0.001" in shell.run("raft_explore", f"--minutes={minutes}", status=2)
+    for memory in (0, -1, 1.5, 2**64):
+        assert "is not a whole number from 1 to" in shell.run("raft_explore", f"--memory={memory}", status=2)
+    assert '"nonsense" is not a bound' in shell.run("raft_explore", "--bound", "nonsense", status=2)
+    assert "nonsense" in shell.run("raft_explore", "--nonsense", status=2)
+
+
+def test_raft_linearizability_has_an_exit_status_for_each_verdict(shell):
+    shell.need("raft_linearizability")
+    for status, arguments, history, words in [
+        (0, "-", "# a correct history\nw1 put k a ok 1 2\nw2 put j b unknown 1 -\nw2 get k a ok 3 4\n",
+         "operations 3, keys 2, searched 0, violated 0, undecided 0\nlinearizable"),
+        (1, "-", "w1 put k a ok 1 2\nw2 get k - ok 3 4\n",
+         'NOT LINEARIZABLE. Key "k": lost write: w1 put "a" (#1, 1 to 2); then w2 found nothing (#2, 3 to 4).'),
+        (3, "--search --steps 1 -", "w1 put k a ok 1 9\nw2 put k b ok 1 9\nw2 get k b ok 10 11\n",
+         'undecided. Key "k": the search found no order within 1 steps'),
+        (2, "-", "w1 put k a ok 1 2\nw2 get k -\n", "Line 2: an operation must have seven words."),
+        (2, "nothing", "", "cannot read"),
+        (2, "--nonsense -", "", "--nonsense"),
+        (0, "--help", "", "Usage"),
+    ]:
+        assert words in shell.run("raft_linearizability", *arguments.split(), status=status, stdin=history)
+
+
+def test_raft_wal_prints_the_records_and_names_damage(shell):
+    shell.need("raft_wal")
+    folder = shell.cwd / "node"
+    folder.mkdir()
+    assert shell.run("raft_wal", "verify", folder, status=2) == (
+        f"raft_wal: {folder}: this is not the folder of a node\n")
+
+    segment = folder / "0000000000000001.wal"
+    segment.write_bytes(SEGMENT)
+    (folder / "lock").touch()
+    assert shell.run("raft_wal", "dump", folder).splitlines() == [
+        "0000000000000001.wal  byte 0          beginning of file 1",
+        "0000000000000001.wal  byte 192        term 1, vote for node 1",
+        "0000000000000001.wal  byte 240        + entry 1, term 1: members: voters 1",
+        "0000000000000001.wal  byte 320        + entry 2, term 1: command of 5 bytes: add 5",
+        "4 records in 2 writes, no damage"]
+    assert shell.run("raft_wal", "verify", folder) == "4 records in 2 writes, no damage\n"
+
+    (folder / "mark.1").write_text("damaged\n")
+    assert shell.run("raft_wal", "verify", folder, status=1) == (
+        f"{folder}/mark.1: the file is damaged; {folder}/mark.2: the file is missing. "
+        "So nothing confirms where the log ended, and it may lack entries.\n")
+    wal.overwrite(segment, 20, b"?")
+    assert shell.run("raft_wal", "verify", folder, status=1) == f"{segment}: byte 0: the record is damaged\n"
+
+
+def test_raft_bench_prints_all_its_numbers_for_each_storage_and_transport(shell):
+    def measure(options):
+        done = shell.attempt("raft_bench", "--seconds", 1, "--window", 8, *options.split())
+        assert done.returncode == 0, (options, done.stdout, done.stderr)
+        result = json.loads(done.stdout.splitlines()[-1])
+        assert 0 < result["p50_us"] <= result["p99_us"] <= result["p999_us"]
+        assert min(result["ops_per_s"], result["cpu_us_per_op"], result["rss_mib"]) > 0, result
+        return result
+
+    shell.need("raft_bench")
+    limits = measure("--limits")
+    for name in ("fdatasync_per_op", "fdatasync_us", "fdatasync_per_s", "round_trip_us", "replicator_per_s"):
+        assert limits[name] > 0, name
+    assert measure("--in-process --storage memory --transport local")["fdatasync_per_op"] == 0
+    assert measure("--rate 200 --reads 50")["ops_per_s"] <= 201
+    if "json" in shell.run("raft_bench", "--help"):
+        measure("--storage json --transport http")
+    shell.run("raft_bench", "--transport", "local", status=2)
