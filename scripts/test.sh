@@ -3,7 +3,7 @@
 #
 # Usage: scripts/test.sh [--quick | --ci | --full] [--stage NAME]...
 #   (no option)   a release build, its tests, and short searches; must pass before each change; half an hour on two cores
-#   --quick       a release build and the tests that need no processes
+#   --quick       a release build and the tests that need no kvserver processes
 #   --ci          the default run, then the linters and both sanitizers; about an hour
 #   --full        all that with a fresh seed, long searches, mutants, fuzzers, upgrades from 0.1.0, packages, and the other
 #                 Debian release; hours
@@ -181,7 +181,7 @@ run_ctest() { # stage, preset, options
 
 stage_test_release() {
   case "$mode" in
-    quick) run_ctest test-release release -LE 'process|cluster|install' ;;
+    quick) run_ctest test-release release -LE 'cluster|install' ;;
     full) run_ctest test-release release -LE upgrade ;;
     *) run_ctest test-release release -LE full ;;
   esac
@@ -189,7 +189,8 @@ stage_test_release() {
 
 # Tests that run a whole program have names such as "fuzz: codec runs its corpus".
 stage_test_asan() {
-  run_ctest test-asan asan -R "^($asan_programs):|^(docs|fuzz): [a-z_]* runs|^process: (raft_|.* of a storage)"
+  local tools=': test_(tools|storage_crash)\.py::|^unit: pytest collects'
+  run_ctest test-asan asan -R "^($asan_programs):|^(docs|fuzz): [a-z_]* runs|$tools"
 }
 stage_test_tsan() { run_ctest test-tsan tsan -R "^($tsan_programs):"; }
 
@@ -250,7 +251,7 @@ stage_mutants() { bash scripts/mutants.sh all; }
 
 stage_fuzz() { bash scripts/fuzz.sh --seconds 60; }
 
-# The bash tests of test-release use the default storage and transport.
+# In test-release, these scripts use the default storage and transport.
 stage_combinations() {
   local combination failed=0
   for combination in "${combinations[@]}"; do

@@ -86,7 +86,7 @@ make_scratch() {
 }
 
 remove_scratch() {
-  if [ "$1" -eq 0 ] || [ "$1" -eq 77 ] || [ "$1" -ge 128 ]; then # 77: skipped
+  if [ "$1" -eq 0 ] || [ "$1" -ge 128 ]; then
     rm -rf "$scratch"
   else
     printf 'Logs and data are in %s\n' "$scratch" >&2

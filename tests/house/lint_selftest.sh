@@ -1,13 +1,15 @@
 #!/usr/bin/env bash
 # lint_selftest.sh ROOT: tests in a small repository that lint.py reports new files, and only those.
 set -u
-# shellcheck source=tests/process/lib.sh
-. "${1:?the root of the project}/tests/process/lib.sh"
+# shellcheck source=scripts/lib/common.sh
+. "${1:?the root of the project}/scripts/lib/common.sh"
 catch_exit
 make_scratch lint
 cd "$scratch" || exit 1
 export GIT_CONFIG_GLOBAL=/dev/null GIT_CEILING_DIRECTORIES=${scratch%/*}
 
+expect_equal() { [ "$2" = "$3" ] || fail "$1: found '$2', wanted '$3'"; }
+expect_contains() { [[ "$2" == *"$3"* ]] || fail "$1: there is no '$3' in '$2'"; }
 commit() { git add --all && git -c user.name=test -c user.email=test@localhost commit --quiet --message "$1"; }
 # needless_copy NAME: prints a function that clang-tidy objects to.
 needless_copy() { printf 'struct %s { %s(const %s&); int n; };\ninline int of_%s(%s a) { return a.n; }\n' "$1" "$1" "$1" "$1" "$1"; }
@@ -62,4 +64,3 @@ echo 'import os' >test_new.py
 lint test_new.py
 expect_equal "the exit status" "$status" 1
 expect_contains "flake8" "$output" "test_new.py:1:1: F401"
-end_test

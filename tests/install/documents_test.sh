@@ -23,7 +23,6 @@ printf '#!/bin/sh\nexec "$@"\n' >"$scratch/bin/sudo" # the test is root already
 chmod +x "$scratch/bin/sudo"
 PATH=$scratch/bin:$PATH
 
-passed() { :; } # documents.sh calls it for each block, but some blocks do not run here
 runs=0
 run() { # COMMANDS
   runs=$((runs + 1))
@@ -49,7 +48,6 @@ run_block() {
     scripts/demo.sh* | scripts/run-cluster.sh*) until_ctrl_c "${1%$'\n'}" ;;
     *scripts/setup.sh* | *cmake* | *ctest* | *raft_bench*) run "$1" ;;
   esac
-  commands= # some documents show the output of longer runs
 }
 
 # block_of DOCUMENT PATTERN: prints the first block of the document that contains this text.
