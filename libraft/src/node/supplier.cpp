@@ -58,8 +58,8 @@ void Supplier::serve(const Routing& route, const SnapshotWanted& wanted) {
   if (is_busy()) return parts_.answer(route, Declined{});
   was_asked_ = true;
   errands_.add([this, wanted] { return read_part(wanted); },
-               [this, route](Result<SnapshotPart> part) {
-                 if (part) return parts_.answer(route, *std::move(part));
+               [this, route](const Result<SnapshotPart>& part) {
+                 if (part) return parts_.answer(route, *part);
                  parts_.answer(route, Declined{});
                  if (part.error() == errc::corrupt_data) parts_.on_damage("the snapshot does not match its digest");
                });

@@ -193,6 +193,7 @@ void BoundsCheck::judge_snapshots(NodeId node, const NodeOptions& options, const
 void BoundsCheck::on_published(NodeId node, const SnapshotMeta& meta, const WriteBatch&, std::error_code error) {
   const auto options = options_.find(node);
   if (error || options == options_.end() || sending_.contains(node)) return;
+  if (!terms_.contains(node)) return;  // between two cores, a node saves its state without compacting
   const LogIndex start = ledger_.disks[node].log.start().index;
   const std::uint64_t max =
       std::max(options->second.trailing_entries, options->second.trailing_entries_for_followers_max);

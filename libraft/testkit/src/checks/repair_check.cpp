@@ -61,6 +61,7 @@ void RepairCheck::on_recovered(NodeId node, const std::optional<RecoveredState>&
   DiskShadow& disk = ledger_.disks[node];
   disk.is_sealed = false;
   const RecoveredState found = state.value_or(RecoveredState{});
+  if (state && state->memo.empty() && disk.harm != DiskShadow::Harm::none) without_memo_.insert(node);
   const LogId kept = std::max(found.last, found.snapshot ? found.snapshot->last : LogId{});
   if (kept >= disk.forgotten.last()) disk.forgotten = {};
   if (disk.harm == DiskShadow::Harm::none || disk.is_deleted) return;
@@ -89,7 +90,7 @@ void RepairCheck::on_core_started(NodeId node, const CoreOptions&, const CoreSta
     report("iD11", node, "the node goes on without the entries of its deleted folder");
   }
   if (disk.incarnation == start.recovered.identity.incarnation) return;
-  if (disk.is_old_copy) return;
+  if (disk.is_old_copy || without_memo_.erase(node) != 0) return;
   report("iS15", node, "the node changes its incarnation, but it did not start from an old copy");
 }
 

@@ -60,6 +60,7 @@ class RepairCheck final : public Watcher {
   std::map<std::pair<Term, NodeId>, LogId> candidates_;  // the end of the log with which each one asked for votes
   std::map<std::pair<NodeId, NodeId>, Transfer> transfers_;
   std::set<NodeId> ever_damaged_;
+  std::set<NodeId> without_memo_;  // damage and a crash have taken both marks, so the peers know later starts
 };
 
 }  // namespace libraft::testkit

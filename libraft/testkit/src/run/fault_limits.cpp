@@ -88,7 +88,7 @@ bool FaultLimits::can_corrupt(NodeId id, std::span<const Corruption> corruptions
   const bool is_further = disk.harm != DiskShadow::Harm::none;
   if (is_further && (after.is_lost || after.hard_state != disk.hard_state || after.memo != memo_of(id))) return false;
   // A crash may have torn one mark, which leaves the other as the last copy.
-  if (!cluster_.is_up(id) && after.memo != memo_of(id)) return false;
+  if (!cluster_.is_up(id) && !disk.is_sealed && after.memo != memo_of(id)) return false;
   // If the end of the log is not recorded yet, a loss there may look like a torn write, or like nothing at all.
   if (std::max(after.last(), after.loss.last) < disk.log.last()) {
     if (disk.is_sealed && is_further) return false;
