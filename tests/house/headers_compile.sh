@@ -9,7 +9,7 @@ folder=${3:?a folder for the results}
 command -v "$compiler" >/dev/null || exit 77
 
 flags=(-std=c++20 -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion
-  -Wold-style-cast -Wnon-virtual-dtor -Werror -DASIO_STANDALONE -DASIO_NO_DEPRECATED
+  -Wold-style-cast -Wnon-virtual-dtor -Werror -DASIO_STANDALONE -DASIO_NO_DEPRECATED -DLIBRAFT_NO_TRANSITIVE_INCLUDES
   -I"$root/libraft/include" -I"$root/libraft/testkit/include" -I"$root/libraft/readable/include"
   -I"$root/libraft/http/include" -I"$root/libraft/admin/include")
 if "$compiler" --version | grep -qi clang; then flags+=(-DASIO_HAS_CO_AWAIT=1); fi

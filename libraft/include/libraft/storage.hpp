@@ -5,10 +5,15 @@
 #include <libraft/entry.hpp>
 #include <libraft/error.hpp>
 #include <libraft/export.hpp>
+#include <libraft/identity.hpp>
 #include <libraft/message.hpp>
 #include <libraft/result.hpp>
-#include <libraft/transport.hpp>
 #include <libraft/types.hpp>
+
+// Nothing here needs transport.hpp, but programs from before 0.4.0 may rely on getting it with this header.
+#ifndef LIBRAFT_NO_TRANSITIVE_INCLUDES
+#include <libraft/transport.hpp>
+#endif
 
 #include <cstddef>
 #include <cstdint>

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <libraft/configuration.hpp>
+#include <libraft/identity.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/message.hpp>
 #include <libraft/types.hpp>
@@ -19,16 +20,6 @@ namespace libraft {
 
 /// @addtogroup write_a_transport
 /// @{
-
-/// Identifies a node and its disk. The node creates it when it formats its storage.
-struct Identity {
-  ClusterId cluster;        ///< the cluster; nodes refuse messages of other clusters
-  GroupId group;            ///< the Raft group within the cluster
-  NodeId node;              ///< the node
-  Incarnation incarnation;  ///< a random number, so that a node with a new disk has a new identity
-
-  friend bool operator==(const Identity&, const Identity&) = default;
-};
 
 /// A change of the connection to a peer, as a transport reports it.
 ///

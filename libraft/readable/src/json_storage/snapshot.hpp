@@ -6,10 +6,10 @@
 #include "json_storage/format.hpp"
 
 #include <libraft/file_system.hpp>
+#include <libraft/identity.hpp>
 #include <libraft/message.hpp>
 #include <libraft/result.hpp>
 #include <libraft/storage.hpp>
-#include <libraft/transport.hpp>
 
 #include <atomic>
 #include <cstdint>
