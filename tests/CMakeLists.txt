@@ -79,8 +79,11 @@ libraft_test(conformance DIR conformance LABELS conformance LIBRARIES libraft_su
 libraft_test(simulation DIR simulation LABELS simulation LIBRARIES libraft_testkit
   SOURCES unit/testkit/whole_file_storage.cpp)
 if(TARGET libraft_http)
-  libraft_test(unit_http DIR unit/http LABELS unit LIBRARIES libraft_http)
+  libraft_test(unit_http DIR unit/http LABELS unit LIBRARIES libraft_http OpenSSL::SSL)
   target_include_directories(unit_http PRIVATE ${PROJECT_SOURCE_DIR}/libraft/http/src)
+  add_executable(http_echo support/http_echo.cpp)
+  target_link_libraries(http_echo PRIVATE libraft_http)
+  libraft_warnings(http_echo)
 endif()
 if(TARGET libraft_readable)
   libraft_test(unit_readable DIR unit/readable LABELS unit LIBRARIES libraft_readable libraft_suites)

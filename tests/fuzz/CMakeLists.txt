@@ -37,7 +37,8 @@ if(LIBRAFT_BUILD_FUZZERS AND TARGET kvserver_lib)
     ${kvserver}/kv/*.cpp ${kvserver}/api/*.cpp ${http}/src/json/*.cpp ${readable}/src/schema/*.cpp
     ${readable}/src/json_storage/*.cpp
     ${readable}/src/http_transport/message_json_*.cpp ${readable}/src/http_transport/wire_names.cpp
-    ${http}/src/http/*.cpp ${testkit}/disk/fault_*.cpp ${PROJECT_SOURCE_DIR}/libraft/src/storage/*.cpp
+    ${http}/src/http/*.cpp ${http}/src/http/no_tls/*.cpp
+    ${testkit}/disk/fault_*.cpp ${PROJECT_SOURCE_DIR}/libraft/src/storage/*.cpp
     ${PROJECT_SOURCE_DIR}/libraft/src/storage/wal/*.cpp ${PROJECT_SOURCE_DIR}/libraft/src/threads/*.cpp
     ${PROJECT_SOURCE_DIR}/libraft/admin/src/admin/labels.cpp)
   add_library(fuzzed_kvserver STATIC ${fuzzed})

@@ -33,15 +33,16 @@ BEGIN {
   allow("src:runtime", "data interface protocol completion detail node asio src:runtime src:threads src:node src:base fmt")
   allow("src:storage", "data interface codec storage src:storage src:base fmt posix")
   allow("src:transport", "data interface codec transport src:transport src:base fmt posix")
-  allow("src:tcp", "data interface codec transport src:transport src:threads src:codec src:base fmt posix asio openssl")
+  allow("src:tcp", "data interface codec transport src:transport src:tls src:threads src:codec src:base fmt posix asio openssl")
+  allow("src:tls", "data interface src:tls src:threads fmt asio openssl")
   allow("src:testkit", "data interface protocol codec completion storage testkit src:testkit src:node src:core src:codec src:base fmt")
-  allow("src:http", "data interface http src:http src:base src:threads fmt posix asio rapidjson")
+  allow("src:http", "data interface http src:http src:base src:threads src:tls fmt posix asio openssl rapidjson")
   allow("src:readable", "data interface codec storage http readable src:readable src:http src:base src:storage fmt posix httplib xxhash")
   allow("src:admin", "data interface node http admin src:admin src:http fmt")
   # Examples use public headers only, like any user.
   allow("example", "data interface protocol codec node storage transport http readable admin testkit own asio fmt xxhash httplib rapidjson posix other")
 
-  split("bytes configuration entry error export message options result status types versions", names, " ")
+  split("bytes configuration entry error export identity message options result status tls types versions", names, " ")
   for (i in names) group_of_header[names[i]] = "data"
   split("transport storage salvage backup file_system state_machine runtime components logger observer", names, " ")
   for (i in names) group_of_header[names[i]] = "interface"

@@ -56,13 +56,11 @@ TEST_CASE("read_head finds the parts that the server needs") {
   CHECK(head.target == "/get?key=a?b");
   CHECK(head.body_bytes == 23);
   CHECK(head.expects_continue);
-  CHECK_FALSE(head.has_transfer_encoding);
+  CHECK_FALSE(head.is_chunked);
   CHECK_FALSE(head.has_content_encoding);
   HttpHead encoded;
-  CHECK_FALSE(read_head(
-      head_with("Transfer-Encoding: x\r\nContent-Encoding: y\r\nContent-Length: 99999999999999999999"), encoded));
+  CHECK_FALSE(read_head(head_with("Content-Encoding: y\r\nContent-Length: 99999999999999999999"), encoded));
   CHECK(encoded.body_bytes == UINT64_MAX);
-  CHECK(encoded.has_transfer_encoding);
   CHECK(encoded.has_content_encoding);
 }
 

@@ -83,7 +83,7 @@ TEST_CASE("HttpServer refuses a malformed encoding header") {
     check_refused(echo, 400, length + header + "\r\n"s);
   }
   check_refused(echo, 415, length + "Content-Encoding: %67zip\r\n");
-  check_refused(echo, 411, length + "Transfer-Encoding: %63hunked\r\n");
+  check_refused(echo, 400, length + "Transfer-Encoding: %63hunked\r\n");
   CHECK(echo.calls == 0);
 }
 

@@ -119,9 +119,8 @@ TEST_CASE("HttpServer refuses bodies with an unclear length and closes the conne
     CHECK(client.is_ended());
   };
   const std::string line = "PUT /set HTTP/1.1\r\nHost: x\r\n";
-  refused(411, line + "Transfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n");
-  refused(411, line + "Transfer-Encoding: chunked\r\nContent-Length: 5\r\n\r\n5\r\nhello\r\n0\r\n\r\n");
-  refused(411, line + "Transfer-Encoding: gzip, chunked\r\n\r\n");
+  refused(400, line + "Transfer-Encoding: chunked\r\nContent-Length: 5\r\n\r\n5\r\nhello\r\n0\r\n\r\n");
+  refused(501, line + "Transfer-Encoding: gzip, chunked\r\n\r\n");
   refused(415, line + "Content-Encoding: gzip\r\nContent-Length: 5\r\n\r\nhello");
   refused(400, line + "Content-Length: 5\r\nContent-Length: 5\r\n\r\nhello");
   refused(400, line + "Content-Length: 5\r\nContent-Length: 6\r\n\r\nhello");
@@ -187,7 +186,7 @@ TEST_CASE("HttpServer answers a request without a body at once") {
 TEST_CASE("HttpServer refuses invalid HTTP and continues to serve other connections") {
   EchoServer echo;
   for (const std::string trash :
-       {"\r\n\r\n", "GARBAGE\r\n\r\n", "GET\r\n\r\n", "GET /get HTTP/9.9\r\n\r\n", "FOO /get HTTP/9.9\r\n\r\n",
+       {"\r\n \r\n\r\n", "GARBAGE\r\n\r\n", "GET\r\n\r\n", "GET /get HTTP/9.9\r\n\r\n", "FOO /get HTTP/9.9\r\n\r\n",
         "F{}O /get HTTP/1.1\r\n\r\n", "GET /get HTTP/1.1 x\r\n\r\n"}) {
     CAPTURE(trash);
     RawClient client(echo.server.port());

@@ -64,7 +64,7 @@ TEST_CASE("json: texts that are not exactly one JSON value are refused") {
        {""sv,     " "sv,          "{"sv,       "["sv,        "{\"a\":1"sv,  "{\"a\"}"sv,   "{a:1}"sv,
         "[1,]"sv, "{\"a\":1,}"sv, "01"sv,      "+1"sv,       "1."sv,        ".5"sv,        "NaN"sv,
         "tru"sv,  "'x'"sv,        "\"x"sv,     "\"\x01\""sv, "\"\\x\""sv,   "\"\\u12\""sv, "{} {}"sv,
-        "{}x"sv,  "[123]\0x"sv,   "[123]\0"sv, "\0"sv,       "/**/1"sv,     "[1] // c"sv,  "\xef\xbb\xbf{}"sv,
+        "{}x"sv,  "[123]\0x"sv,   "[123]\0"sv, "\0"sv,       "/**/1"sv,     "[1] // c"sv,  "{}\xef\xbb\xbf"sv,
         "]"sv,    "[}"sv,         "{]"sv,      "[1 2]"sv,    "{\"a\" 1}"sv, "\"\t\""sv,    "\"\n\""sv}) {
     INFO(text);
     CHECK_THAT(error_of(text), contains_text("not JSON"));

@@ -32,25 +32,35 @@ bool is_from_this_machine(const asio::ip::tcp::socket& socket) {
   return is_mapped ? make_address_v4(asio::ip::v4_mapped, client.to_v6()).is_loopback() : client.is_loopback();
 }
 
+HttpReply too_large(const HttpServerOptions& options) {
+  return error_reply(413, "too_large", fmt::format("The body is larger than {} bytes.", options.body_bytes_max));
+}
+
+/// With TLS, the browser has checked the name of the server, so no other site can have its origin.
+bool is_own_origin(const HttpHead& head, const HttpServerOptions& options) {
+  std::string ignored;
+  const auto origin = parse_node_url(head.origin, ignored);
+  return options.tls && origin && origin == parse_node_url("https://" + head.host, ignored);
+}
+
 /// Returns the error to answer if the request must not be read further.
 std::optional<HttpReply> refusal(const HttpHead& head, const HttpServerOptions& options) {
-  if (head.has_transfer_encoding) {
-    return error_reply(411, "length_required", "Chunked bodies are not supported. Send a Content-Length.");
+  if (head.has_other_coding) {
+    return error_reply(501, "unsupported_coding", "The only supported Transfer-Encoding is chunked.");
   }
   if (head.has_content_encoding) {
     return error_reply(415, "unsupported_encoding",
                        "Encoded bodies are not supported. Send the body without a Content-Encoding.");
   }
-  if (head.body_bytes > options.body_bytes_max) {
-    return error_reply(413, "too_large", fmt::format("The body is larger than {} bytes.", options.body_bytes_max));
-  }
+  if (head.body_bytes > options.body_bytes_max) return too_large(options);
   // A proxy may ignore the body of these, and take it for the next request.
   constexpr std::array<std::string_view, 6> kWithoutBody{"GET", "HEAD", "OPTIONS", "TRACE", "CONNECT", "PRI"};
-  if (head.body_bytes > 0 && std::find(kWithoutBody.begin(), kWithoutBody.end(), head.method) != kWithoutBody.end()) {
+  const bool has_body = head.body_bytes > 0 || head.is_chunked;
+  if (has_body && std::find(kWithoutBody.begin(), kWithoutBody.end(), head.method) != kWithoutBody.end()) {
     return error_reply(400, "bad_request", fmt::format("A {} request must not have a body.", head.method));
   }
   // Browsers show the replies to pages of other sites only if the handler allows it.
-  if (head.may_be_forged && head.method != "GET" && head.method != "HEAD" &&
+  if (head.may_be_forged && head.method != "GET" && head.method != "HEAD" && !is_own_origin(head, options) &&
       !is_allowed_origin(head.origin, options.allowed_origins)) {
     return error_reply(403, "web_page",
                        "A web page may only change something here if you opened it from this server, by IP address, "
@@ -88,17 +98,36 @@ Connection::Connection(ConnectionHost& host, threads::ThreadPool& pool, std::sha
       socket_(strand_),
       timer_(strand_) {}
 
-void Connection::start() {
-  asio::dispatch(strand_, [self = shared_from_this()] {
+void Connection::start(std::unique_ptr<TlsSession> tls) {
+  asio::dispatch(strand_, [self = shared_from_this(), tls = std::move(tls)]() mutable {
     if (self->phase_ == Phase::ended) return;  // by a stop of the server
     std::error_code ignored;
     self->socket_.non_blocking(true, ignored);
     self->socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
     self->pool_.watch(self->socket_.native_handle());
     self->is_local_ = is_from_this_machine(self->socket_);
-    self->wait_for_request();
-    self->read();
+    self->tls_ = std::move(tls);
+    if (!self->tls_) {
+      self->wait_for_request();
+      return self->read();
+    }
+    self->wait_in(Phase::handshake, self->host_.options().head_timeout);
+    self->tls_->handshake([self](std::error_code error, std::size_t) { self->on_handshake(error); });
   });
+}
+
+void Connection::on_handshake(std::error_code error) {
+  if (phase_ == Phase::ended) return;
+  if (error == std::errc::wrong_protocol_type) {
+    return refuse_rest(error_reply(400, "tls_required", "This port speaks TLS. Use https."));
+  }
+  if (error) {  // the client must be able to read the alert that says why
+    is_refused_ = true;
+    return say_farewell();
+  }
+  is_encrypted_ = true;
+  wait_for_request();
+  read();
 }
 
 void Connection::refuse(HttpReply reply) {
@@ -117,7 +146,7 @@ void Connection::close_soon() {
   asio::post(strand_, [self = shared_from_this()] {
     const Phase phase = self->phase_;
     self->head_.is_last = true;
-    if (phase == Phase::idle || phase == Phase::head || phase == Phase::body) self->end();
+    if (phase <= Phase::body) self->end();
   });
 }
 
@@ -130,15 +159,18 @@ void Connection::close() {
 void Connection::read() {
   // No more than the rest of a body. Otherwise, a long row of small requests could follow, and each would move the
   // rest.
-  const std::size_t wanted = head_bytes_ == 0 ? kBufferBytesMin : head_bytes_ + head_.body_bytes - size_;
+  std::size_t wanted = kBufferBytesMin;
+  if (head_bytes_ != 0)
+    wanted = chunks_ ? chunks_->chunk_bytes_left() + wanted : head_bytes_ + head_.body_bytes - size_;
   const std::size_t room = std::min(wanted, std::max(size_, kBufferBytesMin));
   if (buffer_.size() < size_ + room && !grow(size_ + room)) {
     return refuse_rest(error_reply(503, "overloaded", "Too many large requests are being served."));
   }
   is_reading_ = true;
-  socket_.async_read_some(
-      asio::buffer(buffer_.data() + size_, room),
-      [self = shared_from_this()](std::error_code error, std::size_t count) { self->on_read(error, count); });
+  const auto into = asio::buffer(buffer_.data() + size_, room);
+  auto done = [self = shared_from_this()](std::error_code error, std::size_t count) { self->on_read(error, count); };
+  if (is_encrypted_ && !is_refused_) return tls_->read_some(into, std::move(done));
+  socket_.async_read_some(into, std::move(done));
 }
 
 void Connection::on_read(std::error_code error, std::size_t count) {
@@ -155,21 +187,55 @@ void Connection::on_read(std::error_code error, std::size_t count) {
 /// Handles the request if it is complete, and reads on if it is not.
 void Connection::take_request() {
   if (phase_ == Phase::ended || (head_bytes_ == 0 && !take_head())) return;
-  if (size_ - head_bytes_ >= head_.body_bytes) return ask_handler();
-  if (phase_ != Phase::body) {
-    wait_in(Phase::body, host_.options().body_timeout);
+  if (chunks_ && !take_chunks()) return;
+  if (!chunks_ && size_ - head_bytes_ >= head_.body_bytes) return ask_handler();
+  if (phase_ == Phase::body) return read();
+  wait_in(Phase::body, host_.options().body_timeout);
+  head_.expects_continue ? ask_for_body() : read();
+}
+
+void Connection::ask_for_body() {
+  constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
+  if (!is_encrypted_) {
     std::error_code error;
-    if (head_.expects_continue) socket_.write_some(asio::buffer("HTTP/1.1 100 Continue\r\n\r\n", 25), error);
-    if (error) return end();
+    socket_.write_some(asio::buffer(kContinue), error);
+    return error ? end() : read();
   }
-  read();
+  is_writing_ = true;
+  tls_->write(asio::buffer(kContinue), [self = shared_from_this()](std::error_code error, std::size_t) {
+    self->is_writing_ = false;
+    error || self->phase_ == Phase::ended ? self->end() : self->read();
+  });
+}
+
+/// Returns false if the body is refused. Once it is complete, it lies in the buffer like one with a Content-Length.
+bool Connection::take_chunks() {
+  size_ = head_bytes_ + chunks_->decode({buffer_.data() + head_bytes_, size_ - head_bytes_});
+  switch (chunks_->state()) {
+    case ChunkedBody::State::complete:
+      head_.body_bytes = chunks_->size();
+      chunks_.reset();
+      return true;
+    case ChunkedBody::State::incomplete:
+      return true;
+    case ChunkedBody::State::malformed:
+      refuse_rest(error_reply(400, "bad_request", "The chunked body is malformed."));
+      break;
+    case ChunkedBody::State::too_large:
+      refuse_rest(too_large(host_.options()));
+      break;
+  }
+  return false;
 }
 
 /// Returns false if the head is incomplete or refused. Then the next step has begun already.
 bool Connection::take_head() {
   const HttpServerOptions& options = host_.options();
   const std::string_view received = std::string_view(buffer_).substr(0, size_);
-  const std::size_t end = received.find("\r\n\r\n", searched_);
+  // Some clients send an empty line after a body (RFC 9112, section 2.2).
+  std::size_t begin = 0;
+  while (received.substr(begin).starts_with("\r\n")) begin += 2;
+  const std::size_t end = received.find("\r\n\r\n", std::max(searched_, begin));
   const std::size_t bytes = end == std::string_view::npos ? size_ : end + 4;
   if (bytes > options.head_bytes_max) {
     refuse_rest(
@@ -179,17 +245,18 @@ bool Connection::take_head() {
   }
   if (end == std::string_view::npos) {
     searched_ = size_ - std::min<std::size_t>(size_, 3);
-    if (phase_ == Phase::idle) wait_in(Phase::head, options.head_timeout);
+    if (phase_ == Phase::idle && begin < size_) wait_in(Phase::head, options.head_timeout);
     read();
     return false;
   }
-  const auto flaw = read_head(received.substr(0, bytes), head_);
+  const auto flaw = read_head(received.substr(begin, bytes - begin), head_);
   auto refused = flaw ? error_reply(400, "bad_request", *flaw) : refusal(head_, options);
   if (refused) {
     refuse_rest(*refused);
     return false;
   }
   head_bytes_ = bytes;
+  if (head_.is_chunked) chunks_.emplace(options.body_bytes_max, options.head_bytes_max);
   return true;
 }
 
@@ -239,16 +306,24 @@ void Connection::finish(HttpReply reply) {
 
 void Connection::send(const HttpReply& reply) {
   if (phase_ == Phase::ended) return;
-  reply_ = reply_text(reply, {head_.is_last, head_.method == "HEAD"});
+  if (is_writing_) return end();  // the client reads nothing
+  const bool is_head_only = head_.method == "HEAD";
+  reply_ = reply_text(reply, {head_.is_last, is_head_only, is_head_only || head_.method == "GET"},
+                      std::chrono::system_clock::now());
   if (!is_refused_) drop_request();
+  const auto on_written = [self = shared_from_this()](std::error_code failed, std::size_t) {
+    failed ? self->end() : self->on_sent();
+  };
+  if (is_encrypted_) {
+    wait_in(Phase::reply, host_.options().write_timeout);
+    return tls_->write(asio::buffer(reply_), on_written);
+  }
   std::error_code error;
   const std::size_t sent = socket_.write_some(asio::buffer(reply_), error);
   if (sent == reply_.size()) return on_sent();
   if (error && error != asio::error::would_block) return end();
   wait_in(Phase::reply, host_.options().write_timeout);
-  asio::async_write(
-      socket_, asio::buffer(reply_) + sent,
-      [self = shared_from_this()](std::error_code failed, std::size_t) { failed ? self->end() : self->on_sent(); });
+  asio::async_write(socket_, asio::buffer(reply_) + sent, on_written);
 }
 
 /// Frees its memory before the reply is sent, because the client may read slowly.
@@ -267,6 +342,9 @@ void Connection::drop_request() {
 void Connection::on_sent() {
   if (phase_ == Phase::ended) return;
   if (is_refused_) return say_farewell();
+  if (head_.is_last && is_encrypted_) {
+    return tls_->shut_down([self = shared_from_this()](std::error_code, std::size_t) { self->end(); });
+  }
   if (head_.is_last) return end();
   std::string().swap(reply_);
   head_ = {};

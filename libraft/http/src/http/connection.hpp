@@ -1,6 +1,8 @@
 // Connection: one client of an HttpServer.
 #pragma once
 
+#include "http/chunked_body.hpp"
+#include "http/encryption.hpp"
 #include "http/http_head.hpp"
 #include "threads/thread_pool.hpp"
 
@@ -15,6 +17,7 @@
 #include <chrono>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -48,7 +51,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   /// Accept the client with this socket before start().
   [[nodiscard]] asio::ip::tcp::socket& socket() { return socket_; }
-  void start();
+  /// `tls` is null for a server without TLS.
+  void start(std::unique_ptr<TlsSession> tls);
   /// Sends a reply to a client that the server has no room for, and ends the connection.
   void refuse(HttpReply reply);
   /// Ends the connection, but only after the reply if a handler or the client still needs time for it.
@@ -59,21 +63,25 @@ class Connection : public std::enable_shared_from_this<Connection> {
  private:
   using Clock = std::chrono::steady_clock;
   enum class Phase {
-    idle,      ///< waits for the first byte of a request
-    head,      ///< reads the head
-    body,      ///< reads the body
-    handler,   ///< waits for the reply of the handler
-    reply,     ///< sends the reply
-    farewell,  ///< ignores what the client still sends
+    handshake,  ///< of TLS
+    idle,       ///< waits for the first byte of a request
+    head,       ///< reads the head
+    body,       ///< reads the body
+    handler,    ///< waits for the reply of the handler
+    reply,      ///< sends the reply
+    farewell,   ///< ignores what the client still sends
     ended,
   };
   /// A request whose handler has not answered.
   class Question;
 
+  void on_handshake(std::error_code error);
   void read();
   void on_read(std::error_code error, std::size_t count);
   void take_request();
   [[nodiscard]] bool take_head();
+  [[nodiscard]] bool take_chunks();
+  void ask_for_body();
   [[nodiscard]] bool grow(std::size_t bytes);
   void release();
   void refuse_rest(const HttpReply& reply);
@@ -95,7 +103,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   threads::ThreadPool& pool_;
   asio::strand<asio::io_context::executor_type> strand_;
   asio::ip::tcp::socket socket_;
-  bool is_local_ = false;  // the client has a loopback address
+  std::unique_ptr<TlsSession> tls_;  // null without TLS
+  bool is_encrypted_ = false;        // the bytes go through `tls_`
+  bool is_writing_ = false;          // "100 Continue" is on its way through `tls_`
+  bool is_local_ = false;            // the client has a loopback address
   Phase phase_ = Phase::idle;
 
   std::string buffer_;  // its first `size_` bytes were received
@@ -104,8 +115,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::size_t searched_ = 0;    // the end of the head is not in these bytes
   std::size_t head_bytes_ = 0;  // 0 until the head is complete
   HttpHead head_;
-  bool is_refused_ = false;   // the start of the next request is unknown
-  std::size_t reserved_ = 0;  // see ConnectionHost::reserve
+  std::optional<ChunkedBody> chunks_;  // while a chunked body is incomplete
+  bool is_refused_ = false;            // the start of the next request is unknown
+  std::size_t reserved_ = 0;           // see ConnectionHost::reserve
   std::string reply_;
 
   // Most deadlines are later than the one before. Then the timer stays as it is, and waits again when it fires.

@@ -16,12 +16,6 @@ constexpr std::string_view kDigits = "0123456789";
 constexpr std::string_view kBlanks = " \t";
 constexpr std::size_t kNowhere = std::string_view::npos;
 
-/// Includes a lone CR or LF, because the line ends are removed before.
-bool is_control(char c) {
-  const auto byte = static_cast<unsigned char>(c);
-  return (byte < 0x20 && c != '\t') || byte == 0x7f;
-}
-
 /// True for a token of HTTP, such as a method or the name of a header (RFC 9110, section 5.6.2).
 bool is_token(std::string_view text) {
   constexpr std::string_view kToken = "!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
@@ -75,9 +69,15 @@ class HeadReader {
     return take(name, trimmed(line));
   }
 
-  void finish() {
+  std::optional<std::string> finish() {
     head_.origin = origin_;
+    head_.host = host_;
     head_.may_be_forged = may_be_forged(origin_, host_);
+    if (!head_.is_chunked && !head_.has_other_coding) return std::nullopt;
+    // A proxy may have framed such a request differently (RFC 9112, section 6.1).
+    if (has_length_) return "The request has both a Transfer-Encoding and a Content-Length.";
+    if (is_old_) return "HTTP/1.0 has no Transfer-Encoding.";
+    return std::nullopt;
   }
 
  private:
@@ -85,7 +85,11 @@ class HeadReader {
     if (is_equal(name, "content-length")) return take_length(value);
     if (is_equal(name, "transfer-encoding") || is_equal(name, "content-encoding")) {
       if (value.empty()) return "The Transfer-Encoding or Content-Encoding header is empty.";
-      (is_equal(name, "transfer-encoding") ? head_.has_transfer_encoding : head_.has_content_encoding) = true;
+      if (is_equal(name, "content-encoding")) {
+        head_.has_content_encoding = true;
+      } else {
+        (is_equal(value, "chunked") && !head_.is_chunked ? head_.is_chunked : head_.has_other_coding) = true;
+      }
     } else if (is_equal(name, "host")) {
       if (!host_.empty()) return "The Host header is repeated.";
       host_ = value;
@@ -139,13 +143,22 @@ std::optional<std::string> read_head(std::string_view text, HttpHead& head) {
     const std::string_view line = text.substr(0, end);
     text.remove_prefix(end + 2);
     if (line.empty() && !is_request_line) break;
-    if (std::any_of(line.begin(), line.end(), is_control))
-      return "The request line or a header contains a control character.";
+    if (has_control_character(line)) return "The request line or a header contains a control character.";
     if (auto flaw = is_request_line ? reader.read_request_line(line) : reader.read_header(line)) return flaw;
   }
-  reader.finish();
   if (!text.empty()) return "There are bytes after the empty line that ends the headers.";
-  return std::nullopt;
+  return reader.finish();
+}
+
+bool has_control_character(std::string_view line) {
+  return std::any_of(line.begin(), line.end(),
+                     [](unsigned char byte) { return (byte < 0x20 && byte != '\t') || byte == 0x7f; });
+}
+
+bool is_harmless_trailer(std::string_view line) {
+  const std::string_view name = line.substr(0, line.find(':'));
+  return name.size() < line.size() && is_token(name) && !is_equal(name, "content-length") &&
+         !is_equal(name, "transfer-encoding");
 }
 
 }  // namespace libraft::readable

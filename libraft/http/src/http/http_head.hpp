@@ -13,8 +13,10 @@ struct HttpHead {
   std::string method;
   std::string target;            ///< the path and the query, as they were sent
   std::string origin;            ///< the header Origin; empty if there is none
+  std::string host;              ///< the header Host; empty if there is none
   std::uint64_t body_bytes = 0;  ///< the Content-Length; the maximum also stands for larger numbers
-  bool has_transfer_encoding = false;
+  bool is_chunked = false;
+  bool has_other_coding = false;  ///< a Transfer-Encoding other than chunked alone
   bool has_content_encoding = false;
   bool expects_continue = false;  ///< the client sends the body after "100 Continue"
   bool may_be_forged = false;     ///< see may_be_forged()
@@ -28,5 +30,10 @@ struct HttpHead {
 /// the next request. An attacker could then smuggle requests past a proxy that reads the head differently (RFC 9112,
 /// section 11.2).
 [[nodiscard]] std::optional<std::string> read_head(std::string_view text, HttpHead& head);
+
+/// Includes a lone CR or LF, but no tab.
+[[nodiscard]] bool has_control_character(std::string_view line);
+/// Returns true for a well-formed field behind a chunked body that says nothing about the length.
+[[nodiscard]] bool is_harmless_trailer(std::string_view line);
 
 }  // namespace libraft::readable

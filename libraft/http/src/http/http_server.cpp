@@ -4,6 +4,8 @@
 #include "http/router.hpp"
 #include "threads/thread_pool.hpp"
 
+#include <libraft/error.hpp>
+
 #include <fcntl.h>
 #include <sys/resource.h>
 
@@ -47,8 +49,9 @@ std::size_t connections_max_of(const HttpServerOptions& options) {
 /// Invariant: everything on the threads that uses this object has a copy of `in_use_`.
 class Listener final : public ConnectionHost {
  public:
-  Listener(const HttpServerOptions& options, const Router& router)
-      : options_(options), router_(router), connections_max_(connections_max_of(options)) {}
+  /// `tls` is null for a server without TLS.
+  Listener(const HttpServerOptions& options, const Router& router, std::unique_ptr<TlsAcceptor> tls)
+      : options_(options), router_(router), tls_(std::move(tls)), connections_max_(connections_max_of(options)) {}
   Listener(const Listener&) = delete;
   Listener& operator=(const Listener&) = delete;
   ~Listener() override;
@@ -78,6 +81,7 @@ class Listener final : public ConnectionHost {
   const std::shared_ptr<ThreadPool> pool_ = ThreadPool::shared();  // first, because all else uses it
   const HttpServerOptions& options_;
   const Router& router_;
+  const std::unique_ptr<TlsAcceptor> tls_;  // used on the strand of `acceptor_`
   const std::size_t connections_max_;
   std::atomic<std::size_t> reserved_{0};
   tcp::acceptor acceptor_{asio::make_strand(pool_->executor())};
@@ -153,6 +157,7 @@ void Listener::accept(const std::shared_ptr<void>& in_use) {
 
 void Listener::on_accepted(const std::shared_ptr<Connection>& connection) {
   ::fcntl(connection->socket().native_handle(), F_SETFD, FD_CLOEXEC);
+  auto session = tls_ ? tls_->session_on(connection->socket()) : nullptr;
   bool has_room = false;
   {
     const std::lock_guard lock(mutex_);
@@ -160,7 +165,8 @@ void Listener::on_accepted(const std::shared_ptr<Connection>& connection) {
     has_room = connections_.size() < connections_max_;
     if (has_room) connections_.insert(connection);
   }
-  if (has_room) return connection->start();
+  if (has_room) return connection->start(std::move(session));
+  if (tls_) return;  // a reply would need a handshake, so the connection just ends
   connection->refuse(error_reply(503, "overloaded", "Too many connections are open."));
 }
 
@@ -197,6 +203,7 @@ class HttpServer::Impl {
   Router router;
   std::atomic<std::size_t> replying{0};  // handlers that may block
   std::unique_ptr<Listener> listener;    // while the server runs
+  std::string problem;                   // why start() failed
 };
 
 HttpServer::HttpServer(HttpServerOptions options) : impl_(std::make_unique<Impl>(std::move(options))) {}
@@ -223,15 +230,22 @@ void HttpServer::route(std::string method, std::string path, BlockingHttpHandler
 }
 
 std::error_code HttpServer::start() {
+  impl_->problem.clear();
   std::unique_ptr<Listener> listener;
   try {
-    listener = std::make_unique<Listener>(impl_->options, impl_->router);
+    auto tls = impl_->options.tls ? tls_acceptor(impl_->options, impl_->problem) : nullptr;
+    if (impl_->options.tls && !tls) return errc::invalid_options;
+    listener = std::make_unique<Listener>(impl_->options, impl_->router, std::move(tls));
   } catch (const std::system_error& error) {  // the system has no more threads
     return error.code();
   }
   if (const std::error_code error = listener->listen()) return error;
   impl_->listener = std::move(listener);
   return {};
+}
+
+std::string HttpServer::error_detail() const {
+  return impl_->problem;
 }
 
 std::uint16_t HttpServer::port() const {

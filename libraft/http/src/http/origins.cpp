@@ -1,5 +1,6 @@
 // The origins of web pages that may send changes to an HttpServer.
 #include <libraft/http/http_server.hpp>
+#include <libraft/http/typed_input.hpp>
 
 #include <fmt/format.h>
 
@@ -9,12 +10,8 @@
 namespace libraft::readable {
 
 std::optional<std::vector<NodeUrl>> parse_origins(std::string_view list, std::string& why) {
-  constexpr std::string_view kSeparators = ", \t\r\n";
   std::vector<NodeUrl> origins;
-  while (!list.empty()) {
-    const std::string_view element = list.substr(0, list.find_first_of(kSeparators));
-    list.remove_prefix(std::min(element.size() + 1, list.size()));
-    if (element.empty()) continue;
+  for (const std::string& element : split_list(list)) {
     std::string problem = "has a wildcard";
     auto origin = element.find('*') == std::string_view::npos ? parse_node_url(element, problem) : std::nullopt;
     if (!origin) {

@@ -3,6 +3,7 @@
 
 #include <libraft/http/http_server.hpp>
 
+#include <chrono>
 #include <string>
 
 namespace libraft::readable {
@@ -10,9 +11,10 @@ namespace libraft::readable {
 struct ReplyForm {
   bool is_last = false;       ///< the server closes the connection after this reply
   bool is_head_only = false;  ///< the reply to a HEAD request, which has no body
+  bool is_read = false;       ///< the reply to a GET or HEAD request, which caches would keep
 };
 
 /// Returns the bytes to send.
-[[nodiscard]] std::string reply_text(const HttpReply& reply, ReplyForm form);
+[[nodiscard]] std::string reply_text(const HttpReply& reply, ReplyForm form, std::chrono::system_clock::time_point now);
 
 }  // namespace libraft::readable

@@ -15,8 +15,8 @@ struct Target {
 
 /// Splits "/get?key=k", or "http://host/get?key=k" as proxies send it.
 Target split_target(std::string_view target) {
-  if (target.starts_with("http://")) {
-    target.remove_prefix(7);
+  if (target.starts_with("http://") || target.starts_with("https://")) {
+    target.remove_prefix(target.find(':') + 3);
     target.remove_prefix(std::min(target.find('/'), target.size()));
   }
   const std::size_t mark = target.find('?');

@@ -1,5 +1,7 @@
 #include <libraft/http/url.hpp>
 
+#include <libraft/http/typed_input.hpp>
+
 #include <arpa/inet.h>
 
 #include <algorithm>
@@ -26,14 +28,6 @@ bool is_host_name(std::string_view host) {
   return std::all_of(host.begin(), host.end(), [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '.' || c == '-' || c == '_';
   });
-}
-
-std::string in_lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return lower;
 }
 
 bool parse_port(std::string_view digits, std::uint16_t& port) {

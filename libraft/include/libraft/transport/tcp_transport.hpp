@@ -2,6 +2,7 @@
 #pragma once
 
 #include <libraft/export.hpp>
+#include <libraft/tls.hpp>
 #include <libraft/transport.hpp>
 #include <libraft/types.hpp>
 
@@ -17,16 +18,6 @@ namespace libraft {
 
 /// @addtogroup run_a_node
 /// @{
-
-/// The files that identify a node to its peers, in PEM format. `scripts/make-certificates.sh` creates them for tests.
-///
-/// The transport reads changed files again when it makes a connection, so you can renew a certificate without a
-/// restart. If a new file is invalid, the transport logs why and continues with the old one.
-struct TlsFiles {
-  std::string certificate = {};  ///< the certificate of this node, followed by intermediate certificates, if any
-  std::string key = {};          ///< the private key of the certificate, without a password
-  std::string ca = {};           ///< the certificates of the authorities that may sign the certificates of the nodes
-};
 
 /// The options of tcp_transport(). You must set `listen`.
 struct TcpOptions {

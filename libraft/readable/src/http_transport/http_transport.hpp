@@ -79,6 +79,7 @@ class HttpTransport final : public Transport, private PeerSenderHost {
   SinkGate gate_;
   ExchangeTable exchanges_;
   std::atomic<std::uint64_t> last_request_id_ = 0;
+  std::mutex parse_mutex_;
   mutable std::mutex mutex_;
   std::optional<Identity> self_;                // guarded by mutex_
   std::map<NodeId, std::string> last_refusal_;  // guarded by mutex_; prevents repeated log lines

@@ -3,6 +3,8 @@
 
 #include <libraft/export.hpp>
 #include <libraft/http/url.hpp>
+#include <libraft/logger.hpp>
+#include <libraft/tls.hpp>
 
 #include <chrono>
 #include <cstddef>
@@ -38,7 +40,8 @@ struct HttpRequest {
 struct HttpReply {
   int status = 200;  ///< the status code
   std::string body;  ///< the text, usually JSON
-  /// More headers: names and values. Never put text from the client into a value.
+  /// More headers: names and values. Line breaks in them become spaces. The server adds `Date`, and for GET and HEAD
+  /// `Cache-Control: no-store`, unless they are here.
   std::vector<std::pair<std::string, std::string>> headers;
   std::string content_type = "application/json";  ///< the type of the body
 };
@@ -107,6 +110,10 @@ struct HttpServerOptions {
   /// Web pages from these origins may send changes, for example through a reverse proxy. Scheme, host and port must be
   /// those in the address bar of the browser. Make the list with parse_origins(). The server adds no CORS headers.
   std::vector<NodeUrl> allowed_origins = {};
+  /// Speaks TLS 1.3, and admits only clients whose certificate an authority in `tls->ca` has signed.
+  std::optional<TlsFiles> tls = {};
+  bool allow_anonymous = false;         ///< with `tls`, admits every client and ignores `tls->ca`
+  std::shared_ptr<Logger> logger = {};  ///< learns of renewed, unusable and expiring TLS files; may be null
 };
 
 /// A strict HTTP server with limits.
@@ -116,10 +123,10 @@ struct HttpServerOptions {
 /// server.route("GET", "/health", [&](const HttpRequest&) { return json_reply(200, health()); });
 /// if (const std::error_code error = server.start()) return error;  // std::errc::address_in_use: the port is in use
 /// ```
-/// It refuses these requests before a handler sees them: malformed heads and queries (400), chunked bodies (411),
-/// compressed bodies (415), too large bodies (413), too large heads (431), unknown paths (404), unsupported methods
-/// (405), and changes that come from a web page of another site (403, see may_be_forged() and
-/// HttpServerOptions::allowed_origins). If it did not read a request to its end, it closes the connection after the
+/// It refuses these requests before a handler sees them: malformed heads, chunks and queries (400), transfer codings
+/// other than chunked (501), compressed bodies (415), too large bodies (413), too large heads (431), unknown paths
+/// (404), unsupported methods (405), and changes that come from a web page of another site (403, see may_be_forged()
+/// and HttpServerOptions::allowed_origins). If it did not read a request to its end, it closes the connection after the
 /// reply.
 ///
 /// **Threads.** Connections and non-blocking handlers run on the threads that all nodes of the process share. Each
@@ -139,8 +146,11 @@ class LIBRAFT_EXPORT HttpServer {
 
   /// Starts to serve. Raises the soft limit for open descriptors if necessary.
   ///
-  /// Returns the error of the system if it cannot listen, for example std::errc::address_in_use.
+  /// Returns the error of the system if it cannot listen, for example std::errc::address_in_use, and
+  /// errc::invalid_options if the TLS files cannot be used.
   [[nodiscard]] std::error_code start();
+  /// Returns what was wrong with the TLS files at the last start(), or an empty string.
+  [[nodiscard]] std::string error_detail() const;
 
   /// Returns the port that the server listens on, after start().
   [[nodiscard]] std::uint16_t port() const;

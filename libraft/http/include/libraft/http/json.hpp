@@ -6,6 +6,7 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,7 +17,8 @@
 
 /// Strict JSON.
 ///
-/// The reader accepts exactly one JSON text (RFC 8259). Unlike many others, it refuses invalid UTF-8, lone surrogates,
+/// The reader accepts exactly one JSON text (RFC 8259), and ignores a byte order mark before it.
+/// Unlike many others, it refuses invalid UTF-8, lone surrogates,
 /// repeated names in an object, deep nesting and bytes after the end.
 ///
 /// ```cpp
@@ -103,6 +105,14 @@ struct ReadLimits {
 /// Parses a JSON text. Returns nullopt if it is not valid; `error` then says what is wrong and where.
 [[nodiscard]] LIBRAFT_EXPORT std::optional<Value> parse(std::string_view text, std::string& error,
                                                         const ReadLimits& limits = {});
+
+/// Validates a JSON text as parse() does, but keeps only those members of the outermost object that are among `names`,
+/// in any letter case. Arrays and objects below that level, and an outermost array, come back empty.
+///
+/// Use it for request bodies. It needs at most about three times the size of the text; parse() needs up to forty.
+[[nodiscard]] LIBRAFT_EXPORT std::optional<Value> parse_members(std::string_view text,
+                                                                std::initializer_list<std::string_view> names,
+                                                                std::string& error, const ReadLimits& limits = {});
 
 /// The layout of a text.
 enum class Style {

@@ -1,4 +1,4 @@
-#include "transport/tcp/tls/validity.hpp"
+#include "tls/openssl/validity.hpp"
 
 #include <openssl/err.h>
 #include <openssl/x509_vfy.h>
@@ -7,7 +7,7 @@
 #include <ctime>
 #include <memory>
 
-namespace libraft::transport {
+namespace libraft::tls {
 namespace {
 
 /// An unreadable time counts as long ago.
@@ -42,4 +42,4 @@ Validity validity_of(SSL_CTX* context) {
   return validity;
 }
 
-}  // namespace libraft::transport
+}  // namespace libraft::tls

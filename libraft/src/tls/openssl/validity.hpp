@@ -5,7 +5,7 @@
 
 #include <chrono>
 
-namespace libraft::transport {
+namespace libraft::tls {
 
 /// The time in which a certificate and all of its authorities are valid.
 struct Validity {
@@ -20,4 +20,4 @@ struct Validity {
 /// Returns the validity of the own certificate of `context`. Trusted authorities that did not sign it do not count.
 [[nodiscard]] Validity validity_of(SSL_CTX* context);
 
-}  // namespace libraft::transport
+}  // namespace libraft::tls

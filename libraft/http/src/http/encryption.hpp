@@ -1,0 +1,44 @@
+// TLS for the connections of an HttpServer. Only the folder tls knows OpenSSL.
+#pragma once
+
+#include <libraft/http/http_server.hpp>
+
+#include <asio/buffer.hpp>
+#include <asio/ip/tcp.hpp>
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+#include <system_error>
+
+namespace libraft::readable {
+
+/// The TLS layer of one socket. One read and one write may run at a time, and end on the executor of the socket.
+class TlsSession {
+ public:
+  using Done = std::function<void(std::error_code, std::size_t)>;
+
+  virtual ~TlsSession() = default;
+
+  /// Ends with std::errc::wrong_protocol_type if the client speaks HTTP without TLS.
+  virtual void handshake(Done done) = 0;
+  virtual void read_some(asio::mutable_buffer into, Done done) = 0;
+  virtual void write(asio::const_buffer bytes, Done done) = 0;
+  /// Tells the client that no data follow, without waiting for its answer.
+  virtual void shut_down(Done done) = 0;
+};
+
+/// The certificates of a server. Call one function at a time.
+class TlsAcceptor {
+ public:
+  virtual ~TlsAcceptor() = default;
+
+  /// `socket` must outlive the session.
+  [[nodiscard]] virtual std::unique_ptr<TlsSession> session_on(asio::ip::tcp::socket& socket) = 0;
+};
+
+/// Returns null if the files cannot be used; `problem` then says why. `options` must outlive the result.
+[[nodiscard]] std::unique_ptr<TlsAcceptor> tls_acceptor(const HttpServerOptions& options, std::string& problem);
+
+}  // namespace libraft::readable

@@ -1,0 +1,87 @@
+#include <libraft/http/typed_input.hpp>
+
+#include <libraft/http/json.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace libraft::readable {
+namespace {
+
+constexpr std::size_t kNameBytesMax = 128;
+
+std::string_view without_space(std::string_view text) {
+  constexpr std::string_view kSpace = " \t\r\n";
+  text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
+  return text.substr(0, text.find_last_not_of(kSpace) + 1);
+}
+
+bool is_ascii_control(char c) {
+  return static_cast<unsigned char>(c) < 0x20 || c == 0x7f;
+}
+
+}  // namespace
+
+std::string_view unwrapped(std::string_view text) {
+  text = without_space(text);
+  // In "a","b" the quotes belong to the elements.
+  const bool is_quoted = text.size() >= 2 && (text.front() == '"' || text.front() == '\'') &&
+                         text.find(text.front(), 1) == text.size() - 1;
+  return is_quoted ? without_space(text.substr(1, text.size() - 2)) : text;
+}
+
+std::vector<std::string> split_list(std::string_view list, std::string_view separators) {
+  std::vector<std::string> elements;
+  for (list = unwrapped(list); !list.empty();) {
+    const std::string_view element = list.substr(0, list.find_first_of(separators));
+    list.remove_prefix(std::min(element.size() + 1, list.size()));
+    if (!unwrapped(element).empty()) elements.emplace_back(unwrapped(element));
+  }
+  return elements;
+}
+
+std::string in_lower_case(std::string_view text) {
+  std::string lower(text);
+  for (char& c : lower) {
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  }
+  return lower;
+}
+
+std::string in_quotes(std::string_view text) {
+  constexpr std::size_t kShown = 80;
+  const std::string_view begin = text.substr(0, kShown);
+  const bool is_text = json::is_valid_utf8(begin);
+  std::string shown = "\"";
+  for (const char c : begin) {
+    const auto byte = static_cast<unsigned char>(c);
+    const bool is_escaped = is_ascii_control(c) || (!is_text && byte >= 0x80);
+    shown += is_escaped ? fmt::format("\\x{:02x}", byte) : std::string(1, c);
+  }
+  return shown + (text.size() > kShown ? "...\"" : "\"");
+}
+
+std::optional<NodeUrl> parse_typed_url(std::string_view text, std::string_view scheme, std::string& why) {
+  text = unwrapped(text);
+  if (text.find("://") != std::string_view::npos) return parse_node_url(text, why);
+  auto url = parse_node_url(fmt::format("{}://{}", scheme, text), why);
+  // A host alone could mean the port of the scheme, or the usual one of the program.
+  const bool has_port = text.find(':', text.starts_with('[') ? text.find(']') : 0) != std::string_view::npos;
+  if (!url || has_port) return url;
+  why = "has no port";
+  return std::nullopt;
+}
+
+std::string node_name_problem(std::string_view name) {
+  const auto problem = [name](const std::string& what) { return fmt::format("{} {}", in_quotes(name), what); };
+  if (name.empty()) return "a name is empty";
+  if (name.size() > kNameBytesMax) return problem(fmt::format("is longer than {} bytes", kNameBytesMax));
+  if (name == "." || name == "..") return problem("is not a valid folder name");
+  if (name.find_first_of("/\\") != std::string_view::npos) return problem("contains a slash");
+  if (std::any_of(name.begin(), name.end(), is_ascii_control)) return problem("contains a control character");
+  if (!json::is_valid_utf8(name)) return problem("is not valid UTF-8");
+  return {};
+}
+
+}  // namespace libraft::readable

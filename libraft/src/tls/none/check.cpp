@@ -1,0 +1,12 @@
+// Takes the place of the folder openssl if libraft is built without OpenSSL.
+#include <libraft/tls.hpp>
+
+namespace libraft {
+
+std::string check_tls_files(const TlsFiles&, const std::string&) {
+  return "this libraft was built without TLS. Build it with OpenSSL and LIBRAFT_TLS=ON";
+}
+
+void allow_intermediates(ssl_ctx_st*, const TlsFiles&) {}
+
+}  // namespace libraft
