@@ -4,7 +4,8 @@ from harness import wait_until
 
 FOUNDERS = {"n1": "voter", "n2": "voter", "n3": "voter"}
 # Changes that make a valid request to add a member invalid.
-WRONG_MEMBERS = [{"raftUrl": "nonsense"}, {"role": "king"}]
+WRONG_MEMBERS = [{"raftUrl": "nonsense"}, {"role": "king"}, {"replaces": 3}, {"replaces": "N1"}, {"id": "N1"},
+                 {"id": "n9\nn1 leads"}]
 
 
 def roles(reply):

@@ -166,3 +166,32 @@ TEST_CASE("the pages refuse changes unless the program allows them") {
   CHECK(local.respond("GET", "/raft/members").status == 200);
   CHECK(local.respond("DELETE", "/raft/members", "id=x", "", true).status == 400);  // allowed, but x is no number
 }
+
+TEST_CASE("the pages refuse a change that they could misread") {
+  Nodes cluster;
+  AdminOptions options{std::make_shared<readable::NodeNames>(), AdminChanges::everyone, 20s};
+  for (std::uint64_t id = 1; id <= 3; ++id) options.names->add({id}, "n" + std::to_string(id));
+  RaftNode& node = cluster.node(cluster.leader);
+  const AdminPages pages(node, options);
+  for (const char* fields : {R"("id":4)", R"("id":"N3")", R"("id":"n4\nn1 leads")", R"("id":"n4 ")", R"("id":"a/b")",
+                             R"("id":"n4","replaces":3)", R"("id":"n4","replaces":"N3")",
+                             R"("id":"n4","Replaces":"n3")", R"("id":"n4","role":true)"}) {
+    CAPTURE(fields);
+    CHECK(pages.respond("POST", "/raft/members", "", std::string(R"({"raftUrl":"h:1",)") + fields + "}").status == 400);
+  }
+  for (const char* body : {R"({"to":3})", R"({"To":"n3"})", R"({"to":"N3"})", "[]", "3"}) {
+    CAPTURE(body);
+    CHECK(pages.respond("POST", "/raft/transfer", "", body).status == 400);
+  }
+  CHECK(pages.respond("DELETE", "/raft/members", "id=").status == 400);
+  CHECK_THAT(pages.respond("DELETE", "/raft/members", "id=N3").body, contains_text(R"(is no member, but \"n3\" is)"));
+  const HttpReply stranger = pages.respond("DELETE", "/raft/members", "id=n9");
+  CHECK(stranger.status == 200);
+  CHECK_THAT(stranger.body,
+             contains_text(R"("changed":false,"message":"\"n9\" is no member, so nothing has changed.")"));
+  CHECK(node.status().configuration.voters.size() == 3);
+
+  const char* const added = R"({"id":"4","raftUrl":"host-4:7000","role":"Learner","replaces":null,"note":1})";
+  CHECK(pages.respond("POST", "/raft/members", "", added).status == 200);
+  CHECK(node.status().configuration.learners == std::vector<Peer>{{{4}, "host-4:7000"}});
+}

@@ -2,6 +2,7 @@
 
 #include <libraft/admin/admin_pages.hpp>
 
+#include <algorithm>
 #include <charconv>
 
 namespace libraft::admin {
@@ -19,18 +20,18 @@ std::string Labels::in_words(NodeId id) const {
   return names_ != nullptr ? names_->display_name(id) : "node " + std::to_string(id.value);
 }
 
-std::optional<NodeId> Labels::id(std::string_view text) const {
-  if (names_ == nullptr) {
-    NodeId id;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id.value);
-    const bool is_number = error == std::errc() && end == text.data() + text.size() && id != NodeId{};
-    return is_number ? std::optional(id) : std::nullopt;
-  }
+std::optional<NodeId> Labels::id(std::string_view text, std::span<const NodeId> members) const {
+  NodeId number;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number.value);
+  const bool is_number = error == std::errc() && end == text.data() + text.size() && number != NodeId{};
+  if (names_ == nullptr) return is_number ? std::optional(number) : std::nullopt;
   // People use the display names, which may differ from the names in messages.
   for (const auto& [id, card] : names_->cards()) {
     if (card.name == text || names_->display_name(id) == text) return id;
   }
-  return readable::node_id_of(text);
+  const auto is_hashed = [this](NodeId member) { return readable::node_id_of(names_->name(member)) == member; };
+  const bool are_numbered = !members.empty() && std::none_of(members.begin(), members.end(), is_hashed);
+  return is_number && are_numbered ? number : readable::node_id_of(text);
 }
 
 std::string Labels::client_url(std::optional<NodeId> id) const {

@@ -5,6 +5,7 @@
 #include <libraft/types.hpp>
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -22,8 +23,9 @@ class Labels {
   [[nodiscard]] std::string protocol_name(NodeId id) const;
   /// The text for a sentence: "n1" or "node 1".
   [[nodiscard]] std::string in_words(NodeId id) const;
-  /// Also accepts names that the node does not know yet. Returns nullopt if the text can be no node.
-  [[nodiscard]] std::optional<NodeId> id(std::string_view text) const;
+  /// Also accepts names that the node does not know yet, and hashes them. But if the id of no member is the hash of its
+  /// name, digits are a number. Returns nullopt if the text can be no node.
+  [[nodiscard]] std::optional<NodeId> id(std::string_view text, std::span<const NodeId> members) const;
   [[nodiscard]] std::string client_url(std::optional<NodeId> id) const;
 
  private:

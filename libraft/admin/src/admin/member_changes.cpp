@@ -1,10 +1,10 @@
 #include "admin/member_changes.hpp"
 
+#include "admin/change_request.hpp"
 #include "admin/node_json.hpp"
 
 #include <libraft/error.hpp>
-#include <libraft/http/json.hpp>
-#include <libraft/http/url.hpp>
+#include <libraft/http/typed_input.hpp>
 
 #include <fmt/format.h>
 
@@ -18,18 +18,10 @@
 namespace libraft::admin {
 namespace {
 
-namespace json = readable::json;
 using readable::error_reply;
 using readable::HttpReply;
 using readable::HttpRequest;
 using readable::json_reply;
-
-/// Returns a member of the body, or an empty text if it is missing or not a string.
-std::string text_in(const json::Value& body, std::string_view name) {
-  const json::Value* const member = body.find(name);
-  const std::string* const text = member == nullptr ? nullptr : member->string();
-  return text == nullptr ? std::string() : *text;
-}
 
 void remove_member(Membership& members, NodeId id) {
   const auto is_it = [id](const Peer& peer) { return peer.id == id; };
@@ -58,29 +50,33 @@ std::string why_refused(const Status& leader, NodeId id) {
 }  // namespace
 
 HttpReply MemberChanges::add(const HttpRequest& request) const {
+  ChangeRequest asked(labels_, node_.status().configuration);
+  asked.read_body(request.body, {"id", "raftUrl", "role", "replaces"});
+  const std::string name = asked.text("id", "bad_id");
+  if (name.empty()) asked.refuse("bad_id", "The id is missing or not a string.");
+  const std::string role = readable::in_lower_case(readable::unwrapped(asked.text("role", "bad_role")));
+  if (!role.empty() && role != "voter" && role != "learner")
+    asked.refuse("bad_role", "The role must be voter or learner.");
   std::string problem;
-  const auto body = json::parse(request.body, problem);
-  if (!body) return error_reply(400, "bad_json", "The body is " + problem + ".");
-  const std::string name = text_in(*body, "id");
-  const std::string role = text_in(*body, "role");
-  const std::string replaced = text_in(*body, "replaces");
-  if (name.empty()) return error_reply(400, "bad_id", "The id is missing or not a string.");
-  if (!role.empty() && role != "voter" && role != "learner") {
-    return error_reply(400, "bad_role", "The role must be voter or learner.");
+  const auto url = readable::parse_typed_url(asked.text("raftUrl", "bad_url"), "http", problem);
+  if (!url) asked.refuse("bad_url", fmt::format("The raftUrl {}. Use http://host:port.", problem));
+  const ChangeRequest::Node added = asked.node(name);
+  const NodeId replaced_id = asked.node(asked.text("replaces", "bad_id")).id;
+  problem = readable::node_name_problem(name);
+  if (problem.empty() && readable::unwrapped(name) != name) {
+    problem = readable::in_quotes(name) + " has white space or quotes around it";
   }
-  const auto url = readable::parse_node_url(text_in(*body, "raftUrl"), problem);
-  if (!url) return error_reply(400, "bad_url", fmt::format("The raftUrl {}. Use http://host:port.", problem));
-  const auto id = labels_.id(name);
-  const auto replaced_id = replaced.empty() ? std::optional(NodeId{}) : labels_.id(replaced);
-  if (!id || !replaced_id) return error_reply(400, "bad_id", "The id must be a number in quotes, such as \"4\".");
-  if (options_.names) options_.names->add(*id, name);
-  const Peer peer{*id, options_.address_of(name, url->text())};
+  if (!added.is_member && !problem.empty()) asked.refuse("bad_id", fmt::format("The id {}.", problem));
+  if (asked.refusal()) return *asked.refusal();
+  if (options_.names && name != labels_.text(added.id)) options_.names->add(added.id, name);
+  // The address may contain the name. That must be the one from which the id is made, and not a display name.
+  const Peer peer{added.id, options_.address_of(options_.names ? labels_.protocol_name(added.id) : name, url->text())};
   const Membership before = goal_of(node_.status().configuration);
   HttpReply reply = change([&peer, &role, &replaced_id](Membership& goal) {
     const auto is_it = [&peer](const Peer& member) { return member.id == peer.id; };
     const bool is_learner = std::any_of(goal.learners.begin(), goal.learners.end(), is_it);
     remove_member(goal, peer.id);
-    remove_member(goal, *replaced_id);  // finds nothing if the change is repeated
+    remove_member(goal, replaced_id);  // finds nothing if the change is repeated
     const bool stays_learner = role.empty() && is_learner;
     (role == "learner" || stays_learner ? goal.learners : goal.voters).push_back(peer);
   });
@@ -89,8 +85,8 @@ HttpReply MemberChanges::add(const HttpRequest& request) const {
   // The leader learns the versions of a node only from its replies, so it had to add the node first.
   reply = change([&peer, &before, &replaced_id](Membership& goal) {
     remove_member(goal, peer.id);
-    if (has_member(goal, *replaced_id)) return;
-    const auto is_replaced = [&replaced_id](const Peer& member) { return member.id == *replaced_id; };
+    if (has_member(goal, replaced_id)) return;
+    const auto is_replaced = [&replaced_id](const Peer& member) { return member.id == replaced_id; };
     std::copy_if(before.voters.begin(), before.voters.end(), std::back_inserter(goal.voters), is_replaced);
     std::copy_if(before.learners.begin(), before.learners.end(), std::back_inserter(goal.learners), is_replaced);
   });
@@ -100,25 +96,24 @@ HttpReply MemberChanges::add(const HttpRequest& request) const {
 
 HttpReply MemberChanges::remove(const HttpRequest& request) const {
   const auto name = request.query.find("id");
-  if (name == request.query.end()) return error_reply(400, "bad_id", "The id is missing. Use /raft/members?id=n1.");
-  const auto id = labels_.id(name->second);
-  if (!id) return error_reply(400, "bad_id", "The id must be a number, such as 4.");
-  return change([&](Membership& goal) {
-    // A member that never ran has no name here, so the pages show it by its id.
-    const auto is_shown = [&](const Peer& member) { return labels_.text(member.id) == name->second; };
-    remove_member(goal, *id);
-    std::erase_if(goal.voters, is_shown);
-    std::erase_if(goal.learners, is_shown);
-  });
+  if (name == request.query.end() || name->second.empty()) {
+    return error_reply(400, "bad_id", "The id is missing. Use /raft/members?id=n1.");
+  }
+  ChangeRequest asked(labels_, node_.status().configuration);
+  const ChangeRequest::Node removed = asked.node(name->second);
+  if (asked.refusal()) return *asked.refusal();
+  HttpReply reply = change([&removed](Membership& goal) { remove_member(goal, removed.id); });
+  if (removed.is_member || reply.status / 100 != 2) return reply;
+  const std::string message = readable::in_quotes(name->second) + " is no member, so nothing has changed.";
+  return json_reply(reply.status, members_json(node_.status(), labels_, options_.url_of, message));
 }
 
 HttpReply MemberChanges::transfer(const HttpRequest& request) const {
-  std::string problem;
-  const auto body = json::parse(request.body, problem);
-  if (!body) return error_reply(400, "bad_json", "The body is " + problem + ".");
-  const std::string to = text_in(*body, "to");
-  const auto target = to.empty() ? std::nullopt : labels_.id(to);
-  if (!to.empty() && !target) return error_reply(400, "bad_id", "The id must be a number in quotes, such as \"4\".");
+  ChangeRequest asked(labels_, node_.status().configuration);
+  asked.read_body(request.body, {"to"});
+  const NodeId to = asked.node(asked.text("to", "bad_id")).id;
+  if (asked.refusal()) return *asked.refusal();
+  const auto target = to == NodeId{} ? std::nullopt : std::optional(to);
   const auto error = node_.transfer_leadership(target, options_.timeout);
   return error ? refusal(error) : members(200);
 }

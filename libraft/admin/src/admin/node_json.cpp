@@ -95,7 +95,7 @@ std::string not_leader_json(const Status& status, const Labels& labels, const Ur
   return out.take().value_or("{}");
 }
 
-std::string members_json(const Status& status, const Labels& labels, const UrlOf& url_of) {
+std::string members_json(const Status& status, const Labels& labels, const UrlOf& url_of, std::string_view unchanged) {
   const Configuration& members = status.configuration;
   json::Writer out;
   out.begin_object().member("ok", true).key("members").begin_array();
@@ -114,9 +114,9 @@ std::string members_json(const Status& status, const Labels& labels, const UrlOf
   write(members.learners, "learner");
   out.end_array()
       .member("changing", members.goal.has_value() || !members.outgoing_voters.empty())
-      .member("cluster", fmt::format("{:016x}", status.identity.cluster.value))
-      .end_object();
-  return out.take().value_or("{}");
+      .member("cluster", fmt::format("{:016x}", status.identity.cluster.value));
+  if (!unchanged.empty()) out.member("changed", false).member("message", unchanged);
+  return out.end_object().take().value_or("{}");
 }
 
 std::string status_json(const Status& status, const Metrics& metrics, const Labels& labels, const UrlOf& url_of) {

@@ -17,7 +17,9 @@ using UrlOf = std::function<std::string(const Peer&)>;
 /// The answer to a change that only the leader can make.
 [[nodiscard]] std::string not_leader_json(const Status& status, const Labels& labels, const UrlOf& url_of);
 /// The answer of /raft/members.
-[[nodiscard]] std::string members_json(const Status& status, const Labels& labels, const UrlOf& url_of);
+/// `unchanged` says why a request has changed nothing.
+[[nodiscard]] std::string members_json(const Status& status, const Labels& labels, const UrlOf& url_of,
+                                       std::string_view unchanged = {});
 /// The answer of /raft/status. Only a leader tells how far the others are, and whether they answer.
 [[nodiscard]] std::string status_json(const Status& status, const Metrics& metrics, const Labels& labels,
                                       const UrlOf& url_of);

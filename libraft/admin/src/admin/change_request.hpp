@@ -1,0 +1,45 @@
+// ChangeRequest: reads a request that changes the members or the leader, and refuses one that could be misread.
+#pragma once
+
+#include "admin/labels.hpp"
+
+#include <libraft/configuration.hpp>
+#include <libraft/http/http_server.hpp>
+#include <libraft/http/json.hpp>
+
+#include <initializer_list>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace libraft::admin {
+
+/// The first mistake is kept as refusal(), and later results are then meaningless.
+class ChangeRequest {
+ public:
+  /// A node that the request names.
+  struct Node {
+    NodeId id;  ///< zero if the request names none
+    bool is_member = false;
+  };
+
+  ChangeRequest(const Labels& labels, const Configuration& members);
+
+  /// Reads a JSON object that may have these fields. Ignores others, unless only their letter case differs.
+  void read_body(std::string_view body, std::initializer_list<std::string_view> fields);
+  /// Returns a field. Empty if it is missing or null. `word` names the error.
+  [[nodiscard]] std::string text(std::string_view field, std::string_view word);
+  [[nodiscard]] Node node(const std::string& name);
+
+  void refuse(std::string_view word, const std::string& sentence);
+  [[nodiscard]] const std::optional<readable::HttpReply>& refusal() const { return refusal_; }
+
+ private:
+  const Labels& labels_;
+  std::vector<NodeId> members_;  // also those that are joining or leaving
+  readable::json::Value body_;
+  std::optional<readable::HttpReply> refusal_;
+};
+
+}  // namespace libraft::admin
