@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Makes a certificate authority and a certificate for each node, for tests and first steps with TLS.
 #
-# Usage: scripts/make-certificates.sh FOLDER NAME...
+# Usage: scripts/make-certificates.sh FOLDER NAME[=HOST,...]...
 #   FOLDER  receives ca.pem and ca.key, and NAME.pem and NAME.key for each node; created if it is missing
 #   NAME    the DNS name that identifies the node; for tcp_transport, this is its id unless certificate_name says otherwise
+#   HOST    a host name or an IP address at which HTTPS clients reach the node
 #
 # If FOLDER contains an authority, it signs the new certificates. So you can add and renew nodes later. Everything is valid
 # for ten years. Keep ca.key away from the nodes: anyone who has it can join your cluster.
@@ -43,9 +44,15 @@ if [ ! -e "$folder/ca.key" ]; then
   note "$folder/ca.pem: the authority, for all nodes"
 fi
 
-for name in "$@"; do
+for argument in "$@"; do
+  name=${argument%%=*} names=DNS:${argument%%=*}
+  IFS=', ' read -ra hosts <<<"${argument:${#name}+1}"
+  for host in "${hosts[@]}"; do
+    [[ $host =~ ^[A-Za-z0-9._:-]+$ ]] || die "'$host' is neither a host name nor an IP address"
+    if [[ $host =~ ^[0-9.]+$ || $host == *:* ]]; then names+=,IP:$host; else names+=,DNS:$host; fi
+  done
   [[ $name =~ ^[A-Za-z0-9_-][A-Za-z0-9._-]*$ ]] || die "'$name' is not a DNS name"
-  printf '%s\n' "subjectAltName=DNS:$name" "extendedKeyUsage=serverAuth,clientAuth" "basicConstraints=CA:FALSE" \
+  printf '%s\n' "subjectAltName=$names" "extendedKeyUsage=serverAuth,clientAuth" "basicConstraints=CA:FALSE" \
     >"$work/extensions"
   # Both files are complete before they replace others that a node may use.
   new_key "$work/key"

@@ -31,9 +31,13 @@ constexpr std::array kVariables{
     Variable{"RAFT_SNAPSHOT_THRESHOLD", "50", "take a snapshot after this many log entries"},
     Variable{"KV_STORAGE", "json", "json (files that people can read) or wal (fast)"},
     Variable{"KV_TRANSPORT", "http", "http (messages that people can read) or tcp (fast, on the Raft port + 1000)"},
-    Variable{"KV_TLS_CERT", "none", "with tcp: PEM file with the certificate of this node"},
-    Variable{"KV_TLS_KEY", "none", "with tcp: PEM file with the private key of this node"},
-    Variable{"KV_TLS_CA", "none", "with tcp: PEM file with the authorities that sign the certificates"},
+    Variable{"KV_TLS_CERT", "none", "PEM file with the certificate of this node"},
+    Variable{"KV_TLS_KEY", "none", "PEM file with the private key of this node"},
+    Variable{"KV_TLS_CA", "none",
+             "PEM file with the authorities that sign the certificates of nodes and administrators"},
+    Variable{"KV_HTTPS", "none", "HTTP ports that use TLS and demand a certificate: none, admin, client or all"},
+    Variable{"KV_TLS_CLIENT_CA", "KV_TLS_CA",
+             "PEM file with the authorities for the client port; none admits every client"},
     Variable{"KV_ALLOW_INSECURE", "0", "1 allows tcp to other machines without TLS"},
     Variable{"KV_BIND", "127.0.0.1", "IP address that both ports listen on"},
     Variable{"KV_CLUSTER", "the members' names", "name of the cluster; nodes of different clusters refuse each other"},
@@ -61,10 +65,16 @@ std::span<const Variable> variables() {
 }
 
 std::string with_variable_names(std::string_view sentence) {
-  constexpr std::string_view kOption = "NodeOptions::cluster_exists";
+  constexpr std::array<std::array<std::string_view, 2>, 4> kNames{
+      {{"NodeOptions::cluster_exists", "KV_CLUSTER_STATE=existing"},
+       {"`tls.certificate`", "KV_TLS_CERT"},
+       {"`tls.key`", "KV_TLS_KEY"},
+       {"`tls.ca`", "KV_TLS_CA"}}};
   std::string text(sentence);
-  const std::size_t at = text.find(kOption);
-  return at == std::string::npos ? text : text.replace(at, kOption.size(), "KV_CLUSTER_STATE=existing");
+  for (const auto& [option, variable] : kNames) {
+    if (const std::size_t at = text.find(option); at != std::string::npos) text.replace(at, option.size(), variable);
+  }
+  return text;
 }
 
 std::string default_name(std::uint16_t raft_port) {
@@ -102,7 +112,7 @@ Member Config::member_at(const std::string& address) const {
   const std::string place = address.substr(at == std::string::npos ? 0 : at + 1);
   if (!is_tcp) return {name, place};
   std::string why;
-  auto url = libraft::readable::parse_node_url("http://" + place, why);
+  auto url = libraft::readable::parse_node_url(raft_scheme() + "://" + place, why);
   if (!url) return {name, ""};
   url->port = static_cast<std::uint16_t>(url->port - kTcpPortOffset);
   return {name, url->text()};

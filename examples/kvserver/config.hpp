@@ -38,7 +38,7 @@ struct Member {
   friend bool operator==(const Member&, const Member&) = default;
 };
 
-/// Returns a sentence of the library, with KV_CLUSTER_STATE in place of the option that it sets.
+/// Returns a sentence of the library, with the variables in place of the options that they set.
 [[nodiscard]] std::string with_variable_names(std::string_view sentence);
 
 /// The protocol name of a node that has neither PEER_IDS nor KV_JOIN.
@@ -73,6 +73,9 @@ struct Config {
   libraft::LogLevel log_level = libraft::LogLevel::info;
   std::vector<libraft::readable::NodeUrl> allowed_origins;  ///< KV_ALLOWED_ORIGINS
   bool hold_version = false;                                ///< KV_HOLD_VERSION is 1
+  std::optional<libraft::TlsFiles> admin_tls;               ///< KV_HTTPS covers the Raft port
+  std::optional<libraft::TlsFiles> client_tls;  ///< KV_HTTPS covers the client port; without `ca`, for everyone
+  bool is_folder_literal = false;  ///< the folder has the quotes or white space of its settings in its name
 
   /// RAFT_DATA_DIR/<NODE_ID>.
   [[nodiscard]] std::filesystem::path folder() const { return data_dir / node_id; }
@@ -81,6 +84,7 @@ struct Config {
   [[nodiscard]] std::string other_name() const;
   /// The port for the messages of other nodes. With tcp, the Raft port only serves the pages for administrators.
   [[nodiscard]] int peer_port() const { return is_tcp ? raft_port + kTcpPortOffset : raft_port; }
+  [[nodiscard]] std::string raft_scheme() const { return admin_tls ? "https" : "http"; }
   /// Returns whether other machines may reach the ports, because KV_BIND is not 127.0.0.1.
   [[nodiscard]] bool is_bound_elsewhere() const;
   /// Returns whether clients are sent to localhost although the node listens on another address.
@@ -106,7 +110,7 @@ using Environment = std::function<std::optional<std::string>(const char* name)>;
 /// Reads the environment of this process.
 [[nodiscard]] std::optional<std::string> process_environment(const char* name);
 
-/// Reads and checks the settings. Does not touch files or ports.
+/// Reads and checks the settings. Changes no file and opens no port.
 [[nodiscard]] std::variant<Config, ConfigError> load_config(const Environment& environment);
 
 }  // namespace kvserver

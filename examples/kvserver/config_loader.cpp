@@ -1,81 +1,50 @@
 // Reads and checks the environment variables.
 #include "config.hpp"
+#include "settings.hpp"
 
 #include <libraft/http/http_server.hpp>
-#include <libraft/http/json.hpp>
+#include <libraft/http/typed_input.hpp>
 #include <libraft/http/url.hpp>
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdlib>
 #include <set>
+#include <sstream>
 
 namespace kvserver {
 namespace {
 
+using libraft::readable::in_quotes;
 using libraft::readable::is_ip_address;
 using libraft::readable::is_wildcard_address;
+using libraft::readable::node_name_problem;
 using libraft::readable::NodeUrl;
-using libraft::readable::parse_node_url;
+using libraft::readable::parse_typed_url;
+using libraft::readable::split_list;
 
-constexpr std::size_t kNameBytesMax = 128;
 constexpr std::size_t kPeersMax = 64;
 
-// The value of a variable as an error message shows it.
-std::string in_quotes(std::string_view text) {
-  constexpr std::size_t kShown = 80;
-  std::string shown = "\"";
-  for (const char c : text.substr(0, kShown)) {
-    const bool is_control = static_cast<unsigned char>(c) < 0x20 || c == 0x7f;
-    shown +=
-        is_control ? fmt::format("\\x{:02x}", static_cast<unsigned>(static_cast<unsigned char>(c))) : std::string(1, c);
+// Splits a list as releases before 0.4.0 did: quotes belong to the names.
+std::vector<std::string> split_literally(const std::string& list) {
+  std::vector<std::string> names;
+  std::istringstream parts(list);
+  for (std::string part; std::getline(parts >> std::ws, part, ',');) {
+    names.push_back(part.substr(0, part.find_last_not_of(" \t") + 1));
   }
-  return shown + (text.size() > kShown ? "...\"" : "\"");
-}
-
-// Returns why `name` cannot be the name of a node and of its folder, or an empty text if it can.
-std::string name_problem(std::string_view name) {
-  const auto problem = [&](const std::string& what) { return fmt::format("{} {}", in_quotes(name), what); };
-  if (name.empty()) return "a name is empty";
-  if (name.size() > kNameBytesMax) return problem(fmt::format("is longer than {} bytes", kNameBytesMax));
-  if (name == "." || name == "..") return problem("is not a valid folder name");
-  if (name.find_first_of("/\\") != std::string_view::npos) return problem("contains a slash");
-  const auto is_control = [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; };
-  if (std::any_of(name.begin(), name.end(), is_control)) return problem("contains a control character");
-  if (!libraft::readable::json::is_valid_utf8(name)) return problem("is not valid UTF-8");
-  return {};
-}
-
-// Removes spaces and tabs at both ends.
-std::string_view trimmed(std::string_view text) {
-  const std::size_t begin = text.find_first_not_of(" \t");
-  if (begin == std::string_view::npos) return {};
-  return text.substr(begin, text.find_last_not_of(" \t") + 1 - begin);
-}
-
-// Splits a list at its commas. An empty text gives an empty list.
-std::vector<std::string> split_list(std::string_view list) {
-  std::vector<std::string> parts;
-  if (trimmed(list).empty()) return parts;
-  for (;;) {
-    const std::size_t comma = list.find(',');
-    parts.emplace_back(trimmed(list.substr(0, comma)));
-    if (comma == std::string_view::npos) return parts;
-    list.remove_prefix(comma + 1);
-  }
+  return names;
 }
 
 // Reads the variables in order and stops at the first mistake.
-class Loader {
+class Loader : private Settings {
  public:
-  explicit Loader(const Environment& environment) : environment_(environment) {}
+  explicit Loader(const Environment& environment) : Settings(environment) {}
 
   std::variant<Config, ConfigError> load() {
-    const bool is_right = load_ports() && load_name() && load_addresses() && load_adapters() && load_members() &&
-                          load_origins() && load_rest();
-    if (!is_right) return ConfigError{std::move(sentence_)};
+    const bool is_right = load_ports() && load_folder() && load_bind() && load_adapters() && load_advertise() &&
+                          load_members() && load_origins() && load_rest();
+    if (!is_right) return ConfigError{sentence()};
     return std::move(config_);
   }
 
@@ -86,8 +55,9 @@ class Loader {
   };
 
   bool load_ports();
-  bool load_name();
-  bool load_addresses();
+  bool load_folder();
+  bool load_bind();
+  bool load_advertise();
   bool load_members();
   bool load_join(std::size_t peers);
   bool load_adapters();
@@ -105,54 +75,28 @@ class Loader {
 
   [[nodiscard]] bool is_own_url(const NodeUrl& url) const;
 
-  // An empty variable counts as not set.
-  [[nodiscard]] std::optional<std::string> text(const char* name) const {
-    auto value = environment_(name);
-    return value && !value->empty() ? value : std::nullopt;
-  }
-  // Reads a variable with a fixed set of values. Sets `chosen` to the position of its value.
-  bool choice(const char* name, const std::vector<std::string_view>& values, std::size_t& chosen);
-  template <class Number>
-  bool number(const char* name, Number least, Number most, std::string_view what, Number& value);
   bool milliseconds(const char* name, std::chrono::milliseconds& value);
-  bool fail(std::string sentence) {
-    sentence_ = std::move(sentence);
-    return false;
-  }
 
-  const Environment& environment_;
   Config config_;
   NodeUrl advertised_;
   bool is_self_seen_ = false;
   bool has_peer_ids_ = false;
-  std::string sentence_;
+  bool has_literal_name_ = false;
 };
 
-template <class Number>
-bool Loader::number(const char* name, Number least, Number most, std::string_view what, Number& value) {
-  const auto given = text(name);
-  if (!given) return true;
-  Number read{};
-  const char* const end = given->data() + given->size();
-  const auto [stop, error] = std::from_chars(given->data(), end, read);
-  if (error != std::errc{} || stop != end || read < least || read > most) {
-    return fail(fmt::format("{}: {} is not a valid {}. Use a whole number from {} to {}.", name, in_quotes(*given),
-                            what, least, most));
-  }
-  value = read;
-  return true;
-}
-
 bool Loader::milliseconds(const char* name, std::chrono::milliseconds& value) {
-  std::int64_t count = value.count();
-  if (!number<std::int64_t>(name, 1, 3'600'000, "number of milliseconds", count)) return false;
+  auto count = static_cast<std::uint64_t>(value.count());
+  if (!number(name, 3'600'000, "number of milliseconds", count)) return false;
   value = std::chrono::milliseconds(count);
   return true;
 }
 
 bool Loader::load_ports() {
   const auto port = [this](const char* name, std::uint16_t& value) {
-    return number<std::uint16_t>(name, 1, 65535, "port", value);
+    std::uint64_t read = value;
+    const bool is_valid = number(name, 65535, "port", read);
+    value = static_cast<std::uint16_t>(read);
+    return is_valid;
   };
   if (!text("KVSTORE_PORT") && text("PORT")) config_.client_port_variable = "PORT";
   if (!port(config_.client_port_variable.c_str(), config_.client_port)) return false;
@@ -171,18 +115,41 @@ bool Loader::load_ports() {
   return true;
 }
 
-bool Loader::load_name() {
-  const auto given = environment_("NODE_ID");
-  config_.node_id = given ? *given : fmt::format("node-{}", config_.client_port);
-  const std::string problem = name_problem(config_.node_id);
-  return problem.empty() || fail(fmt::format("NODE_ID: {}. Choose another name.", problem));
+bool Loader::load_folder() {
+  const auto name = literal("NODE_ID");
+  config_.node_id = name ? text("NODE_ID").value_or("") : fmt::format("node-{}", config_.client_port);
+  const std::string problem = node_name_problem(config_.node_id);
+  if (!problem.empty()) return fail(fmt::format("NODE_ID: {}. Choose another name.", problem));
+  if (const auto dir = path("RAFT_DATA_DIR")) config_.data_dir = *dir;
+
+  // Releases before 0.4.0 took quotes, white space and "~" literally. Their data must not be left behind.
+  const std::string dir = literal("RAFT_DATA_DIR").value_or("");
+  const std::filesystem::path old_dir = dir.empty() ? config_.data_dir : std::filesystem::path(dir);
+  const std::filesystem::path old_folder = old_dir / name.value_or(config_.node_id);
+  std::error_code ignored;
+  if (old_folder == config_.folder() || !std::filesystem::exists(old_folder, ignored)) return true;
+  if (std::filesystem::exists(config_.folder(), ignored)) {
+    return fail(
+        fmt::format("RAFT_DATA_DIR and NODE_ID may mean the folder {} or {}, and both exist. Move away the one "
+                    "that does not have the data of this node.",
+                    in_quotes(config_.folder().string()), in_quotes(old_folder.string())));
+  }
+  has_literal_name_ = name && *name != config_.node_id;
+  config_.data_dir = old_dir;
+  config_.node_id = name.value_or(config_.node_id);
+  config_.is_folder_literal = true;
+  return true;
 }
 
-bool Loader::load_addresses() {
-  if (const auto bind = text("KV_BIND")) config_.bind = *bind == "localhost" ? "127.0.0.1" : *bind;
-  if (!is_ip_address(config_.bind)) {
-    return fail(fmt::format("KV_BIND: {} is not an IP address.", in_quotes(config_.bind)));
-  }
+bool Loader::load_bind() {
+  std::string bind = text("KV_BIND").value_or(config_.bind);
+  if (bind.starts_with('[') && bind.ends_with(']')) bind = bind.substr(1, bind.size() - 2);
+  config_.bind = libraft::readable::in_lower_case(bind) == "localhost" ? "127.0.0.1" : bind;
+  return is_ip_address(config_.bind) || fail(fmt::format("KV_BIND: {} is not an IP address.", in_quotes(bind)));
+}
+
+bool Loader::load_advertise() {
+  const std::string scheme = config_.client_tls ? "https" : "http";
   const auto given = text("KV_ADVERTISE");
   if (!given) {
     if (is_wildcard_address(config_.bind)) {
@@ -191,16 +158,17 @@ bool Loader::load_addresses() {
                       "clients reach this node.",
                       config_.bind));
     }
-    advertised_ = {"http", "localhost", config_.client_port};
+    advertised_ = {scheme, "localhost", config_.client_port};
     config_.advertise = advertised_.text();
     return true;
   }
   std::string why;
-  const auto url = parse_node_url(*given, why);
+  const auto url = parse_typed_url(*given, scheme, why);
   if (!url) return fail(fmt::format("KV_ADVERTISE: {} {}. Use http://host:port.", in_quotes(*given), why));
   advertised_ = *url;
   config_.is_advertise_given = true;
   config_.advertise = given->back() == '/' ? given->substr(0, given->size() - 1) : *given;
+  if (given->find("://") == std::string::npos) config_.advertise = url->text();
   return true;
 }
 
@@ -208,10 +176,11 @@ bool Loader::load_join(std::size_t peers) {
   const auto given = text("KV_JOIN");
   if (!given) return true;
   std::string why;
-  const auto url = parse_node_url(*given, why);
+  auto url = parse_typed_url(*given, config_.raft_scheme(), why);
   if (!url) return fail(fmt::format("KV_JOIN: {} {}. Use http://host:port.", in_quotes(*given), why));
   if (peers > 0)
     return fail("KV_JOIN and PEERS are both set. Use KV_JOIN to add a node to a running cluster, and otherwise PEERS.");
+  if (config_.admin_tls) url->scheme = "https";
   config_.join = url->text();
   return true;
 }
@@ -229,7 +198,7 @@ bool Loader::load_members() {
                                                                  : config_.bind;
   const bool has_own_name = has_peer_ids_ || !config_.join.empty();
   config_.self.name = has_own_name ? config_.node_id : default_name(config_.raft_port);
-  config_.self.raft_url = NodeUrl{"http", own_host, config_.raft_port}.text();
+  config_.self.raft_url = NodeUrl{config_.raft_scheme(), own_host, config_.raft_port}.text();
   for (const PeerEntry& entry : entries) {
     if (!(has_peer_ids_ ? add_named_peer(variable, entry) : add_unnamed_peer(variable, entry))) return false;
   }
@@ -253,12 +222,13 @@ bool Loader::load_peer_list(const char*& variable, std::vector<NodeUrl>& urls) {
 bool Loader::parse_peers(const char* variable, const std::string& list, std::vector<NodeUrl>& urls) {
   for (const std::string& part : split_list(list)) {
     std::string why;
-    const auto url = parse_node_url(part, why);
+    auto url = parse_typed_url(part, config_.raft_scheme(), why);
     if (!url) return fail(fmt::format("{}: {} {}. Use http://host:port.", variable, in_quotes(part), why));
-    if (url->scheme != "http") {
+    if (url->scheme != "http" && !config_.admin_tls) {
       return fail(
-          fmt::format("{}: {} uses https, but the nodes only speak http to each other.", variable, in_quotes(part)));
+          fmt::format("{}: {} uses https, but the Raft port speaks http. See KV_HTTPS.", variable, in_quotes(part)));
     }
+    url->scheme = config_.raft_scheme();
     if (std::find(urls.begin(), urls.end(), *url) != urls.end()) {
       return fail(fmt::format("{}: {} is listed twice.", variable, in_quotes(part)));
     }
@@ -271,17 +241,23 @@ bool Loader::parse_peers(const char* variable, const std::string& list, std::vec
 
 bool Loader::load_peer_ids(const char* variable, std::vector<PeerEntry>& entries) {
   const auto given = text("PEER_IDS");
-  if (!given) return true;
+  // After a restore, the nodes get KV_JOIN in place of PEERS.
+  if (!given || (entries.empty() && !config_.join.empty())) return true;
   has_peer_ids_ = true;
-  std::vector<std::string> ids = split_list(*given);
+  std::vector<std::string> ids =
+      has_literal_name_ ? split_literally(*literal("PEER_IDS")) : split_list(*given, ",\r\n");
+  if (ids.size() < entries.size()) ids = split_list(*given);  // a name may contain a space, so this comes second
   if (ids.size() != entries.size()) {
     return fail(fmt::format("PEER_IDS: number of names: {}, number of URLs in {}: {}. Give one name for each URL.",
                             ids.size(), variable, entries.size()));
   }
   std::set<std::string> seen;
   for (std::size_t i = 0; i < ids.size(); ++i) {
-    const std::string problem = name_problem(ids[i]);
+    const std::string problem = node_name_problem(ids[i]);
     if (!problem.empty()) return fail(fmt::format("PEER_IDS: {}.", problem));
+    if (!has_literal_name_ && (ids[i].starts_with("[\"") || ids[i].starts_with('"') || ids[i].ends_with('"'))) {
+      return fail(fmt::format("PEER_IDS: {} has a stray quote. Write the list as n1,n2,n3.", in_quotes(ids[i])));
+    }
     if (!seen.insert(ids[i]).second) {
       return fail(fmt::format("PEER_IDS: {} is listed twice. Each node needs its own name.", in_quotes(ids[i])));
     }
@@ -350,29 +326,16 @@ void Loader::load_cluster() {
   for (const std::string& name : names) config_.cluster += name + "\n";
 }
 
-bool Loader::choice(const char* name, const std::vector<std::string_view>& values, std::size_t& chosen) {
-  const auto given = text(name);
-  if (!given) return true;
-  const auto at = std::find(values.begin(), values.end(), *given);
-  if (at == values.end()) {
-    return fail(fmt::format("{}: {} is unknown. Use one of: {}.", name, in_quotes(*given), fmt::join(values, ", ")));
-  }
-  chosen = static_cast<std::size_t>(at - values.begin());
-  return true;
-}
-
 // The storage and the transport.
 bool Loader::load_adapters() {
   std::size_t storage = 0;
   std::size_t transport = 0;
-  std::size_t insecure = 0;
   if (!choice("KV_STORAGE", {"json", "wal"}, storage) || !choice("KV_TRANSPORT", {"http", "tcp"}, transport) ||
-      !choice("KV_ALLOW_INSECURE", {"0", "1"}, insecure)) {
+      !flag("KV_ALLOW_INSECURE", config_.allow_insecure)) {
     return false;
   }
   config_.is_wal = storage == 1;
   config_.is_tcp = transport == 1;
-  config_.allow_insecure = insecure == 1;
   if (!load_tls()) return false;
   if (!config_.is_tcp) return true;
   const bool is_local = config_.bind.starts_with("127.") || config_.bind == "::1";
@@ -394,15 +357,31 @@ bool Loader::check_tcp_port(const char* variable, std::uint16_t raft_port) {
 }
 
 bool Loader::load_tls() {
-  const auto certificate = text("KV_TLS_CERT");
-  const auto key = text("KV_TLS_KEY");
-  const auto ca = text("KV_TLS_CA");
-  if (!certificate && !key && !ca) return true;
+  enum : std::size_t { kAdmin = 1, kClient = 2 };
+  std::size_t https = 0;
+  if (!choice("KV_HTTPS", {"none", "admin", "client", "all"}, https)) return false;
+  const auto certificate = path("KV_TLS_CERT");
+  const auto key = path("KV_TLS_KEY");
+  const auto ca = path("KV_TLS_CA");
+  const auto client_ca = path("KV_TLS_CLIENT_CA");
+  if (client_ca && (https & kClient) == 0) {
+    return fail("KV_TLS_CLIENT_CA: the client port does not use TLS. Set KV_HTTPS=all or KV_HTTPS=client.");
+  }
+  if (!certificate && !key && !ca) {
+    return https == 0 || fail("KV_HTTPS: needs KV_TLS_CERT, KV_TLS_KEY and KV_TLS_CA. Set all three.");
+  }
   if (!certificate || !key || !ca) {
     return fail("KV_TLS_CERT, KV_TLS_KEY and KV_TLS_CA: only some of them are set. Set all three.");
   }
-  if (!config_.is_tcp) return fail("KV_TLS_CERT: the nodes do not use TLS over http. Set KV_TRANSPORT=tcp.");
-  config_.tls = libraft::TlsFiles{*certificate, *key, *ca};
+  if (!config_.is_tcp && https != kClient) {
+    return fail("KV_TLS_CERT: the nodes do not use TLS over http. Set KV_TRANSPORT=tcp.");
+  }
+  const libraft::TlsFiles files{*certificate, *key, *ca};
+  if (config_.is_tcp) config_.tls = files;
+  if ((https & kAdmin) != 0) config_.admin_tls = files;
+  if ((https & kClient) == 0) return true;
+  const bool is_open = client_ca && libraft::readable::in_lower_case(*client_ca) == "none";
+  config_.client_tls = {*certificate, *key, is_open ? "" : client_ca.value_or(*ca)};
   return true;
 }
 
@@ -415,22 +394,16 @@ bool Loader::load_origins() {
 }
 
 bool Loader::load_rest() {
-  if (const auto dir = text("RAFT_DATA_DIR")) config_.data_dir = *dir;
-  if (!number<std::uint64_t>("RAFT_SNAPSHOT_THRESHOLD", 1, 1'000'000'000, "number of entries",
-                             config_.snapshot_threshold)) {
-    return false;
-  }
+  if (!number("RAFT_SNAPSHOT_THRESHOLD", 1'000'000'000, "number of entries", config_.snapshot_threshold)) return false;
   auto log_level = static_cast<std::size_t>(config_.log_level);
-  std::size_t hold = 0;
   std::size_t state = 0;
   if (!milliseconds("KV_REQUEST_TIMEOUT_MS", config_.request_timeout) ||
       !choice("KV_LOG_LEVEL", {"debug", "info", "warning", "error"}, log_level) ||
       !milliseconds("KV_ELECTION_TIMEOUT_MS", config_.election_timeout) ||
-      !milliseconds("KV_HEARTBEAT_MS", config_.heartbeat) || !choice("KV_HOLD_VERSION", {"0", "1"}, hold) ||
+      !milliseconds("KV_HEARTBEAT_MS", config_.heartbeat) || !flag("KV_HOLD_VERSION", config_.hold_version) ||
       !choice("KV_CLUSTER_STATE", {"new", "existing"}, state)) {
     return false;
   }
-  config_.hold_version = hold == 1;
   config_.cluster_exists = state == 1;
   config_.log_level = static_cast<libraft::LogLevel>(log_level);
   if (config_.election_timeout < 2 * config_.heartbeat) {

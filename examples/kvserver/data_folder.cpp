@@ -9,6 +9,7 @@
 #include <libraft/storage/wal_storage.hpp>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>

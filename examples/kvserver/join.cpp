@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <cstdlib>
+#include <memory>
 #include <optional>
 #include <thread>
 #include <tuple>
@@ -25,6 +26,22 @@ std::string text_in(const json::Value& body, std::string_view name) {
   const json::Value* const member = body.find(name);
   const std::string* const text = member == nullptr ? nullptr : member->string();
   return text == nullptr ? std::string() : *text;
+}
+
+/// With KV_HTTPS, the node shows its own certificate.
+std::unique_ptr<httplib::ClientImpl> client_of([[maybe_unused]] const Config& config, const std::string& url) {
+  std::string ignored;
+  const auto place = libraft::readable::parse_node_url(url, ignored).value_or(libraft::readable::NodeUrl{});
+#ifdef CPPHTTPLIB_OPENSSL_SUPPORT
+  if (place.scheme == "https") {
+    const libraft::TlsFiles files = config.admin_tls.value_or(libraft::TlsFiles{});
+    auto client = std::make_unique<httplib::SSLClient>(place.host, place.port, files.certificate, files.key);
+    client->set_ca_cert_path(files.ca);
+    libraft::allow_intermediates_in(*client, files);
+    return client;
+  }
+#endif
+  return std::make_unique<httplib::ClientImpl>(place.host, place.port);
 }
 
 /// The command for an administrator, because with TLS only requests from the machine of a member are accepted.
@@ -61,13 +78,13 @@ std::string own_name_in(const Config& config, const json::Value& member) {
 }
 
 std::optional<Sighting> look_at(const Config& config, const std::string& url) {
-  httplib::Client client(url);
-  client.set_connection_timeout(kAnswerTimeout);
-  client.set_read_timeout(kAnswerTimeout);
+  const auto client = client_of(config, url);
+  client->set_connection_timeout(kAnswerTimeout);
+  client->set_read_timeout(kAnswerTimeout);
   // The status comes first: a node that has a log then still has the same cluster in the second answer.
-  const auto status = client.Get("/raft/status");
+  const auto status = client->Get("/raft/status");
   if (!status) return std::nullopt;
-  const auto members = client.Get("/raft/members");
+  const auto members = client->Get("/raft/members");
   auto sighting = members ? read_sighting(config, members->body, status->body) : std::nullopt;
   if (sighting) sighting->url = url;
   return sighting;
@@ -137,9 +154,9 @@ void ask_to_join(const Config& config, const std::function<bool()>& is_over, lib
   std::string url = config.join;
   std::string last_problem;
   while (!is_over()) {
-    httplib::Client client(url);
-    client.set_read_timeout(std::chrono::seconds(60));
-    const auto reply = client.Post("/raft/members", request, "application/json");
+    const auto client = client_of(config, url);
+    client->set_read_timeout(std::chrono::seconds(60));
+    const auto reply = client->Post("/raft/members", request, "application/json");
     if (reply && (reply->status == 200 || reply->status == 202)) return;
     std::string problem = reply ? reply->body : to_string(reply.error());
     if (reply && reply->status == 403) {

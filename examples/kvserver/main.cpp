@@ -11,6 +11,7 @@
 //     demo/        runs a cluster that people can watch and break
 //     log          writes the log to stderr
 #include "config.hpp"
+#include "config_report.hpp"
 #include "demo/demo.hpp"
 #include "server.hpp"
 
@@ -74,7 +75,7 @@ void print_help() {
       "  -h, --help      print this help and exit\n"
       "  --version       print the version and exit\n"
       "  --demo          run a cluster on this machine that you can watch and break in your browser\n"
-      "  --check-config  check the environment variables, print the resulting settings and exit\n"
+      "  --check-config  check the environment variables and the TLS files, print the settings and exit\n"
       "  --recover       start a new cluster from the data of this node, if a majority is lost for good\n"
       "  --restore FILE  start a new cluster from a backup that raftctl has made\n\n"
       "All settings are environment variables. An empty variable counts as not set, except NODE_ID.\n\n");

@@ -2,6 +2,7 @@
 
 #include "api/client_api.hpp"
 #include "api/kv_node.hpp"
+#include "config_report.hpp"
 #include "data_folder.hpp"
 #include "demo/demo_node.hpp"
 #include "join.hpp"
@@ -53,7 +54,6 @@ constexpr std::chrono::milliseconds kJoinPatience{5000};
 constexpr std::chrono::milliseconds kSearchInterval{250};
 // It takes long to write such a value as JSON, so this must not happen on a thread that serves the Raft protocol.
 constexpr std::size_t kLargeValue = 64u << 10;
-constexpr std::uint32_t kNamedUrlsClusterVersion = 4;
 
 class RaftKvNode final : public KvNode {
  public:
@@ -80,13 +80,6 @@ class RaftKvNode final : public KvNode {
   libraft::RaftNode& node_;
 };
 
-std::string peers_text(const Config& config) {
-  if (config.peers.empty()) return "none";
-  std::vector<std::string> shown;
-  for (const Member& peer : config.peers) shown.push_back(fmt::format("{} ({})", peer.name, peer.raft_url));
-  return fmt::format("{}", fmt::join(shown, ", "));
-}
-
 std::string content_text(const std::optional<libraft::RecoveredState>& recovered) {
   if (!recovered) return "empty, this is the first start";
   const std::uint64_t start = recovered->start.index.value;
@@ -95,23 +88,6 @@ std::string content_text(const std::optional<libraft::RecoveredState>& recovered
       "term {}, {}, {}", recovered->hard_state.term.value,
       last > start ? fmt::format("log entries {} to {}", start + 1, last) : "no log entries",
       recovered->snapshot ? fmt::format("snapshot of entry {}", recovered->snapshot->last.index.value) : "no snapshot");
-}
-
-std::vector<std::string> warnings_of(const Config& config) {
-  std::vector<std::string> warnings;
-  if (config.is_bound_elsewhere() && !config.tls) {
-    warnings.push_back(fmt::format(
-        "KV_BIND is {}: anyone who can connect to the {} port {} controls the cluster. Allow only the other "
-        "nodes to connect to it.",
-        config.bind, config.is_tcp ? "TCP" : "Raft", config.peer_port()));
-  }
-  if (config.is_hint_misleading()) {
-    warnings.push_back(fmt::format(
-        "KV_ADVERTISE is not set: the other nodes send clients to {}, but this node listens on {}. Set it to "
-        "the URL where clients reach this node.",
-        config.advertise, config.bind));
-  }
-  return warnings;
 }
 
 sigset_t stop_signals() {
@@ -163,6 +139,8 @@ class Server {
   [[nodiscard]] std::optional<StartRefused> open_ports();
   [[nodiscard]] std::optional<StartRefused> open_port(HttpServer& server, const std::string& variable,
                                                       std::uint16_t port);
+  /// The transport checks who connects, but the Raft port does not.
+  [[nodiscard]] bool is_local_only() const { return config_.tls && !config_.admin_tls; }
   void log(LogLevel level, const std::string& line) { logger_->log(level, line); }
   void log_banner(const std::optional<libraft::RecoveredState>& recovered);
 
@@ -261,8 +239,8 @@ void Server::follow(const Sighting& seen) {
   for (const std::string& name : seen.names) {
     if (config_.tls) names_->add(node_id_of(name), name);
   }
-  // With TLS, the cluster accepts no request from here, not even that for a new URL.
-  const bool is_member = seen.has_own_url || (config_.tls && !seen.own_name.empty());
+  // Such a cluster accepts no request from here, not even that for a new URL.
+  const bool is_member = seen.has_own_url || (is_local_only() && !seen.own_name.empty());
   if (config_.join.empty() || is_member || joining_.joinable()) return;
   // A node with a log was added before. It may have been removed since, and must not come back by itself.
   joining_ = std::thread([this] {
@@ -296,6 +274,7 @@ std::optional<StartRefused> Server::create_node() {
   names_->learn(node_id_of(config_.self.name), config_.node_id, config_.advertise);
   auto raft_port = libraft::http_transport_server(config_.bind, config_.raft_port);
   raft_port.allowed_origins = config_.allowed_origins;
+  raft_port.tls = config_.admin_tls;  // the transport logs what happens to these files
   raft_server_ = std::make_unique<HttpServer>(std::move(raft_port));
   libraft::Components components;
   components.transport = with_demo_commands(make_transport());
@@ -314,8 +293,7 @@ std::optional<StartRefused> Server::create_node() {
   api_ = std::make_unique<ClientApi>(*kv_node_, *names_, config_.request_timeout);
   libraft::AdminOptions pages;
   pages.names = names_;
-  // With TLS, only the transport checks who sends a request.
-  pages.changes = config_.tls ? libraft::AdminChanges::local_only : libraft::AdminChanges::everyone;
+  pages.changes = is_local_only() ? libraft::AdminChanges::local_only : libraft::AdminChanges::everyone;
   pages.timeout = config_.request_timeout;
   pages.url_of = [this](const libraft::Peer& member) { return config_.member_at(member.address).raft_url; };
   pages.address_of = [this](const std::string& name, const std::string& url) { return address_to_store({name, url}); };
@@ -333,7 +311,7 @@ std::string Server::address_to_store(const Member& node) const {
   const auto is_stored = [&address](const libraft::Peer& member) { return member.address == address; };
   const bool keeps_form = std::ranges::any_of(status.configuration.voters, is_stored) ||
                           std::ranges::any_of(status.configuration.learners, is_stored);
-  const bool is_too_old = status.configuration.versions.cluster < kNamedUrlsClusterVersion;
+  const bool is_too_old = status.configuration.versions.cluster < libraft::kNotesClusterVersion;
   return config_.is_tcp || keeps_form || is_too_old ? address : node.name + "@" + address;
 }
 
@@ -342,6 +320,9 @@ std::optional<StartRefused> Server::open_ports() {
   options.address = config_.bind;
   options.port = config_.client_port;
   options.allowed_origins = config_.allowed_origins;
+  options.tls = config_.client_tls;
+  options.allow_anonymous = options.tls && options.tls->ca.empty();
+  options.logger = logger_;
   client_server_ = std::make_unique<HttpServer>(options);
   api_->install(*client_server_);
   if (auto refused = open_port(*client_server_, config_.client_port_variable, config_.client_port)) return refused;
@@ -351,6 +332,9 @@ std::optional<StartRefused> Server::open_ports() {
 std::optional<StartRefused> Server::open_port(HttpServer& server, const std::string& variable, std::uint16_t port) {
   const std::error_code error = server.start();
   if (!error) return std::nullopt;
+  if (error == libraft::errc::invalid_options) {
+    return StartRefused{kExitConfig, fmt::format("KV_HTTPS, port {}: {}.", port, server.error_detail())};
+  }
   if (error == std::errc::address_in_use) {
     return StartRefused{kExitConfig,
                         fmt::format("{}: port {} is already in use on {}. Stop the other process or choose "
@@ -402,26 +386,6 @@ void Server::stop() {
 }
 
 }  // namespace
-
-int check_config(const Config& config) {
-  fmt::print("node      {} (known to its peers as {}, id {:016x})\n", config.node_id, config.self.name,
-             node_id_of(config.self.name).value);
-  fmt::print("cluster   {:016x} ({})\n", cluster_id_of(config.cluster).value,
-             config.is_cluster_named ? "from KV_CLUSTER" : "from the names of its members");
-  fmt::print("clients   {}, listening on {} port {}\n", config.advertise, config.bind, config.client_port);
-  fmt::print("raft      {}, listening on {} port {}\n", config.self.raft_url, config.bind, config.raft_port);
-  fmt::print("peers     {}\n", peers_text(config));
-  fmt::print("if empty  {}\n", config.cluster_exists || !config.join.empty()
-                                   ? "waits for its cluster"
-                                   : "may found a cluster (KV_CLUSTER_STATE=new)");
-  fmt::print("messages  {} on port {}{}\n", config.is_tcp ? "tcp" : "http", config.peer_port(),
-             config.tls ? " with TLS" : "");
-  fmt::print("folder    {}, {}\n", config.folder().string(), config.is_wal ? "wal" : "json");
-  fmt::print("snapshot  every {} entries, less often if the data are large\n", config.snapshot_threshold);
-  for (const auto& origin : config.allowed_origins) fmt::print("origin    {} may write\n", origin.text());
-  for (const std::string& warning : warnings_of(config)) fmt::print("warning   {}\n", warning);
-  return 0;
-}
 
 void hold_stop_signals() {
   const sigset_t signals = stop_signals();

@@ -10,9 +10,6 @@ inline constexpr int kExitConfig = 2;
 inline constexpr int kExitData = 3;
 inline constexpr int kExitFull = 4;
 
-/// Prints the settings. Does not touch files or ports.
-[[nodiscard]] int check_config(const Config& config);
-
 /// Makes the data of this node the only ones of a new cluster, after a question. For a cluster that lost its majority.
 [[nodiscard]] int recover(Config config);
 

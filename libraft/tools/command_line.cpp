@@ -1,10 +1,12 @@
 #include "command_line.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <CLI/CLI.hpp>
 
 #include <charconv>
 #include <cmath>
+#include <filesystem>
 #include <set>
 #include <utility>
 
@@ -15,7 +17,8 @@ constexpr int kUsage = 2;
 
 // CLI11 accepts -1 as a large unsigned number, truncates numbers that are too large, and accepts "nan".
 template <class Number>
-std::optional<Number> parsed(const std::string& text) {
+std::optional<Number> parsed(const std::string& given) {
+  const std::string text = CLI::detail::trim_copy(given);
   Number number{};
   const char* const end = text.data() + text.size();
   const auto [rest, error] = std::from_chars(text.data(), end, number);
@@ -56,7 +59,12 @@ struct CommandLine::App : CLI::App {
   using CLI::App::App;
 };
 
-CommandLine::CommandLine(const std::string& about) : app_(std::make_shared<App>(about)) {}
+CommandLine::CommandLine(const std::string& about) : app_(std::make_shared<App>(about)) {
+  const auto version = [app = app_.get()] {
+    return std::filesystem::path(app->get_name()).filename().string() + " " LIBRAFT_VERSION;
+  };
+  app_->set_version_flag("--version", version, "Print the version and exit");
+}
 CommandLine::CommandLine(std::shared_ptr<App> app) : app_(std::move(app)) {}
 CommandLine::~CommandLine() = default;
 
@@ -66,8 +74,8 @@ void CommandLine::flag(const char* name, bool& is_set, const std::string& help) 
 
 void CommandLine::choice(const char* name, std::string& value, const std::vector<std::string>& choices,
                          const std::string& help) {
-  const auto is_one = CLI::IsMember(choices).description("");
-  app_->add_option(name, value, help)->check(is_one)->type_name(fmt::format("{}", fmt::join(choices, "|")));
+  const auto is_one = CLI::IsMember(choices, CLI::ignore_case).description("");
+  app_->add_option(name, value, help)->transform(is_one)->type_name(fmt::format("{}", fmt::join(choices, "|")));
 }
 
 void CommandLine::argument(const char* name, std::string& value, const std::string& help) {

@@ -15,7 +15,7 @@ namespace libraft::tools {
 /// compile.
 class CommandLine {
  public:
-  /// Adds the option --help, whose text begins with `about`.
+  /// Adds the options --version and --help. The help begins with `about`.
   explicit CommandLine(const std::string& about);
   ~CommandLine();
 
@@ -28,7 +28,7 @@ class CommandLine {
     take_text(name, help, [&value](const std::string& given) { value = given; });
   }
 
-  /// Takes one of `choices`.
+  /// Takes one of `choices`, in any letter case.
   void choice(const char* name, std::string& value, const std::vector<std::string>& choices, const std::string& help);
 
   /// Takes a whole number of at least `least`. `Number` is an unsigned integer, or an optional one.

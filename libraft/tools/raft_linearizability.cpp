@@ -37,6 +37,10 @@ int judge(const std::string& file, const LinearizabilityOptions& options) {
     fmt::print(stderr, "raft_linearizability: {}: {}\n", file, error);
     return kUsage;
   }
+  if (history.empty()) {
+    fmt::print(stderr, "raft_linearizability: {}: the history has no operation, so there is nothing to check\n", file);
+    return kUsage;
+  }
   const LinearizabilityReport report = check_linearizability(history, options);
   fmt::print("operations {}, keys {}, searched {}, violated {}, undecided {}\n", history.size(), report.keys,
              report.keys_searched, report.keys_violated, report.keys_undecided);
@@ -65,9 +69,8 @@ int main(int argc, char** argv) {
       "\n"
       "The history has one line for each operation: CLIENT put|get|delete KEY VALUE OUTCOME BEGIN END\n"
       "\n"
-      "Exit status: 0 linearizable, 1 not linearizable, 2 wrong options or a malformed history, 3 undecided because "
-      "the "
-      "search took too many steps.");
+      "Exit status: 0 linearizable, 1 not linearizable, 2 wrong options or an empty or malformed history, "
+      "3 undecided because the search took too many steps.");
   command_line.argument("history", file, "the file to check, or - for the standard input");
   command_line.whole_number("--steps", options.search_steps_max,
                             fmt::format("give up a key after N steps (default: {})", options.search_steps_max));

@@ -7,6 +7,7 @@
 #include <libraft/storage/wal_storage.hpp>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <cctype>
 #include <cstdio>

@@ -29,7 +29,8 @@ INVALID_BODIES = [
     b"[" * 200000, b'{"key":"a","value":"b","x":%s%s}' % (b"[" * 5000, b"]" * 5000),
 ]
 REFUSED_ENCODINGS = [  # status, headers, body
-    (411, {"Transfer-Encoding": "chunked"}, b"%x\r\n%s\r\n0\r\n\r\n" % (len(GOOD), GOOD)),
+    (400, {"Transfer-Encoding": "chunked"}, b"%x\n%s\r\n0\r\n\r\n" % (len(GOOD), GOOD)),
+    (501, {"Transfer-Encoding": "gzip"}, GOOD),
     (415, {"Content-Encoding": "gzip"}, GOOD),
 ]
 INVALID_QUERIES = {
@@ -62,6 +63,8 @@ ACCEPTED_BODIES = [  # headers, body
     (JSON, b'{"x":[{"y":null}],"value":"v","key":"unknown members","z":1.5}'),
     (JSON, b' \t\r\n{"key":"white space","value":"v"}\n'),
     ({"Content-Type": "application/x-www-form-urlencoded"}, GOOD),  # as curl -d sends it
+    (JSON | {"Transfer-Encoding": "chunked"}, b"%x\r\n%s\r\n0\r\n\r\n" % (len(GOOD), GOOD)),  # as curl -T - sends it
+    (JSON, b"\xef\xbb\xbf" + GOOD),
     (JSON | {"Expect": "100-continue"}, GOOD.ljust(8 * MIB)),
 ]
 

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from harness import QUICK
+from harness import PROJECT_ROOT, QUICK
 
 # The variable that the error must name, and the settings. HOST is an address of the test.
 PEERS = "PEERS=http://HOST:9082,http://HOST:9083"
@@ -37,14 +37,10 @@ WRONG_SETTINGS = [
     ("RAFT_NODES", f"{PEERS} RAFT_NODES=http://HOST:9082"),
     *(("PEER_IDS", f"{PEERS} PEER_IDS={names}") for names in ("n2", "n2,n3,n4", "n2,n2")),
     ("PEER_IDS", f"{PEERS} NODE_ID=n1 PEER_IDS=n1,n2"),
-]
-# URLs without a scheme, and lists with an empty item.
-WRONG_SPELLINGS = [
     ("KV_ALLOWED_ORIGINS", "KV_ALLOWED_ORIGINS=kv.example.com"),
     ("KV_ADVERTISE", "KV_ADVERTISE=localhost"),
-    ("PEERS", "PEERS=HOST:9082"),
     ("RAFT_NODES", "RAFT_NODES=nowhere"),
-    ("PEERS", "PEERS=http://HOST:9082,,http://HOST:9083"),
+    ("KV_HTTPS", "KV_HTTPS=all"),
 ]
 DEFAULTS = {
     "KVSTORE_PORT": "PORT, else 8080", "RAFT_PORT": "KVSTORE_PORT + 1000", "NODE_ID": "node-<KVSTORE_PORT>",
@@ -53,7 +49,8 @@ DEFAULTS = {
     "KV_LOG_LEVEL": "info", "KV_ELECTION_TIMEOUT_MS": "1000", "KV_HEARTBEAT_MS": "100",
 }
 OTHER_VARIABLES = ["PORT", "PEERS", "RAFT_NODES", "KV_JOIN", "PEER_IDS", "KV_CLUSTER_STATE", "KV_TLS_CERT",
-                   "KV_TLS_KEY", "KV_TLS_CA", "KV_ALLOW_INSECURE", "KV_CLUSTER", "KV_ALLOWED_ORIGINS"]
+                   "KV_TLS_KEY", "KV_TLS_CA", "KV_ALLOW_INSECURE", "KV_CLUSTER", "KV_ALLOWED_ORIGINS", "KV_HTTPS",
+                   "KV_TLS_CLIENT_CA"]
 
 
 @pytest.fixture
@@ -70,7 +67,7 @@ def server(cluster, shell, kvserver):
 
 def test_a_wrong_setting_is_named_in_one_line_with_status_2(cluster, server):
     host = cluster.addresses.address(1).host
-    for variable, text in WRONG_SETTINGS + WRONG_SPELLINGS:
+    for variable, text in WRONG_SETTINGS:
         settings = dict(word.split("=") for word in text.replace("HOST", host).split())
         error = server(2, **settings).stderr
         assert variable in error and len(error.strip().splitlines()) == 1, text
@@ -118,6 +115,26 @@ def test_the_options_explain_the_program_and_change_nothing(cluster, server):
     assert f"{untouched}/node-8081" in report and "warning   KV_ADVERTISE is not set" in report
     assert "KV_ADVERTISE" not in server(0, "--check-config", KV_ADVERTISE=cluster.add().url, **settings).stdout
     assert not untouched.exists()
+
+
+def test_check_config_reads_the_tls_files(shell, server):
+    shell.run("bash", PROJECT_ROOT / "scripts/make-certificates.sh", ".", "node-8080", "other")
+    files = {"KV_TLS_CERT": "node-8080.pem", "KV_TLS_KEY": "node-8080.key", "KV_TLS_CA": "ca.pem"}
+    settings = files | {"KV_TRANSPORT": "tcp", "KV_HTTPS": "all"}
+    assert "need a certificate from ca.pem" in server(0, "--check-config", **settings).stdout
+    for wrong, words in [*(({name: "none.pem"}, f'{name} is "none.pem"') for name in files),
+                         ({"KV_TLS_KEY": "other.key"}, "KV_TLS_KEY"), ({"KV_TLS_CLIENT_CA": "no.pem"}, "No such file"),
+                         ({"KV_TLS_CERT": "other.pem", "KV_TLS_KEY": "other.key"}, 'name of this node, "node-8080"')]:
+        assert words in server(2, "--check-config", **settings | wrong).stderr
+
+
+def test_an_env_file_from_windows_starts_the_same_store(cluster):
+    [node] = cluster.start(1, env=QUICK)
+    cluster.write("name", "luffy")
+    node.stop()
+    node.env.update(RAFT_DATA_DIR=f'"{node.data_root}"\r', NODE_ID="n1\r", KV_STORAGE="JSON\r")
+    cluster.start_nodes([node])
+    assert node.read("name", "linearizable") == "luffy"
 
 
 def test_the_log_says_who_the_node_is_and_what_it_found(cluster):

@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import socket
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -96,3 +97,16 @@ def test_500_idle_and_100_slow_connections_delay_no_write_by_5_seconds(cluster):
                   for number in range(600)]
         stays_true(serves, "the cluster takes writes", 15)
         assert cluster.leader() is leader and leader.status()["term"] == term
+
+
+@pytest.mark.serial
+@pytest.mark.parametrize("filler", ['"x":[' + "0," * 1_000_000 + "0]", ",".join(f'"{n:x}":0' for n in range(200_000))],
+                         ids=("array", "members"))
+def test_sixteen_bodies_of_2_mb_need_a_small_multiple_of_their_size(cluster, filler):
+    [node] = cluster.start(1)
+    cluster.wait_healthy()
+    body = f'{{"key":"a","value":"b",{filler}}}'.encode()
+    before = node.peak_memory_bytes()
+    with ThreadPoolExecutor(16) as pool:
+        assert set(pool.map(lambda _: node.request("PUT", "/set", body).status, range(16))) == {200}
+    assert node.peak_memory_bytes() - before < 6 * 16 * len(body)

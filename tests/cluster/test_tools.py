@@ -56,6 +56,15 @@ def test_raft_sim_reports_its_runs_and_repeats_them(shell):
     assert not re.search(r"(src|href)=|https?://|fetch\(|import ", page), "the page loads something from elsewhere"
 
 
+def test_each_tool_has_a_version_and_takes_ordinary_spellings(shell):
+    tools = ("raft_bench", "raft_explore", "raft_linearizability", "raft_sim", "raft_wal")
+    shell.need(*tools)
+    for tool in tools:
+        assert re.fullmatch(rf"{tool} \d+\.\d+\.\d+\s*", shell.run(tool, "--version"))
+    typed = ("--seed", " 3\r", "--seconds", "1", "--profile", "Fixed", "--faults", "Process.Crash, network.partition,")
+    assert "no violation" in shell.run("raft_sim", *typed)
+
+
 def test_raft_explore_refuses_wrong_usage_with_status_2(shell):
     shell.need("raft_explore")
     assert "two-terms" in shell.run("raft_explore", "--list")
@@ -78,6 +87,9 @@ def test_raft_linearizability_has_an_exit_status_for_each_verdict(shell):
         (3, "--search --steps 1 -", "w1 put k a ok 1 9\nw2 put k b ok 1 9\nw2 get k b ok 10 11\n",
          'undecided. Key "k": the search found no order within 1 steps'),
         (2, "-", "w1 put k a ok 1 2\nw2 get k -\n", "Line 2: an operation must have seven words."),
+        (2, "-", "", "has no operation"),
+        (2, "-", "# only a comment\n", "has no operation"),
+        (1, "-", "\ufeff# saved on a Mac\rw1 put k a ok 1 2\rw2 get k - ok 3 4\r", "NOT LINEARIZABLE"),
         (2, "nothing", "", "cannot read"),
         (2, "--nonsense -", "", "--nonsense"),
         (0, "--help", "", "Usage"),

@@ -5,6 +5,7 @@
 #include "kv/map_state_machine.hpp"
 
 #include <libraft/http/json.hpp>
+#include <libraft/http/typed_input.hpp>
 
 #include <fmt/format.h>
 
@@ -88,7 +89,7 @@ std::optional<HttpReply> ClientApi::not_serving() const {
 void ClientApi::set(const HttpRequest& request, HttpAnswer answer) {
   if (auto refused = not_serving()) return answer(*std::move(refused));
   std::string problem;
-  const auto body = json::parse(request.body, problem);
+  const auto body = json::parse_members(request.body, {"key", "value"}, problem);
   if (!body) return answer(error_reply(400, "bad_json", "The body is " + problem + "."));
   if (body->object() == nullptr) return answer(error_reply(400, "bad_json", "The body is not a JSON object."));
   const std::string* const key = text_member(*body, "key");
@@ -133,7 +134,8 @@ void ClientApi::get(const HttpRequest& request, HttpAnswer answer) {
   if (auto refused = not_serving()) return answer(*std::move(refused));
   const std::string key = parameter(request, "key");
   if (auto wrong = key_error(key)) return answer(*std::move(wrong));
-  const std::string consistency = request.query.contains("consistency") ? parameter(request, "consistency") : "local";
+  const std::string consistency = libraft::readable::in_lower_case(
+      request.query.contains("consistency") ? parameter(request, "consistency") : "local");
   const bool is_linearizable = consistency == "linearizable";
   if (!is_linearizable && consistency != "local") {
     return answer(error_reply(400, "bad_consistency", "The consistency must be local or linearizable."));

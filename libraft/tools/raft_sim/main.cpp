@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include <cctype>
 #include <cstdio>
 #include <fstream>
 #include <sstream>
@@ -33,11 +34,12 @@ struct Arguments {
   std::optional<std::string> events;
 };
 
-std::vector<std::string> split(const std::string& list) {
+std::vector<std::string> split(std::string list) {
+  for (char& c : list) c = c == ',' ? ' ' : static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
   std::vector<std::string> parts;
   std::istringstream in(list);
-  for (std::string part; std::getline(in, part, ',');) {
-    if (!part.empty() && part != "none") parts.push_back(part);
+  for (std::string part; in >> part;) {
+    if (part != "none") parts.push_back(part);
   }
   return parts;
 }

@@ -2,7 +2,7 @@
 
 #include "base/pipe_guard.hpp"
 
-#include <libraft/http/url.hpp>
+#include <libraft/http/typed_input.hpp>
 
 #include <fmt/format.h>
 #include <httplib.h>
@@ -10,7 +10,8 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
-#include <sstream>
+#include <fstream>
+#include <memory>
 #include <thread>
 #include <utility>
 
@@ -78,6 +79,41 @@ Outcome outcome_of(const Answer& answer) {
   return answer.status >= 500 && word != "no_majority" ? Outcome::unknown : Outcome::refused;
 }
 
+void check_files(const libraft::TlsFiles& tls) {
+  if (tls.certificate.empty() != tls.key.empty()) throw Failure(kUsage, "--cert and --key need each other.");
+  if (!tls.ca.empty() && !std::ifstream(tls.ca))
+    throw Failure(kUsage, fmt::format("--cacert: cannot read '{}'.", tls.ca));
+  const std::string problem = tls.certificate.empty() ? "" : libraft::check_tls_files(tls);
+  if (!problem.empty()) throw Failure(kUsage, fmt::format("--cacert, --cert and --key: {}.", problem));
+}
+
+std::unique_ptr<httplib::ClientImpl> client_of(const libraft::readable::NodeUrl& place,
+                                               [[maybe_unused]] const libraft::TlsFiles& tls) {
+  if (place.scheme == "http") return std::make_unique<httplib::ClientImpl>(place.host, place.port);
+#ifdef CPPHTTPLIB_OPENSSL_SUPPORT
+  auto client = std::make_unique<httplib::SSLClient>(place.host, place.port, tls.certificate, tls.key);
+  client->set_ca_cert_path(tls.ca);
+  libraft::allow_intermediates_in(*client, tls);
+  return client;
+#else
+  throw Failure(kUsage, "This raftctl was built without TLS. Build it with a cpp-httplib that uses OpenSSL.");
+#endif
+}
+
+/// `is_closed_tls`: a server with TLS has closed the connection. In TLS 1.3, it refuses a client after the handshake.
+Answer no_answer(httplib::Error error, bool is_closed_tls) {
+  if (error == httplib::Error::Connection) return {0, "refuses connections", false};
+  if (error == httplib::Error::ConnectionTimeout) return {0, "does not answer", false};
+  if (error == httplib::Error::SSLConnection) return {0, "does not complete a TLS handshake", false};
+  if (error == httplib::Error::SSLLoadingCerts)
+    return {0, "cannot be checked, because --cacert has no certificate", false};
+  if (httplib::to_string(error).starts_with("SSL")) {
+    return {0, "has a certificate that this machine does not trust, or that is for another host (see --cacert)", false};
+  }
+  return {0,
+          is_closed_tls ? "closes the connection. It may demand another certificate (see --cert)" : "does not answer"};
+}
+
 Failure unconfirmed() {
   return {kUnknown,
           "The cluster has not confirmed the change in time, but may still complete it. See 'raftctl status'."};
@@ -122,15 +158,17 @@ json::Value content_of(const Answer& answer, const std::string& url) {
   return parsed(answer.body);
 }
 
-Cluster::Cluster(const std::string& endpoints, std::chrono::duration<double> timeout)
-    : timeout_(std::chrono::duration_cast<milliseconds>(std::min(timeout, kTimeoutMax))),
+Cluster::Cluster(const std::string& endpoints, std::chrono::duration<double> timeout, libraft::TlsFiles tls)
+    : tls_(std::move(tls)),
+      timeout_(std::chrono::duration_cast<milliseconds>(std::min(timeout, kTimeoutMax))),
       deadline_(std::chrono::steady_clock::now() + timeout_) {
-  std::istringstream texts(endpoints);
-  for (std::string text; std::getline(texts, text, ',');) {
+  check_files(tls_);
+  const std::string scheme = needs_tls() ? "https://" : "http://";
+  for (const std::string& text : libraft::readable::split_list(endpoints)) {
     std::string why;
-    const auto url =
-        libraft::readable::parse_node_url(text.find("://") == std::string::npos ? "http://" + text : text, why);
+    auto url = libraft::readable::parse_node_url(text.find("://") == std::string::npos ? scheme + text : text, why);
     if (!url) throw Failure(kUsage, fmt::format("--endpoints: '{}' {}. Use http://host:port.", text, why));
+    if (needs_tls()) url->scheme = "https";
     urls_.push_back(url->text());
   }
   if (urls_.empty()) throw Failure(kUsage, "--endpoints is empty. Use http://host:port.");
@@ -175,6 +213,8 @@ std::optional<Node> Cluster::look_at(const std::string& url, std::string& proble
     problem = answer.body;
   } else if (text_in(node.status, "error") == "starting") {
     problem = "is still starting";
+  } else if (text_in(node.status, "error") == "tls_required") {
+    problem = "speaks TLS. Use --cacert, --cert and --key";
   } else {
     problem = "has no pages of libraft. A kvserver has them on its Raft port, such as 9081";
   }
@@ -184,18 +224,19 @@ std::optional<Node> Cluster::look_at(const std::string& url, std::string& proble
 Answer Cluster::send(const std::string& url, const std::string& method, const std::string& path,
                      const std::string& body) const {
   std::string why;
-  const auto place = libraft::readable::parse_node_url(url, why);
+  auto place = libraft::readable::parse_node_url(url, why);
   if (!place) return {0, why, false};
-  const auto left = std::chrono::duration_cast<milliseconds>(deadline_ - std::chrono::steady_clock::now());
+  if (needs_tls()) place->scheme = "https";  // also where a node names another one with http
+  const auto begun_at = std::chrono::steady_clock::now();
+  const auto left = std::chrono::duration_cast<milliseconds>(deadline_ - begun_at);
   const milliseconds time_left = std::max(left, milliseconds(1));
   // Only a change may take long, because its answer comes when it is complete.
   const milliseconds patience = method == "GET" ? std::min(time_left, kPatience) : time_left;
   const libraft::base::PipeGuard guard;
-  httplib::Client client = place->scheme == "http" ? httplib::Client(place->host, place->port)  // also takes IPv6
-                                                   : httplib::Client(place->text());
-  client.set_connection_timeout(std::min(time_left, kPatience));
-  client.set_read_timeout(patience);
-  client.set_write_timeout(patience);
+  const auto client = client_of(*place, tls_);
+  client->set_connection_timeout(std::min(time_left, kPatience));
+  client->set_read_timeout(patience);
+  client->set_write_timeout(patience);
 
   httplib::Request request;
   request.method = method;
@@ -209,20 +250,11 @@ Answer Cluster::send(const std::string& url, const std::string& method, const st
   };
   httplib::Response response;
   httplib::Error error = httplib::Error::Success;
-  if (client.send(request, response, error)) {
+  if (client->send(request, response, error)) {
     answer.status = response.status;
     return answer;
   }
-  switch (error) {
-    case httplib::Error::Connection:
-      return {0, "refuses connections", false};
-    case httplib::Error::ConnectionTimeout:
-      return {0, "does not answer", false};
-    case httplib::Error::SSLServerVerification:
-      return {0, "has a certificate that this machine does not trust", false};
-    default:
-      return {0, "does not answer"};
-  }
+  return no_answer(error, place->scheme == "https" && std::chrono::steady_clock::now() - begun_at < patience);
 }
 
 Answer Cluster::change(const Change& change) const {

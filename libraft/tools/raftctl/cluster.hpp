@@ -2,6 +2,7 @@
 #pragma once
 
 #include <libraft/http/json.hpp>
+#include <libraft/tls.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -67,8 +68,8 @@ struct Change {
 /// The nodes that the user named, and the others that these know. All functions may be called by several threads.
 class Cluster {
  public:
-  /// `endpoints` are URLs, separated by commas. The whole command may take `timeout`.
-  Cluster(const std::string& endpoints, std::chrono::duration<double> timeout);
+  /// `endpoints` is a list of URLs. The whole command may take `timeout`. With any file in `tls`, all requests use TLS.
+  Cluster(const std::string& endpoints, std::chrono::duration<double> timeout, libraft::TlsFiles tls = {});
 
   /// Returns the leader or, if none answers, another node. Throws Failure if no node answers.
   [[nodiscard]] Node contact() const;
@@ -89,9 +90,11 @@ class Cluster {
   [[nodiscard]] Cluster renewed() const;
 
  private:
+  [[nodiscard]] bool needs_tls() const { return !tls_.ca.empty() || !tls_.certificate.empty(); }
   [[nodiscard]] std::optional<Node> find_leader(std::string& problems) const;
   [[nodiscard]] Answer wait_for_members() const;
 
+  libraft::TlsFiles tls_;
   std::vector<std::string> urls_;
   std::chrono::milliseconds timeout_;
   std::chrono::steady_clock::time_point deadline_;

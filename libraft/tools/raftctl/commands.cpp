@@ -4,6 +4,7 @@
 #include <libraft/versions.hpp>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>

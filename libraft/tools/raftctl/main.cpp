@@ -6,6 +6,8 @@
 #include "command_line.hpp"
 #include "commands.hpp"
 
+#include <libraft/http/typed_input.hpp>
+
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -29,13 +31,16 @@ using raftctl::Failure;
 using raftctl::Report;
 
 constexpr std::chrono::seconds kWatchInterval{1};
-constexpr std::chrono::seconds kCompletionTimeout{1};
+constexpr std::chrono::duration<double> kCompletionTimeout{1};
 
 struct Settings {
   std::string endpoints = "localhost:9080,localhost:9081,localhost:9082,localhost:9083";
   std::string output = "table";
   double timeout_s = 30;
+  libraft::TlsFiles tls;
   Arguments arguments;
+
+  [[nodiscard]] Cluster cluster() const { return {endpoints, std::chrono::duration<double>(timeout_s), tls}; }
 };
 
 using Action = Report (*)(const Cluster&, const Arguments&);
@@ -51,6 +56,10 @@ void declare(CommandLine& line, Settings& settings) {
       "--endpoints", settings.endpoints,
       "URLs of one or more nodes, separated by commas (default: the variable RAFTCTL_ENDPOINTS, or the ports 9080 "
       "to 9083 of this machine)");
+  line.text("--cacert", settings.tls.ca,
+            "use TLS, and trust the authorities in this file (default: the variable RAFTCTL_CACERT)");
+  line.text("--cert", settings.tls.certificate, "use TLS with this certificate (default: the variable RAFTCTL_CERT)");
+  line.text("--key", settings.tls.key, "the private key of the certificate (default: the variable RAFTCTL_KEY)");
   line.choice("-o,--output", settings.output, {"table", "json"}, "print text for people, or JSON (default: table)");
   line.number("--timeout", settings.timeout_s, "give up after N seconds (default: 30)", 0.1);
 
@@ -80,11 +89,18 @@ void declare(CommandLine& line, Settings& settings) {
 }
 
 /// Prints what a shell can offer for the last word.
-void complete(const CommandLine& line, std::string endpoints, const std::vector<std::string>& words) {
-  const auto option = std::find(words.begin(), words.end(), "--endpoints");
-  if (words.end() - option > 1) endpoints = option[1];
-  const auto values_of = [&endpoints](const std::string& what) {
-    return what == "node" ? raftctl::member_names(Cluster(endpoints, kCompletionTimeout)) : std::vector<std::string>();
+void complete(const CommandLine& line, Settings settings, const std::vector<std::string>& words) {
+  const auto take = [&words](const char* name, std::string& value) {
+    const auto option = std::find(words.begin(), words.end(), name);
+    if (words.end() - option > 1) value = option[1];
+  };
+  take("--endpoints", settings.endpoints);
+  take("--cacert", settings.tls.ca);
+  take("--cert", settings.tls.certificate);
+  take("--key", settings.tls.key);
+  settings.timeout_s = kCompletionTimeout.count();
+  const auto values_of = [&settings](const std::string& what) {
+    return what == "node" ? raftctl::member_names(settings.cluster()) : std::vector<std::string>();
   };
   for (const std::string& offer : line.completions(words, values_of)) fmt::print("{}\n", offer);
 }
@@ -105,7 +121,7 @@ std::string output_of(const Report& report, const Settings& settings) {
   while (true) {
     std::string output;
     try {
-      const Cluster cluster(settings.endpoints, std::chrono::duration<double>(settings.timeout_s));
+      const Cluster cluster = settings.cluster();
       output = output_of(raftctl::show_status(cluster, settings.arguments), settings);
     } catch (const Failure& failure) {
       if (failure.exit_code == raftctl::kUsage) throw;
@@ -118,22 +134,30 @@ std::string output_of(const Report& report, const Settings& settings) {
   }
 }
 
+void read_variable(const char* name, std::string& value) {
+  const char* const given = std::getenv(name);
+  const std::string_view text = libraft::readable::unwrapped(given == nullptr ? "" : given);
+  if (!text.empty()) value = text;
+}
+
 int run(int argc, const char* const* argv) {
   Settings settings;
-  const char* const endpoints = std::getenv("RAFTCTL_ENDPOINTS");
-  if (endpoints != nullptr && *endpoints != '\0') settings.endpoints = endpoints;
+  read_variable("RAFTCTL_ENDPOINTS", settings.endpoints);
+  read_variable("RAFTCTL_CACERT", settings.tls.ca);
+  read_variable("RAFTCTL_CERT", settings.tls.certificate);
+  read_variable("RAFTCTL_KEY", settings.tls.key);
   CommandLine line(
       "Shows and changes the cluster of any service that serves the pages of libraft::AdminPages.\n"
       "\n"
       "Exit status: 0 done, 1 not done, 2 wrong options, 3 perhaps done, or not complete yet.");
   declare(line, settings);
   if (argc > 1 && std::string_view(argv[1]) == "__complete") {
-    complete(line, settings.endpoints, {argv + 2, argv + argc});
+    complete(line, settings, {argv + 2, argv + argc});
     return raftctl::kDone;
   }
   if (const auto end = line.parse(argc, argv)) return *end;
   if (settings.arguments.is_watching) watch(settings);
-  const Cluster cluster(settings.endpoints, std::chrono::duration<double>(settings.timeout_s));
+  const Cluster cluster = settings.cluster();
   const Report report = kActions.at(line.chosen())(cluster, settings.arguments);
   fmt::print("{}", output_of(report, settings));
   return report.exit_code;

@@ -152,6 +152,10 @@ class Node:
         assert self._process is not None and self.is_running, f"{self.name} does not run"
         self._process.send_signal(number)
 
+    def peak_memory_bytes(self) -> int:
+        assert self._process is not None
+        return 1024 * int(re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{self._process.pid}/status").read_text())[0])
+
     def wipe(self) -> None:
         shutil.rmtree(self.folder)
 

@@ -2,6 +2,7 @@
 
 #include "kv/command.hpp"
 #include "support/catch.hpp"
+#include "support/temporary_directory.hpp"
 
 #include <libraft/http/node_names.hpp>
 
@@ -70,7 +71,7 @@ TEST_CASE("PORT is used if KVSTORE_PORT is not set, and the Raft port follows") 
 }
 
 TEST_CASE("an invalid port is refused with the name of its variable") {
-  for (const char* bad : {"0", "65536", "-1", "80a", "x", " 80", "1e3", "99999999999999999999"}) {
+  for (const char* bad : {"0", "65536", "-1", "80a", "x", "8 0", "1e3", "99999999999999999999"}) {
     CHECK(error_of({{"KVSTORE_PORT", bad}}) ==
           "KVSTORE_PORT: \"" + std::string(bad) + "\" is not a valid port. Use a whole number from 1 to 65535.");
   }
@@ -179,7 +180,8 @@ TEST_CASE("PEER_IDS must match PEERS") {
   CHECK(with_ids("n2,n3,n4") ==
         "PEER_IDS: number of names: 3, number of URLs in PEERS: 2. Give one name for each URL.");
   CHECK(with_ids("n2,n2") == "PEER_IDS: \"n2\" is listed twice. Each node needs its own name.");
-  CHECK(with_ids("n2,") == "PEER_IDS: a name is empty.");
+  CHECK(with_ids("n2,") == with_ids("n2"));
+  CHECK(with_ids("\"n2,n3") == "PEER_IDS: \"\"n2\" has a stray quote. Write the list as n1,n2,n3.");
   CHECK(with_ids("n2,a/b") == "PEER_IDS: \"a/b\" contains a slash.");
   CHECK_THAT(with_ids("n2,n1"), Catch::Matchers::StartsWith("PEER_IDS: http://localhost:9083 is called \"n1\""));
   CHECK(with_ids("n2,n3") == "(accepted)");
@@ -189,16 +191,14 @@ TEST_CASE("PEER_IDS must match PEERS") {
 
 TEST_CASE("PEERS accepts only http URLs, and each URL once") {
   CHECK(error_of({{"PEERS", "https://a:9081"}}) ==
-        "PEERS: \"https://a:9081\" uses https, but the nodes only speak http to each other.");
-  CHECK(error_of({{"RAFT_NODES", "localhost:9081"}}) ==
-        "RAFT_NODES: \"localhost:9081\" is not a URL. Use http://host:port.");
+        "PEERS: \"https://a:9081\" uses https, but the Raft port speaks http. See KV_HTTPS.");
+  CHECK(error_of({{"RAFT_NODES", "localhost"}}) == "RAFT_NODES: \"localhost\" has no port. Use http://host:port.");
   for (const char* bad :
        {"ftp://a:1", "http://", "http://:9081", "http://a:0", "http://a:70000", "http://a:9081/x", "http://u@a:1",
-        "http://a:1?b", "http://a b:1", "http://[::1:9081", "http://[x]:1", "http://a:"}) {
+        "http://a:1?b", "http://a%b:1", "http://[::1:9081", "http://[x]:1", "http://a:"}) {
     INFO(bad);
     CHECK_THAT(error_of({{"PEERS", bad}}), Catch::Matchers::StartsWith("PEERS: "));
   }
-  CHECK(error_of({{"PEERS", "http://a:9081,,http://a:9082"}}) == "PEERS: \"\" is not a URL. Use http://host:port.");
   CHECK_THAT(error_of({{"PEERS", "http://a:9081,http://A:9081/"}}), libraft::test::contains_text("twice"));
 }
 
@@ -253,7 +253,7 @@ TEST_CASE("other machines may reach any KV_BIND except 127.0.0.1, and a wildcard
   CHECK(open.advertise == "https://kv.example");
   CHECK_FALSE(open.is_hint_misleading());
   CHECK(config_of({{"KV_BIND", "localhost"}}).bind == "127.0.0.1");
-  CHECK(error_of({{"KV_ADVERTISE", "localhost"}}) == "KV_ADVERTISE: \"localhost\" is not a URL. Use http://host:port.");
+  CHECK(error_of({{"KV_ADVERTISE", "localhost"}}) == "KV_ADVERTISE: \"localhost\" has no port. Use http://host:port.");
 }
 
 TEST_CASE("without KV_ADVERTISE, clients are sent to localhost, with a warning if the node listens elsewhere") {
@@ -332,7 +332,7 @@ TEST_CASE("every variable is described once, with its default") {
     CHECK_FALSE(variable.default_value.empty());
     CHECK_FALSE(variable.meaning.empty());
   }
-  CHECK(seen.size() == 26);
+  CHECK(seen.size() == 28);
   for (const auto& [name, count] : seen) CHECK(count == 1);
 }
 
@@ -344,4 +344,68 @@ TEST_CASE("KV_ALLOWED_ORIGINS is a list of origins, and a wrong one is refused b
   CHECK(error_of({{"KV_ALLOWED_ORIGINS", "https://a.example,kv.example"}}) ==
         "KV_ALLOWED_ORIGINS: \"kv.example\" is not a URL. Write each origin as https://host[:port] or "
         "http://host[:port].");
+}
+
+TEST_CASE("ordinary spellings of the settings give the same result as clean ones") {
+  const Variables clean{{"KVSTORE_PORT", "8082"}, {"NODE_ID", "n2"},
+                        {"PEERS", kThree},        {"PEER_IDS", "n1,n2,n3"},
+                        {"KV_STORAGE", "wal"},    {"KV_LOG_LEVEL", "warning"},
+                        {"KV_HOLD_VERSION", "1"}, {"RAFT_DATA_DIR", "/h/d"},
+                        {"KV_CLUSTER", "c"},      {"HOME", "/h"}};
+  const auto essence = [](const Variables& variables) {
+    const Config c = config_of(variables);
+    return std::tuple(c.client_port, c.self, c.peers, c.folder(), c.is_wal, c.log_level, c.hold_version, c.cluster);
+  };
+  std::vector<std::pair<std::string, std::string>> forms{{"PEERS", "LocalHost:9081 localhost:9082,\nlocalhost:9083,"},
+                                                         {"PEER_IDS", "n1 n2 n3"},
+                                                         {"PEER_IDS", "\"n1\", \"n2\",\n\"n3\","},
+                                                         {"KV_STORAGE", "WAL"},
+                                                         {"KV_LOG_LEVEL", "Warn"},
+                                                         {"KV_HOLD_VERSION", "True"},
+                                                         {"KV_HOLD_VERSION", "yes"},
+                                                         {"RAFT_DATA_DIR", "~/d"}};
+  for (const auto& [name, value] : clean) {
+    for (const std::string& form : {value + "\r", " " + value + " ", '"' + value + "\"\r", "'" + value + "'"}) {
+      forms.emplace_back(name, form);
+    }
+  }
+  for (const auto& [name, form] : forms) {
+    CAPTURE(name, form);
+    Variables typed = clean;
+    typed[name] = form;
+    CHECK((essence(typed) == essence(clean)));
+  }
+  CHECK(config_of({{"KV_JOIN", "localhost:9081"}, {"PEER_IDS", "n1,n2,n3"}}).join == "http://localhost:9081");
+}
+
+TEST_CASE("data in a folder whose name an older release took literally are not left behind") {
+  const libraft::test::TemporaryDirectory root;
+  const Variables given{{"RAFT_DATA_DIR", root.path() + "/data\r"},
+                        {"NODE_ID", "\"n1\""},
+                        {"PEERS", "http://localhost:9082"},
+                        {"PEER_IDS", "\"n2\""}};
+  CHECK(config_of(given).folder() == root.path() + "/data/n1");
+  std::filesystem::create_directories(root.path() + "/data\r/\"n1\"");
+  CHECK(config_of(given).folder() == root.path() + "/data\r/\"n1\"");
+  CHECK(config_of(given).peers.at(0).name == "\"n2\"");
+  std::filesystem::create_directories(root.path() + "/data/n1");
+  CHECK_THAT(error_of(given), libraft::test::contains_text("data\\x0d/\"n1\"\", and both exist"));
+}
+
+TEST_CASE("KV_HTTPS protects the HTTP ports, and their URLs follow") {
+  Variables given{{"KV_HTTPS", "all"}, {"PEERS", "localhost:9081,http://localhost:9082"}};
+  CHECK_THAT(error_of(given), Catch::Matchers::StartsWith("KV_HTTPS: needs KV_TLS_CERT"));
+  given.insert({{"KV_TLS_CERT", "n.pem"}, {"KV_TLS_KEY", "n.key"}, {"KV_TLS_CA", "ca.pem"}});
+  CHECK_THAT(error_of(given), Catch::Matchers::EndsWith("Set KV_TRANSPORT=tcp."));
+  given["KV_TRANSPORT"] = "tcp";
+  const Config all = config_of(given);
+  CHECK(all.advertise == "https://localhost:8080");
+  CHECK(all.peers.at(1).raft_url == "https://localhost:9082");
+  CHECK(all.member_at(all.address_of(all.self)) == all.self);
+  CHECK(all.client_tls.value().ca == "ca.pem");
+  given["KV_TLS_CLIENT_CA"] = "None";
+  CHECK(config_of(given).client_tls.value().ca.empty());
+  CHECK(config_of(given).admin_tls.value().ca == "ca.pem");
+  given["KV_HTTPS"] = "admin";
+  CHECK_THAT(error_of(given), Catch::Matchers::StartsWith("KV_TLS_CLIENT_CA: "));
 }

@@ -417,3 +417,15 @@ TEST_CASE("a malformed history is refused with the number of its line") {
   CHECK(refusal("w put k v ok 2 1") == "Line 2: the response must not be earlier than the invocation.");
   CHECK(refusal("w put k%2 v ok 1 2") == "Line 2: a percent sign must be followed by two hexadecimal digits.");
 }
+
+TEST_CASE("a history is the same with any line ends, letter case, or a byte order mark") {
+  for (const char* text :
+       {"# c\ra put k 1 ok 1 2\rb get k 2 ok 3 4", "\xef\xbb\xbf# c\r\na PUT k 1 OK 1 2\r\nb Get k 2 ok 3 4\r\n"}) {
+    const History history = history_of(text);
+    REQUIRE(history.size() == 2);
+    CHECK(history[1].id == 3);
+    CHECK(check_linearizability(history).verdict == Linearizability::violated);
+  }
+  History ignored;
+  CHECK(parse_history(std::string("\xff\xfe#\0", 4), ignored) == "The history is UTF-16. Save it as UTF-8.");
+}

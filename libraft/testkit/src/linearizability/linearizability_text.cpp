@@ -16,10 +16,10 @@ using Outcome = HistoryOperation::Outcome;
 std::vector<std::string_view> words_of(std::string_view line) {
   std::vector<std::string_view> words;
   while (true) {
-    const std::size_t begin = line.find_first_not_of(" \t\r");
+    const std::size_t begin = line.find_first_not_of(" \t");
     if (begin == std::string_view::npos || line[begin] == '#') return words;
     line.remove_prefix(begin);
-    const std::size_t end = std::min(line.find_first_of(" \t\r"), line.size());
+    const std::size_t end = std::min(line.find_first_of(" \t"), line.size());
     words.push_back(line.substr(0, end));
     line.remove_prefix(end);
   }
@@ -49,6 +49,12 @@ bool read_time(std::string_view word, std::int64_t& time) {
   const auto result = std::from_chars(word.data(), end, time);
   // The smallest and the largest number have a special meaning: kBeforeAll and kNeverEnds.
   return result.ec == std::errc{} && result.ptr == end && time > INT64_MIN && time < INT64_MAX;
+}
+
+std::string lowered(std::string_view word) {
+  std::string lower(word);
+  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return lower;
 }
 
 std::string read_kind(std::string_view word, Kind& kind) {
@@ -88,7 +94,7 @@ std::string read_times(std::string_view from, std::string_view to, HistoryOperat
 std::string read_operation(const std::vector<std::string_view>& words, HistoryOperation& operation) {
   if (words.size() != 7) return "an operation must have seven words";
   operation.client = words[0];
-  if (std::string error = read_kind(words[1], operation.kind); !error.empty()) return error;
+  if (std::string error = read_kind(lowered(words[1]), operation.kind); !error.empty()) return error;
   if (!decode(words[2], operation.key)) return "a percent sign must be followed by two hexadecimal digits";
   if (words[3] != "-") {
     std::string value;
@@ -97,17 +103,21 @@ std::string read_operation(const std::vector<std::string_view>& words, HistoryOp
   }
   if (operation.kind == Kind::put && !operation.value) return "a put must have a value";
   if (operation.kind == Kind::erase && operation.value) return "the value of a delete must be -";
-  if (std::string error = read_outcome(words[4], operation.outcome); !error.empty()) return error;
+  if (std::string error = read_outcome(lowered(words[4]), operation.outcome); !error.empty()) return error;
   return read_times(words[5], words[6], operation);
 }
 
 }  // namespace
 
 std::string parse_history(std::string_view text, std::vector<HistoryOperation>& history) {
+  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) {
+    return "The history is UTF-16. Save it as UTF-8.";
+  }
   for (std::uint64_t line = 1; !text.empty(); ++line) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
+    if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);  // a byte order mark, also that of an appended file
+    const std::size_t end = std::min(text.find_first_of("\r\n"), text.size());
     const std::vector<std::string_view> words = words_of(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
+    text.remove_prefix(std::min(end + (text.substr(end).starts_with("\r\n") ? 2 : 1), text.size()));
     if (words.empty()) continue;
     HistoryOperation operation;
     operation.id = line;

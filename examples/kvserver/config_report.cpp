@@ -1,0 +1,92 @@
+#include "config_report.hpp"
+
+#include "server.hpp"
+
+#include <libraft/http/node_names.hpp>
+#include <libraft/http/typed_input.hpp>
+#include <libraft/tls.hpp>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <cstdio>
+
+namespace kvserver {
+namespace {
+
+using libraft::readable::cluster_id_of;
+using libraft::readable::node_id_of;
+
+std::string tls_problem(const Config& config) {
+  std::string problem = config.tls ? libraft::check_tls_files(*config.tls, config.self.name) : "";
+  if (!problem.empty()) return with_variable_names(problem);
+  problem = config.client_tls ? libraft::check_tls_files(*config.client_tls) : "";
+  return problem.empty() ? "" : "KV_HTTPS, client port: " + problem;
+}
+
+}  // namespace
+
+std::string peers_text(const Config& config) {
+  if (config.peers.empty()) return "none";
+  std::vector<std::string> shown;
+  for (const Member& peer : config.peers) shown.push_back(fmt::format("{} ({})", peer.name, peer.raft_url));
+  return fmt::format("{}", fmt::join(shown, ", "));
+}
+
+std::vector<std::string> warnings_of(const Config& config) {
+  std::vector<std::string> warnings;
+  if (config.is_bound_elsewhere() && !config.tls) {
+    warnings.push_back(fmt::format(
+        "KV_BIND is {}: anyone who can connect to the {} port {} controls the cluster. Allow only the other "
+        "nodes to connect to it.",
+        config.bind, config.is_tcp ? "TCP" : "Raft", config.peer_port()));
+  }
+  if (config.is_bound_elsewhere() && config.tls && !config.client_tls) {
+    warnings.push_back(
+        fmt::format("anyone who can connect to the client port {} can read and write all data. Set "
+                    "KV_HTTPS=all to demand a certificate.",
+                    config.client_port));
+  }
+  if (config.is_folder_literal) {
+    warnings.push_back(
+        fmt::format("the data are in {}, because an older release took RAFT_DATA_DIR and NODE_ID literally.",
+                    libraft::readable::in_quotes(config.folder().string())));
+  }
+  if (config.is_hint_misleading()) {
+    warnings.push_back(fmt::format(
+        "KV_ADVERTISE is not set: the other nodes send clients to {}, but this node listens on {}. Set it to "
+        "the URL where clients reach this node.",
+        config.advertise, config.bind));
+  }
+  return warnings;
+}
+
+int check_config(const Config& config) {
+  if (const std::string problem = tls_problem(config); !problem.empty()) {
+    fmt::print(stderr, "kvserver: {}.\n", problem);
+    return kExitConfig;
+  }
+  fmt::print("node      {} (known to its peers as {}, id {:016x})\n", config.node_id, config.self.name,
+             node_id_of(config.self.name).value);
+  fmt::print("cluster   {:016x} ({})\n", cluster_id_of(config.cluster).value,
+             config.is_cluster_named ? "from KV_CLUSTER" : "from the names of its members");
+  fmt::print("clients   {}, listening on {} port {}\n", config.advertise, config.bind, config.client_port);
+  fmt::print("raft      {}, listening on {} port {}\n", config.self.raft_url, config.bind, config.raft_port);
+  fmt::print("peers     {}\n", peers_text(config));
+  fmt::print("if empty  {}\n", config.cluster_exists || !config.join.empty()
+                                   ? "waits for its cluster"
+                                   : "may found a cluster (KV_CLUSTER_STATE=new)");
+  fmt::print("messages  {} on port {}{}\n", config.is_tcp ? "tcp" : "http", config.peer_port(),
+             config.tls ? " with TLS" : "");
+  if (config.admin_tls) fmt::print("admins    need a certificate from {}\n", config.admin_tls->ca);
+  if (config.client_tls && !config.client_tls->ca.empty()) {
+    fmt::print("users     need a certificate from {}\n", config.client_tls->ca);
+  }
+  fmt::print("folder    {}, {}\n", config.folder().string(), config.is_wal ? "wal" : "json");
+  fmt::print("snapshot  every {} entries, less often if the data are large\n", config.snapshot_threshold);
+  for (const auto& origin : config.allowed_origins) fmt::print("origin    {} may write\n", origin.text());
+  for (const std::string& warning : warnings_of(config)) fmt::print("warning   {}\n", warning);
+  return 0;
+}
+
+}  // namespace kvserver
