@@ -1,5 +1,5 @@
 # Installs the libraries, the headers, the CMake package `libraft` and libraft-cpp.pc for pkg-config. The installed files do
-# not contain the prefix, so they can be moved. libraft::http, readable, admin and testkit are components of their
+# not contain the prefix, so they can be moved. libraft::readable, libraft::admin and libraft::testkit are components of their
 # own, which a package can leave out. Each library has two components, such as `admin` and `admin-dev`. The first contains
 # the shared library, and the second what compilers and linkers need.
 #
@@ -14,30 +14,32 @@ install(TARGETS libraft_core libraft EXPORT libraftTargets
   ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/libraft/include/libraft
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT dev FILES_MATCHING PATTERN *.hpp)
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/generated/libraft/detail/asio_version.hpp
+  DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/libraft/detail COMPONENT dev OPTIONAL)
 
 install(EXPORT libraftTargets NAMESPACE libraft:: DESTINATION ${config_dir} COMPONENT dev)
 
 # The optional libraries.
 foreach(part IN ITEMS http readable admin testkit)
-  if(TARGET libraft_${part})
-    install(TARGETS libraft_${part} EXPORT libraft-${part}-targets
-      RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT ${part}
-      LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT ${part} NAMELINK_COMPONENT ${part}-dev
-      ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT ${part}-dev)
-    install(DIRECTORY ${PROJECT_SOURCE_DIR}/libraft/${part}/include/libraft
-      DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT ${part}-dev FILES_MATCHING PATTERN *.hpp)
-    install(EXPORT libraft-${part}-targets NAMESPACE libraft:: DESTINATION ${config_dir} COMPONENT ${part}-dev)
+  if(NOT TARGET libraft_${part})
+    continue()
   endif()
+  set(runtime ${part})
+  set(dev ${part}-dev)
+  if(part STREQUAL http)  # both admin and readable need it, and scripts from before 0.4.0 do not know it
+    set(runtime runtime)
+    set(dev dev)
+  endif()
+  install(TARGETS libraft_${part} EXPORT libraft-${part}-targets
+    RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT ${runtime}
+    LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT ${runtime} NAMELINK_COMPONENT ${dev}
+    ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT ${dev})
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/libraft/${part}/include/libraft
+    DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT ${dev} FILES_MATCHING PATTERN *.hpp)
+  install(EXPORT libraft-${part}-targets NAMESPACE libraft:: DESTINATION ${config_dir} COMPONENT ${dev})
 endforeach()
 if(TARGET libraft_readable)
   install(FILES ${PROJECT_SOURCE_DIR}/cmake/Findhttplib.cmake DESTINATION ${config_dir} COMPONENT readable-dev)
-  # Before 0.4.0, libraft::http was a part of libraft::readable. So the components of the latter still install it.
-  install(TARGETS libraft_http
-    LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT readable NAMELINK_COMPONENT readable-dev
-    ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT readable-dev)
-  install(DIRECTORY ${PROJECT_SOURCE_DIR}/libraft/http/include/libraft
-    DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT readable-dev FILES_MATCHING PATTERN *.hpp)
-  install(EXPORT libraft-http-targets NAMESPACE libraft:: DESTINATION ${config_dir} COMPONENT readable-dev)
 endif()
 
 if(TARGET libraft_admin)

@@ -57,9 +57,9 @@ copy_sources() {
 }
 
 configure() {
-  local options=(-DCMAKE_CATCH_DISCOVER_TESTS_DISCOVERY_MODE=PRE_TEST)
+  # Without joined sources, a mutant costs the compilation of one file.
+  local options=(-DCMAKE_CATCH_DISCOVER_TESTS_DISCOVERY_MODE=PRE_TEST -DCMAKE_UNITY_BUILD=OFF)
   ! command -v ccache >/dev/null || options+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
-  # With the same settings as in test.sh, ccache reuses the objects of the release build.
   export CCACHE_BASEDIR=${CCACHE_BASEDIR:-$project_root} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
   export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
   (cd "$tree" && cmake --preset release "${options[@]}") >"$work/build.log" 2>&1 ||

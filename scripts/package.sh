@@ -19,18 +19,17 @@ case "${1:-}" in
   *) die "unknown option '$1' (see --help)" ;;
 esac
 bash scripts/setup.sh --run
-need_programs cpack dpkg-buildflags
+need_programs cpack dpkg-buildflags file
 
 export DEBFULLNAME=${DEBFULLNAME:-libraft authors} DEBEMAIL=${DEBEMAIL:-$(id -un)@$(uname -n)}
 # The compiler and linker options of Debian, without debug information.
 export DEB_BUILD_MAINT_OPTIONS=hardening=+all DEB_CXXFLAGS_STRIP=-g
-CXXFLAGS="$(dpkg-buildflags --get CXXFLAGS) $(dpkg-buildflags --get CPPFLAGS) -Wno-subobject-linkage"
+CXXFLAGS="$(dpkg-buildflags --get CXXFLAGS) $(dpkg-buildflags --get CPPFLAGS)"
 LDFLAGS=$(dpkg-buildflags --get LDFLAGS)
 export CXXFLAGS LDFLAGS
 
 build=build/packages
-# Joined sources compile faster, but g++ then warns about types in anonymous namespaces (subobject-linkage).
-options=(-DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=6)
+options=(-DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=12)
 ! command -v ccache >/dev/null || options+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
 cmake -S . -B "$build" -G Ninja "${options[@]}" -DCMAKE_BUILD_TYPE=Release -DBUILD_SHARED_LIBS=ON \
   -DCMAKE_INSTALL_PREFIX=/usr -DCMAKE_SKIP_INSTALL_RPATH=ON -DLIBRAFT_PACKAGES=ON -DLIBRAFT_PRECOMPILE_HEADERS=ON \

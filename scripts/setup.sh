@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Installs the packages that libraft needs, on Debian and Ubuntu. On other systems it lists what is missing.
 #
-# Usage: scripts/setup.sh [--run] [--check]
-#   (no option)  everything: building, testing, sanitizers, linters, documentation
-#   --run        only what building and running the kvserver needs
+# Usage: scripts/setup.sh [--library | --run] [--check]
+#   (no option)  everything for work on libraft itself: tests, sanitizers, linters, documentation, a browser
+#   --library    only what building the library needs
+#   --run        only what building and running the kvserver and the tools needs
 #   --check      install nothing; list what is missing and exit with 1
 #
 # Uses sudo unless it runs as root. When nothing is missing, it ends at once.
@@ -12,10 +13,10 @@ set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 packages=(g++ cmake ninja-build ccache pkg-config libasio-dev libcpp-httplib-dev rapidjson-dev libfmt-dev
-  libspdlog-dev libcli11-dev libxxhash-dev libssl-dev dpkg-dev curl jq procps ca-certificates)
+  libspdlog-dev libcli11-dev libxxhash-dev libssl-dev dpkg-dev file curl jq procps ca-certificates)
 test_packages=(git catch2 libbenchmark-dev libsqlite3-dev clang llvm clang-format doxygen doxygen-awesome-css shellcheck
-  clang-tidy python3 python3-pytest python3-selenium flake8 mypy iproute2 mount debootstrap systemd-container chromium
-  chromium-driver fish groff-base zsh)
+  clang-tidy python3 python3-pytest python3-h11 python3-selenium flake8 mypy iproute2 mount debootstrap
+  systemd-container chromium chromium-driver fish groff-base zsh)
 
 # On systems without apt: the programs and headers of these packages.
 programs=(c++ cmake ninja pkg-config curl jq)
@@ -29,6 +30,12 @@ for_tests=true
 for argument in "$@"; do
   case "$argument" in
     --run) for_tests=false ;;
+    --library)
+      for_tests=false
+      packages=(g++ cmake ninja-build libasio-dev libfmt-dev libxxhash-dev libssl-dev)
+      programs=(c++ cmake ninja)
+      headers=(asio.hpp fmt/format.h xxhash.h openssl/ssl.h)
+      ;;
     --check) check_only=true ;;
     -h | --help)
       print_usage

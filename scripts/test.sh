@@ -22,7 +22,8 @@ cd "$project_root" || exit 1
 quick_stages=(setup build-release test-release)
 default_stages=("${quick_stages[@]}" docs simulate explore)
 ci_stages=("${default_stages[@]}" lint build-asan test-asan build-tsan test-tsan process-sanitized)
-full_stages=("${ci_stages[@]}" combinations build-old old-programs upgrade mutants fuzz packages other-release)
+full_stages=("${ci_stages[@]}" combinations build-old old-programs upgrade mutants fuzz packages package-managers
+  other-release)
 combinations=("json http" "wal tcp" "json tcp" "wal http") # of KV_STORAGE and KV_TRANSPORT
 stages=()
 mode=default
@@ -162,7 +163,7 @@ build_programs() {
   build "$1" "${targets[@]}"
 }
 
-asan_programs='unit_[a-z_]*|conformance|storage_crash|paper|scenario|simulation|sample_[a-z_]*|fuzz_[a-z_]*|raft_[a-z_]*'
+asan_programs='unit_[a-z_]*|conformance|storage_crash|paper|scenario|simulation|sample_[a-z_]*|fuzz_[a-z_]*|raft_[a-z_]*|http_echo'
 stage_build_asan() { build_programs asan "$asan_programs"; }
 
 tsan_programs='unit_node|unit_runtime|unit_storage|unit_transport|unit_http|unit_readable|unit_admin|unit_kvserver'
@@ -189,7 +190,7 @@ stage_test_release() {
 
 # Tests that run a whole program have names such as "fuzz: codec runs its corpus".
 stage_test_asan() {
-  local tools=': test_(tools|storage_crash)\.py::|^unit: pytest collects'
+  local tools=': test_(tools|storage_crash)\.py::|test_http_framing.*\[3000\]|^unit: pytest collects'
   run_ctest test-asan asan -R "^($asan_programs):|^(docs|fuzz): [a-z_]* runs|$tools"
 }
 stage_test_tsan() { run_ctest test-tsan tsan -R "^($tsan_programs):"; }
@@ -272,6 +273,8 @@ stage_upgrade() {
 }
 
 stage_packages() { bash scripts/package.sh --test; }
+
+stage_package_managers() { bash tests/install/package_managers_test.sh fetch conan newest docker; }
 
 stage_other_release() {
   bash scripts/other-release.sh bash tests/install/documents_test.sh && bash scripts/other-release.sh

@@ -50,5 +50,5 @@ class Libraft(ConanFile):
         self.cpp_info.set_property("cmake_find_mode", "none")
         self.cpp_info.builddirs = ["lib/cmake/libraft"]
         self.cpp_info.libs = ["raft-cpp", "raft-cpp-core"]
-        self.cpp_info.defines = ["ASIO_STANDALONE", "ASIO_NO_DEPRECATED"]
+        self.cpp_info.defines = ["ASIO_STANDALONE"]
         self.cpp_info.system_libs = ["pthread"]

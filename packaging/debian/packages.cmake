@@ -12,8 +12,8 @@ set(interface ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
 set(DEBIAN_VERSION ${PROJECT_VERSION}-1)
 
 # The components of `cmake --install` that each package contains.
-set(components_LIBRARY runtime http readable admin testkit)
-set(components_DEV dev http-dev readable-dev admin-dev testkit-dev)
+set(components_LIBRARY runtime readable admin testkit)
+set(components_DEV dev readable-dev admin-dev testkit-dev)
 set(components_TOOLS tools)
 set(components_KVSERVER examples kvserver-service)
 

@@ -1,6 +1,6 @@
 # released_api.cpp describes the public API of release 0.1.0. It is only compiled: the build fails if a change would break
 # a program of that release. See "Compatibility" in CONTRIBUTING.md.
-if(NOT TARGET libraft_admin)
+if(NOT TARGET libraft_readable)
   return()
 endif()
 

@@ -49,6 +49,8 @@ if(tools)
 endif()
 install_test("moved files (${other_kind})" prefix ${other_kind} ${CMAKE_CURRENT_BINARY_DIR}/folder
              SETUP libraft_prefix_${other_kind} REQUIRED libraft_folder)
+install_test("another version of Asio is a compile error" other_asio ${this_kind} REQUIRED libraft_prefix_${this_kind})
+install_test("Asio is found through a package without a version" asio_package)
 foreach(kind IN ITEMS static shared)
   install_test("find_package (${kind})" package ${kind} REQUIRED libraft_prefix_${kind})
   if(PKG_CONFIG_PROGRAM)

@@ -5,6 +5,10 @@
 
 #include <iostream>
 
+#ifdef ASIO_NO_DEPRECATED
+#error "libraft must leave this choice to its users"
+#endif
+
 struct NoState final : libraft::StateMachine {
   void apply(libraft::ApplyBatch&) override {}
   std::unique_ptr<libraft::SnapshotTask> begin_snapshot() override { return libraft::snapshot_of({}); }

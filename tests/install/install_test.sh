@@ -6,6 +6,8 @@
 #   prefix KIND BUILD             install libraft from BUILD and move it to WORK/KIND
 #   tools KIND NAME...            run the installed tools in WORK/KIND
 #   package KIND                  build and run a project that finds libraft in WORK/KIND
+#   other_asio KIND               the same project must not compile with another version of Asio
+#   asio_package                  find Asio through a package without a version, as vcpkg has it
 #   pkg_config KIND               the same with pkg-config instead of CMake
 set -euo pipefail
 : "${SOURCE:?}" "${WORK:?}" "${CXX:?}" "${CMAKE:?}" "${GENERATOR:?}"
@@ -28,7 +30,7 @@ subdirectory() {
 
 configure() {
   "$CMAKE" -G "$GENERATOR" -S "$SOURCE/tests/install/subdirectory" -B "$1" -DCMAKE_CXX_COMPILER="$CXX" \
-    -DLIBRAFT_SOURCE="$SOURCE"
+    -DLIBRAFT_SOURCE="$SOURCE" "${@:2}"
 }
 
 install_component() { "$CMAKE" --install "$build" --prefix "$first" --component "$1" >>"$WORK/install-$kind.log"; }
@@ -74,6 +76,29 @@ tools() {
 package() {
   rm -rf "$WORK/package-$1"
   build_and_run "$SOURCE/tests/install/package" "$WORK/package-$1" -DCMAKE_PREFIX_PATH="$WORK/$1"
+}
+
+other_asio() {
+  local headers=$WORK/other-asio output
+  mkdir -p "$headers/asio"
+  printf '#pragma once\n#define ASIO_VERSION 109900\n' >"$headers/asio/version.hpp"
+  if output=$("$CXX" -std=c++20 -E -I"$headers" -I"$WORK/$1/include" "$SOURCE/docs/samples/local_cluster.cpp" 2>&1 >/dev/null); then
+    echo "another version of Asio is accepted"
+    return 1
+  fi
+  grep 'libraft was built with Asio [0-9.]*, and this file uses another version' <<<"$output"
+}
+
+asio_package() {
+  local package=$WORK/asio-package
+  rm -rf "$package"
+  mkdir -p "$package/include/asio" "$package/share/asio"
+  touch "$package/include/asio.hpp"
+  echo '#define ASIO_VERSION 103002 // 1.30.2' >"$package/include/asio/version.hpp"
+  printf '%s\n' 'add_library(asio::asio INTERFACE IMPORTED)' \
+    "target_include_directories(asio::asio INTERFACE $package/include)" >"$package/share/asio/asio-config.cmake"
+  configure "$package/build" -DCMAKE_PREFIX_PATH="$package" -DCMAKE_FIND_PACKAGE_PREFER_CONFIG=ON
+  grep -r 'ASIO_VERSION != 103002' "$package/build/libraft/libraft/generated"
 }
 
 pkg_config() {

@@ -14,6 +14,9 @@
 
 #include <asio/any_io_executor.hpp>
 #include <asio/async_result.hpp>
+#if __has_include(<libraft/detail/asio_version.hpp>)  // the build makes this file
+#include <libraft/detail/asio_version.hpp>
+#endif
 
 #include <memory>
 #include <optional>
