@@ -35,7 +35,7 @@ def test_only_a_client_with_a_certificate_reads_writes_and_changes_members(clust
     keys = shell.cwd / "ours"
     nodes = [cluster.add(storage="wal", transport="tcp") for _ in HOSTS]
     for node, host in zip(nodes, HOSTS):
-        node.address = dataclasses.replace(node.address, host=host, client_port=8080, raft_port=9080)
+        node.address = dataclasses.replace(node.address, host=host, client_port=8080)
         node.env.update(KV_HTTPS="all", KV_ADVERTISE=f"{host}:8080", KV_TLS_CA=f"{keys}/ca.pem",
                         KV_TLS_CERT=f"{keys}/{node.name}.pem", KV_TLS_KEY=f"{keys}/{node.name}.key")
     for node in nodes[:3]:
