@@ -14,6 +14,7 @@ commit=912d36e31a2f8fa8a79d23a4408ebd9aca907feb
 work=$project_root/build/old
 source=$work/source
 jobs=${LIBRAFT_JOBS:-$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2)}
+joined=(-DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=6) # saves time
 launcher=()
 ! command -v ccache >/dev/null || launcher=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
 
@@ -41,9 +42,8 @@ quietly() {
 
 build_kvserver() {
   cd "$source"
-  # With the same relative paths as in build/release, ccache reuses the objects of the files that have not changed.
-  export CCACHE_BASEDIR=$source
-  quietly cmake --preset release "${launcher[@]}" -DLIBRAFT_BUILD_TESTS=OFF -DLIBRAFT_BUILD_BENCHMARKS=OFF
+  quietly cmake --preset release "${launcher[@]}" "${joined[@]}" -DLIBRAFT_WERROR=OFF \
+    -DLIBRAFT_BUILD_TESTS=OFF -DLIBRAFT_BUILD_BENCHMARKS=OFF
   quietly cmake --build build/release -j "$jobs" --target kvserver
   note "built $source/build/release/bin/kvserver"
 }
