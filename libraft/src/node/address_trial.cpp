@@ -30,11 +30,10 @@ void AddressTrial::take(ChangeRequest request, TimePoint now) {
     if (wanted != nullptr && !base::is_same_place(stored.address, wanted->address)) moved.push_back(*wanted);
   }
   if (request.allow_silent_majority) return parts_.proceed(std::move(request));
-  if (moved.empty() && !voters.empty() && moves_self(request.goal) && !has_majority_without({{self_, {}}})) {
-    return hand_over(std::move(request), now);
-  }
-  if (moved.empty()) return parts_.proceed(std::move(request));
+  const bool doubts_self = moved.empty() && !voters.empty() && moves_self(request.goal);
+  if (moved.empty() && !doubts_self) return parts_.proceed(std::move(request));
   if (request_) return end_with(request.done, errc::overloaded);
+  if (doubts_self) voters.push_back({self_, {}});
   // The leader must be back at the old addresses before it steps down for lack of answers.
   ends_at_ = std::min(now + options_.election_timeout / 2, request.deadline);
   request_ = std::move(request);
@@ -59,6 +58,7 @@ void AddressTrial::on_received(const Message& message) {
 
 void AddressTrial::on_time(TimePoint now) {
   if (now >= ends_at_) {
+    if (request_ && core::find(unproven_, self_) != nullptr) hand_over(*std::exchange(request_, std::nullopt), now);
     refuse(parts_.core.status().role == Role::leader ? errc::no_majority : errc::not_leader);
     ends_at_ = kNever;
     parts_.addresses.set_trial({});
@@ -67,7 +67,9 @@ void AddressTrial::on_time(TimePoint now) {
   if (now < probe_at_) return;
   probe_at_ = now + options_.heartbeat_interval;
   // Only an answer to a probe proves the address. Other replies may belong to earlier requests.
-  for (const Peer& peer : unproven_) parts_.sender.submit(probe_of(peer.id));
+  for (const Peer& peer : unproven_) {
+    if (peer.id != self_) parts_.sender.submit(probe_of(peer.id));
+  }
 }
 
 void AddressTrial::refuse(std::error_code error) {
@@ -87,7 +89,7 @@ bool AddressTrial::moves_self(const Membership& goal) const {
 
 void AddressTrial::hand_over(ChangeRequest request, TimePoint now) {
   auto done = detail::make_completion<std::error_code>([done = std::move(request.done)](std::error_code error) mutable {
-    done(error ? errc::no_majority : errc::not_leader);
+    done(error && error != errc::not_leader ? errc::no_majority : errc::not_leader);
   });
   const Duration timeout = options_.election_timeout;
   parts_.transfer({std::nullopt, timeout, std::min(now + timeout, request.deadline), std::move(done)});

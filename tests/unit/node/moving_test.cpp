@@ -75,7 +75,7 @@ TEST_CASE("a leader lets its successor try its new address if the majority depen
   AddressedWorld world;
   const NodeId first = world.elect().id;
   world.follower_of(world.elect()).crash();
-  world.pass(2s);
+  world.pass(GENERATE(0s, 2s));
   CHECK(world.move(first, address)->error == errc::not_leader);
   REQUIRE(world.elect().id != first);
   const bool is_right = address != "wrong";
@@ -95,6 +95,10 @@ TEST_CASE("a member can get its next address in advance if the majority does not
   AddressedWorld world;
   Member& leader = world.elect();
   CHECK(world.move(world.follower_of(leader).id, "elsewhere")->is_done());
+  AddressedWorld other;
+  const NodeId first = other.elect().id;
+  CHECK(other.move(first, "elsewhere")->is_done());
+  CHECK(other.elect().id == first);
 }
 
 TEST_CASE("the cluster stores new addresses only if all members use them") {
