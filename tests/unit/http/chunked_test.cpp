@@ -77,4 +77,8 @@ TEST_CASE("a reply has a date, keeps reads out of caches, and lets no value begi
   CHECK(echo.ask("GET /get HTTP/1.1\r\n\r\n").header("Cache-Control") == "no-store");
 }
 
+TEST_CASE("HttpServer without TLS refuses a handshake at once") {
+  EchoServer().refused(400, "\x16\x03\x01");
+}
+
 }  // namespace libraft::readable::test

@@ -53,6 +53,8 @@ TEST_CASE("json: parse_members keeps only the named members, and validates the r
   for (const char* text : {R"({"x":{"k":1,"k":2}})", R"({"x":1,"x":2})", R"({"x":["\udc00"]})", R"({"x":[1,]})"}) {
     CHECK_FALSE(json::parse_members(text, {"a"}, error));
   }
+  CHECK_FALSE(json::parse_members(R"({"a":1,"a":2,"a":3})", {"a"}, error));
+  CHECK(error == "not JSON: duplicate member `a` (byte 10)");  // at once, and not after keeping all of them
 }
 
 }  // namespace libraft::readable

@@ -232,6 +232,10 @@ bool Connection::take_chunks() {
 bool Connection::take_head() {
   const HttpServerOptions& options = host_.options();
   const std::string_view received = std::string_view(buffer_).substr(0, size_);
+  if (received.starts_with("\x16\x03")) {  // a handshake of TLS, whose client would wait for its timeout
+    refuse_rest(error_reply(400, "bad_request", "This port does not speak TLS. Use http."));
+    return false;
+  }
   // Some clients send an empty line after a body (RFC 9112, section 2.2).
   std::size_t begin = 0;
   while (received.substr(begin).starts_with("\r\n")) begin += 2;

@@ -62,13 +62,15 @@ class Builder {
     object.names.add(name);
     object.keeps_next = wanted_ == nullptr || (open_.size() == 1 && is_wanted(name));
     if (object.keeps_next) object.key = name;
+    // Each repetition would be kept until the end of the object.
+    if (wanted_ != nullptr && object.keeps_next && object.value.find(name) != nullptr) return repeated(name);
     return check_text(name);
   }
   bool StartObject() { return open(Value(Object{})); }
   bool StartArray() { return open(Value(Array{})); }
   bool EndObject(rapidjson::SizeType) {
     const auto name = open_.back().names.find_repeated();
-    return name ? fail("duplicate member `" + std::string(*name) + "`") : close();
+    return name ? repeated(*name) : close();
   }
   bool EndArray(rapidjson::SizeType) { return close(); }
 
@@ -95,6 +97,7 @@ class Builder {
     return false;
   }
 
+  bool repeated(std::string_view name) { return fail("duplicate member `" + std::string(name) + "`"); }
   /// Finds lone low surrogates such as "\\udc00", which RapidJSON accepts.
   bool check_text(std::string_view text) { return is_valid_utf8(text) || fail("a string is not valid Unicode"); }
   bool count() { return ++values_ <= limits_.values_max || fail("too many values"); }

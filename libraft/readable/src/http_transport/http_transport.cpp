@@ -261,7 +261,7 @@ std::optional<HttpReply> HttpTransport::refusal(const Identity& self, const Wire
 HttpReply HttpTransport::receive(std::string_view path, std::string_view body) {
   const auto own = self();
   if (!own) return error_reply(503, "not_running", "The node is not running.");
-  // The tree of a body can be forty times as large, so there is only one large tree at a time.
+  // The tree of a body can be many times as large, so there is only one large tree at a time.
   constexpr std::size_t kLargeBodyBytes = 64u << 10;
   std::unique_lock parsing(parse_mutex_, std::defer_lock);
   if (body.size() > kLargeBodyBytes) parsing.lock();

@@ -5,6 +5,7 @@
 #include "schema/entry_json.hpp"
 #include "schema/fields.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -207,7 +208,10 @@ class BodyReader {
 template <class ReadBody>
 Outcome read_message(std::string_view text, const ReadBody& read_body) {
   Trouble trouble;
-  const std::optional<json::Value> value = json::parse(text, trouble.sentence);
+  // No message has fewer than eight bytes for each value. A denser text would need forty times its size.
+  json::ReadLimits limits;
+  limits.values_max = std::min(limits.values_max, 1024 + text.size() / 8);
+  const std::optional<json::Value> value = json::parse(text, trouble.sentence, limits);
   if (!value) return MessageRefused{trouble.word, trouble.sentence};
   Fields in(*value, trouble.sentence);
   const std::uint64_t version = in.u64("version");
