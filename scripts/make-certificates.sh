@@ -46,7 +46,7 @@ fi
 
 for argument in "$@"; do
   name=${argument%%=*} names=DNS:${argument%%=*}
-  IFS=', ' read -ra hosts <<<"${argument:${#name}+1}"
+  read -ra hosts <<<"$(tr ',\r\n' '   ' <<<"${argument:${#name}+1}")"
   for host in "${hosts[@]}"; do
     [[ $host =~ ^[A-Za-z0-9._:-]+$ ]] || die "'$host' is neither a host name nor an IP address"
     if [[ $host =~ ^[0-9.]+$ || $host == *:* ]]; then names+=,IP:$host; else names+=,DNS:$host; fi

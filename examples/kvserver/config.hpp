@@ -56,13 +56,14 @@ struct Config {
   bool is_advertise_given = false;  ///< KV_ADVERTISE is set; otherwise `advertise` is on localhost
   std::string node_id;              ///< NODE_ID: the name of the data folder, shown to people
   Member self;
-  std::vector<Member> peers;             ///< the other members, in the order of PEERS
-  std::string join;                      ///< KV_JOIN: the Raft URL of any member of a running cluster
-  std::string cluster;                   ///< KV_CLUSTER, or the names of all members; its hash is the id of the cluster
-  bool is_cluster_named = false;         ///< KV_CLUSTER is set
-  bool cluster_exists = false;           ///< KV_CLUSTER_STATE is existing
-  bool is_wal = false;                   ///< KV_STORAGE is wal, not json
-  bool is_tcp = false;                   ///< KV_TRANSPORT is tcp, not http
+  std::vector<Member> peers;      ///< the other members, in the order of PEERS
+  std::string join;               ///< KV_JOIN: the Raft URL of any member of a running cluster
+  std::string cluster;            ///< KV_CLUSTER, or the names of all members; its hash is the id of the cluster
+  bool is_cluster_named = false;  ///< KV_CLUSTER is set
+  std::string literal_cluster;    ///< KV_CLUSTER with its quotes and white space, as releases before 0.4.0 hashed it
+  bool cluster_exists = false;    ///< KV_CLUSTER_STATE is existing
+  bool is_wal = false;            ///< KV_STORAGE is wal, not json
+  bool is_tcp = false;            ///< KV_TRANSPORT is tcp, not http
   std::optional<libraft::TlsFiles> tls;  ///< KV_TLS_CERT, KV_TLS_KEY and KV_TLS_CA; only with tcp
   bool allow_insecure = false;           ///< KV_ALLOW_INSECURE is 1
   std::filesystem::path data_dir = "./data";

@@ -16,6 +16,7 @@
 namespace kvserver {
 namespace {
 
+using libraft::readable::in_lower_case;
 using libraft::readable::in_quotes;
 using libraft::readable::is_ip_address;
 using libraft::readable::is_wildcard_address;
@@ -144,7 +145,7 @@ bool Loader::load_folder() {
 bool Loader::load_bind() {
   std::string bind = text("KV_BIND").value_or(config_.bind);
   if (bind.starts_with('[') && bind.ends_with(']')) bind = bind.substr(1, bind.size() - 2);
-  config_.bind = libraft::readable::in_lower_case(bind) == "localhost" ? "127.0.0.1" : bind;
+  config_.bind = in_lower_case(bind) == "localhost" ? "127.0.0.1" : bind;
   return is_ip_address(config_.bind) || fail(fmt::format("KV_BIND: {} is not an IP address.", in_quotes(bind)));
 }
 
@@ -163,12 +164,15 @@ bool Loader::load_advertise() {
     return true;
   }
   std::string why;
-  const auto url = parse_typed_url(*given, scheme, why);
+  auto url = parse_typed_url(*given, scheme, why);
   if (!url) return fail(fmt::format("KV_ADVERTISE: {} {}. Use http://host:port.", in_quotes(*given), why));
   advertised_ = *url;
   config_.is_advertise_given = true;
   config_.advertise = given->back() == '/' ? given->substr(0, given->size() - 1) : *given;
-  if (given->find("://") == std::string::npos) config_.advertise = url->text();
+  // With another port, the URL belongs to a proxy, which may speak either.
+  const bool is_outdated = config_.client_tls && url->scheme == "http" && url->port == config_.client_port;
+  if (is_outdated) url->scheme = scheme;
+  if (is_outdated || given->find("://") == std::string::npos) config_.advertise = url->text();
   return true;
 }
 
@@ -255,13 +259,20 @@ bool Loader::load_peer_ids(const char* variable, std::vector<PeerEntry>& entries
   for (std::size_t i = 0; i < ids.size(); ++i) {
     const std::string problem = node_name_problem(ids[i]);
     if (!problem.empty()) return fail(fmt::format("PEER_IDS: {}.", problem));
-    if (!has_literal_name_ && (ids[i].starts_with("[\"") || ids[i].starts_with('"') || ids[i].ends_with('"'))) {
-      return fail(fmt::format("PEER_IDS: {} has a stray quote. Write the list as n1,n2,n3.", in_quotes(ids[i])));
+    const bool has_stray_sign = ids[i].find_first_of("\"'[") == 0 || ids[i].ends_with('"');
+    if (has_stray_sign && !has_literal_name_ && ids[i] != config_.node_id) {
+      return fail(
+          fmt::format("PEER_IDS: {} has a stray quote or bracket. Write the list as n1,n2,n3.", in_quotes(ids[i])));
+    }
+    const bool is_listed = std::find(ids.begin(), ids.end(), config_.node_id) != ids.end();
+    if (!is_listed && in_lower_case(ids[i]) == in_lower_case(config_.node_id)) {
+      return fail(fmt::format("PEER_IDS: {} and the NODE_ID {} differ only in letter case. Write them alike.",
+                              in_quotes(ids[i]), in_quotes(config_.node_id)));
     }
     if (!seen.insert(ids[i]).second) {
       return fail(fmt::format("PEER_IDS: {} is listed twice. Each node needs its own name.", in_quotes(ids[i])));
     }
-    entries[i].id = std::move(ids[i]);
+    entries[i].id = ids[i];
   }
   return true;
 }
@@ -317,6 +328,7 @@ void Loader::load_cluster() {
   if (const auto name = text("KV_CLUSTER")) {
     config_.cluster = *name;
     config_.is_cluster_named = true;
+    config_.literal_cluster = *literal("KV_CLUSTER");
     return;
   }
   // Names contain no control characters, so different lists give different texts.
@@ -380,7 +392,7 @@ bool Loader::load_tls() {
   if (config_.is_tcp) config_.tls = files;
   if ((https & kAdmin) != 0) config_.admin_tls = files;
   if ((https & kClient) == 0) return true;
-  const bool is_open = client_ca && libraft::readable::in_lower_case(*client_ca) == "none";
+  const bool is_open = client_ca && in_lower_case(*client_ca) == "none";
   config_.client_tls = {*certificate, *key, is_open ? "" : client_ca.value_or(*ca)};
   return true;
 }

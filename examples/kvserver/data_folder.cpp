@@ -187,7 +187,10 @@ std::vector<std::string> differences(const Config& config, const NodeNames& name
     found.push_back(fmt::format("the cluster has the members {}, but PEERS and PEER_IDS say {}. The cluster is right.",
                                 names_of(stored, names, config), names_of(given, names, config)));
   }
-  if (config.is_cluster_named && state.identity.cluster != libraft::readable::cluster_id_of(config.cluster)) {
+  const auto is_called = [&state](const std::string& name) {
+    return state.identity.cluster == libraft::readable::cluster_id_of(name);
+  };
+  if (config.is_cluster_named && !is_called(config.cluster) && !is_called(config.literal_cluster)) {
     found.push_back(fmt::format("this node does not belong to the cluster \"{}\" of KV_CLUSTER, but to the one in {}.",
                                 config.cluster, config.folder().string()));
   }

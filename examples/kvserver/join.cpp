@@ -104,8 +104,11 @@ std::optional<Sighting> read_sighting(const Config& config, std::string_view mem
   const json::Value* const last = status.find("lastLogIndex");
   sighting.has_log = last != nullptr && last->u64().value_or(0) > 0;
   sighting.has_leader = !text_in(status, "leaderId").empty();
-  const std::uint64_t difference = sighting.cluster.value ^ libraft::readable::cluster_id_of(config.cluster).value;
-  if (config.is_cluster_named && config.join.empty() && (difference & ~kRecoveredIdBits) != 0) return sighting;
+  const auto is_called = [&sighting](const std::string& name) {
+    return ((sighting.cluster.value ^ libraft::readable::cluster_id_of(name).value) & ~kRecoveredIdBits) == 0;
+  };
+  const bool is_other = config.is_cluster_named && !is_called(config.cluster) && !is_called(config.literal_cluster);
+  if (is_other && config.join.empty()) return sighting;
   for (const json::Value& member : *list->array()) {
     sighting.names.push_back(text_in(member, member.find("name") != nullptr ? "name" : "id"));
     const std::string own_name = own_name_in(config, member);

@@ -131,7 +131,7 @@ class EventLog final : public libraft::Observer {
     const auto list = [this](const std::vector<libraft::Peer>& peers) {
       std::vector<std::string> shown;
       for (const libraft::Peer& peer : peers) {
-        // An address may begin with the name of the node.
+        // Addresses for tcp begin with the name of the node.
         const std::size_t end = peer.address.rfind('@');
         if (end != std::string::npos) names_->add(peer.id, peer.address.substr(0, end));
         shown.push_back(names_->display_name(peer.id));

@@ -135,7 +135,6 @@ class Server {
   void follow(const Sighting& seen);
   [[nodiscard]] std::unique_ptr<libraft::Transport> make_transport() const;
   [[nodiscard]] std::optional<StartRefused> create_node();
-  [[nodiscard]] std::string address_to_store(const Member& node) const;
   [[nodiscard]] std::optional<StartRefused> open_ports();
   [[nodiscard]] std::optional<StartRefused> open_port(HttpServer& server, const std::string& variable,
                                                       std::uint16_t port);
@@ -195,10 +194,11 @@ std::optional<StartRefused> Server::choose_cluster() {
   search_.ask(needs_answer ? kJoinPatience : kPeersPatience);
   const Sighting* const seen = needs_answer ? search_.of_join() : search_.best(cluster_);
   if (seen == nullptr && needs_answer) {
-    return StartRefused{kExitConfig,
-                        fmt::format("KV_JOIN: {} does not tell its members. Use the Raft URL of a member that runs, or "
-                                    "set KV_CLUSTER_STATE=existing to wait for this one.",
-                                    config_.join)};
+    return StartRefused{
+        kExitConfig,
+        fmt::format("KV_JOIN: {} does not tell its members. Use the Raft URL of a member that runs and the "
+                    "same KV_HTTPS, or set KV_CLUSTER_STATE=existing to wait for this one.",
+                    config_.join)};
   }
   if (seen == nullptr) return std::nullopt;
   if (must_move_to(*seen)) {
@@ -296,23 +296,14 @@ std::optional<StartRefused> Server::create_node() {
   pages.changes = is_local_only() ? libraft::AdminChanges::local_only : libraft::AdminChanges::everyone;
   pages.timeout = config_.request_timeout;
   pages.url_of = [this](const libraft::Peer& member) { return config_.member_at(member.address).raft_url; };
-  pages.address_of = [this](const std::string& name, const std::string& url) { return address_to_store({name, url}); };
+  pages.address_of = [this](const std::string& name, const std::string& url) {
+    return config_.address_of({name, url});
+  };
   admin_pages_ = std::make_unique<libraft::AdminPages>(*node_, std::move(pages));
   admin_pages_->install(*raft_server_);
   raft_server_->route("GET", "/",
                       [](const libraft::readable::HttpRequest&) { return libraft::redirect_to_live_view(); });
   return std::nullopt;
-}
-
-/// The address replicates the name of a member. The http transport of older releases cannot read such an address.
-std::string Server::address_to_store(const Member& node) const {
-  const std::string address = config_.address_of(node);
-  const libraft::Status status = node_->status();
-  const auto is_stored = [&address](const libraft::Peer& member) { return member.address == address; };
-  const bool keeps_form = std::ranges::any_of(status.configuration.voters, is_stored) ||
-                          std::ranges::any_of(status.configuration.learners, is_stored);
-  const bool is_too_old = status.configuration.versions.cluster < libraft::kNotesClusterVersion;
-  return config_.is_tcp || keeps_form || is_too_old ? address : node.name + "@" + address;
 }
 
 std::optional<StartRefused> Server::open_ports() {

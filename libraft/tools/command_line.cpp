@@ -85,6 +85,7 @@ void CommandLine::argument(const char* name, std::string& value, const std::stri
 CommandLine CommandLine::command(const char* name, const std::string& help) {
   const auto added = std::make_shared<App>(help, name);
   added->group("Commands");
+  added->ignore_case();
   added->fallthrough();  // the options of the program may follow the command
   added->footer([program = app_.get()] { return "Options of all commands: " + program->get_name() + " --help"; });
   app_->add_subcommand(added);

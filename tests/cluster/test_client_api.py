@@ -36,7 +36,7 @@ REFUSED_ENCODINGS = [  # status, headers, body
 INVALID_QUERIES = {
     "GET": ["/get", "/get?name=a", "/get?key=", "/get?key=a&key=b", "/get?key=%zz", "/get?key=%4", "/get?key=%ff",
             "/get?key=%c0%af", "/get?key=" + "k" * 1025, "/get?key=a&consistency=eventual", "/get?key=a&consistency=",
-            "/health?%zz", "/health?x=%c3"],
+            "/get?key=a&Consistency=linearizable", "/health?%zz", "/health?x=%c3"],
     "DELETE": ["/delete", "/delete?key=", "/delete?key=a&key=b", "/delete?key=%", "/delete?key=a&%zz"],
     "PUT": ["/set?x=%zz", "/set?x=%ff"],
 }

@@ -221,3 +221,14 @@ def test_a_wiped_node_returns_to_a_recovered_cluster_with_tls(cluster, setting):
     third.start()
     cluster.check_keys(values)
     assert "has not added this node" not in third.log()
+
+
+def test_an_empty_node_rejoins_a_cluster_whose_id_an_older_release_made_from_a_name_with_quotes(cluster):
+    nodes = cluster.start(3, env=QUICK | {"KV_CLUSTER": "\'\"prod\"\'"})  # the id is that of "prod" with its quotes
+    values = cluster.write_keys("kept", 2)
+    cluster.wait_healthy()
+    nodes[2].stop()
+    nodes[2].wipe()
+    nodes[2].env["KV_CLUSTER"] = '"prod"'
+    nodes[2].start()
+    cluster.check_keys(values)

@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -136,6 +137,12 @@ void ClientApi::get(const HttpRequest& request, HttpAnswer answer) {
   if (auto wrong = key_error(key)) return answer(*std::move(wrong));
   const std::string consistency = libraft::readable::in_lower_case(
       request.query.contains("consistency") ? parameter(request, "consistency") : "local");
+  const auto is_misspelled = [](const auto& each) {
+    return each.first != "consistency" && libraft::readable::in_lower_case(each.first) == "consistency";
+  };
+  if (std::any_of(request.query.begin(), request.query.end(), is_misspelled)) {
+    return answer(error_reply(400, "bad_consistency", "Write the name of the parameter as consistency."));
+  }
   const bool is_linearizable = consistency == "linearizable";
   if (!is_linearizable && consistency != "local") {
     return answer(error_reply(400, "bad_consistency", "The consistency must be local or linearizable."));

@@ -181,7 +181,9 @@ TEST_CASE("PEER_IDS must match PEERS") {
         "PEER_IDS: number of names: 3, number of URLs in PEERS: 2. Give one name for each URL.");
   CHECK(with_ids("n2,n2") == "PEER_IDS: \"n2\" is listed twice. Each node needs its own name.");
   CHECK(with_ids("n2,") == with_ids("n2"));
-  CHECK(with_ids("\"n2,n3") == "PEER_IDS: \"\"n2\" has a stray quote. Write the list as n1,n2,n3.");
+  CHECK(with_ids("\"n2,n3") == "PEER_IDS: \"\"n2\" has a stray quote or bracket. Write the list as n1,n2,n3.");
+  CHECK_THAT(with_ids("[n2, n3]"), libraft::test::contains_text("stray"));
+  CHECK_THAT(with_ids("N1,n3"), libraft::test::contains_text("differ only in letter case"));
   CHECK(with_ids("n2,a/b") == "PEER_IDS: \"a/b\" contains a slash.");
   CHECK_THAT(with_ids("n2,n1"), Catch::Matchers::StartsWith("PEER_IDS: http://localhost:9083 is called \"n1\""));
   CHECK(with_ids("n2,n3") == "(accepted)");
@@ -403,6 +405,8 @@ TEST_CASE("KV_HTTPS protects the HTTP ports, and their URLs follow") {
   CHECK(all.peers.at(1).raft_url == "https://localhost:9082");
   CHECK(all.member_at(all.address_of(all.self)) == all.self);
   CHECK(all.client_tls.value().ca == "ca.pem");
+  given["KV_ADVERTISE"] = "http://kv.example:8080";
+  CHECK(config_of(given).advertise == "https://kv.example:8080");
   given["KV_TLS_CLIENT_CA"] = "None";
   CHECK(config_of(given).client_tls.value().ca.empty());
   CHECK(config_of(given).admin_tls.value().ca == "ca.pem");
