@@ -78,7 +78,8 @@ struct CoreOptions {
   /// late then needs entries instead of a whole snapshot.
   std::uint64_t trailing_entries = 10000;
   /// If a follower is more than `trailing_entries` behind but still responds, the leader keeps up to this many entries
-  /// for it.
+  /// for it. A running snapshot transfer overrides this limit: the entries after that snapshot stay, up to
+  /// `trailing_bytes_max`.
   std::uint64_t trailing_entries_for_followers_max = 100000;
   /// The maximum size in bytes of the entries that stay in the log although the newest snapshot covers them. It limits
   /// both `trailing_entries` and `trailing_entries_for_followers_max`.

@@ -50,7 +50,7 @@ struct Survivor {
 ///
 /// Afterwards, start the node with the new storage and the new cluster id. Start all other nodes with empty storages
 /// and without NodeOptions::bootstrap, and add them with RaftNode::async_change_membership(). The guide is
-/// docs/membership.md.
+/// docs/operations.md.
 ///
 /// Both storages must be closed when you call this function. It opens them, and closes them at the end. The old data
 /// stays unchanged. After an error, delete the new data. If you pass a `reason`, it then says what happened.
