@@ -13,15 +13,16 @@
       <tab type="user" url="@ref simulation" title="Simulate your service"/>
       <tab type="user" url="@ref linearizability" title="Check linearizability"/>
       <tab type="user" url="@ref driving_the_core" title="Drive the core yourself"/>
-      <tab type="user" url="@ref packages" title="Packages"/>
+      <tab type="user" url="@ref packages" title="Building and packages"/>
+      <tab type="user" url="@ref http_server" title="The HTTP server"/>
       <tab type="user" url="@ref errors" title="Errors"/>
     </tab>
     <tab type="usergroup" title="Operate a cluster">
       <tab type="user" url="@ref operations" title="Everyday operation"/>
       <tab type="user" url="@ref raftctl" title="raftctl"/>
-      <tab type="user" url="@ref admin_pages" title="Pages for administrators"/>
+      <tab type="user" url="@ref admin_pages" title="Admin endpoints"/>
       <tab type="user" url="@ref membership" title="Change the members"/>
-      <tab type="user" url="@ref security" title="Security"/>
+      <tab type="user" url="@ref security" title="TLS"/>
     </tab>
     <tab type="usergroup" title="Decide">
       <tab type="user" url="@ref guarantees" title="Guarantees"/>
@@ -37,8 +38,8 @@
     </tab>
     <tab type="usergroup" title="Change libraft">
       <tab type="user" url="@ref architecture" title="Architecture"/>
-      <tab type="user" url="@ref checks" title="Rules that tests check"/>
-      <tab type="user" url="@ref explorer" title="The explorer"/>
+      <tab type="user" url="@ref checks" title="Invariants"/>
+      <tab type="user" url="@ref explorer" title="Model checking"/>
       <tab type="user" url="@ref decisions" title="Decisions"/>
       <tab type="user" url="@ref contributing" title="Contributing"/>
     </tab>

@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 import socket
 
 import pytest
@@ -136,45 +137,57 @@ def test_the_guide_to_operations_is_true(cluster, shell):
 
 
 def test_the_guide_to_the_kvserver_is_true(cluster, shell):
+    shell.need("raftctl")
     *machines, local = (cluster.addresses.address(number).host for number in (1, 2, 3, 4))
-    for address in ((host, port) for host in machines for port in (8080, 9080)):
+    for address in ((host, port) for host in machines for port in (8080, 9080, 10080)):
         try:
             socket.create_server(address).close()
         except OSError as error:
             pytest.skip(f"the guide needs the address {address}: {error}")
-    first = f"http://{machines[0]}"
-    settings = []
+    etc = shell.cwd / "etc"
 
     def start(commands, **env):
         shell.start("bash", "-euc", commands.removesuffix("kvserver") + 'exec "$KVSERVER"', env=env)
 
+    def ask_n1(holder, port_and_path, *options):
+        done = shell.attempt("curl", "--silent", "--max-time", "10", "--cacert", "certificates/ca.pem",
+                             "--cert", f"{holder}.pem", "--key", f"{holder}.key", *options,
+                             f"https://{machines[0]}:{port_and_path}")
+        return json.loads(done.stdout or "{}")
+
+    def status():
+        return ask_n1("certificates/admin", "9080/raft/status")
+
     def make_leader(name):
-        wait_until(lambda: fetch("GET", f"{first}:9080/readyz").status == 200, "the three machines have a leader")
-        leader = wait_until(lambda: json_at(f"{first}:8080/health").get("leader"), "n1 knows the URL of the leader")
-        assert fetch("POST", leader.replace(":8080", ":9080") + "/raft/transfer", {"to": name}).status == 200
-        wait_until(lambda: json_at(f"{first}:8080/health").get("leaderId") == name, f"n1 knows that {name} leads")
+        wait_until(lambda: '"mayFail":1' in shell.attempt("raftctl", "status", "-o", "json").stdout,
+                   "the three machines have a leader", interval_s=0.1)
+        shell.run("raftctl", "transfer", name)
+        wait_until(lambda: status().get("leaderId") == name, f"n1 knows that {name} leads", interval_s=0.1)
 
     def knows_its_followers():
         # A new leader shows the versions and the round trip of a follower only after it has acknowledged an entry.
-        fetch("PUT", f"{first}:8080/set", {"key": "probe", "value": ""})
-        status = json_at(f"{first}:9080/raft/status")
-        return documents.has_settled(status) and len(status["roundTripMicros"]) == 2
+        ask_n1("clients/app", "8080/set", "-X", "PUT", "-d", '{"key":"probe","value":""}')
+        return documents.has_settled(now := status()) and len(now["roundTripMicros"]) == 2
 
     def run(commands):
         if "cmake" in commands:
             return None
         if commands.startswith("scripts/run-cluster.sh"):
             start_local_cluster(shell, commands, local)
+        elif commands.startswith("scripts/make-certificates.sh"):
+            shell.bash(commands)
+            shutil.copytree(shell.cwd / "certificates", etc, ignore=shutil.ignore_patterns("ca.key", "admin.*"))
+            shutil.copy(shell.cwd / "clients/ca.pem", etc / "clients.pem")
         elif commands.endswith("\nkvserver"):  # on three machines, on which only the first variables differ
             own, _, common = commands.partition("\n\n")
             for number, host in enumerate(machines, 1):
                 home = shell.cwd / f"machine{number}"
                 home.mkdir()
                 start(own.replace("n1", f"n{number}").replace(machines[0], host) + "\n" + common, HOME=str(home))
+        elif commands.endswith("\nraftctl status"):
+            shell.bash(commands.removesuffix("raftctl status"))
             make_leader("n2")
-        elif commands.startswith("export"):  # the settings belong together
-            settings.append(commands)
-            shell.run("bash", "-euc", "\n".join([*settings, '"$KVSERVER" --check-config']))
+            shell.bash(commands)
         elif "KV_JOIN" in commands:
             start(commands, KV_BIND=local, KV_ADVERTISE=f"http://{local}:8084")
             wait_until(lambda: any(member["id"] == "n4" for member in
@@ -182,13 +195,19 @@ def test_the_guide_to_the_kvserver_is_true(cluster, shell):
         else:
             if "/raft/status" in commands:
                 make_leader("n1")
-                wait_until(knows_its_followers, "the followers answer n1")
+                wait_until(knows_its_followers, "the followers answer n1", interval_s=0.1)
             return "".join(re.findall(r"(?m)^\{.*", shell.bash(commands))[-1:])
         return ""
 
     places = {"10.0.0.": machines[0].removesuffix("1"), "localhost:808": f"{local}:808",
-              "localhost:908": f"{local}:908", "/etc/kvserver/": f"{shell.cwd}/certificates/"}
-    assert documents.follow(documents.read("kvserver.md", places), run) >= 12
+              "localhost:908": f"{local}:908", "/etc/kvserver/": f"{etc}/"}
+    assert documents.follow(documents.read("kvserver.md", places), run) >= 9
+    assert documents.follow(documents.read("admin_pages.md", places), run) >= 2
+    assert not ask_n1("clients/app", "9080/raft/status"), "a data client is no administrator"
+
+    service = next(step for step in documents.steps(documents.read("packages.md", places))
+                   if "KV_BIND" in step.commands)
+    shell.run("bash", "-aeuc", f"{service.commands}\nNODE_ID=n1 kvserver --check-config")
 
 
 @pytest.mark.label("docs")

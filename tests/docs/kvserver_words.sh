@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # kvserver_words.sh ROOT: checks that the documents list the error codes of the kvserver with their HTTP statuses:
-# docs/kvserver.md and docs/admin_pages.md those for people, docs/formats.md those for messages between nodes.
+# docs/kvserver.md, docs/admin_pages.md and docs/http_server.md those for people, docs/formats.md those for messages
+# between nodes.
 set -euo pipefail
 cd "${1:?the root of the project}"
 shopt -s extglob
@@ -8,7 +9,8 @@ shopt -s extglob
 sources=(examples/kvserver/api/*.cpp libraft/http/src/http/!(error_reply).cpp libraft/admin/src/admin/*.cpp)
 
 # Lines "STATUS CODE" from the table of errors.
-documented=$(awk -F'|' '/^\| [0-9]+ \| `[a-z_]+` \|/ { gsub(/[ `]/, ""); print $2, $3 }' docs/kvserver.md docs/admin_pages.md)
+documented=$(awk -F'|' '/^\| [0-9]+ \| `[a-z_]+` \|/ { gsub(/[ `]/, ""); print $2, $3 }' docs/kvserver.md \
+  docs/admin_pages.md docs/http_server.md)
 written=$(grep -ohE 'error_reply\([0-9]+, "[a-z_]+"' "${sources[@]}" | sed -E 's/error_reply\(([0-9]+), "(.*)"/\1 \2/')
 
 failures=0

@@ -46,7 +46,7 @@ until_ctrl_c() {
 run_block() {
   case $1 in
     scripts/demo.sh* | scripts/run-cluster.sh*) until_ctrl_c "${1%$'\n'}" ;;
-    *scripts/setup.sh* | *cmake* | *ctest* | *raft_bench*) run "$1" ;;
+    *scripts/setup.sh* | *cmake* | *ctest* | *raft_bench* | scripts/bench-* | *scripts/kill-leader-test.sh*) run "$1" ;;
   esac
 }
 
@@ -61,7 +61,7 @@ run_document ../CONTRIBUTING.md
 run_document kvserver.md
 run_document raftctl.md
 run_document examples.md
-run 'cmake --build build/release'
+run 'cmake --preset release && cmake --build build/release' # the guides leave out the tests
 # scripts/test.sh runs the fuzzers and the mutants.
 run_document testing.md 's/ -L unit / -L conformance /; s/--minutes 5/--minutes 0.1/; s/--rounds 30/--rounds 2/
   /^scripts.fuzz.sh/d; /^scripts.mutants.sh/d'
@@ -79,7 +79,7 @@ make_project() {
 }
 make_project installed README.md find_package
 run "cd $scratch/installed && cmake -B build && cmake --build build"
-make_project contained docs/embedding.md add_subdirectory
+make_project contained docs/packages.md add_subdirectory
 mkdir "$scratch/contained/third_party"
 ln -s "$project_root" "$scratch/contained/third_party/libraft"
 run "cd $scratch/contained && cmake -B build && cmake --build build"
@@ -91,5 +91,5 @@ run "apt-get install nftables"
 printf 'table inet test { chain input { type filter hook input priority 0;\n%s\n}\n}\n' "$rules" |
   unshare --net nft --check --file - || fail "nft refuses the rules"
 
-[ "$runs" -ge 14 ] || fail "only $runs blocks of commands were found"
+[ "$runs" -ge 16 ] || fail "only $runs blocks of commands were found"
 note "PASS: $runs blocks of commands"

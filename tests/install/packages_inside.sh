@@ -79,7 +79,11 @@ step "libraft-cpp-kvserver: no node starts without settings"
 ! systemctl start kvserver@n1 2>/dev/null || fail "a node has started without settings"
 
 step "the settings for three machines"
-(set -a && eval "$(commands_with KV_BIND)" && NODE_ID=n1 kvserver --check-config)
+# This system has no certificates, so these must be the only complaint. test_guides.py checks the settings with them.
+complaint=$(set -a && eval "$(commands_with KV_BIND)" && NODE_ID=n1 kvserver --check-config 2>&1) || true
+[[ $complaint == *KV_TLS_*/etc/kvserver/* ]] || fail "the missing certificates are not named: $complaint"
+(set -a && eval "$(commands_with KV_BIND | grep -vE '^KV_(TLS|HTTPS)')" &&
+  KV_ALLOW_INSECURE=1 NODE_ID=n1 kvserver --check-config)
 
 step "an ordinary user starts the demo"
 setpriv --reuid=nobody --regid=nogroup --clear-groups kvserver --demo >/test/demo 2>&1 &
