@@ -2,9 +2,9 @@
 # Builds everything and runs the tests.
 #
 # Usage: scripts/test.sh [--quick | --ci | --full] [--stage NAME]...
-#   (no option)   a release build, its tests, and short searches; must pass before each change; half an hour on two cores
+#   (no option)   a release build, its tests, and short searches; must pass before each change
 #   --quick       a release build and the tests that need no kvserver processes
-#   --ci          the default run, then the linters and both sanitizers; about an hour
+#   --ci          the default run, then the linters and both sanitizers
 #   --full        all that with a fresh seed, long searches, mutants, fuzzers, upgrades from 0.1.0, packages, and the other
 #                 Debian release; hours
 #   --stage NAME  only this stage, with the programs that are already built; can be repeated

@@ -33,7 +33,7 @@ print_usage() {
 need_programs() {
   local program
   for program in "$@"; do
-    command -v "$program" >/dev/null || die "the program '$program' is missing. Install it with: scripts/setup.sh"
+    command -v "$program" >/dev/null || die "the program '$program' is missing. Install it with 'scripts/setup.sh --run', or for tests with 'scripts/setup.sh'"
   done
 }
 
