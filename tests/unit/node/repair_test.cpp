@@ -191,7 +191,8 @@ TEST_CASE("a node whose snapshot is damaged asks the newest members, and not onl
   world[2].crash();
   world[3].crash();
   world.pass(5s);
-  world.write({"first", "second", "third"});
+  const std::string large(5000, 'x');  // the compaction then removes the segment with the change
+  world.write({large.c_str(), large.c_str(), "second"});
   world.take_snapshots();
   world[4].snapshot();
   world.pass(100ms);
@@ -200,7 +201,7 @@ TEST_CASE("a node whose snapshot is damaged asks the newest members, and not onl
   world.pass(5s);
   REQUIRE(world.leader() == nullptr);
   world.restart(world[1]);
-  CHECK(world.all_reach(three_commands()));
+  CHECK(world.all_reach({large, large, "second"}));
 }
 
 TEST_CASE("a node repairs itself although its peers replace their snapshots all the time") {
