@@ -91,8 +91,15 @@ void AddressTrial::hand_over(ChangeRequest request, TimePoint now) {
   auto done = detail::make_completion<std::error_code>([done = std::move(request.done)](std::error_code error) mutable {
     done(error && error != errc::not_leader ? errc::no_majority : errc::not_leader);
   });
+  std::optional<NodeId> successor;
+  for (const PeerProgress& follower : parts_.core.progress()) {
+    const bool has_answered = follower.is_active && core::find(unproven_, follower.id) == nullptr;
+    if (has_answered && core::find(parts_.core.configuration().value.voters, follower.id) != nullptr) {
+      successor = follower.id;
+    }
+  }
   const Duration timeout = options_.election_timeout;
-  parts_.transfer({std::nullopt, timeout, std::min(now + timeout, request.deadline), std::move(done)});
+  parts_.transfer({successor, timeout, std::min(now + timeout, request.deadline), std::move(done)});
 }
 
 bool AddressTrial::has_majority_without(const std::vector<Peer>& doubtful) const {
