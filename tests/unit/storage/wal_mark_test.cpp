@@ -8,7 +8,6 @@
 
 namespace libraft::test {
 
-using Catch::Matchers::Contains;
 using Catch::Matchers::Equals;
 using Catch::Matchers::StartsWith;
 using testkit::Do;
@@ -261,7 +260,7 @@ TEST_CASE("no write is acknowledged into a deleted file") {
   SECTION("a deleted folder is final") {
     std::filesystem::remove_all(folder);
     CHECK(use() == errc::io_error);
-    CHECK_THAT(storage->error_detail(), Contains("was deleted, moved or unmounted"));
+    CHECK_THAT(storage->error_detail(), contains_text("was deleted, moved or unmounted"));
     CHECK(storage->salvage().error() == errc::io_error);
     storage->close();
     CHECK_FALSE(std::filesystem::exists(folder));
