@@ -137,6 +137,7 @@ void Trial::find(std::string invariant, std::string sentence) {
 
 // A watcher must not call the simulation, so the reaction waits until the current step is over.
 void Trial::on_crashed(NodeId id) {
+  awaits_disk_error_.erase(id);
   agenda_.in({}, [this, id] {
     clients_.on_crash(id);
     caretaker_.on_crash(id);
@@ -147,7 +148,8 @@ void Trial::on_crashed(NodeId id) {
 // machine.
 void Trial::on_failed(NodeId id, const Failure& failure) {
   if (failure.error == errc::invariant_violated || failure.error == errc::state_machine_failed) return;
-  if (nemesis_.may_fail(id) || cluster_.simulation().is_damaged(id)) return;
+  const bool was_awaited = awaits_disk_error_.erase(id) != 0 && failure.error == errc::io_error;
+  if (was_awaited || nemesis_.may_fail(id) || cluster_.simulation().is_damaged(id)) return;
   // A node that is stopping begins no repair. It does so at its next start.
   if (failure.error == errc::corrupt_data && nemesis_.is_stopping(id) &&
       checks_.ledger().disks.at(id).harm != DiskShadow::Harm::none)
@@ -178,6 +180,7 @@ void Trial::on_fault(const FaultNote& note) {
   auto count = effects_.find(note.kind);
   if (count == effects_.end()) count = effects_.emplace(note.kind, 0).first;
   ++count->second;
+  if (note.kind == "disk.sync_error" || note.kind == "disk.write_error") awaits_disk_error_.insert(note.node);
   if (note.kind == "disk.damage_overlooked") {
     find("iD8", fmt::format("node {} runs with damaged files and did not notice it", note.node.value));
   }

@@ -113,6 +113,7 @@ class Trial final : private Watcher {
   std::string state_;
   bool has_refounded_ = false;
   std::map<std::string, std::uint64_t, std::less<>> effects_;
+  std::set<NodeId> awaits_disk_error_;  // a clean stop may come first, so that the error strikes the next start
 };
 
 /// Makes the finding for an exception that the service threw outside of a node.
