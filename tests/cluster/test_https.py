@@ -43,7 +43,8 @@ def test_only_a_client_with_a_certificate_reads_writes_and_changes_members(clust
         node.spawn()
 
     anonymous = ("--cacert", "ours/ca.pem")
-    admin, foreign = ((*anonymous, "--cert", f"{ca}/admin.pem", "--key", f"{ca}/admin.key") for ca in ("ours", "theirs"))
+    admin, foreign = ((*anonymous, "--cert", f"{ca}/admin.pem", "--key", f"{ca}/admin.key")
+                      for ca in ("ours", "theirs"))
 
     def raftctl(who, *words):
         return shell.attempt(*remote, "raftctl", "--endpoints", f"{HOSTS[0]}:9080", *who, *words)
@@ -52,7 +53,8 @@ def test_only_a_client_with_a_certificate_reads_writes_and_changes_members(clust
         return shell.attempt(*remote, "curl", "--silent", "--fail", "--noproxy", "*", "--max-time", "20", *who, *words)
 
     def members():
-        return {each["id"]: each["role"] for each in json.loads(raftctl(admin, "members", "-o", "json").stdout)["members"]}
+        listed = json.loads(raftctl(admin, "members", "-o", "json").stdout)["members"]
+        return {each["id"]: each["role"] for each in listed}
 
     wait_until(lambda: '"mayFail":1' in raftctl(admin, "status", "-o", "json").stdout, "the cluster is healthy")
     assert raftctl(admin, "transfer", "n1").returncode == 0

@@ -4,7 +4,7 @@ import shutil
 
 from conan import ConanFile  # type: ignore
 
-HEADERS = {"asio": ["asio", "asio.hpp"], "fmt": ["fmt"], "openssl": [], "xxhash": ["xxhash.h"]}
+HEADERS = {"asio": ["asio", "asio.hpp"], "fmt": ["fmt"], "xxhash": ["xxhash.h"]}
 
 
 class SystemPackage(ConanFile):  # type: ignore
@@ -15,9 +15,12 @@ class SystemPackage(ConanFile):  # type: ignore
     def package(self) -> None:
         include = os.path.join(self.package_folder, "include")
         os.makedirs(include)
-        for name in HEADERS[self.name]:
-            copy = shutil.copytree if "." not in name else shutil.copy
-            copy(os.path.join("/usr/include", name), os.path.join(include, name))
+        for name in HEADERS.get(self.name, []):
+            source = os.path.join("/usr/include", name)
+            if os.path.isdir(source):
+                shutil.copytree(source, os.path.join(include, name))
+            else:
+                shutil.copy(source, include)
 
     def package_info(self) -> None:
         self.cpp_info.libdirs = []
