@@ -35,7 +35,9 @@ void PromiseCheck::on_sent(const Message& message) {
   if (std::holds_alternative<PreVote>(message.body)) return;
   const DiskShadow& disk = ledger_.disks[from];
   const Term term = term_of(message.body);
-  if (disk.hard_state.term < term) {
+  // A repair may read a term whose sync has failed. It has no core, and names the term only in refusals.
+  const bool may_be_cached = disk.has_failed && disk.harm != DiskShadow::Harm::none && !ledger_.memories[from].is_known;
+  if (disk.hard_state.term < term && !may_be_cached) {
     report("iD1", from,
            fmt::format("a message of term {} is sent, but the disk has {}", term.value, text(disk.hard_state)));
   }

@@ -87,6 +87,8 @@ bool FaultLimits::can_corrupt(NodeId id, std::span<const Corruption> corruptions
   // A storage must survive the damage of any one file. Further damage may take the last copy of its term and vote.
   const bool is_further = disk.harm != DiskShadow::Harm::none;
   if (is_further && (after.is_lost || after.hard_state != disk.hard_state || after.memo != memo_of(id))) return false;
+  // A volume that has been full since the first start had no room for the marks.
+  if (after.is_lost && memo_of(id).empty() && cluster_.can_salvage()) return false;
   // A crash may have torn one mark, which leaves the other as the last copy.
   if (!cluster_.is_up(id) && !disk.is_sealed && after.memo != memo_of(id)) return false;
   // If the end of the log is not recorded yet, a loss there may look like a torn write, or like nothing at all.
