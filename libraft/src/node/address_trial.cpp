@@ -83,8 +83,8 @@ bool AddressTrial::moves_self(const Membership& goal) const {
     return peer != nullptr && base::is_same_place(peer->address, wanted->address);
   };
   const std::vector<Peer> listed = parts_.addresses.listed();
-  return wanted != nullptr && !is_at_wanted(core::find(parts_.core.configuration().value, self_)) &&
-         !is_at_wanted(core::find(listed, self_));
+  const Peer* const stored = core::find(parts_.core.configuration().value, self_);
+  return wanted != nullptr && stored != nullptr && !is_at_wanted(stored) && !is_at_wanted(core::find(listed, self_));
 }
 
 void AddressTrial::hand_over(ChangeRequest request, TimePoint now) {
