@@ -234,7 +234,9 @@ def test_nodes_whose_folders_vanish_stop_acknowledging(cluster, storage, transpo
     leader = cluster.leader()
     for node in nodes:
         if folders_are == "deleted":
+            node.pause()  # A running node could create a file in the folder that is being emptied.
             node.wipe()
+            node.resume()
         else:
             node.folder.rename(cluster.folder / f"moved-{node.name}")
     if folders_are == "deleted":
