@@ -41,6 +41,7 @@ unshare --mount --pid --fork --kill-child bash -c '
   set -e
   project=$1 root=$2
   shift 2
+  mount --bind "$root" "$root" # The tests that make namespaces need a root that is a mount point.
   mount --bind "$project" "$root/libraft"
   mount --bind "$root/libraft-build" "$root/libraft/build"
   mount -t proc proc "$root/proc"
