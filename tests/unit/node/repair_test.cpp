@@ -191,17 +191,27 @@ TEST_CASE("a node whose snapshot is damaged asks the newest members, and not onl
   world[2].crash();
   world[3].crash();
   world.pass(5s);
-  const std::string large(5000, 'x');  // the compaction then removes the segment with the change
-  world.write({large.c_str(), large.c_str(), "second"});
+  // The compaction removes the segment with the change, and keeps one that was begun before the snapshot.
+  const std::string large(5000, 'x');
+  world.write({large.c_str()});
+  world.write({"second"});
+  const std::string marks[] = {world.disk(world[1]).contents("/data/mark.1").value(),
+                               world.disk(world[1]).contents("/data/mark.2").value()};
   world.take_snapshots();
   world[4].snapshot();
   world.pass(100ms);
   world[1].crash();
-  world.flip(world[1], "snapshot", "second");
+  // A later mark would have the members of the snapshot. The disk has lost these writes.
+  REQUIRE(world.disk(world[1]).overwrite("/data/mark.1", 0, marks[0]));
+  REQUIRE(world.disk(world[1]).overwrite("/data/mark.2", 0, marks[1]));
+  // The members are stored behind the data, and the last byte is part of their checksum.
+  const std::string file = world.disk(world[1]).contents("/data/snapshot").value();
+  const std::string flipped(1, static_cast<char>(file.back() ^ 1));
+  REQUIRE(world.disk(world[1]).overwrite("/data/snapshot", file.size() - 1, flipped));
   world.pass(5s);
   REQUIRE(world.leader() == nullptr);
   world.restart(world[1]);
-  CHECK(world.all_reach({large, large, "second"}));
+  CHECK(world.all_reach({large, "second"}));
 }
 
 TEST_CASE("a node repairs itself although its peers replace their snapshots all the time") {
