@@ -6,6 +6,8 @@ if the linters cannot run.
 """
 
 import argparse
+import bisect
+import itertools
 import json
 import os
 import re
@@ -21,6 +23,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[1]
 BUILD = ROOT / "build/lint"
 FINDING = re.compile(r"^(?=\S.*:\d+:\d+: (?:warning|error): |error: )", re.MULTILINE)
+BATCH_FILES_MAX = 12
 INCLUDED = re.compile(r"^\.+ (.*)\n", re.MULTILINE)  # what the compiler prints for -H
 
 
@@ -87,7 +90,7 @@ def lint_cpp(files: list[Path]) -> bool:
     output_of("cmake", "--preset", "clang", "-B", str(BUILD), "-DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON")
     tidy = Tidy(files)
     with ThreadPoolExecutor(int(os.environ.get("LIBRAFT_JOBS") or os.cpu_count() or 1)) as pool:
-        results = list(pool.map(tidy.check, [file for file in files if file.suffix == ".cpp"]))
+        results = list(pool.map(tidy.check_together, tidy.batches([file for file in files if file.suffix == ".cpp"])))
         # A header that a new source includes was checked with that source.
         included = {file for result in results for file in result.included}
         results += pool.map(tidy.check, [file for file in files if file.suffix != ".cpp" and file not in included])
@@ -103,17 +106,54 @@ class Tidy:
     def __init__(self, files: list[Path]) -> None:
         commands = json.loads((BUILD / "compile_commands.json").read_text())
         self._files = set(files)
-        self._compiled = {Path(command["file"]) for command in commands}
+        # CMake writes "COMPILER FLAGS -o OBJECT -c SOURCE".
+        self._flags = {Path(command["file"]): tuple(shlex.split(command["command"])[1:-4]) for command in commands}
         self._include_flags = dict.fromkeys(
-            word for command in commands for word in shlex.split(command["command"]) if word.startswith("-I"))
+            flag for flags in self._flags.values() for flag in flags if flag.startswith("-I"))
+
+    def batches(self, sources: list[Path]) -> list[list[Path]]:
+        """Groups the sources that have the same compiler flags. The largest batch comes first."""
+        groups: dict[object, list[Path]] = {}
+        for source in sources:
+            groups.setdefault(self._flags.get(source, source), []).append(source)
+        return sorted((group[at:at + BATCH_FILES_MAX] for group in groups.values()
+                       for at in range(0, len(group), BATCH_FILES_MAX)), key=len, reverse=True)
+
+    def check_together(self, sources: list[Path]) -> TidyResult:
+        """Checks the sources as one file, because clang-tidy spends most of its time on the headers that they share."""
+        if len(sources) == 1:
+            return self.check(sources[0])
+        # The texts are copied and not included, because some checks only look at the main file.
+        texts = [source.read_text() + "\n" for source in sources]
+        starts = [0, *itertools.accumulate(text.count("\n") for text in texts)]
+
+        def original(place: re.Match[str]) -> str:
+            index = bisect.bisect_left(starts, int(place[1])) - 1
+            return f"{sources[index]}:{int(place[1]) - starts[index]}"
+
+        with tempfile.NamedTemporaryFile("w", suffix=".cpp", dir=BUILD) as joined:
+            print(*texts, sep="", end="", file=joined, flush=True)
+            folders = dict.fromkeys(f"-iquote{source.parent}" for source in sources)
+            run = self._run(joined.name, "--", *self._flags[sources[0]], *folders)
+        if "[clang-diagnostic-error]" not in run.stdout:
+            run.stdout = re.sub(re.escape(joined.name) + r":(\d+)", original, run.stdout)
+            return self._result(sources[0], run)
+        # Two sources may define the same name.
+        half = len(sources) // 2
+        first, second = self.check_together(sources[:half]), self.check_together(sources[half:])
+        return TidyResult(first.findings + second.findings, first.included | second.included)
 
     def check(self, file: Path) -> TidyResult:
-        flags = ["-w", "-H"]
-        if file not in self._compiled:
-            # clang-tidy borrows the command of a similar file, which may lack a folder.
-            flags += self._include_flags
-        run = subprocess.run(["clang-tidy", "-p", BUILD, "--quiet", "--header-filter=.*",
-                              *(f"--extra-arg={flag}" for flag in flags), file], capture_output=True, text=True)
+        # For a file without a command, clang-tidy borrows that of a similar file, which may lack a folder.
+        flags = [] if file in self._flags else [f"--extra-arg={flag}" for flag in self._include_flags]
+        return self._result(file, self._run("-p", str(BUILD), *flags, str(file)))
+
+    @staticmethod
+    def _run(*arguments: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(["clang-tidy", f"--config-file={ROOT}/.clang-tidy", "--quiet", "--header-filter=.*",
+                               "--extra-arg=-w", "--extra-arg=-H", *arguments], capture_output=True, text=True)
+
+    def _result(self, file: Path, run: subprocess.CompletedProcess[str]) -> TidyResult:
         findings = [finding for finding in FINDING.split(run.stdout)[1:] if self._counts(finding)]
         if run.returncode != 0 and not findings:
             findings = [f"{file}: clang-tidy exited with status {run.returncode}\n{INCLUDED.sub('', run.stderr)}"]

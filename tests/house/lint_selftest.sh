@@ -55,6 +55,15 @@ expect_equal "the exit status" "$status" 1
 expect_equal "the files with findings" "$(sed -n 's/^.*\/\([a-z.]*\):.* warning: .*/\1/p' <<<"$output" | sort | xargs)" \
   "alone.hpp included.hpp source.cpp"
 
+note "- findings name the right file and line, also if two sources define the same name"
+{ echo && echo && needless_copy Third; } >third.cpp
+for clash in '' 'static int same_name;'; do
+  echo "$clash" | tee -a clean.cpp >>third.cpp
+  lint clean.cpp source.cpp third.cpp
+  expect_equal "the findings" "$(sed -n 's/^.*\/\([a-z.]*:[0-9]*\):.* \(warning\|error\): .*/\1/p' <<<"$output" | sort | xargs)" \
+    "source.cpp:3 third.cpp:4"
+done
+
 note "- new Python files with faults"
 printf 'def untyped(a):\n    return a\n' >new.py
 lint new.py
