@@ -16,7 +16,7 @@ packages=(g++ cmake ninja-build ccache pkg-config libasio-dev libcpp-httplib-dev
   libspdlog-dev libcli11-dev libxxhash-dev libssl-dev dpkg-dev file curl jq procps ca-certificates)
 test_packages=(git catch2 libbenchmark-dev libsqlite3-dev clang llvm clang-format doxygen doxygen-awesome-css shellcheck
   clang-tidy python3 python3-pytest python3-h11 python3-selenium flake8 mypy iproute2 mount debootstrap
-  systemd-container chromium chromium-driver fish groff-base zsh)
+  e2fsprogs systemd-container chromium chromium-driver fish groff-base zsh)
 
 # On systems without apt: the programs and headers of these packages.
 programs=(c++ cmake ninja pkg-config curl jq)

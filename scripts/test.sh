@@ -174,10 +174,10 @@ stage_docs() { bash scripts/docs.sh; }
 stage_lint() { python3 scripts/lint.py; }
 
 run_ctest() { # stage, preset, options
-  local report=$logs/$1.xml preset=$2 timeout_s=900 # the longest tests take minutes with a sanitizer
-  [ "$preset" != release ] || timeout_s=600
+  local report=$logs/$1.xml preset=$2 at_once=$jobs timeout_s=900 # the longest tests take minutes with a sanitizer
+  [ "$preset" != release ] || at_once=$((jobs + 1)) timeout_s=600 # tests of real clusters mostly wait for timers
   shift 2
-  ctest --test-dir "build/$preset" -j "$jobs" --no-tests=error --timeout "$timeout_s" --output-junit "$report" "$@"
+  ctest --test-dir "build/$preset" -j "$at_once" --no-tests=error --timeout "$timeout_s" --output-junit "$report" "$@"
 }
 
 stage_test_release() {
@@ -188,12 +188,28 @@ stage_test_release() {
   esac
 }
 
-# Tests that run a whole program have names such as "fuzz: codec runs its corpus".
+# run_sanitized PRESET TESTS LONG_TESTS: without --full, the long tests run in the release build only.
+run_sanitized() {
+  local options=(-R "$2")
+  if [ "$mode" != full ]; then
+    echo "with this sanitizer, only the full run has the tests that match: $3"
+    options+=(-E "$3")
+  fi
+  run_ctest "test-$1" "$1" "${options[@]}"
+}
+
+# Tests that run a whole program have names such as "fuzz: codec runs its corpus". The long tests try our own checks on
+# storages and cores with deliberate bugs.
 stage_test_asan() {
   local tools=': test_(tools|storage_crash)\.py::|test_http_framing.*\[3000\]|^unit: pytest collects'
-  run_ctest test-asan asan -R "^($asan_programs):|^(docs|fuzz): [a-z_]* runs|$tools"
+  run_sanitized asan "^($asan_programs):|^(docs|fuzz): [a-z_]* runs|$tools" \
+    'crash states: .* is caught$|the specification refuses a step (of a real core|that changes members)'
 }
-stage_test_tsan() { run_ctest test-tsan tsan -R "^($tsan_programs):"; }
+
+# The long tests search crash states in a single thread.
+stage_test_tsan() {
+  run_sanitized tsan "^($tsan_programs):" 'json storage: .*(power failure|at (each|any) call)|a changed byte anywhere'
+}
 
 # Real clusters of the kvservers with sanitizers. Without --full, a killed leader and a snapshot with each storage and
 # each transport.
