@@ -1,6 +1,6 @@
 """Builds the library for Conan 2. In the project's folder, run: conan create packaging/conan --build=missing
 
-Not tested, because the project's test machines cannot download from Conan Center.
+tests/install/package_managers_test.sh runs it with the system's packages instead of those of Conan Center.
 """
 import os
 

@@ -1,4 +1,4 @@
-# Not tested, because the project's test machines have no Docker engine.
+# tests/install/package_managers_test.sh runs these commands without a Docker engine.
 # An image with the kvserver and raftctl. Build it in the project's folder:
 #
 #   docker build --file packaging/docker/Dockerfile --tag kvserver .
