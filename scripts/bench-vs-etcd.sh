@@ -72,7 +72,11 @@ start_kvserver() {
   wait_leader
   url=$(node_url "$LEADER")
 }
-stop_kvserver() { kill_cluster; }
+stop_kvserver() {
+  local i
+  for i in 1 2 3; do awk '/^VmHWM/ { print $2 }' "/proc/${node_pids[i]}/status"; done >>"$scratch/memory"
+  kill_cluster
+}
 
 etcd_pids=()
 start_etcd() {
@@ -185,3 +189,4 @@ jq -rs '
   while IFS=$'\t' read -r count ours theirs ratio our_p99 their_p99; do
     printf '%11d %17.0f %13.0f %8.2f %19.1f %15.1f\n' "$count" "$ours" "$theirs" "$ratio" "$our_p99" "$their_p99"
   done
+sort -n "$scratch/memory" | awk 'NR == 1 { least = $1 } END { printf "peak memory of a kvserver: %.0f to %.0f MiB\n", least / 1024, $1 / 1024 }'
