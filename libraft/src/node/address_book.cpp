@@ -26,6 +26,8 @@ void AddressBook::update(Configuration stored, AddressHistory history) {
 }
 
 std::optional<std::string> AddressBook::try_other(NodeId id) {
+  // A failure at the address on trial says nothing about the one that is in use again afterwards.
+  if (core::find(trial_, id) != nullptr) return std::nullopt;
   const Peer* const stored = core::find(stored_, id);
   if (stored == nullptr || find_other(*stored) == nullptr || contains(history_.unmoved, id)) return std::nullopt;
   if (second_choice_.erase(id) == 0) second_choice_.emplace(id, stored->address);
