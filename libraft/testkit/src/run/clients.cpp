@@ -27,6 +27,7 @@ Clients::Clients(const Service& service, Cluster& cluster, Agenda& agenda, const
 }
 
 void Clients::begin() {
+  is_stopped_ = false;
   for (std::size_t i = 0; i < clients_.size(); ++i) {
     Client& client = clients_[i];
     client.target = anybody(client.random);

@@ -1,5 +1,7 @@
 #include "run/cluster.hpp"
 
+#include "simulation/simulated_network.hpp"
+
 #include <libraft/status.hpp>
 
 #include <utility>
@@ -55,6 +57,8 @@ Cluster::Cluster(const Service& service, const Settings& settings)
     if (machine.skew != Duration::zero()) simulation_.jump_clock(id, machine.skew);
     if (machine.drift_ppm != 0) simulation_.set_clock_drift(id, machine.drift_ppm);
     if (machine.timer_delay != Duration::zero()) simulation_.set_timer_delay(id, machine.timer_delay);
+    if (settings.faults.contains(Fault::address))
+      network_of(simulation_).set_place(id, "node-" + std::to_string(id.value));
   }
 }
 
@@ -69,6 +73,7 @@ SimulationOptions Cluster::options_of(const Settings& settings) const {
   options.adjust = [this, adjust = settings.simulation.adjust](NodeId id, NodeOptions& node) {
     if (adjust) adjust(id, node);
     node.cluster_exists = told_.contains(id);
+    if (const auto given = given_.find(id); given != given_.end()) node.bootstrap = given->second;
   };
   return options;
 }

@@ -11,6 +11,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace libraft::testkit {
@@ -38,6 +39,8 @@ class Cluster {
   /// From its next start on, the node has NodeOptions::cluster_exists, or has it no longer.
   void tell(NodeId id, bool cluster_exists);
   [[nodiscard]] const std::set<NodeId>& told() const { return told_; }
+  /// From its next start on, the node has this NodeOptions::bootstrap.
+  void give(NodeId id, Configuration bootstrap) { given_[id] = std::move(bootstrap); }
   /// Returns the current state as a snapshot. The node must be up.
   [[nodiscard]] Result<std::string> state_of(NodeId id);
 
@@ -50,6 +53,7 @@ class Cluster {
   const bool has_disks_;
   const bool can_salvage_;
   std::set<NodeId> told_;
+  std::map<NodeId, Configuration> given_;
   std::vector<NodeId> ids_;
   std::map<NodeId, std::uint64_t> lives_;
   std::map<NodeId, StateMachine*> machines_;

@@ -78,6 +78,7 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
     {"network.large_loss", "the heartbeats of a node arrive, but its entries and snapshots do not", 300000, false},
     {"process.hung_state_machine", "a state machine does not return for a while", 300000, false},
     {"disk.small_volume", "a volume is so small that the node's own data fill it", 300000, false},
+    {"members.address", "at the end, members move, and an administrator states wrong addresses", 0, false},
 }};
 
 constexpr const KindOfFault& kind_of(Fault fault) {
@@ -183,7 +184,8 @@ void draw_spares(Settings& settings, bool is_size_given) {
   constexpr std::size_t kNodesMax = 9;
   SimulationOptions& simulation = settings.simulation;
   const std::size_t spares = stream(settings.seed, Purpose::spares).below(4);
-  if (!settings.faults.contains(Fault::membership) || spares == 0) return;
+  const bool changes = settings.faults.contains(Fault::membership) || settings.faults.contains(Fault::address);
+  if (!changes || spares == 0) return;
   if (!is_size_given) simulation.nodes = std::min(simulation.nodes + spares, kNodesMax);
   simulation.first_voters = simulation.nodes > spares ? simulation.nodes - spares : 1;
 }

@@ -69,11 +69,12 @@ enum class Fault : std::uint8_t {
   swapped_disk,
   wiped_founders,  // strikes once, after all other checks
   crash_after_vote,
-  large_loss,  // from here on, they can also be the permanent fault of a node
+  large_loss,  // from here to small_volume, they can also be the permanent fault of a node
   hung_machine,
   small_volume,
+  address,  // has a phase of its own
 };
-inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::small_volume) + 1;
+inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::address) + 1;
 inline constexpr std::size_t kFaultsOfTheWholeRun = static_cast<std::size_t>(Fault::partition);
 [[nodiscard]] constexpr bool is_of_the_whole_run(Fault fault) {
   return static_cast<std::size_t>(fault) < kFaultsOfTheWholeRun;
@@ -94,6 +95,7 @@ enum class Purpose : std::uint64_t {
   upkeep,
   refounding,
   patience,
+  relocation,
   plan = 100,
   client = 1000,
   machine = 2000,

@@ -160,7 +160,7 @@ void Timeline::on_fault(const FaultNote& note) {
   // Faults of single messages are too many to show.
   for (const std::string_view often :
        {"network.loss", "network.burst_loss", "network.duplication", "network.delay", "network.corruption",
-        "network.truncation", "network.refused_by_checksum", "network.refused_by_codec"}) {
+        "network.truncation", "network.refused_by_checksum", "network.refused_by_codec", "network.wrong_address"}) {
     if (note.kind == often) return;
   }
   std::string text(note.kind);

@@ -1,6 +1,7 @@
 #include "run/trial.hpp"
 
 #include "run/refounding.hpp"
+#include "run/relocation.hpp"
 #include "run/trace.hpp"
 
 #include <libraft/error.hpp>
@@ -87,6 +88,7 @@ void Trial::go_through_phases() {
   be_faulty();
   if (!finding_) recover_core();
   if (!finding_) heal_all();
+  if (!finding_) relocate();
   if (!finding_) audit();
   if (finding_) return;
   checks_.finish();
@@ -166,6 +168,7 @@ std::map<std::string, std::uint64_t> Trial::faults() const {
     if (is_of_the_whole_run(fault) && (cluster_.has_disks() || !needs_disk)) ++counts[std::string(name_of(fault))];
   }
   if (has_refounded_) ++counts[std::string(name_of(Fault::wiped_founders))];
+  if (relocations_ != 0) counts[std::string(name_of(Fault::address))] = relocations_;
   for (const auto& [fault, count] : nemesis_.strikes()) counts[std::string(name_of(fault))] += count;
   return counts;
 }
@@ -319,6 +322,34 @@ void Trial::heal_all() {
   run_to(std::max(agenda_.now() + settings_.clients.timeout * 5 / 4, caretaker_.due()) + timeout_max());
 }
 
+void Trial::relocate() {
+  const Configuration& members = checks_.ledger().history.committed_configuration().value;
+  if (!settings_.faults.contains(Fault::address) || members.versions.cluster < kNotesClusterVersion) return;
+  const std::set<NodeId> all(cluster_.ids().begin(), cluster_.ids().end());
+  const Duration patience = std::max(settings_.clients.patience, settings_.clients.timeout);
+  Relocation::Host host;
+  host.await = [&](std::string_view invariant, std::string_view complaint, const std::function<bool()>& condition) {
+    const TimePoint end = agenda_.now() + 40 * timeout_max() + 2 * patience + 2 * transfer_time(all);
+    return await([&] {
+      if (condition()) return true;
+      if (agenda_.now() >= end) find(std::string(invariant), fmt::format("{}: {}", complaint, situation()));
+      return false;
+    });
+  };
+  host.find = [this](std::string invariant, std::string sentence) { find(std::move(invariant), std::move(sentence)); };
+  host.on_strike = [this](const FaultNote& note) {
+    ++relocations_;
+    on_fault(note);
+    if (watcher_ != nullptr) watcher_->on_fault(note);
+  };
+  clients_.begin();
+  Relocation(cluster_, clients_, checks_.ledger(), settings_, std::move(host)).run();
+  clients_.stop();
+  run_to(agenda_.now() + patience * 5 / 4 + timeout_max());
+  checks_.liveness().begin(cluster_.ids(), timeout_max());
+  await_even(all, {});
+}
+
 void Trial::await_even(const std::set<NodeId>& nodes, Duration allowance) {
   const Duration transfer = transfer_time(nodes);
   await([&] { return checks_.liveness().judge_even(allowance + transfer); });
@@ -351,6 +382,7 @@ void Trial::audit() {
 
 void Trial::refound() {
   if (!settings_.faults.contains(Fault::wiped_founders) || !cluster_.can_salvage()) return;
+  if (relocations_ != 0) return;  // the founders may no longer have their original options
   const Ledger& ledger = checks_.ledger();
   if (ledger.history.committed_configuration().value.versions.cluster != kNewestClusterVersion) return;
   // A new disk gets the whole log, one message at a time at worst.

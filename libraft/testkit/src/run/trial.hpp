@@ -63,6 +63,8 @@ class Trial final : private Watcher {
   /// An administrator removes the broken nodes, which then return as strangers. Only in some runs.
   void replace_broken(const std::set<NodeId>& core);
   void heal_all();
+  /// See Relocation. Only in some runs.
+  void relocate();
   void audit();
   /// See Refounding. Only in some runs.
   void refound();
@@ -112,6 +114,7 @@ class Trial final : private Watcher {
   std::optional<Finding> finding_;
   std::string state_;
   bool has_refounded_ = false;
+  std::uint64_t relocations_ = 0;  // the strikes of Fault::address
   std::map<std::string, std::uint64_t, std::less<>> effects_;
   std::set<NodeId> awaits_disk_error_;  // a clean stop may come first, so that the error strikes the next start
 };

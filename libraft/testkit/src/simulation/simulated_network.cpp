@@ -67,10 +67,39 @@ SimulatedNetwork::Link::Link(std::uint64_t seed, std::uint64_t place)
 
 SimulatedNetwork::SimulatedNetwork(EventHeap& heap, const Watchers& watchers, std::uint64_t seed, std::size_t nodes,
                                    const LinkFaults& faults)
-    : heap_(heap), watchers_(watchers), sinks_(nodes), releases_(nodes, kNewestClusterVersion) {
+    : heap_(heap), watchers_(watchers), sinks_(nodes), releases_(nodes, kNewestClusterVersion), places_(nodes) {
   links_.reserve(nodes * nodes);
   for (std::uint64_t place = 0; place < nodes * nodes; ++place) links_.emplace_back(seed, place);
   set_all(faults);
+}
+
+// Addresses.
+
+void SimulatedNetwork::set_place(NodeId node, std::string place) {
+  places_[node.value - 1] = std::move(place);
+  for (std::uint64_t from = 1; from <= sinks_.size(); ++from) connect({from}, node);
+}
+
+void SimulatedNetwork::set_peers(NodeId from, std::span<const Peer> peers) {
+  for (std::uint64_t to = 1; to <= sinks_.size(); ++to) {
+    const auto peer = std::find_if(peers.begin(), peers.end(), [to](const Peer& each) { return each.id.value == to; });
+    const std::string_view address = peer == peers.end() ? std::string_view() : peer->address;
+    if (link(from, {to}).address == address) continue;
+    link(from, {to}).address = address;
+    connect(from, {to});
+  }
+}
+
+void SimulatedNetwork::connect(NodeId from, NodeId to) {
+  Link& way = link(from, to);
+  MessageSink* const sink = sinks_[from.value - 1];
+  if (sink == nullptr || way.address.empty() || place(to).empty()) return;
+  if (!is_at(to, way.address)) {
+    way.is_reported_dead = true;
+    sink->peer_changed(to, PeerEvent::unreachable);
+  } else if (sinks_[to.value - 1] != nullptr && !is_down(way) && std::exchange(way.is_reported_dead, false)) {
+    sink->peer_changed(to, PeerEvent::reachable);
+  }
 }
 
 // Frames.
@@ -79,6 +108,7 @@ void SimulatedNetwork::send(NodeId from, const Message& message) {
   watchers_.on_sent(message);
   const NodeId to = message.route.to;
   if (!is_member(to)) return;
+  if (is_request(message.body) && !is_at(to, link(from, to).address)) return note("network.wrong_address", from, to);
   if (link(from, to).loses_large && is_large(message)) return note("network.large_loss", from, to);
   std::string encoded;
   encode(message, encoded);
@@ -101,7 +131,7 @@ void SimulatedNetwork::transmit(Link& link, Frame frame) {
     link.is_reported_dead = is_down(link);
     return hint(frame, link.is_reported_dead ? PeerEvent::unreachable : PeerEvent::dropped);
   }
-  if (std::exchange(link.is_reported_dead, false)) hint(frame, PeerEvent::reachable);
+  if (is_at(frame.to, link.address) && std::exchange(link.is_reported_dead, false)) hint(frame, PeerEvent::reachable);
   damage(link, frame);
   if (link.is_clogged && link.held.size() == kHeldMany) hint(frame, PeerEvent::saturated);
   const std::size_t slot = keep(std::move(frame));

@@ -16,6 +16,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -37,6 +39,15 @@ class SimulatedNetwork final : private EventTarget {
   /// Sends a message from the node `from`.
   void send(NodeId from, const Message& message);
 
+  // Addresses. A node without a place is reached at any address. Replies need no address, because they return on the
+  // connection of their request.
+  /// From now on, a request reaches `node` only if its sender has an address for it that begins with `place`.
+  void set_place(NodeId node, std::string place);
+  [[nodiscard]] const std::string& place(NodeId node) const { return places_[node.value - 1]; }
+  [[nodiscard]] bool is_at(NodeId node, std::string_view address) const { return address.starts_with(place(node)); }
+  /// Replaces the addresses at which `from` looks for the other nodes.
+  void set_peers(NodeId from, std::span<const Peer> peers);
+
   // Faults, see Simulation.
   void set_all(const LinkFaults& faults);
   void set_link(NodeId from, NodeId to, const LinkFaults& faults);
@@ -53,6 +64,7 @@ class SimulatedNetwork final : private EventTarget {
     Link(std::uint64_t seed, std::uint64_t place);
 
     LinkFaults faults;
+    std::string address;  // of the receiver, as the sender was told; empty: not one of its peers
     bool is_cut = false;
     bool loses_large = false;
     bool is_clogged = false;
@@ -82,6 +94,8 @@ class SimulatedNetwork final : private EventTarget {
   void on_event(std::uint64_t what) override;
   [[nodiscard]] Link& link(NodeId from, NodeId to) { return links_[(from.value - 1) * sinks_.size() + to.value - 1]; }
   [[nodiscard]] bool is_member(NodeId id) const { return id.value >= 1 && id.value <= sinks_.size(); }
+  /// Tells `from` whether it finds `to`, as a transport does that connects to each of its peers.
+  void connect(NodeId from, NodeId to);
   void transmit(Link& link, Frame frame);
   void damage(Link& link, Frame& frame);
   [[nodiscard]] bool is_down(const Link& link) const;
@@ -100,7 +114,10 @@ class SimulatedNetwork final : private EventTarget {
   std::vector<Frame> frames_;        // in flight; slots are reused
   std::vector<std::size_t> free_;
   std::vector<std::uint32_t> releases_;  // by node
+  std::vector<std::string> places_;      // by node
 };
+
+[[nodiscard]] SimulatedNetwork& network_of(Simulation& simulation);
 
 /// The transport of one node.
 class SimulatedCard final : public Transport {
@@ -112,9 +129,10 @@ class SimulatedCard final : public Transport {
   [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
   std::error_code start(const Identity&, MessageSink& sink) override {
     network_.attach(self_, sink);
+    network_.set_peers(self_, {});
     return {};
   }
-  void set_peers(std::span<const Peer>) override {}
+  void set_peers(std::span<const Peer> peers) override { network_.set_peers(self_, peers); }
   void send(std::span<Message> messages) override {
     for (const Message& message : messages) network_.send(self_, message);
   }

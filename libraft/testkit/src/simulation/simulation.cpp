@@ -26,7 +26,12 @@ Simulation::~Simulation() = default;
 struct SimulationAccess {
   static void watch(Simulation& simulation, Watcher& watcher) { simulation.world_->watchers().add(watcher); }
   static void unwatch(Simulation& simulation, Watcher& watcher) { simulation.world_->watchers().remove(watcher); }
+  static SimulatedNetwork& network(Simulation& simulation) { return simulation.world_->network(); }
 };
+
+SimulatedNetwork& network_of(Simulation& simulation) {
+  return SimulationAccess::network(simulation);
+}
 
 void watch(Simulation& simulation, Watcher& watcher) {
   SimulationAccess::watch(simulation, watcher);
