@@ -83,4 +83,17 @@ TEST_CASE("a leader that refuses a wrong address keeps the stored one of a membe
   CHECK(cluster.has_first_leader());
 }
 
+TEST_CASE("a leader tries the address of a voter that has only just returned") {
+  const std::string address = GENERATE("nowhere", "elsewhere");
+  ThreeVoters cluster;
+  cluster.nodes.crash(cluster.mover);
+  cluster.nodes.run_for(5s);
+  const bool is_right = address == "elsewhere";
+  network_of(cluster.nodes).set_place(cluster.mover, is_right ? address : "node-");
+  cluster.nodes.start(cluster.mover);
+  cluster.nodes.crash(cluster.other);
+  CHECK(cluster.ask_for(address) == (is_right ? std::error_code() : errc::no_majority));
+  CHECK(cluster.has_first_leader());
+}
+
 }  // namespace libraft::test

@@ -16,21 +16,31 @@ const Peer* find_in(const Membership& goal, NodeId id) {
   return voter != nullptr ? voter : core::find(goal.learners, id);
 }
 
+/// Returns the member in `goal` if it has another address there, and otherwise null.
+const Peer* find_moved(const Membership& goal, const Peer& stored) {
+  const Peer* const wanted = find_in(goal, stored.id);
+  return wanted != nullptr && !base::is_same_place(stored.address, wanted->address) ? wanted : nullptr;
+}
+
 }  // namespace
 
 void AddressTrial::take(ChangeRequest request, TimePoint now) {
   const Configuration& members = parts_.core.configuration().value;
   std::vector<Peer> moved;
   std::vector<Peer> voters;
+  std::vector<Peer> silent_moved;
   for (const PeerProgress& follower : parts_.core.progress()) {
     const Peer& stored = *core::find(members, follower.id);
-    if (core::find(members.learners, follower.id) != nullptr || !follower.is_active) continue;
-    voters.push_back(stored);
-    const Peer* const wanted = find_in(request.goal, follower.id);
-    if (wanted != nullptr && !base::is_same_place(stored.address, wanted->address)) moved.push_back(*wanted);
+    if (core::find(members.learners, follower.id) != nullptr) continue;
+    if (follower.is_active) voters.push_back(stored);
+    if (const Peer* wanted = find_moved(request.goal, stored))
+      (follower.is_active ? moved : silent_moved).push_back(*wanted);
   }
   if (request.allow_silent_majority) return parts_.proceed(std::move(request));
   const bool doubts_self = moved.empty() && !voters.empty() && moves_self(request.goal);
+  // A silent voter may have just returned, and the majority depends on it if another one has just died.
+  moved.insert(moved.end(), silent_moved.begin(), silent_moved.end());
+  voters.insert(voters.end(), silent_moved.begin(), silent_moved.end());
   if (moved.empty() && !doubts_self) return parts_.proceed(std::move(request));
   if (request_) return end_with(request.done, errc::overloaded);
   if (doubts_self) voters.push_back({self_, {}});
@@ -105,8 +115,11 @@ void AddressTrial::hand_over(ChangeRequest request, TimePoint now) {
 bool AddressTrial::has_majority_without(const std::vector<Peer>& doubtful) const {
   const std::vector<PeerProgress> followers = parts_.core.progress();
   const auto counts = [&](const Peer& voter) {
-    const auto answers = [&voter](const PeerProgress& follower) {
-      return follower.id == voter.id && follower.is_active && core::is_same(voter, {voter.id, follower.disk});
+    // A moved voter that is not doubtful has answered a probe, but may not have answered a heartbeat yet.
+    const bool is_proven = find_moved(request_->goal, voter) != nullptr;
+    const auto answers = [&](const PeerProgress& follower) {
+      return follower.id == voter.id && (follower.is_active || is_proven) &&
+             core::is_same(voter, {voter.id, follower.disk});
     };
     if (core::find(doubtful, voter.id) != nullptr) return 0;
     return voter.id == self_ || std::any_of(followers.begin(), followers.end(), answers) ? 1 : 0;
