@@ -241,6 +241,9 @@ stage_simulate() {
   "$sim" --seeds "$count" --first "$first" --jobs "$jobs" || failed=1
   echo "disks that lose entries"
   "$sim" --faults disk.lost_entries --seeds 50 --first "$first" --jobs "$jobs" || failed=1
+  echo "addresses that change"
+  "$sim" --faults members.address,request.membership,process.crash --seconds 5 --seeds $((count / 4)) --first "$first" \
+    --jobs "$jobs" || failed=1
   return "$failed"
 }
 
