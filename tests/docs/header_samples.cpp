@@ -134,8 +134,25 @@ void save_backup(libraft::RaftNode& node, BackupFile& file) {
   // end of sample
 }
 
-std::error_code add_member(libraft::RaftNode& node) {
+void expire_leases(libraft::RaftNode& node, libraft::Term term);
+void lead(libraft::RaftNode& node) {
   // sample: raft_node.hpp 2
+  const libraft::LeaderJob job = node.while_leading([&](const libraft::Leadership& leadership) {
+    while (leadership.wait(std::chrono::seconds(1))) expire_leases(node, leadership.term());
+  });
+  // end of sample
+}
+
+void transfer(libraft::NodeId id, const std::string& folder, const std::vector<libraft::Peer>& members) {
+  using Bank = MyStateMachine;
+  // sample: start_node.hpp
+  auto node = libraft::start_node({.id = id, .folder = folder, .members = members}, std::make_unique<Bank>()).value();
+  auto done = node->submit(libraft::Bytes("transfer alice bob 5"));
+  // end of sample
+}
+
+std::error_code add_member(libraft::RaftNode& node) {
+  // sample: raft_node.hpp 3
   const libraft::Status seen = node.status();
   libraft::Membership goal{seen.configuration.voters, seen.configuration.learners};
   goal.voters.push_back({{4}, "node-4:9081"});

@@ -31,6 +31,7 @@ BEGIN {
   allow("src:node", "data interface protocol codec completion src:node src:core src:codec src:base fmt")
   allow("src:threads", "data interface src:threads asio posix")
   allow("src:runtime", "data interface protocol completion detail node asio src:runtime src:threads src:node src:base fmt")
+  allow("src:setup", "data interface node storage transport src:base fmt")
   allow("src:storage", "data interface codec storage src:storage src:base fmt posix")
   allow("src:transport", "data interface codec transport src:transport src:base fmt posix")
   allow("src:tcp", "data interface codec transport src:transport src:tls src:threads src:codec src:base fmt posix asio openssl")
@@ -44,12 +45,12 @@ BEGIN {
 
   split("bytes configuration entry error export identity message options result status tls types versions", names, " ")
   for (i in names) group_of_header[names[i]] = "data"
-  split("transport storage salvage backup file_system state_machine runtime components logger observer", names, " ")
+  split("transport storage salvage backup file_system state_machine runtime components logger observer leader_job", names, " ")
   for (i in names) group_of_header[names[i]] = "interface"
   split("core event effects", names, " ")
   for (i in names) group_of_header[names[i]] = "protocol"
   group_of_header["codec"] = "codec"
-  group_of_header["raft_node"] = group_of_header["libraft"] = "node"
+  group_of_header["raft_node"] = group_of_header["start_node"] = group_of_header["libraft"] = "node"
   group_of_header["detail/completion"] = "completion"
   group_of_header["storage/json_storage"] = group_of_header["transport/http_transport"] = "readable"
 

@@ -27,7 +27,7 @@ struct Components {
   std::shared_ptr<Logger> logger;               ///< receives log lines; may be null
 };
 
-/// The result of RaftNode::propose and RaftNode::query.
+/// The result of RaftNode::submit, RaftNode::propose and RaftNode::query.
 struct Applied {
   LogIndex index;  ///< the log index of the command; for a query, the last entry that the answer reflects
   Term term;       ///< the term of the entry at `index`

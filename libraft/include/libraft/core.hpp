@@ -156,6 +156,10 @@ class LIBRAFT_EXPORT Core {
   /// with a newer log, CoreOptions::torn_write_patience begins again. It has no effects.
   void note_repair(TimePoint now, NodeId node, Incarnation incarnation, LogId entry);
 
+  /// Says that a client on `follower` waits for the entry `index`. The leader then announces its commit at once. It has
+  /// no effects.
+  void hurry_commit(NodeId follower, LogIndex index);
+
   /// Returns when to pass the next TimeAdvanced, or kNever. The deadline can change with each step.
   [[nodiscard]] TimePoint next_deadline() const;
 

@@ -16,7 +16,7 @@ namespace libraft {
 /// To decide what to do after an error, compare the error code with libraft::condition.
 enum class errc {
   // No command was executed, and none will be.
-  not_leader = 1,            ///< this node is not the leader; `RaftNode::leader()` may name the leader
+  not_leader = 1,            ///< another node leads, or none does; `RaftNode::leader()` may name the leader
   overloaded = 2,            ///< a queue of the node is full; nothing was appended
   command_too_large = 3,     ///< the command exceeds `CoreOptions::command_bytes_max` or the limit of the transport
   proposal_dropped = 4,      ///< a new leader replaced the log entry of the command; it will never be applied
@@ -31,10 +31,14 @@ enum class errc {
   not_caught_up = 13,        ///< this node did not apply the needed entry in time; nothing was changed
   membership_changed = 14,  ///< the members are not those that the caller expected, or another change replaced this one
   no_majority = 15,         ///< after this change, too few voters would answer; nothing was changed
+  no_leader = 16,           ///< this node knows no leader; nothing was done
+  cluster_too_old = 17,     ///< the cluster has not reached the version that the request needs; nothing was done
   // The outcome is unknown.
   timeout = 20,          ///< the request did not complete in time; a proposed command may still be executed
   leadership_lost = 21,  ///< the command was appended, but this node lost its leadership before it was committed
   interrupted = 22,      ///< the command was appended, but the node stopped or failed before it was committed
+  session_expired = 23,  ///< the cluster has forgotten whether it executed this request, so it refused it this time
+  reply_expired = 24,    ///< the command was executed, and only once, but this node no longer has its reply
   // Storage.
   no_space = 40,             ///< the device is full; nothing of the write or the command was kept, so retry later
   io_error = 41,             ///< the device failed; the storage instance cannot be used any more

@@ -11,6 +11,7 @@
 #include <libraft/options.hpp>
 #include <libraft/raft_node.hpp>
 #include <libraft/result.hpp>
+#include <libraft/start_node.hpp>
 #include <libraft/state_machine.hpp>
 #include <libraft/status.hpp>
 #include <libraft/storage.hpp>

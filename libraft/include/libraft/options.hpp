@@ -113,6 +113,12 @@ struct CoreOptions {
   friend bool operator==(const CoreOptions&, const CoreOptions&) = default;
 };
 
+/// Tells a new node how to ask a running cluster to add it; see NodeOptions::join.
+struct Joining {
+  Peer through;             ///< any member of the cluster
+  std::string own_address;  ///< the address at which the members reach the new node
+};
+
 /// The options of a node. Set at least `id`, and `bootstrap` on the first members of a cluster.
 struct NodeOptions {
   // This constructor avoids a bug of g++ 12, which destroys temporary aggregates in co_await expressions twice.
@@ -190,6 +196,20 @@ struct NodeOptions {
   /// How long RaftNode::stop() and the destructor wait for a storage or a state machine that does not return.
   /// `Duration::max()` means forever.
   Duration close_timeout = std::chrono::seconds(5);
+
+  /// The number of sessions that the cluster keeps for RaftNode::submit, up to 2^20. Each client id is one, and so is
+  /// each start of a node. The value travels with each command, so all nodes expire the same sessions.
+  std::size_t sessions_max = 65536;
+  /// The maximum size in bytes of the replies that this node keeps for repeated requests. They are part of its
+  /// snapshots. 32 MiB hold a few small replies for each session.
+  std::size_t session_replies_bytes_max = 32u << 20;
+  /// If the log is empty, the node asks this member to have it added as a voter. Leave out `bootstrap` then.
+  std::optional<Joining> join;
+  /// Founds a new cluster with the newest versions, so that RaftNode::submit works before all members have started. Set
+  /// it only if no member runs an older release.
+  bool founds_with_newest_versions = false;
+  /// Ends a linearizable read without a leader with `errc::no_leader` instead of `errc::not_leader`.
+  bool reports_no_leader = false;
 };
 
 /// Returns a sentence that describes the first invalid option, or an empty string if all options are valid.
@@ -206,6 +226,27 @@ class ProposeOptions {
   Duration timeout = std::chrono::seconds(3);
   /// Appends the command only in this term. In any other term, the proposal ends with `errc::wrong_term`.
   std::optional<Term> only_in_term;
+};
+
+/// The options of one RaftNode::submit.
+class SubmitOptions {
+ public:
+  SubmitOptions() {}
+
+  /// The maximum size of `client` in bytes.
+  static constexpr std::size_t kClientBytesMax = 256;
+  /// A command with its `client` must be this many bytes below CoreOptions::command_bytes_max.
+  static constexpr std::size_t kOverheadBytes = 64;
+
+  /// How long the node retries. 10 s outlast several elections with default options.
+  Duration timeout = std::chrono::seconds(10);
+  /// Names the caller, with any bytes. Together with `sequence`, it lets you repeat the call on any node.
+  std::string client;
+  /// The number of this request among those of `client`, from 1 on. Leave it zero without a `client`.
+  std::uint64_t sequence = 0;
+  /// Optional: a log index that was committed before the first attempt of this request, such as Applied::index of any
+  /// earlier result. Pass the same one with each repeat. It lets the cluster accept a client whose session has expired.
+  LogIndex since;
 };
 
 /// The options of RaftNode::change_membership.

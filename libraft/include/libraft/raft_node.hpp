@@ -7,6 +7,7 @@
 #include <libraft/detail/handler_operation.hpp>
 #include <libraft/detail/handler_signature.hpp>
 #include <libraft/export.hpp>
+#include <libraft/leader_job.hpp>
 #include <libraft/options.hpp>
 #include <libraft/result.hpp>
 #include <libraft/status.hpp>
@@ -18,6 +19,7 @@
 #include <libraft/detail/asio_version.hpp>
 #endif
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -158,6 +160,31 @@ class LIBRAFT_EXPORT RaftNode {
   /// @name Writing and reading
   /// @{
 
+  /// Has the cluster execute `command` exactly once, and completes when it is applied on this node. It works on every
+  /// member.
+  ///
+  /// The node finds the leader, and retries over elections and lost messages until the timeout. Concurrent calls may be
+  /// executed in any order. After `errc::timeout` or `errc::interrupted`, the outcome is unknown. To settle it, give
+  /// the request a SubmitOptions::client and a sequence number, and repeat it on any node: the result is then that of
+  /// the first execution. The guide is docs/sessions.md.
+  ///
+  /// Handler: `void(std::error_code, Applied)`
+  template <class Token>
+  auto async_submit(Bytes command, SubmitOptions options, Token&& token) {
+    return initiate<Applied>(
+        [command = std::move(command), options = std::move(options)](RaftNode& node, Completion<Applied> done) mutable {
+          node.begin_submit(std::move(command), std::move(options), std::move(done));
+        },
+        token);
+  }
+  /// Submits `command`, with default options.
+  template <class Token>
+  auto async_submit(Bytes command, Token&& token) {
+    return async_submit(std::move(command), SubmitOptions(), std::forward<Token>(token));
+  }
+  /// Submits `command` and waits until it is applied on this node. See async_submit().
+  [[nodiscard]] Result<Applied> submit(Bytes command, SubmitOptions options = SubmitOptions());
+
   /// Replicates `command` and completes when it is applied on this node.
   ///
   /// On success, the command is durable on a majority of the voters, and `Applied` holds its place in the log and the
@@ -259,6 +286,18 @@ class LIBRAFT_EXPORT RaftNode {
   }
   /// Waits until this node knows the leader. See async_wait_leader().
   [[nodiscard]] Result<NodeId> wait_leader(Duration timeout);
+
+  /// Calls `work` on a thread of its own, once in each term in which this node leads and has applied all entries of
+  /// earlier terms. Keep the result for as long as you want these calls, and destroy it before the node.
+  ///
+  /// ```cpp
+  /// const libraft::LeaderJob job = node.while_leading([&](const libraft::Leadership& leadership) {
+  ///   while (leadership.wait(std::chrono::seconds(1))) expire_leases(node, leadership.term());
+  /// });
+  /// ```
+  ///
+  /// `work` may block, and should return when the leadership has ended. If it throws, the node fails.
+  [[nodiscard]] LeaderJob while_leading(std::function<void(const Leadership&)> work);
 
   /// @}
   /// @name Administration
@@ -386,6 +425,7 @@ class LIBRAFT_EXPORT RaftNode {
 
   void begin_start(Completion<> done);
   void begin_stop(StopOptions options, Completion<> done);
+  void begin_submit(Bytes command, SubmitOptions options, Completion<Applied> done);
   void begin_propose(Bytes command, ProposeOptions options, Completion<Applied> done);
   void begin_read_index(ReadOptions options, Completion<LogIndex> done);
   void begin_query(std::string request, ReadOptions options, Completion<Applied> done);

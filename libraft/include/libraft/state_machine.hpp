@@ -38,7 +38,7 @@ class AppliedCommand {
   /// Returns the command as shared memory. Use it to keep parts of the command without copying them.
   [[nodiscard]] const Bytes& bytes() const { return command_; }
 
-  /// Sets the reply to the client. Only the node that received the proposal sends it; the other nodes discard it.
+  /// Sets the reply to the client. The node that took the request returns it; see also docs/sessions.md.
   void reply(Bytes answer) { reply_ = std::move(answer); }
   /// Sets the reply to the client.
   void reply(std::string answer) { reply_ = Bytes(std::move(answer)); }
@@ -65,6 +65,8 @@ class ApplyBatch {
   [[nodiscard]] auto begin() { return commands_.begin(); }
   /// Returns the end of the commands.
   [[nodiscard]] auto end() { return commands_.end(); }
+  [[nodiscard]] auto begin() const { return commands_.begin(); }  ///< returns an iterator to the first command
+  [[nodiscard]] auto end() const { return commands_.end(); }      ///< returns the end of the commands
   /// Returns the number of commands, which may be zero.
   [[nodiscard]] std::size_t size() const { return commands_.size(); }
   /// Returns the last log entry that the batch covers.

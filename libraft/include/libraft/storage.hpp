@@ -119,7 +119,8 @@ struct SnapshotWriter {
 struct SnapshotReader {
   virtual ~SnapshotReader() = default;
 
-  /// Returns the description that was passed to SnapshotWriter::finish.
+  /// Returns the description that was passed to SnapshotWriter::finish. In StateMachine::restore, the size leaves out
+  /// the sessions of RaftNode::submit, and the digest includes them.
   [[nodiscard]] virtual const SnapshotMeta& meta() const = 0;
   /// Reads `into.size()` bytes from `offset` on, or fewer if the snapshot ends before that. Returns the number of bytes
   /// read.

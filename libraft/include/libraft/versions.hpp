@@ -15,8 +15,10 @@ namespace libraft {
 inline constexpr std::uint32_t kBaseClusterVersion = 2;
 /// The cluster version from which on nodes exchange notes; see Message::note.
 inline constexpr std::uint32_t kNotesClusterVersion = 4;
+/// The cluster version from which on RaftNode::submit works.
+inline constexpr std::uint32_t kSessionsClusterVersion = 5;
 /// The newest cluster version that this release supports.
-inline constexpr std::uint32_t kNewestClusterVersion = 4;
+inline constexpr std::uint32_t kNewestClusterVersion = 5;
 
 /// The two versions of a cluster. Neither ever falls.
 ///

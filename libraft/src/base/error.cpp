@@ -9,7 +9,7 @@ namespace {
 const char* text_of(errc code) {
   switch (code) {
     case errc::not_leader:
-      return "this node is not the leader";
+      return "there is no leader, or another node leads";
     case errc::overloaded:
       return "a queue is full";
     case errc::command_too_large:
@@ -38,6 +38,14 @@ const char* text_of(errc code) {
       return "the members of the cluster have changed in the meantime";
     case errc::no_majority:
       return "the new members have no majority that answers";
+    case errc::no_leader:
+      return "there is no leader";
+    case errc::cluster_too_old:
+      return "the cluster version is too low; it rises when all members run a new release and have answered";
+    case errc::session_expired:
+      return "the session has expired; an earlier attempt may have been executed";
+    case errc::reply_expired:
+      return "the command was executed, but its reply is no longer kept";
     case errc::timeout:
       return "timed out; the outcome is unknown";
     case errc::leadership_lost:
@@ -101,6 +109,8 @@ bool is_retry_safe(errc code) {
     case errc::transfer_failed:
     case errc::not_caught_up:
     case errc::no_majority:
+    case errc::no_leader:
+    case errc::cluster_too_old:
     case errc::no_space:
       return true;
     default:
@@ -109,7 +119,8 @@ bool is_retry_safe(errc code) {
 }
 
 bool is_unknown_outcome(errc code) {
-  return code == errc::timeout || code == errc::leadership_lost || code == errc::interrupted;
+  return code == errc::timeout || code == errc::leadership_lost || code == errc::interrupted ||
+         code == errc::session_expired || code == errc::reply_expired;
 }
 
 class RaftCategory final : public std::error_category {
@@ -143,7 +154,7 @@ class ConditionCategory final : public std::error_category {
       case condition::retry_safe:
         return is_retry_safe(code);
       case condition::redirect:
-        return code == errc::not_leader;
+        return code == errc::not_leader || code == errc::no_leader;
       case condition::outcome_unknown:
         return is_unknown_outcome(code);
       case condition::node_failed:

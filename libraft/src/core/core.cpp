@@ -312,6 +312,12 @@ void Core::note_repair(TimePoint now, NodeId node, Incarnation incarnation, LogI
   core::on_log_under_repair(*state_, now, {node, incarnation}, entry);
 }
 
+void Core::hurry_commit(NodeId follower, LogIndex index) {
+  auto* const leader = std::get_if<core::Leader>(&state_->role);
+  core::Progress* const progress = leader == nullptr ? nullptr : leader->followers.find(follower);
+  if (progress != nullptr) progress->read_confirmed(index);
+}
+
 TimePoint Core::next_deadline() const {
   return core::next_deadline(*state_);
 }

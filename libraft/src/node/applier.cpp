@@ -169,6 +169,7 @@ void Applier::carry_out(Apply& task) {
         commands.emplace_back(entry.id, entry.data);
       } else if (const auto members = configuration_in(entry)) {
         lane_members_ = {entry.id, *members};
+        machine_.on_members(*lane_members_);
         if (members->versions.state_machine > lane_version_) {
           // Batches differ between nodes. This entry is one of its own, so that all learn the version at one index.
           apply_batch(task, std::exchange(commands, {}), before);
@@ -180,6 +181,7 @@ void Applier::carry_out(Apply& task) {
     }
   }
   apply_batch(task, std::move(commands), task.last());
+  task.settled = machine_.take_settled();
 }
 
 void Applier::apply_batch(Apply& task, std::vector<AppliedCommand> commands, LogId last) {
@@ -236,6 +238,7 @@ void Applier::report(Restore& task) {
   parts_.reporter.on_snapshot_installed(task.meta.last);
   answer_proposals();
   parts_.pending.on_entries_skipped(index);
+  if (parts_.submitter != nullptr) parts_.submitter->start_over();
   parts_.events.deliver(EntriesApplied{index});
   parts_.pending.on_applied(index);
 }
@@ -277,6 +280,7 @@ void Applier::answer_proposals() {
         }
       }
     }
+    if (parts_.submitter != nullptr) parts_.submitter->on_settled(task.settled);
     parts_.pending.on_applied(task.last().index);
   }
 }

@@ -5,6 +5,8 @@
 #include "node/inspection.hpp"
 #include "node/pending_requests.hpp"
 #include "node/reporter.hpp"
+#include "node/session_machine.hpp"
+#include "node/submitter.hpp"
 #include "node/version_watch.hpp"
 
 #include <libraft/effects.hpp>
@@ -39,10 +41,11 @@ class Applier final : private Job {
     /// Writes a captured state as a snapshot.
     std::function<void(const TakeSnapshot&, std::unique_ptr<SnapshotTask>)> save;
     OwnVersions versions = {};
+    Submitter* submitter = nullptr;
   };
 
   /// `applied` is the last entry that the state machine holds, and `state_machine_version` is in force there.
-  Applier(const CoreOptions& options, StateMachine& machine, Storage& storage, Runtime& runtime, LogId applied,
+  Applier(const CoreOptions& options, SessionMachine& machine, Storage& storage, Runtime& runtime, LogId applied,
           Parts parts, std::uint32_t state_machine_version = 0)
       : options_(options),
         machine_(machine),
@@ -85,6 +88,7 @@ class Applier final : private Job {
     std::vector<Entries> runs;        // contiguous
     std::vector<ApplyBatch> batches;  // the commands among them, and their replies; several if the version changes
     Duration took{};
+    std::vector<Settled> settled;
 
     [[nodiscard]] LogId last() const { return runs.back().back().id; }
   };
@@ -122,7 +126,7 @@ class Applier final : private Job {
   void report(Query& task);
 
   const CoreOptions& options_;
-  StateMachine& machine_;
+  SessionMachine& machine_;
   Storage& storage_;
   Runtime& runtime_;
   const Parts parts_;

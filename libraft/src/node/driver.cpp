@@ -44,6 +44,7 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
       sender_(parts.transport, start.recovered.identity, reporter_.metrics()),
       pending_([this](RequestId id, std::string query) { applier_.query(id, std::move(query)); }),
       requests_(options, start.recovered.identity.node, {pending_, reporter_, status_}),
+      submitter_(options, identity_.node, parts.origin, {core_, status_, sender_, requests_, reporter_, runtime_}),
       snapshots_(parts.storage, runtime_, {*this, reporter_}),
       log_writer_(options, parts.storage, runtime_, {*this, sender_, reporter_}),
       storage_reader_(parts.storage, runtime_, {*this, sender_, reporter_, status_}),
@@ -52,7 +53,7 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
                 [this](const TakeSnapshot& what, std::unique_ptr<SnapshotTask> task) {
                   snapshots_.save(what, std::move(task));
                 },
-                parts.versions},
+                parts.versions, &submitter_},
                first_members_.value.versions.state_machine),
       upkeep_(options, parts.storage, runtime_, std::move(memo),
               {*this, reporter_, [this](std::optional<std::uint64_t> free) { on_measured(free); }}),
@@ -70,7 +71,9 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
                      {core_, addresses_, sender_, [this] { use_members(); },
                       [this](ChangeRequest request) { requests_.take(Request(std::move(request))); },
                       [this](TransferRequest request) { requests_.take(Request(std::move(request))); }}),
-      address_poll_(options.core, identity_.node, {core_, status_, addresses_, sender_, reporter_}) {
+      address_poll_(options.core, identity_.node, {core_, status_, addresses_, sender_, reporter_}),
+      joiner_(options, identity_.node, {core_, status_, addresses_, sender_, reporter_, [this] { use_members(); }}) {
+  parts.machine.settle_for(parts.origin);
   update_members();
   // The first reply to a leader must show a lack of space. The events wait for the first round.
   is_gathering_ = true;
@@ -106,7 +109,15 @@ void Driver::update_members() {
 }
 
 void Driver::use_members() {
-  if (is_transport_started_) sender_.set_peers(addresses_.in_use());
+  if (!is_transport_started_) return;
+  Configuration peers = addresses_.in_use();
+  if (joiner_.contact()) peers.learners.push_back(*joiner_.contact());
+  sender_.set_peers(peers);
+}
+
+Term Driver::settled_leadership() const {
+  const auto* const leader = std::get_if<core::Leader>(&core::state_of(core_).role);
+  return leader != nullptr && status_.applied >= leader->term_start ? status_.term : Term{};
 }
 
 void Driver::read_progress(std::vector<PeerProgress>& followers) const {
@@ -154,9 +165,16 @@ void Driver::take_note(const Message& message) {
   if (const auto* addresses = std::get_if<AddressesInUse>(&note); addresses != nullptr && !is_foreign) {
     if (auto change = address_poll_.on_answer(route.from, *addresses)) deliver(*std::move(change));
   }
+  if (const auto* result = std::get_if<ForwardResult>(&note)) return submitter_.on_answer(route.from, *result);
+  if (const auto* reply = std::get_if<JoinReply>(&note)) return joiner_.on_answer(route.from, *reply);
   if (!is_note_alone(message) || !is_request(message.body)) return;
   if (greeting != nullptr) return answer(route, greeter_.greeting_for(route.from));
   if (is_foreign) return answer(route, Declined{});
+  if (const auto* forwarded = std::get_if<Forwarded>(&note)) return submitter_.serve(route, *forwarded);
+  if (const auto* wanted = std::get_if<JoinWanted>(&note)) {
+    if (auto change = joiner_.serve(route, *wanted)) deliver(*std::move(change));
+    return;
+  }
   if (std::holds_alternative<AddressesWanted>(note)) return answer(route, AddressesInUse{addresses_.listed()});
   if (const auto* wanted = std::get_if<SnapshotWanted>(&note)) return supplier_.serve(route, *wanted);
   const auto* const wanted = std::get_if<EntriesWanted>(&note);
@@ -209,6 +227,7 @@ void Driver::update_health() {
 
 void Driver::end_round() {
   is_gathering_ = false;
+  if (!is_closed_) submitter_.flush();
   requests_.begin_turn(runtime_.now());
   wake();
 }
@@ -220,7 +239,9 @@ void Driver::deliver(Event event) {
 }
 
 void Driver::take(Request&& request) {
-  if (auto* change = std::get_if<ChangeRequest>(&request)) {
+  if (auto* submission = std::get_if<SubmitRequest>(&request)) {
+    submitter_.take(std::move(*submission));
+  } else if (auto* change = std::get_if<ChangeRequest>(&request)) {
     address_trial_.take(std::move(*change), runtime_.now());
   } else if (auto* backup = std::get_if<BackupRequest>(&request)) {
     open_backup(std::move(*backup));
@@ -255,6 +276,7 @@ void Driver::settle() {
 void Driver::run_round() noexcept {
   try {
     while (const auto event = next_event()) step(*event);
+    if (!is_closed_) submitter_.flush();
     // Messages first: the disks of the others then work at the same time as this one.
     if (!is_closed_) sender_.flush();
     log_writer_.start();
@@ -342,6 +364,8 @@ void Driver::on_time(TimePoint now) {
   if (is_closed_) return;
   begin_round();
   requests_.on_time(now);
+  submitter_.on_time(now);
+  joiner_.on_time(now);
   log_writer_.on_time(now);
   const std::vector<PeerProgress> followers = core_.progress();
   storage_reader_.on_time(now, is_sending_snapshot(followers));
@@ -363,7 +387,7 @@ TimePoint Driver::next_deadline() {
   if (is_closed_) return kNever;
   return std::min({core_.next_deadline(), requests_.next_deadline(), log_writer_.next_deadline(),
                    storage_reader_.next_deadline(), upkeep_.next_deadline(), greeter_.next_deadline(),
-                   address_trial_.next_deadline(), fail_at_});
+                   address_trial_.next_deadline(), submitter_.next_deadline(), joiner_.next_deadline(), fail_at_});
 }
 
 void Driver::read(Gauges& gauges) const {
@@ -413,6 +437,7 @@ void Driver::end_requests(std::error_code harmless) {
   applier_.answer_proposals();
   address_trial_.refuse(harmless);
   requests_.end_all(harmless);
+  submitter_.end_all(harmless);
 }
 
 void Driver::release() noexcept {

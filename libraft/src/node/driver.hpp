@@ -7,8 +7,8 @@
 //                                 |-> Snapshots      saves and receives snapshots --> events
 //                                 '-> Requests       answers the node's users     --> events
 //
-// Beside the core, the Greeter and the Supplier exchange notes with the peers, and the Upkeep cares for the storage.
-// The HealthWatch tells the core whether the lanes and the volume work.
+// Beside the core, the Submitter, the Joiner, the Greeter and the Supplier exchange notes with the peers, and the
+// Upkeep cares for the storage. The HealthWatch tells the core whether the lanes and the volume work.
 #pragma once
 
 #include "node/address_book.hpp"
@@ -19,6 +19,7 @@
 #include "node/greeter.hpp"
 #include "node/health_watch.hpp"
 #include "node/inspection.hpp"
+#include "node/joiner.hpp"
 #include "node/log_writer.hpp"
 #include "node/peer_watch.hpp"
 #include "node/pending_requests.hpp"
@@ -30,6 +31,7 @@
 #include "node/sender.hpp"
 #include "node/snapshots.hpp"
 #include "node/storage_reader.hpp"
+#include "node/submitter.hpp"
 #include "node/supplier.hpp"
 #include "node/upkeep.hpp"
 #include "node/version_watch.hpp"
@@ -72,13 +74,14 @@ class Driver final : private EventSink {
   struct Parts {
     Storage& storage;
     Transport& transport;
-    StateMachine& machine;
+    SessionMachine& machine;
     Runtime& runtime;
     Reporter& reporter;
     Host& host;
     CoreListener* core_listener = nullptr;
     OwnVersions versions = {};
     std::optional<std::uint64_t> free_bytes = {};  ///< of the storage, at the start
+    std::uint64_t origin = 0;                      ///< see Submitter
   };
 
   /// `options` respect the limits of the transport. `applied` is the last entry that the state machine holds.
@@ -110,7 +113,9 @@ class Driver final : private EventSink {
   [[nodiscard]] std::optional<std::chrono::system_clock::time_point> certificate_expiry() const {
     return certificate_expiry_;
   }
-  [[nodiscard]] std::size_t requests_waiting() const { return requests_.size(); }
+  [[nodiscard]] std::size_t requests_waiting() const { return requests_.size() + submitter_.size(); }
+  /// Returns the term if this node leads and has applied all entries of earlier terms, and otherwise zero.
+  [[nodiscard]] Term settled_leadership() const;
   /// Fills in all gauges except those of the inbox.
   void read(Gauges& gauges) const;
 
@@ -184,6 +189,7 @@ class Driver final : private EventSink {
   Sender sender_;
   PendingRequests pending_;
   Requests requests_;
+  Submitter submitter_;
   Snapshots snapshots_;
   LogWriter log_writer_;
   StorageReader storage_reader_;
@@ -195,6 +201,7 @@ class Driver final : private EventSink {
   HealthWatch health_watch_;
   AddressTrial address_trial_;
   AddressPoll address_poll_;
+  Joiner joiner_;
 };
 
 }  // namespace libraft::node

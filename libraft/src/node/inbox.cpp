@@ -21,6 +21,7 @@ std::size_t charged_bytes(const Message& message) {
 /// Refused requests can be many, so they do not keep their payload.
 void drop_payload(Request& request) {
   if (auto* proposal = std::get_if<ProposeRequest>(&request)) proposal->command = Bytes();
+  if (auto* submission = std::get_if<SubmitRequest>(&request)) submission->command = Bytes();
   if (auto* query = std::get_if<QueryRequest>(&request)) query->query = std::string();
 }
 
@@ -29,12 +30,14 @@ void drop_payload(Request& request) {
 std::size_t charged_bytes(const Request& request) {
   std::size_t bytes = kEntryOverheadBytes;
   if (const auto* proposal = std::get_if<ProposeRequest>(&request)) bytes += proposal->command.size();
+  if (const auto* submission = std::get_if<SubmitRequest>(&request)) bytes += submission->command.size();
   if (const auto* query = std::get_if<QueryRequest>(&request)) bytes += query->query.size();
   return bytes;
 }
 
 bool must_not_be_refused(const Request& request) {
-  return std::holds_alternative<StartRequest>(request) || std::holds_alternative<StopRequest>(request);
+  return std::holds_alternative<StartRequest>(request) || std::holds_alternative<StopRequest>(request) ||
+         std::holds_alternative<AbortRequest>(request);
 }
 
 void Inbox::receive(std::span<Message> messages) {

@@ -27,6 +27,8 @@ constexpr std::array<std::string_view, kMarkCount> kNames = {
     "repair_left_to_leader",
     "old_copy_recognized",
     "second_cluster_recognized",
+    "commands_forwarded",
+    "commands_forwarded_again",
 };
 
 }  // namespace

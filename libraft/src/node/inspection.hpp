@@ -37,8 +37,10 @@ enum class Mark : std::uint8_t {
   repair_left_to_leader,            ///< the log was cut at the damage, because the peers cannot be asked
   old_copy_recognized,              ///< a peer had seen a later start of this node
   second_cluster_recognized,        ///< an older cluster lists this node
+  commands_forwarded,               ///< the leader took submitted commands of another node
+  commands_forwarded_again,         ///< the leader did not answer them in time
 };
-inline constexpr std::size_t kMarkCount = static_cast<std::size_t>(Mark::second_cluster_recognized) + 1;
+inline constexpr std::size_t kMarkCount = static_cast<std::size_t>(Mark::commands_forwarded_again) + 1;
 
 /// The name of the enumerator: "inbox_full".
 [[nodiscard]] LIBRAFT_EXPORT std::string_view name_of(Mark mark);

@@ -44,14 +44,17 @@ void Node::recover() {
   if (options_.bootstrap && !options_.cluster_exists) plan.genesis = *options_.bootstrap;
   // The options may be a copy of Status::configuration, but only a leader raises the versions.
   plan.genesis.versions = {};
+  if (options_.founds_with_newest_versions && !plan.genesis.voters.empty() &&
+      versions_.announced.allowed == kNewestClusterVersion) {
+    plan.genesis.versions = versions_.announced.newest;
+  }
   plan.genesis.addresses = {};
   plan.held = held_ ? &*held_ : nullptr;
   plan.is_damaged = damage_.has_value();
   plan.revelation = revelation_;
   plan.may_salvage = repairs_in_a_row_ < kRepairsInARowMax;
   is_recovering_ = true;
-  recovery_ =
-      std::make_unique<Recovery>(*components_.storage, *components_.state_machine, runtime_, std::move(plan), *this);
+  recovery_ = std::make_unique<Recovery>(*components_.storage, machine_, runtime_, std::move(plan), *this);
   recovery_->start();
 }
 
@@ -98,11 +101,12 @@ void Node::begin_to_run(const Recovered& recovered) {
   held_.reset();
   revelation_.reset();
   const bool is_repaired = std::exchange(repairs_in_a_row_, 0) != 0;
-  driver_ = std::make_unique<Driver>(
-      options_,
-      Driver::Parts{*components_.storage, *components_.transport, *components_.state_machine, runtime_, reporter_,
-                    *this, core_listener_, versions_, recovered.free_bytes},
-      start, recovered.applied, recovered.memo);
+  const std::uint64_t origin = draw();
+  driver_ =
+      std::make_unique<Driver>(options_,
+                               Driver::Parts{*components_.storage, *components_.transport, machine_, runtime_,
+                                             reporter_, *this, core_listener_, versions_, recovered.free_bytes, origin},
+                               start, recovered.applied, recovered.memo);
   if (!recovered.repair.empty()) reporter_.log(LogLevel::warning, "{}", recovered.repair);
   reporter_.on_recovered(driver_->status(), identity_);
   if (!versions_.hold.empty()) {

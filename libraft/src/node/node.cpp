@@ -24,6 +24,7 @@ CoreOptions within(const TransportLimits& limits, CoreOptions core) {
 Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomness randomness)
     : options_(std::move(options)),
       components_(std::move(components)),
+      machine_(*components_.state_machine, options_.session_replies_bytes_max),
       runtime_(runtime),
       randomness_(randomness),
       identity_{options_.cluster, options_.group, options_.id, randomness.incarnation},
@@ -45,6 +46,16 @@ void Node::start(Completion<> done) {
 
 void Node::stop(StopOptions options, Completion<> done) {
   inbox_.put(StopRequest{options, std::move(done)});
+}
+
+void Node::abort(Failure failure) {
+  inbox_.put(AbortRequest{std::move(failure), detail::make_completion<std::error_code>([](std::error_code) {})});
+}
+
+void Node::submit(Bytes command, SubmitOptions options, Completion<Applied> done) {
+  const TimePoint now = runtime_.now();
+  inbox_.put(SubmitRequest{std::move(command), std::move(options.client), options.sequence, options.since,
+                           deadline_after(now, options.timeout), std::move(done), now});
 }
 
 void Node::propose(Bytes command, ProposeOptions options, Completion<Applied> done) {
@@ -192,6 +203,10 @@ void Node::take_requests() {
 void Node::take(IncomingRequest&& incoming) {
   if (auto* request = std::get_if<StartRequest>(&incoming.request)) return start(std::move(*request));
   if (auto* request = std::get_if<StopRequest>(&incoming.request)) return stop(std::move(*request));
+  if (auto* request = std::get_if<AbortRequest>(&incoming.request)) {
+    if (state_ == NodeState::running) fail(std::move(request->failure));
+    return;
+  }
   const std::error_code error = state_ == NodeState::running ? incoming.refused : refusal();
   if (!error && driver_) return driver_->take(std::move(incoming.request));
   if (std::holds_alternative<ProposeRequest>(incoming.request)) ++reporter_.metrics().proposals_refused;
@@ -206,6 +221,7 @@ std::error_code Node::refusal() const {
 
 void Node::on_round() {
   if (driver_) board_.note_round(*driver_, reporter_.metrics());
+  publish_leadership();
 }
 
 void Node::on_settled() {
@@ -226,6 +242,12 @@ void Node::arm() {
 
 void Node::publish_life() {
   board_.note_life({identity_, state_, failure_, versions_}, driver_.get(), reporter_.metrics());
+  publish_leadership();
+}
+
+void Node::publish_leadership() {
+  const Term term = driver_ && state_ == NodeState::running ? driver_->settled_leadership() : Term{};
+  if (std::exchange(leadership_, term) != term && leadership_watcher_) leadership_watcher_(term);
 }
 
 Gauges Node::gauges() const {

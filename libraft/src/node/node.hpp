@@ -22,6 +22,7 @@
 #include "node/repair.hpp"
 #include "node/reporter.hpp"
 #include "node/request.hpp"
+#include "node/session_machine.hpp"
 #include "node/status_board.hpp"
 #include "node/version_watch.hpp"
 
@@ -69,6 +70,10 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   /// and the storage. Succeeds also after a failure and when repeated. Returns errc::timeout if a lane stays busy.
   void stop(StopOptions options, Completion<> done);
 
+  /// Fails a running node.
+  void abort(Failure failure);
+
+  void submit(Bytes command, SubmitOptions options, Completion<Applied> done);
   void propose(Bytes command, ProposeOptions options, Completion<Applied> done);
   void read_index(ReadOptions options, Completion<LogIndex> done);
   void query(std::string request, ReadOptions options, Completion<Applied> done);
@@ -85,6 +90,10 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   [[nodiscard]] Status status() const;
   [[nodiscard]] Metrics metrics() const;
   [[nodiscard]] std::optional<NodeId> leader() const;
+
+  /// Call it before start(). On the protocol lane, `watcher` gets each change of Driver::settled_leadership(), and zero
+  /// when the node no longer runs.
+  void watch_leadership(std::function<void(Term)> watcher) { leadership_watcher_ = std::move(watcher); }
 
   // After stop() has timed out, and the protocol lane has ended for good.
 
@@ -156,6 +165,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void on_settled() override;
   void arm();
   void publish_life();
+  void publish_leadership();
 
   // lifecycle.cpp: starting, failing and stopping.
   void enter(NodeState state);
@@ -194,6 +204,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
 
   NodeOptions options_;
   Components components_;
+  SessionMachine machine_;
   Runtime& runtime_;
   const Randomness randomness_;
   Identity identity_;
@@ -201,6 +212,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   Reporter reporter_;
   CoreListener* core_listener_ = nullptr;
   StatusBoard board_;
+  std::function<void(Term)> leadership_watcher_;
+  Term leadership_;  // as published
 
   NodeState state_ = NodeState::created;
   std::optional<Failure> failure_;

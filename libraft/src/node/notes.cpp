@@ -125,6 +125,41 @@ AddressesInUse read_addresses(Reader& in) {
   return addresses;
 }
 
+void write_note(Writer& out, const Forwarded& forwarded) {
+  out.fixed(forwarded.batch);
+  out.varint(forwarded.entries.size());
+  for (const Bytes& entry : forwarded.entries) out.text(entry.view());
+}
+Forwarded read_forwarded(Reader& in) {
+  Forwarded forwarded;
+  forwarded.batch = in.fixed("the batch");
+  forwarded.entries.resize(in.count("the number of commands", in.limits().bytes_max / kEntryOverheadBytes, 1));
+  for (Bytes& entry : forwarded.entries) entry = in.bytes("a command", in.limits().bytes_max);
+  return forwarded;
+}
+
+void write_note(Writer& out, const ForwardResult& result) {
+  out.fixed(result.batch);
+  out.boolean(result.is_appended);
+}
+
+void write_note(Writer& out, const JoinWanted& wanted) {
+  out.text(wanted.address);
+}
+
+void write_note(Writer& out, const JoinReply& reply) {
+  out.fixed(reply.leader.id.value);
+  out.text(reply.leader.address);
+  out.text(reply.obstacle);
+}
+JoinReply read_join_reply(Reader& in) {
+  JoinReply reply;
+  reply.leader.id.value = in.fixed("the id of the leader");
+  reply.leader.address = in.bytes("an address", in.limits().address_bytes_max).view();
+  reply.obstacle = in.bytes("the obstacle", 2 * in.limits().address_bytes_max).view();
+  return reply;
+}
+
 Result<Note> read_note(Reader& in) {
   switch (in.byte("the kind of a note")) {
     case 0:
@@ -143,6 +178,14 @@ Result<Note> read_note(Reader& in) {
       return Note(AddressesWanted{});
     case 7:
       return Note(read_addresses(in));
+    case 8:
+      return Note(read_forwarded(in));
+    case 9:
+      return Note(ForwardResult{in.fixed("the batch"), in.boolean("the result")});
+    case 10:
+      return Note(JoinWanted{std::string(in.bytes("an address", in.limits().address_bytes_max).view())});
+    case 11:
+      return Note(read_join_reply(in));
     default:
       in.fail(errc::unknown_kind, "an unknown kind of note");
       return Note(Declined{});

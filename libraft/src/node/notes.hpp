@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <variant>
 #include <vector>
 
@@ -87,9 +88,40 @@ struct AddressesInUse {
   friend bool operator==(const AddressesInUse&, const AddressesInUse&) = default;
 };
 
+/// Asks the leader to append submitted commands; see Submitter.
+struct Forwarded {
+  std::uint64_t batch = 0;     ///< the answer repeats it
+  std::vector<Bytes> entries;  ///< each with its envelope
+
+  friend bool operator==(const Forwarded&, const Forwarded&) = default;
+};
+
+/// Answers Forwarded.
+struct ForwardResult {
+  std::uint64_t batch = 0;
+  bool is_appended = false;
+
+  friend bool operator==(const ForwardResult&, const ForwardResult&) = default;
+};
+
+/// Asks to be added as a voter; see Joiner.
+struct JoinWanted {
+  std::string address;
+
+  friend bool operator==(const JoinWanted&, const JoinWanted&) = default;
+};
+
+/// Answers JoinWanted.
+struct JoinReply {
+  Peer leader;           ///< the node to ask instead; its id is zero if there is none
+  std::string obstacle;  ///< why the change does not begin; may be empty
+
+  friend bool operator==(const JoinReply&, const JoinReply&) = default;
+};
+
 /// The position of an alternative is its kind on the wire.
 using Note = std::variant<Declined, Greeting, EntriesWanted, EntriesOffer, SnapshotWanted, SnapshotPart,
-                          AddressesWanted, AddressesInUse>;
+                          AddressesWanted, AddressesInUse, Forwarded, ForwardResult, JoinWanted, JoinReply>;
 
 // Exported for the checks of the testkit.
 [[nodiscard]] LIBRAFT_EXPORT Bytes encode_note(const Note& note);

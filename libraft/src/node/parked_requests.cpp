@@ -36,6 +36,10 @@ std::optional<Patience> patience_of(const Request& request) {
                         [](const BackupRequest& wait) {
                           return Maybe({wait.deadline, errc::timeout});
                         },
+                        [](const SubmitRequest& wait) {
+                          return Maybe({wait.deadline, errc::no_leader});
+                        },
+                        [](const AbortRequest&) { return Maybe(); },
                         [](const ProposeRequest&) { return Maybe(); },
                         [](const TransferRequest&) { return Maybe(); },
                         [](const ChangeRequest&) { return Maybe(); },

@@ -26,7 +26,7 @@ std::optional<TimePoint> PendingRequests::on_entry_applied(LogId id, Bytes reply
     Proposal proposal = std::move(proposals_.front());
     proposals_.pop_front();
     if (proposal.id == id) {
-      begun_at = proposal.begun_at;
+      if (proposal.begun_at != kNever) begun_at = proposal.begun_at;
       end_proposal(proposal, {}, Applied{id.index, id.term, std::move(reply)});
     } else if (proposal.id.index == id.index) {
       end_proposal(proposal, errc::proposal_dropped, {});

@@ -42,6 +42,8 @@ class PendingRequests {
 
   /// `request` became the entry `id`, which follows those of all waiting proposals.
   void add_proposal(LogId id, ProposeRequest&& request);
+  /// Nobody waits here for the entry `id`, but it counts for has_proposals() until it is applied.
+  void add_unawaited(LogId id) { proposals_.push_back({id, kNever, {}, kNever}); }
   /// Completes the proposals up to `id`. `reply` is the state machine's reply to a command. Call it in log order.
   /// Returns when the proposal of this entry began, if it waited here.
   std::optional<TimePoint> on_entry_applied(LogId id, Bytes reply);

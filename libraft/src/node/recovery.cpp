@@ -260,6 +260,11 @@ void Recovery::restore_state_machine() {
                   fmt::format("the state machine could not restore the snapshot that covers entry {}: {}",
                               covered.value, error.message()));
     }
+  } else if (plan_.held == nullptr) {
+    const std::error_code error = recover_sessions(durable.value_or(LogIndex{}));
+    is_snapshot_damaged_ = error == errc::corrupt_data && plan_.may_salvage && storage_.can_salvage();
+    if (is_snapshot_damaged_) return;
+    if (error) return fail(error, "the sessions could not be read from the snapshot and the log");
   }
   snapshot_.reset();
   const LogIndex applied = std::max(durable.value_or(LogIndex{}), covered);
@@ -272,6 +277,25 @@ void Recovery::restore_state_machine() {
                                          "applied last",
                                          applied.value));
   }
+}
+
+std::error_code Recovery::recover_sessions(LogIndex upto) {
+  constexpr std::size_t kReadBytes = 4u << 20;
+  machine_.clear();
+  const auto& configurations = recovered_.state.configurations;
+  if (configurations.empty() || !allows_envelopes(configurations.back())) return {};
+  if (snapshot_) {
+    if (const auto loaded = machine_.load(*snapshot_); !loaded) return loaded.error();
+  }
+  for (LogIndex first = next(snapshot_ ? snapshot_->meta().last.index : LogIndex{}); first <= upto;) {
+    if (stop_.requested()) return errc::cancelled;
+    const auto entries = storage_.read(first, upto, kReadBytes);
+    if (!entries) return entries.error();
+    if (entries->empty()) return errc::unavailable;
+    for (const Entry& entry : *entries) machine_.replay(entry);
+    first.value += entries->size();
+  }
+  return {};
 }
 
 void Recovery::fail(std::error_code error, std::string_view what) {

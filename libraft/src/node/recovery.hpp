@@ -2,12 +2,14 @@
 //
 //     storage lane   open; if the storage is empty, format it and open it again; check its identity; find the
 //                    snapshot; note this start in the memo. If the storage is damaged, salvage it for a Repair instead
-//     apply lane     ask the state machine what it holds; if the snapshot covers more, verify and restore it
+//     apply lane     ask the state machine what it holds; if the snapshot covers more, verify and restore it;
+//                    otherwise bring the sessions up to the state machine
 #pragma once
 
 #include "node/greeter.hpp"
 #include "node/memo.hpp"
 #include "node/saved_state.hpp"
+#include "node/session_machine.hpp"
 #include "node/version_watch.hpp"
 
 #include <libraft/configuration.hpp>
@@ -60,7 +62,7 @@ class Recovery final : private Job {
     bool may_salvage = true;
   };
 
-  Recovery(Storage& storage, StateMachine& machine, Runtime& runtime, Plan plan, Listener& listener)
+  Recovery(Storage& storage, SessionMachine& machine, Runtime& runtime, Plan plan, Listener& listener)
       : storage_(storage), machine_(machine), runtime_(runtime), plan_(std::move(plan)), listener_(listener) {}
 
   void start();
@@ -84,11 +86,12 @@ class Recovery final : private Job {
   void refuse_second_cluster();
   void note_start();
   void restore_state_machine();
+  [[nodiscard]] std::error_code recover_sessions(LogIndex upto);
   void fail(std::error_code error, std::string_view what);
   void fail_by_exception(std::string_view what);
 
   Storage& storage_;
-  StateMachine& machine_;
+  SessionMachine& machine_;
   Runtime& runtime_;
   const Plan plan_;
   Listener& listener_;

@@ -28,6 +28,20 @@ struct StopRequest {
   StopOptions options;
   Completion<> done;
 };
+/// Code of the user outside the lanes has failed.
+struct AbortRequest {
+  Failure failure;
+  Completion<> done;
+};
+struct SubmitRequest {
+  Bytes command;
+  std::string client;
+  std::uint64_t sequence = 0;
+  LogIndex since;
+  TimePoint deadline;
+  Completion<Applied> done;
+  TimePoint begun_at = {};
+};
 struct ProposeRequest {
   Bytes command;
   std::optional<Term> only_in_term;
@@ -78,9 +92,9 @@ struct BackupRequest {
   Completion<Backup> done;
 };
 
-using Request =
-    std::variant<StartRequest, StopRequest, ProposeRequest, ReadIndexRequest, QueryRequest, WaitAppliedRequest,
-                 WaitLeaderRequest, TransferRequest, ChangeRequest, SnapshotRequest, BackupRequest>;
+using Request = std::variant<StartRequest, StopRequest, ProposeRequest, ReadIndexRequest, QueryRequest,
+                             WaitAppliedRequest, WaitLeaderRequest, TransferRequest, ChangeRequest, SnapshotRequest,
+                             BackupRequest, SubmitRequest, AbortRequest>;
 
 /// Ends a request with an error.
 inline void end_with(Completion<>& done, std::error_code error) {

@@ -1,11 +1,13 @@
 #include "node/requests.hpp"
 
 #include "base/assert.hpp"
+#include "node/envelope.hpp"
 
 #include <libraft/error.hpp>
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 namespace libraft::node {
@@ -16,13 +18,6 @@ constexpr Duration kHoldMax = std::chrono::milliseconds(1);
 /// Proposals of this size go out at once. To share a write with later ones would save less time than it takes to wait
 /// for them.
 constexpr std::size_t kHeldBytesMax = 128u << 10;
-
-/// The core appends or refuses a Propose as a whole. Small events let it use the room for uncommitted bytes almost up
-/// to its bound.
-std::size_t group_bytes_max(const CoreOptions& options) {
-  constexpr std::size_t kFraction = 16;
-  return std::min(options.append_bytes_max, options.uncommitted_bytes_max / kFraction);
-}
 
 }  // namespace
 
@@ -45,24 +40,46 @@ void Requests::take(Request&& request) {
 }
 
 void Requests::take(ProposeRequest&& request) {
-  if (request.command.size() > options_.core.command_bytes_max) {
+  const std::size_t escape = has_envelope(request.command.view()) ? kEnvelopeMagic.size() + 1 : 0;
+  if (request.command.size() + escape > options_.core.command_bytes_max) {
     ++reporter_.metrics().proposals_refused;
     return end_with(request.done, errc::command_too_large);
   }
   const std::size_t bytes = request.command.size() + kEntryOverheadBytes;
   if (paused_until_) {
-    if (gathered_.size() * group_bytes_max(options_.core) > options_.core.uncommitted_bytes_max) {
+    if (is_crowded()) {
       ++reporter_.metrics().proposals_refused;
       return end_with(request.done, errc::overloaded);
     }
     paused_until_ = std::min(*paused_until_, request.deadline);
   }
-  const bool joins = !gathered_.empty() && gathered_.back().only_in_term == request.only_in_term &&
-                     gathered_.back().bytes + bytes <= group_bytes_max(options_.core);
-  if (!joins) gathered_.push_back({request.only_in_term, 0, {}});
-  gathered_.back().bytes += bytes;
-  gathered_.back().requests.push_back(std::move(request));
+  group_for(request.only_in_term, bytes).requests.push_back(std::move(request));
   ++gathered_size_;
+}
+
+void Requests::take(SubmittedBatch batch) {
+  if (paused_until_ && is_crowded()) return batch.on_appended(errc::overloaded);
+  std::size_t bytes = 0;
+  for (const Bytes& entry : batch.entries) bytes += entry.size() + kEntryOverheadBytes;
+  // In a later term, the rise of the version may have been overwritten.
+  group_for(status_.term, bytes).batches.push_back(std::move(batch));
+}
+
+std::size_t Requests::group_bytes_max() const {
+  constexpr std::size_t kFraction = 16;
+  return std::min(options_.core.append_bytes_max, options_.core.uncommitted_bytes_max / kFraction);
+}
+
+bool Requests::is_crowded() const {
+  return gathered_.size() * group_bytes_max() > options_.core.uncommitted_bytes_max;
+}
+
+Requests::ProposalGroup& Requests::group_for(std::optional<Term> only_in_term, std::size_t bytes) {
+  const bool joins = !gathered_.empty() && gathered_.back().only_in_term == only_in_term &&
+                     gathered_.back().bytes + bytes <= group_bytes_max();
+  if (!joins) gathered_.push_back({only_in_term, 0, {}});
+  gathered_.back().bytes += bytes;
+  return gathered_.back();
 }
 
 void Requests::take(ReadIndexRequest request) {
@@ -114,7 +131,13 @@ void Requests::take(SnapshotRequest request) {
   wants_snapshot_ = true;
 }
 
-// The driver handles backups, and the node start and stop.
+// The driver handles backups and submissions, and the node the others.
+void Requests::take(SubmitRequest request) {
+  end_with(request.done, errc::invalid_argument);
+}
+void Requests::take(AbortRequest request) {
+  end_with(request.done, errc::invalid_argument);
+}
 void Requests::take(BackupRequest request) {
   end_with(request.done, errc::invalid_argument);
 }
@@ -146,7 +169,7 @@ void Requests::pause(TimePoint end) {
 /// During a transfer, the core refuses proposals, so they go first.
 bool Requests::is_holding() const {
   return is_holding_ && transfers_.empty() && gathered_.size() == 1 &&
-         gathered_.front().bytes < std::min(kHeldBytesMax, group_bytes_max(options_.core) / 2);
+         gathered_.front().bytes < std::min(kHeldBytesMax, group_bytes_max() / 2);
 }
 
 bool Requests::has_event() const {
@@ -176,7 +199,14 @@ Event Requests::propose() {
   Propose event;
   event.only_in_term = group.only_in_term;
   event.commands.reserve(group.requests.size());
-  for (ProposeRequest& request : group.requests) event.commands.push_back(std::move(request.command));
+  for (ProposeRequest& request : group.requests) {
+    const bool is_ambiguous = has_envelopes_ && has_envelope(request.command.view());
+    event.commands.push_back(is_ambiguous ? escaped(request.command) : std::move(request.command));
+  }
+  for (SubmittedBatch& batch : group.batches) {
+    std::move(batch.entries.begin(), batch.entries.end(), std::back_inserter(event.commands));
+  }
+  submitted_ = std::move(group.batches);
   proposed_ = std::move(group.requests);
   gathered_size_ -= proposed_.size();
   gathered_.pop_front();
@@ -190,7 +220,8 @@ void Requests::on_step(const Event& event, const Effects& effects, const CoreSta
   if (effects.proposal) on_proposal_outcome(*effects.proposal);
   for (const ReadOutcome& outcome : effects.reads) {
     if (outcome.error) {
-      pending_.on_read_refused(outcome.id, outcome.error);
+      const bool has_no_leader = options_.reports_no_leader && outcome.error == errc::not_leader;
+      pending_.on_read_refused(outcome.id, has_no_leader ? errc::no_leader : outcome.error);
     } else {
       pending_.on_read_confirmed(outcome.id, outcome.index, status_.applied);
     }
@@ -228,6 +259,17 @@ void Requests::on_proposal_outcome(const ProposalOutcome& outcome) {
       ++id.index.value;
     }
   }
+  if (submitted_.empty()) return;
+  if (!outcome.error) {
+    metrics.proposals += outcome.count - requests.size();
+    pending_.add_unawaited({{outcome.first.index.value + outcome.count - 1}, id.term});
+  }
+  for (const SubmittedBatch& batch : std::exchange(submitted_, {})) batch.on_appended(outcome.error);
+}
+
+void Requests::on_members(const ConfigurationAt& newest, const ConfigurationAt& committed) {
+  has_envelopes_ = allows_envelopes(newest);
+  pending_.on_members(newest, committed);
 }
 
 void Requests::end_round() {

@@ -12,11 +12,18 @@
 
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <system_error>
 #include <vector>
 
 namespace libraft::node {
+
+/// Submitted commands with their envelopes. They are appended together or not at all.
+struct SubmittedBatch {
+  std::vector<Bytes> entries;
+  std::function<void(std::error_code)> on_appended;  ///< called at most once
+};
 
 /// Protocol lane only. Invariant: each request taken is in `gathered_`, in `proposed_`, or in `pending_` until it ends.
 ///
@@ -39,6 +46,11 @@ class Requests {
 
   /// Takes a request. It may end in this call.
   void take(Request&& request);
+  /// Call it only while this node leads a cluster that allows envelopes.
+  void take(SubmittedBatch batch);
+  /// The core appends or refuses a Propose as a whole. Small events let it use the room for uncommitted bytes almost up
+  /// to its bound.
+  [[nodiscard]] std::size_t group_bytes_max() const;
   [[nodiscard]] bool has_event() const;
   /// A turn begins: all requests that wait in the inbox were taken.
   void begin_turn(TimePoint now);
@@ -53,9 +65,7 @@ class Requests {
   /// Passes the outcomes of a step on to the requests. `event` led to the step.
   void on_step(const Event& event, const Effects& effects, const CoreStatus& before);
   /// See PendingRequests::on_members().
-  void on_members(const ConfigurationAt& newest, const ConfigurationAt& committed) {
-    pending_.on_members(newest, committed);
-  }
+  void on_members(const ConfigurationAt& newest, const ConfigurationAt& committed);
   /// Call it at the end of each round: the newest snapshot may be one that requests wait for.
   void end_round();
 
@@ -72,6 +82,7 @@ class Requests {
     std::optional<Term> only_in_term;
     std::size_t bytes = 0;
     std::vector<ProposeRequest> requests;
+    std::vector<SubmittedBatch> batches = {};  ///< they follow the requests in the log
   };
 
   void take(ProposeRequest&& request);
@@ -85,6 +96,10 @@ class Requests {
   void take(BackupRequest request);
   void take(StartRequest request);
   void take(StopRequest request);
+  void take(SubmitRequest request);
+  void take(AbortRequest request);
+  [[nodiscard]] bool is_crowded() const;
+  [[nodiscard]] ProposalGroup& group_for(std::optional<Term> only_in_term, std::size_t bytes);
   [[nodiscard]] bool is_holding() const;
   [[nodiscard]] bool can_propose() const { return !gathered_.empty() && !paused_until_ && !is_holding(); }
   [[nodiscard]] RequestId read_group();
@@ -103,7 +118,9 @@ class Requests {
   bool is_holding_ = false;        // gathered_ waits for the proposals in flight,
   TimePoint hold_until_;           // but not longer than this
   std::optional<TimePoint> paused_until_;
-  std::vector<ProposeRequest> proposed_;  // given to the core, which answers in the same step
+  std::vector<ProposeRequest> proposed_;   // given to the core, which answers in the same step
+  std::vector<SubmittedBatch> submitted_;  // likewise
+  bool has_envelopes_ = false;             // the next entry may have one
   std::optional<RequestId> read_group_;
   std::deque<TransferRequested> transfers_;
   std::deque<ChangeRequested> changes_;

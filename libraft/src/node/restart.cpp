@@ -37,6 +37,7 @@ void Node::restart(std::string why) {
   is_recovering_ = true;
   stop_deadline_ = kNever;
   retired_ = std::move(driver_);
+  publish_leadership();
   if (core_listener_ != nullptr) core_listener_->on_core_ended();
   board_.note_repair(std::move(why), nullptr, reporter_.metrics());
   reporter_.on_core_ended(retired_->status());
@@ -47,7 +48,7 @@ void Node::restart(std::string why) {
 void Node::retire_on(Lane lane) noexcept {
   if (lane == Lane::apply) {
     try {
-      held_ = retired_->hold_state(*components_.state_machine);
+      held_ = retired_->hold_state(machine_);
     } catch (...) {
       held_.reset();
     }

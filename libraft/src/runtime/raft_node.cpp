@@ -1,6 +1,7 @@
 // RaftNode: node::Node on an AsioRuntime, and the blocking forms of its requests.
 #include "node/node.hpp"
 #include "runtime/asio_runtime.hpp"
+#include "runtime/leadership_board.hpp"
 
 #include <libraft/raft_node.hpp>
 
@@ -100,10 +101,14 @@ struct Nothing {};
 class RaftNode::Impl {
  public:
   Impl(NodeOptions options, Components components, const Executors& executors)
-      : runtime(executors, components.logger), node(options, std::move(components), runtime, draw(options)) {}
+      : runtime(executors, components.logger), node(options, std::move(components), runtime, draw(options)) {
+    node.watch_leadership([board = leadership](Term term) { board->show(term); });
+    leadership->attach([this](std::string reason) { node.abort({errc::state_machine_failed, std::move(reason)}); });
+  }
 
   /// Stops and destroys the node. If a lane does not become idle in time, another thread waits for it.
   static void end(std::unique_ptr<Impl> impl) {
+    impl->leadership->attach({});
     StopOptions at_once;
     at_once.transfer_timeout = Duration::zero();
     at_once.drain_timeout = Duration::zero();
@@ -133,6 +138,7 @@ class RaftNode::Impl {
 
   runtime::AsioRuntime runtime;  // first, because the node uses it to the end
   node::Node node;
+  const std::shared_ptr<runtime::LeadershipBoard> leadership = std::make_shared<runtime::LeadershipBoard>();
 };
 
 Result<std::unique_ptr<RaftNode>> RaftNode::create(NodeOptions options, Components components, Executors executors,
@@ -168,6 +174,12 @@ std::error_code RaftNode::stop(StopOptions options) {
       .error();
 }
 
+Result<Applied> RaftNode::submit(Bytes command, SubmitOptions options) {
+  return impl_->wait_for<Applied>([&](node::Node& node, Completion<Applied> done) {
+    node.submit(std::move(command), std::move(options), std::move(done));
+  });
+}
+
 Result<Applied> RaftNode::propose(Bytes command, ProposeOptions options) {
   return impl_->wait_for<Applied>(
       [&](node::Node& node, Completion<Applied> done) { node.propose(std::move(command), options, std::move(done)); });
@@ -191,6 +203,10 @@ Result<LogIndex> RaftNode::wait_applied(LogIndex index, Duration timeout) {
 Result<NodeId> RaftNode::wait_leader(Duration timeout) {
   return impl_->wait_for<NodeId>(
       [&](node::Node& node, Completion<NodeId> done) { node.wait_leader(timeout, std::move(done)); });
+}
+
+LeaderJob RaftNode::while_leading(std::function<void(const Leadership&)> work) {
+  return {impl_->leadership, std::move(work)};
 }
 
 std::error_code RaftNode::transfer_leadership(std::optional<NodeId> target, Duration timeout) {
@@ -240,6 +256,10 @@ void RaftNode::begin_start(Completion<> done) {
 
 void RaftNode::begin_stop(StopOptions options, Completion<> done) {
   impl_->node.stop(options, std::move(done));
+}
+
+void RaftNode::begin_submit(Bytes command, SubmitOptions options, Completion<Applied> done) {
+  impl_->node.submit(std::move(command), std::move(options), std::move(done));
 }
 
 void RaftNode::begin_propose(Bytes command, ProposeOptions options, Completion<Applied> done) {

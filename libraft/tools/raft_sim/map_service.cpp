@@ -98,6 +98,7 @@ libraft::testkit::Service map_service() {
   service.query = draw_key;
   service.key_value = map_language();
   service.state_machine_version = 2;  // the map does not need versions, but the checks do
+  service.uses_submit = true;
   return service;
 }
 

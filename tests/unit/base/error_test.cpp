@@ -15,11 +15,12 @@ using namespace libraft;
 
 namespace {
 
-const std::vector<errc> kNotDone{errc::not_leader,    errc::overloaded,  errc::proposal_dropped,
-                                 errc::stopped,       errc::node_failed, errc::transfer_in_progress,
-                                 errc::cancelled,     errc::wrong_term,  errc::transfer_failed,
-                                 errc::not_caught_up, errc::no_majority, errc::no_space};
-const std::vector<errc> kUnknown{errc::timeout, errc::leadership_lost, errc::interrupted};
+const std::vector<errc> kNotDone{
+    errc::not_leader,           errc::overloaded, errc::proposal_dropped, errc::stopped,         errc::node_failed,
+    errc::transfer_in_progress, errc::cancelled,  errc::wrong_term,       errc::transfer_failed, errc::not_caught_up,
+    errc::no_majority,          errc::no_space,   errc::no_leader,        errc::cluster_too_old};
+const std::vector<errc> kUnknown{errc::timeout, errc::leadership_lost, errc::interrupted, errc::session_expired,
+                                 errc::reply_expired};
 
 /// All values that have a text.
 std::vector<errc> all_errors() {
@@ -39,13 +40,13 @@ bool is_among(const std::vector<errc>& codes, errc code) {
 
 TEST_CASE("each error has one meaning for the caller") {
   const auto all = all_errors();
-  CHECK(all.size() == 38);
+  CHECK(all.size() == 42);
   for (const errc code : all) {
     const std::error_code error = code;
     CAPTURE(error.message());
     CHECK((error == condition::retry_safe) == is_among(kNotDone, code));
     CHECK((error == condition::outcome_unknown) == is_among(kUnknown, code));
-    CHECK((error == condition::redirect) == (code == errc::not_leader));
+    CHECK((error == condition::redirect) == (code == errc::not_leader || code == errc::no_leader));
     CHECK((error == condition::node_failed) == (code == errc::node_failed));
   }
 }

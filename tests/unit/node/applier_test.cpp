@@ -52,7 +52,8 @@ struct ApplierFixture : PartFixture {
   std::string log;
   std::unique_ptr<SnapshotTask> captured;
   std::shared_ptr<ListMachine::State> state = std::make_shared<ListMachine::State>();
-  ListMachine machine{state};
+  ListMachine list{state};
+  node::SessionMachine machine{list, 0};
   std::unique_ptr<Storage> storage = memory_storage();
   node::PendingRequests pending{[this](RequestId id, std::string text) { applier.query(id, std::move(text)); }};
   const CoreOptions options = make_options();

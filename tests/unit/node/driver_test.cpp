@@ -53,7 +53,8 @@ struct DriverFixture : PartFixture, node::Driver::Host, node::CoreListener {
   int settled = 0;
   int turns = 0;
 
-  ListMachine machine{std::make_shared<ListMachine::State>()};
+  ListMachine list{std::make_shared<ListMachine::State>()};
+  node::SessionMachine machine{list, 0};
   std::unique_ptr<Storage> storage = memory_storage();
   const NodeOptions options;
   node::Driver driver{options, {*storage, transport, machine, runtime, reporter, *this, this}, core_start(), LogId{}};

@@ -200,6 +200,11 @@ class Member {
     node->stop(stop_options, std::move(done));
     return outcome;
   }
+  Future<Applied> submit(const std::string& command, SubmitOptions submit_options = {}) {
+    auto [done, outcome] = make_request<Applied>();
+    node->submit(Bytes(command), std::move(submit_options), std::move(done));
+    return outcome;
+  }
   Future<Applied> propose(const std::string& command, ProposeOptions propose_options = {}) {
     auto [done, outcome] = make_request<Applied>();
     node->propose(Bytes(command), propose_options, std::move(done));

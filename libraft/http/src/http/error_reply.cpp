@@ -14,6 +14,7 @@ HttpReply error_reply(std::error_code error, const std::string& leader_url) {
     return error_reply(503, "unavailable",
                        "Nothing was done: " + error.message() + ". Retry in a moment, or use another node.");
   }
+  if (error == errc::reply_expired) return error_reply(410, "reply_expired", "This was done, but its reply is lost.");
   if (error == condition::outcome_unknown) {
     return error_reply(504, "outcome_unknown", "This may have been done, or may still be done later.");
   }

@@ -1,6 +1,7 @@
 #include "http/http_head.hpp"
 
 #include <libraft/http/http_server.hpp>
+#include <libraft/http/typed_input.hpp>
 #include <libraft/http/url.hpp>
 
 #include <algorithm>
@@ -137,6 +138,7 @@ bool may_be_forged(std::string_view origin, std::string_view host) {
 
 std::optional<std::string> read_head(std::string_view text, HttpHead& head) {
   HeadReader reader(head);
+  head.text = text;
   for (bool is_request_line = true;; is_request_line = false) {
     const std::size_t end = text.find("\r\n");
     if (end == kNowhere) return "The headers do not end with an empty line.";
@@ -148,6 +150,18 @@ std::optional<std::string> read_head(std::string_view text, HttpHead& head) {
   }
   if (!text.empty()) return "There are bytes after the empty line that ends the headers.";
   return reader.finish();
+}
+
+std::vector<std::string_view> HttpRequest::headers(std::string_view name) const {
+  const std::string wanted = in_lower_case(name);
+  std::vector<std::string_view> values;
+  std::string_view rest = head;
+  for (next_part(rest, '\n'); !rest.empty();) {
+    std::string_view line = next_part(rest, '\n');
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    if (!line.empty() && is_equal(next_part(line, ':'), wanted)) values.push_back(trimmed(line));
+  }
+  return values;
 }
 
 bool has_control_character(std::string_view line) {

@@ -10,6 +10,7 @@ namespace libraft::readable {
 
 /// The parts of a head that a server needs before it reads the body.
 struct HttpHead {
+  std::string text;  ///< all of it
   std::string method;
   std::string target;            ///< the path and the query, as they were sent
   std::string origin;            ///< the header Origin; empty if there is none

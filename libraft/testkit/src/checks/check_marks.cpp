@@ -29,6 +29,8 @@ constexpr std::array<std::string_view, kCheckMarkCount> kNames = {
     "refused_write",
     "stale_read",
     "read_beside_write",
+    "repeat_skipped",
+    "new_request_refused",
 };
 
 }  // namespace

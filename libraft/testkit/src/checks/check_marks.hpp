@@ -36,8 +36,10 @@ enum class CheckMark : std::uint8_t {
   refused_write,           ///< a write was refused for certain
   stale_read,              ///< a local read was stale
   read_beside_write,       ///< a linearizable read and a write overlapped, and the read saw the write
+  repeat_skipped,          ///< the log had a second copy of a submitted command
+  new_request_refused,     ///< a request that was never executed was skipped, because its session had expired
 };
-inline constexpr std::size_t kCheckMarkCount = static_cast<std::size_t>(CheckMark::read_beside_write) + 1;
+inline constexpr std::size_t kCheckMarkCount = static_cast<std::size_t>(CheckMark::new_request_refused) + 1;
 
 /// Returns the name of the enumerator, such as "disk_full".
 [[nodiscard]] LIBRAFT_EXPORT std::string_view name_of(CheckMark mark);

@@ -17,6 +17,7 @@ Checks::Checks(const CheckOptions& options)
       liveness_(ledger_),
       refinement_(ledger_),
       versions_(ledger_),
+      sessions_(ledger_),
       has_specification_(options.specification) {}
 
 void Checks::finish() {
@@ -95,6 +96,7 @@ void Checks::on_core_started(NodeId node, const CoreOptions& options, const Core
   repairs_.on_core_started(node, options, start, status);
   disks_.on_core_started(node, options, start, status);
   versions_.on_core_started(node, start);
+  sessions_.on_core_started(node, options, start, status);
   if (has_specification_) refinement_.on_core_started(node, options, start, status);
 }
 
@@ -193,6 +195,7 @@ void Checks::on_rebuilt(NodeId node, const Rebuilt& contents, std::error_code er
 
 void Checks::on_batch(NodeId node, const ApplyBatch& batch) {
   versions_.on_batch(node, batch);
+  sessions_.on_batch(node, batch);
   clients_.on_batch(node, batch);
 }
 
@@ -203,6 +206,7 @@ void Checks::on_applied(NodeId node, LogId id, const Bytes& command, const Bytes
 
 void Checks::on_restored(NodeId node, const SnapshotMeta& meta) {
   safety_.on_restored(node, meta);
+  sessions_.on_restored(node, meta);
 }
 
 void Checks::on_sent(const Message& message) {
@@ -218,6 +222,7 @@ void Checks::on_invoked(const Operation& operation) {
 }
 
 void Checks::on_ended(const Operation& operation, const Outcome& outcome) {
+  sessions_.on_ended(operation, outcome);
   clients_.on_ended(operation, outcome);
 }
 

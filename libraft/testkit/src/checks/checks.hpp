@@ -14,6 +14,7 @@
 #include "checks/refinement_check.hpp"
 #include "checks/repair_check.hpp"
 #include "checks/safety_check.hpp"
+#include "checks/session_check.hpp"
 #include "checks/version_check.hpp"
 #include "core/marks.hpp"
 #include "node/inspection.hpp"
@@ -120,6 +121,7 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   LivenessCheck liveness_;
   RefinementCheck refinement_;
   VersionCheck versions_;
+  SessionCheck sessions_;
   const bool has_specification_;
   // The marks of running nodes, and the sums of ended ones.
   std::map<NodeId, core::Marks> marks_;

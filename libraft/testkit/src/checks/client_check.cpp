@@ -19,6 +19,8 @@ void ClientCheck::on_invoked(const Operation& operation) {
   Open open{operation.id, operation.kind, operation.is_linearizable, floor_, 0, ledger_.verdicts.now(), ++moments_};
   if (operation.kind == Operation::Kind::write) {
     open.command = content_hash(operation.command.view());
+    open.has_session = !operation.session.empty();
+    open.is_repeat = operation.is_repeat;
     Uses& uses = uses_[open.command];
     ++uses.possible;
     ++uses.under_way;
@@ -64,13 +66,13 @@ void ClientCheck::judge_write(const Open& open, NodeId node, const Applied& appl
   if (at->reply != content_hash(applied.reply.view())) {
     report("iR2", node, fmt::format("the reply to operation {} is not the reply to entry {}", open.id, text(id)));
   }
-  if (id.index <= open.floor) {
+  if (id.index <= open.floor && !open.is_repeat) {
     report("iR1", node,
            fmt::format("operation {} succeeded as entry {}, but entry {} was acknowledged before the operation began",
                        open.id, id.index.value, open.floor.value));
   }
   if (acknowledged_.size() < id.index.value) acknowledged_.resize(id.index.value);
-  if (acknowledged_[id.index.value - 1]) {
+  if (acknowledged_[id.index.value - 1] && !open.has_session) {
     report("iX1", node, fmt::format("two operations succeeded as entry {}", id.index.value));
   }
   acknowledged_[id.index.value - 1] = true;
@@ -118,7 +120,7 @@ bool ClientCheck::saw_overlapping_write(const Open& read, LogIndex upto) const {
   for (LogIndex index = next(read.floor); index <= upto; index = next(index)) {
     const LogHistory::Made* made = history.find({index, history.committed_at(index).term});
     if (made == nullptr || made->kind != EntryKind::command) continue;
-    const auto uses = uses_.find(made->content);
+    const auto uses = uses_.find(made->command);
     if (uses != uses_.end() && (uses->second.under_way != 0 || uses->second.ended > read.begun)) return true;
   }
   return false;
@@ -160,7 +162,8 @@ void ClientCheck::on_stepped(NodeId node, const Core& core) {
     counted_ = next(counted_);
     const LogHistory::Made* made = history.find({counted_, history.committed_at(counted_).term});
     if (made == nullptr || made->kind != EntryKind::command) continue;
-    Uses& uses = uses_[made->content];
+    if (made->request != 0 && !submitted_.insert(made->request).second) continue;
+    Uses& uses = uses_[made->command];
     ++uses.committed;
     judge_uses(uses, node);
   }
@@ -198,8 +201,7 @@ void ClientCheck::on_batch(NodeId, const ApplyBatch& batch) {
 void ClientCheck::on_applied(NodeId node, LogId id, const Bytes& command, const Bytes&) {
   if (model_ == nullptr || id.index <= queued_) return;
   const LogHistory& history = ledger_.history;
-  const std::uint64_t before = queued_ == LogIndex{} ? 0 : history.committed_at(queued_).commands;
-  if (id.index > history.committed() || history.committed_at(id.index).commands != before + 1) {
+  if (id.index > history.committed() || !history.is_next_command(queued_, id)) {
     report("iS7", node, fmt::format("entry {} is applied, but no node applied the command before it", text(id)));
     return;
   }

@@ -4,7 +4,7 @@
 //   iR1  an operation takes effect after all operations that completed before it began, and a read sees no future state
 //   iR2  a reply equals the reply of the model at the same index
 //   iX1  each operation completes exactly once with a meaningful result, and no two writes share an index
-//   iX2  a command is committed at most as often as it was sent
+//   iX2  a command is committed at most as often as it was sent; the copies of a submitted one count once
 //   iX3  a command that was refused for certain is not committed
 //   iX4  a successful write is committed with its own command
 //   iX5  clients are redirected only to the leader
@@ -19,6 +19,7 @@
 #include <deque>
 #include <string>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 namespace libraft::testkit {
@@ -54,7 +55,9 @@ class ClientCheck final : public Watcher {
     LogIndex floor;  ///< the greatest index of all operations that completed before it began
     std::uint64_t command = 0;
     TimePoint since;
-    std::uint64_t begun = 0;  ///< value of moments_ at the beginning
+    std::uint64_t begun = 0;   ///< value of moments_ at the beginning
+    bool has_session = false;  ///< its repeats share its entry
+    bool is_repeat = false;
   };
   /// Counts for one command: the operations that may have committed it, and its committed entries.
   struct Uses {
@@ -101,6 +104,7 @@ class ClientCheck final : public Watcher {
   LogIndex floor_;                                // the greatest index of a completed operation
   std::unordered_map<std::uint64_t, Uses> uses_;  // by the hash of the command; never iterated
   LogIndex counted_;                              // committed entries up to here are in uses_
+  std::unordered_set<std::uint64_t> submitted_;   // the requests among them; never iterated
   std::vector<bool> acknowledged_;                // by index - 1
   std::deque<Command> commands_;                  // applied by a node, but not by the model yet
   LogIndex queued_;                               // the index of the last command that was added to commands_

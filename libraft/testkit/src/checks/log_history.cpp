@@ -1,6 +1,7 @@
 #include "checks/log_history.hpp"
 
 #include "base/digest.hpp"
+#include "node/envelope.hpp"
 
 #include <libraft/codec.hpp>
 
@@ -34,7 +35,7 @@ bool LogHistory::add(LogId before, const Entry& entry, bool& is_new) {
   }
   made.term = entry.id.term;
   made.kind = entry.kind;
-  made.content = content_hash(entry.data.view());
+  made.content = made.command = content_hash(entry.data.view());
   made.chain = mix(mix(mix(chain, made.term.value), static_cast<std::uint64_t>(made.kind)), made.content);
   const std::size_t position = entry.id.index.value - 1;
   if (first_.size() <= position) first_.resize(position + 1);
@@ -45,6 +46,14 @@ bool LogHistory::add(LogId before, const Entry& entry, bool& is_new) {
     if (other != others_.end()) return other->second.chain == made.chain;
   }
   is_new = true;
+  const bool may_have_envelope = node::allows_envelopes(configurations_[made.configuration].made);
+  if (made.kind == EntryKind::command && may_have_envelope && node::has_envelope(entry.data.view())) {
+    if (const auto envelope = node::open_envelope(entry.data)) {
+      made.command = content_hash(envelope->command.view());
+      if (!envelope->session.empty())
+        made.request = base::digest64(envelope->session.view(), envelope->stamp.sequence) | 1;
+    }
+  }
   if (made.kind == EntryKind::configuration) made.configuration = add_configuration(entry, made.configuration);
   if (first.term == Term{}) {
     first = made;
@@ -97,7 +106,14 @@ std::vector<const Configuration*> LogHistory::possible_configurations() const {
 void LogHistory::commit(const Made& made, Term in) {
   committed_configuration_ = made.configuration;
   const std::uint64_t commands = committed_.empty() ? 0 : committed_.back().commands;
-  committed_.push_back({made.term, in, made.chain, commands + (made.kind == EntryKind::command ? 1 : 0)});
+  committed_.push_back(
+      {made.term, in, made.chain, commands + (made.kind == EntryKind::command && made.request == 0 ? 1 : 0)});
+}
+
+bool LogHistory::is_next_command(LogIndex held, LogId id) const {
+  const Made* const made = find(id);
+  const std::uint64_t before = held == LogIndex{} ? 0 : committed_at(held).commands;
+  return committed_at(id.index).commands == before + (made != nullptr && made->request != 0 ? 0 : 1);
 }
 
 LogIndex LogHistory::committed_before(Term term) const {
@@ -121,7 +137,7 @@ bool LogHistory::add_snapshot(const SnapshotMeta& meta) {
   const auto place = std::lower_bound(snapshots_.begin(), snapshots_.end(), meta.last.index,
                                       [](const SnapshotAt& at, LogIndex index) { return at.index < index; });
   if (place != snapshots_.end() && place->index == meta.last.index) {
-    return place->size == meta.size && place->digest == meta.digest;
+    return place->digest == meta.digest;  // a state machine sees the size without the sessions
   }
   snapshots_.insert(place, {meta.last.index, meta.size, meta.digest});
   return true;

@@ -32,12 +32,14 @@ class LogHistory {
     std::uint64_t content = 0;
     EntryKind kind = EntryKind::noop;
     std::uint32_t configuration = 0;  ///< the place in configurations_ of the one in force
+    std::uint64_t command = 0;        ///< like `content`, but without an envelope
+    std::uint64_t request = 0;        ///< for a submitted command, a hash of its session and number; otherwise zero
   };
   struct Committed {
     Term term;                   ///< of the entry
     Term in;                     ///< the term of the node that committed it first
     std::uint64_t chain = 0;     ///< see Made::chain
-    std::uint64_t commands = 0;  ///< the number of commands up to this entry
+    std::uint64_t commands = 0;  ///< the number of proposed commands up to this entry
   };
   struct AppliedAt {
     bool is_applied = false;
@@ -79,6 +81,9 @@ class LogHistory {
   [[nodiscard]] LogIndex committed() const { return {committed_.size()}; }
   /// `index` must be from 1 to committed().
   [[nodiscard]] const Committed& committed_at(LogIndex index) const { return committed_[index.value - 1]; }
+  /// Returns true if a state machine that holds the entry `held` misses no proposed command before the committed
+  /// command `id`. SessionCheck judges the submitted ones.
+  [[nodiscard]] bool is_next_command(LogIndex held, LogId id) const;
   /// Records that a node in the term `in` committed the entry after committed().
   void commit(const Made& made, Term in);
   /// Returns the last entry that was committed in a term before `term`. Zero: there is none.

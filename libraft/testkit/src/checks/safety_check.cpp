@@ -301,8 +301,7 @@ void SafetyCheck::on_applied(NodeId node, LogId id, const Bytes& command, const 
     return report("iS7", node, fmt::format("entry {} is applied, but not committed", text(id)));
   }
   const LogIndex done = std::min(machine, history.committed());
-  const std::uint64_t before = done == LogIndex{} ? 0 : history.committed_at(done).commands;
-  if (id.index <= machine || history.committed_at(id.index).commands != before + 1) {
+  if (id.index <= machine || !history.is_next_command(done, id)) {
     report("iS7", node,
            fmt::format("entry {} is applied after entry {}, so a command is missing or repeated", text(id),
                        machine.value));
@@ -311,7 +310,7 @@ void SafetyCheck::on_applied(NodeId node, LogId id, const Bytes& command, const 
   const std::uint64_t command_hash = content_hash(command.view());
   const std::uint64_t reply_hash = content_hash(reply.view());
   const LogHistory::Made* made = history.find(id);
-  if (made != nullptr && made->content != command_hash) {
+  if (made != nullptr && made->command != command_hash) {
     report("iS7", node, fmt::format("the applied command differs from the command in entry {}", text(id)));
   }
   LogHistory::AppliedAt& applied = ledger_.history.applied_at(id.index);

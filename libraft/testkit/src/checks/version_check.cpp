@@ -53,6 +53,7 @@ void VersionCheck::on_core_step(NodeId node, const node::CoreStep& step) {
   if (const auto* received = std::get_if<MessageReceived>(&step.event))
     view.too_old.erase(received->message.route.from);
   if (step.effects.persist) {
+    if (const auto& snapshot = step.effects.persist->publish) take_version(node, snapshot->configuration.value);
     for (const Entry& entry : step.effects.persist->entries) {
       if (entry.kind != EntryKind::configuration) continue;
       const auto after = decode_configuration(entry.data);

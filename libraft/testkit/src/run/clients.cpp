@@ -84,6 +84,7 @@ Operation Clients::draw(Client& client) {
   } else {
     operation.command = service_.command(client.random, operation.id);
   }
+  if (operation.kind == Operation::Kind::write) draw_submission(client, operation);
   if (operation.is_linearizable && client.random.chance(settings_.spread_ppm)) {
     const NodeId other = anybody(client.random);
     if (cluster_.is_up(other)) operation.at = other;
@@ -91,11 +92,48 @@ Operation Clients::draw(Client& client) {
   return operation;
 }
 
+void Clients::draw_submission(Client& client, Operation& operation) {
+  Random& random = client.random;
+  if (!service_.uses_submit || settings_.submit_ppm == 0 || !random.chance(settings_.submit_ppm)) return;
+  const NodeId node = anybody(random);
+  if (!cluster_.is_up(node)) return;
+  const Status status = cluster_.simulation().status(node);
+  const bool can_succeed = status.leader && status.versions.cluster >= kSessionsClusterVersion;
+  if (must_progress_ ? !can_succeed || settings_.has_few_sessions : !can_succeed && random.chance(800000)) return;
+  operation.at = node;
+  operation.is_submitted = true;
+  if (!random.chance(settings_.session_ppm)) return;
+  if (client.to_repeat && !writes_after_ && random.chance(400000)) {
+    const std::uint64_t id = operation.id;
+    operation = *client.to_repeat;
+    operation.id = id;
+    operation.at = node;
+    operation.is_repeat = true;
+    return;
+  }
+  if (random.chance(settings_.has_few_sessions ? 200000 : 10000)) {
+    ++client.generation;
+    client.sequence = 0;
+  }
+  operation.session = fmt::format("{}.{}", client.id, client.generation);
+  operation.sequence = ++client.sequence;
+  if (random.chance(500000)) operation.since = acknowledged_;
+  client.to_repeat = operation;
+}
+
 void Clients::send(const Operation& operation) {
   Simulation& simulation = cluster_.simulation();
   const auto done = [this, id = operation.id](std::error_code error, Applied applied) {
     on_answer(id, error, std::move(applied));
   };
+  if (operation.is_submitted) {
+    SubmitOptions options;
+    options.timeout = settings_.timeout;
+    options.client = operation.session;
+    options.sequence = operation.sequence;
+    options.since = operation.since;
+    return simulation.submit(operation.at, operation.command, std::move(options), done);
+  }
   if (operation.kind == Operation::Kind::write) {
     ProposeOptions options;
     options.timeout = settings_.timeout;
@@ -121,6 +159,10 @@ void Clients::on_answer(std::uint64_t id, std::error_code error, Applied applied
   const Request request = std::move(found->second);
   requests_.erase(found);
   if (!error && writes_after_ && id > *writes_after_) writes_after_.reset();
+  if (!error) acknowledged_ = std::max(acknowledged_, applied.index);
+  if (error == errc::session_expired && !settings_.has_few_sessions && on_broken) {
+    on_broken(fmt::format("the session of operation {} has expired, although the table has room", id));
+  }
   const Outcome outcome{error, std::move(applied)};
   for (Watcher* watcher : watchers_) watcher->on_ended(request.operation, outcome);
   if (clients_[request.client].waits_for == id) go_on(request.client, request.operation, error);

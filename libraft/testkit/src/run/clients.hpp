@@ -1,5 +1,6 @@
 // Clients: each client sends one operation at a time to the node that it takes for the leader. It follows the hints of
-// the nodes, stops waiting after a while, and sometimes repeats a command that was not acknowledged.
+// the nodes, stops waiting after a while, and sometimes repeats a command that was not acknowledged. With submit(), it
+// writes on any node, and also repeats requests that have succeeded.
 #pragma once
 
 #include "run/agenda.hpp"
@@ -30,7 +31,10 @@ class Clients {
   /// Ends the operations at a crashed node with an unknown outcome.
   void on_crash(NodeId node);
   /// Clients that do not know the leader choose one of these nodes.
-  void prefer(std::vector<NodeId> nodes) { preferred_ = std::move(nodes); }
+  void prefer(std::vector<NodeId> nodes) {
+    preferred_ = std::move(nodes);
+    must_progress_ = true;
+  }
 
   [[nodiscard]] std::uint64_t completed() const { return completed_; }
   /// Returns whether every client completed an operation since forget_progress().
@@ -56,6 +60,9 @@ class Clients {
     TimePoint due;                           // regular time of the next operation
     TimePoint not_before;                    // earliest time of the next operation after an error
     bool has_progressed = false;
+    std::optional<Operation> to_repeat = {};  // the last request of its session
+    std::uint64_t generation = 0;             // counts its sessions
+    std::uint64_t sequence = 0;
   };
   /// A request that its node has not completed.
   struct Request {
@@ -67,6 +74,8 @@ class Clients {
   void next(std::size_t client);
   void invoke(std::size_t client);
   [[nodiscard]] Operation draw(Client& client);
+  /// Lets a write use submit(), if the settings and the state of the cluster allow it.
+  void draw_submission(Client& client, Operation& operation);
   void send(const Operation& operation);
   void give_up(std::size_t client, std::uint64_t operation);
   /// Schedules the client's next operation.
@@ -83,6 +92,8 @@ class Clients {
   std::map<std::uint64_t, Request> requests_;  // by operation
   std::vector<NodeId> preferred_;
   bool is_stopped_ = false;
+  bool must_progress_ = false;
+  LogIndex acknowledged_;                      // the highest index of any result
   std::optional<std::uint64_t> writes_after_;  // all operations are writes until one after this one is acknowledged
   std::uint64_t operations_ = 0;
   std::uint64_t completed_ = 0;

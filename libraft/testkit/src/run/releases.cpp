@@ -21,7 +21,7 @@ void Releases::install_any(NodeId id, std::uint64_t draw) {
   const std::uint64_t kind = random.below(10);
   if (kind < 2) release = {true, 0, false};
   if (kind == 2) release.hold_versions = true;
-  if (kind == 4) release.cluster_version = kNewestClusterVersion - 1;
+  if (kind == 4) release.cluster_version = static_cast<std::uint32_t>(random.between(3, kNewestClusterVersion - 1));
   if (kind == 3) {
     release.state_machine_version = static_cast<std::uint32_t>(random.between(0, newest_.state_machine_version));
   }

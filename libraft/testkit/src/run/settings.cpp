@@ -252,6 +252,24 @@ void draw_patience(Settings& settings) {
   settings.waits_for_space = random.chance(600000) || settings.faults.contains(Fault::small_volume);
 }
 
+void draw_sessions(Settings& settings) {
+  Random random = stream(settings.seed, Purpose::sessions);
+  if (random.chance(500000)) return;
+  ClientSettings& clients = settings.clients;
+  clients.submit_ppm = random.chance(500000) ? 1000000 : static_cast<std::uint32_t>(random.between(100000, 900000));
+  clients.session_ppm = static_cast<std::uint32_t>(random.between(0, 1000000));
+  clients.has_few_sessions = random.chance(300000);
+  const std::size_t count = random.between(1, 8);
+  const std::size_t bytes = random.log_between(100, 4000);
+  // Snapshots must stay within the size that the liveness checks assume.
+  settings.simulation.adjust = [adjust = std::move(settings.simulation.adjust), are_few = clients.has_few_sessions,
+                                count, bytes](NodeId id, NodeOptions& node) {
+    adjust(id, node);
+    node.session_replies_bytes_max = are_few ? bytes : 256u << 10;
+    if (are_few) node.sessions_max = count;
+  };
+}
+
 std::set<Fault> draw_faults(std::uint64_t seed, bool fixed_profile) {
   std::set<Fault> faults;
   for (std::size_t i = 0; i < kFaults; ++i) {
@@ -371,6 +389,7 @@ Settings settings_of(std::uint64_t seed, const SimulateOptions& options) {
       node.apply_stall_max = apply_stall_max;
       if (waits_for_space) node.no_space_max = Duration::max();
     };
+    draw_sessions(settings);
   }
   if (options.seconds) {
     settings.under_faults = std::chrono::duration_cast<Duration>(std::chrono::duration<double>(*options.seconds));

@@ -96,6 +96,7 @@ enum class Purpose : std::uint64_t {
   refounding,
   patience,
   relocation,
+  sessions,
   plan = 100,
   client = 1000,
   machine = 2000,
@@ -120,6 +121,9 @@ struct ClientSettings {
   std::uint32_t index_ppm = 0;                  ///< the share of read_index among the operations that are not queries
   std::uint32_t again_ppm = 0;                  ///< how often a client repeats a write that was not acknowledged
   bool keeps_pace = false;                      ///< after errors, clients catch up with their schedule
+  std::uint32_t submit_ppm = 0;                 ///< the share of writes that use submit(), if the service allows it
+  std::uint32_t session_ppm = 0;                ///< the share of those that name their client
+  bool has_few_sessions = false;                ///< sessions and replies expire all the time
 };
 
 /// The clock of one machine, for the whole run.

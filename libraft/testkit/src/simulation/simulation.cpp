@@ -264,6 +264,12 @@ const FaultFileSystem* Simulation::disk(NodeId id) const {
 
 // Requests.
 
+void Simulation::submit(NodeId at, Bytes command, SubmitOptions options,
+                        std::function<void(std::error_code, Applied)> done) {
+  if (!is_up(at)) return;
+  world_->member(at).node->submit(std::move(command), std::move(options),
+                                  detail::make_completion<std::error_code, Applied>(std::move(done)));
+}
 void Simulation::propose(NodeId at, Bytes command, ProposeOptions options,
                          std::function<void(std::error_code, Applied)> done) {
   if (!is_up(at)) return;

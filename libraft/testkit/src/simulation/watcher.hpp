@@ -40,6 +40,11 @@ struct Operation {
   Bytes command;                 ///< for a write
   std::string query;             ///< for a read
   bool is_linearizable = false;  ///< for a read; always true for read_index
+  bool is_submitted = false;     ///< for a write: it uses submit()
+  std::string session = {};      ///< SubmitOptions::client
+  std::uint64_t sequence = 0;    ///< SubmitOptions::sequence
+  LogIndex since = {};           ///< SubmitOptions::since
+  bool is_repeat = false;        ///< an earlier operation had the same session and sequence number
 };
 
 /// The result that the node reported. If the node crashed, `error` is errc::interrupted.

@@ -29,11 +29,15 @@ struct HttpRequest {
   /// The parameters of a query, decoded.
   using Query = std::map<std::string, std::string, std::less<>>;
 
-  std::string_view method;  ///< the method; GET for a HEAD request
-  std::string_view path;    ///< the path, as it was sent
-  Query query = {};         ///< the parameters behind the question mark
-  std::string_view body;    ///< the body
-  bool is_local = false;    ///< true if the client runs on this machine
+  std::string_view method;     ///< the method; GET for a HEAD request
+  std::string_view path;       ///< the path, as it was sent
+  Query query = {};            ///< the parameters behind the question mark
+  std::string_view body;       ///< the body
+  bool is_local = false;       ///< true if the client runs on this machine
+  std::string_view head = {};  ///< the request line and the header lines, as they were sent
+
+  /// Returns the value of each header with this name, in any letter case, without the blanks around it.
+  [[nodiscard]] LIBRAFT_EXPORT std::vector<std::string_view> headers(std::string_view name) const;
 };
 
 /// The reply to a request.
@@ -56,6 +60,7 @@ struct HttpReply {
 /// |--------|-------------------|-----------------------------------------------------|
 /// | 307    | `not_leader`      | Nothing was done. The reply leads to `leader_url`.  |
 /// | 400    | `refused`         | Nothing was done, because the request is invalid.   |
+/// | 410    | `reply_expired`   | It was done once, but its reply is lost.            |
 /// | 503    | `unavailable`     | Nothing was done. The client can retry.             |
 /// | 504    | `outcome_unknown` | It may have been done, or may be done later.        |
 ///

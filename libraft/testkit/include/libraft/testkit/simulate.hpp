@@ -111,6 +111,8 @@ struct Service {
   /// The NodeOptions::state_machine_version of your service. With the fault "process.upgrade", some nodes begin with
   /// lower ones.
   std::uint32_t state_machine_version = 0;
+  /// In half of the runs, clients also use RaftNode::submit on any node, and repeat their requests on other nodes.
+  bool uses_submit = false;
 };
 
 /// The options of simulate().

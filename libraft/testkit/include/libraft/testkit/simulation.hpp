@@ -289,6 +289,8 @@ class LIBRAFT_EXPORT Simulation {
   /// These functions do nothing if the node is not up. If the node crashes, `done` is never called.
   /// @{
 
+  /// Submits a command. See RaftNode::async_submit().
+  void submit(NodeId at, Bytes command, SubmitOptions options, std::function<void(std::error_code, Applied)> done);
   /// Proposes a command. See RaftNode::async_propose().
   void propose(NodeId at, Bytes command, ProposeOptions options, std::function<void(std::error_code, Applied)> done);
   /// Queries the state machine. See RaftNode::async_query().

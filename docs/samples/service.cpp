@@ -1,0 +1,61 @@
+// A service of one node: start_node, exactly-once writes, and work that only the leader does.
+#include <libraft/libraft.hpp>
+
+#include <cstdlib>
+#include <filesystem>
+#include <iostream>
+
+using namespace std::chrono_literals;
+
+struct Sum final : libraft::StateMachine {
+  void apply(libraft::ApplyBatch& batch) override {
+    for (auto& command : batch) command.reply(std::to_string(command.command() == "add" ? ++value : value));
+  }
+  std::unique_ptr<libraft::SnapshotTask> begin_snapshot() override {
+    return libraft::snapshot_of(libraft::Bytes(std::to_string(value)));
+  }
+  std::error_code restore(libraft::SnapshotReader& snapshot) override {
+    value = std::stoi(std::string(libraft::read_all(snapshot, 100).value().view()));
+    return {};
+  }
+  int value = 0;
+};
+
+int serve(const std::string& folder) {
+  const libraft::NodeId id{1};
+  const std::vector<libraft::Peer> members{{id, "127.0.0.1:0"}};
+  // sample: start
+  auto started = libraft::start_node({.id = id, .folder = folder, .members = members}, std::make_unique<Sum>());
+  if (!started) {
+    std::cerr << "can't start: " << started.reason() << '\n';
+    return EXIT_FAILURE;
+  }
+  const std::unique_ptr<libraft::RaftNode> node = std::move(started).value();
+  // end of sample
+
+  // sample: named
+  libraft::SubmitOptions options;
+  options.client = "billing-7";  // any text; it needs no registration
+  options.sequence = 1;          // counts the requests of this client
+  const auto first = node->submit(libraft::Bytes("add"), options).value();
+  const auto again = node->submit(libraft::Bytes("add"), options).value();  // on any node, after any restart
+  // end of sample
+
+  // sample: leader
+  const libraft::LeaderJob job = node->while_leading([&node](const libraft::Leadership& leadership) {
+    libraft::ProposeOptions fenced;
+    fenced.only_in_term = leadership.term();
+    while (leadership.wait(100ms)) static_cast<void>(node->propose(libraft::Bytes("tick"), fenced));
+  });
+  // end of sample
+  const bool has_ticked = static_cast<bool>(node->wait_applied({again.index.value + 2}, 10s));
+  return has_ticked && first.reply == again.reply ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+int main() {
+  std::string folder = std::filesystem::temp_directory_path() / "libraft-sample-XXXXXX";
+  if (::mkdtemp(folder.data()) == nullptr) return EXIT_FAILURE;
+  const int status = serve(folder);
+  std::filesystem::remove_all(folder);
+  return status;
+}

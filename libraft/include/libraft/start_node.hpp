@@ -1,0 +1,82 @@
+// start_node: a running node with a write-ahead log, TCP and a logger, in one call.
+#pragma once
+
+#include <libraft/export.hpp>
+#include <libraft/logger.hpp>
+#include <libraft/raft_node.hpp>
+#include <libraft/state_machine.hpp>
+#include <libraft/tls.hpp>
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+namespace libraft {
+
+/// @addtogroup run_a_node
+/// @{
+
+/// Describes a node for start_node(). Set the first three fields.
+struct NodeSetup {
+  NodeId id = {};           ///< this node; not zero, and never reused for another node
+  std::string folder = {};  ///< the folder of its log and snapshots; it is created if it is missing
+  /// The first voters of the cluster, with addresses such as "10.0.0.1:7000". With `join`, only this node.
+  std::vector<Peer> members = {};
+  std::optional<TlsFiles> tls = {};  ///< see TcpOptions::tls
+  /// Any member of a running cluster. If `folder` is empty, the node asks that member to have it added as a voter.
+  std::optional<Peer> join = {};
+  bool cluster_exists = false;          ///< see NodeOptions::cluster_exists
+  bool allow_insecure = false;          ///< see TcpOptions::allow_insecure
+  std::string listen = {};              ///< see TcpOptions::listen; by default, the address of this node in `members`
+  std::shared_ptr<Logger> logger = {};  ///< by default, stderr_logger()
+  std::function<void(NodeOptions&)> adjust = {};  ///< changes any other option, such as the id of the cluster
+};
+
+/// The result of start_node(): a running node, or an error with its reason.
+class [[nodiscard]] StartedNode {
+ public:
+  /// Holds a running node.
+  explicit StartedNode(std::unique_ptr<RaftNode> node) : node_(std::move(node)) {}
+  /// Holds a failure.
+  explicit StartedNode(Failure failure) : failure_(std::move(failure)) {}
+
+  /// Returns true if the node runs.
+  [[nodiscard]] explicit operator bool() const noexcept { return node_ != nullptr; }
+  /// Returns the error, or an empty error code if the node runs.
+  [[nodiscard]] std::error_code error() const noexcept { return failure_.error; }
+  /// Returns a sentence that says what is wrong and what to do, or an empty string if the node runs.
+  [[nodiscard]] const std::string& reason() const noexcept { return failure_.reason; }
+  /// Accesses the node, which must run.
+  [[nodiscard]] RaftNode* operator->() const noexcept { return node_.get(); }
+  /// Returns the node, or throws std::system_error with the reason.
+  [[nodiscard]] std::unique_ptr<RaftNode> value() && {
+    if (!node_) throw std::system_error(failure_.error, failure_.reason);
+    return std::move(node_);
+  }
+
+ private:
+  std::unique_ptr<RaftNode> node_;
+  Failure failure_;
+};
+
+/// Creates a node with wal_storage() and tcp_transport(), and starts it. It does not wait for the other members.
+///
+/// ```cpp
+/// auto node = libraft::start_node({.id = id, .folder = folder, .members = members}, std::make_unique<Bank>()).value();
+/// auto done = node->submit(libraft::Bytes("transfer alice bob 5"));
+/// ```
+///
+/// It sets NodeOptions::founds_with_newest_versions and NodeOptions::reports_no_leader. For other components, use
+/// RaftNode::create.
+LIBRAFT_EXPORT StartedNode start_node(NodeSetup setup, std::unique_ptr<StateMachine> state_machine);
+
+/// Returns a logger that writes the lines from `level` on to the standard error, each with the time in UTC.
+[[nodiscard]] LIBRAFT_EXPORT std::shared_ptr<Logger> stderr_logger(LogLevel level = LogLevel::info);
+
+/// @}
+
+}  // namespace libraft

@@ -1,0 +1,58 @@
+// Envelope: the head of a submitted command in the log. docs/formats.md has the grammar.
+//
+// Public kinds of entries cannot grow, so a submitted command is an ordinary command that begins with a magic number.
+// That holds only behind the configuration entry that raises the cluster to kSessionsClusterVersion.
+#pragma once
+
+#include <libraft/bytes.hpp>
+#include <libraft/configuration.hpp>
+#include <libraft/export.hpp>
+#include <libraft/types.hpp>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace libraft::node {
+
+inline constexpr std::string_view kEnvelopeMagic = "\xffsub";
+inline constexpr std::uint64_t kSessionsMax = 1u << 20;
+
+/// Identifies one call of submit(), and says how the session table treats it.
+struct Stamp {
+  std::uint64_t origin = 0;        ///< a random number of the core that took the call
+  std::uint64_t ticket = 0;        ///< counts the calls of the origin, from 1
+  std::uint64_t oldest_open = 0;   ///< all lower tickets have ended, so nobody waits for them
+  LogIndex since;                  ///< see SubmitOptions::since
+  std::uint64_t sessions_max = 0;  ///< see NodeOptions::sessions_max
+  std::uint64_t sequence = 0;      ///< the number of the request in its session; without a client, the ticket
+};
+
+struct Envelope {
+  /// The key of the session: its kind, and the client or the origin. Empty if the envelope only protects a proposed
+  /// command that begins with the magic number.
+  Bytes session;
+  Stamp stamp;
+  Bytes command;
+
+  /// True if the caller has named the client, so that any node may repeat the request.
+  [[nodiscard]] bool has_client() const;
+};
+
+/// True if the commands that follow this configuration can have envelopes.
+[[nodiscard]] inline bool allows_envelopes(const ConfigurationAt& members) {
+  return members.at != LogId{} && members.value.versions.cluster >= kSessionsClusterVersion;
+}
+[[nodiscard]] inline bool has_envelope(std::string_view entry) {
+  return entry.starts_with(kEnvelopeMagic);
+}
+
+/// Appends the entry of a submitted command to `out`. `client` may be empty.
+void append_envelope(const Stamp& stamp, std::string_view client, std::string_view command, std::string& out);
+/// Returns the entry of a proposed command that begins with the magic number.
+[[nodiscard]] Bytes escaped(const Bytes& command);
+/// Returns nullopt if the entry is malformed. Exported for the checks of the testkit.
+[[nodiscard]] LIBRAFT_EXPORT std::optional<Envelope> open_envelope(const Bytes& entry);
+
+}  // namespace libraft::node

@@ -1,0 +1,70 @@
+#include "node/joiner.hpp"
+
+#include "base/peer_address.hpp"
+#include "core/members.hpp"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace libraft::node {
+
+Joiner::Joiner(const NodeOptions& options, NodeId self, Parts parts)
+    : options_(options), self_(self), parts_(std::move(parts)) {
+  if (options.join && parts_.status.log_last == LogId{}) contact_ = options.join->through;
+}
+
+void Joiner::on_time(TimePoint now) {
+  if (!contact_ || now < next_at_) return;
+  if (core::is_member(parts_.core.committed_configuration().value, self_)) return turn_to(std::nullopt);
+  next_at_ = now + 2 * options_.core.heartbeat_interval;
+  if (2 * options_.core.heartbeat_interval * ++unanswered_ > 3 * options_.core.election_timeout) {
+    explain(fmt::format("node {} at {} does not answer", contact_->id.value, contact_->address));
+    turn_to(options_.join->through);
+  }
+  parts_.sender.submit(note_to(contact_->id, {}, JoinWanted{options_.join->own_address}));
+}
+
+void Joiner::on_answer(NodeId from, const JoinReply& answer) {
+  if (!contact_ || contact_->id != from) return;
+  unanswered_ = 0;
+  explain(answer.obstacle);
+  if (answer.leader.id != NodeId{} && answer.leader.id != self_) turn_to(answer.leader);
+}
+
+void Joiner::turn_to(const std::optional<Peer>& contact) {
+  unanswered_ = 0;
+  if (std::exchange(contact_, contact) != contact) parts_.on_contact_changed();
+}
+
+void Joiner::explain(std::string obstacle) {
+  if (obstacle.empty() || obstacle == obstacle_) return;
+  parts_.reporter.log(LogLevel::warning, "the cluster has not added this node yet: {}", obstacle);
+  obstacle_ = std::move(obstacle);
+}
+
+std::optional<ChangeRequested> Joiner::serve(const Routing& route, const JoinWanted& wanted) {
+  const auto& [at, members] = parts_.core.configuration();
+  const Peer* const listed = core::find(members, route.from);
+  JoinReply answer;
+  std::optional<ChangeRequested> change;
+  if (parts_.status.role != Role::leader) {
+    const Peer* const leader = core::find(parts_.addresses.in_use(), parts_.status.leader.value_or(NodeId{}));
+    if (leader != nullptr) answer.leader = *leader;
+    if (leader == nullptr) answer.obstacle = fmt::format("node {} knows no leader", self_.value);
+  } else if (listed != nullptr) {
+    if (!base::is_same_place(listed->address, wanted.address)) {
+      answer.obstacle = fmt::format("a member at {} has the same id. Choose another id", listed->address);
+    }
+  } else if (members.goal || at.index > parts_.status.commit) {
+    answer.obstacle = "another change of the members is in progress";
+  } else {
+    parts_.reporter.log(LogLevel::info, "node {} at {} asks to join", route.from.value, wanted.address);
+    change = ChangeRequested{{}, {members.voters, members.learners}, at};
+    change->goal.voters.push_back({route.from, wanted.address});
+  }
+  parts_.sender.submit(answer_to(route, parts_.status.founder, answer));
+  return change;
+}
+
+}  // namespace libraft::node

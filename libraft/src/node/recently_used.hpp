@@ -1,0 +1,61 @@
+// RecentlyUsed: values by key, in the order of their last use.
+#pragma once
+
+#include <cstddef>
+#include <iterator>
+#include <list>
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace libraft::node {
+
+/// The keys come from clients, so it uses no hash table that they could flood.
+template <class Value>
+class RecentlyUsed {
+ public:
+  struct Item {
+    std::string key;
+    Value value;
+  };
+
+  RecentlyUsed() = default;
+  RecentlyUsed(RecentlyUsed&&) noexcept = default;
+  RecentlyUsed& operator=(RecentlyUsed&&) noexcept = default;
+
+  /// Returns null if the key is missing.
+  [[nodiscard]] const Value* find(std::string_view key) const {
+    if (is_newest(key)) return &items_.back().value;
+    const auto found = places_.find(key);
+    return found == places_.end() ? nullptr : &found->second->value;
+  }
+  /// Makes the key the newest one, and adds it if it is missing.
+  Value& use(std::string_view key) {
+    if (is_newest(key)) return items_.back().value;
+    if (const auto found = places_.find(key); found != places_.end()) {
+      items_.splice(items_.end(), items_, found->second);
+    } else {
+      items_.push_back({std::string(key), {}});
+      places_.emplace(items_.back().key, std::prev(items_.end()));
+    }
+    return items_.back().value;
+  }
+  [[nodiscard]] Item& oldest() { return items_.front(); }
+  void drop_oldest() {
+    places_.erase(items_.front().key);
+    items_.pop_front();
+  }
+
+  [[nodiscard]] std::size_t size() const { return items_.size(); }
+  /// The oldest comes first.
+  [[nodiscard]] auto begin() const { return items_.begin(); }
+  [[nodiscard]] auto end() const { return items_.end(); }
+
+ private:
+  [[nodiscard]] bool is_newest(std::string_view key) const { return !items_.empty() && items_.back().key == key; }
+
+  std::list<Item> items_;
+  std::map<std::string_view, typename std::list<Item>::iterator> places_;  // the keys are those in items_
+};
+
+}  // namespace libraft::node

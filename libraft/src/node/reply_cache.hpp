@@ -1,0 +1,58 @@
+// ReplyCache: the first results of submitted commands, for their repeats.
+#pragma once
+
+#include "codec/reader.hpp"
+#include "codec/writer.hpp"
+#include "node/envelope.hpp"
+#include "node/recently_used.hpp"
+
+#include <libraft/components.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <vector>
+
+namespace libraft::node {
+
+/// Replies may differ between nodes, and so may this cache. Therefore it never decides about an execution.
+///
+/// Invariant: `bytes_` is the charge of all sessions and replies, and at most `bytes_max_` between calls.
+class ReplyCache {
+ public:
+  explicit ReplyCache(std::size_t bytes_max) : bytes_max_(bytes_max) {}
+
+  void add(const Envelope& envelope, const Applied& result);
+  /// Returns null if the result is not kept.
+  [[nodiscard]] const Applied* find(const Envelope& envelope) const;
+
+  void write(codec::Writer& out) const;
+  /// Reads into an empty cache. Errors are in `in`.
+  void read(codec::Reader& in);
+
+  /// Keeps a busy client from displacing the replies of the others.
+  static constexpr std::size_t kRepliesOfClientMax = 128;
+
+ private:
+  struct Kept {
+    std::uint64_t sequence = 0;
+    Applied result;
+  };
+  /// A queue, ascending by sequence number. It needs less memory than a std::deque.
+  struct Replies {
+    std::vector<Kept> slots;
+    std::size_t dropped = 0;
+
+    [[nodiscard]] std::span<const Kept> view() const { return std::span(slots).subspan(dropped); }
+  };
+
+  Replies& insert(std::string_view key, Kept kept);
+  void drop_first(Replies& replies);
+  void shrink();
+
+  std::size_t bytes_max_;
+  std::size_t bytes_ = 0;
+  RecentlyUsed<Replies> sessions_;
+};
+
+}  // namespace libraft::node

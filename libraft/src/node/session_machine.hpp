@@ -1,0 +1,71 @@
+// SessionMachine: stands between the node and the user's state machine, and lets each submitted command through once.
+#pragma once
+
+#include "node/reply_cache.hpp"
+#include "node/session_table.hpp"
+
+#include <libraft/components.hpp>
+#include <libraft/entry.hpp>
+#include <libraft/state_machine.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+namespace libraft::node {
+
+/// The result of a call of submit() on this node.
+struct Settled {
+  std::uint64_t ticket = 0;
+  std::error_code error;
+  Applied result;
+};
+
+/// Apply lane only, or while that lane is idle. It lives as long as the user's state machine.
+///
+/// Invariant: the sessions and the state machine reflect the same entries.
+class SessionMachine final : public StateMachine {
+ public:
+  SessionMachine(StateMachine& machine, std::size_t replies_bytes_max)
+      : machine_(machine), replies_bytes_max_(replies_bytes_max), replies_(replies_bytes_max) {}
+
+  void apply(ApplyBatch& batch) override;
+  [[nodiscard]] std::unique_ptr<SnapshotTask> begin_snapshot() override;
+  [[nodiscard]] std::error_code restore(SnapshotReader& snapshot) override;
+  [[nodiscard]] Result<Bytes> query(std::string_view request) override { return machine_.query(request); }
+  [[nodiscard]] std::optional<LogIndex> durable_index() const override { return machine_.durable_index(); }
+
+  /// Call it for each configuration entry, before the batch that covers the entry is applied.
+  void on_members(const ConfigurationAt& members);
+  /// From now on, collects the results of this origin.
+  void settle_for(std::uint64_t origin) { origin_ = origin; }
+  [[nodiscard]] std::vector<Settled> take_settled() { return std::exchange(settled_, {}); }
+
+  // A durable state machine is ahead of its snapshot after a restart. These bring the sessions to the same entry.
+
+  void clear();
+  /// Reads only the sessions. Returns the size of the state before them.
+  [[nodiscard]] Result<std::uint64_t> load(SnapshotReader& snapshot);
+  /// Takes note of an entry that the state machine has applied in an earlier life. Its reply is lost.
+  void replay(const Entry& entry);
+
+ private:
+  [[nodiscard]] bool is_enveloped(LogIndex index, std::string_view entry) const {
+    return has_envelope(entry) && envelopes_after_ && index > *envelopes_after_;
+  }
+  void settle(const Envelope& envelope, Verdict verdict);
+
+  StateMachine& machine_;
+  const std::size_t replies_bytes_max_;
+  std::optional<LogIndex> envelopes_after_;  // the entry that raised the version
+  SessionTable table_;
+  ReplyCache replies_;
+  std::uint64_t origin_ = 0;
+  std::vector<Settled> settled_;
+};
+
+}  // namespace libraft::node

@@ -1,0 +1,42 @@
+// The trailer of a snapshot: data of the library behind the state of the user. docs/formats.md has the grammar.
+#pragma once
+
+#include <libraft/result.hpp>
+#include <libraft/state_machine.hpp>
+#include <libraft/storage.hpp>
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+
+namespace libraft::node {
+
+/// Returns a task that writes `state` and then `trailer`. An empty trailer is left out, unless the state ends like one.
+/// So the snapshots of a service without sessions contain only its own bytes.
+[[nodiscard]] std::unique_ptr<SnapshotTask> with_trailer(std::unique_ptr<SnapshotTask> state, std::string trailer);
+
+struct Trailer {
+  Bytes data;                    ///< empty if there is none
+  std::uint64_t state_size = 0;  ///< the bytes before it
+};
+/// Returns `errc::corrupt_data` if the trailer is damaged.
+[[nodiscard]] Result<Trailer> read_trailer(SnapshotReader& snapshot);
+
+/// Shows only the state of a snapshot.
+class StateReader final : public SnapshotReader {
+ public:
+  StateReader(SnapshotReader& whole, std::uint64_t state_size) : whole_(whole), meta_(whole.meta()) {
+    meta_.size = state_size;
+  }
+
+  [[nodiscard]] const SnapshotMeta& meta() const override { return meta_; }
+  [[nodiscard]] Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override;
+  [[nodiscard]] bool stop_requested() const override { return whole_.stop_requested(); }
+
+ private:
+  SnapshotReader& whole_;
+  SnapshotMeta meta_;
+};
+
+}  // namespace libraft::node

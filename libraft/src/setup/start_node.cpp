@@ -1,0 +1,55 @@
+#include <libraft/start_node.hpp>
+
+#include "base/peer_address.hpp"
+
+#include <libraft/storage/wal_storage.hpp>
+#include <libraft/transport/tcp_transport.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace libraft {
+
+StartedNode start_node(NodeSetup setup, std::unique_ptr<StateMachine> state_machine) {
+  const auto refuse = [](std::string reason) { return StartedNode(Failure{errc::invalid_options, std::move(reason)}); };
+  const auto self =
+      std::find_if(setup.members.begin(), setup.members.end(), [&](const Peer& peer) { return peer.id == setup.id; });
+  if (self == setup.members.end()) {
+    return refuse(fmt::format("`members` does not list this node, whose id is {}", setup.id.value));
+  }
+  if (setup.folder.empty()) return refuse("`folder` is empty. Give each node a folder of its own");
+
+  NodeOptions options;
+  options.id = setup.id;
+  options.cluster_exists = setup.cluster_exists;
+  options.founds_with_newest_versions = true;
+  options.reports_no_leader = true;
+  if (setup.join) {
+    options.join = Joining{*setup.join, self->address};
+  } else {
+    options.bootstrap.emplace().voters = setup.members;
+  }
+  if (setup.adjust) setup.adjust(options);
+
+  TcpOptions tcp;
+  tcp.listen = setup.listen.empty() ? std::string(base::without_name(self->address)) : setup.listen;
+  tcp.tls = std::move(setup.tls);
+  tcp.allow_insecure = setup.allow_insecure;
+  tcp.message_bytes_max = std::max(tcp.message_bytes_max, options.core.command_bytes_max);
+  Components components;
+  components.storage = wal_storage(std::move(setup.folder));
+  components.transport = tcp_transport(std::move(tcp));
+  components.state_machine = std::move(state_machine);
+  components.logger = setup.logger ? std::move(setup.logger) : stderr_logger();
+
+  std::string reason;
+  auto node = RaftNode::create(std::move(options), std::move(components), {}, &reason);
+  if (!node) return StartedNode(Failure{node.error(), std::move(reason)});
+  if (const std::error_code error = (*node)->start()) {
+    return StartedNode((*node)->status().failure.value_or(Failure{error, error.message()}));
+  }
+  return StartedNode(*std::move(node));
+}
+
+}  // namespace libraft
