@@ -50,6 +50,7 @@ constexpr std::array kVariables{
     Variable{"KV_ELECTION_TIMEOUT_MS", "1000",
              "time without a leader after which a node starts an election, in milliseconds"},
     Variable{"KV_HEARTBEAT_MS", "100", "time between two heartbeats of a leader, in milliseconds"},
+    Variable{"KV_FORWARD_WRITES", "0", "1 lets a follower accept writes instead of answering 409"},
     Variable{"KV_HOLD_VERSION", "0", "1 keeps the cluster at its version, so that nodes can return to the old release"},
 };
 
@@ -138,7 +139,8 @@ libraft::NodeOptions Config::node_options() const {
   options.core.election_timeout = election_timeout;
   options.core.heartbeat_interval = heartbeat;
   options.hold_versions = hold_version;
-  options.core.command_bytes_max = kCommandBytesMax;
+  options.core.command_bytes_max =
+      kCommandBytesMax + libraft::SubmitOptions::kClientBytesMax + libraft::SubmitOptions::kOverheadBytes;
   options.core.snapshot_after_entries = snapshot_threshold;
   // After a snapshot, keep only the entries that a responding follower still needs.
   options.core.trailing_entries = 0;

@@ -74,6 +74,7 @@ struct Config {
   libraft::LogLevel log_level = libraft::LogLevel::info;
   std::vector<libraft::readable::NodeUrl> allowed_origins;  ///< KV_ALLOWED_ORIGINS
   bool hold_version = false;                                ///< KV_HOLD_VERSION is 1
+  bool forward_writes = false;                              ///< KV_FORWARD_WRITES is 1
   std::optional<libraft::TlsFiles> admin_tls;               ///< KV_HTTPS covers the Raft port
   std::optional<libraft::TlsFiles> client_tls;  ///< KV_HTTPS covers the client port; without `ca`, for everyone
   bool is_folder_literal = false;  ///< the folder has the quotes or white space of its settings in its name

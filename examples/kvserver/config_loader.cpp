@@ -413,7 +413,7 @@ bool Loader::load_rest() {
       !choice("KV_LOG_LEVEL", {"debug", "info", "warning", "error"}, log_level) ||
       !milliseconds("KV_ELECTION_TIMEOUT_MS", config_.election_timeout) ||
       !milliseconds("KV_HEARTBEAT_MS", config_.heartbeat) || !flag("KV_HOLD_VERSION", config_.hold_version) ||
-      !choice("KV_CLUSTER_STATE", {"new", "existing"}, state)) {
+      !flag("KV_FORWARD_WRITES", config_.forward_writes) || !choice("KV_CLUSTER_STATE", {"new", "existing"}, state)) {
     return false;
   }
   config_.cluster_exists = state == 1;

@@ -59,6 +59,9 @@ class RaftKvNode final : public KvNode {
  public:
   explicit RaftKvNode(libraft::RaftNode& node) : node_(node) {}
 
+  void submit(libraft::Bytes command, libraft::SubmitOptions options, Done done) override {
+    node_.async_submit(std::move(command), std::move(options), std::move(done));
+  }
   void propose(libraft::Bytes command, libraft::Duration timeout, Done done) override {
     libraft::ProposeOptions options;
     options.timeout = timeout;
@@ -290,7 +293,7 @@ std::optional<StartRefused> Server::create_node() {
   if (!node) return StartRefused{1, fmt::format("The node cannot be created: {}. {}", node.error().message(), reason)};
   node_ = std::move(*node);
   kv_node_ = std::make_unique<RaftKvNode>(*node_);
-  api_ = std::make_unique<ClientApi>(*kv_node_, *names_, config_.request_timeout);
+  api_ = std::make_unique<ClientApi>(*kv_node_, *names_, config_.request_timeout, config_.forward_writes);
   libraft::AdminOptions pages;
   pages.names = names_;
   pages.changes = is_local_only() ? libraft::AdminChanges::local_only : libraft::AdminChanges::everyone;

@@ -22,6 +22,9 @@ using libraft::fuzz::require;
 
 /// Gives the chosen reply and remembers the request.
 struct OneAnswer final : KvNode {
+  void submit(libraft::Bytes command, libraft::SubmitOptions options, Done done) override {
+    propose(std::move(command), options.timeout, std::move(done));
+  }
   void propose(libraft::Bytes command, libraft::Duration, Done done) override {
     proposed = std::string(command.view());
     const bool is_set = proposed->rfind("1 set", 0) == 0;

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 #include <optional>
 #include <string>
 #include <utility>
@@ -61,6 +62,25 @@ const std::string* text_member(const json::Value& body, std::string_view name) {
   return member == nullptr ? nullptr : member->string();
 }
 
+// Returns false unless the header is missing, or is one whole number.
+bool read_number(const HttpRequest& request, std::string_view name, std::uint64_t& number) {
+  const auto values = request.headers(name);
+  if (values.size() != 1) return values.empty();
+  const char* const end = values[0].data() + values[0].size();
+  const auto [stop, error] = std::from_chars(values[0].data(), end, number);
+  return error == std::errc() && stop == end;
+}
+
+// Reads the headers that make a write idempotent. Returns false if they are invalid or incomplete.
+bool read_session(const HttpRequest& request, libraft::SubmitOptions& options) {
+  const auto clients = request.headers("X-Client-Id");
+  if (clients.empty()) return request.headers("X-Request-Seq").empty() && request.headers("X-Request-Since").empty();
+  options.client = clients[0];
+  return clients.size() == 1 && !options.client.empty() && options.client.size() <= options.kClientBytesMax &&
+         read_number(request, "X-Request-Seq", options.sequence) && options.sequence != 0 &&
+         read_number(request, "X-Request-Since", options.since.value);
+}
+
 }  // namespace
 
 void ClientApi::install(libraft::readable::HttpServer& server) {
@@ -102,25 +122,45 @@ void ClientApi::set(const HttpRequest& request, HttpAnswer answer) {
     return answer(
         error_reply(413, "value_too_large", fmt::format("The value has more than {} bytes.", kValueBytesMax)));
   }
-  write(encode(SetCommand{*key, *value}), *key, kStoredReply, std::move(answer));
+  write(request, encode(SetCommand{*key, *value}), *key, kStoredReply, std::move(answer));
 }
 
 void ClientApi::remove(const HttpRequest& request, HttpAnswer answer) {
   if (auto refused = not_serving()) return answer(*std::move(refused));
   const std::string key = parameter(request, "key");
   if (auto wrong = key_error(key)) return answer(*std::move(wrong));
-  write(encode(DeleteCommand{key}), key, kDeletedReply, std::move(answer));
+  write(request, encode(DeleteCommand{key}), key, kDeletedReply, std::move(answer));
 }
 
-void ClientApi::write(std::string command, std::string key, std::string_view message, HttpAnswer answer) {
-  node_.propose(libraft::Bytes(std::move(command)), request_timeout_,
-                [this, key = std::move(key), message, answer = std::move(answer)](std::error_code error,
-                                                                                  const libraft::Applied& done) {
-                  answer(error ? write_error(error) : written(done, key, message));
-                });
+void ClientApi::write(const HttpRequest& request, std::string command, std::string key, std::string_view message,
+                      HttpAnswer answer) {
+  libraft::SubmitOptions options;
+  options.timeout = request_timeout_;
+  if (!read_session(request, options)) {
+    return answer(error_reply(400, "bad_session",
+                              "Send X-Client-Id with 1 to 256 bytes together with X-Request-Seq, a whole number from 1 "
+                              "on. X-Request-Since is a log index. Send each of them once."));
+  }
+  const bool has_session = !options.client.empty();
+  const auto follows = [this] {
+    const libraft::Status status = node_.status();
+    return status.state == libraft::NodeState::running && status.role != libraft::Role::leader;
+  };
+  if (has_session && !forwards_ && follows()) return answer(not_leader());
+  // propose() also works before the cluster has the version of submit().
+  const bool submits = has_session || (forwards_ && follows());
+  auto done = [this, key = std::move(key), message, answer = std::move(answer)](std::error_code error,
+                                                                                const libraft::Applied& applied) {
+    answer(error ? write_error(error) : written(applied, key, message));
+  };
+  if (submits) return node_.submit(libraft::Bytes(std::move(command)), std::move(options), std::move(done));
+  node_.propose(libraft::Bytes(std::move(command)), request_timeout_, std::move(done));
 }
 
 HttpReply ClientApi::written(const libraft::Applied& done, std::string_view key, std::string_view message) {
+  if (done.reply.view() == (message == kStoredReply ? kDeletedReply : kStoredReply)) {
+    return error_reply(422, "sequence_reused", "Nothing was changed: another write had this X-Request-Seq.");
+  }
   if (done.reply.view() != message) {
     return error_reply(500, "internal", fmt::format("The state machine answered: {}.", done.reply.view()));
   }
@@ -184,6 +224,13 @@ HttpReply ClientApi::write_error(std::error_code error) const {
     return error_reply(503, "proposal_dropped",
                        "Another node became leader. This write was not done and never will be. Retry it.");
   }
+  if (error == errc::session_expired) {
+    return error_reply(410, "session_expired",
+                       "This attempt changed nothing, but the cluster has forgotten whether an earlier one did. Use a "
+                       "new X-Client-Id, or X-Request-Since, for new writes.");
+  }
+  if (error == errc::reply_expired)
+    return error_reply(410, "reply_expired", "An earlier attempt of this write was done.");
   if (error == condition::retry_safe) return refusal(error);
   // Any other error means that the outcome is unknown.
   return error_reply(

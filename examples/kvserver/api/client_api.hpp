@@ -33,8 +33,8 @@ enum class Phase {
 /// Thread-safe. `node` and `names` must outlive it.
 class ClientApi {
  public:
-  ClientApi(KvNode& node, const NodeNames& names, std::chrono::milliseconds request_timeout)
-      : node_(node), names_(names), request_timeout_(request_timeout) {}
+  ClientApi(KvNode& node, const NodeNames& names, std::chrono::milliseconds request_timeout, bool forwards = false)
+      : node_(node), names_(names), request_timeout_(request_timeout), forwards_(forwards) {}
 
   /// Adds the routes to `server`, which must stop before this object is destroyed.
   void install(libraft::readable::HttpServer& server);
@@ -50,8 +50,9 @@ class ClientApi {
  private:
   /// The error to answer while the server starts or stops. nullopt while it serves.
   [[nodiscard]] std::optional<HttpReply> not_serving() const;
-  /// Proposes the command. Answers with `message` and `key` when it is applied.
-  void write(std::string command, std::string key, std::string_view message, HttpAnswer answer);
+  /// Replicates the command. Answers with `message` and `key` when it is applied.
+  void write(const HttpRequest& request, std::string command, std::string key, std::string_view message,
+             HttpAnswer answer);
   [[nodiscard]] static HttpReply written(const libraft::Applied& done, std::string_view key, std::string_view message);
   [[nodiscard]] static HttpReply found(const libraft::Applied& seen, std::string_view key);
   [[nodiscard]] HttpReply write_error(std::error_code error) const;
@@ -64,6 +65,7 @@ class ClientApi {
   KvNode& node_;
   const NodeNames& names_;
   std::chrono::milliseconds request_timeout_;
+  bool forwards_;  // a follower accepts writes
   std::atomic<Phase> phase_{Phase::starting};
 };
 

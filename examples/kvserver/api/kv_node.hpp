@@ -13,12 +13,13 @@
 
 namespace kvserver {
 
-/// Thread-safe. propose() and query() do not block. They call `done` with the result or with an error of RaftNode.
+/// Thread-safe. Requests do not block. They call `done` with the result or with an error of RaftNode.
 struct KvNode {
   virtual ~KvNode() = default;
 
   using Done = std::function<void(std::error_code, const libraft::Applied&)>;
 
+  virtual void submit(libraft::Bytes command, libraft::SubmitOptions options, Done done) = 0;
   virtual void propose(libraft::Bytes command, libraft::Duration timeout, Done done) = 0;
   virtual void query(std::string key, libraft::Consistency consistency, libraft::Duration timeout, Done done) = 0;
   [[nodiscard]] virtual libraft::Status status() const = 0;

@@ -18,6 +18,9 @@ namespace {
 
 // A node with prepared answers that records its calls.
 struct ScriptedNode final : kvserver::KvNode {
+  void submit(libraft::Bytes command, libraft::SubmitOptions options, Done done) override {
+    propose(std::move(command), options.timeout, std::move(done));
+  }
   void propose(libraft::Bytes command, libraft::Duration timeout, Done done) override {
     proposed.emplace_back(command.view());
     timeouts.push_back(timeout);

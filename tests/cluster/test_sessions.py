@@ -1,0 +1,60 @@
+"""Idempotent and forwarded writes of the kvserver."""
+
+import pytest
+
+from harness import wait_until
+
+
+def put(node, value, client="ann", sequence=1, **more):
+    return node.request("PUT", "/set", {"key": "name", "value": value},
+                        {"X-Client-Id": client, "x-request-seq": str(sequence), **more})
+
+
+def start(cluster, **options):
+    cluster.start(3, **options)
+    wait_until(lambda: all(node.status()["clusterVersion"] == 5 for node in cluster.nodes), "the version rises")
+    return cluster.leader()
+
+
+@pytest.mark.parametrize("storage, transport", [("json", "http"), ("wal", "tcp")])
+def test_a_repeat_changes_nothing_on_any_node_after_snapshots_and_restarts(cluster, storage, transport):
+    start(cluster, storage=storage, transport=transport, env={"KV_FORWARD_WRITES": "1"})
+    follower = cluster.followers()[0]
+    first = put(follower, "first")
+    assert (first.status, follower.read("name")) == (200, "first")
+    large = "x" * 2**20
+    assert put(follower, large, "c" * 256).status == 200
+    assert (follower.put("name", "later").status, follower.read("name")) == (200, "later")
+    cluster.wait_converged()
+    cluster.nodes[0].take_snapshot()
+    for node in cluster.nodes:
+        node.kill()
+    cluster.start_nodes(cluster.nodes)
+    for node in cluster.nodes:
+        again = put(node, "first")
+        assert (again.status, again.headers["x-raft-index"]) == (200, first.headers["x-raft-index"])
+        assert node.read("name") == "later"
+
+
+def test_only_the_leader_writes_by_default_and_wrong_headers_change_nothing(cluster):
+    leader = start(cluster)
+    assert put(cluster.followers()[0], "a").status == 409
+    assert put(leader, "a", " Zoë's shop ".encode(), " 007 ").status == 200
+    assert put(leader, "b", "Zoë's shop".encode(), 7).status == 200
+    for client, sequence in [("", 1), ("c" * 257, 1), ("ann", 0), ("ann", -1), ("ann", "1.0"), ("ann", 2**64)]:
+        assert put(leader, "b", client, sequence).is_error(400, "bad_session"), (client, sequence)
+    for headers in [{"X-Client-Id": "ann"}, {"X-Request-Seq": "1"}, {"X-Request-Since": "1"}]:
+        assert leader.request("DELETE", "/delete?key=name", None, headers).is_error(400, "bad_session")
+    assert put(leader, "b", **{"X-Request-Seq": "2"}).is_error(400, "bad_session")
+    assert put(leader, "a", "bob").status == 200
+    reused = leader.request("DELETE", "/delete?key=name", None, {"X-Client-Id": "bob", "X-Request-Seq": "1"})
+    assert reused.is_error(422, "sequence_reused")
+    assert leader.read("name") == "a"
+
+
+def test_a_cluster_that_holds_its_version_refuses_idempotent_writes(cluster):
+    cluster.start(3, env={"KV_HOLD_VERSION": "1", "KV_FORWARD_WRITES": "1", "KV_REQUEST_TIMEOUT_MS": "1000"})
+    cluster.write("name", "a")
+    for refused in put(cluster.leader(), "b"), cluster.followers()[0].put("name", "b"):
+        assert refused.is_error(503, "unavailable") and "cluster version" in refused.text
+    assert cluster.leader().read("name", "linearizable") == "a"
