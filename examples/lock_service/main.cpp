@@ -3,8 +3,8 @@
 #include <libraft/admin/admin_pages.hpp>
 #include <libraft/http/http_server.hpp>
 #include <libraft/libraft.hpp>
-#include <libraft/storage/wal_storage.hpp>
-#include <libraft/transport/tcp_transport.hpp>
+
+#include <unistd.h>
 
 #include <chrono>
 #include <iostream>
@@ -12,7 +12,6 @@
 #include <sstream>
 #include <stdexcept>
 #include <string>
-#include <thread>
 
 using namespace libraft::readable;
 
@@ -92,44 +91,30 @@ class Locks final : public libraft::StateMachine {
   std::map<std::string, Lock> locks_;
 };
 
-// Says when this node first saw each renewal.
-using Seen = std::map<std::uint64_t, std::chrono::steady_clock::time_point>;
-
-// Ends the locks that were not renewed in time. Each node measures the time with its own clock, but only the leader can
-// propose the command that ends a lock. All nodes then end it at the same entry of the log.
-Seen end_old_locks(libraft::RaftNode& node, const Seen& before) {
-  libraft::ReadOptions options;
-  options.consistency = libraft::Consistency::local;
-  const auto locks = node.query("", options);
-  if (!locks) return before;
-  const auto now = std::chrono::steady_clock::now();
-  Seen seen;
-  std::istringstream lines{std::string(locks->reply.view())};
-  for (Lock lock; lines >> lock;) {
-    const auto since = before.contains(lock.renewal) ? before.at(lock.renewal) : now;
-    seen[lock.renewal] = since;
-    if (now - since < std::chrono::seconds(lock.seconds)) continue;
-    // If this fails, the next call repeats it. That does no harm, because the command names the renewal.
-    static_cast<void>(node.propose(libraft::Bytes("expire " + lock.name + ' ' + std::to_string(lock.renewal))));
+// Ends the locks that were not renewed in time. Only the leader measures the time, from when it first saw each renewal.
+// All nodes then end the lock at the same entry of the log.
+void end_old_locks(libraft::RaftNode& node, const libraft::Leadership& leadership) {
+  std::map<std::uint64_t, std::chrono::steady_clock::time_point> seen;
+  while (leadership.wait(std::chrono::milliseconds(100))) {
+    const auto locks = node.query("");
+    if (!locks) continue;
+    const auto now = std::chrono::steady_clock::now();
+    const auto before = std::exchange(seen, {});
+    std::istringstream lines{std::string(locks->reply.view())};
+    for (Lock lock; lines >> lock;) {
+      seen[lock.renewal] = before.contains(lock.renewal) ? before.at(lock.renewal) : now;
+      if (now - seen[lock.renewal] < std::chrono::seconds(lock.seconds)) continue;
+      // If this fails, the next round repeats it. That does no harm, because the command names the renewal.
+      static_cast<void>(node.propose(libraft::Bytes("expire " + lock.name + ' ' + std::to_string(lock.renewal))));
+    }
   }
-  return seen;
-}
-
-std::unique_ptr<libraft::RaftNode> start_node(std::uint64_t number) {
-  libraft::NodeOptions options;
-  options.id = {number};
-  options.bootstrap.emplace().voters = {{{1}, "127.0.0.1:7011"}, {{2}, "127.0.0.1:7012"}, {{3}, "127.0.0.1:7013"}};
-  libraft::Components components;
-  components.storage = libraft::wal_storage("locks-" + std::to_string(number));
-  components.transport = libraft::tcp_transport({.listen = "127.0.0.1:" + std::to_string(7010 + number)});
-  components.state_machine = std::make_unique<Locks>();
-  auto node = libraft::RaftNode::create(options, std::move(components)).value();
-  if (node->start()) throw std::runtime_error(node->status().failure->reason);
-  return node;
 }
 
 void serve(std::uint64_t number) {
-  const auto node = start_node(number);
+  const std::vector<libraft::Peer> members{{{1}, "127.0.0.1:7011"}, {{2}, "127.0.0.1:7012"}, {{3}, "127.0.0.1:7013"}};
+  const libraft::NodeSetup setup{.id = {number}, .folder = "locks-" + std::to_string(number), .members = members};
+  const auto node = libraft::start_node(setup, std::make_unique<Locks>()).value();
+  const auto expiry = node->while_leading([&](const auto& leadership) { end_old_locks(*node, leadership); });
   const auto url = [](libraft::NodeId id) { return "http://127.0.0.1:" + std::to_string(8010 + id.value); };
   const auto answer = [](const std::string& reply) {
     return HttpReply{std::stoi(reply), reply.substr(4), {}, "text/plain"};
@@ -138,10 +123,8 @@ void serve(std::uint64_t number) {
   HttpServer server({.port = static_cast<std::uint16_t>(8010 + number), .body_bytes_max = 1000});
   for (const std::string verb : {"acquire", "renew", "release"}) {
     server.route("POST", '/' + verb, [&, verb](const HttpRequest& request) {
-      const auto applied = node->propose(libraft::Bytes(verb + ' ' + std::string(request.body)));
-      if (applied) return answer(std::string(applied->reply.view()));
-      const auto leader = node->leader();
-      return error_reply(applied.error(), leader ? url(*leader) + '/' + verb : "");
+      const auto applied = node->submit(libraft::Bytes(verb + ' ' + std::string(request.body)));
+      return applied ? answer(std::string(applied->reply.view())) : error_reply(applied.error());
     });
   }
   server.route("GET", "/locks", [&](const HttpRequest&) {
@@ -151,11 +134,7 @@ void serve(std::uint64_t number) {
   pages.install(server);
   if (const auto error = server.start()) throw std::system_error(error, url({number}));
   std::cout << "Node " << number << " runs. Watch the cluster at " << url({number}) << "/ui" << std::endl;
-  Seen seen;
-  while (true) {
-    seen = end_old_locks(*node, seen);
-    std::this_thread::sleep_for(std::chrono::milliseconds(100));
-  }
+  ::pause();
 }
 
 int main(int argc, char** argv) {

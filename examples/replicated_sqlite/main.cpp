@@ -1,10 +1,10 @@
 // A replicated SQLite database. docs/examples.md explains it, and shows how to run and use it.
+#include "guard.hpp"
+
 #include <libraft/admin/admin_pages.hpp>
 #include <libraft/http/http_server.hpp>
 #include <libraft/libraft.hpp>
 #include <libraft/storage/snapshot_file.hpp>
-#include <libraft/storage/wal_storage.hpp>
-#include <libraft/transport/tcp_transport.hpp>
 
 #include <sqlite3.h>
 #include <unistd.h>
@@ -19,7 +19,7 @@
 using namespace libraft::readable;
 using Database = std::shared_ptr<sqlite3>;  // a connection
 
-// Gives SQLite the time that the leader put into the command, because the clocks of the nodes differ.
+// Gives SQLite the time that is part of the command, because the clocks of the nodes differ.
 struct CommandClock : sqlite3_vfs {
   CommandClock() : sqlite3_vfs(*sqlite3_vfs_find(nullptr)) {
     zName = "command clock";
@@ -53,29 +53,6 @@ Database open(const std::string& file, const char* vfs = nullptr) {
   const Database database(opened, sqlite3_close);
   run(database, "PRAGMA busy_timeout = 10000; PRAGMA synchronous = NORMAL");
   return database;
-}
-
-// Makes a connection refuse what could give another result on each node. The limits count steps and bytes, not time, so
-// a statement exceeds them on all nodes or on none.
-void guard(sqlite3* database) {
-  const auto authorize = [](void*, int action, const char* first, const char* second, const char*, const char*) {
-    static const std::set<int> refused{SQLITE_ATTACH, SQLITE_PRAGMA, SQLITE_SAVEPOINT, SQLITE_TRANSACTION};
-    for (const char* name : {"raft", "sqlite_sequence"}) {  // the second one is for AUTOINCREMENT, which can run out
-      if (sqlite3_stricmp(first, name) == 0 || sqlite3_stricmp(second, name) == 0) return SQLITE_DENY;
-    }
-    return refused.contains(action) ? SQLITE_DENY : SQLITE_OK;
-  };
-  const auto refuse = [](sqlite3_context* call, int, sqlite3_value**) {
-    sqlite3_result_error(call, "random values would differ between the nodes", -1);
-  };
-  sqlite3_set_authorizer(database, authorize, nullptr);
-  for (const char* name : {"random", "randomblob"}) {
-    sqlite3_create_function(database, name, -1, SQLITE_UTF8, nullptr, refuse, nullptr, nullptr);
-  }
-  sqlite3_progress_handler(
-      database, 10'000'000, [](void*) { return 1; }, nullptr);
-  sqlite3_limit(database, SQLITE_LIMIT_LENGTH, 10'000'000);
-  sqlite3_db_config(database, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);  // nobody can damage the file
 }
 
 // Executes the statements of a client and commits. Returns the status and the text of the HTTP reply.
@@ -151,17 +128,13 @@ class ReplicatedDatabase final : public libraft::StateMachine {
 
 void serve(std::uint64_t number) {
   const std::string name = "sqlite-" + std::to_string(number);
-  libraft::NodeOptions options;
-  options.id = {number};
-  options.core.snapshot_after_entries = 1000;  // the data is in the database, so the log can be short
-  options.core.trailing_entries = 100;
-  options.bootstrap.emplace().voters = {{{1}, "127.0.0.1:7021"}, {{2}, "127.0.0.1:7022"}, {{3}, "127.0.0.1:7023"}};
-  libraft::Components components;
-  components.storage = libraft::wal_storage(name);
-  components.transport = libraft::tcp_transport({.listen = "127.0.0.1:" + std::to_string(7020 + number)});
-  components.state_machine = std::make_unique<ReplicatedDatabase>(name + ".db");
-  const auto node = libraft::RaftNode::create(options, std::move(components)).value();
-  if (node->start()) throw std::runtime_error(node->status().failure->reason);
+  const std::vector<libraft::Peer> members{{{1}, "127.0.0.1:7021"}, {{2}, "127.0.0.1:7022"}, {{3}, "127.0.0.1:7023"}};
+  libraft::NodeSetup setup{.id = {number}, .folder = name, .members = members};
+  setup.adjust = [](libraft::NodeOptions& options) {
+    options.core.snapshot_after_entries = 1000;  // the data is in the database, so the log can be short
+    options.core.trailing_entries = 100;
+  };
+  const auto node = libraft::start_node(setup, std::make_unique<ReplicatedDatabase>(name + ".db")).value();
 
   const auto url = [](libraft::NodeId id) { return "http://127.0.0.1:" + std::to_string(8020 + id.value); };
   const auto answer = [](const std::string& reply) {
@@ -172,10 +145,8 @@ void serve(std::uint64_t number) {
   pages.install(server);
   server.route("POST", "/execute", [&](const HttpRequest& request) {
     const std::string time = std::to_string(std::time(nullptr));
-    const auto executed = node->propose(libraft::Bytes(time + ' ' + std::string(request.body)));
-    if (executed) return answer(std::string(executed->reply.view()));
-    const auto leader = node->leader();
-    return error_reply(executed.error(), leader ? url(*leader) + "/execute" : "");
+    const auto executed = node->submit(libraft::Bytes(time + ' ' + std::string(request.body)));
+    return executed ? answer(std::string(executed->reply.view())) : error_reply(executed.error());
   });
   server.route("POST", "/query", [&](const HttpRequest& request) {
     const auto ready = node->read_index();  // then this node has executed everything that was acknowledged before

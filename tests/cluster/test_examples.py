@@ -47,32 +47,29 @@ class Service:
         assert documents.follow(section, self.shell.bash) > 0
 
 
-def test_the_counter_of_the_readme_survives_the_kill_of_each_leader(shell):
+def test_the_counter_of_the_readme_neither_loses_nor_repeats_a_count_when_nodes_are_killed(shell):
     def start(number):
         nodes[number] = shell.start("counter", number)
         nodes[number].wait_printed("Press Enter to count.\n")
 
-    def count():
-        """Presses Enter on each node. Returns the one that counts, and the value."""
-        for number, node in nodes.items():
-            seen = len(node.output())
-            node.stdin.write(b"\n")
-            answer = wait_until(lambda: re.match(".*\n", node.output()[seen:]), f"node {number} answers")[0]
-            if counted := re.search(r"counted to (\d+)", answer):
-                return number, int(counted[1])
+    def counts_of(node):
+        return [int(value) for value in re.findall(r"counted to (\d+)", node.output())]
 
     shell.need("counter")
-    nodes = {}
+    nodes, counted = {}, []
     for number in NUMBERS:
         start(number)
-    leader, value = wait_until(count, "a node counts")
-    assert value == 1
-    for _ in range(3):
-        killed, before = leader, value
-        nodes.pop(killed).crash()
-        leader, value = wait_until(count, "a node counts")
-        assert value > before  # a command without a confirmation may have been counted too
+    for killed in NUMBERS * 2:  # the leader is among them
+        others = [nodes[number] for number in NUMBERS if number != killed]
+        wanted = [len(counts_of(node)) + 50 for node in others]
+        for node in others:
+            node.stdin.write(b"\n" * 50)
+        counted += counts_of(nodes[killed])
+        nodes[killed].crash()
+        wait_until(lambda: [len(counts_of(node)) for node in others] == wanted, "the other nodes count")
         start(killed)
+    counted += [value for node in nodes.values() for value in counts_of(node)]
+    assert sorted(counted) == list(range(1, 601))
 
 
 def test_a_lock_survives_the_leader_and_ends_unless_it_is_renewed(shell):
@@ -106,6 +103,13 @@ def test_the_database_refuses_unsafe_statements_and_survives_kills(shell):
     assert "too high" in execute("INSERT INTO t (rowid) VALUES (9223372036854775807)").text
     assert "not authorized" in execute("CREATE TABLE u (i INTEGER PRIMARY KEY AUTOINCREMENT)").text
     assert "not authorized" in execute("UPDATE raft SET applied = 0").text
+    assert "could differ" in execute("SELECT fts3_tokenizer('simple')").text
+    assert "could differ" in execute("CREATE TABLE d (x DEFAULT (random())); INSERT INTO d DEFAULT VALUES").text
+    assert "not authorized" in execute("CREATE VIRTUAL TABLE f USING fts5 (x)").text
+    for table in ("dbstat", "sqlite_stmt", "pragma_database_list"):
+        assert execute(f"SELECT * FROM {table}").status == 400
+    assert execute("SELECT sum(value), upper('a'), date() = current_date FROM json_each('[1, 2]')").text == "3|A|1\n"
+    assert execute("CREATE TABLE a (x); ALTER TABLE a RENAME TO b; ALTER TABLE b ADD y; DROP TABLE b").status == 200
     assert execute("INSERT INTO t VALUES (1)").text.strip() == ""
 
     service.kill(killed)
