@@ -66,7 +66,7 @@ run 'cmake --preset release && cmake --build build/release' # the guides leave o
 run_document testing.md 's/ -L unit / -L conformance /; s/--minutes 5/--minutes 0.1/; s/--rounds 30/--rounds 2/
   /^scripts.fuzz.sh/d; /^scripts.mutants.sh/d'
 run_document performance.md "s,results.jsonl,$scratch/results.jsonl,; s,picture.svg,$scratch/picture.svg,
-  s,bench-vs-[a-z]*.sh,& --rounds 1 --seconds 1,; s,--rounds 20,--rounds 2,"
+  s,--rounds [35] --seconds 2,--rounds 1 --seconds 1,; s,--rounds 20,--rounds 2,"
 
 # make_project NAME DOCUMENT PATTERN: creates a project with the program of the README and this block for CMake.
 make_project() {

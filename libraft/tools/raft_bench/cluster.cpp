@@ -44,6 +44,7 @@ struct Meter {
 struct Shared {
   std::array<Meter, kNodes> meters;  // by node
   Measurement result;
+  std::atomic<bool> has_begun;
   std::atomic<bool> is_over;  // the nodes end
 };
 
@@ -113,12 +114,13 @@ struct EmptyStateMachine final : StateMachine {
 
 /// Writes until a snapshot lets wal_storage use its files again, as in a service that has run for hours. The first
 /// write to each part of a new file takes longer.
-void fill_log(RaftNode& leader) {
+void fill_log(RaftNode& node, const std::string& call) {
   Settings settings;
+  settings.call = call;
   settings.window = 256;
   settings.command_bytes = 2048;
   settings.seconds = 2;
-  while (leader.status().snapshot == LogId{}) Load(leader, settings).measure([] {});
+  while (node.status().snapshot == LogId{}) Load(node, settings).measure([] {});
 }
 
 /// One node. Its files live as long as its storage.
@@ -155,11 +157,11 @@ class Cluster {
     return running;
   }
 
-  /// Measures on the leader, in the process `number`.
-  [[nodiscard]] Measurement measure(RaftNode& leader, std::size_t number) const {
-    if (settings_.storage == "wal") fill_log(leader);
+  /// Measures on `node`, in the process `number`.
+  [[nodiscard]] Measurement measure(RaftNode& node, std::size_t number) const {
+    if (settings_.storage == "wal") fill_log(node, settings_.call);
     std::vector<Usage> usages;
-    const Latencies latencies = Load(leader, settings_).measure([&] {
+    const Latencies latencies = Load(node, settings_).measure([&] {
       update(shared_.meters[number]);
       usages.push_back(usage());
     });
@@ -171,11 +173,20 @@ class Cluster {
     measured.cpu_us_per_op = (usages[1].cpu_us - usages[0].cpu_us) / latencies.operations;
     measured.fdatasync_per_op = (usages[1].syncs - usages[0].syncs) / latencies.operations;
     for (std::size_t i = 0; i < kNodes; ++i) {
-      // The process of the leader also holds what the load has measured.
+      // That process also holds what the load has measured.
       if (i == number && !settings_.in_process) continue;
       measured.rss_mib = std::max(measured.rss_mib, static_cast<double>(shared_.meters[i].rss_kib) / 1024);
     }
     return measured;
+  }
+
+  /// Returns true for the node that takes the operations: the leader, or the follower after it. It must have committed
+  /// a command, because a new leader can lose its office before that if others campaigned at the same time.
+  [[nodiscard]] bool is_chosen(RaftNode& node) const {
+    const Status status = node.status();
+    const NodeId leader = status.leader.value_or(NodeId{});
+    if (settings_.node == "leader") return leader == status.identity.node && node.propose(Bytes("first"));
+    return leader != NodeId{} && leader.value % kNodes + 1 == status.identity.node.value && node.submit(Bytes("first"));
   }
 
  private:
@@ -217,28 +228,22 @@ void await_leader(RaftNode& node) {
   static_cast<void>(node.wait_leader(std::chrono::seconds(30)).value());
 }
 
-/// True if the node leads and has committed a command. If others campaigned at the same time, a new leader can lose its
-/// office before that.
-bool is_in_office(RaftNode& node) {
-  return node.status().role == Role::leader && static_cast<bool>(node.propose(Bytes("first")));
-}
-
 Measurement measure_in_process(const Cluster& cluster) {
   std::vector<Running> nodes;
   for (std::size_t i = 0; i < kNodes; ++i) nodes.push_back(cluster.start(i));
   for (std::size_t i = 0;; i = (i + 1) % kNodes) {
     await_leader(*nodes[i].node);
-    if (is_in_office(*nodes[i].node)) return cluster.measure(*nodes[i].node, 0);  // the whole process counts once
+    if (cluster.is_chosen(*nodes[i].node)) return cluster.measure(*nodes[i].node, 0);  // the whole process counts once
   }
 }
 
-/// The life of a node process. The leader measures, and the others wait.
+/// The life of a node process. One node measures, and the others wait.
 void run_node(const Cluster& cluster, Shared& shared, std::size_t number) {
   const Running running = cluster.start(number);
   await_leader(*running.node);
   while (!shared.is_over) {
     if (const auto failure = running.node->status().failure) throw std::runtime_error(failure->reason);
-    if (is_in_office(*running.node)) {
+    if (cluster.is_chosen(*running.node) && !shared.has_begun.exchange(true)) {
       shared.result = cluster.measure(*running.node, number);
       shared.is_over = true;
     }

@@ -15,8 +15,11 @@ constexpr std::chrono::seconds kWarmUp{1};
 
 }  // namespace
 
-Load::Load(RaftNode& leader, const Settings& settings)
-    : leader_(leader), settings_(settings), command_(std::string(settings.command_bytes, 'x')) {}
+Load::Load(RaftNode& node, const Settings& settings)
+    : node_(node),
+      settings_(settings),
+      command_(std::string(settings.command_bytes, 'x')),
+      submits_(settings.call == "submit") {}
 
 Latencies Load::measure(const std::function<void()>& mark) {
   if (settings_.rate) {
@@ -64,7 +67,7 @@ void Load::begin(Clock::time_point due) {
   // Spreads the reads evenly.
   const bool is_read = begun_++ * settings_.reads_percent % 100 + settings_.reads_percent >= 100;
   if (is_read) {
-    leader_.async_read_index([this, due](std::error_code error, LogIndex) { complete(due, error); });
+    node_.async_read_index([this, due](std::error_code error, LogIndex) { complete(due, error); });
   } else {
     propose(due);
   }
@@ -72,12 +75,13 @@ void Load::begin(Clock::time_point due) {
 
 /// The leader applies back-pressure if its own disk falls behind those of the followers. A closed loop then retries.
 void Load::propose(Clock::time_point due) {
-  leader_.async_propose(command_, [this, due](std::error_code error, const Applied&) {
+  const auto done = [this, due](std::error_code error, const Applied&) {
     if (error != errc::overloaded || settings_.rate) return complete(due, error);
     ++refusals_;
     if (is_stopping_) return complete(due, {});  // after the measurement, so it does not count
     propose(due);
-  });
+  };
+  submits_ ? node_.async_submit(command_, done) : node_.async_propose(command_, done);
 }
 
 void Load::complete(Clock::time_point due, std::error_code error) {

@@ -1,4 +1,4 @@
-// Load: clients that write to the leader, and read from it.
+// Load: clients that write to one node, and read from it.
 #pragma once
 
 #include "settings.hpp"
@@ -29,7 +29,7 @@ struct Latencies {
 /// counts from the time when it was due, so that a pause of the cluster counts for all that it delays.
 class Load {
  public:
-  Load(RaftNode& leader, const Settings& settings);
+  Load(RaftNode& node, const Settings& settings);
 
   /// Measures for the time in the settings, after a warm-up. Calls `mark` at the beginning and at the end of that time.
   /// Throws std::system_error if an operation fails.
@@ -45,9 +45,10 @@ class Load {
   void stop();
   [[nodiscard]] Latencies result(double seconds);
 
-  RaftNode& leader_;
+  RaftNode& node_;
   const Settings& settings_;
   const Bytes command_;
+  const bool submits_;
   std::thread pacer_;  // with a rate
   std::atomic<std::uint64_t> begun_ = 0;
   std::atomic<std::uint64_t> refusals_{0};

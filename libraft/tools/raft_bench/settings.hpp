@@ -19,7 +19,9 @@ struct Settings {
   std::uint64_t command_bytes = 256;
   std::uint64_t reads_percent = 0;
   std::uint64_t seconds = 5;
-  std::string folder;  ///< where the nodes keep their data
+  std::string folder;            ///< where the nodes keep their data
+  std::string call = "propose";  ///< or submit
+  std::string node = "leader";   ///< or follower: where the operations begin
 };
 
 }  // namespace libraft::bench
