@@ -29,7 +29,8 @@ def keys_of(node, keys):
 @pytest.mark.parametrize("commit, storage, transport",
                          [("03cd840", "json", "http"), ("912d36e", "json", "http"), ("912d36e", "wal", "tcp"),
                           ("0186721", "json", "http"), ("0186721", "wal", "tcp"),
-                          ("00c1d59", "json", "http"), ("00c1d59", "wal", "tcp")])
+                          ("00c1d59", "json", "http"), ("00c1d59", "wal", "tcp"),
+                          ("2978e1a", "json", "http"), ("2978e1a", "wal", "tcp")])
 def test_a_cluster_serves_the_stored_keys_and_takes_writes(cluster, commit, storage, transport):
     nodes = create_on_stored_folders(cluster, commit, storage, transport)
     cluster.start_nodes(nodes)
@@ -45,6 +46,15 @@ def test_a_cluster_serves_the_stored_keys_and_takes_writes(cluster, commit, stor
     cluster.wait_converged()
     assert [keys_of(node, expected) for node in nodes] == [expected] * 3
     assert not any("migrated" in node.log() for node in nodes)
+
+
+@pytest.mark.parametrize("storage, transport", [("json", "http"), ("wal", "tcp")])
+def test_the_stored_sessions_still_know_their_requests(cluster, storage, transport):
+    leader = cluster.start_nodes(create_on_stored_folders(cluster, "2978e1a", storage, transport))
+    for client in "01234567":
+        session = {"X-Client-Id": client, "X-Request-Seq": "1"}
+        assert leader.request("PUT", "/set", {"key": "count", "value": "again"}, session).status == 200
+    assert leader.read("count") == "7"
 
 
 @pytest.mark.parametrize("name", ["raft_state.json", "raft_log.jsonl", "snapshot.json"])

@@ -69,10 +69,11 @@ def wait_for(condition: Callable[[], Any]) -> Any:
     return result
 
 
-def call(port: int, method: str, path: str, body: Any = None) -> tuple[int, Any]:
+def call(port: int, method: str, path: str, body: Any = None,
+         headers: dict[str, str] | None = None) -> tuple[int, Any]:
     connection = http.client.HTTPConnection(NODE_HOST, port, timeout=10)
     try:
-        connection.request(method, path, None if body is None else json.dumps(body))
+        connection.request(method, path, None if body is None else json.dumps(body), headers or {})
         reply = connection.getresponse()
         return reply.status, json.loads(reply.read())
     except OSError:
@@ -82,9 +83,10 @@ def call(port: int, method: str, path: str, body: Any = None) -> tuple[int, Any]
 
 
 class Cluster:
-    def __init__(self, kvserver: str, settings: dict[str, str]) -> None:
+    def __init__(self, kvserver: str, settings: dict[str, str], has_sessions: bool) -> None:
         self.kvserver = kvserver
         self.settings = settings
+        self.has_sessions = has_sessions
         self.running: dict[str, subprocess.Popen[bytes]] = {}
 
     def start(self, *names: str) -> None:
@@ -111,7 +113,9 @@ class Cluster:
         return str(wait_for(leader))
 
     def expect(self, expected: int, name: str, method: str, path: str, body: Any = None) -> None:
-        status, reply = call(CLIENT_PORTS[name], method, path, body)
+        # Each write of a number is the first request of the client with that id.
+        session = {"X-Client-Id": body["value"], "X-Request-Seq": "1"} if body and body["value"].isdigit() else {}
+        status, reply = call(CLIENT_PORTS[name], method, path, body, session if self.has_sessions else None)
         if status != expected:
             raise RuntimeError(f"{method} {path} on {name}: {status} {reply}")
 
@@ -199,6 +203,7 @@ def main() -> None:
     parser.add_argument("target", type=Path, help="the folder of the commit, such as tests/data/912d36e")
     parser.add_argument("storage", choices=("json", "wal"))
     parser.add_argument("transport", choices=("http", "tcp"))
+    parser.add_argument("--sessions", action="store_true", help="make some writes idempotent; needs version 5")
     given = parser.parse_args()
     is_tcp = given.transport == "tcp"
     proxies = [Proxy(port + (TCP_OFFSET if is_tcp else RAFT_OFFSET)) for port in CLIENT_PORTS.values()]
@@ -207,7 +212,7 @@ def main() -> None:
             "PEERS": ",".join(f"http://localhost:{port + RAFT_OFFSET}" for port in CLIENT_PORTS.values()),
             "PEER_IDS": ",".join(NAMES), "KV_BIND": NODE_HOST, "KV_STORAGE": given.storage,
             "KV_TRANSPORT": given.transport, "RAFT_DATA_DIR": data, "RAFT_SNAPSHOT_THRESHOLD": "12",
-            "KV_LOG_LEVEL": "error"})
+            "KV_LOG_LEVEL": "error"}, given.sessions)
         try:
             play(cluster)
         finally:
