@@ -128,6 +128,14 @@ bool FaultLimits::can_piece_together(NodeId id, const DiskSurvey& after) const {
       if (!is_on_minority(entry) || own.last() < log.last()) return false;
       break;
     }
+    // A crash may have kept a write that the ledger learns of only at the next start.
+    for (LogIndex index = next(std::max(covered, log.last().index)); index <= own.last().index; index = next(index)) {
+      const LogId entry{index, own.log.term_at(index).value_or(Term{})};
+      const auto has = [&](const Peer& peer) { return surveys.at(peer.id).log.matches(entry); };
+      const auto has_copy = [&](const auto& each) { return each.second.can_read(entry); };
+      if (Ledger::is_majority(members.voters, has) && std::none_of(surveys.begin(), surveys.end(), has_copy))
+        return false;
+    }
   }
   return true;
 }
