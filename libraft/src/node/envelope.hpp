@@ -22,7 +22,7 @@ inline constexpr std::uint64_t kSessionsMax = 1u << 20;
 /// Identifies one call of submit(), and says how the session table treats it.
 struct Stamp {
   std::uint64_t origin = 0;        ///< a random number of the core that took the call
-  std::uint64_t ticket = 0;        ///< counts the calls of the origin, from 1
+  std::uint64_t ticket = 0;        ///< numbers the calls of the origin; those without a client count from 1
   std::uint64_t oldest_open = 0;   ///< all lower tickets have ended, so nobody waits for them
   LogIndex since;                  ///< see SubmitOptions::since
   std::uint64_t sessions_max = 0;  ///< see NodeOptions::sessions_max

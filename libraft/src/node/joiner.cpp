@@ -56,15 +56,28 @@ std::optional<ChangeRequested> Joiner::serve(const Routing& route, const JoinWan
     if (!base::is_same_place(listed->address, wanted.address)) {
       answer.obstacle = fmt::format("a member at {} has the same id. Choose another id", listed->address);
     }
-  } else if (members.goal || at.index > parts_.status.commit) {
+  } else if ((members.goal && !waits_for_absent_joiners()) || at.index > parts_.status.commit) {
     answer.obstacle = "another change of the members is in progress";
   } else {
     parts_.reporter.log(LogLevel::info, "node {} at {} asks to join", route.from.value, wanted.address);
-    change = ChangeRequested{{}, {members.voters, members.learners}, at};
+    change = ChangeRequested{{}, members.goal.value_or(Membership{members.voters, members.learners}), at};
     change->goal.voters.push_back({route.from, wanted.address});
   }
   parts_.sender.submit(answer_to(route, parts_.status.founder, answer));
   return change;
+}
+
+/// A new member that does not answer holds up no other one, so such a change can be extended.
+bool Joiner::waits_for_absent_joiners() const {
+  const Configuration& members = parts_.core.configuration().value;
+  bool has_absent = false;
+  for (const PeerProgress& follower : parts_.core.progress()) {
+    if (core::find(members.goal->voters, follower.id) == nullptr || core::find(members.voters, follower.id) != nullptr)
+      continue;
+    if (follower.silent_for < 3 * options_.core.election_timeout) return false;
+    has_absent = true;
+  }
+  return has_absent;
 }
 
 }  // namespace libraft::node

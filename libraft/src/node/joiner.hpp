@@ -42,6 +42,7 @@ class Joiner {
  private:
   void turn_to(const std::optional<Peer>& contact);
   void explain(std::string obstacle);
+  [[nodiscard]] bool waits_for_absent_joiners() const;
 
   const NodeOptions& options_;
   const NodeId self_;

@@ -55,7 +55,8 @@ void SessionMachine::apply(ApplyBatch& batch) {
     } else {
       Applied result{entry->id().index, entry->id().term, (command++)->take_reply()};
       replies_.add(envelope, result);
-      if (envelope.stamp.origin == origin_) settled_.push_back({envelope.stamp.ticket, {}, std::move(result)});
+      if (envelope.stamp.origin == origin_)
+        settled_.push_back({envelope.has_client(), envelope.stamp.ticket, {}, std::move(result)});
     }
     ++entry;
   }
@@ -65,9 +66,11 @@ void SessionMachine::apply(ApplyBatch& batch) {
 void SessionMachine::settle(const Envelope& envelope, Verdict verdict) {
   if (envelope.stamp.origin != origin_) return;
   if (const Applied* const first = replies_.find(envelope))
-    return settled_.push_back({envelope.stamp.ticket, {}, *first});
-  settled_.push_back(
-      {envelope.stamp.ticket, verdict == Verdict::repeat ? errc::reply_expired : errc::session_expired, {}});
+    return settled_.push_back({envelope.has_client(), envelope.stamp.ticket, {}, *first});
+  settled_.push_back({envelope.has_client(),
+                      envelope.stamp.ticket,
+                      verdict == Verdict::repeat ? errc::reply_expired : errc::session_expired,
+                      {}});
 }
 
 void SessionMachine::on_members(const ConfigurationAt& members) {

@@ -20,6 +20,7 @@ namespace libraft::node {
 
 /// The result of a call of submit() on this node.
 struct Settled {
+  bool has_client = false;
   std::uint64_t ticket = 0;
   std::error_code error;
   Applied result;

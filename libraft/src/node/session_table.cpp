@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 
 namespace libraft::node {
 namespace {
@@ -68,7 +69,13 @@ void SessionTable::expire_oldest(std::uint64_t sessions_max) {
   const auto& [key, session] = sessions_.oldest();
   expired_upto_ = session.used_at;
   if (session.has_client) {
-    if (filter_.empty()) filter_.resize(sessions_max * kFilterWordsPerSession);
+    // A filter that is doubled by a copy of itself still has all its keys.
+    const std::size_t words = std::max<std::size_t>(sessions_max, sessions_.size()) * kFilterWordsPerSession;
+    if (filter_.empty()) filter_.resize(std::bit_ceil(words));
+    for (std::size_t size = filter_.size(); size < words; size *= 2) {
+      filter_.resize(2 * size);
+      std::copy_n(filter_.begin(), size, filter_.begin() + static_cast<std::ptrdiff_t>(size));
+    }
     for (const std::uint64_t bit : filter_bits_of(key, filter_.size()))
       filter_[bit / 64] |= std::uint64_t{1} << bit % 64;
   }

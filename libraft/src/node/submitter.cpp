@@ -27,7 +27,10 @@ void Submitter::take(SubmitRequest&& request) {
   const bool is_full = calls_.size() + parts_.requests.size() >= options_.inbox_messages_max;
   if (is_full || bytes_ + bytes > options_.inbox_bytes_max) return end_with(request.done, errc::overloaded);
   deadlines_.add(request.deadline, end_ticket());
-  calls_.push_back({std::move(request), bytes});
+  const bool has_client = !request.client.empty();
+  const std::uint64_t number = has_client ? end_ticket() : first_unnamed_ + unnamed_.size();
+  if (!has_client) unnamed_.push_back(end_ticket());
+  calls_.push_back({std::move(request), bytes, 0, 0, false, number});
   ++open_;
   bytes_ += bytes;
   deadlines_.tidy(open_, [this](std::uint64_t ticket, TimePoint) { return find(ticket) != nullptr; });
@@ -101,7 +104,8 @@ void Submitter::wrap(const std::vector<std::uint64_t>& tickets, std::size_t byte
     const SubmitRequest& request = call.request;
     // Only the caller knows when a request of a client was first sent.
     const LogIndex since = request.client.empty() ? parts_.status.commit : request.since;
-    append_envelope({origin_, ticket, first_, since, options_.sessions_max, request.sequence}, request.client,
+    const std::uint64_t oldest_open = request.client.empty() ? first_unnamed_ : first_;
+    append_envelope({origin_, call.number, oldest_open, since, options_.sessions_max, request.sequence}, request.client,
                     request.command.view(), text);
     ends.emplace_back(&call, text.size());
   }
@@ -176,10 +180,12 @@ void Submitter::on_settled(std::vector<Settled>& results) {
   if (results.empty()) return;
   const TimePoint now = parts_.runtime.now();
   for (Settled& settled : results) {
-    const Call* const call = find(settled.ticket);
+    if (!settled.has_client && settled.ticket - first_unnamed_ >= unnamed_.size()) continue;
+    const std::uint64_t ticket = settled.has_client ? settled.ticket : unnamed_[settled.ticket - first_unnamed_];
+    const Call* const call = find(ticket);
     if (call == nullptr) continue;
     parts_.reporter.metrics().commit_times.add(now - call->request.begun_at);
-    end(settled.ticket, settled.error, std::move(settled.result));
+    end(ticket, settled.error, std::move(settled.result));
   }
 }
 
@@ -190,6 +196,7 @@ void Submitter::end(std::uint64_t ticket, std::error_code error, Applied result)
   bytes_ -= call.bytes;
   --open_;
   for (; !calls_.empty() && !calls_.front().request.done; ++first_) calls_.pop_front();
+  for (; !unnamed_.empty() && find(unnamed_.front()) == nullptr; ++first_unnamed_) unnamed_.pop_front();
   done(error, std::move(result));
 }
 
@@ -208,7 +215,8 @@ void Submitter::on_time(TimePoint now) {
 }
 
 std::error_code Submitter::reason_of_delay() const {
-  if (!parts_.status.leader) return errc::no_leader;
+  const bool is_founded = parts_.core.configuration().at != LogId{};
+  if (!parts_.status.leader || !is_founded || silences_ > 0) return errc::no_leader;
   if (!allows_envelopes(parts_.core.configuration())) return errc::cluster_too_old;
   return last_refusal_ ? last_refusal_ : errc::overloaded;
 }

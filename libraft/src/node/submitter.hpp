@@ -67,6 +67,7 @@ class Submitter {
     std::uint64_t batch = 0;   ///< zero while it waits to be sent
     std::uint32_t copies = 0;  ///< that may be in a log
     bool is_wrapped = false;
+    std::uint64_t number = 0;  ///< its Stamp::ticket
   };
   /// A batch that the leader has not answered.
   struct Batch {
@@ -93,6 +94,9 @@ class Submitter {
   std::deque<Call> calls_;   // by ticket; the first one is open
   std::uint64_t first_ = 1;  // the ticket of the first call
   std::uint64_t next_ = 1;
+  // The calls without a client have numbers of their own, because their session must have few gaps.
+  std::deque<std::uint64_t> unnamed_;  // their tickets, by number; the first one is open
+  std::uint64_t first_unnamed_ = 1;
   std::size_t open_ = 0;
   std::size_t bytes_ = 0;
   Deadlines<std::uint64_t> deadlines_;

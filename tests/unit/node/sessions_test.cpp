@@ -110,6 +110,23 @@ TEST_CASE("the table refuses all expired clients, and hardly any new one") {
   CHECK(count_executed() == 0);
 }
 
+TEST_CASE("one command with a tiny bound does not spoil the filter for the clients after it") {
+  node::SessionTable table;
+  LogIndex index;
+  const auto count_executed = [&](std::uint64_t first, std::uint64_t end, std::uint64_t sessions_max) {
+    std::uint64_t count = 0;
+    for (std::uint64_t client = first; client < end; ++client) {
+      index = next(index);
+      count += table.admit(envelope_of(std::to_string(client), 1, sessions_max), index) == Verdict::execute ? 1u : 0u;
+    }
+    return count;
+  };
+  CHECK(count_executed(0, 100, 2000) == 100);
+  CHECK(count_executed(100, 101, 2) == 1);
+  CHECK(count_executed(101, 20000, 2000) == 19899);
+  CHECK(count_executed(0, 20000, 2000) == 0);
+}
+
 TEST_CASE("the cache keeps the newest replies of each client within its bytes") {
   constexpr std::size_t kBytes = 64u << 10;
   node::ReplyCache cache(kBytes);

@@ -107,6 +107,22 @@ TEST_CASE("a command is executed once if its batch, or the answer and the entrie
   CHECK((leader.status().log_last.index.value - before.value > 1) == !loses_batch);
 }
 
+TEST_CASE("calls of clients leave no gaps in the session of the others, whose first batch is lost") {
+  SubmitWorld world(3);
+  int batches = 0;
+  for (const std::uint64_t id : {1u, 2u, 3u}) {
+    filter(world[id], [&](const Message& message) { return !carries<node::Forwarded>(message) || ++batches > 1; });
+  }
+  Member& follower = world.follower_of(world.begin());
+  const auto late = follower.submit("late");
+  world.run();
+  for (std::uint64_t number = 1; number <= 100; ++number) {
+    follower.submit("named", request_of("ann", number));
+    follower.submit("unnamed");
+  }
+  CHECK(world.reply_to(late) == "201");
+}
+
 TEST_CASE("a submitted command outlasts the crash of the leader, and waits for the first election") {
   SubmitWorld world(3);
   world.create_and_start_all();
@@ -268,6 +284,22 @@ TEST_CASE("new nodes join through a follower, and one that was removed stays out
   world.restart(world[5]);
   world.pass(5s);
   CHECK(leader.status().configuration.voters.size() == 4);
+}
+
+TEST_CASE("a joiner that dies after its request does not keep the next one out") {
+  SubmitWorld world(3);
+  Member& leader = world.begin();
+  NodeOptions options = leader.options;
+  options.bootstrap.reset();
+  options.join = Joining{{leader.id, ""}, ""};
+  Member& doomed = world.add({4}, options);
+  filter(doomed, carries<node::JoinWanted>);
+  world.create_and_start(doomed);
+  REQUIRE(world.run_until([&] { return leader.status().configuration.goal.has_value(); }));
+  doomed.crash();
+  world.create_and_start(world.add({5}, options));
+  REQUIRE(world.run_until([&] { return leader.status().configuration.voters.size() == 4; }));
+  CHECK(leader.status().configuration.voters.back().id == NodeId{5});
 }
 
 }  // namespace libraft::test
