@@ -51,6 +51,10 @@ class Builder {
   bool Null() { return add(Value{}); }
   bool Bool(bool value) { return add(Value(value)); }
   bool RawNumber(const char* text, rapidjson::SizeType length, bool) {
+    // RapidJSON 1.1 refuses a whole part that no double holds, and later versions do not.
+    constexpr std::size_t kWholeDigitsMax = 309;
+    const std::string_view digits = std::string_view(text, length).substr(text[0] == '-' ? 1 : 0);
+    if (digits.substr(0, digits.find_first_of(".eE")).size() > kWholeDigitsMax) return fail("a number is too large");
     return add(keeps_next() ? Value(Value::Number{std::string(text, length)}) : Value());
   }
   bool String(const char* text, rapidjson::SizeType length, bool) {
