@@ -47,6 +47,8 @@ def read_by_h11(stream):
     while True:
         while stream.startswith(b"\r\n"):  # RFC 9112, section 2.2; h11 leaves this to its caller
             stream = stream[2:]
+        if b"\nHost:" not in stream.partition(b"\r\n\r\n")[0]:  # h11 demands it; our server does not, as in 0.1.0
+            stream = stream.replace(b"\r\n", b"\r\nHost: x\r\n", 1)
         parser, body = h11.Connection(h11.SERVER), b""
         parser.receive_data(stream)
         try:
