@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
+#include <unordered_map>
 
 using namespace std::chrono_literals;
 
@@ -20,6 +21,21 @@ struct Sum final : libraft::StateMachine {
   }
   int value = 0;
 };
+
+// sample: digest
+struct Accounts : libraft::StateMachine {
+  void add(const std::string& name, std::uint64_t amount) {
+    const auto [account, is_new] = balances.try_emplace(name, 0);
+    if (!is_new) digest -= libraft::stable_hash(name, account->second);
+    account->second += amount;
+    digest += libraft::stable_hash(name, account->second);
+  }
+  std::optional<std::uint64_t> replica_digest() override { return digest; }
+
+  std::unordered_map<std::string, std::uint64_t> balances;
+  std::uint64_t digest = 0;  // restore() computes it anew
+};
+// end of sample
 
 int serve(const std::string& folder) {
   const libraft::NodeId id{1};

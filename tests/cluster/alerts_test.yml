@@ -85,6 +85,18 @@ tests:
           - {labels: '{alertname="LibraftRepairStuck", instance="n2"}', value: 1}
           - {labels: '{alertname="LibraftNodeAbstains", instance="n3"}', value: 1}
 
+  - name: two nodes know of a third one that has diverged
+    interval: 30s
+    input_series:
+      - {series: 'libraft_divergences{job="kv", instance="n1"}', values: 0x5 1x5}
+      - {series: 'libraft_divergences{job="kv", instance="n2"}', values: 0x5 1x5}
+      - {series: 'libraft_divergences{job="other", instance="n1"}', values: 0x10}
+    promql_expr_test:
+      - eval_time: 4m
+        expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="LibraftReplicasDiverged", job="kv"}', value: 1}
+
   - name: a node stays unreachable for two days
     interval: 4m
     input_series:

@@ -12,7 +12,7 @@ def put(node, value, client="ann", sequence=1, **more):
 
 def start(cluster, **options):
     cluster.start(3, **options)
-    wait_until(lambda: all(node.status()["clusterVersion"] == 5 for node in cluster.nodes), "the version rises")
+    wait_until(lambda: all(node.status()["clusterVersion"] >= 5 for node in cluster.nodes), "the version rises")
     return cluster.leader()
 
 

@@ -5,7 +5,7 @@ import pytest
 from harness import COMBINATIONS, STORAGES, TRANSPORTS, wait_until
 
 OLD_VERSION = 2
-NEW_VERSION = 5
+NEW_VERSION = 6
 HOLD = {"KV_HOLD_VERSION": "1"}
 SNAPSHOTS = {"RAFT_SNAPSHOT_THRESHOLD": "20"}
 
@@ -141,7 +141,7 @@ def test_an_old_node_gets_no_entries_from_a_newer_cluster(cluster, old_kvserver,
         old = cluster.add(join=cluster.leader(), transport=transport, binary=old_kvserver)
         old.start()
         wait_until(warnings, "the leader warns of the old node")
-        wait_until(lambda: "supports only version 2, and the cluster has version 5" in old.log(), "it learns why")
+        wait_until(lambda: "supports only version 2, and the cluster has version 6" in old.log(), "it learns why")
         load.wait_progress()
 
     status = old.status()

@@ -1,5 +1,7 @@
 #include "kv/map_state_machine.hpp"
 
+#include <libraft/divergence.hpp>
+
 #include <limits>
 #include <stdexcept>
 #include <vector>
@@ -12,6 +14,10 @@ constexpr std::string_view kFormatVersion = "1";
 constexpr std::size_t kChunkBytes = 64u << 10;
 
 using Pair = std::pair<std::string, std::string>;
+
+std::uint64_t hash_of(const Pair& pair) {
+  return libraft::stable_hash(pair.second, libraft::stable_hash(pair.first));
+}
 
 // Shares the immutable pairs with the state machine.
 class MapSnapshot final : public libraft::SnapshotTask {
@@ -84,13 +90,14 @@ std::string_view MapStateMachine::execute(std::string_view bytes) {
     set(change->key, change->value);
     return kStoredReply;
   }
-  pairs_.erase(std::get<DeleteCommand>(*command).key);
+  if (const auto node = pairs_.extract(std::get<DeleteCommand>(*command).key)) digest_ -= hash_of(*node.mapped());
   return kDeletedReply;
 }
 
 void MapStateMachine::set(std::string_view key, std::string_view value) {
   // Copies the key and the value, because a view would keep the whole message in memory.
   auto pair = std::make_shared<const Pair>(key, value);
+  digest_ += hash_of(*pair);
   const auto at = pairs_.lower_bound(key);
   if (at == pairs_.end() || at->first != key) {
     const std::string_view own_key = pair->first;
@@ -99,6 +106,7 @@ void MapStateMachine::set(std::string_view key, std::string_view value) {
   }
   // The key of the map must refer to the new pair.
   auto node = pairs_.extract(at);
+  digest_ -= hash_of(*node.mapped());
   node.key() = pair->first;
   node.mapped() = std::move(pair);
   pairs_.insert(std::move(node));
@@ -133,6 +141,8 @@ std::error_code MapStateMachine::restore_text(std::string_view text) {
   }
   if (!fields.at_end()) return libraft::errc::corrupt_data;
   pairs_ = std::move(restored);
+  digest_ = 0;
+  for (const auto& [key, pair] : pairs_) digest_ += hash_of(*pair);
   return {};
 }
 

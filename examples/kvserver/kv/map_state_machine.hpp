@@ -14,6 +14,7 @@
 #include <libraft/state_machine.hpp>
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
@@ -47,6 +48,7 @@ class MapStateMachine final : public libraft::StateMachine {
   [[nodiscard]] std::error_code restore_text(std::string_view text);
   /// Looks up a key. Pass the answer to value_in().
   [[nodiscard]] libraft::Result<libraft::Bytes> query(std::string_view key) override;
+  [[nodiscard]] std::optional<std::uint64_t> replica_digest() override { return digest_; }
 
   [[nodiscard]] std::optional<std::string_view> find(std::string_view key) const;
   [[nodiscard]] std::size_t size() const { return pairs_.size(); }
@@ -59,6 +61,7 @@ class MapStateMachine final : public libraft::StateMachine {
   void set(std::string_view key, std::string_view value);
 
   Pairs pairs_;
+  std::uint64_t digest_ = 0;  // the sum of the hashes of all pairs
 };
 
 }  // namespace kvserver

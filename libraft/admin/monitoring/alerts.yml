@@ -38,6 +38,13 @@ groups:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} has found damaged, lost or outdated data since it started."
           description: "Its log names the damage. Check its disk. Keep its data: the node repairs them from its peers."
 
+      - alert: LibraftReplicasDiverged
+        expr: max by (job) (libraft_divergences) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The replicas of {{ $labels.job }} differ, so an answer depends on the node that gives it."
+          description: "'raftctl verify' names the nodes and the entries. Find the cause in the state machine before you replace any data."
+
       - alert: LibraftRepairStuck
         expr: libraft_repairing == 1
         for: 5m

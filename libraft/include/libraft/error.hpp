@@ -56,6 +56,7 @@ enum class errc {
   state_machine_failed = 60,  ///< the state machine returned an error or threw an exception
   state_machine_ahead = 61,   ///< the state machine has stored more entries than the log contains
   bad_query = 62,             ///< the state machine does not support the query
+  diverged = 63,              ///< the replica of this node differs from that of the majority
   // Messages and options.
   malformed = 80,           ///< the bytes are not a valid message, entry or snapshot
   unknown_kind = 81,        ///< a message or an entry has a kind that this release does not know

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <libraft/backup.hpp>
+#include <libraft/divergence.hpp>
 #include <libraft/error.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/observer.hpp>

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <libraft/configuration.hpp>
+#include <libraft/divergence.hpp>
 #include <libraft/export.hpp>
 #include <libraft/types.hpp>
 
@@ -210,6 +211,16 @@ struct NodeOptions {
   bool founds_with_newest_versions = false;
   /// Ends a linearizable read without a leader with `errc::no_leader` instead of `errc::not_leader`.
   bool reports_no_leader = false;
+
+  /// The pause between two comparisons of the replicas while this node leads; see docs/divergence.md. An idle cluster
+  /// makes none. Each costs a few KiB for each member, so a second is cheap. `Duration::max()` leaves only
+  /// RaftNode::verify.
+  Duration compare_interval = std::chrono::seconds(1);
+  /// What this node does if replies differ between members. The default keeps a service running whose replies differ on
+  /// purpose. Choose `stop` if yours depend on the commands alone.
+  OnDivergence on_different_replies = OnDivergence::report;
+  /// What this node does if StateMachine::replica_digest() differs between members.
+  OnDivergence on_different_states = OnDivergence::stop;
 };
 
 /// Returns a sentence that describes the first invalid option, or an empty string if all options are valid.

@@ -387,6 +387,22 @@ class LIBRAFT_EXPORT RaftNode {
   /// Makes a backup and waits until it can be read. See async_backup().
   [[nodiscard]] Result<Backup> backup(BackupOptions options = BackupOptions());
 
+  /// Compares the replicas of all members now, after every write that was acknowledged before the call. Call it on the
+  /// leader. The members act on a difference as they do after a periodic comparison; see docs/divergence.md.
+  ///
+  /// A difference is a result, not an error, and so is a member that does not answer. Returns `errc::not_leader`,
+  /// `errc::cluster_too_old`, or `errc::timeout` after `timeout`.
+  ///
+  /// Handler: `void(std::error_code, Verification)`
+  template <class Token>
+  auto async_verify(Duration timeout, Token&& token) {
+    return initiate<Verification>(
+        [timeout](RaftNode& node, Completion<Verification> done) { node.begin_verify(timeout, std::move(done)); },
+        token);
+  }
+  /// Compares the replicas and waits for the result. See async_verify().
+  [[nodiscard]] Result<Verification> verify(Duration timeout);
+
   /// @}
   /// @name Observing the node
   /// These functions return immediately. Their result may be out of date by the time you use it.
@@ -435,6 +451,7 @@ class LIBRAFT_EXPORT RaftNode {
   void begin_change_membership(Membership goal, ChangeOptions options, Completion<> done);
   void begin_snapshot(Duration timeout, Completion<LogId> done);
   void begin_backup(BackupOptions options, Completion<Backup> done);
+  void begin_verify(Duration timeout, Completion<Verification> done);
   [[nodiscard]] detail::HandlerQueue& handler_queue();
 
   std::unique_ptr<Impl> impl_;

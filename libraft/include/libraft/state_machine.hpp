@@ -154,7 +154,7 @@ struct SnapshotTask {
 /// };
 /// ```
 ///
-/// **Threads.** The node never runs two of `apply`, `begin_snapshot`, `restore` and `query` at the same time.
+/// **Threads.** The node never runs two functions of the state machine at the same time.
 /// `SnapshotTask::save` can run on another thread at the same time as these functions.
 ///
 /// **Errors.** If one of these functions throws an exception, or if `restore` returns an error, the node enters the
@@ -195,6 +195,13 @@ struct StateMachine {
   /// The default, nullopt, is for a state in memory. After a restart, the node rebuilds it from the newest snapshot and
   /// the log.
   [[nodiscard]] virtual std::optional<LogIndex> durable_index() const { return std::nullopt; }
+
+  /// Returns a hash of the whole state, so that the members notice if their states diverge. Equal states must have
+  /// equal digests on all machines. The default, nullopt, leaves only the replies to compare.
+  ///
+  /// No command is applied until it returns. For a large state, keep a sum of the stable_hash() of each item up to date
+  /// in `apply`. The guide is docs/divergence.md.
+  [[nodiscard]] virtual std::optional<std::uint64_t> replica_digest() { return std::nullopt; }
 };
 
 /// @}

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <libraft/configuration.hpp>
+#include <libraft/divergence.hpp>
 #include <libraft/export.hpp>
 #include <libraft/transport.hpp>
 #include <libraft/types.hpp>
@@ -136,6 +137,8 @@ struct Status {
   std::optional<DiskSpace> space = {};       ///< nullopt if the storage does not report its free space
   /// See Transport::certificate_expiry.
   std::optional<std::chrono::system_clock::time_point> certificate_expiry = {};
+  /// The members whose replicas differ from others, as a leader last reported them.
+  std::vector<Divergence> divergences = {};
 };
 
 /// Counts durations by their length.
@@ -184,6 +187,7 @@ struct Metrics {
   std::uint64_t damage_found = 0;         ///< how often stored data was found damaged, lost or outdated
   std::uint64_t repairs = 0;              ///< how often the node has completed a repair of it
   std::uint64_t bytes_scrubbed = 0;       ///< stored bytes verified in the background
+  std::uint64_t comparisons = 0;          ///< how often this node has offered its replica for a comparison
 };
 
 /// @}

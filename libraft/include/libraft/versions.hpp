@@ -17,8 +17,10 @@ inline constexpr std::uint32_t kBaseClusterVersion = 2;
 inline constexpr std::uint32_t kNotesClusterVersion = 4;
 /// The cluster version from which on RaftNode::submit works.
 inline constexpr std::uint32_t kSessionsClusterVersion = 5;
+/// The cluster version from which on the members compare their replicas.
+inline constexpr std::uint32_t kComparisonsClusterVersion = 6;
 /// The newest cluster version that this release supports.
-inline constexpr std::uint32_t kNewestClusterVersion = 5;
+inline constexpr std::uint32_t kNewestClusterVersion = 6;
 
 /// The two versions of a cluster. Neither ever falls.
 ///

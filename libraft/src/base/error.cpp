@@ -82,6 +82,8 @@ const char* text_of(errc code) {
       return "the state machine is ahead of the log";
     case errc::bad_query:
       return "the state machine does not answer this query";
+    case errc::diverged:
+      return "the replica differs from that of the majority";
     case errc::malformed:
       return "malformed data";
     case errc::unknown_kind:

@@ -72,6 +72,7 @@ std::string validate(const NodeOptions& options) {
   if (options.apply_stall_max <= Duration::zero()) return "apply_stall_max must be positive.";
   if (options.close_timeout <= Duration::zero()) return "close_timeout must be positive.";
   if (options.scrub_pause < Duration::zero()) return "scrub_pause must not be negative.";
+  if (options.compare_interval <= Duration::zero()) return "compare_interval must be positive.";
   if (options.sessions_max == 0 || options.sessions_max > 1u << 20) return "sessions_max must be from 1 to 2^20.";
   if (options.join) {
     if (options.bootstrap) return "join: a node that joins a cluster has no bootstrap.";

@@ -22,18 +22,50 @@ std::optional<Configuration> configuration_in(const Entry& entry) {
 }  // namespace
 
 void Applier::restore(const SnapshotMeta& meta) {
-  add(Restore{meta});
+  if (is_closed_) return;
+  queue_.emplace_back(Restore{meta});
+  handed_in_ = meta.last.index;
+  ++restores_;
+  place_order();
+  if (!is_running_) start();
 }
 
 /// All runs are in the queue before the lane starts, so that it gets as many of them as fit.
 void Applier::apply(std::vector<Entries> runs) {
   if (is_closed_ || runs.empty()) return;
   for (Entries& run : runs) {
-    Apply task;
-    task.runs.push_back(std::move(run));
-    queue_.emplace_back(std::move(task));
+    if (order_ && order_->at < run.back().id.index) {
+      const std::size_t count = order_->at.value - handed_in_.value;
+      hand_in(run.slice(0, count));
+      run = run.slice(count, run.size());
+    }
+    hand_in(std::move(run));
   }
   if (!is_running_) start();
+}
+
+void Applier::hand_in(Entries run) {
+  handed_in_ = run.back().id.index;
+  Apply task;
+  task.runs.push_back(std::move(run));
+  queue_.emplace_back(std::move(task));
+  place_order();
+}
+
+bool Applier::checkpoint(CheckpointOrder order) {
+  if (is_closed_ || order.at < handed_in_) return false;
+  std::erase_if(queue_, [](const Task& task) { return std::holds_alternative<Examine>(task); });
+  order_ = std::move(order);
+  place_order();
+  if (!is_running_ && !queue_.empty()) start();
+  return true;
+}
+
+void Applier::place_order() {
+  if (!order_ || order_->at > handed_in_) return;
+  std::optional<Checkpoint> checkpoint;
+  if (order_->at == handed_in_) checkpoint.emplace().replica = restores_;
+  queue_.emplace_back(Examine{*std::exchange(order_, std::nullopt), std::move(checkpoint)});
 }
 
 void Applier::capture(const TakeSnapshot& what) {
@@ -215,6 +247,16 @@ void Applier::carry_out(Query& task) {
   task.seen = lane_applied_;
 }
 
+void Applier::carry_out(Examine& task) {
+  if (!task.checkpoint) return;
+  RAFT_ASSERT(task.order.at == lane_applied_.index, "all members take a checkpoint after the same entry");
+  task.checkpoint->reply_sums = machine_.reply_sums();
+  if (!task.order.has_digest) return;
+  const TimePoint begin = runtime_.now();
+  task.checkpoint->digest = machine_.replica_digest();
+  task.took = runtime_.now() - begin;
+}
+
 // Back on the protocol lane.
 
 void Applier::done() noexcept {
@@ -259,6 +301,11 @@ void Applier::report(Capture& task) {
 void Applier::report(Query& task) {
   parts_.pending.on_query_answered(task.id, std::move(task.answer), task.seen);
   parts_.events.settle();
+}
+
+void Applier::report(Examine& task) {
+  task.order.done(std::move(task.checkpoint), task.took);
+  parts_.events.wake();
 }
 
 void Applier::answer_proposals() {

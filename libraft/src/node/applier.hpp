@@ -1,6 +1,7 @@
 // Applier: everything that touches the state machine, in order, on the apply lane.
 #pragma once
 
+#include "node/comparison.hpp"
 #include "node/event_sink.hpp"
 #include "node/inspection.hpp"
 #include "node/pending_requests.hpp"
@@ -20,6 +21,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <system_error>
 #include <variant>
@@ -43,6 +45,12 @@ class Applier final : private Job {
     OwnVersions versions = {};
     Submitter* submitter = nullptr;
   };
+  struct CheckpointOrder {
+    LogIndex at;
+    bool has_digest = false;
+    /// Gets nullopt if a snapshot has skipped the entry. `replica` in the checkpoint is restores() at that entry.
+    std::function<void(std::optional<Checkpoint>, Duration took)> done;
+  };
 
   /// `applied` is the last entry that the state machine holds, and `state_machine_version` is in force there.
   Applier(const CoreOptions& options, SessionMachine& machine, Storage& storage, Runtime& runtime, LogId applied,
@@ -52,14 +60,22 @@ class Applier final : private Job {
         storage_(storage),
         runtime_(runtime),
         parts_(std::move(parts)),
+        handed_in_(applied.index),
         lane_applied_(applied),
-        lane_version_(state_machine_version) {}
+        lane_version_(state_machine_version) {
+    machine_.continue_after(applied.index);
+  }
 
   void restore(const SnapshotMeta& meta);
   /// The runs are contiguous.
   void apply(std::vector<Entries> runs);
   void capture(const TakeSnapshot& what);
   void query(RequestId id, std::string request);
+  /// Takes a checkpoint when the state machine has applied the entry. Replaces an order that has not begun. Returns
+  /// false if it is too late.
+  [[nodiscard]] bool checkpoint(CheckpointOrder order);
+  /// How often restore() was called.
+  [[nodiscard]] std::uint64_t restores() const { return restores_; }
 
   /// Answers the proposals whose entries are applied. Call it at the end of each round.
   void answer_proposals();
@@ -102,8 +118,16 @@ class Applier final : private Job {
     Result<Bytes> answer = errc::cancelled;
     LogId seen;
   };
-  using Task = std::variant<Restore, Apply, Capture, Query>;
+  struct Examine {
+    CheckpointOrder order;
+    std::optional<Checkpoint> checkpoint;
+    Duration took{};
+  };
+  using Task = std::variant<Restore, Apply, Capture, Query, Examine>;
 
+  void hand_in(Entries run);
+  /// Queues the order if the entries have reached it.
+  void place_order();
   void add(Task task);
   void start();
   void gather();
@@ -115,6 +139,7 @@ class Applier final : private Job {
   void carry_out(Apply& task);
   void carry_out(Capture& task);
   void carry_out(Query& task);
+  void carry_out(Examine& task);
   void apply_batch(Apply& task, std::vector<AppliedCommand> commands, LogId last);
   /// Returns false and sets the error if the state machine is too old for `versions`.
   [[nodiscard]] bool use_versions(const Versions& versions);
@@ -124,6 +149,7 @@ class Applier final : private Job {
   void report(Apply& task);
   void report(Capture& task);
   void report(Query& task);
+  void report(Examine& task);
 
   const CoreOptions& options_;
   SessionMachine& machine_;
@@ -132,6 +158,9 @@ class Applier final : private Job {
   const Parts parts_;
 
   std::deque<Task> queue_;
+  LogIndex handed_in_;                    // the last entry that a task covers
+  std::optional<CheckpointOrder> order_;  // for a later entry
+  std::uint64_t restores_ = 0;
   bool is_running_ = false;
   bool is_closed_ = false;
   TimePoint busy_since_ = kNever;

@@ -72,7 +72,10 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
                       [this](ChangeRequest request) { requests_.take(Request(std::move(request))); },
                       [this](TransferRequest request) { requests_.take(Request(std::move(request))); }}),
       address_poll_(options.core, identity_.node, {core_, status_, addresses_, sender_, reporter_}),
-      joiner_(options, identity_.node, {core_, status_, addresses_, sender_, reporter_, [this] { use_members(); }}) {
+      joiner_(options, identity_.node, {core_, status_, addresses_, sender_, reporter_, [this] { use_members(); }}),
+      comparer_(options, identity_.node, parts.origin,
+                {core_, status_, applier_, sender_, reporter_, runtime_,
+                 [this](std::string reason) { fail(errc::diverged, std::move(reason)); }}) {
   parts.machine.settle_for(parts.origin);
   update_members();
   // The first reply to a leader must show a lack of space. The events wait for the first round.
@@ -167,10 +170,17 @@ void Driver::take_note(const Message& message) {
   }
   if (const auto* result = std::get_if<ForwardResult>(&note)) return submitter_.on_answer(route.from, *result);
   if (const auto* reply = std::get_if<JoinReply>(&note)) return joiner_.on_answer(route.from, *reply);
+  if (const auto* offer = std::get_if<CheckpointOffer>(&note); offer != nullptr && !is_foreign) {
+    return comparer_.on_answer(route.from, *offer);
+  }
   if (!is_note_alone(message) || !is_request(message.body)) return;
-  if (greeting != nullptr) return answer(route, greeter_.greeting_for(route.from));
+  if (greeting != nullptr) {
+    comparer_.on_greeted(route.from);
+    return answer(route, greeter_.greeting_for(route.from));
+  }
   if (is_foreign) return answer(route, Declined{});
   if (const auto* forwarded = std::get_if<Forwarded>(&note)) return submitter_.serve(route, *forwarded);
+  if (const auto* wanted = std::get_if<CheckpointWanted>(&note)) return comparer_.serve(route, *wanted);
   if (const auto* wanted = std::get_if<JoinWanted>(&note)) {
     if (auto change = joiner_.serve(route, *wanted)) deliver(*std::move(change));
     return;
@@ -245,6 +255,8 @@ void Driver::take(Request&& request) {
     address_trial_.take(std::move(*change), runtime_.now());
   } else if (auto* backup = std::get_if<BackupRequest>(&request)) {
     open_backup(std::move(*backup));
+  } else if (auto* verification = std::get_if<VerifyRequest>(&request)) {
+    comparer_.take(std::move(*verification));
   } else {
     requests_.take(std::move(request));
   }
@@ -380,6 +392,7 @@ void Driver::on_time(TimePoint now) {
   update_health();
   if (is_transport_started_) certificate_expiry_ = transport_.certificate_expiry();
   if (core_.next_deadline() <= now) deliver(TimeAdvanced{});
+  if (!is_closed_) comparer_.on_time(now);
   end_round();
 }
 
@@ -387,7 +400,8 @@ TimePoint Driver::next_deadline() {
   if (is_closed_) return kNever;
   return std::min({core_.next_deadline(), requests_.next_deadline(), log_writer_.next_deadline(),
                    storage_reader_.next_deadline(), upkeep_.next_deadline(), greeter_.next_deadline(),
-                   address_trial_.next_deadline(), submitter_.next_deadline(), joiner_.next_deadline(), fail_at_});
+                   address_trial_.next_deadline(), submitter_.next_deadline(), joiner_.next_deadline(),
+                   comparer_.next_deadline(), fail_at_});
 }
 
 void Driver::read(Gauges& gauges) const {
@@ -438,6 +452,7 @@ void Driver::end_requests(std::error_code harmless) {
   address_trial_.refuse(harmless);
   requests_.end_all(harmless);
   submitter_.end_all(harmless);
+  comparer_.end_all(harmless);
 }
 
 void Driver::release() noexcept {

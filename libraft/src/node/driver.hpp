@@ -7,14 +7,15 @@
 //                                 |-> Snapshots      saves and receives snapshots --> events
 //                                 '-> Requests       answers the node's users     --> events
 //
-// Beside the core, the Submitter, the Joiner, the Greeter and the Supplier exchange notes with the peers, and the
-// Upkeep cares for the storage. The HealthWatch tells the core whether the lanes and the volume work.
+// Beside the core, the Submitter, the Joiner, the Greeter, the Supplier and the Comparer exchange notes with the
+// peers, and the Upkeep cares for the storage. The HealthWatch tells the core whether the lanes and the volume work.
 #pragma once
 
 #include "node/address_book.hpp"
 #include "node/address_poll.hpp"
 #include "node/address_trial.hpp"
 #include "node/applier.hpp"
+#include "node/comparer.hpp"
 #include "node/event_sink.hpp"
 #include "node/greeter.hpp"
 #include "node/health_watch.hpp"
@@ -113,7 +114,8 @@ class Driver final : private EventSink {
   [[nodiscard]] std::optional<std::chrono::system_clock::time_point> certificate_expiry() const {
     return certificate_expiry_;
   }
-  [[nodiscard]] std::size_t requests_waiting() const { return requests_.size() + submitter_.size(); }
+  [[nodiscard]] std::size_t requests_waiting() const { return requests_.size() + submitter_.size() + comparer_.size(); }
+  [[nodiscard]] std::vector<Divergence> divergences() const { return comparer_.divergences(); }
   /// Returns the term if this node leads and has applied all entries of earlier terms, and otherwise zero.
   [[nodiscard]] Term settled_leadership() const;
   /// Fills in all gauges except those of the inbox.
@@ -202,6 +204,7 @@ class Driver final : private EventSink {
   AddressTrial address_trial_;
   AddressPoll address_poll_;
   Joiner joiner_;
+  Comparer comparer_;
 };
 
 }  // namespace libraft::node

@@ -24,7 +24,8 @@ CoreOptions within(const TransportLimits& limits, CoreOptions core) {
 Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomness randomness)
     : options_(std::move(options)),
       components_(std::move(components)),
-      machine_(*components_.state_machine, options_.session_replies_bytes_max),
+      machine_(*components_.state_machine, options_.session_replies_bytes_max,
+               options_.on_different_replies != OnDivergence::ignore),
       runtime_(runtime),
       randomness_(randomness),
       identity_{options_.cluster, options_.group, options_.id, randomness.incarnation},
@@ -112,6 +113,10 @@ void Node::backup(BackupOptions options, Completion<Backup> done) {
   };
   inbox_.put(ReadIndexRequest{options.consistency, deadline,
                               detail::make_completion<std::error_code, LogIndex>(std::move(on_caught_up))});
+}
+
+void Node::verify(Duration timeout, Completion<Verification> done) {
+  inbox_.put(VerifyRequest{deadline_after(runtime_.now(), timeout), std::move(done)});
 }
 
 Status Node::status() const {

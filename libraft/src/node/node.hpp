@@ -86,6 +86,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   /// Completes when the newest snapshot is durable and covers everything that is applied now.
   void snapshot(Duration timeout, Completion<LogId> done);
   void backup(BackupOptions options, Completion<Backup> done);
+  void verify(Duration timeout, Completion<Verification> done);
 
   [[nodiscard]] Status status() const;
   [[nodiscard]] Metrics metrics() const;

@@ -1,5 +1,6 @@
 #include "node/notes.hpp"
 
+#include "node/reply_history.hpp"
 #include "node/start_codec.hpp"
 
 #include <libraft/codec.hpp>
@@ -160,6 +161,61 @@ JoinReply read_join_reply(Reader& in) {
   return reply;
 }
 
+void write_note(Writer& out, const CheckpointWanted& wanted) {
+  for (const std::uint64_t number : {wanted.round.term.value, wanted.round.number, wanted.at.value}) out.varint(number);
+  out.varint(wanted.findings.size());
+  for (const auto& [divergence, replica] : wanted.findings) {
+    out.fixed(divergence.node.value);
+    out.fixed(replica);
+    out.varint(divergence.first.value);
+    out.varint(divergence.last.value);
+    out.boolean(divergence.is_of_state);
+    out.boolean(divergence.is_outvoted);
+  }
+}
+CheckpointWanted read_checkpoint_wanted(Reader& in) {
+  CheckpointWanted wanted{{{in.varint("the term")}, in.varint("the round")}, {in.varint("the entry")}, {}};
+  // Two kinds for each voter, outgoing voter and learner.
+  wanted.findings.resize(in.count("the number of findings", 6 * in.limits().peers_max, 1));
+  for (auto& [divergence, replica] : wanted.findings) {
+    divergence.node.value = in.fixed("the id of a member");
+    replica = in.fixed("the replica");
+    divergence.first.value = in.varint("the first entry");
+    divergence.last.value = in.varint("the last entry");
+    divergence.is_of_state = in.boolean("the kind of a finding");
+    divergence.is_outvoted = in.boolean("the verdict");
+  }
+  return wanted;
+}
+
+void write_note(Writer& out, const CheckpointOffer& offer) {
+  out.varint(offer.round.term.value);
+  out.varint(offer.round.number);
+  out.boolean(offer.is_pending);
+  out.boolean(offer.checkpoint.has_value());
+  if (!offer.checkpoint) return;
+  const Checkpoint& checkpoint = *offer.checkpoint;
+  out.fixed(checkpoint.replica);
+  out.varint(checkpoint.reply_sums.size());
+  for (const std::uint64_t sum : checkpoint.reply_sums) out.fixed(sum);
+  out.varint(checkpoint.digest_version);
+  out.boolean(checkpoint.digest.has_value());
+  if (checkpoint.digest) out.fixed(*checkpoint.digest);
+}
+CheckpointOffer read_checkpoint_offer(Reader& in) {
+  CheckpointOffer offer{{{in.varint("the term")}, in.varint("the round")}, in.boolean("the progress"), {}};
+  if (!in.boolean("the presence of a checkpoint")) return offer;
+  Checkpoint& checkpoint = offer.checkpoint.emplace();
+  checkpoint.replica = in.fixed("the replica");
+  checkpoint.reply_sums.resize(in.count("the number of sums", ReplyHistory::kPointsMax, sizeof(std::uint64_t)));
+  for (std::uint64_t& sum : checkpoint.reply_sums) sum = in.fixed("a sum");
+  const std::uint64_t version = in.varint("the version of the digest");
+  checkpoint.digest_version = static_cast<std::uint32_t>(version);
+  if (checkpoint.digest_version != version) in.fail(errc::malformed, "a version above 32 bits");
+  if (in.boolean("the presence of a digest")) checkpoint.digest = in.fixed("the digest");
+  return offer;
+}
+
 Result<Note> read_note(Reader& in) {
   switch (in.byte("the kind of a note")) {
     case 0:
@@ -186,6 +242,10 @@ Result<Note> read_note(Reader& in) {
       return Note(JoinWanted{std::string(in.bytes("an address", in.limits().address_bytes_max).view())});
     case 11:
       return Note(read_join_reply(in));
+    case 12:
+      return Note(read_checkpoint_wanted(in));
+    case 13:
+      return Note(read_checkpoint_offer(in));
     default:
       in.fail(errc::unknown_kind, "an unknown kind of note");
       return Note(Declined{});

@@ -1,6 +1,7 @@
 // Notes: what nodes tell each other beside the protocol of the core, in Message::note. docs/formats.md has the grammar.
 #pragma once
 
+#include "node/comparison.hpp"
 #include "node/memo.hpp"
 
 #include <libraft/effects.hpp>
@@ -10,6 +11,7 @@
 #include <libraft/result.hpp>
 #include <libraft/salvage.hpp>
 
+#include <compare>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -119,9 +121,36 @@ struct JoinReply {
   friend bool operator==(const JoinReply&, const JoinReply&) = default;
 };
 
+/// Identifies a round of the Comparer. Later rounds are greater.
+struct RoundId {
+  Term term;
+  std::uint64_t number = 0;
+
+  friend auto operator<=>(const RoundId&, const RoundId&) = default;
+};
+
+/// Asks for a checkpoint of the replica, and tells the findings of the leader.
+struct CheckpointWanted {
+  RoundId round;
+  LogIndex at;  ///< zero if none is wanted
+  std::vector<Finding> findings;
+
+  friend bool operator==(const CheckpointWanted&, const CheckpointWanted&) = default;
+};
+
+/// Answers CheckpointWanted.
+struct CheckpointOffer {
+  RoundId round;
+  bool is_pending = false;               ///< the node has not reached the entry yet
+  std::optional<Checkpoint> checkpoint;  ///< nullopt while it is pending, and if the node had passed the entry
+
+  friend bool operator==(const CheckpointOffer&, const CheckpointOffer&) = default;
+};
+
 /// The position of an alternative is its kind on the wire.
-using Note = std::variant<Declined, Greeting, EntriesWanted, EntriesOffer, SnapshotWanted, SnapshotPart,
-                          AddressesWanted, AddressesInUse, Forwarded, ForwardResult, JoinWanted, JoinReply>;
+using Note =
+    std::variant<Declined, Greeting, EntriesWanted, EntriesOffer, SnapshotWanted, SnapshotPart, AddressesWanted,
+                 AddressesInUse, Forwarded, ForwardResult, JoinWanted, JoinReply, CheckpointWanted, CheckpointOffer>;
 
 // Exported for the checks of the testkit.
 [[nodiscard]] LIBRAFT_EXPORT Bytes encode_note(const Note& note);

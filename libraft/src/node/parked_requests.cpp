@@ -43,6 +43,7 @@ std::optional<Patience> patience_of(const Request& request) {
                         [](const ProposeRequest&) { return Maybe(); },
                         [](const TransferRequest&) { return Maybe(); },
                         [](const ChangeRequest&) { return Maybe(); },
+                        [](const VerifyRequest&) { return Maybe(); },
                         [](const StartRequest&) { return Maybe(); },
                         [](const StopRequest&) { return Maybe(); },
                     },

@@ -91,10 +91,14 @@ struct BackupRequest {
   TimePoint deadline;
   Completion<Backup> done;
 };
+struct VerifyRequest {
+  TimePoint deadline;
+  Completion<Verification> done;
+};
 
 using Request = std::variant<StartRequest, StopRequest, ProposeRequest, ReadIndexRequest, QueryRequest,
                              WaitAppliedRequest, WaitLeaderRequest, TransferRequest, ChangeRequest, SnapshotRequest,
-                             BackupRequest, SubmitRequest, AbortRequest>;
+                             BackupRequest, SubmitRequest, AbortRequest, VerifyRequest>;
 
 /// Ends a request with an error.
 inline void end_with(Completion<>& done, std::error_code error) {

@@ -131,7 +131,10 @@ void Requests::take(SnapshotRequest request) {
   wants_snapshot_ = true;
 }
 
-// The driver handles backups and submissions, and the node the others.
+// The driver handles backups, submissions and comparisons, and the node the others.
+void Requests::take(VerifyRequest request) {
+  end_with(request.done, errc::invalid_argument);
+}
 void Requests::take(SubmitRequest request) {
   end_with(request.done, errc::invalid_argument);
 }

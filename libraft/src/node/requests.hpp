@@ -98,6 +98,7 @@ class Requests {
   void take(StopRequest request);
   void take(SubmitRequest request);
   void take(AbortRequest request);
+  void take(VerifyRequest request);
   [[nodiscard]] bool is_crowded() const;
   [[nodiscard]] ProposalGroup& group_for(std::optional<Term> only_in_term, std::size_t bytes);
   [[nodiscard]] bool is_holding() const;

@@ -25,7 +25,7 @@ void SessionMachine::apply(ApplyBatch& batch) {
   const auto is_wrapped = [this](const AppliedCommand& entry) {
     return is_enveloped(entry.id().index, entry.command());
   };
-  if (std::none_of(batch.begin(), batch.end(), is_wrapped)) return machine_.apply(batch);
+  if (std::none_of(batch.begin(), batch.end(), is_wrapped)) return execute(batch);
 
   struct Judged {
     Envelope envelope;
@@ -43,7 +43,7 @@ void SessionMachine::apply(ApplyBatch& batch) {
     judged.push_back({std::move(envelope), verdict});
   }
   ApplyBatch executed(std::move(commands), batch.last(), batch.state_machine_version());
-  machine_.apply(executed);
+  execute(executed);
 
   auto entry = batch.begin();
   auto command = executed.begin();
@@ -60,6 +60,19 @@ void SessionMachine::apply(ApplyBatch& batch) {
     }
     ++entry;
   }
+}
+
+void SessionMachine::execute(ApplyBatch& batch) {
+  machine_.apply(batch);
+  if (history_) history_->add(batch);
+}
+
+void SessionMachine::continue_after(LogIndex applied) {
+  if (history_ && history_->last() != applied) history_->begin_after(applied);
+}
+
+std::vector<std::uint64_t> SessionMachine::reply_sums() const {
+  return history_ ? history_->sums() : std::vector<std::uint64_t>();
 }
 
 /// A reply can outlast its session, and then still settles the request.
@@ -90,6 +103,7 @@ std::unique_ptr<SnapshotTask> SessionMachine::begin_snapshot() {
 }
 
 std::error_code SessionMachine::restore(SnapshotReader& snapshot) {
+  if (history_) history_->begin_after(snapshot.meta().last.index);
   const auto state_size = load(snapshot);
   if (!state_size) return state_size.error();
   if (*state_size == snapshot.meta().size) return machine_.restore(snapshot);

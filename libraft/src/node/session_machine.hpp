@@ -2,6 +2,7 @@
 #pragma once
 
 #include "node/reply_cache.hpp"
+#include "node/reply_history.hpp"
 #include "node/session_table.hpp"
 
 #include <libraft/components.hpp>
@@ -31,20 +32,28 @@ struct Settled {
 /// Invariant: the sessions and the state machine reflect the same entries.
 class SessionMachine final : public StateMachine {
  public:
-  SessionMachine(StateMachine& machine, std::size_t replies_bytes_max)
-      : machine_(machine), replies_bytes_max_(replies_bytes_max), replies_(replies_bytes_max) {}
+  SessionMachine(StateMachine& machine, std::size_t replies_bytes_max, bool hashes_replies = true)
+      : machine_(machine), replies_bytes_max_(replies_bytes_max), replies_(replies_bytes_max) {
+    if (hashes_replies) history_.emplace();
+  }
 
   void apply(ApplyBatch& batch) override;
   [[nodiscard]] std::unique_ptr<SnapshotTask> begin_snapshot() override;
   [[nodiscard]] std::error_code restore(SnapshotReader& snapshot) override;
   [[nodiscard]] Result<Bytes> query(std::string_view request) override { return machine_.query(request); }
   [[nodiscard]] std::optional<LogIndex> durable_index() const override { return machine_.durable_index(); }
+  [[nodiscard]] std::optional<std::uint64_t> replica_digest() override { return machine_.replica_digest(); }
 
   /// Call it for each configuration entry, before the batch that covers the entry is applied.
   void on_members(const ConfigurationAt& members);
   /// From now on, collects the results of this origin.
   void settle_for(std::uint64_t origin) { origin_ = origin; }
   [[nodiscard]] std::vector<Settled> take_settled() { return std::exchange(settled_, {}); }
+
+  /// The next batch follows `applied`. The history of the replies goes on only if it ends there.
+  void continue_after(LogIndex applied);
+  /// See ReplyHistory::sums(). It covers only executions, because the replies to repeats may differ between nodes.
+  [[nodiscard]] std::vector<std::uint64_t> reply_sums() const;
 
   // A durable state machine is ahead of its snapshot after a restart. These bring the sessions to the same entry.
 
@@ -58,6 +67,7 @@ class SessionMachine final : public StateMachine {
   [[nodiscard]] bool is_enveloped(LogIndex index, std::string_view entry) const {
     return has_envelope(entry) && envelopes_after_ && index > *envelopes_after_;
   }
+  void execute(ApplyBatch& batch);
   void settle(const Envelope& envelope, Verdict verdict);
 
   StateMachine& machine_;
@@ -65,6 +75,7 @@ class SessionMachine final : public StateMachine {
   std::optional<LogIndex> envelopes_after_;  // the entry that raised the version
   SessionTable table_;
   ReplyCache replies_;
+  std::optional<ReplyHistory> history_;
   std::uint64_t origin_ = 0;
   std::vector<Settled> settled_;
 };

@@ -55,6 +55,7 @@ void StatusBoard::note(const Driver& driver) {
   impairment_ = driver.impairment();
   space_ = driver.space();
   certificate_expiry_ = driver.certificate_expiry();
+  divergences_ = driver.divergences();
 }
 
 Status StatusBoard::status() const {
@@ -89,6 +90,7 @@ Status StatusBoard::status() const {
   status.versions = versions_;
   status.own_versions = life_.versions.announced;
   status.version_hold = life_.versions.hold;
+  status.divergences = divergences_;
   return status;
 }
 

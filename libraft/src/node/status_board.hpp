@@ -55,6 +55,7 @@ class StatusBoard {
   std::vector<PeerProgress> followers_;
   std::vector<Peer> moved_;
   std::vector<NodeId> silent_;
+  std::vector<Divergence> divergences_;
   std::string repair_;
   std::string founding_risk_;
   Impairment impairment_ = Impairment::none;

@@ -234,6 +234,11 @@ Result<Backup> RaftNode::backup(BackupOptions options) {
       [&](node::Node& node, Completion<Backup> done) { node.backup(options, std::move(done)); });
 }
 
+Result<Verification> RaftNode::verify(Duration timeout) {
+  return impl_->wait_for<Verification>(
+      [&](node::Node& node, Completion<Verification> done) { node.verify(timeout, std::move(done)); });
+}
+
 Status RaftNode::status() const {
   return impl_->node.status();
 }
@@ -296,6 +301,10 @@ void RaftNode::begin_snapshot(Duration timeout, Completion<LogId> done) {
 
 void RaftNode::begin_backup(BackupOptions options, Completion<Backup> done) {
   impl_->node.backup(options, std::move(done));
+}
+
+void RaftNode::begin_verify(Duration timeout, Completion<Verification> done) {
+  impl_->node.verify(timeout, std::move(done));
 }
 
 detail::HandlerQueue& RaftNode::handler_queue() {

@@ -39,6 +39,7 @@ struct Report {
 [[nodiscard]] Report transfer(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report take_snapshots(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report back_up(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report verify(const Cluster& cluster, const Arguments& given);
 
 /// Returns the names of all members.
 [[nodiscard]] std::vector<std::string> member_names(const Cluster& cluster);

@@ -2,6 +2,7 @@
 //
 //     commands  what each command does
 //     backup    the command backup
+//     verify    the command verify
 //     cluster   finds the leader and sends requests
 #include "command_line.hpp"
 #include "commands.hpp"
@@ -49,6 +50,7 @@ const std::map<std::string, Action> kActions{
     {"status", raftctl::show_status}, {"members", raftctl::show_members},    {"add", raftctl::add},
     {"remove", raftctl::remove},      {"replace", raftctl::replace},         {"transfer", raftctl::transfer},
     {"explain", raftctl::explain},    {"snapshot", raftctl::take_snapshots}, {"backup", raftctl::back_up},
+    {"verify", raftctl::verify},
 };
 
 void declare(CommandLine& line, Settings& settings) {
@@ -86,6 +88,7 @@ void declare(CommandLine& line, Settings& settings) {
       .text("node", given.node, "the node (default: all members)");
   line.command("backup", "Save all data of the running cluster in a file, and verify it")
       .argument("file", given.file, "the file to write");
+  (void)line.command("verify", "Compare the replicas of all members now");
 }
 
 /// Prints what a shell can offer for the last word.

@@ -68,6 +68,8 @@ struct ListMachine final : StateMachine {
     bool throws_on_apply = false;
     std::error_code save_error;
     std::map<std::uint32_t, LogIndex> versions;  ///< the end of the first batch of each state machine version
+    std::string misread;                         ///< a command that gets another reply on this node
+    std::optional<std::uint64_t> digest_offset;  ///< without it, there is no digest
   };
   explicit ListMachine(std::shared_ptr<State> shared) : state(std::move(shared)) {}
 
@@ -81,7 +83,8 @@ struct ListMachine final : StateMachine {
     state->versions.emplace(batch.state_machine_version(), batch.last().index);
     for (auto& command : batch) {
       state->commands.emplace_back(command.command());
-      command.reply(std::to_string(state->commands.size()));
+      command.reply(std::to_string(state->commands.size()) +
+                    (!state->misread.empty() && command.command() == state->misread ? "!" : ""));
     }
   }
   std::unique_ptr<SnapshotTask> begin_snapshot() override {
@@ -108,6 +111,9 @@ struct ListMachine final : StateMachine {
     return Bytes(joined());
   }
   [[nodiscard]] std::optional<LogIndex> durable_index() const override { return state->durable; }
+  [[nodiscard]] std::optional<std::uint64_t> replica_digest() override {
+    return state->digest_offset ? std::optional(stable_hash(joined()) + *state->digest_offset) : std::nullopt;
+  }
 
   struct FailingTask final : SnapshotTask {
     explicit FailingTask(std::error_code what) : error(what) {}
@@ -247,6 +253,11 @@ class Member {
   Future<LogId> snapshot(Duration timeout = 100s) {
     auto [done, outcome] = make_request<LogId>();
     node->snapshot(timeout, std::move(done));
+    return outcome;
+  }
+  Future<Verification> verify(Duration timeout = 100s) {
+    auto [done, outcome] = make_request<Verification>();
+    node->verify(timeout, std::move(done));
     return outcome;
   }
 

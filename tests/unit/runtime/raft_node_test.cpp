@@ -41,6 +41,16 @@ TEST_CASE("create refuses wrong options and missing components with a sentence")
   CHECK(refusal([](NodeOptions& o, Components&) { o.id = {}; }) == validate(nobody));
 }
 
+TEST_CASE("backups and comparisons have an asynchronous form") {
+  Single parts;
+  const auto node = parts.lead();
+  const LogIndex index = node->submit(Bytes("x")).value().index;
+  CHECK(node->async_backup({}, asio::use_future).get().info().snapshot.last.index == index);
+  const Verification result = node->async_verify(kLong, asio::use_future).get();
+  CHECK(result.at == index);
+  CHECK(result.members == std::vector<Verification::Member>{{{1}, true, false, index}});
+}
+
 TEST_CASE("the status shows the result of a request when the request ends") {
   for (int i = 0; i < 20; ++i) {
     Single parts;

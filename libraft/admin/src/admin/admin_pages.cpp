@@ -76,7 +76,7 @@ class AdminPages::Impl {
     std::string_view path;
     HttpReply (Impl::*answer)(const HttpRequest&) const;
   };
-  static constexpr std::size_t kPages = 14;
+  static constexpr std::size_t kPages = 15;
   static const std::array<Page, kPages> pages;
 
   [[nodiscard]] HttpReply answer(const Page& page, const HttpRequest& request) const {
@@ -160,6 +160,17 @@ class AdminPages::Impl {
     out.member("snapshotIndex", (last ? *last : node_.status().snapshot).index.value).end_object();
     return readable::json_reply(last ? 200 : 202, out.take().value_or("{}"));
   }
+  [[nodiscard]] HttpReply verify(const HttpRequest&) const {
+    // The leader gives up on a lagging member by itself, but a digest of a large state takes time.
+    const auto result = node_.verify(std::max<Duration>(options_.timeout, std::chrono::minutes(1)));
+    if (result) return readable::json_reply(200, admin::verification_json(*result, labels_));
+    if (result.error() == errc::not_leader) {
+      return readable::json_reply(409, admin::not_leader_json(node_.status(), labels_, options_.url_of));
+    }
+    const std::string message = "The replicas were not compared: " + result.error().message() + ".";
+    return result.error() == errc::cluster_too_old ? error_reply(409, "cluster_too_old", message)
+                                                   : error_reply(503, "unavailable", message);
+  }
 
   /// Only a linearizable read shows whether the node has everything that the cluster has acknowledged.
   [[nodiscard]] std::string problem_of_data() const {
@@ -189,6 +200,7 @@ const std::array<AdminPages::Impl::Page, AdminPages::Impl::kPages> AdminPages::I
     {"DELETE", "/raft/members", &Impl::remove},
     {"POST", "/raft/transfer", &Impl::transfer},
     {"POST", "/raft/snapshot", &Impl::snapshot},
+    {"POST", "/raft/verify", &Impl::verify},
     {"POST", "/raft/backup", &Impl::begin_backup},
     {"POST", "/raft/backup/piece", &Impl::backup_piece},
     {"DELETE", "/raft/backup", &Impl::end_backup},

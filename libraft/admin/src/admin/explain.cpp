@@ -79,6 +79,14 @@ class Explanation {
         status_.space->reserve_bytes);
   }
 
+  void describe_divergences() {
+    for (const Divergence& divergence : status_.divergences) {
+      say("{} has diverged: {}.", labels_.in_words(divergence.node), to_string(divergence));
+    }
+    if (status_.divergences.empty()) return;
+    say("Find the cause in the state machine. Then start each wrong node without its data, one after the other.");
+  }
+
   void describe_certificate() {
     if (!status_.certificate_expiry || *status_.certificate_expiry > std::chrono::system_clock::now()) return;
     say("The certificate of {} has expired, so no new connection succeeds. Renew its files; no restart is needed.",
@@ -252,6 +260,7 @@ std::string explain(const Status& status, const Labels& labels, std::optional<Lo
   explanation.describe_leader();
   explanation.describe_abstention();
   explanation.describe_impairment();
+  explanation.describe_divergences();
   explanation.describe_certificate();
   explanation.describe_followers();
   explanation.describe_majority();

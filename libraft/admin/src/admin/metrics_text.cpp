@@ -73,6 +73,7 @@ void write_state(Text& out, const Status& status) {
             status.impairment != Impairment::none && status.impairment != Impairment::no_space ? 1 : 0);
   out.gauge("out_of_space", "1 while the volume has no room for more commands.",
             status.impairment == Impairment::no_space ? 1 : 0);
+  out.gauge("divergences", "Known differences between the replicas of the cluster.", status.divergences.size());
   if (status.space) {
     out.gauge("free_bytes", "The free space of the volume.", status.space->free_bytes);
     out.gauge("reserve_bytes", "The part of the free space that is kept for the next snapshot.",
@@ -151,6 +152,7 @@ void write_counters(Text& out, const Metrics& metrics) {
   out.counter("damage_found_total", "How often stored data was found damaged, lost or outdated.", metrics.damage_found);
   out.counter("repairs_total", "Completed repairs of stored data.", metrics.repairs);
   out.counter("scrubbed_bytes_total", "Stored bytes verified in the background.", metrics.bytes_scrubbed);
+  out.counter("comparisons_total", "Comparisons of the replicas in which this node took part.", metrics.comparisons);
 }
 
 }  // namespace

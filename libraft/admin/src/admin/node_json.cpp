@@ -73,6 +73,21 @@ void write_peers(json::Writer& out, const Status& status, const Labels& labels, 
   out.end_array();
 }
 
+void write_divergences(json::Writer& out, const std::vector<Divergence>& divergences, const Labels& labels) {
+  out.key("divergences").begin_array();
+  for (const Divergence& divergence : divergences) {
+    out.begin_object()
+        .member("id", labels.text(divergence.node))
+        .member("kind", divergence.is_of_state ? "state" : "replies")
+        .member("firstIndex", divergence.first.value)
+        .member("lastIndex", divergence.last.value)
+        .member("outvoted", divergence.is_outvoted)
+        .member("message", to_string(divergence))
+        .end_object();
+  }
+  out.end_array();
+}
+
 }  // namespace
 
 std::string not_leader_json(const Status& status, const Labels& labels, const UrlOf& url_of) {
@@ -134,6 +149,7 @@ std::string status_json(const Status& status, const Metrics& metrics, const Labe
   if (!status.abstention.empty()) out.bytes("abstention", status.abstention);
   if (status.impairment != Impairment::none) out.member("impairment", to_string(status.impairment));
   if (!status.founding_risk.empty()) out.bytes("foundingRisk", status.founding_risk);
+  if (!status.divergences.empty()) write_divergences(out, status.divergences, labels);
   write_log(out, status);
   out.member("snapshotIndex", status.snapshot.index.value).member("snapshotsInstalled", metrics.snapshots_installed);
   out.member("clusterVersion", std::uint64_t{status.versions.cluster})
@@ -143,6 +159,22 @@ std::string status_json(const Status& status, const Metrics& metrics, const Labe
   write_peers(out, status, labels, url_of);
   out.end_object();
   return out.take().value_or("{}");
+}
+
+std::string verification_json(const Verification& verification, const Labels& labels) {
+  json::Writer out;
+  out.begin_object().member("ok", true).member("index", verification.at.value).key("members").begin_array();
+  for (const Verification::Member& member : verification.members) {
+    out.begin_object()
+        .member("id", labels.text(member.id))
+        .member("answers", member.has_answered)
+        .member("stateCompared", member.has_digest)
+        .member("repliesComparedAfter", member.replies_after.value)
+        .end_object();
+  }
+  out.end_array();
+  write_divergences(out, verification.divergences, labels);
+  return out.end_object().take().value_or("{}");
 }
 
 }  // namespace libraft::admin

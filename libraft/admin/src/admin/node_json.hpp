@@ -23,5 +23,7 @@ using UrlOf = std::function<std::string(const Peer&)>;
 /// The answer of /raft/status. Only a leader tells how far the others are, and whether they answer.
 [[nodiscard]] std::string status_json(const Status& status, const Metrics& metrics, const Labels& labels,
                                       const UrlOf& url_of);
+/// The answer of /raft/verify.
+[[nodiscard]] std::string verification_json(const Verification& verification, const Labels& labels);
 
 }  // namespace libraft::admin

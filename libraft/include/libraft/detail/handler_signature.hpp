@@ -10,7 +10,9 @@
 
 namespace libraft {
 struct Applied;
-}
+class Backup;
+struct Verification;
+}  // namespace libraft
 
 namespace libraft::detail {
 
@@ -30,6 +32,10 @@ consteval bool check_handler() {
     static_assert(fits, "the completion handler must be callable as void(std::error_code, libraft::LogIndex)");
   } else if constexpr (std::is_same_v<Given, HandlerResults<NodeId>>) {
     static_assert(fits, "the completion handler must be callable as void(std::error_code, libraft::NodeId)");
+  } else if constexpr (std::is_same_v<Given, HandlerResults<Backup>>) {
+    static_assert(fits, "the completion handler must be callable as void(std::error_code, libraft::Backup)");
+  } else if constexpr (std::is_same_v<Given, HandlerResults<Verification>>) {
+    static_assert(fits, "the completion handler must be callable as void(std::error_code, libraft::Verification)");
   } else {
     static_assert(std::is_same_v<Given, HandlerResults<LogId>>, "add the signature of the new request above");
     static_assert(fits, "the completion handler must be callable as void(std::error_code, libraft::LogId)");

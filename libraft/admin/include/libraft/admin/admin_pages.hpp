@@ -66,6 +66,7 @@ struct AdminOptions {
 /// | `/raft/members` | the members; also adds and removes them |
 /// | `/raft/transfer` | hands leadership over |
 /// | `/raft/snapshot` | takes a snapshot of this node |
+/// | `/raft/verify` | compares the replicas of all members; protected like a change |
 /// | `/raft/backup` | makes a backup and hands it out; protected like a change |
 ///
 /// docs/admin_pages.md describes them.
@@ -74,7 +75,8 @@ struct AdminOptions {
 /// them.
 ///
 /// **Thread safety.** Any thread may call any function. Changes block for at most `timeout`, `/readyz` for at most
-/// a second, and a backup until its snapshot is saved. So do not call respond() in a handler that must not block.
+/// a second, `/raft/verify` for at most a minute, and a backup until its snapshot is saved. So do not call respond() in
+/// a handler that must not block.
 class LIBRAFT_EXPORT AdminPages {
  public:
   explicit AdminPages(RaftNode& node, AdminOptions options = {});  ///< `node` must outlive the pages

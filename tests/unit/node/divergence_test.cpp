@@ -1,0 +1,307 @@
+// Comparisons of replicas on whole nodes, and the history of replies on which they rest.
+#include "filtered_transport.hpp"
+#include "node/notes.hpp"
+#include "node/reply_history.hpp"
+#include "node_world.hpp"
+#include "support/catch.hpp"
+
+#include <libraft/error.hpp>
+
+namespace libraft::test {
+namespace {
+
+using Divergences = std::vector<Divergence>;
+
+void stop_for_replies(NodeOptions& options) {
+  options.on_different_replies = OnDivergence::stop;
+}
+
+template <class Kind>
+bool has_note(const Message& message) {
+  return !message.note.empty() && std::holds_alternative<Kind>(*node::decode_note(message.note));
+}
+
+struct ComparedWorld : NodeWorld {
+  using NodeWorld::NodeWorld;
+
+  /// Starts all nodes, and lets node 1 lead.
+  void begin() {
+    create_and_start_all();
+    elect().transfer(NodeId{1}, 5s);
+    pass(3s);
+    REQUIRE((*this)[1].leads());
+  }
+  void offer_digests(std::uint64_t nodes) {
+    for (std::uint64_t id = 1; id <= nodes; ++id) (*this)[id].machine->digest_offset = 0;
+  }
+  LogIndex write(const std::string& command) {
+    const auto done = elect().propose(command);
+    REQUIRE(run_until([&] { return done->is_done(); }));
+    return done->value.index;
+  }
+  Outcome<Verification> verify(std::uint64_t id = 1) {
+    const auto result = (*this)[id].verify();
+    REQUIRE(run_until([&] { return result->calls > 0; }));
+    pass(200ms);
+    return *result;
+  }
+  /// Returns the ids of the nodes that have failed.
+  std::string failed(std::uint64_t nodes = 3) {
+    std::string ids;
+    for (std::uint64_t id = 1; id <= nodes; ++id) {
+      if ((*this)[id].node && (*this)[id].status().failure) ids += std::to_string(id);
+    }
+    return ids;
+  }
+};
+
+/// Applies the entries after `history.last()` up to `last`. Each third one has no command.
+void feed(node::ReplyHistory& history, std::uint64_t last, std::uint64_t wrong = 0) {
+  std::vector<AppliedCommand> commands;
+  for (std::uint64_t index = history.last().value + 1; index <= last; ++index) {
+    if (index % 3 != 0) commands.emplace_back(LogId{{index}, {1}}, Bytes()).reply(Bytes(index == wrong ? "b" : "a"));
+  }
+  ApplyBatch batch(std::move(commands), {{last}, {1}});
+  history.add(batch);
+}
+
+}  // namespace
+
+TEST_CASE("histories of replies agree wherever they begin, and locate a difference to a seventh of its age") {
+  constexpr std::uint64_t kLast = 70'001;
+  const std::uint64_t start = GENERATE(0u, 1u, 4095u, 4096u);
+  const std::uint64_t wrong = GENERATE(9001u, 69'002u, 69'989u);
+  node::ReplyHistory whole;
+  node::ReplyHistory late;
+  feed(whole, kLast);
+  late.begin_after({start});
+  for (const std::uint64_t last : {std::uint64_t{5000}, kLast - 1, kLast}) feed(late, last, wrong);
+  const std::vector<LogIndex> points = node::ReplyHistory::points_at({kLast});
+  const std::vector<std::uint64_t> right = whole.sums();
+  const std::vector<std::uint64_t> other = late.sums();
+  REQUIRE(right.size() == points.size());
+  CHECK(points.back() == LogIndex{});
+  CHECK(points[other.size() - 1].value - start < 4096);
+  std::vector<std::size_t> differing;
+  for (std::size_t i = 1; i < other.size(); ++i) {
+    if (right[i - 1] - right[i] != other[i - 1] - other[i]) differing.push_back(i);
+  }
+  REQUIRE(differing.size() == 1);
+  const std::uint64_t after = points[differing[0]].value;
+  const std::uint64_t upto = points[differing[0] - 1].value;
+  CHECK((after < wrong && wrong <= upto));
+  CHECK(upto - after <= std::max<std::uint64_t>(1, (kLast - after) / 7));
+}
+
+TEST_CASE("the node whose reply differs from that of the majority stops, and names the entry") {
+  const std::uint64_t odd = GENERATE(1u, 3u);
+  ComparedWorld world(3, stop_for_replies);
+  world.begin();
+  world[odd].machine->misread = "b";
+  world.write("a");
+  const LogIndex wrong = world.write("b");
+  world.write("c");
+  world.pass(5s);
+  REQUIRE(world.failed() == std::to_string(odd));
+  const Failure failure = world[odd].status().failure.value_or(Failure{});
+  CHECK(failure.error == errc::diverged);
+  CHECK_THAT(failure.reason,
+             contains_text("its reply to entry " + std::to_string(wrong.value) + " differs from that of the majority"));
+  const auto read = world[odd].query("", Consistency::local);
+  world.write("d");
+  world.pass(5s);
+  CHECK(read->error == errc::node_failed);
+  for (const std::uint64_t id : {1u, 2u, 3u}) {
+    CHECK(world[id].status().divergences == Divergences{{{odd}, wrong, wrong, false, true}});
+  }
+
+  world[odd].crash();
+  world[odd].lose_disk();
+  world[odd].options.cluster_exists = true;
+  world.create_and_start(world[odd]);
+  world.pass(10s);
+  CHECK(world.failed().empty());
+  for (const std::uint64_t id : {1u, 2u, 3u}) CHECK(world[id].status().divergences.empty());
+}
+
+TEST_CASE("by default, replies that differ are reported once and stop no node") {
+  const bool ignores = GENERATE(false, true);
+  ComparedWorld world(3);
+  if (ignores) world[3].options.on_different_replies = OnDivergence::ignore;
+  world.begin();
+  world.offer_digests(3);
+  world[3].machine->misread = "b";
+  for (int i = 0; i < 100; ++i) {
+    world.write("b");
+    world.pass(100ms);
+  }
+  CHECK(world.failed().empty());
+  CHECK(world[2].status().divergences.size() == (ignores ? 0 : 1));
+  CHECK(world[3].logger->count("node 3 has diverged") == (ignores ? 0 : 1));
+}
+
+TEST_CASE("a node whose digest differs stops by default, and names the entries since the last agreement") {
+  ComparedWorld world(3);
+  world.begin();
+  world.offer_digests(3);
+  const LogIndex agreed = world.write("a");
+  world.pass(3s);
+  world[2].machine->digest_offset = 1;
+  world.write("b");
+  world.write("c");
+  const Verification result = world.verify().value;
+  CHECK(result.at == world[1].status().commit);
+  CHECK(result.divergences == Divergences{{{2}, next(agreed), result.at, true, true}});
+  CHECK(world.failed() == "2");
+}
+
+TEST_CASE("without a majority, all nodes report the difference and none stops") {
+  ComparedWorld world(3, stop_for_replies);
+  world.begin();
+  for (const std::uint64_t id : {1u, 2u, 3u}) world[id].machine->digest_offset = id;
+  const LogIndex at = world.write("a");
+  world.pass(3s);
+  CHECK(world.failed().empty());
+  const Divergences all{{{1}, {1}, at, true, false}, {{2}, {1}, at, true, false}, {{3}, {1}, at, true, false}};
+  for (const std::uint64_t id : {1u, 2u, 3u}) CHECK(world[id].status().divergences == all);
+}
+
+TEST_CASE("nodes that each err at another entry do not all stop") {
+  ComparedWorld world(3, stop_for_replies);
+  world.begin();
+  for (const std::uint64_t id : {1u, 2u, 3u}) world[id].machine->misread = std::to_string(id);
+  const LogIndex first = world.write("3");
+  const LogIndex second = world.write("2");
+  world.write("1");
+  world.pass(10s);
+  CHECK(world.failed() == "3");
+  CHECK(world[2].status().divergences == Divergences{{{3}, first, first, false, true},
+                                                     {{1}, second, second, false, false},
+                                                     {{2}, second, second, false, false}});
+}
+
+TEST_CASE("learners are compared, but outvote nobody") {
+  ComparedWorld world(1, [](NodeOptions& options) { options.bootstrap->learners = {{{2}, {}}, {{3}, {}}}; });
+  for (const std::uint64_t id : {2u, 3u}) world.add({id}, world[1].options);
+  world.begin();
+  world.offer_digests(3);
+  world[1].machine->digest_offset = 1;
+  world.write("a");
+  world.pass(3s);
+  CHECK(world.failed() == "23");
+}
+
+TEST_CASE("a node that replays its log with other replies is caught, even if the cluster is idle") {
+  ComparedWorld world(3, stop_for_replies);
+  world.begin();
+  world.write("a");
+  world.pass(5s);
+  world[3].crash();
+  world.create_and_start(world[3]);
+  world[3].machine->misread = "a";
+  world.pass(5s);
+  CHECK(world.failed() == "3");
+}
+
+TEST_CASE("a verdict does not stop the replica that a node has rebuilt since") {
+  ComparedWorld world(3, stop_for_replies);
+  world.begin();
+  world[3].machine->misread = "a";
+  world.write("a");
+  REQUIRE(world.run_until([&] { return world.failed() == "3"; }));
+  world[3].crash();
+  world.create_and_start(world[3]);
+  world.pass(5s);
+  CHECK(world.failed().empty());
+  CHECK(world[1].status().divergences.empty());
+}
+
+TEST_CASE("repeats of submitted commands, snapshots and other versions of a digest are no divergence") {
+  ComparedWorld world(3, stop_for_replies);
+  world[2].options.session_replies_bytes_max = 0;
+  world[3].options.state_machine_version = 1;
+  world.begin();
+  world.offer_digests(3);
+  world[3].machine->digest_offset = 1;
+  SubmitOptions options;
+  options.client = "ann";
+  options.sequence = 1;
+  for (int repeat = 0; repeat < 2; ++repeat) {
+    world[1].submit("a", options);
+    world.pass(1s);
+  }
+  const LogIndex saved = world[2].status().applied;
+  world[2].snapshot();
+  world.pass(1s);
+  world[2].crash();
+  world.create_and_start(world[2]);
+  world[2].machine->digest_offset = 0;
+  world.pass(1s);
+  world[1].submit("a", options);
+  world.pass(3s);
+  const Verification result = world.verify().value;
+  CHECK(result.divergences.empty());
+  CHECK(result.members ==
+        std::vector<Verification::Member>{{{1}, true, true, {}}, {{2}, true, true, saved}, {{3}, true, false, {}}});
+}
+
+TEST_CASE("members are compared at the same entry under load, although notes get lost") {
+  ComparedWorld world(3, stop_for_replies);
+  int offers = 0;
+  filter(world[3],
+         [&](const Message& message) { return !has_note<node::CheckpointOffer>(message) || ++offers % 3 == 0; });
+  world.begin();
+  world.offer_digests(3);
+  world[3].runtime->block(Lane::apply, true);
+  for (int i = 0; i < 10; ++i) world[1].propose("a");
+  const auto result = world[1].verify();
+  for (int step = 0; result->calls == 0; ++step) {
+    world[3].runtime->block(Lane::apply, step < 50);
+    world[1].propose("b");
+    world.pass(10ms);
+  }
+  REQUIRE(result->is_done());
+  CHECK(result->value.at < world[3].status().applied);
+  CHECK(result->value.divergences.empty());
+  CHECK(result->value.members.back() == Verification::Member{{3}, true, true, {}});
+}
+
+TEST_CASE("an idle cluster compares nothing, and verify names the members that it could not compare") {
+  ComparedWorld world(3);
+  world.begin();
+  world.write("a");
+  world.pass(3s);
+  const std::uint64_t before = world[2].node->metrics().comparisons;
+  world.pass(30s);
+  CHECK((before > 0 && world[2].node->metrics().comparisons == before));
+  CHECK(world.verify(2).error == errc::not_leader);
+
+  world[3].runtime->block(Lane::apply, true);
+  const auto impatient = world[1].verify(1s);
+  const Verification result = world.verify().value;
+  CHECK(impatient->error == errc::timeout);
+  CHECK(result.members.back() == Verification::Member{{3}, false, false, result.at});
+
+  const auto interrupted = world[1].verify();
+  world[1].transfer(NodeId{2}, 1s);
+  world.pass(1s);
+  CHECK(interrupted->error == errc::not_leader);
+}
+
+TEST_CASE("nothing is compared before the cluster version allows it") {
+  ComparedWorld world(3);
+  int notes = 0;
+  filter(world[1], [&](const Message& message) { return (notes += has_note<node::CheckpointWanted>(message)) >= 0; });
+  for (const std::uint64_t id : {1u, 2u, 3u}) {
+    world[id].create();
+    if (id == 3) world[id].node->act_as_release(kSessionsClusterVersion);
+    world[id].start();
+  }
+  world.elect().transfer(NodeId{1}, 5s);
+  world.pass(5s);
+  REQUIRE(world[1].status().versions.cluster == kSessionsClusterVersion);
+  CHECK(world.verify().error == errc::cluster_too_old);
+  CHECK(notes == 0);
+}
+
+}  // namespace libraft::test
