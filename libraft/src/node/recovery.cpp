@@ -240,6 +240,16 @@ void Recovery::restore_state_machine() {
   const auto& snapshot = recovered_.state.snapshot;
   recovered_.apply_durable_only = durable.has_value();
   if (plan_.held != nullptr) durable = plan_.held->meta.last.index;
+  // The log of the second cluster is gone and had no command, but a durable state machine has stored its last index.
+  // After a crash before this point, the node refuses to start, because the state machine is ahead of the empty log.
+  if (plan_.revelation && plan_.revelation->kind == Revelation::Kind::second_cluster && durable > LogIndex{}) {
+    machine_.clear();  // so that the snapshot has no sessions
+    if (const std::error_code error = rewind_to_start(machine_, stop_)) {
+      return fail(stop_.requested() ? errc::cancelled : errc::state_machine_failed,
+                  "the state machine could not forget the entries of the second cluster: " + error.message());
+    }
+    durable = LogIndex{};
+  }
   const LogIndex covered = snapshot ? snapshot->last.index : LogIndex{};
   if (durable && *durable > std::max(recovered_.state.last.index, covered)) {
     return fail(errc::state_machine_ahead,

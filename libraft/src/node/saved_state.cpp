@@ -2,6 +2,10 @@
 
 #include "base/digest.hpp"
 
+#include <libraft/error.hpp>
+
+#include <span>
+#include <string>
 #include <string_view>
 
 namespace libraft::node {
@@ -28,6 +32,26 @@ class MeasuringSink final : public SnapshotSink {
   SnapshotWriter& writer_;
 };
 
+class StateInMemory final : public SnapshotSink, public SnapshotReader {
+ public:
+  std::error_code write(std::string_view bytes) override {
+    bytes_ += bytes;
+    return {};
+  }
+  void finish() {
+    meta_.size = bytes_.size();
+    meta_.digest = base::digest128(bytes_);
+  }
+  [[nodiscard]] const SnapshotMeta& meta() const override { return meta_; }
+  Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
+    return offset < bytes_.size() ? bytes_.copy(into.data(), into.size(), offset) : std::size_t{0};
+  }
+
+ private:
+  std::string bytes_;
+  SnapshotMeta meta_;
+};
+
 }  // namespace
 
 SaveErrors save_state(SnapshotTask& task, const StopFlag& stop, SnapshotWriter& writer, SnapshotMeta& meta) {
@@ -38,6 +62,16 @@ SaveErrors save_state(SnapshotTask& task, const StopFlag& stop, SnapshotWriter& 
   meta.size = sink.size;
   meta.digest = sink.digest.value();
   return {writer.finish(meta), {}};
+}
+
+std::error_code rewind_to_start(StateMachine& machine, const StopFlag& stop) {
+  StateInMemory state;
+  std::unique_ptr<SnapshotTask> task = machine.begin_snapshot();
+  if (!task) return errc::state_machine_failed;
+  if (const std::error_code error = task->save(state, stop)) return error;
+  task.reset();  // it may pin the state that the restore replaces
+  state.finish();
+  return machine.restore(state);
 }
 
 }  // namespace libraft::node

@@ -19,6 +19,10 @@ struct SaveErrors {
 [[nodiscard]] SaveErrors save_state(SnapshotTask& task, const StopFlag& stop, SnapshotWriter& writer,
                                     SnapshotMeta& meta);
 
+/// Restores `machine` from its own state, as a snapshot that covers no entry. This takes its durable index back to
+/// zero. The machine must have applied no command. Its state passes through memory.
+[[nodiscard]] std::error_code rewind_to_start(StateMachine& machine, const StopFlag& stop);
+
 /// What the state machine holds while its node has no core. The state may be the only intact copy on this node.
 struct HeldState {
   SnapshotMeta meta;                   ///< only `last` and `configuration`
