@@ -3,7 +3,6 @@
 #include <libraft/testkit/simulate.hpp>
 
 #include <cstdint>
-#include <iostream>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -54,7 +53,22 @@ class Auction final : public libraft::StateMachine {
   std::unordered_map<std::string, std::uint64_t> bids_;
 };
 
-int main() {
+// A client for Service::client. After each of its bids, the auction must have a leader.
+// sample: client
+class Bidder final : public libraft::testkit::ServiceClient {
+ public:
+  explicit Bidder(std::uint64_t id) : name_("bidder" + std::to_string(id)) {}
+  Bytes command(Random&, std::uint64_t number) override { return Bytes(name_ + ' ' + std::to_string(number)); }
+  std::string on_result(const libraft::testkit::ClientResult& result) override {
+    return !result.error && result.applied.reply.empty() ? "nobody leads after a bid" : "";
+  }
+
+ private:
+  std::string name_;
+};
+// end of sample
+
+int main(int argc, char** argv) {
   // sample: run
   libraft::testkit::Service service;
   service.machine = [] { return std::make_unique<Auction>(); };
@@ -63,13 +77,6 @@ int main() {
   };
   service.query = [](Random&) { return std::string("who leads?"); };
   service.memory = libraft::memory_storages;
-
-  libraft::testkit::SimulateOptions options;
-  options.seeds = 50;
-  options.violations_max = 1;
-  options.replay_command = "sample_simulate";
-  const auto report = libraft::testkit::simulate(service, options);
-  std::cout << to_text(report) << to_json(report) << '\n';
+  return libraft::testkit::simulate_main(argc, argv, service);
   // end of sample
-  return report.violations.empty() ? 1 : 0;  // this sample must find the bug
 }

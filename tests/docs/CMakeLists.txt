@@ -16,6 +16,8 @@ foreach(source IN LISTS sources)
   add_test(NAME "docs: ${name} runs" COMMAND sample_${name})
   set_tests_properties("docs: ${name} runs" PROPERTIES LABELS docs TIMEOUT 600)  # slow with a sanitizer
 endforeach()
+set_tests_properties("docs: simulate runs" PROPERTIES  # this sample must find its bug
+  PASS_REGULAR_EXPRESSION "repeat it with: [^\n]*sample_simulate'? --seed 1 ")
 
 if(TARGET libraft_readable)
   # This code is only compiled, because it uses classes that only users have.

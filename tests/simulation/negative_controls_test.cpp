@@ -243,7 +243,7 @@ TEST_CASE("an exception from the service outside of a node is a violation with i
   CHECK(run.invariant == "threw");
   CHECK(run.sentence.ends_with("the service threw: out of paper"));
   CHECK(run.seed >= 3);
-  CHECK(run.replay.starts_with("raft_sim --seed " + std::to_string(run.seed)));
+  CHECK(run.replay.starts_with("SimulateOptions options; options.first_seed = " + std::to_string(run.seed)));
 
   options.first_seed = run.seed;
   const RunRecord record = testkit::record(service, options);
@@ -293,7 +293,7 @@ TEST_CASE("iT1: a run that differs when it is repeated is flagged") {
   }
   const FailedRun run = first_violation(service, options);
   CHECK(run.invariant == "iT1");
-  CHECK(run.replay.starts_with("raft_sim --seed 50"));
+  CHECK(run.replay.starts_with("SimulateOptions options; options.first_seed = 50;"));
 }
 
 TEST_CASE("iL8: clients without any completed operation are flagged") {

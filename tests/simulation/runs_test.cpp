@@ -248,7 +248,8 @@ TEST_CASE("a state machine that is not deterministic is found and its run is red
   const FailedRun& violation = report.violations.front();
   CHECK((violation.invariant == "iS7" || violation.invariant == "iR2"));
   CHECK(violation.plan.size() * 4 <= violation.plan_before);
-  CHECK(violation.replay.starts_with("raft_sim --seed " + std::to_string(violation.seed)));
+  CHECK(
+      violation.replay.starts_with("SimulateOptions options; options.first_seed = " + std::to_string(violation.seed)));
 }
 
 TEST_CASE("every seed draws options that are valid") {

@@ -18,7 +18,11 @@ Checks::Checks(const CheckOptions& options)
       refinement_(ledger_),
       versions_(ledger_),
       sessions_(ledger_),
-      has_specification_(options.specification) {}
+      leaderships_(ledger_),
+      states_(ledger_, options.describe_state),
+      has_specification_(options.specification) {
+  if (options.describe_state) ledger_.history.accept_any_snapshot_bytes();
+}
 
 void Checks::finish() {
   clients_.finish();
@@ -82,6 +86,7 @@ void Checks::on_started(NodeId node, std::uint64_t life) {
   safety_.on_started(node, life);
   bounds_.on_started(node, life);
   liveness_.on_started(node, life);
+  leaderships_.on_started(node, life);
 }
 
 void Checks::on_recovered(NodeId node, const std::optional<RecoveredState>& state) {
@@ -97,6 +102,8 @@ void Checks::on_core_started(NodeId node, const CoreOptions& options, const Core
   disks_.on_core_started(node, options, start, status);
   versions_.on_core_started(node, start);
   sessions_.on_core_started(node, options, start, status);
+  leaderships_.on_core_started(node, options, start, status);
+  states_.on_core_started(node, options, start, status);
   if (has_specification_) refinement_.on_core_started(node, options, start, status);
 }
 
@@ -120,6 +127,7 @@ void Checks::on_stepped(NodeId node, const Core& core) {
   bounds_.on_stepped(node, core);
   liveness_.on_stepped(node, core);
   versions_.on_stepped(node, core);
+  leaderships_.on_stepped(node, core);
   const core::Marks& marks = core::state_of(core).marks;
   core::Marks& seen = marks_[node];
   if (seen.total() != marks.total()) seen = marks;
@@ -197,6 +205,13 @@ void Checks::on_batch(NodeId node, const ApplyBatch& batch) {
   versions_.on_batch(node, batch);
   sessions_.on_batch(node, batch);
   clients_.on_batch(node, batch);
+  leaderships_.on_batch(node, batch);
+  states_.on_batch(node, batch);
+}
+
+// The model needs the commands, because perhaps no node applies them again.
+void Checks::on_batch_interrupted(NodeId node, const ApplyBatch& batch) {
+  for (const AppliedCommand& command : batch) clients_.on_applied(node, command.id(), command.bytes(), {});
 }
 
 void Checks::on_applied(NodeId node, LogId id, const Bytes& command, const Bytes& reply) {
@@ -207,6 +222,8 @@ void Checks::on_applied(NodeId node, LogId id, const Bytes& command, const Bytes
 void Checks::on_restored(NodeId node, const SnapshotMeta& meta) {
   safety_.on_restored(node, meta);
   sessions_.on_restored(node, meta);
+  leaderships_.on_restored(node, meta);
+  states_.on_restored(node, meta);
 }
 
 void Checks::on_sent(const Message& message) {

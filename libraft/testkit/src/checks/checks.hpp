@@ -9,12 +9,14 @@
 #include "checks/bounds_check.hpp"
 #include "checks/client_check.hpp"
 #include "checks/disk_check.hpp"
+#include "checks/leadership_check.hpp"
 #include "checks/liveness_check.hpp"
 #include "checks/promise_check.hpp"
 #include "checks/refinement_check.hpp"
 #include "checks/repair_check.hpp"
 #include "checks/safety_check.hpp"
 #include "checks/session_check.hpp"
+#include "checks/state_check.hpp"
 #include "checks/version_check.hpp"
 #include "core/marks.hpp"
 #include "node/inspection.hpp"
@@ -37,8 +39,9 @@ struct CheckOptions {
   std::uint64_t disk_sample_every = 4096;
   /// The bound for steps and messages of the cluster in a second of virtual time.
   std::uint64_t events_per_second_max = 1000000;
-  bool specification = true;  ///< compare each step with the specification
-  bool is_patient = false;    ///< CoreOptions::torn_write_patience does not run out
+  bool specification = true;          ///< compare each step with the specification
+  bool is_patient = false;            ///< CoreOptions::torn_write_patience does not run out
+  DescribeState describe_state = {};  ///< empty: compare the bytes of the snapshots instead
 };
 
 /// The name of a mark, and how often it was hit.
@@ -76,6 +79,7 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   void on_core_step(NodeId node, const node::CoreStep& step) override;
   void on_stepped(NodeId node, const Core& core) override;
   void on_gauges(NodeId node, const NodeOptions& options, const node::Gauges& gauges) override;
+  void on_settled_leadership(NodeId node, Term term) override { leaderships_.on_settled_leadership(node, term); }
   void on_failed(NodeId node, const Failure& failure) override;
   void on_stopped(NodeId node) override;
   void on_crashed(NodeId node) override;
@@ -92,6 +96,8 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   void on_disk_restored(NodeId node) override;
   void on_batch(NodeId node, const ApplyBatch& batch) override;
   void on_applied(NodeId node, LogId id, const Bytes& command, const Bytes& reply) override;
+  void on_batch_interrupted(NodeId node, const ApplyBatch& batch) override;
+  void on_capture(NodeId node) override { states_.on_capture(node); }
   void on_restored(NodeId node, const SnapshotMeta& meta) override;
   void on_sent(const Message& message) override;
   void on_delivered(const Message& message) override { versions_.on_delivered(message); }
@@ -122,6 +128,8 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   RefinementCheck refinement_;
   VersionCheck versions_;
   SessionCheck sessions_;
+  LeadershipCheck leaderships_;
+  StateCheck states_;
   const bool has_specification_;
   // The marks of running nodes, and the sums of ended ones.
   std::map<NodeId, core::Marks> marks_;

@@ -31,7 +31,7 @@ void DiskCheck::on_published(NodeId node, const SnapshotMeta& meta, const WriteB
     if (error != make_error_code(errc::snapshot_stale)) ledger_.marks.hit(CheckMark::write_failed);
   } else {
     if (!ledger_.history.add_snapshot(meta)) {
-      report("iS7", node, fmt::format("the snapshot of entry {} differs from another node's", meta.last.index.value));
+      report("iS7", node, different_snapshot(meta.last.index));
     }
     disk.snapshot = meta.last;
     take(node, disk, batch);
@@ -226,7 +226,7 @@ void DiskCheck::judge_snapshot(NodeId node, const DiskShadow& disk, const Recove
                        found.start.index.value, snapshot.index.value));
   }
   if (found.snapshot && !ledger_.history.add_snapshot(*found.snapshot)) {
-    report("iS7", node, fmt::format("the snapshot of entry {} differs from another node's", snapshot.index.value));
+    report("iS7", node, different_snapshot(snapshot.index));
   }
 }
 

@@ -137,7 +137,8 @@ bool LogHistory::add_snapshot(const SnapshotMeta& meta) {
   const auto place = std::lower_bound(snapshots_.begin(), snapshots_.end(), meta.last.index,
                                       [](const SnapshotAt& at, LogIndex index) { return at.index < index; });
   if (place != snapshots_.end() && place->index == meta.last.index) {
-    return place->digest == meta.digest;  // a state machine sees the size without the sessions
+    // Only the digest counts, because a state machine sees the size without the sessions.
+    return !compares_snapshots_ || place->digest == meta.digest;
   }
   snapshots_.insert(place, {meta.last.index, meta.size, meta.digest});
   return true;

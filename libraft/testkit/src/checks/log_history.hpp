@@ -97,6 +97,8 @@ class LogHistory {
 
   /// Records a snapshot. Returns false if another snapshot of the same index differs.
   [[nodiscard]] bool add_snapshot(const SnapshotMeta& meta);
+  /// Lets add_snapshot() succeed always, for a service whose equal states have different snapshots.
+  void accept_any_snapshot_bytes() { compares_snapshots_ = false; }
   /// The size in bytes of the snapshot at an index, zero when there is none.
   [[nodiscard]] std::uint64_t snapshot_size(LogIndex index) const;
 
@@ -123,6 +125,7 @@ class LogHistory {
   std::vector<Committed> committed_;                           // by index - 1
   std::vector<AppliedAt> applied_;                             // by index - 1
   std::vector<SnapshotAt> snapshots_;                          // ascending
+  bool compares_snapshots_ = true;
 };
 
 }  // namespace libraft::testkit

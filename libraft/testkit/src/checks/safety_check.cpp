@@ -337,7 +337,7 @@ void SafetyCheck::on_restored(NodeId node, const SnapshotMeta& meta) {
         fmt::format("the snapshot of entry {} replaces the newer state of entry {}", last.index.value, machine.value));
   }
   if (!ledger_.history.add_snapshot(meta)) {
-    report("iS7", node, fmt::format("the snapshot of entry {} differs from another node's", last.index.value));
+    report("iS7", node, different_snapshot(last.index));
   }
   if (ledger_.memories[node].is_known) ledger_.marks.hit(CheckMark::snapshot_restored);
   machine = last.index;

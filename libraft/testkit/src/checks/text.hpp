@@ -18,4 +18,12 @@ inline std::string text(const HardState& state) {
                     : fmt::format("term {} without a vote", state.term.value);
 }
 
+/// Ends a sentence about snapshots that differ.
+inline constexpr const char* kDescribeStateAdvice =
+    ". If equal states can have different snapshots, set Service::describe_state";
+
+inline std::string different_snapshot(LogIndex index) {
+  return fmt::format("the snapshot of entry {} differs from another node's{}", index.value, kDescribeStateAdvice);
+}
+
 }  // namespace libraft::testkit

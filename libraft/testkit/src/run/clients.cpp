@@ -23,6 +23,7 @@ Clients::Clients(const Service& service, Cluster& cluster, Agenda& agenda, const
       preferred_(cluster.ids()) {
   for (std::uint64_t id = 1; id <= settings_.count; ++id) {
     clients_.push_back({id, stream(settings.seed, Purpose::client, id), {}, {}, {}, {}, {}, false});
+    if (service.client) clients_.back().own = service.client(id);
   }
 }
 
@@ -67,18 +68,29 @@ void Clients::invoke(std::size_t index) {
 }
 
 Operation Clients::draw(Client& client) {
-  Operation operation;
+  Operation operation = client.unsettled ? *client.to_repeat : Operation{};
   operation.id = ++operations_;
   operation.client = client.id;
   operation.at = client.target;
+  if (client.unsettled) {
+    operation.is_repeat = true;
+    return operation;
+  }
   const bool may_read = !writes_after_;
-  if (may_read && service_.query && client.random.chance(settings_.reads_ppm)) {
+  if (auto query = may_read ? draw_query(client) : std::nullopt) {
     operation.kind = Operation::Kind::read;
-    operation.query = service_.query(client.random);
+    operation.query = *std::move(query);
     operation.is_linearizable = !client.random.chance(settings_.local_ppm);
   } else if (may_read && client.random.chance(settings_.index_ppm)) {
     operation.kind = Operation::Kind::read_index;
     operation.is_linearizable = true;
+  } else if (client.own) {
+    // A repeat takes the place of a new command, and the client must not draw a command that is never sent.
+    draw_submission(client, operation);
+    if (operation.is_repeat) return operation;
+    operation.command = client.own->command(client.random, operation.id);
+    if (!operation.session.empty()) client.to_repeat = operation;
+    return operation;
   } else if (client.again && client.random.chance(settings_.again_ppm)) {
     operation.command = *std::exchange(client.again, std::nullopt);
   } else {
@@ -90,6 +102,11 @@ Operation Clients::draw(Client& client) {
     if (cluster_.is_up(other)) operation.at = other;
   }
   return operation;
+}
+
+std::optional<std::string> Clients::draw_query(Client& client) {
+  if ((!client.own && !service_.query) || !client.random.chance(settings_.reads_ppm)) return std::nullopt;
+  return client.own ? client.own->query(client.random) : service_.query(client.random);
 }
 
 void Clients::draw_submission(Client& client, Operation& operation) {
@@ -165,13 +182,50 @@ void Clients::on_answer(std::uint64_t id, std::error_code error, Applied applied
   }
   const Outcome outcome{error, std::move(applied)};
   for (Watcher* watcher : watchers_) watcher->on_ended(request.operation, outcome);
-  if (clients_[request.client].waits_for == id) go_on(request.client, request.operation, error);
+  if (clients_[request.client].waits_for != id) return;
+  tell(request.client, request.operation, outcome);
+  go_on(request.client, request.operation, error);
 }
 
 void Clients::give_up(std::size_t index, std::uint64_t id) {
   const Operation operation = requests_.at(id).operation;
   for (Watcher* watcher : watchers_) watcher->on_given_up(operation);
+  tell(index, operation, {errc::timeout, {}});
   go_on(index, operation, errc::timeout);
+}
+
+void Clients::tell(std::size_t index, const Operation& operation, const Outcome& outcome) {
+  constexpr int kRepeatsMax = 3;
+  Client& client = clients_[index];
+  if (!client.own || operation.kind == Operation::Kind::read_index) return;
+  if (operation.is_repeat && !client.unsettled) return;  // the client has had its result
+  std::error_code error = outcome.error;
+  if (error && !operation.session.empty()) {
+    // The refusal of a repeat says nothing about the first attempt.
+    if (client.unsettled && error == condition::retry_safe) error = client.unsettled;
+    const bool is_final = error == errc::session_expired || error == errc::reply_expired;
+    if (error == condition::retry_safe) {
+      client.to_repeat.reset();  // a repeat would execute what the client takes for refused
+    } else if (!is_final && !must_progress_ && client.repeats++ < kRepeatsMax) {
+      client.unsettled = error;
+      return;
+    }
+  }
+  client.unsettled = {};
+  client.repeats = 0;
+  const bool is_query = operation.kind == Operation::Kind::read;
+  ClientResult result{is_query ? Bytes(operation.query) : operation.command,
+                      is_query,
+                      !is_query || operation.is_linearizable,
+                      operation.is_submitted,
+                      error,
+                      outcome.applied};
+  // Not inside of the node, which must not see an exception of the client.
+  agenda_.in({}, [this, index, id = operation.id, result = std::move(result)] {
+    const std::string sentence = clients_[index].own->on_result(result);
+    if (sentence.empty() || !on_wrong_result) return;
+    on_wrong_result(fmt::format("client {}, operation {}: {}", clients_[index].id, id, sentence));
+  });
 }
 
 void Clients::go_on(std::size_t index, const Operation& operation, std::error_code error) {

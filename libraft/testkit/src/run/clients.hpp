@@ -1,6 +1,9 @@
 // Clients: each client sends one operation at a time to the node that it takes for the leader. It follows the hints of
 // the nodes, stops waiting after a while, and sometimes repeats a command that was not acknowledged. With submit(), it
 // writes on any node, and also repeats requests that have succeeded.
+//
+// A ServiceClient of the user gets one result for each request, and each of its commands is executed at most once. So
+// such a client repeats only named requests of submit(), which it also does to settle an unknown outcome.
 #pragma once
 
 #include "run/agenda.hpp"
@@ -10,6 +13,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -49,6 +53,8 @@ class Clients {
   [[nodiscard]] std::string oldest_request() const;
   /// Called with a description if a request completes twice.
   std::function<void(std::string)> on_broken;
+  /// Called with a description if a ServiceClient objects to a result.
+  std::function<void(std::string)> on_wrong_result;
 
  private:
   struct Client {
@@ -63,6 +69,9 @@ class Clients {
     std::optional<Operation> to_repeat = {};  // the last request of its session
     std::uint64_t generation = 0;             // counts its sessions
     std::uint64_t sequence = 0;
+    std::unique_ptr<ServiceClient> own = {};  // null: the functions of the Service draw its requests
+    std::error_code unsettled = {};           // the unknown outcome of to_repeat, which `own` has not heard yet
+    int repeats = 0;                          // of the unsettled request
   };
   /// A request that its node has not completed.
   struct Request {
@@ -74,10 +83,13 @@ class Clients {
   void next(std::size_t client);
   void invoke(std::size_t client);
   [[nodiscard]] Operation draw(Client& client);
+  [[nodiscard]] std::optional<std::string> draw_query(Client& client);
   /// Lets a write use submit(), if the settings and the state of the cluster allow it.
   void draw_submission(Client& client, Operation& operation);
   void send(const Operation& operation);
   void give_up(std::size_t client, std::uint64_t operation);
+  /// Passes the outcome to the ServiceClient, unless a repeat may still settle it.
+  void tell(std::size_t client, const Operation& operation, const Outcome& outcome);
   /// Schedules the client's next operation.
   void go_on(std::size_t client, const Operation& operation, std::error_code error);
   void follow_hint(Client& client, std::error_code error);

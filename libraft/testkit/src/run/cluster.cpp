@@ -63,7 +63,8 @@ Cluster::Cluster(const Service& service, const Settings& settings)
 }
 
 std::unique_ptr<StateMachine> Cluster::make_machine(NodeId id) {
-  auto machine = service_.machine();
+  auto machine =
+      has_durable_machines() ? service_.durable_machine(simulation_.state_machine_disk(id)) : service_.machine();
   machines_[id] = machine.get();
   return machine;
 }
@@ -94,7 +95,9 @@ bool Cluster::is_running(NodeId id) const {
 }
 
 Result<std::string> Cluster::state_of(NodeId id) {
-  return testkit::state_of(*machines_.at(id));
+  StateMachine& machine = *machines_.at(id);
+  if (service_.describe_state) return service_.describe_state(machine);
+  return testkit::state_of(machine);
 }
 
 }  // namespace libraft::testkit

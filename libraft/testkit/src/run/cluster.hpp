@@ -41,7 +41,8 @@ class Cluster {
   [[nodiscard]] const std::set<NodeId>& told() const { return told_; }
   /// From its next start on, the node has this NodeOptions::bootstrap.
   void give(NodeId id, Configuration bootstrap) { given_[id] = std::move(bootstrap); }
-  /// Returns the current state as a snapshot. The node must be up.
+  [[nodiscard]] bool has_durable_machines() const { return bool(service_.durable_machine); }
+  /// Returns the current state as a snapshot, or as Service::describe_state gives it. The node must be up.
   [[nodiscard]] Result<std::string> state_of(NodeId id);
 
  private:

@@ -23,6 +23,7 @@ struct Backup {
   std::string memo;
   Incarnation incarnation;
   LogId members_at;
+  std::optional<DiskImage> state = {};  ///< the disk of a durable state machine
 };
 
 class FaultLimits final : public Watcher {

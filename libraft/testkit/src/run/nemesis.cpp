@@ -189,6 +189,12 @@ void Nemesis::strike_process(const FaultEvent& event, const Target& target, Node
       count(event.fault);
       return crash_for(node, event.lasts);
     case Fault::crash_in_write:
+      if (cluster_.has_durable_machines() && (!cluster_.has_disks() || Random(event.draw, 1).chance(500000))) {
+        FaultFileSystem& files = simulation.state_machine_disk(node);
+        files.power_off_at(files.calls() + Random(event.draw, 2).log_between(1, 32));
+        in_write_[node] = event.lasts;
+        return;
+      }
       if (!cluster_.has_disks()) {
         count(event.fault);
         return crash_for(node, event.lasts);
@@ -303,15 +309,16 @@ void Nemesis::on_stopped(NodeId id) {
 }
 
 // Acts like an administrator: mends a storage that cannot be salvaged, frees space, upgrades a node that is too old,
-// and restarts it.
+// deletes a state that is ahead of its log, and restarts the node.
 void Nemesis::on_failed(NodeId id, const Failure& failure) {
   if (failure.error == errc::unsupported_version) releases_.upgrade(id);
   if (given_up_.contains(id)) return;
-  later(milliseconds(300), [this, id, life = cluster_.lives(id)] {
+  later(milliseconds(300), [this, id, life = cluster_.lives(id), error = failure.error] {
     if (life != cluster_.lives(id)) return;
     cluster_.simulation().mend(id);
     make_room(id);
     crash_for(id, milliseconds(100));
+    if (error == errc::state_machine_ahead) cluster_.simulation().state_machine_disk(id).erase_all();
   });
 }
 
@@ -365,9 +372,7 @@ void Nemesis::revive(NodeId id) {
     cluster_.crash(id);
     simulation.mend(id);
   }
-  if (cluster_.has_disks()) {
-    simulation.forget_disk_faults(id);
-  }
+  simulation.forget_disk_faults(id);
   make_room(id);
   simulation.slow_down(id, 1);
   simulation.slow_disk(id, 1);

@@ -90,7 +90,10 @@ void Nemesis::strike_data(const FaultEvent& event, const Target& target, NodeId 
         crash_for(node, event.lasts / 4);
       }
       return later(event.lasts / 5, [this, node, event] {
-        if (const auto backup = limits_.back_up(node)) restore_later(node, event, *backup, 5);
+        auto backup = limits_.back_up(node);
+        if (!backup) return;
+        if (cluster_.has_durable_machines()) backup->state = cluster_.simulation().state_machine_disk(node).image();
+        restore_later(node, event, *backup, 5);
       });
     case Fault::deleted_folder:
       // A node that is still starting would just format the empty folder.
@@ -247,7 +250,10 @@ void Nemesis::restore_later(NodeId id, const FaultEvent& event, const Backup& ba
       return;
     }
     crash_for(id, event.lasts);
-    if (cluster_.simulation().restore_disk(id, backup.image)) count(Fault::old_copy);
+    if (cluster_.simulation().restore_disk(id, backup.image)) {
+      if (backup.state) cluster_.simulation().state_machine_disk(id).restore(*backup.state);
+      count(Fault::old_copy);
+    }
     ambush(event);
   });
 }

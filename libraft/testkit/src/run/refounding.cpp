@@ -102,7 +102,9 @@ void Refounding::write_to_second_cluster() {
   was_proposed_ = true;
   const auto has_succeeded = std::make_shared<bool>(false);
   constexpr std::uint64_t kUnusedNumber = 1000000000;
-  simulation.propose(*leader, service_.command(random_, kUnusedNumber), {},
+  Bytes command =
+      service_.client ? service_.client(1)->command(random_, kUnusedNumber) : service_.command(random_, kUnusedNumber);
+  simulation.propose(*leader, std::move(command), {},
                      [has_succeeded](std::error_code error, const Applied&) { *has_succeeded = !error; });
   simulation.run_for(times_.timeout);
   if (*has_succeeded) has_acknowledged_ = *leader;

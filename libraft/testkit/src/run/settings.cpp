@@ -330,8 +330,12 @@ std::vector<FaultKind> fault_kinds() {
 }
 
 std::string validate(const Service& service, const SimulateOptions& options) {
-  if (!service.machine) return "Service::machine is missing.";
-  if (!service.command) return "Service::command is missing.";
+  if (service.machine && service.durable_machine)
+    return "Set only one of Service::machine and Service::durable_machine.";
+  if (service.client && (service.command || service.query))
+    return "Service::client replaces Service::command and Service::query. Do not set them too.";
+  if (!service.machine && !service.durable_machine) return "Service::machine is missing.";
+  if (!service.command && !service.client) return "Service::command is missing.";
   if (!service.storage.make && !service.memory) return "Service::storage.make and Service::memory are both missing.";
   if (options.nodes && (*options.nodes == 0 || *options.nodes > 9)) return "A cluster has 1 to 9 nodes.";
   if (options.seconds && !(*options.seconds > 0 && *options.seconds <= 3600))
@@ -341,7 +345,8 @@ std::string validate(const Service& service, const SimulateOptions& options) {
   if (options.minutes && !(*options.minutes >= 0)) return "The number of minutes must not be negative.";
   for (const std::string& name : options.faults.value_or(std::vector<std::string>{})) {
     if (!fault_named(name))
-      return fmt::format("There is no fault named \"{}\". See fault_kinds(), or raft_sim --faults list.", name);
+      return fmt::format("There is no fault named \"{}\". See fault_kinds(), or {} --faults list.", name,
+                         options.replay_command.empty() ? "raft_sim" : options.replay_command);
   }
   return {};
 }

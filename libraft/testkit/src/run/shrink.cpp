@@ -99,14 +99,22 @@ class Shrinker {
   std::size_t tries_left_ = kTriesMax;
 };
 
-std::string replay_of(const SimulateOptions& original, const SimulateOptions& options, std::uint64_t seed) {
+/// Returns the options without the number of nodes if the seed draws the same cluster. The faults decide on spare
+/// nodes, so fewer faults can mean another cluster.
+SimulateOptions without_drawn_nodes(const SimulateOptions& options, std::uint64_t seed) {
+  SimulateOptions drawn = options;
+  drawn.nodes.reset();
+  const SimulationOptions with = settings_of(seed, options).simulation;
+  const SimulationOptions without = settings_of(seed, drawn).simulation;
+  return with.nodes == without.nodes && with.first_voters == without.first_voters ? drawn : options;
+}
+
+std::string replay_as_command(const SimulateOptions& options, std::uint64_t seed) {
   std::string command = fmt::format("{} --seed {}", options.replay_command, seed);
   if (options.fixed_profile) command += " --profile fixed";
   if (!options.specification) command += " --no-specification";
-  if (options.nodes && (original.nodes || options.nodes != settings_of(seed, original).simulation.nodes)) {
-    command += fmt::format(" --nodes {}", *options.nodes);
-  }
-  if (options.seconds) command += fmt::format(" --seconds {:g}", *options.seconds);
+  if (options.nodes) command += fmt::format(" --nodes {}", *options.nodes);
+  if (options.seconds) command += fmt::format(" --seconds {}", *options.seconds);
   if (options.faults) {
     const std::string names = fmt::format("{}", fmt::join(*options.faults, ","));
     command += fmt::format(" --faults {}", names.empty() ? "none" : names);
@@ -116,6 +124,24 @@ std::string replay_of(const SimulateOptions& original, const SimulateOptions& op
     command += fmt::format(" --events {}", events.empty() ? "none" : events);
   }
   return command;
+}
+
+std::string replay_as_code(const SimulateOptions& options, std::uint64_t seed) {
+  std::string code = fmt::format("SimulateOptions options; options.first_seed = {};", seed);
+  if (options.fixed_profile) code += " options.fixed_profile = true;";
+  if (!options.specification) code += " options.specification = false;";
+  if (options.nodes) code += fmt::format(" options.nodes = {};", *options.nodes);
+  if (options.seconds) code += fmt::format(" options.seconds = {};", *options.seconds);
+  if (options.faults) {
+    std::vector<std::string> names;
+    for (const std::string& name : *options.faults) names.push_back('"' + name + '"');
+    code += fmt::format(" options.faults = std::vector<std::string>{{{}}};", fmt::join(names, ", "));
+  }
+  if (options.only_events) {
+    code +=
+        fmt::format(" options.only_events = std::vector<std::uint64_t>{{{}}};", fmt::join(*options.only_events, ", "));
+  }
+  return code;
 }
 
 }  // namespace
@@ -155,7 +181,9 @@ FailedRun explain(const Service& service, const SimulateOptions& options, const 
   violation.sentence =
       fmt::format("at {:.6f} s: {}", static_cast<double>(shrinker.finding().at.time_since_epoch().count()) / 1e9,
                   shrinker.finding().sentence);
-  violation.replay = replay_of(options, shrinker.options(), settings.seed);
+  const SimulateOptions replay =
+      options.nodes ? shrinker.options() : without_drawn_nodes(shrinker.options(), settings.seed);
+  violation.replay = (options.replay_command.empty() ? replay_as_code : replay_as_command)(replay, settings.seed);
   violation.plan_before = plan.size();
   const Settings small = settings_of(settings.seed, shrinker.options());
   for (const FaultEvent& event : plan_of(small, shrinker.options())) {

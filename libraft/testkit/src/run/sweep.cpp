@@ -100,9 +100,12 @@ class Sweep {
   SimulateReport report_;
 };
 
-/// No run has two nodes with the same id, or loses a majority of the disks. Only the fault disk.lost_entries leads to
-/// the other situations, and it strikes only if the options name it.
-void drop_impossible_marks(SimulateReport& report) {
+/// Sessions need submit(). No run has two nodes with the same id, or loses a majority of the disks. Only the fault
+/// disk.lost_entries leads to the other situations, and it strikes only if the options name it.
+void drop_impossible_marks(SimulateReport& report, const Service& service) {
+  for (const char* mark : {"commands_forwarded", "commands_forwarded_again", "new_request_refused", "repeat_skipped"}) {
+    if (!service.uses_submit) report.marks.erase(mark);
+  }
   for (const char* mark : {"another_cluster_refused", "second_disk_refused"}) report.marks.erase(mark);
   if (report.faults.count("disk.lost_entries") != 0) return;
   for (const char* mark : {"acknowledgement_before_loss", "follower_lost_entries", "own_entries_lost"}) {
@@ -115,7 +118,7 @@ void drop_impossible_marks(SimulateReport& report) {
 SimulateReport simulate(const Service& service, const SimulateOptions& options) {
   if (const std::string reason = validate(service, options); !reason.empty()) throw std::invalid_argument(reason);
   SimulateReport report = Sweep(service, options).run();
-  drop_impossible_marks(report);
+  drop_impossible_marks(report, service);
   return report;
 }
 

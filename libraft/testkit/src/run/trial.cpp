@@ -1,5 +1,6 @@
 #include "run/trial.hpp"
 
+#include "checks/text.hpp"
 #include "run/refounding.hpp"
 #include "run/relocation.hpp"
 #include "run/trace.hpp"
@@ -17,9 +18,10 @@ namespace {
 
 using std::chrono::milliseconds;
 
-std::unique_ptr<Model> make_model(const Service& service) {
+std::unique_ptr<Model> make_model(const Service& service, FileSystem& files) {
   if (service.key_value) return std::make_unique<KeyValueModel>(*service.key_value);
-  return std::make_unique<ReplayModel>(service.model ? service.model() : service.machine());
+  if (service.model) return std::make_unique<ReplayModel>(service.model());
+  return std::make_unique<ReplayModel>(service.durable_machine ? service.durable_machine(files) : service.machine());
 }
 
 }  // namespace
@@ -28,7 +30,7 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
     : service_(service),
       settings_(std::move(settings)),
       plan_(std::move(plan)),
-      model_(make_model(service)),
+      model_(make_model(service, model_files_)),
       disks_(
           [this](NodeId id) {
             const Simulation& simulation = cluster_.simulation();
@@ -38,7 +40,8 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
       checks_({.model = model_.get(),
                .disks = service.memory ? nullptr : &disks_,
                .specification = settings_.specification,
-               .is_patient = settings_.is_patient}),
+               .is_patient = settings_.is_patient,
+               .describe_state = state_describer()}),
       watcher_(watcher),
       cluster_(service_, settings_),
       agenda_(cluster_.simulation()),
@@ -60,6 +63,7 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
   caretaker_.can_change_to = [this](const Membership& goal) { return limits_.can_change_to(goal); };
   agenda_.is_over = [this] { return checks_.verdicts().has_violation(); };
   clients_.on_broken = [this](std::string sentence) { find("iX1", std::move(sentence)); };
+  clients_.on_wrong_result = [this](std::string sentence) { find("iR4", std::move(sentence)); };
   caretaker_.on_broken = [this](std::string sentence) { find("iX1", std::move(sentence)); };
 }
 
@@ -152,13 +156,27 @@ void Trial::on_failed(NodeId id, const Failure& failure) {
   if (failure.error == errc::invariant_violated || failure.error == errc::state_machine_failed) return;
   const bool was_awaited = awaits_disk_error_.erase(id) != 0 && failure.error == errc::io_error;
   if (was_awaited || nemesis_.may_fail(id) || cluster_.simulation().is_damaged(id)) return;
+  const auto disk = checks_.ledger().disks.find(id);
+  const bool is_known = disk != checks_.ledger().disks.end();
+  const bool is_harmed = is_known && disk->second.harm != DiskShadow::Harm::none;
   // A node that is stopping begins no repair. It does so at its next start.
-  if (failure.error == errc::corrupt_data && nemesis_.is_stopping(id) &&
-      checks_.ledger().disks.at(id).harm != DiskShadow::Harm::none)
-    return;
+  if (failure.error == errc::corrupt_data && nemesis_.is_stopping(id) && is_harmed) return;
+  // A durable state machine keeps the entries that its log has lost.
+  const bool has_lost = (is_known && disk->second.has_forgotten()) || nemesis_.strikes().contains(Fault::lost_entries);
+  if (failure.error == errc::state_machine_ahead && (is_harmed || has_lost)) return;
   if (failure.error == errc::unsupported_version && releases_.was_old(id)) return;
   find("iD7", fmt::format("node {} failed without a fault of its disk: {} ({})", id.value, failure.reason,
                           failure.error.message()));
+}
+
+// A snapshot also holds the replies of sessions, which a durable state machine loses in a restart.
+DescribeState Trial::state_describer() {
+  if (!service_.describe_state && !(service_.durable_machine && service_.uses_submit)) return {};
+  return [this](NodeId id) -> std::optional<std::string> {
+    auto state = cluster_.state_of(id);
+    if (!state || (service_.durable_machine && cluster_.simulation().state_machine_disk(id).power_is_off())) return {};
+    return *std::move(state);
+  };
 }
 
 std::map<std::string, std::uint64_t> Trial::faults() const {
@@ -374,8 +392,8 @@ void Trial::audit() {
         if (state) state_ = *state;
       }
       if (state && *state == state_) continue;
-      find("iS7",
-           fmt::format("the states of nodes {} and {} differ after the same commands", first->value, peer.id.value));
+      find("iS7", fmt::format("the states of nodes {} and {} differ after the same commands{}", first->value,
+                              peer.id.value, service_.describe_state ? "" : kDescribeStateAdvice));
     }
   }
 }

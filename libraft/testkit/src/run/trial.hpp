@@ -88,6 +88,8 @@ class Trial final : private Watcher {
   /// Turns a violation that the checks have noticed into the finding.
   void take_verdict();
 
+  /// Returns an empty function if the bytes of the snapshots can be compared.
+  [[nodiscard]] DescribeState state_describer();
   [[nodiscard]] std::map<std::string, std::uint64_t> faults() const;
   /// Chooses the quorum for recover_core(), and sometimes more nodes.
   [[nodiscard]] std::set<NodeId> draw_core();
@@ -100,6 +102,7 @@ class Trial final : private Watcher {
   const Service& service_;
   const Settings settings_;
   const Plan plan_;
+  FaultFileSystem model_files_;  // for a model that is a durable state machine; it has no faults
   const std::unique_ptr<Model> model_;
   DiskView disks_;
   Checks checks_;

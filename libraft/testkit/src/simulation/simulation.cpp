@@ -173,7 +173,9 @@ void Simulation::fail_file_call(NodeId id, FileCall kind, std::error_code error,
   world_->note(is_sync ? "disk.sync_error" : is_write ? "disk.write_error" : "disk.error", id, error.message());
 }
 void Simulation::forget_disk_faults(NodeId id) {
-  if (auto& member = world_->member(id); member.disk) member.disk->forget_faults();
+  auto& member = world_->member(id);
+  if (member.disk) member.disk->forget_faults();
+  if (member.state_disk) member.state_disk->forget_faults();
 }
 void Simulation::fill_disk(NodeId id, std::uint64_t bytes_left) {
   auto& member = world_->member(id);
@@ -260,6 +262,9 @@ bool Simulation::is_damaged(NodeId id) const {
 const FaultFileSystem* Simulation::disk(NodeId id) const {
   const auto& member = world_->member(id);
   return member.disk ? &member.disk->files() : nullptr;
+}
+FaultFileSystem& Simulation::state_machine_disk(NodeId id) {
+  return world_->state_machine_disk(world_->member(id));
 }
 
 // Requests.

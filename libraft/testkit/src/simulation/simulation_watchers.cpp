@@ -160,31 +160,45 @@ class WatchedStorage final : public Storage {
 
 class WatchedMachine final : public StateMachine {
  public:
-  WatchedMachine(std::unique_ptr<StateMachine> machine, NodeId node, const Watchers& watchers)
-      : machine_(std::move(machine)), node_(node), watchers_(watchers) {}
+  WatchedMachine(std::unique_ptr<StateMachine> machine, NodeId node, const Watchers& watchers,
+                 const SimulatedDisk* disk)
+      : machine_(std::move(machine)), node_(node), watchers_(watchers), disk_(disk) {}
 
   void apply(ApplyBatch& batch) override {
+    if (is_power_off()) return;
     watchers_.on_batch(node_, batch);
-    machine_->apply(batch);
+    try {
+      machine_->apply(batch);
+    } catch (...) {
+      if (!is_power_off()) throw;
+    }
+    if (is_power_off()) return watchers_.on_batch_interrupted(node_, batch);
     for (AppliedCommand& command : batch) {
       Bytes reply = command.take_reply();
       watchers_.on_applied(node_, command.id(), command.bytes(), reply);
       command.reply(std::move(reply));
     }
   }
-  std::unique_ptr<SnapshotTask> begin_snapshot() override { return machine_->begin_snapshot(); }
+  std::unique_ptr<SnapshotTask> begin_snapshot() override {
+    watchers_.on_capture(node_);
+    return machine_->begin_snapshot();
+  }
   std::error_code restore(SnapshotReader& snapshot) override {
     const std::error_code error = machine_->restore(snapshot);
-    if (!error) watchers_.on_restored(node_, snapshot.meta());
+    if (!error && !is_power_off()) watchers_.on_restored(node_, snapshot.meta());
     return error;
   }
   Result<Bytes> query(std::string_view request) override { return machine_->query(request); }
   [[nodiscard]] std::optional<LogIndex> durable_index() const override { return machine_->durable_index(); }
 
  private:
+  /// The node crashes at the end of its present job, so nobody sees what the state machine does until then.
+  [[nodiscard]] bool is_power_off() const { return disk_ != nullptr && disk_->files().power_is_off(); }
+
   std::unique_ptr<StateMachine> machine_;
   NodeId node_;
   const Watchers& watchers_;
+  const SimulatedDisk* disk_;
 };
 
 }  // namespace
@@ -194,8 +208,9 @@ std::unique_ptr<Storage> watched(std::unique_ptr<Storage> storage, NodeId node, 
   return std::make_unique<WatchedStorage>(std::move(storage), node, watchers, disk);
 }
 
-std::unique_ptr<StateMachine> watched(std::unique_ptr<StateMachine> machine, NodeId node, const Watchers& watchers) {
-  return std::make_unique<WatchedMachine>(std::move(machine), node, watchers);
+std::unique_ptr<StateMachine> watched(std::unique_ptr<StateMachine> machine, NodeId node, const Watchers& watchers,
+                                      const SimulatedDisk* disk) {
+  return std::make_unique<WatchedMachine>(std::move(machine), node, watchers, disk);
 }
 
 }  // namespace libraft::testkit

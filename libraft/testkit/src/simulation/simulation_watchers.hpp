@@ -46,6 +46,9 @@ class Watchers {
   void on_gauges(NodeId node, const NodeOptions& options, const node::Gauges& gauges) const {
     for (Watcher* watcher : list_) watcher->on_gauges(node, options, gauges);
   }
+  void on_settled_leadership(NodeId node, Term term) const {
+    for (Watcher* watcher : list_) watcher->on_settled_leadership(node, term);
+  }
   void on_failed(NodeId node, const Failure& failure) const {
     for (Watcher* watcher : list_) watcher->on_failed(node, failure);
   }
@@ -97,6 +100,12 @@ class Watchers {
   void on_applied(NodeId node, LogId id, const Bytes& command, const Bytes& reply) const {
     for (Watcher* watcher : list_) watcher->on_applied(node, id, command, reply);
   }
+  void on_batch_interrupted(NodeId node, const ApplyBatch& batch) const {
+    for (Watcher* watcher : list_) watcher->on_batch_interrupted(node, batch);
+  }
+  void on_capture(NodeId node) const {
+    for (Watcher* watcher : list_) watcher->on_capture(node);
+  }
   void on_restored(NodeId node, const SnapshotMeta& meta) const {
     for (Watcher* watcher : list_) watcher->on_restored(node, meta);
   }
@@ -117,8 +126,8 @@ class Watchers {
 /// Wraps `storage` and reports its successful and failed writes. `disk` is null if the storage has none.
 [[nodiscard]] std::unique_ptr<Storage> watched(std::unique_ptr<Storage> storage, NodeId node, const Watchers& watchers,
                                                SimulatedDisk* disk);
-/// Wraps `machine` and reports what is applied and restored.
+/// Wraps `machine` and reports what is applied and restored. `disk` is null if the state machine has none.
 [[nodiscard]] std::unique_ptr<StateMachine> watched(std::unique_ptr<StateMachine> machine, NodeId node,
-                                                    const Watchers& watchers);
+                                                    const Watchers& watchers, const SimulatedDisk* disk);
 
 }  // namespace libraft::testkit

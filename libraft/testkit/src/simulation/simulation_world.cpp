@@ -88,6 +88,7 @@ void Simulation::World::start(Member& member) {
   member.node = std::make_unique<node::Node>(options_of(member), components_of(member), *member.runtime,
                                              node::Randomness{seed, {seed}});
   if (!watchers_.empty()) member.node->listen(*member.steps);
+  member.node->watch_leadership([this, id = member.id](Term term) { watchers_.on_settled_leadership(id, term); });
   member.node->act_as_release(member.release.cluster_version);
   if (member.release.is_first) member.node->act_as_first_release();
   network_.set_release(member.id, member.release.is_first ? kBaseClusterVersion : member.release.cluster_version);
@@ -117,7 +118,8 @@ Components Simulation::World::components_of(Member& member) {
     components.storage = watched(std::move(components.storage), member.id, watchers_, member.disk.get());
   }
   if (!watchers_.empty()) {
-    components.state_machine = watched(std::move(components.state_machine), member.id, watchers_);
+    components.state_machine =
+        watched(std::move(components.state_machine), member.id, watchers_, member.state_disk.get());
   }
   return components;
 }
@@ -141,6 +143,7 @@ void Simulation::World::bury(Member& member, Unsynced unsynced) {
   network_.detach(member.id);
   network_.close_connections(member.id);
   if (member.disk) member.disk->files().power_off();  // the destructors below must not change files
+  if (member.state_disk) member.state_disk->files().power_off();
   member.node.reset();
   SimulatedDisk::Loss loss;
   if (member.disk) loss = member.disk->crash(unsynced);
@@ -149,12 +152,16 @@ void Simulation::World::bury(Member& member, Unsynced unsynced) {
   if (loss.write) note("disk.lost_write", member.id);
   if (loss.torn) note("disk.torn_write", member.id);
   if (loss.name) note("disk.lost_name", member.id);
+  if (member.state_disk && member.state_disk->crash(unsynced).lost != 0) note("disk.lost_state_write", member.id);
   watchers_.on_crashed(member.id);
   notice_deleted_folder(member);
 }
 
 void Simulation::World::notice_deleted_folder(Member& member) {
-  if (std::exchange(member.is_folder_deleted, false)) watchers_.on_disk_lost(member.id);
+  if (!std::exchange(member.is_folder_deleted, false)) return;
+  // Only now, because a state machine need not survive the loss of its files while it runs.
+  if (member.state_disk) member.state_disk->files().erase_all();
+  watchers_.on_disk_lost(member.id);
 }
 
 void Simulation::World::stop(Member& member) {
@@ -258,6 +265,7 @@ bool Simulation::World::lose_entries(Member& member) {
 bool Simulation::World::replace_disk(Member& member) {
   if (member.node || !member.disk) return false;
   member.disk = std::make_unique<SimulatedDisk>(options_.seed + member.lives, member.id);
+  if (member.state_disk) member.state_disk->files().erase_all();
   note("disk.replaced", member.id);
   watchers_.on_disk_lost(member.id);
   return true;
@@ -268,9 +276,20 @@ bool Simulation::World::swap_disk(Member& member) {
   if (!member.spare_disk) member.spare_disk = std::make_unique<SimulatedDisk>(options_.seed + member.lives, member.id);
   member.disk->free();  // free_disk() would not reach it any more
   member.disk.swap(member.spare_disk);
+  if (member.state_disk) {
+    FaultFileSystem& files = member.state_disk->files();
+    const std::optional<DiskImage> spare = std::exchange(member.spare_state, files.image());
+    files.restore(spare ? *spare : FaultFileSystem().image());
+  }
   note("disk.swapped", member.id);
   watchers_.on_disk_swapped(member.id);
   return true;
+}
+
+FaultFileSystem& Simulation::World::state_machine_disk(Member& member) const {
+  // Another seed, so that a crash treats the two disks of a node independently.
+  if (!member.state_disk) member.state_disk = std::make_unique<SimulatedDisk>(~options_.seed, member.id);
+  return member.state_disk->files();
 }
 
 // Reports of the nodes.
@@ -293,7 +312,8 @@ void Simulation::World::on_lane_ran(NodeId id) {
 void Simulation::World::bury_the_doomed(Member& member) {
   if (member.doom) {
     bury(member, *member.doom);
-  } else if (member.disk && member.disk->has_lost_power()) {
+  } else if ((member.disk && member.disk->has_lost_power()) ||
+             (member.state_disk && member.state_disk->files().power_is_off())) {
     bury(member, Unsynced::drawn);
   }
 }

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -61,6 +62,8 @@ class Simulation::World final : private SimulatedRuntime::Host {
     std::unique_ptr<SimulatedRuntime> runtime;
     std::unique_ptr<SimulatedDisk> disk;        // nullptr: the storage is not on files
     std::unique_ptr<SimulatedDisk> spare_disk;  // nullptr: it is empty
+    std::unique_ptr<SimulatedDisk> state_disk;  // of the state machine; nullptr: nobody has asked for it
+    std::optional<DiskImage> spare_state;       // belongs to spare_disk; nullopt: it is empty
     std::unique_ptr<Steps> steps;
     std::unique_ptr<node::Node> node;
     std::uint64_t lives = 0;
@@ -83,6 +86,7 @@ class Simulation::World final : private SimulatedRuntime::Host {
   bool lose_entries(Member& member);
   bool replace_disk(Member& member);
   bool swap_disk(Member& member);
+  [[nodiscard]] FaultFileSystem& state_machine_disk(Member& member) const;
   bool run_until(const std::function<bool()>& condition, Duration limit);
   void note(std::string_view kind, NodeId node, std::string detail = {}) const;
 

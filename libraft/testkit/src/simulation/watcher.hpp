@@ -89,6 +89,8 @@ struct Watcher {
   virtual void on_stepped(NodeId, const Core&) {}
   /// After each on_stepped, and for failed nodes too: the sizes of the node's queues.
   virtual void on_gauges(NodeId, const NodeOptions&, const node::Gauges&) {}
+  /// The node lets the work of RaftNode::while_leading run in this term. Zero: it tells the work to stop.
+  virtual void on_settled_leadership(NodeId, Term) {}
   virtual void on_failed(NodeId, const Failure&) {}
   virtual void on_stopped(NodeId) {}
   virtual void on_crashed(NodeId) {}
@@ -116,6 +118,9 @@ struct Watcher {
   // Its state machine.
   virtual void on_batch(NodeId, const ApplyBatch&) {}  ///< before the batch is applied
   virtual void on_applied(NodeId, LogId, [[maybe_unused]] const Bytes& command, [[maybe_unused]] const Bytes& reply) {}
+  /// Instead of on_applied: the power failed during the batch. A durable state machine may have kept it.
+  virtual void on_batch_interrupted(NodeId, const ApplyBatch&) {}
+  virtual void on_capture(NodeId) {}  ///< before StateMachine::begin_snapshot
   virtual void on_restored(NodeId, const SnapshotMeta&) {}
 
   // The network: on_sent comes before all faults, and on_delivered after them.

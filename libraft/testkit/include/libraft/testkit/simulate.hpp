@@ -2,7 +2,9 @@
 #pragma once
 
 #include <libraft/bytes.hpp>
+#include <libraft/components.hpp>
 #include <libraft/export.hpp>
+#include <libraft/file_system.hpp>
 #include <libraft/result.hpp>
 #include <libraft/state_machine.hpp>
 #include <libraft/storage.hpp>
@@ -17,6 +19,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <vector>
 
 namespace libraft::testkit {
@@ -80,7 +83,36 @@ struct KeyValueLanguage {
   std::function<Result<Bytes>(const std::string* value)> answer_to;
 };
 
-/// Describes the service that simulate() tests. You must set `machine` and `command`.
+/// The result of a request of a ServiceClient.
+struct ClientResult {
+  Bytes request;                 ///< the command or query
+  bool is_query = false;         ///< false for a command
+  bool is_linearizable = false;  ///< true for a command; a query without it may see any older state
+  bool is_submitted = false;     ///< the command went through RaftNode::submit
+  /// No error means success. After `condition::retry_safe`, the command is never executed. After
+  /// `condition::outcome_unknown`, it is executed at most once, perhaps after later commands of the client.
+  std::error_code error;
+  Applied applied;  ///< the reply and its place in the log; only valid without an error
+};
+
+/// A simulated client that sees the results of its requests. Implement it if a command depends on earlier replies, such
+/// as a compare-and-set, or to check replies.
+///
+/// A client has one request at a time: on_result() comes once for each request, before the next one is drawn. The last
+/// request of a run may get no result. An instance belongs to one run and one thread.
+struct ServiceClient {
+  virtual ~ServiceClient() = default;
+
+  /// Returns the next command. See Service::command for `number`.
+  [[nodiscard]] virtual Bytes command(Random& random, std::uint64_t number) = 0;
+  /// Returns the next query, or nullopt to send a command instead. By default, the client does not read.
+  [[nodiscard]] virtual std::optional<std::string> query([[maybe_unused]] Random& random) { return std::nullopt; }
+  /// Takes the result of the last request. Returns an empty string, or a sentence that says why the result is wrong.
+  /// The sentence fails the run (rule iR4).
+  [[nodiscard]] virtual std::string on_result(const ClientResult& result) = 0;
+};
+
+/// Describes the service that simulate() tests. You must set `machine` or `durable_machine`, and `command` or `client`.
 ///
 /// Several threads call these functions, so they must not share state.
 struct Service {
@@ -113,6 +145,18 @@ struct Service {
   std::uint32_t state_machine_version = 0;
   /// In half of the runs, clients also use RaftNode::submit on any node, and repeat their requests on other nodes.
   bool uses_submit = false;
+  /// Creates the clients of a run, whose ids start at 1. Set it instead of `command` and `query` to see the replies.
+  std::function<std::unique_ptr<ServiceClient>(std::uint64_t id)> client = {};
+  /// Opens a state machine that keeps its state in `files` and has a StateMachine::durable_index. Set it instead of
+  /// `machine`. It is called for each start of a node.
+  ///
+  /// `files` outlives the state machine. See Simulation::state_machine_disk for its faults.
+  std::function<std::unique_ptr<StateMachine>(FileSystem& files)> durable_machine = {};
+  /// Returns a text that is equal exactly for equal states. It must not change the state.
+  ///
+  /// Set it if equal states can have different snapshot bytes, for example in the order of an unordered container.
+  /// simulate() then compares these texts instead of the snapshots. It passes the state machines that you created.
+  std::function<std::string(StateMachine& machine)> describe_state = {};
 };
 
 /// The options of simulate().
@@ -132,9 +176,11 @@ struct SimulateOptions {
   /// Compares each step of each node with a second, simple implementation of Raft (rule iS11). It usually finds an
   /// error first. Set it to false to see which other rule finds the same error.
   bool specification = true;
-  std::size_t violations_max = 5;           ///< no run starts after this number of failed runs
-  bool shrink = true;                       ///< searches for fewer faults that cause the same violation
-  std::string replay_command = "raft_sim";  ///< the command that reports name to repeat a run
+  std::size_t violations_max = 5;  ///< no run starts after this number of failed runs
+  bool shrink = true;              ///< searches for fewer faults that cause the same violation
+  /// The program that reports name to repeat a run; it must take the flags of simulate_main(). If it is empty, reports
+  /// give the options for simulate() instead.
+  std::string replay_command;
   /// Receives the seed of each run before it starts, in the thread of the run. May be empty.
   ///
   /// Use it to learn the seed if your service ends the process.
@@ -146,7 +192,7 @@ struct FailedRun {
   std::uint64_t seed = 0;         ///< the seed of the run
   std::string invariant;          ///< the id of the rule, such as "iS1"; docs/checks.md explains it
   std::string sentence;           ///< a sentence that says what happened
-  std::string replay;             ///< a command that repeats the run
+  std::string replay;             ///< a command that repeats the run, or its SimulateOptions as C++
   std::vector<std::string> plan;  ///< the faults that cause the violation, in words
   std::size_t plan_before = 0;    ///< the number of faults before the search for fewer
 };
@@ -188,14 +234,14 @@ struct SimulateReport {
 /// ```
 ///
 /// Each seed is one run. The seed determines the size of the cluster, its options, the clients and the faults. After
-/// the faults end, the cluster must make progress again. At the end, all nodes must agree. A failed run comes with a
-/// command that repeats it exactly.
+/// the faults end, the cluster must make progress again. At the end, all nodes must agree. A failed run comes with the
+/// options that repeat it exactly.
 ///
 /// An exception from your service counts as a violation. If your service ends the process, the report is lost:
 /// `SimulateOptions::on_run` then tells you the seed.
 ///
-/// Throws std::invalid_argument if validate() finds a problem. The guide is docs/simulation.md, and the tool `raft_sim`
-/// is built on this function.
+/// Throws std::invalid_argument if validate() finds a problem. The guide is docs/simulation.md. For a test program with
+/// a command line, call simulate_main().
 [[nodiscard]] LIBRAFT_EXPORT SimulateReport simulate(const Service& service, const SimulateOptions& options);
 /// Returns a summary in a few lines, and a description of each violation.
 [[nodiscard]] LIBRAFT_EXPORT std::string to_text(const SimulateReport& report);
@@ -209,6 +255,27 @@ struct SimulateReport {
 /// 0 means success, and 1 means that a rule was violated. 3 means that at least 1000 seeds ran, but some coverage mark
 /// was never reached.
 [[nodiscard]] LIBRAFT_EXPORT int exit_code(const SimulateReport& report);
+
+/// Describes the program that calls simulate_main(). All fields may be empty.
+struct SimulateProgram {
+  std::string about = {};    ///< the first sentence of `--help`
+  std::string version = {};  ///< for `--version`; by default, it prints the version of libraft
+  /// The shell command that starts the program in the replay line of a report. The default is `argv[0]`. Set it if your
+  /// program takes arguments of its own before it calls simulate_main().
+  std::string command = {};
+};
+
+/// Runs simulate() as the command line demands, prints the report, and returns the exit status for `main`.
+///
+/// It gives your test program the flags and the output of `raft_sim`; `--help` lists the flags. The status is that of
+/// exit_code(), or 2 if the arguments or the service are invalid. A report names your program in the command that
+/// repeats a failure.
+///
+/// If your service ends the process with SIGABRT, SIGBUS, SIGFPE, SIGILL or SIGSEGV, the seed is printed to the
+/// standard error. The handlers for these signals are installed during the call, so only one thread may call it at a
+/// time.
+[[nodiscard]] LIBRAFT_EXPORT int simulate_main(int argc, const char* const* argv, const Service& service,
+                                               const SimulateProgram& program = {});
 
 /// The recording of one run.
 struct RunRecord {

@@ -283,6 +283,13 @@ class LIBRAFT_EXPORT Simulation {
   [[nodiscard]] bool is_damaged(NodeId id) const;
   /// Returns the disk of a node, or nullptr if the simulation has no DiskStorage.
   [[nodiscard]] const FaultFileSystem* disk(NodeId id) const;
+  /// Returns a second disk of the node, for a state machine that keeps its state itself. Call it in your
+  /// StateMachineFactory. It needs no DiskStorage, and lives as long as the simulation.
+  ///
+  /// A crash of the node loses its unsynced changes like those of the storage. If its power goes off, for example by
+  /// FaultFileSystem::power_off_at, the node crashes. replace_disk(), swap_disk(), delete_folder() and
+  /// forget_disk_faults() affect it too; the other functions do not.
+  [[nodiscard]] FaultFileSystem& state_machine_disk(NodeId id);
 
   /// @}
   /// @name Requests
