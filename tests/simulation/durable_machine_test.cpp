@@ -129,6 +129,12 @@ TEST_CASE("a durable state machine leaves a second cluster that has served no wr
   CHECK(report.marks.at("second_cluster_recognized") > 0);
 }
 
+TEST_CASE("a node whose log lost entries behind its state machine returns once its state is deleted") {
+  const RunRecord run = record(stored_chain_service(Keeping::atomic), chain_runs(1, 1, {"disk.lost_tail", "disk.rot"}));
+  CHECK(!run.violation);
+  CHECK(run.trace.find("the state machine is ahead of the log") != std::string::npos);
+}
+
 TEST_CASE("the disk of a state machine shares the fate of its node and of its storage") {
   const NodeId id{1};
   std::unique_ptr<Simulation> cluster;

@@ -180,7 +180,7 @@ struct SimulateOptions {
   bool shrink = true;              ///< searches for fewer faults that cause the same violation
   /// The program that reports name to repeat a run; it must take the flags of simulate_main(). If it is empty, reports
   /// give the options for simulate() instead.
-  std::string replay_command;
+  std::string replay_command = {};
   /// Receives the seed of each run before it starts, in the thread of the run. May be empty.
   ///
   /// Use it to learn the seed if your service ends the process.
