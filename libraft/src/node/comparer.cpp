@@ -104,6 +104,8 @@ void Comparer::on_answer(NodeId from, CheckpointOffer offer) {
   if (offer.checkpoint) {
     poll_->checkpoints[from] = *std::move(offer.checkpoint);
     compared_at_[from] = poll_->at;
+  } else if (poll_->at != LogIndex{}) {
+    parts_.reporter.marks().hit(Mark::checkpoint_missed);
   }
   on_time(parts_.runtime.now());
 }
@@ -188,6 +190,7 @@ void Comparer::act_on(const std::vector<Finding>& before) {
     if (fatal == nullptr || !divergence.is_of_state) fatal = &divergence;  // replies have the more exact range
   }
   if (fatal == nullptr) return;
+  parts_.reporter.marks().hit(Mark::replica_outvoted);
   parts_.sender.flush();  // a leader has its findings there
   parts_.fail(
       fmt::format("this node has diverged: {}. Find the cause in the state machine. Then move the data of this "

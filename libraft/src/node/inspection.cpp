@@ -29,6 +29,8 @@ constexpr std::array<std::string_view, kMarkCount> kNames = {
     "second_cluster_recognized",
     "commands_forwarded",
     "commands_forwarded_again",
+    "checkpoint_missed",
+    "replica_outvoted",
 };
 
 }  // namespace

@@ -39,8 +39,10 @@ enum class Mark : std::uint8_t {
   second_cluster_recognized,        ///< an older cluster lists this node
   commands_forwarded,               ///< the leader took submitted commands of another node
   commands_forwarded_again,         ///< the leader did not answer them in time
+  checkpoint_missed,                ///< a member had passed the entry at which it should be compared
+  replica_outvoted,                 ///< a node stopped, because a majority contradicts its replica
 };
-inline constexpr std::size_t kMarkCount = static_cast<std::size_t>(Mark::commands_forwarded_again) + 1;
+inline constexpr std::size_t kMarkCount = static_cast<std::size_t>(Mark::replica_outvoted) + 1;
 
 /// The name of the enumerator: "inbox_full".
 [[nodiscard]] LIBRAFT_EXPORT std::string_view name_of(Mark mark);

@@ -248,7 +248,7 @@ void Recovery::restore_state_machine() {
       return fail(stop_.requested() ? errc::cancelled : errc::state_machine_failed,
                   "the state machine could not forget the entries of the second cluster: " + error.message());
     }
-    durable = LogIndex{};
+    durable = machine_.durable_index();  // one that takes its index from the bytes of the snapshot is still ahead
   }
   const LogIndex covered = snapshot ? snapshot->last.index : LogIndex{};
   if (durable && *durable > std::max(recovered_.state.last.index, covered)) {

@@ -1,5 +1,6 @@
 #include "map_service.hpp"
 
+#include <libraft/divergence.hpp>
 #include <libraft/error.hpp>
 
 #include <cstdint>
@@ -89,6 +90,12 @@ std::error_code MapMachine::restore(libraft::SnapshotReader& snapshot) {
 libraft::Result<Bytes> MapMachine::query(std::string_view key) {
   const auto at = values_.find(key);
   return at == values_.end() ? Bytes() : Bytes("=" + at->second);
+}
+
+std::optional<std::uint64_t> MapMachine::replica_digest() {
+  std::uint64_t digest = 0;
+  for (const auto& [key, value] : values_) digest = libraft::stable_hash(value, libraft::stable_hash(key, digest));
+  return digest;
 }
 
 libraft::testkit::Service map_service() {

@@ -19,6 +19,7 @@ class MapMachine final : public libraft::StateMachine {
   [[nodiscard]] std::unique_ptr<libraft::SnapshotTask> begin_snapshot() override;
   [[nodiscard]] std::error_code restore(libraft::SnapshotReader& snapshot) override;
   [[nodiscard]] libraft::Result<libraft::Bytes> query(std::string_view key) override;
+  [[nodiscard]] std::optional<std::uint64_t> replica_digest() override;
 
  private:
   std::map<std::string, std::string, std::less<>> values_;

@@ -66,7 +66,7 @@ std::unique_ptr<StateMachine> Cluster::make_machine(NodeId id) {
   auto machine =
       has_durable_machines() ? service_.durable_machine(simulation_.state_machine_disk(id)) : service_.machine();
   machines_[id] = machine.get();
-  return machine;
+  return with_quirk(std::move(machine), id, quirks_[id] = {});
 }
 
 SimulationOptions Cluster::options_of(const Settings& settings) const {

@@ -1,6 +1,7 @@
 // Cluster: the simulated nodes of one run and their state machines.
 #pragma once
 
+#include "run/quirk.hpp"
 #include "run/settings.hpp"
 
 #include <libraft/state_machine.hpp>
@@ -44,6 +45,9 @@ class Cluster {
   [[nodiscard]] bool has_durable_machines() const { return bool(service_.durable_machine); }
   /// Returns the current state as a snapshot, or as Service::describe_state gives it. The node must be up.
   [[nodiscard]] Result<std::string> state_of(NodeId id);
+  /// Of the present state machine of the node, which has run.
+  [[nodiscard]] Quirk& quirk(NodeId id) { return quirks_.at(id); }
+  [[nodiscard]] bool offers_digest(NodeId id) { return machines_.at(id)->replica_digest().has_value(); }
 
  private:
   std::unique_ptr<StateMachine> make_machine(NodeId id);
@@ -58,6 +62,7 @@ class Cluster {
   std::vector<NodeId> ids_;
   std::map<NodeId, std::uint64_t> lives_;
   std::map<NodeId, StateMachine*> machines_;
+  std::map<NodeId, Quirk> quirks_;
   Simulation simulation_;  // last, because its nodes use the other members
 };
 

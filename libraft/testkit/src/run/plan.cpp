@@ -133,7 +133,7 @@ std::string target_text(const FaultEvent& event, std::size_t nodes) {
 Plan plan_of(const Settings& settings, const SimulateOptions& options) {
   Plan plan;
   for (std::size_t i = kFaultsOfTheWholeRun; i < kFaults; ++i) {
-    if (static_cast<Fault>(i) == Fault::wiped_founders || static_cast<Fault>(i) == Fault::address) continue;
+    if (static_cast<Fault>(i) == Fault::wiped_founders || static_cast<Fault>(i) >= Fault::address) continue;
     add_events(plan, settings.seed, static_cast<Fault>(i), options.fixed_profile);
   }
   std::sort(plan.begin(), plan.end(),

@@ -79,6 +79,7 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
     {"process.hung_state_machine", "a state machine does not return for a while", 300000, false},
     {"disk.small_volume", "a volume is so small that the node's own data fill it", 300000, false},
     {"members.address", "at the end, members move, and an administrator states wrong addresses", 0, false},
+    {"process.divergence", "the members compare their replicas, and at the end some of them diverge", 250000, false},
 }};
 
 constexpr const KindOfFault& kind_of(Fault fault) {
@@ -270,6 +271,21 @@ void draw_sessions(Settings& settings) {
   };
 }
 
+/// The nodes stop at any difference, so a false alarm fails the run.
+void draw_comparisons(Settings& settings) {
+  const CoreOptions& core = settings.simulation.core;
+  Random random = stream(settings.seed, Purpose::comparisons);
+  const Duration interval = settings.faults.contains(Fault::divergence)
+                                ? random.log_between(core.heartbeat_interval, 2 * core.election_timeout)
+                                : Duration::max();
+  settings.simulation.adjust = [adjust = std::move(settings.simulation.adjust), interval](NodeId id,
+                                                                                          NodeOptions& node) {
+    if (adjust) adjust(id, node);
+    node.compare_interval = interval;
+    node.on_different_replies = OnDivergence::stop;
+  };
+}
+
 std::set<Fault> draw_faults(std::uint64_t seed, bool fixed_profile) {
   std::set<Fault> faults;
   for (std::size_t i = 0; i < kFaults; ++i) {
@@ -396,6 +412,7 @@ Settings settings_of(std::uint64_t seed, const SimulateOptions& options) {
     };
     draw_sessions(settings);
   }
+  draw_comparisons(settings);
   if (options.seconds) {
     settings.under_faults = std::chrono::duration_cast<Duration>(std::chrono::duration<double>(*options.seconds));
   }

@@ -72,9 +72,10 @@ enum class Fault : std::uint8_t {
   large_loss,  // from here to small_volume, they can also be the permanent fault of a node
   hung_machine,
   small_volume,
-  address,  // has a phase of its own
+  address,  // from here on, each has a phase of its own
+  divergence,
 };
-inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::address) + 1;
+inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::divergence) + 1;
 inline constexpr std::size_t kFaultsOfTheWholeRun = static_cast<std::size_t>(Fault::partition);
 [[nodiscard]] constexpr bool is_of_the_whole_run(Fault fault) {
   return static_cast<std::size_t>(fault) < kFaultsOfTheWholeRun;
@@ -97,6 +98,8 @@ enum class Purpose : std::uint64_t {
   patience,
   relocation,
   sessions,
+  comparisons,
+  diverging,
   plan = 100,
   client = 1000,
   machine = 2000,

@@ -1,6 +1,7 @@
 #include "run/trial.hpp"
 
 #include "checks/text.hpp"
+#include "run/diverging.hpp"
 #include "run/refounding.hpp"
 #include "run/relocation.hpp"
 #include "run/trace.hpp"
@@ -98,6 +99,7 @@ void Trial::go_through_phases() {
   checks_.finish();
   take_verdict();
   if (!finding_) refound();
+  if (!finding_ && !has_refounded_) diverge();
 }
 
 void Trial::begin() {
@@ -154,6 +156,7 @@ void Trial::on_crashed(NodeId id) {
 // machine.
 void Trial::on_failed(NodeId id, const Failure& failure) {
   if (failure.error == errc::invariant_violated || failure.error == errc::state_machine_failed) return;
+  if (failure.error == errc::diverged) return find("iY1", fmt::format("node {}: {}", id.value, failure.reason));
   const bool was_awaited = awaits_disk_error_.erase(id) != 0 && failure.error == errc::io_error;
   if (was_awaited || nemesis_.may_fail(id) || cluster_.simulation().is_damaged(id)) return;
   const auto disk = checks_.ledger().disks.find(id);
@@ -186,6 +189,7 @@ std::map<std::string, std::uint64_t> Trial::faults() const {
     if (is_of_the_whole_run(fault) && (cluster_.has_disks() || !needs_disk)) ++counts[std::string(name_of(fault))];
   }
   if (has_refounded_) ++counts[std::string(name_of(Fault::wiped_founders))];
+  if (has_diverged_) ++counts[std::string(name_of(Fault::divergence))];
   if (relocations_ != 0) counts[std::string(name_of(Fault::address))] = relocations_;
   for (const auto& [fault, count] : nemesis_.strikes()) counts[std::string(name_of(fault))] += count;
   return counts;
@@ -410,10 +414,24 @@ void Trial::refound() {
   Refounding refounding(service_, cluster_, ledger, settings_, {timeout_max(), transfer});
   if (!refounding.is_possible()) return;
   has_refounded_ = true;
+  run_unchecked([&refounding] { return refounding.run(); });
+}
+
+void Trial::diverge() {
+  const Configuration& members = checks_.ledger().history.committed_configuration().value;
+  if (!settings_.faults.contains(Fault::divergence) || members.versions.cluster < kComparisonsClusterVersion) return;
+  const Duration transfer = transfer_time({cluster_.ids().begin(), cluster_.ids().end()});
+  Diverging diverging(service_, cluster_, members, settings_, {timeout_max(), transfer});
+  if (!diverging.is_possible()) return;
+  has_diverged_ = true;
+  run_unchecked([&diverging] { return diverging.run(); });
+}
+
+void Trial::run_unchecked(const std::function<std::optional<BrokenRule>()>& phase) {
   for (Watcher* const watcher : std::initializer_list<Watcher*>{&checks_, this, &limits_, &nemesis_})
     unwatch(cluster_.simulation(), *watcher);
   watch(cluster_.simulation(), checks_.mark_counter());
-  if (const auto broken = refounding.run()) {
+  if (const auto broken = phase()) {
     finding_ =
         Finding{broken->invariant, fmt::format("node {}: {}", broken->node.value, broken->sentence), broken->time};
   }

@@ -68,6 +68,9 @@ class Trial final : private Watcher {
   void audit();
   /// See Refounding. Only in some runs.
   void refound();
+  void diverge();
+  /// Runs a last phase that judges by itself.
+  void run_unchecked(const std::function<std::optional<BrokenRule>()>& phase);
   /// Runs until the members among `nodes` have repaired their data and vote again (iL11).
   bool await_repairs(const std::set<NodeId>& nodes);
 
@@ -117,6 +120,7 @@ class Trial final : private Watcher {
   std::optional<Finding> finding_;
   std::string state_;
   bool has_refounded_ = false;
+  bool has_diverged_ = false;
   std::uint64_t relocations_ = 0;  // the strikes of Fault::address
   std::map<std::string, std::uint64_t, std::less<>> effects_;
   std::set<NodeId> awaits_disk_error_;  // a clean stop may come first, so that the error strikes the next start

@@ -189,6 +189,7 @@ class WatchedMachine final : public StateMachine {
     return error;
   }
   Result<Bytes> query(std::string_view request) override { return machine_->query(request); }
+  std::optional<std::uint64_t> replica_digest() override { return machine_->replica_digest(); }
   [[nodiscard]] std::optional<LogIndex> durable_index() const override { return machine_->durable_index(); }
 
  private:
