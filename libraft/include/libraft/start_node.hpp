@@ -1,11 +1,15 @@
-// start_node: a running node with a write-ahead log, TCP and a logger, in one call.
+// start_node: a running node with a write-ahead log, TCP and a logger, in one call. Also loggers and stop
+// signals for the program around it.
 #pragma once
 
 #include <libraft/export.hpp>
 #include <libraft/logger.hpp>
+#include <libraft/observer.hpp>
 #include <libraft/raft_node.hpp>
 #include <libraft/state_machine.hpp>
+#include <libraft/storage.hpp>
 #include <libraft/tls.hpp>
+#include <libraft/transport.hpp>
 
 #include <functional>
 #include <memory>
@@ -34,6 +38,14 @@ struct NodeSetup {
   std::string listen = {};              ///< see TcpOptions::listen; by default, the address of this node in `members`
   std::shared_ptr<Logger> logger = {};  ///< by default, stderr_logger()
   std::function<void(NodeOptions&)> adjust = {};  ///< changes any other option, such as the id of the cluster
+  std::shared_ptr<Observer> observer = {};        ///< receives the events of the node
+  /// Makes the storage in place of wal_storage(). `folder` is then not used.
+  std::function<std::unique_ptr<Storage>()> make_storage = {};
+  /// Makes the transport in place of tcp_transport(). `tls`, `allow_insecure` and `listen` are then not used.
+  std::function<std::unique_ptr<Transport>()> make_transport = {};
+  /// Runs in place of RaftNode::start, which it must call. Use it to open ports that answer while the node reads its
+  /// data. If it returns an error, start_node() destroys the node, so first stop everything that uses the node.
+  std::function<std::error_code(RaftNode&)> start = {};
 };
 
 /// The result of start_node(): a running node, or an error with its reason.
@@ -70,12 +82,49 @@ class [[nodiscard]] StartedNode {
 /// auto done = node->submit(libraft::Bytes("transfer alice bob 5"));
 /// ```
 ///
-/// It sets NodeOptions::founds_with_newest_versions and NodeOptions::reports_no_leader. For other components, use
-/// RaftNode::create.
+/// It sets NodeOptions::founds_with_newest_versions and NodeOptions::reports_no_leader, unless `adjust` clears them.
+/// For executors of your own, use RaftNode::create.
 LIBRAFT_EXPORT StartedNode start_node(NodeSetup setup, std::unique_ptr<StateMachine> state_machine);
 
 /// Returns a logger that writes the lines from `level` on to the standard error, each with the time in UTC.
 [[nodiscard]] LIBRAFT_EXPORT std::shared_ptr<Logger> stderr_logger(LogLevel level = LogLevel::info);
+
+/// Returns a logger that writes to the standard error in a thread of its own, so that a slow reader never blocks the
+/// node. Each line has the local time, the level and `name`:
+///
+///     2026-11-23T05:17:03.123+00:00 info n1 became leader in term 4
+///
+/// If 8192 lines wait, it drops the oldest. Its destructor writes the waiting lines; a crash loses them.
+[[nodiscard]] LIBRAFT_EXPORT std::shared_ptr<Logger> background_logger(std::string name,
+                                                                       LogLevel level = LogLevel::info);
+
+/// Waits for SIGTERM and SIGINT, so that a service can stop its node gracefully.
+///
+/// Create it, or call hold(), before any other thread starts. A thread that has not inherited the blocked signals would
+/// let them end the process. Use one such object in a process. The signals stay blocked after its end.
+///
+/// **Thread safety.** Any thread may wait.
+class LIBRAFT_EXPORT StopSignals {
+ public:
+  /// Blocks both signals in this thread and in those that it starts. A signal then waits for a StopSignals.
+  static void hold();
+
+  /// Calls hold(), and starts a thread that takes the first signal. If this object still exists `stop_max` after that
+  /// signal, the thread calls `on_overdue`, which may end the process and must not throw.
+  explicit StopSignals(Duration stop_max = {}, std::function<void()> on_overdue = {});
+  ~StopSignals();
+  StopSignals(const StopSignals&) = delete;
+  StopSignals& operator=(const StopSignals&) = delete;
+
+  /// Blocks until a signal has come.
+  void wait() const;
+  /// Blocks for at most `timeout`. Returns true if a signal has come, now or earlier.
+  [[nodiscard]] bool wait_for(Duration timeout) const;
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
 
 /// @}
 

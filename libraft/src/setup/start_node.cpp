@@ -10,6 +10,18 @@
 #include <algorithm>
 
 namespace libraft {
+namespace {
+
+std::unique_ptr<Transport> default_transport(const NodeSetup& setup, const Peer& self, const NodeOptions& options) {
+  TcpOptions tcp;
+  tcp.listen = setup.listen.empty() ? std::string(base::without_name(self.address)) : setup.listen;
+  tcp.tls = setup.tls;
+  tcp.allow_insecure = setup.allow_insecure;
+  tcp.message_bytes_max = std::max(tcp.message_bytes_max, options.core.command_bytes_max);
+  return tcp_transport(std::move(tcp));
+}
+
+}  // namespace
 
 StartedNode start_node(NodeSetup setup, std::unique_ptr<StateMachine> state_machine) {
   const auto refuse = [](std::string reason) { return StartedNode(Failure{errc::invalid_options, std::move(reason)}); };
@@ -18,7 +30,9 @@ StartedNode start_node(NodeSetup setup, std::unique_ptr<StateMachine> state_mach
   if (self == setup.members.end()) {
     return refuse(fmt::format("`members` does not list this node, whose id is {}", setup.id.value));
   }
-  if (setup.folder.empty()) return refuse("`folder` is empty. Give each node a folder of its own");
+  if (setup.folder.empty() && !setup.make_storage) {
+    return refuse("`folder` is empty. Give each node a folder of its own");
+  }
 
   NodeOptions options;
   options.id = setup.id;
@@ -32,21 +46,17 @@ StartedNode start_node(NodeSetup setup, std::unique_ptr<StateMachine> state_mach
   }
   if (setup.adjust) setup.adjust(options);
 
-  TcpOptions tcp;
-  tcp.listen = setup.listen.empty() ? std::string(base::without_name(self->address)) : setup.listen;
-  tcp.tls = std::move(setup.tls);
-  tcp.allow_insecure = setup.allow_insecure;
-  tcp.message_bytes_max = std::max(tcp.message_bytes_max, options.core.command_bytes_max);
   Components components;
-  components.storage = wal_storage(std::move(setup.folder));
-  components.transport = tcp_transport(std::move(tcp));
+  components.storage = setup.make_storage ? setup.make_storage() : wal_storage(std::move(setup.folder));
+  components.transport = setup.make_transport ? setup.make_transport() : default_transport(setup, *self, options);
   components.state_machine = std::move(state_machine);
+  components.observer = std::move(setup.observer);
   components.logger = setup.logger ? std::move(setup.logger) : stderr_logger();
 
   std::string reason;
   auto node = RaftNode::create(std::move(options), std::move(components), {}, &reason);
   if (!node) return StartedNode(Failure{node.error(), std::move(reason)});
-  if (const std::error_code error = (*node)->start()) {
+  if (const std::error_code error = setup.start ? setup.start(**node) : (*node)->start()) {
     return StartedNode((*node)->status().failure.value_or(Failure{error, error.message()}));
   }
   return StartedNode(*std::move(node));

@@ -4,9 +4,13 @@
 #include "support/catch.hpp"
 #include "support/temporary_directory.hpp"
 
+#include <libraft/storage/memory_storage.hpp>
+#include <libraft/transport/local_transport.hpp>
+
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 
+#include <csignal>
 #include <future>
 
 namespace libraft::test {
@@ -63,6 +67,26 @@ TEST_CASE_METHOD(Service, "a node of start_node joins through a member, and coun
   ReadOptions local;
   local.consistency = Consistency::local;
   CHECK(second->query("", local).value().reply.view() == "2");
+}
+
+TEST_CASE("start_node takes other components, and lets the caller start the node") {
+  const LocalNetwork network;
+  NodeSetup setup{.id = {1}, .members = {{{1}, "one"}}, .logger = stderr_logger(LogLevel::error)};
+  setup.make_storage = [] { return memory_storage(); };
+  setup.make_transport = [&network] { return network.endpoint({1}); };
+  setup.start = [](RaftNode&) { return make_error_code(errc::cancelled); };
+  CHECK(start_node(setup, std::make_unique<Tally>()).error() == errc::cancelled);
+  setup.start = [](RaftNode& node) { return node.start(); };
+  CHECK(start_node(setup, std::make_unique<Tally>()).value()->submit(Bytes("up")).value().reply.view() == "1");
+}
+
+TEST_CASE("stop signals end without a signal, and report nothing then") {
+  sigset_t before;
+  pthread_sigmask(SIG_SETMASK, nullptr, &before);
+  bool is_overdue = false;
+  CHECK_FALSE(StopSignals(0ms, [&is_overdue] { is_overdue = true; }).wait_for(0ms));
+  CHECK_FALSE(is_overdue);
+  pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }
 
 TEST_CASE_METHOD(Service, "start_node returns each error with its reason") {

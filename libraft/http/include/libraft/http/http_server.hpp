@@ -38,6 +38,11 @@ struct HttpRequest {
 
   /// Returns the value of each header with this name, in any letter case, without the blanks around it.
   [[nodiscard]] LIBRAFT_EXPORT std::vector<std::string_view> headers(std::string_view name) const;
+  /// Returns a parameter of the query, or `fallback` if it is missing.
+  [[nodiscard]] std::string parameter(std::string_view name, std::string_view fallback = {}) const {
+    const auto at = query.find(name);
+    return at == query.end() ? std::string(fallback) : at->second;
+  }
 };
 
 /// The reply to a request.

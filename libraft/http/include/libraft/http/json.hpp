@@ -79,6 +79,11 @@ class Value {
   /// Returns the value of the member `name`, or nullptr if this is not an object or has no such member.
   [[nodiscard]] LIBRAFT_EXPORT const Value* find(std::string_view name) const;
   [[nodiscard]] LIBRAFT_EXPORT Value* find(std::string_view name);  ///< see above
+  /// Returns the string in the member `name`, or nullptr if there is no such member or it is not a string.
+  [[nodiscard]] const std::string* find_string(std::string_view name) const {
+    const Value* const member = find(name);
+    return member == nullptr ? nullptr : member->string();
+  }
 
  private:
   std::variant<Null, bool, Number, std::string, Array, Object> data_;
