@@ -13,17 +13,18 @@ set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 packages=(g++ cmake ninja-build ccache pkg-config libasio-dev libcpp-httplib-dev rapidjson-dev libfmt-dev
-  libspdlog-dev libcli11-dev libxxhash-dev libssl-dev dpkg-dev file curl jq procps ca-certificates)
+  libcli11-dev libxxhash-dev libssl-dev dpkg-dev file curl jq procps ca-certificates)
+# The tests of upgrades build release 0.1.0, whose kvserver needs spdlog.
 test_packages=(git catch2 libbenchmark-dev libsqlite3-dev clang llvm clang-format doxygen doxygen-awesome-css shellcheck
   clang-tidy python3 python3-pytest python3-h11 python3-selenium flake8 mypy iproute2 mount debootstrap
-  e2fsprogs systemd-container chromium chromium-driver fish groff-base zsh)
+  e2fsprogs systemd-container chromium chromium-driver fish groff-base zsh libspdlog-dev)
 
 # On systems without apt: the programs and headers of these packages.
 programs=(c++ cmake ninja pkg-config curl jq)
-headers=(asio.hpp httplib.h rapidjson/reader.h fmt/format.h spdlog/spdlog.h CLI/CLI.hpp xxhash.h openssl/ssl.h)
+headers=(asio.hpp httplib.h rapidjson/reader.h fmt/format.h CLI/CLI.hpp xxhash.h openssl/ssl.h)
 test_programs=(git ccache clang++ clang-format clang-tidy doxygen shellcheck python3 pytest flake8 mypy ip setpriv
   chromium chromedriver fish groff zsh)
-test_headers=(catch2 benchmark/benchmark.h)
+test_headers=(catch2 benchmark/benchmark.h spdlog/spdlog.h)
 
 check_only=false
 for_tests=true

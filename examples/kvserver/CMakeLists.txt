@@ -1,24 +1,20 @@
 # The kvserver, a replicated key-value store. Like any user it includes only the public headers of libraft.
-find_package(spdlog REQUIRED)
 find_package(fmt REQUIRED)
 
 # Everything except main.cpp is a library, so that the tests can link it.
-file(GLOB sources CONFIGURE_DEPENDS
-  ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp ${CMAKE_CURRENT_SOURCE_DIR}/api/*.cpp ${CMAKE_CURRENT_SOURCE_DIR}/kv/*.cpp
-  ${CMAKE_CURRENT_SOURCE_DIR}/demo/*.cpp)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 add_library(kvserver_lib STATIC ${sources})
 target_compile_features(kvserver_lib PUBLIC cxx_std_20)
 set_target_properties(kvserver_lib PROPERTIES CXX_EXTENSIONS OFF)
 target_include_directories(kvserver_lib PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(kvserver_lib PUBLIC libraft::admin libraft::readable spdlog::spdlog fmt::fmt PRIVATE httplib::httplib)
-target_compile_definitions(kvserver_lib PRIVATE KVSERVER_VERSION="${PROJECT_VERSION}")
+target_link_libraries(kvserver_lib PUBLIC libraft::admin libraft::readable fmt::fmt PRIVATE httplib::httplib)
+target_compile_definitions(kvserver_lib PUBLIC KVSERVER_VERSION="${PROJECT_VERSION}")
 libraft_warnings(kvserver_lib)
 libraft_precompile(kvserver_lib <algorithm> <map> <mutex> <libraft/raft_node.hpp> <fmt/format.h>)
 
 add_executable(kvserver main.cpp)
 set_target_properties(kvserver PROPERTIES CXX_EXTENSIONS OFF INSTALL_RPATH $ORIGIN/../${CMAKE_INSTALL_LIBDIR})
-target_compile_definitions(kvserver PRIVATE KVSERVER_VERSION="${PROJECT_VERSION}")
 target_link_libraries(kvserver PRIVATE kvserver_lib)
 libraft_warnings(kvserver)
 if(LIBRAFT_INSTALL)

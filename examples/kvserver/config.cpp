@@ -2,19 +2,12 @@
 
 #include "kv/command.hpp"
 
-#include <libraft/http/node_names.hpp>
-#include <libraft/http/url.hpp>
+#include <fmt/format.h>
 
-#include <algorithm>
 #include <array>
 
 namespace kvserver {
 namespace {
-
-using libraft::readable::node_id_of;
-using libraft::readable::NodeUrl;
-
-constexpr std::string_view kDefaultBind = "127.0.0.1";
 
 constexpr std::array kVariables{
     Variable{"KVSTORE_PORT", "PORT, else 8080", "port for clients"},
@@ -54,12 +47,12 @@ constexpr std::array kVariables{
     Variable{"KV_HOLD_VERSION", "0", "1 keeps the cluster at its version, so that nodes can return to the old release"},
 };
 
-NodeUrl url_of(const Member& node) {
-  std::string why;
-  return libraft::readable::parse_node_url(node.raft_url, why).value();  // load_config() made this URL
-}
-
 }  // namespace
+
+int report(const StartRefused& refused) {
+  fmt::print(stderr, "kvserver: {}\n", refused.sentence);
+  return refused.exit_code;
+}
 
 std::span<const Variable> variables() {
   return kVariables;
@@ -86,53 +79,30 @@ std::string Config::other_name() const {
   return self.name == node_id ? default_name(raft_port) : node_id;
 }
 
-bool Config::is_bound_elsewhere() const {
-  return bind != kDefaultBind;
-}
-
-bool Config::is_hint_misleading() const {
-  return is_bound_elsewhere() && !is_advertise_given;
-}
-
 std::vector<Member> Config::everyone() const {
   std::vector<Member> nodes{self};
   nodes.insert(nodes.end(), peers.begin(), peers.end());
   return nodes;
 }
 
-std::string Config::address_of(const Member& node) const {
-  NodeUrl url = url_of(node);
-  if (!is_tcp) return url.text();
-  url.port = static_cast<std::uint16_t>(url.port + kTcpPortOffset);
-  return node.name + "@" + url.authority();
+libraft::readable::MemberAddresses Config::addresses() const {
+  return {is_tcp ? std::optional(kTcpPortOffset) : std::nullopt, raft_scheme()};
 }
 
-Member Config::member_at(const std::string& address) const {
-  const std::size_t at = address.rfind('@');
-  const std::string name = at == std::string::npos ? "" : address.substr(0, at);
-  const std::string place = address.substr(at == std::string::npos ? 0 : at + 1);
-  if (!is_tcp) return {name, place};
-  std::string why;
-  auto url = libraft::readable::parse_node_url(raft_scheme() + "://" + place, why);
-  if (!url) return {name, ""};
-  url->port = static_cast<std::uint16_t>(url->port - kTcpPortOffset);
-  return {name, url->text()};
+std::vector<libraft::ClusterId> Config::named_clusters() const {
+  if (!is_cluster_named) return {};
+  return {cluster_id_of(cluster), cluster_id_of(literal_cluster)};
 }
 
 libraft::Configuration Config::members() const {
   libraft::Configuration configuration;
-  // Every node must begin with the same list.
-  std::vector<Member> nodes = everyone();
-  std::sort(nodes.begin(), nodes.end(), [](const Member& a, const Member& b) { return a.name < b.name; });
-  for (const Member& node : nodes) {
-    configuration.voters.push_back({node_id_of(node.name), address_of(node)});
-  }
+  configuration.voters = addresses().peers_of(everyone());
   return configuration;
 }
 
 libraft::NodeOptions Config::node_options() const {
   libraft::NodeOptions options;
-  options.cluster = libraft::readable::cluster_id_of(cluster);
+  options.cluster = cluster_id_of(cluster);
   options.id = node_id_of(self.name);
   if (join.empty()) options.bootstrap = members();
   options.cluster_exists = cluster_exists;

@@ -2,16 +2,17 @@
 #pragma once
 
 #include <libraft/configuration.hpp>
-#include <libraft/http/url.hpp>
+#include <libraft/http/member_list.hpp>
+#include <libraft/http/node_names.hpp>
+#include <libraft/http/settings.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/options.hpp>
-#include <libraft/transport/tcp_transport.hpp>
+#include <libraft/tls.hpp>
 #include <libraft/types.hpp>
 
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
-#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -21,6 +22,24 @@
 
 namespace kvserver {
 
+using libraft::readable::cluster_id_of;
+using libraft::readable::node_id_of;
+using libraft::readable::NodeNames;
+using Member = libraft::readable::NamedMember;
+
+// Exit codes. docs/kvserver.md lists all of them.
+inline constexpr int kExitConfig = 2;
+inline constexpr int kExitData = 3;
+inline constexpr int kExitFull = 4;
+
+/// Why the server does not start.
+struct StartRefused {
+  int exit_code = 0;
+  std::string sentence;  ///< what happened, where, and what to do
+};
+/// Prints the sentence and returns the exit code.
+[[nodiscard]] int report(const StartRefused& refused);
+
 /// One environment variable, as --help shows it.
 struct Variable {
   std::string_view name;
@@ -29,14 +48,6 @@ struct Variable {
 };
 /// All variables, in the order of docs/kvserver.md.
 [[nodiscard]] std::span<const Variable> variables();
-
-/// A node that belongs to the cluster.
-struct Member {
-  std::string name;      ///< the protocol name; its hash is the node's id
-  std::string raft_url;  ///< http://host:port
-
-  friend bool operator==(const Member&, const Member&) = default;
-};
 
 /// Returns a sentence of the library, with the variables in place of the options that they set.
 [[nodiscard]] std::string with_variable_names(std::string_view sentence);
@@ -88,31 +99,26 @@ struct Config {
   [[nodiscard]] int peer_port() const { return is_tcp ? raft_port + kTcpPortOffset : raft_port; }
   [[nodiscard]] std::string raft_scheme() const { return admin_tls ? "https" : "http"; }
   /// Returns whether other machines may reach the ports, because KV_BIND is not 127.0.0.1.
-  [[nodiscard]] bool is_bound_elsewhere() const;
+  [[nodiscard]] bool is_bound_elsewhere() const { return bind != "127.0.0.1"; }
   /// Returns whether clients are sent to localhost although the node listens on another address.
-  [[nodiscard]] bool is_hint_misleading() const;
+  [[nodiscard]] bool is_hint_misleading() const { return is_bound_elsewhere() && !is_advertise_given; }
   /// This node and its peers.
   [[nodiscard]] std::vector<Member> everyone() const;
-  /// The address that the transport needs to reach a node. With tcp, it begins with the name, which certificates need.
-  [[nodiscard]] std::string address_of(const Member& node) const;
-  /// The reverse of address_of().
-  [[nodiscard]] Member member_at(const std::string& address) const;
+  [[nodiscard]] libraft::readable::MemberAddresses addresses() const;
+  /// The ids that KV_CLUSTER may stand for. Empty if it is not set.
+  [[nodiscard]] std::vector<libraft::ClusterId> named_clusters() const;
   /// All members with their addresses.
   [[nodiscard]] libraft::Configuration members() const;
   [[nodiscard]] libraft::NodeOptions node_options() const;
 };
 
-/// A message that names the variable, the problem and the remedy.
-struct ConfigError {
-  std::string sentence;
-};
-
-/// Returns the value of a variable, or nullopt if it is not set.
-using Environment = std::function<std::optional<std::string>(const char* name)>;
-/// Reads the environment of this process.
-[[nodiscard]] std::optional<std::string> process_environment(const char* name);
-
 /// Reads and checks the settings. Changes no file and opens no port.
-[[nodiscard]] std::variant<Config, ConfigError> load_config(const Environment& environment);
+[[nodiscard]] std::variant<Config, StartRefused> load_config(const libraft::readable::Settings::Source& environment);
+
+[[nodiscard]] std::string peers_text(const Config& config);
+[[nodiscard]] std::vector<std::string> warnings_of(const Config& config);
+
+/// Checks the TLS files and prints the settings. Returns the exit code. Changes no file and opens no port.
+[[nodiscard]] int check_config(const Config& config);
 
 }  // namespace kvserver

@@ -1,21 +1,14 @@
-#include "config_report.hpp"
+// What the server says about its settings, at its start and for --check-config.
+#include "config.hpp"
 
-#include "server.hpp"
-
-#include <libraft/http/node_names.hpp>
 #include <libraft/http/typed_input.hpp>
 #include <libraft/tls.hpp>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <cstdio>
-
 namespace kvserver {
 namespace {
-
-using libraft::readable::cluster_id_of;
-using libraft::readable::node_id_of;
 
 std::string tls_problem(const Config& config) {
   std::string problem = config.tls ? libraft::check_tls_files(*config.tls, config.self.name) : "";
@@ -62,10 +55,7 @@ std::vector<std::string> warnings_of(const Config& config) {
 }
 
 int check_config(const Config& config) {
-  if (const std::string problem = tls_problem(config); !problem.empty()) {
-    fmt::print(stderr, "kvserver: {}.\n", problem);
-    return kExitConfig;
-  }
+  if (const std::string problem = tls_problem(config); !problem.empty()) return report({kExitConfig, problem + "."});
   fmt::print("node      {} (known to its peers as {}, id {:016x})\n", config.node_id, config.self.name,
              node_id_of(config.self.name).value);
   fmt::print("cluster   {:016x} ({})\n", cluster_id_of(config.cluster).value,

@@ -3,70 +3,27 @@
 //     server       chooses the storage and the transport, and connects all parts; read it first
 //     config       reads the environment variables
 //     data_folder  refuses a folder with the data of another node
-//     join         lets an empty node find and join a running cluster
 //     recover      makes a new cluster from the data of one node, or from a backup
-//     replacement  replaces the data within their folder, safely against crashes
 //     kv/          the commands, and the map that executes them
 //     api/         the HTTP API for clients
 //     demo/        runs a cluster that people can watch and break
-//     log          writes the log to stderr
 #include "config.hpp"
-#include "config_report.hpp"
 #include "demo/demo.hpp"
 #include "server.hpp"
+
+#include <libraft/start_node.hpp>
 
 #include <fmt/format.h>
 #include <getopt.h>
 
 #include <array>
 #include <cstdio>
+#include <cstdlib>
 #include <exception>
 #include <string>
 #include <variant>
 
 namespace {
-
-enum class Command { serve, check_config, recover, restore, demo, print_version, print_help, none };
-
-Command command_of(int argc, char** argv, std::string& backup) {
-  const std::array<option, 9> options{
-      {{"help", no_argument, nullptr, 'h'},
-       {"version", no_argument, nullptr, 'v'},
-       {"check-config", no_argument, nullptr, 'c'},
-       {"recover", no_argument, nullptr, 'r'},
-       {"r", no_argument, nullptr, 'r'},  // abbreviations that --restore would make ambiguous
-       {"re", no_argument, nullptr, 'r'},
-       {"restore", required_argument, nullptr, 'b'},
-       {"demo", no_argument, nullptr, 'd'},
-       {}}};
-  Command command = Command::serve;
-  for (int chosen = 0; (chosen = getopt_long(argc, argv, "h", options.data(), nullptr)) != -1;) {
-    switch (chosen) {
-      case 'h':
-        return Command::print_help;
-      case 'v':
-        return Command::print_version;
-      case 'c':
-        command = Command::check_config;
-        break;
-      case 'r':
-        command = Command::recover;
-        break;
-      case 'b':
-        command = Command::restore;
-        backup = optarg;
-        break;
-      case 'd':
-        command = Command::demo;
-        break;
-      default:
-        return Command::none;  // getopt_long printed the reason
-    }
-  }
-  if (optind == argc) return command;
-  fmt::print(stderr, "kvserver: unexpected argument '{}'\n", argv[optind]);
-  return Command::none;
-}
 
 void print_help() {
   fmt::print(
@@ -88,41 +45,54 @@ void print_help() {
       "Guide: docs/kvserver.md\n");
 }
 
+int refuse_arguments() {
+  fmt::print(stderr, "Run 'kvserver --help' for the options.\n");
+  return kvserver::kExitConfig;
+}
+
 int run(int argc, char** argv) {
+  const std::array<option, 9> options{
+      {{"help", no_argument, nullptr, 'h'},
+       {"version", no_argument, nullptr, 'v'},
+       {"check-config", no_argument, nullptr, 'c'},
+       {"recover", no_argument, nullptr, 'r'},
+       {"r", no_argument, nullptr, 'r'},  // abbreviations that --restore would make ambiguous
+       {"re", no_argument, nullptr, 'r'},
+       {"restore", required_argument, nullptr, 'b'},
+       {"demo", no_argument, nullptr, 'd'},
+       {}}};
+  int command = 0;  // the letter of the last option
   std::string backup;
-  const Command command = command_of(argc, argv, backup);
-  if (command == Command::none) {
-    fmt::print(stderr, "Run 'kvserver --help' for the options.\n");
-    return kvserver::kExitConfig;
+  for (int chosen = 0; (chosen = getopt_long(argc, argv, "h", options.data(), nullptr)) != -1; command = chosen) {
+    if (chosen == '?') return refuse_arguments();  // getopt_long printed the reason
+    if (chosen == 'h') print_help();
+    if (chosen == 'v') fmt::print("kvserver {}\n", KVSERVER_VERSION);
+    if (chosen == 'h' || chosen == 'v') return 0;
+    if (chosen == 'b') backup = optarg;
   }
-  if (command == Command::print_help) {
-    print_help();
-    return 0;
+  if (optind != argc) {
+    fmt::print(stderr, "kvserver: unexpected argument '{}'\n", argv[optind]);
+    return refuse_arguments();
   }
-  if (command == Command::print_version) {
-    fmt::print("kvserver {}\n", KVSERVER_VERSION);
-    return 0;
-  }
-  if (command == Command::demo) return kvserver::run_demo();
-  const auto loaded = kvserver::load_config(kvserver::process_environment);
-  if (const auto* wrong = std::get_if<kvserver::ConfigError>(&loaded)) {
-    fmt::print(stderr, "kvserver: {}\n", wrong->sentence);
-    return kvserver::kExitConfig;
-  }
+  if (command == 'd') return kvserver::run_demo();
+  const auto loaded = kvserver::load_config([](const char* name) {
+    const char* const value = std::getenv(name);
+    return value == nullptr ? std::nullopt : std::optional<std::string>(value);
+  });
+  if (const auto* wrong = std::get_if<kvserver::StartRefused>(&loaded)) return kvserver::report(*wrong);
   const auto& config = std::get<kvserver::Config>(loaded);
-  if (command == Command::check_config) return kvserver::check_config(config);
-  if (command == Command::restore) return kvserver::restore(config, backup);
-  return command == Command::recover ? kvserver::recover(config) : kvserver::serve(config);
+  if (command == 'c') return kvserver::check_config(config);
+  if (command == 'b') return kvserver::restore(config, backup);
+  return command == 'r' ? kvserver::recover(config) : kvserver::serve(config);
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  kvserver::hold_stop_signals();
+  libraft::StopSignals::hold();  // so that an early signal stops the server in the normal way
   try {
     return run(argc, argv);
   } catch (const std::exception& error) {
-    fmt::print(stderr, "kvserver: {}\n", error.what());
-    return 1;
+    return kvserver::report({1, error.what()});
   }
 }

@@ -1,30 +1,18 @@
 // kvserver --recover and --restore: make a new cluster from the data of this node, or from a backup.
 #include "data_folder.hpp"
-#include "join.hpp"
-#include "replacement.hpp"
 #include "server.hpp"
 
-#include <libraft/backup.hpp>
 #include <libraft/storage/posix_file_system.hpp>
-#include <libraft/storage/recover_cluster.hpp>
 
 #include <fmt/format.h>
 
-#include <filesystem>
 #include <iostream>
 
 namespace kvserver {
 namespace {
 
 int refuse(const std::string& sentence) {
-  fmt::print(stderr, "kvserver: {}\n", sentence);
-  return kExitData;
-}
-
-int give_up(const Config& config, const std::string& problem) {
-  // This frees the space of the draft. Otherwise, the next start does.
-  static_cast<void>(finish_replacement(*libraft::posix_file_system(), config.folder()));
-  return refuse(problem + ". The old data are unchanged.");
+  return report({kExitData, sentence});
 }
 
 void print_next_steps(const Config& config) {
@@ -32,25 +20,6 @@ void print_next_steps(const Config& config) {
       "Set KV_CLUSTER_STATE=existing on all nodes, and start this one. Then start the others with empty\n"
       "folders, without PEERS and PEER_IDS, and with KV_JOIN={}.\n",
       config.self.raft_url);
-}
-
-void print_losses(const libraft::Survivor& survivor) {
-  const libraft::LogId lost = survivor.loss.last;
-  const std::uint64_t first = survivor.last.index.value + 1;
-  if (!survivor.damage.empty()) fmt::print("The data are damaged: {}\n", survivor.damage);
-  if (lost.index.value > first) {
-    fmt::print("Entries {} to {} are lost. The last one has term {}.\n", first, lost.index.value, lost.term.value);
-  } else if (lost != libraft::LogId{}) {
-    fmt::print("Entry {} of term {} is lost.\n", lost.index.value, lost.term.value);
-  }
-  if (survivor.loss.is_suspected) {
-    fmt::print("The log ended in damaged bytes, so entries after entry {} may be lost.\n",
-               std::max(lost.index, survivor.last.index).value);
-  }
-  if (survivor.loss == libraft::LogLoss{}) return;
-  fmt::print(
-      "They may contain acknowledged writes. If other nodes have data, first start all of them together\n"
-      "with this one, because they repair each other.\n");
 }
 
 bool is_confirmed(const libraft::Survivor& survivor) {
@@ -70,32 +39,21 @@ bool is_confirmed(const libraft::Survivor& survivor) {
 }  // namespace
 
 int recover(Config config) {
-  const std::filesystem::path folder = config.folder();
-  const auto names = std::make_shared<libraft::readable::NodeNames>();
-  auto opened = open_data(config, names);
-  if (const auto* refused = std::get_if<StartRefused>(&opened)) return refuse(refused->sentence);
-  auto& old = std::get<NodeData>(opened);
-  if (!old.notice.empty()) fmt::print("Note: {}.\n", old.notice);
-  if (old.is_empty()) return refuse(fmt::format("{} has no data to recover.", folder.string()));
-  old.storage->close();
-  std::string problem;
-  const auto survivor = libraft::inspect_survivor(*old.storage, &problem);
-  if (!survivor) return refuse(problem + ".");
-  print_losses(*survivor);
+  const auto names = std::make_shared<NodeNames>();
+  libraft::DataFolder data = data_folder_of(config, names);
+  std::string notice;
+  if (const auto refused = open_data(data, config, *names, notice)) return refuse(refused->sentence);
+  if (!notice.empty()) fmt::print("Note: {}.\n", notice);
+  const auto survivor = data.inspect();
+  if (!survivor) return refuse(data.problem().sentence);
+  fmt::print("{}", libraft::describe_losses(*survivor));
   if (survivor->last == libraft::LogId{}) {
-    return refuse(
-        fmt::format("{} has no intact snapshot or first entry. Use another node or a backup.", folder.string()));
+    return refuse(config.folder().string() + " has no intact snapshot or first entry. Use another node or a backup.");
   }
   if (!is_confirmed(*survivor)) return refuse("nothing was changed.");
 
-  old.storage->close();
-  const libraft::ClusterId id{old.state->identity.cluster.value ^ (random_number() & kRecoveredIdBits)};
-  const libraft::RecoveredCluster cluster{id, {random_number()}, config.address_of(config.self), true};
-  if (libraft::recover_cluster(*old.storage, *make_storage(config, draft_folder(folder), names), cluster, &problem)) {
-    return give_up(config, problem);
-  }
-  const auto kept = replace_data(*libraft::posix_file_system(), folder);
-  if (!kept) return refuse(replacement_refusal(config, kept.error()).sentence);
+  const auto kept = data.recover(config.addresses().address_of(config.self));
+  if (!kept) return refuse(data.problem().sentence);
   fmt::print("Done. The old data are in {}.\n", kept->string());
   print_next_steps(config);
   return 0;
@@ -103,35 +61,23 @@ int recover(Config config) {
 
 int restore(Config config, const std::string& backup) {
   if (config.tls && config.peers.empty() && config.self.name != config.node_id) {
-    fmt::print(stderr,
-               "kvserver: this node would be called {}, not {} as in its certificate. Set PEERS and PEER_IDS as in the "
-               "old cluster.\n",
-               config.self.name, config.node_id);
-    return kExitConfig;
+    return report({kExitConfig, fmt::format("this node would be called {}, not {} as in its certificate. Set PEERS and "
+                                            "PEER_IDS as in the old cluster.",
+                                            config.self.name, config.node_id)});
   }
-  const auto files = libraft::posix_file_system();
-  const auto file = files->open(backup, libraft::OpenMode::read);
-  if (!file) return refuse(fmt::format("{}: {}.", backup, file.error().message()));
-  const std::filesystem::path folder = config.folder();
-  const auto names = std::make_shared<libraft::readable::NodeNames>();
-  const auto opened = open_data(config, names);
-  if (const auto* refused = std::get_if<StartRefused>(&opened)) return refuse(refused->sentence);
-  const auto& old = std::get<NodeData>(opened);
-  if (!old.is_empty()) return refuse(fmt::format("{} has data. Move them away first.", folder.string()));
-  old.storage->close();
+  // A wrong path must not leave a new folder behind.
+  const std::error_code error = libraft::posix_file_system()->open(backup, libraft::OpenMode::read).error();
+  if (error) return refuse(fmt::format("{}: {}.", backup, error.message()));
+  const auto names = std::make_shared<NodeNames>();
+  libraft::DataFolder data = data_folder_of(config, names);
+  std::string notice;
+  if (const auto refused = open_data(data, config, *names, notice)) return refuse(refused->sentence);
 
-  const libraft::ClusterId id{libraft::readable::cluster_id_of(config.cluster).value ^
-                              (random_number() & kRecoveredIdBits)};
-  const libraft::RestoredNode node{{id, {}, libraft::readable::node_id_of(config.self.name), {random_number()}},
-                                   config.address_of(config.self)};
-  std::string problem;
-  const auto restored =
-      libraft::restore_backup(**file, *make_storage(config, draft_folder(folder), names), node, &problem);
-  if (!restored) return give_up(config, fmt::format("{}: {}", backup, problem));
-  const auto kept = replace_data(*files, folder);
-  if (!kept) return refuse(replacement_refusal(config, kept.error()).sentence);
-  discard_empty_data(*kept);
-  fmt::print("Done. {} has everything up to entry {}.\n", folder.string(), restored->snapshot.last.index.value);
+  const libraft::Peer self{node_id_of(config.self.name), config.addresses().address_of(config.self)};
+  const auto restored = data.restore(backup, cluster_id_of(config.cluster), self);
+  if (!restored) return refuse(data.problem().sentence);
+  fmt::print("Done. {} has everything up to entry {}.\n", config.folder().string(),
+             restored->snapshot.last.index.value);
   print_next_steps(config);
   return 0;
 }

@@ -2,18 +2,16 @@
 
 #include "api/client_api.hpp"
 #include "api/kv_node.hpp"
-#include "config_report.hpp"
 #include "data_folder.hpp"
 #include "demo/demo_node.hpp"
-#include "join.hpp"
 #include "kv/map_state_machine.hpp"
-#include "log.hpp"
 
 #include <libraft/admin/admin_pages.hpp>
+#include <libraft/http/cluster_search.hpp>
+#include <libraft/http/event_log.hpp>
 #include <libraft/http/http_server.hpp>
-#include <libraft/http/node_names.hpp>
 #include <libraft/http/url.hpp>
-#include <libraft/raft_node.hpp>
+#include <libraft/start_node.hpp>
 #include <libraft/transport/http_transport.hpp>
 #include <libraft/transport/tcp_transport.hpp>
 
@@ -25,9 +23,7 @@
 #include <atomic>
 #include <chrono>
 #include <csignal>
-#include <cstdio>
 #include <cstdlib>
-#include <future>
 #include <memory>
 #include <optional>
 #include <string>
@@ -39,9 +35,9 @@ namespace kvserver {
 namespace {
 
 using libraft::LogLevel;
-using libraft::readable::cluster_id_of;
+using libraft::readable::ClusterSearch;
 using libraft::readable::HttpServer;
-using libraft::readable::node_id_of;
+using libraft::readable::Sighting;
 
 // How long a stop waits for the hand-over of leadership, then for requests in flight. After kStopMax the process exits
 // even if something still hangs.
@@ -83,46 +79,10 @@ class RaftKvNode final : public KvNode {
   libraft::RaftNode& node_;
 };
 
-std::string content_text(const std::optional<libraft::RecoveredState>& recovered) {
-  if (!recovered) return "empty, this is the first start";
-  const std::uint64_t start = recovered->start.index.value;
-  const std::uint64_t last = recovered->last.index.value;
-  return fmt::format(
-      "term {}, {}, {}", recovered->hard_state.term.value,
-      last > start ? fmt::format("log entries {} to {}", start + 1, last) : "no log entries",
-      recovered->snapshot ? fmt::format("snapshot of entry {}", recovered->snapshot->last.index.value) : "no snapshot");
-}
-
-sigset_t stop_signals() {
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGTERM);
-  sigaddset(&signals, SIGINT);
-  return signals;
-}
-
-// Returns a future that becomes ready when a signal asks the server to stop. The process exits at the latest kStopMax
-// later, even if the start takes long or a client does not read its answer. Acknowledged writes survive this, as they
-// survive kill -9.
-std::future<void> stop_request() {
-  const auto request = std::make_shared<std::promise<void>>();
-  auto is_requested = request->get_future();
-  std::thread([request] {
-    const sigset_t signals = stop_signals();
-    int signal = 0;
-    sigwait(&signals, &signal);
-    request->set_value();
-    std::this_thread::sleep_for(kStopMax);
-    std::_Exit(0);
-  }).detach();
-  return is_requested;
-}
-
 // Members are destroyed in reverse order: first the ports, then the node that their handlers use.
 class Server {
  public:
-  Server(const Config& config, ClusterSearch& search)
-      : config_(config), search_(search), logger_(make_stderr_logger(config.node_id, config.log_level)) {}
+  Server(const Config& config, ClusterSearch& search) : config_(config), search_(search) {}
 
   [[nodiscard]] std::optional<StartRefused> start();
   /// Returns true while the log is empty. Until then, the node may be in the wrong cluster.
@@ -137,20 +97,23 @@ class Server {
   [[nodiscard]] bool must_move_to(const Sighting& seen) const;
   void follow(const Sighting& seen);
   [[nodiscard]] std::unique_ptr<libraft::Transport> make_transport() const;
-  [[nodiscard]] std::optional<StartRefused> create_node();
-  [[nodiscard]] std::optional<StartRefused> open_ports();
+  [[nodiscard]] std::optional<StartRefused> start_node();
+  [[nodiscard]] std::optional<StartRefused> start_with_ports(libraft::RaftNode& node);
+  void serve_admins(libraft::RaftNode& node);
+  void serve_clients(libraft::RaftNode& node);
   [[nodiscard]] std::optional<StartRefused> open_port(HttpServer& server, const std::string& variable,
                                                       std::uint16_t port);
   /// The transport checks who connects, but the Raft port does not.
   [[nodiscard]] bool is_local_only() const { return config_.tls && !config_.admin_tls; }
   void log(LogLevel level, const std::string& line) { logger_->log(level, line); }
-  void log_banner(const std::optional<libraft::RecoveredState>& recovered);
+  void log_banner();
 
   Config config_;
   ClusterSearch& search_;
   const std::shared_ptr<NodeNames> names_ = std::make_shared<NodeNames>();
-  const std::shared_ptr<libraft::Logger> logger_;
-  NodeData data_;  // node_ takes its storage
+  const std::shared_ptr<libraft::Logger> logger_ = libraft::background_logger(config_.node_id, config_.log_level);
+  libraft::DataFolder data_ = data_folder_of(config_, names_);  // node_ takes its storage
+  std::string notice_;                                          // about the data; mostly empty
   libraft::ClusterId cluster_;
   bool was_empty_ = false;
   libraft::Transport* transport_ = nullptr;  // owned by node_
@@ -168,32 +131,22 @@ std::optional<StartRefused> Server::start() {
   if (auto refused = open()) return refused;
   was_empty_ = data_.is_empty();
   if (auto refused = was_empty_ ? choose_cluster() : std::nullopt) return refused;
-  if (auto refused = create_node()) return refused;
-  if (auto refused = open_ports()) return refused;
-  log_banner(data_.state);
-  if (const std::error_code error = node_->start()) {
-    const std::string problem = transport_->error_detail();
-    if (!problem.empty()) return StartRefused{kExitConfig, fmt::format("KV_TRANSPORT=tcp: {}.", problem)};
-    const auto failure = node_->status().failure;
-    return data_refusal(config_, error, failure ? with_variable_names(failure->reason) : error.message());
-  }
+  if (auto refused = start_node()) return refused;
   api_->enter(Phase::serving);
   if (const Sighting* const seen = is_empty() ? search_.best(cluster_) : nullptr) follow(*seen);
   return std::nullopt;
 }
 
 std::optional<StartRefused> Server::open() {
-  auto opened = open_data(config_, names_);
-  if (const auto* refused = std::get_if<StartRefused>(&opened)) return *refused;
-  data_ = std::get<NodeData>(std::move(opened));
-  cluster_ = data_.state ? data_.state->identity.cluster : cluster_id_of(config_.cluster);
+  if (auto refused = open_data(data_, config_, *names_, notice_)) return refused;
+  cluster_ = data_.state() ? data_.state()->identity.cluster : cluster_id_of(config_.cluster);
   return std::nullopt;
 }
 
 /// The settings give the id of a new cluster only. A running one has another id if it began with other members, or
 /// after --recover. The transports refuse all messages then, so the node itself cannot learn of that cluster.
 std::optional<StartRefused> Server::choose_cluster() {
-  const bool needs_answer = !config_.join.empty() && !data_.state && !config_.cluster_exists;
+  const bool needs_answer = !config_.join.empty() && !data_.state() && !config_.cluster_exists;
   search_.ask(needs_answer ? kJoinPatience : kPeersPatience);
   const Sighting* const seen = needs_answer ? search_.of_join() : search_.best(cluster_);
   if (seen == nullptr && needs_answer) {
@@ -207,8 +160,9 @@ std::optional<StartRefused> Server::choose_cluster() {
   if (must_move_to(*seen)) {
     log(LogLevel::info,
         fmt::format("joining the cluster {:016x}, to which {} belongs", seen->cluster.value, seen->url));
-    data_.storage->close();
-    auto refused = format_for(config_, seen->cluster, seen->own_name.empty() ? config_.self.name : seen->own_name);
+    const std::string name = seen->own_name.empty() ? config_.self.name : seen->own_name;
+    names_->add(node_id_of(name), name);
+    auto refused = format_for(data_, config_, seen->cluster, name);
     return refused ? refused : open();
   }
   if (seen->cluster == cluster_) return std::nullopt;
@@ -246,10 +200,8 @@ void Server::follow(const Sighting& seen) {
   const bool is_member = seen.has_own_url || (is_local_only() && !seen.own_name.empty());
   if (config_.join.empty() || is_member || joining_.joinable()) return;
   // A node with a log was added before. It may have been removed since, and must not come back by itself.
-  joining_ = std::thread([this] {
-    ask_to_join(
-        config_, [this] { return is_stopping_ || !is_empty(); }, *logger_);
-  });
+  const auto is_over = [this] { return is_stopping_ || !is_empty(); };
+  joining_ = std::thread([this, is_over] { search_.ask_to_join(config_.self, is_over, *logger_); });
 }
 
 std::unique_ptr<libraft::Transport> Server::make_transport() const {
@@ -273,43 +225,75 @@ std::unique_ptr<libraft::Transport> Server::make_transport() const {
   return libraft::tcp_transport(std::move(options));
 }
 
-std::optional<StartRefused> Server::create_node() {
+std::optional<StartRefused> Server::start_node() {
   names_->learn(node_id_of(config_.self.name), config_.node_id, config_.advertise);
   auto raft_port = libraft::http_transport_server(config_.bind, config_.raft_port);
   raft_port.allowed_origins = config_.allowed_origins;
   raft_port.tls = config_.admin_tls;  // the transport logs what happens to these files
   raft_server_ = std::make_unique<HttpServer>(std::move(raft_port));
-  libraft::Components components;
-  components.transport = with_demo_commands(make_transport());
-  transport_ = components.transport.get();
-  components.storage = std::move(data_.storage);
-  components.state_machine = std::make_unique<MapStateMachine>();
-  components.observer = make_event_log(logger_, names_);
-  components.logger = make_library_logger(logger_, names_);
-  std::string reason;
-  libraft::NodeOptions options = config_.node_options();
-  options.cluster = cluster_;
-  auto node = libraft::RaftNode::create(std::move(options), std::move(components), {}, &reason);
-  if (!node) return StartRefused{1, fmt::format("The node cannot be created: {}. {}", node.error().message(), reason)};
-  node_ = std::move(*node);
-  kv_node_ = std::make_unique<RaftKvNode>(*node_);
-  api_ = std::make_unique<ClientApi>(*kv_node_, *names_, config_.request_timeout, config_.forward_writes);
+
+  libraft::NodeSetup setup{.id = node_id_of(config_.self.name), .members = config_.members().voters};
+  setup.logger = libraft::readable::named_logger(logger_, names_, with_variable_names);
+  setup.observer = libraft::readable::event_log(logger_, names_);
+  setup.make_storage = [this] { return data_.take_storage(); };
+  setup.make_transport = [this] {
+    auto transport = with_demo_commands(make_transport());
+    transport_ = transport.get();
+    return transport;
+  };
+  // This also clears founds_with_newest_versions, so that a founder of an older release can take part.
+  setup.adjust = [this](libraft::NodeOptions& options) {
+    options = config_.node_options();
+    options.cluster = cluster_;
+  };
+  std::optional<StartRefused> refused;
+  setup.start = [this, &refused](libraft::RaftNode& node) -> std::error_code {
+    refused = start_with_ports(node);
+    if (!refused) return {};
+    client_server_.reset();
+    raft_server_.reset();
+    admin_pages_.reset();
+    return libraft::errc::stopped;
+  };
+  auto started = libraft::start_node(std::move(setup), std::make_unique<MapStateMachine>());
+  if (refused) return refused;
+  if (!started) {
+    return StartRefused{1,
+                        fmt::format("The node cannot be created: {}. {}", started.error().message(), started.reason())};
+  }
+  node_ = std::move(started).value();
+  return std::nullopt;
+}
+
+/// The ports open first, so that they answer while the node reads its data.
+std::optional<StartRefused> Server::start_with_ports(libraft::RaftNode& node) {
+  serve_admins(node);
+  serve_clients(node);
+  if (auto refused = open_port(*client_server_, config_.client_port_variable, config_.client_port)) return refused;
+  if (auto refused = open_port(*raft_server_, "RAFT_PORT", config_.raft_port)) return refused;
+  log_banner();
+  const std::error_code error = node.start();
+  if (!error) return std::nullopt;
+  const std::string problem = transport_->error_detail();
+  if (!problem.empty()) return StartRefused{kExitConfig, fmt::format("KV_TRANSPORT=tcp: {}.", problem)};
+  const auto failure = node.status().failure;
+  return refusal_of(data_.explain_storage_error(error, failure ? with_variable_names(failure->reason) : ""));
+}
+
+void Server::serve_admins(libraft::RaftNode& node) {
   libraft::AdminOptions pages;
   pages.names = names_;
   pages.changes = is_local_only() ? libraft::AdminChanges::local_only : libraft::AdminChanges::everyone;
   pages.timeout = config_.request_timeout;
-  pages.url_of = [this](const libraft::Peer& member) { return config_.member_at(member.address).raft_url; };
-  pages.address_of = [this](const std::string& name, const std::string& url) {
-    return config_.address_of({name, url});
-  };
-  admin_pages_ = std::make_unique<libraft::AdminPages>(*node_, std::move(pages));
+  const libraft::readable::MemberAddresses addresses = config_.addresses();
+  pages.url_of = [addresses](const libraft::Peer& member) { return addresses.member_at(member.address).raft_url; };
+  pages.address_of = [addresses](const auto& name, const auto& url) { return addresses.address_of({name, url}); };
+  admin_pages_ = std::make_unique<libraft::AdminPages>(node, std::move(pages));
   admin_pages_->install(*raft_server_);
-  raft_server_->route("GET", "/",
-                      [](const libraft::readable::HttpRequest&) { return libraft::redirect_to_live_view(); });
-  return std::nullopt;
+  raft_server_->route("GET", "/", [](const HttpRequest&) { return libraft::redirect_to_live_view(); });
 }
 
-std::optional<StartRefused> Server::open_ports() {
+void Server::serve_clients(libraft::RaftNode& node) {
   libraft::readable::HttpServerOptions options;
   options.address = config_.bind;
   options.port = config_.client_port;
@@ -318,9 +302,9 @@ std::optional<StartRefused> Server::open_ports() {
   options.allow_anonymous = options.tls && options.tls->ca.empty();
   options.logger = logger_;
   client_server_ = std::make_unique<HttpServer>(options);
+  kv_node_ = std::make_unique<RaftKvNode>(node);
+  api_ = std::make_unique<ClientApi>(*kv_node_, *names_, config_.request_timeout, config_.forward_writes);
   api_->install(*client_server_);
-  if (auto refused = open_port(*client_server_, config_.client_port_variable, config_.client_port)) return refused;
-  return open_port(*raft_server_, "RAFT_PORT", config_.raft_port);
 }
 
 std::optional<StartRefused> Server::open_port(HttpServer& server, const std::string& variable, std::uint16_t port) {
@@ -342,7 +326,8 @@ std::optional<StartRefused> Server::open_port(HttpServer& server, const std::str
                                                error.message())};
 }
 
-void Server::log_banner(const std::optional<libraft::RecoveredState>& recovered) {
+void Server::log_banner() {
+  const std::optional<libraft::RecoveredState>& recovered = data_.state();
   log(LogLevel::info,
       fmt::format("kvserver {}: node {}, known to its peers as {}, id {:016x}, cluster {:016x}", KVSERVER_VERSION,
                   config_.node_id, config_.self.name, node_id_of(config_.self.name).value, cluster_.value));
@@ -350,9 +335,9 @@ void Server::log_banner(const std::optional<libraft::RecoveredState>& recovered)
       fmt::format("listening on {}, client port {}, Raft port {}; clients use {}, peers use {}", config_.bind,
                   config_.client_port, config_.raft_port, config_.advertise, config_.self.raft_url));
   log(LogLevel::info, "peers: " + peers_text(config_));
-  log(LogLevel::info, fmt::format("data folder {}: {}", config_.folder().string(), content_text(recovered)));
+  log(LogLevel::info, fmt::format("data folder {}: {}", config_.folder().string(), data_.describe_state()));
   for (const std::string& warning : warnings_of(config_)) log(LogLevel::warning, warning);
-  if (!data_.notice.empty()) log(LogLevel::warning, data_.notice);
+  if (!notice_.empty()) log(LogLevel::warning, notice_);
   const bool has_no_members = recovered && recovered->configurations.back().value.voters.empty();
   if (was_empty_ && (config_.cluster_exists || has_no_members) && config_.join.empty() && !search_.best(cluster_)) {
     log(LogLevel::warning,
@@ -381,33 +366,33 @@ void Server::stop() {
 
 }  // namespace
 
-void hold_stop_signals() {
-  const sigset_t signals = stop_signals();
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-}
-
 int serve(const Config& config) {
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);  // a write beyond the limit for file sizes then returns an error
-  const std::future<void> is_stop_requested = stop_request();
+  // The process exits in time even if the start takes long or a client does not read its answer. Acknowledged writes
+  // survive this, as they survive kill -9. The object is static, so that it also limits the end of the process.
+  static const libraft::StopSignals signals(kStopMax, [] { std::_Exit(0); });
   std::optional<StartRefused> refused;
-  ClusterSearch search(config);
+  ClusterSearch search({.self = config.self,
+                        .peers = config.peers,
+                        .join = config.join,
+                        .display_name = config.node_id,
+                        .other_name = config.other_name(),
+                        .clusters = config.join.empty() ? config.named_clusters() : std::vector<libraft::ClusterId>(),
+                        .tls = config.admin_tls});
   for (bool starts_anew = true; starts_anew;) {
     Server server(config, search);
     refused = server.start();
     if (refused) break;
     starts_anew = false;
-    while (!starts_anew && server.is_empty() &&
-           is_stop_requested.wait_for(kSearchInterval) == std::future_status::timeout) {
+    while (!starts_anew && server.is_empty() && !signals.wait_for(kSearchInterval)) {
       starts_anew = server.search_again();
     }
-    if (!starts_anew) is_stop_requested.wait();
+    if (!starts_anew) signals.wait();
     server.stop();
   }
-  if (!refused) return 0;
   // The server has ended and written its log, so the reason is the last line.
-  fmt::print(stderr, "kvserver: {}\n", refused->sentence);
-  return refused->exit_code;
+  return refused ? report(*refused) : 0;
 }
 
 }  // namespace kvserver

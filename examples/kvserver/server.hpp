@@ -5,24 +5,14 @@
 
 namespace kvserver {
 
-// Exit codes. docs/kvserver.md lists all of them.
-inline constexpr int kExitConfig = 2;
-inline constexpr int kExitData = 3;
-inline constexpr int kExitFull = 4;
-
 /// Makes the data of this node the only ones of a new cluster, after a question. For a cluster that lost its majority.
 [[nodiscard]] int recover(Config config);
 
 /// Fills the empty folder of this node from the file of a backup. The node is then the only member of a new cluster.
 [[nodiscard]] int restore(Config config, const std::string& backup);
 
-/// Blocks SIGTERM and SIGINT in this thread and those that it starts, until serve() waits for them. main() calls it
-/// first, so that a signal that comes early stops the server in the normal way.
-void hold_stop_signals();
-
-/// Runs the node until SIGTERM or SIGINT and returns the exit code. Call hold_stop_signals() first, and start no other
-/// thread before. If stopping takes longer than 5 seconds, for example because a client does not read its answer, this
-/// function ends the process.
+/// Runs the node until SIGTERM or SIGINT and returns the exit code. Start no other thread before. If stopping takes
+/// longer than 5 seconds, for example because a client does not read its answer, this function ends the process.
 [[nodiscard]] int serve(const Config& config);
 
 }  // namespace kvserver

@@ -28,7 +28,6 @@ set(readable ${PROJECT_SOURCE_DIR}/libraft/readable)
 # The preset `fuzz` compiles only the parts of the kvserver, the node and the simulator that the fuzzers use.
 if(LIBRAFT_BUILD_FUZZERS AND TARGET kvserver_lib)
   find_package(httplib REQUIRED)
-  find_package(spdlog REQUIRED)
   find_package(fmt REQUIRED)
   find_package(Threads REQUIRED)
   set(kvserver ${PROJECT_SOURCE_DIR}/examples/kvserver)
@@ -48,7 +47,7 @@ if(LIBRAFT_BUILD_FUZZERS AND TARGET kvserver_lib)
     ${PROJECT_SOURCE_DIR}/libraft/admin/src ${PROJECT_SOURCE_DIR}/libraft/src ${testkit}
     ${PROJECT_SOURCE_DIR}/libraft/testkit/include)
   target_link_libraries(fuzzed_kvserver
-    PUBLIC libraft_core Asio::Asio libraft_rapidjson httplib::httplib spdlog::spdlog fmt::fmt Threads::Threads libraft_xxhash)
+    PUBLIC libraft_core Asio::Asio libraft_rapidjson httplib::httplib fmt::fmt Threads::Threads libraft_xxhash)
   set(kvserver_parts fuzzed_kvserver)
   file(GLOB simulated CONFIGURE_DEPENDS
     ${PROJECT_SOURCE_DIR}/libraft/src/node/*.cpp ${testkit}/simulation/*.cpp ${testkit}/checks/*.cpp

@@ -1,16 +1,16 @@
 #include "api/client_api.hpp"
 
-#include "api/status_json.hpp"
 #include "kv/command.hpp"
 #include "kv/map_state_machine.hpp"
 
+#include <libraft/admin/admin_pages.hpp>
 #include <libraft/http/json.hpp>
+#include <libraft/http/session_headers.hpp>
 #include <libraft/http/typed_input.hpp>
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <string>
 #include <utility>
@@ -36,10 +36,6 @@ void add_place(HttpReply& reply, const libraft::Applied& applied) {
   reply.headers.emplace_back("X-Raft-Term", std::to_string(applied.term.value));
 }
 
-HttpReply starting_reply() {
-  return error_reply(503, "starting", "This node is still reading its data. Nothing was changed. Retry in a moment.");
-}
-
 HttpReply stopping() {
   return error_reply(503, "stopping", "This node is shutting down. Nothing was changed. Ask another node.");
 }
@@ -48,37 +44,6 @@ std::optional<HttpReply> key_error(std::string_view key) {
   if (key.empty()) return error_reply(400, "bad_key", "The key is missing or empty.");
   if (key.size() <= kKeyBytesMax) return std::nullopt;
   return error_reply(400, "key_too_long", fmt::format("The key has more than {} bytes.", kKeyBytesMax));
-}
-
-// Returns a parameter of the query, or an empty text if it is missing.
-std::string parameter(const HttpRequest& request, std::string_view name) {
-  const auto at = request.query.find(name);
-  return at == request.query.end() ? std::string() : at->second;
-}
-
-// Returns a member of the body, or nullptr if it is missing or not a string.
-const std::string* text_member(const json::Value& body, std::string_view name) {
-  const json::Value* const member = body.find(name);
-  return member == nullptr ? nullptr : member->string();
-}
-
-// Returns false unless the header is missing, or is one whole number.
-bool read_number(const HttpRequest& request, std::string_view name, std::uint64_t& number) {
-  const auto values = request.headers(name);
-  if (values.size() != 1) return values.empty();
-  const char* const end = values[0].data() + values[0].size();
-  const auto [stop, error] = std::from_chars(values[0].data(), end, number);
-  return error == std::errc() && stop == end;
-}
-
-// Reads the headers that make a write idempotent. Returns false if they are invalid or incomplete.
-bool read_session(const HttpRequest& request, libraft::SubmitOptions& options) {
-  const auto clients = request.headers("X-Client-Id");
-  if (clients.empty()) return request.headers("X-Request-Seq").empty() && request.headers("X-Request-Since").empty();
-  options.client = clients[0];
-  return clients.size() == 1 && !options.client.empty() && options.client.size() <= options.kClientBytesMax &&
-         read_number(request, "X-Request-Seq", options.sequence) && options.sequence != 0 &&
-         read_number(request, "X-Request-Since", options.since.value);
 }
 
 }  // namespace
@@ -98,7 +63,8 @@ void ClientApi::install(libraft::readable::HttpServer& server) {
 std::optional<HttpReply> ClientApi::not_serving() const {
   switch (phase_) {
     case Phase::starting:
-      return starting_reply();
+      return error_reply(503, "starting",
+                         "This node is still reading its data. Nothing was changed. Retry in a moment.");
     case Phase::serving:
       return std::nullopt;
     case Phase::stopping:
@@ -113,10 +79,10 @@ void ClientApi::set(const HttpRequest& request, HttpAnswer answer) {
   const auto body = json::parse_members(request.body, {"key", "value"}, problem);
   if (!body) return answer(error_reply(400, "bad_json", "The body is " + problem + "."));
   if (body->object() == nullptr) return answer(error_reply(400, "bad_json", "The body is not a JSON object."));
-  const std::string* const key = text_member(*body, "key");
+  const std::string* const key = body->find_string("key");
   if (key == nullptr) return answer(error_reply(400, "bad_key", "The key is missing or not a string."));
   if (auto wrong = key_error(*key)) return answer(*std::move(wrong));
-  const std::string* const value = text_member(*body, "value");
+  const std::string* const value = body->find_string("value");
   if (value == nullptr) return answer(error_reply(400, "bad_value", "The value is missing or not a string."));
   if (value->size() > kValueBytesMax) {
     return answer(
@@ -127,7 +93,7 @@ void ClientApi::set(const HttpRequest& request, HttpAnswer answer) {
 
 void ClientApi::remove(const HttpRequest& request, HttpAnswer answer) {
   if (auto refused = not_serving()) return answer(*std::move(refused));
-  const std::string key = parameter(request, "key");
+  const std::string key = request.parameter("key");
   if (auto wrong = key_error(key)) return answer(*std::move(wrong));
   write(request, encode(DeleteCommand{key}), key, kDeletedReply, std::move(answer));
 }
@@ -136,7 +102,7 @@ void ClientApi::write(const HttpRequest& request, std::string command, std::stri
                       HttpAnswer answer) {
   libraft::SubmitOptions options;
   options.timeout = request_timeout_;
-  if (!read_session(request, options)) {
+  if (!libraft::readable::read_session_headers(request, options)) {
     return answer(error_reply(400, "bad_session",
                               "Send X-Client-Id with 1 to 256 bytes together with X-Request-Seq, a whole number from 1 "
                               "on. X-Request-Since is a log index. Send each of them once."));
@@ -173,10 +139,9 @@ HttpReply ClientApi::written(const libraft::Applied& done, std::string_view key,
 
 void ClientApi::get(const HttpRequest& request, HttpAnswer answer) {
   if (auto refused = not_serving()) return answer(*std::move(refused));
-  const std::string key = parameter(request, "key");
+  const std::string key = request.parameter("key");
   if (auto wrong = key_error(key)) return answer(*std::move(wrong));
-  const std::string consistency = libraft::readable::in_lower_case(
-      request.query.contains("consistency") ? parameter(request, "consistency") : "local");
+  const std::string consistency = libraft::readable::in_lower_case(request.parameter("consistency", "local"));
   const auto is_misspelled = [](const auto& each) {
     return each.first != "consistency" && libraft::readable::in_lower_case(each.first) == "consistency";
   };
@@ -274,6 +239,36 @@ HttpReply ClientApi::not_leader() const {
 HttpReply ClientApi::node_failed() const {
   const libraft::Status status = node_.status();
   return error_reply(503, "node_failed", status.failure ? status.failure->reason : "This node has failed.");
+}
+
+std::string not_leader_json(const libraft::Status& status, const NodeNames& names) {
+  // A slightly old status may still name this node as the leader. Then give no hint, because it would send the client
+  // back here.
+  const auto leader = status.leader == status.identity.node ? std::nullopt : status.leader;
+  json::Writer out;
+  out.begin_object()
+      .member("ok", false)
+      .member("error", "not_leader")
+      .member("message", "not leader")
+      .member("leaderId", names.display_name(leader))
+      .member("leader", names.client_url(leader))
+      .end_object();
+  return out.take().value_or("{}");
+}
+
+std::string health_json(const libraft::Status& status, const NodeNames& names) {
+  json::Writer out;
+  out.begin_object()
+      .member("ok", true)
+      .member("nodeId", names.display_name(status.identity.node))
+      .member("state", libraft::role_word(status.role))
+      .member("term", status.term.value)
+      .member("leaderId", names.display_name(status.leader))
+      .member("leader", names.client_url(status.leader))
+      .member("commitIndex", status.commit.value)
+      .member("lastApplied", status.applied.value)
+      .end_object();
+  return out.take().value_or("{}");
 }
 
 }  // namespace kvserver

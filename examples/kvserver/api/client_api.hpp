@@ -69,4 +69,9 @@ class ClientApi {
   std::atomic<Phase> phase_{Phase::starting};
 };
 
+/// The answer to a request that only the leader can handle.
+[[nodiscard]] std::string not_leader_json(const libraft::Status& status, const NodeNames& names);
+/// The body of GET /health for a node that works.
+[[nodiscard]] std::string health_json(const libraft::Status& status, const NodeNames& names);
+
 }  // namespace kvserver

@@ -9,14 +9,9 @@ namespace {
 constexpr std::string_view kVersion = "1";
 
 std::optional<Command> decode_set(FieldReader fields) {
-  const auto key_bytes = fields.number(' ');
-  const auto value_bytes = fields.number(' ');
-  if (!key_bytes || !value_bytes) return std::nullopt;
-  const auto key = fields.bytes(*key_bytes);
-  if (!key || !fields.skip(' ')) return std::nullopt;
-  const auto value = fields.bytes(*value_bytes);
-  if (!value || !fields.at_end()) return std::nullopt;
-  return SetCommand{*key, *value};
+  const auto pair = fields.pair();
+  if (!pair || !fields.at_end()) return std::nullopt;
+  return *pair;
 }
 
 std::optional<Command> decode_delete(FieldReader fields) {
@@ -74,6 +69,17 @@ std::optional<std::string_view> FieldReader::bytes(std::size_t count) {
   const std::string_view taken = rest_.substr(0, count);
   rest_.remove_prefix(count);
   return taken;
+}
+
+std::optional<SetCommand> FieldReader::pair() {
+  const auto key_bytes = number(' ');
+  const auto value_bytes = number(' ');
+  if (!key_bytes || !value_bytes) return std::nullopt;
+  const auto key = bytes(*key_bytes);
+  if (!key || !skip(' ')) return std::nullopt;
+  const auto value = bytes(*value_bytes);
+  if (!value) return std::nullopt;
+  return SetCommand{*key, *value};
 }
 
 bool FieldReader::skip(char expected) {

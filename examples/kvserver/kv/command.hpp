@@ -53,6 +53,8 @@ class FieldReader {
   [[nodiscard]] std::optional<std::size_t> number(char end);
   /// Reads `count` bytes. Returns nullopt if there are fewer.
   [[nodiscard]] std::optional<std::string_view> bytes(std::size_t count);
+  /// Reads the sizes of a key and a value, and then both.
+  [[nodiscard]] std::optional<SetCommand> pair();
   /// Skips the next character if it is `expected`. Returns false otherwise.
   [[nodiscard]] bool skip(char expected);
   [[nodiscard]] bool at_end() const { return rest_.empty(); }

@@ -52,18 +52,6 @@ class MapSnapshot final : public libraft::SnapshotTask {
   std::vector<std::shared_ptr<const Pair>> pairs_;
 };
 
-// Reads a line of a snapshot. The result refers to its text.
-std::optional<std::pair<std::string_view, std::string_view>> read_pair(FieldReader& fields) {
-  const auto key_bytes = fields.number(' ');
-  const auto value_bytes = fields.number(' ');
-  if (!key_bytes || !value_bytes) return std::nullopt;
-  const auto key = fields.bytes(*key_bytes);
-  if (!key || !fields.skip(' ')) return std::nullopt;
-  const auto value = fields.bytes(*value_bytes);
-  if (!value || !fields.skip('\n')) return std::nullopt;
-  return std::pair(*key, *value);
-}
-
 }  // namespace
 
 std::optional<std::string_view> value_in(std::string_view query_answer) {
@@ -132,10 +120,10 @@ std::error_code MapStateMachine::restore_text(std::string_view text) {
   if (!count) return libraft::errc::corrupt_data;
   Pairs restored;
   for (std::size_t i = 0; i < *count; ++i) {
-    const auto line = read_pair(fields);
-    if (!line) return libraft::errc::corrupt_data;
-    if (!restored.empty() && line->first <= restored.rbegin()->first) return libraft::errc::corrupt_data;
-    auto pair = std::make_shared<const Pair>(line->first, line->second);
+    const auto line = fields.pair();
+    if (!line || !fields.skip('\n')) return libraft::errc::corrupt_data;
+    if (!restored.empty() && line->key <= restored.rbegin()->first) return libraft::errc::corrupt_data;
+    auto pair = std::make_shared<const Pair>(line->key, line->value);
     const std::string_view own_key = pair->first;
     restored.emplace_hint(restored.end(), own_key, std::move(pair));
   }

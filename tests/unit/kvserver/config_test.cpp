@@ -11,14 +11,14 @@
 #include <string>
 
 using kvserver::Config;
-using kvserver::ConfigError;
 using kvserver::Member;
+using kvserver::StartRefused;
 
 namespace {
 
 using Variables = std::map<std::string, std::string>;
 
-std::variant<Config, ConfigError> load(const Variables& variables) {
+std::variant<Config, StartRefused> load(const Variables& variables) {
   return kvserver::load_config([&](const char* name) -> std::optional<std::string> {
     const auto at = variables.find(name);
     return at == variables.end() ? std::nullopt : std::optional(at->second);
@@ -27,13 +27,13 @@ std::variant<Config, ConfigError> load(const Variables& variables) {
 
 Config config_of(const Variables& variables) {
   auto loaded = load(variables);
-  if (const auto* error = std::get_if<ConfigError>(&loaded)) FAIL(error->sentence);
+  if (const auto* error = std::get_if<StartRefused>(&loaded)) FAIL(error->sentence);
   return std::get<Config>(std::move(loaded));
 }
 
 std::string error_of(const Variables& variables) {
   auto loaded = load(variables);
-  return std::holds_alternative<ConfigError>(loaded) ? std::get<ConfigError>(loaded).sentence : "(accepted)";
+  return std::holds_alternative<StartRefused>(loaded) ? std::get<StartRefused>(loaded).sentence : "(accepted)";
 }
 
 const std::string kThree = "http://localhost:9081,http://localhost:9082,http://localhost:9083";
@@ -219,17 +219,17 @@ TEST_CASE("a node that joins a cluster needs only KV_JOIN, and is known by its N
   CHECK(config.join == "http://localhost:9081");
   CHECK(config.self.name == "n4");
   CHECK_FALSE(config.node_options().bootstrap);
-  CHECK_THAT(std::get<ConfigError>(load({{"KV_JOIN", "here"}})).sentence, Catch::Matchers::StartsWith("KV_JOIN: "));
+  CHECK_THAT(std::get<StartRefused>(load({{"KV_JOIN", "here"}})).sentence, Catch::Matchers::StartsWith("KV_JOIN: "));
   const auto both = load({{"KV_JOIN", "http://localhost:9081"}, {"PEERS", "http://localhost:9082"}});
-  CHECK_THAT(std::get<ConfigError>(both).sentence, Catch::Matchers::StartsWith("KV_JOIN and PEERS are both set"));
+  CHECK_THAT(std::get<StartRefused>(both).sentence, Catch::Matchers::StartsWith("KV_JOIN and PEERS are both set"));
 }
 
 TEST_CASE("the address for tcp contains the name of the node, and gives the Raft URL back") {
   const Config tcp = config_of({{"KV_TRANSPORT", "tcp"}});
   const Member member{"n2", "http://10.0.0.2:9080"};
-  CHECK(tcp.address_of(member) == "n2@10.0.0.2:10080");
-  CHECK(tcp.member_at("n2@10.0.0.2:10080") == member);
-  CHECK(tcp.member_at("10.0.0.2:10080") == Member{"", "http://10.0.0.2:9080"});
+  CHECK(tcp.addresses().address_of(member) == "n2@10.0.0.2:10080");
+  CHECK(tcp.addresses().member_at("n2@10.0.0.2:10080") == member);
+  CHECK(tcp.addresses().member_at("10.0.0.2:10080") == Member{"", "http://10.0.0.2:9080"});
 }
 
 TEST_CASE("localhost is another node if this node listens on another address, unless it advertises localhost") {
@@ -403,7 +403,7 @@ TEST_CASE("KV_HTTPS protects the HTTP ports, and their URLs follow") {
   const Config all = config_of(given);
   CHECK(all.advertise == "https://localhost:8080");
   CHECK(all.peers.at(1).raft_url == "https://localhost:9082");
-  CHECK(all.member_at(all.address_of(all.self)) == all.self);
+  CHECK(all.addresses().member_at(all.addresses().address_of(all.self)) == all.self);
   CHECK(all.client_tls.value().ca == "ca.pem");
   given["KV_ADVERTISE"] = "http://kv.example:8080";
   CHECK(config_of(given).advertise == "https://kv.example:8080");

@@ -1,6 +1,5 @@
 #include "data_folder.hpp"
 
-#include "server.hpp"
 #include "support/catch.hpp"
 
 #include <fmt/format.h>
@@ -26,7 +25,7 @@ Config config_with(std::map<std::string, std::string> variables) {
     const auto at = variables.find(name);
     return at == variables.end() ? std::nullopt : std::optional(at->second);
   });
-  if (const auto* error = std::get_if<kvserver::ConfigError>(&loaded)) FAIL(error->sentence);
+  if (const auto* error = std::get_if<kvserver::StartRefused>(&loaded)) FAIL(error->sentence);
   return std::get<Config>(std::move(loaded));
 }
 
@@ -41,8 +40,9 @@ libraft::RecoveredState state_of(const Config& config) {
 struct DataFixture {
   kvserver::StartRefused refusal(const Config& given) {
     for (const kvserver::Member& node : given.everyone()) names.add(node_id_of(node.name), node.name);
-    const kvserver::Opened opened = error ? kvserver::Opened(error) : kvserver::Opened(state);
-    return kvserver::check_data(given, names, opened, detail).value_or(kvserver::StartRefused{0, "(accepted)"});
+    if (error) return kvserver::refusal_of(libraft::DataFolder(given.folder()).explain_storage_error(error, detail));
+    const auto refused = state ? kvserver::check_owner(given, names, *state) : std::nullopt;
+    return refused.value_or(kvserver::StartRefused{0, "(accepted)"});
   }
 
   Config config = config_with({});

@@ -1,4 +1,4 @@
-#include "api/status_json.hpp"
+#include "api/client_api.hpp"
 #include "support/catch.hpp"
 
 using libraft::readable::node_id_of;
