@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <httplib.h>
 
+#include <future>
 #include <memory>
 #include <thread>
 #include <tuple>
@@ -56,10 +57,18 @@ std::optional<Sighting> look_at(const SearchOptions& options, const std::string&
 
 }  // namespace
 
+struct ClusterSearch::Source {
+  std::string url;
+  std::future<std::optional<Sighting>> answer = {};
+  std::optional<Sighting> latest = {};
+};
+
 ClusterSearch::ClusterSearch(SearchOptions options) : options_(std::move(options)) {
   for (const NamedMember& peer : options_.peers) sources_.push_back({peer.raft_url});
   if (!options_.join.empty()) sources_.push_back({options_.join});
 }
+
+ClusterSearch::~ClusterSearch() = default;
 
 void ClusterSearch::ask(std::chrono::milliseconds patience) {
   const auto deadline = std::chrono::steady_clock::now() + patience;

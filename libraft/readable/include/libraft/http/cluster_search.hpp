@@ -9,7 +9,6 @@
 
 #include <chrono>
 #include <functional>
-#include <future>
 #include <optional>
 #include <string>
 #include <vector>
@@ -54,6 +53,9 @@ struct Sighting {
 class LIBRAFT_EXPORT ClusterSearch {
  public:
   explicit ClusterSearch(SearchOptions options);  ///< asks nobody yet
+  ~ClusterSearch();
+  ClusterSearch(const ClusterSearch&) = delete;
+  ClusterSearch& operator=(const ClusterSearch&) = delete;
 
   /// Asks each node again, unless its last answer is still outstanding. Waits at most `patience` for the answers.
   void ask(std::chrono::milliseconds patience);
@@ -69,11 +71,7 @@ class LIBRAFT_EXPORT ClusterSearch {
   void ask_to_join(const NamedMember& self, const std::function<bool()>& is_over, Logger& logger) const;
 
  private:
-  struct Source {
-    std::string url;
-    std::future<std::optional<Sighting>> answer = {};
-    std::optional<Sighting> latest = {};
-  };
+  struct Source;
 
   const SearchOptions options_;  // outlives the threads of `sources_`
   std::vector<Source> sources_;
