@@ -167,7 +167,7 @@ void Comparer::on_checkpoint(std::optional<Checkpoint> checkpoint, Duration took
     ++parts_.reporter.metrics().comparisons;
     checkpoint->replica += origin_;
     checkpoint->digest_version = options_.state_machine_version;
-    const std::size_t sums_max = options_.core.append_bytes_max / sizeof(std::uint64_t);
+    const std::size_t sums_max = parts_.note_bytes_max / sizeof(std::uint64_t);
     checkpoint->reply_sums.resize(std::min(checkpoint->reply_sums.size(), sums_max));
     digest_time_ = took;
   }

@@ -40,6 +40,7 @@ class Comparer {
     Reporter& reporter;
     Runtime& runtime;
     std::function<void(std::string reason)> fail;
+    std::size_t note_bytes_max = 0;  ///< of the transport
   };
 
   /// `origin` is a random number that no other core has used.

@@ -75,7 +75,8 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
       joiner_(options, identity_.node, {core_, status_, addresses_, sender_, reporter_, [this] { use_members(); }}),
       comparer_(options, identity_.node, parts.origin,
                 {core_, status_, applier_, sender_, reporter_, runtime_,
-                 [this](std::string reason) { fail(errc::diverged, std::move(reason)); }}) {
+                 [this](std::string reason) { fail(errc::diverged, std::move(reason)); },
+                 transport_.limits().message_bytes_max}) {
   parts.machine.settle_for(parts.origin);
   update_members();
   // The first reply to a leader must show a lack of space. The events wait for the first round.
