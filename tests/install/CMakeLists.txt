@@ -32,10 +32,16 @@ function(install_test name)
 endfunction()
 
 install_test("add_subdirectory builds only the library by default" configure ${CMAKE_CURRENT_BINARY_DIR}/only_library)
-# Without optimisation, with joined sources and precompiled headers, this second build of libraft takes a fraction of the time.
+# Static and shared libraries consist of the same objects. With the settings of this build, the second build reuses them.
+set(same_settings -DREUSE_OBJECTS_OF=${PROJECT_BINARY_DIR})
+foreach(setting IN ITEMS CMAKE_BUILD_TYPE CMAKE_CXX_FLAGS CMAKE_UNITY_BUILD CMAKE_UNITY_BUILD_BATCH_SIZE
+                         LIBRAFT_PRECOMPILE_HEADERS LIBRAFT_WERROR)
+  if(DEFINED ${setting})
+    list(APPEND same_settings "-D${setting}=${${setting}}")
+  endif()
+endforeach()
 install_test("add_subdirectory (${other_kind})" subdirectory ${CMAKE_CURRENT_BINARY_DIR}/folder
-             -DLIBRAFT_BUILD_READABLE=ON -DLIBRAFT_BUILD_TESTKIT=ON -DBUILD_SHARED_LIBS=${other_shared} -DCMAKE_CXX_FLAGS=-O0
-             -DLIBRAFT_PRECOMPILE_HEADERS=ON -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=12
+             -DLIBRAFT_BUILD_READABLE=ON -DLIBRAFT_BUILD_TESTKIT=ON -DBUILD_SHARED_LIBS=${other_shared} ${same_settings}
              SETUP libraft_folder)
 install_test("moved files (${this_kind})" prefix ${this_kind} ${CMAKE_BINARY_DIR} SETUP libraft_prefix_${this_kind})
 set(tools)

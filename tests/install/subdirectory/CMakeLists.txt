@@ -1,6 +1,9 @@
 # A project that contains libraft as a folder. By default this builds only the library.
 cmake_minimum_required(VERSION 3.22)
 project(libraft_user LANGUAGES CXX)
+if(REUSE_OBJECTS_OF)
+  set(CMAKE_CXX_COMPILER_LAUNCHER bash ${PROJECT_SOURCE_DIR}/../reuse_object.sh ${REUSE_OBJECTS_OF} ${PROJECT_BINARY_DIR}/libraft)
+endif()
 add_subdirectory(${LIBRAFT_SOURCE} libraft)
 set(unwanted counter kvserver unit_core json_log_bench raft_linearizability raft_explore raft_sim)
 if(NOT LIBRAFT_BUILD_READABLE)
@@ -15,6 +18,7 @@ foreach(target IN LISTS unwanted)
   endif()
 endforeach()
 
+add_compile_options(-O0)  # so the programs need each function that the inline code of the headers calls
 add_executable(local_cluster ${LIBRAFT_SOURCE}/docs/samples/local_cluster.cpp)
 target_link_libraries(local_cluster PRIVATE libraft::libraft)
 add_executable(core_user ${LIBRAFT_SOURCE}/tests/install/core_user.cpp)
