@@ -19,8 +19,8 @@ def test_a_mebibyte_of_nuls_survives_replication_a_snapshot_and_a_restart(cluste
     nodes = cluster.start(3, env={"RAFT_SNAPSHOT_THRESHOLD": "20", "KV_REQUEST_TIMEOUT_MS": "20000"})
     leader, down = cluster.leader(), cluster.followers()[0]
 
-    def write():
-        assert fetch("PUT", f"{leader.url}/set", {"key": "nuls", "value": nuls}, timeout_s=20).status == 200
+    def write(key="nuls", value=nuls):
+        assert fetch("PUT", f"{leader.url}/set", {"key": key, "value": value}, timeout_s=20).status == 200
 
     def check_all():
         cluster.wait_converged()
@@ -34,8 +34,10 @@ def test_a_mebibyte_of_nuls_survives_replication_a_snapshot_and_a_restart(cluste
     check_all()
 
     # The leader keeps entries for a follower that was there a moment ago, so this can take several snapshots. After one
-    # of 1 MiB, the next one needs 4 MiB more log, which small values would not reach.
-    wait_until(lambda: leader.status()["logBaseIndex"] >= last + 2 or write(), "the leader has compacted its log", 120)
+    # of 1 MiB, the next one needs 4 MiB more log, which small values would not reach. Letters cost far less than NULs.
+    wait_until(lambda: leader.status()["logBaseIndex"] >= last + 2 or write("filler", "x" * 512 * 1024),
+               "the leader has compacted its log", 120)
+    write()  # so that the value is in the log too
     down.start()
     check_all()
     assert down.status()["logBaseIndex"] > last and down.status()["snapshotsInstalled"] >= 1
