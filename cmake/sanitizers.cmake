@@ -16,6 +16,15 @@ elseif(LIBRAFT_SANITIZE)
   message(FATAL_ERROR "LIBRAFT_SANITIZE is '${LIBRAFT_SANITIZE}'. Use 'address' or 'thread', or leave it empty.")
 endif()
 
+# lld links these large programs several times faster than GNU ld.
+if(LIBRAFT_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX -fuse-ld=lld LIBRAFT_HAS_LLD)
+  if(LIBRAFT_HAS_LLD)
+    add_link_options(-fuse-ld=lld)
+  endif()
+endif()
+
 # libFuzzer needs instrumented code. Only the fuzzers link libFuzzer itself.
 if(LIBRAFT_BUILD_FUZZERS)
   if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")

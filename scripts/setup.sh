@@ -15,7 +15,7 @@ set -euo pipefail
 packages=(g++ cmake ninja-build ccache pkg-config libasio-dev libcpp-httplib-dev rapidjson-dev libfmt-dev
   libcli11-dev libxxhash-dev libssl-dev dpkg-dev file curl jq procps ca-certificates)
 # The tests of upgrades build release 0.1.0, whose kvserver needs spdlog.
-test_packages=(git catch2 libbenchmark-dev libsqlite3-dev clang llvm clang-format doxygen doxygen-awesome-css shellcheck
+test_packages=(git catch2 libbenchmark-dev libsqlite3-dev clang lld llvm clang-format doxygen doxygen-awesome-css shellcheck
   clang-tidy python3 python3-pytest python3-h11 python3-selenium flake8 mypy iproute2 mount debootstrap
   e2fsprogs systemd-container chromium chromium-driver fish groff-base zsh libspdlog-dev)
 

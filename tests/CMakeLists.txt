@@ -22,6 +22,24 @@ function(libraft_test_options name)
   endif()
 endfunction()
 
+# libraft_link_first(program library...): with sanitizers, links the libraries before an unoptimised program that uses them.
+# The linker keeps the first copy of each template, so the libraries would otherwise run with the program's slow copies.
+function(libraft_link_first name)
+  if(NOT LIBRAFT_SANITIZE OR BUILD_SHARED_LIBS OR NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
+    return()
+  endif()
+  set(archives $<TARGET_FILE:libraft_core>)
+  if(";${ARGN};" MATCHES ";libraft(_suites|_readable|_testkit)?;")
+    list(APPEND archives $<TARGET_FILE:libraft>)
+  endif()
+  foreach(library IN ITEMS libraft_readable libraft_testkit)
+    if(library IN_LIST ARGN)
+      list(APPEND archives $<TARGET_FILE:${library}>)
+    endif()
+  endforeach()
+  target_link_options(${name} PRIVATE LINKER:--whole-archive ${archives} LINKER:--no-whole-archive)
+endfunction()
+
 # Most of the time to compile a test goes into Catch2, so all programs share one precompiled header with it.
 file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/precompiled.cpp CONTENT "")
 add_library(test_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/precompiled.cpp)
@@ -40,6 +58,7 @@ function(libraft_test name)
   add_executable(${name} ${sources} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE ${ARG_LIBRARIES})
   libraft_test_options(${name})
+  libraft_link_first(${name} ${ARG_LIBRARIES})
   target_precompile_headers(${name} REUSE_FROM test_headers)
   # The inner quotes keep the space at the end of the prefix.
   catch_discover_tests(${name} ${catch_arguments} TEST_PREFIX "'${name}: '" PROPERTIES LABELS "${ARG_LABELS}"
