@@ -9,4 +9,4 @@ target_link_libraries(released_api PRIVATE libraft::admin libraft::testkit)
 set_target_properties(released_api PROPERTIES CXX_EXTENSIONS OFF)
 libraft_warnings(released_api)
 target_compile_options(released_api PRIVATE
-  -Werror=switch -Werror=narrowing -Werror=missing-field-initializers -Wno-invalid-offsetof)
+  -O0 -Werror=switch -Werror=narrowing -Werror=missing-field-initializers -Wno-invalid-offsetof)

@@ -13,6 +13,9 @@ foreach(source IN LISTS sources)
   target_link_libraries(sample_${name} PRIVATE ${libraries})
   set_target_properties(sample_${name} PROPERTIES CXX_EXTENSIONS OFF)
   libraft_warnings(sample_${name})
+  if(NOT name MATCHES "^(adapters|simulate)$")  # the others mostly wait, so optimising only slows the build
+    target_compile_options(sample_${name} PRIVATE -O0)
+  endif()
   add_test(NAME "docs: ${name} runs" COMMAND sample_${name})
   set_tests_properties("docs: ${name} runs" PROPERTIES LABELS docs TIMEOUT 600)  # slow with a sanitizer
 endforeach()

@@ -17,6 +17,8 @@ function(libraft_fuzzer name)
     add_test(NAME "fuzz: ${name} runs its corpus" COMMAND ${program} -runs=0 ${corpus})
   else()
     target_sources(${program} PRIVATE run_corpus.cpp)
+    target_compile_options(${program} PRIVATE -O0)  # optimising takes longer than running the corpus
+    libraft_link_first(${program} ${ARG_LIBRARIES})
     add_test(NAME "fuzz: ${name} runs its corpus" COMMAND ${program} ${corpus})
   endif()
   set_tests_properties("fuzz: ${name} runs its corpus" PROPERTIES LABELS fuzz)
