@@ -76,8 +76,10 @@ if [ "$mode" = full ]; then
   SEED=${SEED:-$((SRANDOM % 1000000))}
   [[ $SEED =~ ^(0|[1-9][0-9]{0,8})$ ]] || die "SEED must be a whole number with at most nine digits"
   echo "seed $SEED. Repeat a stage with: SEED=$SEED scripts/test.sh --full --stage NAME"
+  export LIBRAFT_FULL_RUN=1
 else
   SEED=1
+  unset LIBRAFT_FULL_RUN
 fi
 export SEED
 
@@ -181,6 +183,8 @@ run_ctest() { # stage, preset, options
 }
 
 stage_test_release() {
+  [ "$mode" = full ] || echo "only the full run searches the crash states of the JSON storage after three operations," \
+    "and compiles each header alone with clang++ too"
   case "$mode" in
     quick) run_ctest test-release release -LE 'cluster|install' ;;
     full) run_ctest test-release release -LE upgrade ;;
@@ -193,6 +197,7 @@ run_sanitized() {
   local options=(-R "$2")
   if [ "$mode" != full ]; then
     echo "with this sanitizer, only the full run has the tests that match: $3"
+    echo "long simulations and searches run a sample of their cases (see docs/testing.md)"
     options+=(-E "$3")
   fi
   run_ctest "test-$1" "$1" "${options[@]}"

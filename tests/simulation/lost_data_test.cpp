@@ -2,6 +2,7 @@
 #include "checks/checks.hpp"
 #include "support/catch.hpp"
 #include "support/counter.hpp"
+#include "support/slow_build.hpp"
 
 #include <libraft/testkit/simulate.hpp>
 #include <libraft/testkit/simulation.hpp>
@@ -40,7 +41,7 @@ TEST_CASE("each fault that destroys data strikes, and the cluster survives it") 
   service.machine = [] { return std::make_unique<Counter>(); };
   service.command = [](testkit::Random&, std::uint64_t number) { return Bytes("count " + std::to_string(number)); };
   testkit::SimulateOptions options;
-  options.seeds = 5;
+  options.seeds = is_sampled() ? 2 : 5;
   options.jobs = 1;
   options.nodes = 3;
   options.seconds = 20;

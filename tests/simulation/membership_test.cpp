@@ -5,6 +5,7 @@
 #include "support/catch.hpp"
 #include "support/counter.hpp"
 #include "support/forwarding_storage.hpp"
+#include "support/slow_build.hpp"
 #include "unit/testkit/whole_file_storage.hpp"
 
 #include <libraft/testkit/simulate.hpp>
@@ -77,10 +78,13 @@ std::string broken_rule(const Distorted::Distort& distort, std::uint64_t first_s
 }  // namespace
 
 TEST_CASE("members change and disks are lost without a violation") {
-  const SimulateReport report = simulate(counter_service(), changing_members());
+  SimulateOptions options = changing_members();
+  if (is_sampled()) options.seeds = 3;
+  const SimulateReport report = simulate(counter_service(), options);
   INFO(to_text(report));
   CHECK(report.violations.empty());
-  CHECK(report.requests > 30 * 50);
+  CHECK(report.requests > *options.seeds * 50);
+  if (is_sampled()) return;  // a sample of the seeds does not reach every mark
   for (const char* fault : {"request.membership", "disk.wiped"}) {
     CAPTURE(fault);
     CHECK(report.faults.contains(fault));

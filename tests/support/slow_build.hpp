@@ -1,5 +1,7 @@
-// Tells debug builds and builds with sanitizers, in which large tests run a sample of their cases.
+// Tells how much work a large test does: less in debug builds and with sanitizers, more in the full run.
 #pragma once
+
+#include <cstdlib>
 
 namespace libraft::test {
 
@@ -16,5 +18,16 @@ constexpr bool kIsSlowBuild = true;
 #else
 constexpr bool kIsSlowBuild = false;
 #endif
+
+/// True in `scripts/test.sh --full`, in which the longest searches go further.
+inline bool is_full_run() {
+  const char* const value = std::getenv("LIBRAFT_FULL_RUN");
+  return value != nullptr && *value != '\0';
+}
+
+/// True if a long test runs only a sample of its cases: in a slow build, except in the full run.
+inline bool is_sampled() {
+  return kIsSlowBuild && !is_full_run();
+}
 
 }  // namespace libraft::test

@@ -1,5 +1,6 @@
 // The migration of folders in format 1: everything that such a folder can contain, and faults at each call.
 #include "json_storage_fixture.hpp"
+#include "support/slow_build.hpp"
 
 #include <fmt/format.h>
 
@@ -254,8 +255,10 @@ TEST_CASE("json storage: a migration survives a power failure at any call, and a
     put_files(node.disk, named.second.files);
     std::set<testkit::DiskDigest> after_one;
     std::set<testkit::DiskDigest> after_two;
+    const auto check = [&] { expect_migration(node, named.second); };
+    const bool fails_again = !libraft::test::is_sampled() || named.first == "a compacted log";
     for_each_crash_state(node, after_one,
-                         [&] { for_each_crash_state(node, after_two, [&] { expect_migration(node, named.second); }); });
+                         [&] { fails_again ? for_each_crash_state(node, after_two, check) : check(); });
     CHECK(after_one.size() > 5);
   }
 }
