@@ -67,7 +67,8 @@ mkdir -p "$logs"
 export CCACHE_BASEDIR=$project_root CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
 export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
 export CTEST_OUTPUT_ON_FAILURE=1
-export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_leaks=1:abort_on_error=0}
+# Recording deep stacks for each allocation is slow. To see them in a report, run the failed test without this script.
+export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_leaks=1:abort_on_error=0:malloc_context_size=4}
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
 export TSAN_OPTIONS=${TSAN_OPTIONS:-suppressions=$project_root/cmake/tsan.supp:halt_on_error=1}
 unset KV_STORAGE KV_TRANSPORT # each stage chooses them
@@ -114,7 +115,7 @@ run_stage() {
     fi
   done
   if [ "$outcome" = passed ]; then
-    "stage_${name//-/_}" 2>&1 </dev/null | tee "$logs/$name.log"
+    "stage_${name//-/_}" 2>&1 </dev/null | tee "$logs/$name.log" # a subshell, so its exports end with the stage
     [ "${PIPESTATUS[0]}" -eq 0 ] || outcome=FAILED
   fi
   results+=("$name|$((SECONDS - begin))|$outcome")
@@ -127,6 +128,9 @@ use_combination() {
   export KV_STORAGE KV_TRANSPORT
   echo "kvservers with KV_STORAGE=$KV_STORAGE and KV_TRANSPORT=$KV_TRANSPORT"
 }
+
+# Speeds up compilers and searches by up to a tenth. Not for tests of processes, some of which measure their memory.
+use_huge_pages() { export GLIBC_TUNABLES=${GLIBC_TUNABLES:-glibc.malloc.hugetlb=1}; }
 
 stage_setup() { bash scripts/setup.sh; }
 
@@ -143,6 +147,7 @@ configure() { # preset, options
 build() { # preset, targets; prints compiler messages only if the build fails
   local preset=$1
   shift
+  use_huge_pages
   if ! ninja -C "build/$preset" -j "$jobs" -k 0 "$@" >"$logs/ninja-$preset.log" 2>&1; then
     grep -v '^\[[0-9]*/[0-9]*\] \(Building\|Linking\|Generating\)' "$logs/ninja-$preset.log" | tail -n 150
     return 1
@@ -154,7 +159,8 @@ targets_of() { # preset, pattern
   ninja -C "build/$1" -t targets all 2>/dev/null | sed -n 's/^\([a-z_0-9]*\): phony$/\1/p' | grep -E "^($2)$" | sort -u
 }
 
-stage_build_release() { configure release && build release; }
+# With the parameter, g++ collects its garbage less often. The code stays the same. CXXFLAGS applies to a new folder only.
+stage_build_release() { CXXFLAGS="${CXXFLAGS:-} --param=ggc-min-heapsize=524288" configure release && build release; }
 
 # build_programs PRESET PATTERN: builds only these programs.
 build_programs() {
@@ -173,7 +179,7 @@ stage_build_tsan() { build_programs tsan "$tsan_programs"; }
 
 stage_docs() { bash scripts/docs.sh; }
 
-stage_lint() { python3 scripts/lint.py; }
+stage_lint() { use_huge_pages && python3 scripts/lint.py; }
 
 run_ctest() { # stage, preset, options
   local report=$logs/$1.xml preset=$2 at_once=$jobs timeout_s=900 # the longest tests take minutes with a sanitizer
@@ -232,16 +238,16 @@ stage_process_sanitized() {
 
 # Simulated clusters with faults: first the seeds that once failed, then a range of seeds.
 stage_simulate() {
-  local sim=build/release/bin/raft_sim seed first=1 count=200 failed=0
+  local sim=build/release/bin/raft_sim seed seeds first=1 count=200 failed=0
   [ "$mode" != full ] || first=$((SEED * 10000 + 1)) count=4000
-  while read -r seed _; do
-    case "$seed" in '' | '#'*) continue ;; esac
-    "$sim" --seed "$seed" --no-shrink >"$logs/seed-$seed.log" 2>&1 || {
-      tail -n 20 "$logs/seed-$seed.log"
-      failed=1
-    }
+  mapfile -t seeds < <(awk 'NF > 0 && $1 !~ /^#/ && !seen[$1]++ { print $1 }' tests/simulation/seeds.txt)
+  # shellcheck disable=SC2016  # the inner shell expands these
+  printf '%s\n' "${seeds[@]}" | xargs -P "$jobs" -n 1 bash -c \
+    '"$0" --seed "$2" --no-shrink >"$1/seed-$2.log" 2>&1 || { tail -n 20 "$1/seed-$2.log" && exit 1; }' "$sim" "$logs" ||
+    failed=1
+  for seed in "${seeds[@]}"; do
     echo "seed $seed (failed once): $(tail -n 1 "$logs/seed-$seed.log")"
-  done <tests/simulation/seeds.txt
+  done
   echo "$count seeds, starting at $first"
   "$sim" --seeds "$count" --first "$first" --jobs "$jobs" || failed=1
   echo "disks that lose entries"
@@ -256,6 +262,7 @@ stage_simulate() {
 stage_explore() {
   local bound bounds=(two-terms-quick elected-quick members-quick disks) at_once=$jobs failed=0
   [ "$mode" != full ] || bounds=(two-terms elected members disks) at_once=1 # these need much memory
+  use_huge_pages
   # shellcheck disable=SC2016  # the inner shell expands these
   printf '%s\n' "${bounds[@]}" | xargs -P "$at_once" -n 1 \
     bash -c 'build/release/bin/raft_explore --bound "$1" --minutes 20 >"$0/explore-$1.log" 2>&1' "$logs" || failed=1
