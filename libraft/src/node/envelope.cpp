@@ -1,44 +1,97 @@
+// Each node reads the head of each command, so this file works on plain bytes instead of codec::Reader and Writer.
 #include "node/envelope.hpp"
 
+#include "base/assert.hpp"
 #include "base/little_endian.hpp"
-#include "codec/reader.hpp"
-#include "codec/writer.hpp"
 
 #include <libraft/options.hpp>
+
+#include <array>
 
 namespace libraft::node {
 namespace {
 
-// The first byte of the key of a session.
-constexpr char kOriginSession = 1;
-constexpr char kClientSession = 2;
 constexpr std::size_t kOriginKeyBytes = 1 + sizeof(Stamp::origin);
+
+class HeadWriter {
+ public:
+  void bytes(std::string_view text) { size_ += text.copy(head_.data() + size_, text.size()); }
+  void byte(char value) { head_[size_++] = value; }
+  void fixed(std::uint64_t value) {
+    for (std::size_t i = 0; i < sizeof value; ++i) byte(static_cast<char>(value >> (8 * i)));
+  }
+  void varint(std::uint64_t value) {
+    for (; value >= 0x80; value >>= 7) byte(static_cast<char>(value | 0x80));
+    byte(static_cast<char>(value));
+  }
+  [[nodiscard]] std::string_view view() const { return {head_.data(), size_}; }
+
+ private:
+  // The magic number, the origin and six varints take less than 128 bytes.
+  std::array<char, SubmitOptions::kClientBytesMax + 128> head_;
+  std::size_t size_ = 0;
+};
+
+/// Accepts the same bytes as codec::Reader. After an error, the results are arbitrary.
+struct HeadReader {
+  std::string_view rest;
+  bool has_failed = false;
+
+  std::string_view bytes(std::uint64_t count) {
+    has_failed = has_failed || count > rest.size();
+    const std::string_view part = rest.substr(0, count);
+    rest.remove_prefix(part.size());
+    return part;
+  }
+  std::uint64_t varint() {
+    std::uint64_t value = 0;
+    for (std::size_t i = 0; i < rest.size() && i < 10; ++i) {
+      const auto part = static_cast<std::uint8_t>(rest[i]);
+      value |= std::uint64_t{part & 0x7fu} << (7 * i);
+      if (part >= 0x80) continue;
+      if ((part == 0 && i > 0) || (part > 1 && i == 9)) break;  // not the shortest form, or above 64 bits
+      rest.remove_prefix(i + 1);
+      return value;
+    }
+    has_failed = true;
+    return 0;
+  }
+};
+
+bool read_stamp(HeadReader& in, Envelope& envelope) {
+  const std::string_view key = envelope.session;
+  const bool has_client = envelope.has_client();
+  if (!has_client && (key.size() != kOriginKeyBytes || key.front() != kOriginSession)) return false;
+  Stamp& stamp = envelope.stamp;
+  const std::string_view origin = has_client ? in.bytes(sizeof stamp.origin) : key.substr(1);
+  if (in.has_failed) return false;
+  stamp.origin = base::get_number(origin, 0);
+  if (has_client) stamp.sequence = in.varint();
+  stamp.ticket = in.varint();
+  if (!has_client) stamp.sequence = stamp.ticket;
+  const std::uint64_t open = in.varint();
+  stamp.oldest_open = stamp.ticket - open;
+  stamp.since.value = in.varint();
+  stamp.sessions_max = in.varint();
+  return open < stamp.ticket && stamp.sequence != 0 && stamp.sessions_max - 1 < kSessionsMax;
+}
 
 }  // namespace
 
-bool Envelope::has_client() const {
-  return session.view().starts_with(kClientSession);
-}
-
 void append_envelope(const Stamp& stamp, std::string_view client, std::string_view command, std::string& out) {
-  codec::Writer writer(out);
-  writer.bytes(kEnvelopeMagic);
-  if (client.empty()) {
-    writer.varint(kOriginKeyBytes);
-    writer.byte(kOriginSession);
-    writer.fixed(stamp.origin);
-  } else {
-    writer.varint(1 + client.size());
-    writer.byte(kClientSession);
-    writer.bytes(client);
-    writer.fixed(stamp.origin);
-    writer.varint(stamp.sequence);
-  }
-  writer.varint(stamp.ticket);
-  writer.varint(stamp.ticket - stamp.oldest_open);
-  writer.varint(stamp.since.value);
-  writer.varint(stamp.sessions_max);
-  writer.bytes(command);
+  RAFT_ASSERT(client.size() <= SubmitOptions::kClientBytesMax, "a longer client is refused before");
+  HeadWriter head;
+  head.bytes(kEnvelopeMagic);
+  head.varint(client.empty() ? kOriginKeyBytes : 1 + client.size());
+  head.byte(client.empty() ? kOriginSession : kClientSession);
+  head.bytes(client);
+  head.fixed(stamp.origin);
+  if (!client.empty()) head.varint(stamp.sequence);
+  head.varint(stamp.ticket);
+  head.varint(stamp.ticket - stamp.oldest_open);
+  head.varint(stamp.since.value);
+  head.varint(stamp.sessions_max);
+  out.append(head.view()).append(command);
 }
 
 Bytes escaped(const Bytes& command) {
@@ -49,29 +102,16 @@ Bytes escaped(const Bytes& command) {
 }
 
 std::optional<Envelope> open_envelope(const Bytes& entry) {
-  const CodecLimits limits;
-  codec::Reader in(entry, limits, nullptr);
-  for (const char expected : kEnvelopeMagic) {
-    if (static_cast<char>(in.byte("the magic number")) != expected) return std::nullopt;
+  std::optional<Envelope> envelope;  // the only result, so that it is built in place
+  if (!has_envelope(entry.view())) return envelope;
+  HeadReader in{entry.view().substr(kEnvelopeMagic.size())};
+  const std::string_view key = envelope.emplace().session = in.bytes(in.varint());
+  const bool is_valid = key.empty() || (key.size() <= 1 + SubmitOptions::kClientBytesMax && read_stamp(in, *envelope));
+  if (is_valid && !in.has_failed) {
+    envelope->command = entry.slice(entry.size() - in.rest.size(), entry.size());
+  } else {
+    envelope.reset();
   }
-  Envelope envelope;
-  envelope.session = in.bytes("the session", 1 + SubmitOptions::kClientBytesMax);
-  if (const std::string_view key = envelope.session.view(); !key.empty()) {
-    Stamp& stamp = envelope.stamp;
-    const bool has_client = envelope.has_client();
-    if (!has_client && (key.size() != kOriginKeyBytes || key.front() != kOriginSession)) return std::nullopt;
-    stamp.origin = has_client ? in.fixed("the origin") : base::get_number(key, 1);
-    if (has_client) stamp.sequence = in.varint("the sequence number");
-    stamp.ticket = in.varint("the ticket");
-    if (!has_client) stamp.sequence = stamp.ticket;
-    const std::uint64_t open = in.varint("the number of open tickets");
-    stamp.oldest_open = stamp.ticket - open;
-    stamp.since.value = in.varint("the index before the request");
-    stamp.sessions_max = in.varint("the number of sessions");
-    if (open >= stamp.ticket || stamp.sequence == 0 || stamp.sessions_max - 1 >= kSessionsMax) return std::nullopt;
-  }
-  if (in.failed()) return std::nullopt;
-  envelope.command = entry.slice(in.at(), entry.size());
   return envelope;
 }
 

@@ -10,6 +10,7 @@
 #include <libraft/types.hpp>
 
 #include <cstdint>
+#include <cstring>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,6 +19,9 @@ namespace libraft::node {
 
 inline constexpr std::string_view kEnvelopeMagic = "\xffsub";
 inline constexpr std::uint64_t kSessionsMax = 1u << 20;
+// The first byte of the key of a session.
+inline constexpr char kOriginSession = 1;
+inline constexpr char kClientSession = 2;
 
 /// Identifies one call of submit(), and says how the session table treats it.
 struct Stamp {
@@ -31,13 +35,13 @@ struct Stamp {
 
 struct Envelope {
   /// The key of the session: its kind, and the client or the origin. Empty if the envelope only protects a proposed
-  /// command that begins with the magic number.
-  Bytes session;
+  /// command that begins with the magic number. It refers to the entry.
+  std::string_view session;
   Stamp stamp;
   Bytes command;
 
   /// True if the caller has named the client, so that any node may repeat the request.
-  [[nodiscard]] bool has_client() const;
+  [[nodiscard]] bool has_client() const { return session.starts_with(kClientSession); }
 };
 
 /// True if the commands that follow this configuration can have envelopes.
@@ -45,7 +49,9 @@ struct Envelope {
   return members.at != LogId{} && members.value.versions.cluster >= kSessionsClusterVersion;
 }
 [[nodiscard]] inline bool has_envelope(std::string_view entry) {
-  return entry.starts_with(kEnvelopeMagic);
+  // Unlike starts_with(), this compiles to one comparison. It runs for each entry.
+  return entry.size() >= kEnvelopeMagic.size() &&
+         std::memcmp(entry.data(), kEnvelopeMagic.data(), kEnvelopeMagic.size()) == 0;
 }
 
 /// Appends the entry of a submitted command to `out`. `client` may be empty.

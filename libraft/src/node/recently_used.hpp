@@ -29,15 +29,20 @@ class RecentlyUsed {
     const auto found = places_.find(key);
     return found == places_.end() ? nullptr : &found->second->value;
   }
+  /// Makes the key the newest one. Returns null if it is missing.
+  [[nodiscard]] Value* touch(std::string_view key) {
+    if (!is_newest(key)) {
+      const auto found = places_.find(key);
+      if (found == places_.end()) return nullptr;
+      items_.splice(items_.end(), items_, found->second);
+    }
+    return &items_.back().value;
+  }
   /// Makes the key the newest one, and adds it if it is missing.
   Value& use(std::string_view key) {
-    if (is_newest(key)) return items_.back().value;
-    if (const auto found = places_.find(key); found != places_.end()) {
-      items_.splice(items_.end(), items_, found->second);
-    } else {
-      items_.push_back({std::string(key), {}});
-      places_.emplace(items_.back().key, std::prev(items_.end()));
-    }
+    if (Value* const value = touch(key)) return *value;
+    items_.push_back({std::string(key), {}});
+    places_.emplace(items_.back().key, std::prev(items_.end()));
     return items_.back().value;
   }
   [[nodiscard]] Item& oldest() { return items_.front(); }

@@ -20,7 +20,7 @@ void ReplyCache::add(const Envelope& envelope, const Applied& result) {
   Kept kept{envelope.stamp.sequence, result};
   // The reply of a client stays for long, and may be a slice of a large message.
   if (envelope.has_client()) kept.result.reply = Bytes(result.reply.view());
-  Replies& replies = insert(envelope.session.view(), std::move(kept));
+  Replies& replies = insert(envelope.session, std::move(kept));
   if (envelope.has_client()) {
     if (replies.view().size() > kRepliesOfClientMax) drop_first(replies);
   } else {
@@ -30,9 +30,10 @@ void ReplyCache::add(const Envelope& envelope, const Applied& result) {
 }
 
 ReplyCache::Replies& ReplyCache::insert(std::string_view key, Kept kept) {
-  if (sessions_.find(key) == nullptr) bytes_ += kCachedSessionBytes + key.size();
+  Replies* const known = sessions_.touch(key);
+  if (known == nullptr) bytes_ += kCachedSessionBytes + key.size();
   bytes_ += kCachedReplyBytes + kept.result.reply.size();
-  Replies& replies = sessions_.use(key);
+  Replies& replies = known != nullptr ? *known : sessions_.use(key);
   const auto first = replies.slots.begin() + static_cast<std::ptrdiff_t>(replies.dropped);
   auto place = replies.slots.end();
   while (place != first && (place - 1)->sequence > kept.sequence) --place;
@@ -58,7 +59,7 @@ void ReplyCache::shrink() {
 }
 
 const Applied* ReplyCache::find(const Envelope& envelope) const {
-  const Replies* const replies = sessions_.find(envelope.session.view());
+  const Replies* const replies = sessions_.find(envelope.session);
   if (replies == nullptr) return nullptr;
   const std::uint64_t sequence = envelope.stamp.sequence;
   const std::span<const Kept> all = replies->view();

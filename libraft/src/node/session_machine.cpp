@@ -35,6 +35,8 @@ void SessionMachine::apply(ApplyBatch& batch) {
   std::vector<AppliedCommand> commands;
   judged.reserve(batch.size());
   commands.reserve(batch.size());
+  // Another thread has written the entries, so each head would be a cache miss of its own.
+  for (const AppliedCommand& entry : batch) __builtin_prefetch(entry.command().data());
   for (const AppliedCommand& entry : batch) {
     const LogIndex index = entry.id().index;
     Envelope envelope = is_wrapped(entry) ? envelope_at(index, entry.bytes()) : Envelope{{}, {}, entry.bytes()};
@@ -55,8 +57,10 @@ void SessionMachine::apply(ApplyBatch& batch) {
     } else {
       Applied result{entry->id().index, entry->id().term, (command++)->take_reply()};
       replies_.add(envelope, result);
-      if (envelope.stamp.origin == origin_)
+      if (envelope.stamp.origin == origin_) {
+        if (settled_.empty()) settled_.reserve(judged.size());
         settled_.push_back({envelope.has_client(), envelope.stamp.ticket, {}, std::move(result)});
+      }
     }
     ++entry;
   }

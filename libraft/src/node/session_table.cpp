@@ -25,16 +25,17 @@ std::array<std::uint64_t, kFilterProbes> filter_bits_of(std::string_view key, st
 }  // namespace
 
 Verdict SessionTable::admit(const Envelope& envelope, LogIndex at) {
-  const std::string_view key = envelope.session.view();
+  const std::string_view key = envelope.session;
   const Stamp& stamp = envelope.stamp;
-  if (sessions_.find(key) == nullptr) {
+  Session* found = sessions_.touch(key);
+  if (found == nullptr) {
     const bool is_new = envelope.has_client() && !may_have_expired(key);
     const LogIndex forgotten = is_new ? LogIndex{} : expired_upto_;
     if (stamp.since < forgotten) return Verdict::unknown;
     while (sessions_.size() >= stamp.sessions_max) expire_oldest(stamp.sessions_max);
-    sessions_.use(key) = {at, forgotten, 0, {}, envelope.has_client()};
+    found = &(sessions_.use(key) = {at, forgotten, 0, {}, envelope.has_client()});
   }
-  Session& session = sessions_.use(key);
+  Session& session = *found;
   session.used_at = at;
   if (!session.has_client) session.floor = std::max(session.floor, stamp.oldest_open - 1);
   return session.judge(stamp);
@@ -110,10 +111,9 @@ void SessionTable::read(codec::Reader& in) {
   filter_.resize(in.count("the size of the filter", kSessionsMax * kFilterWordsPerSession, sizeof(std::uint64_t)));
   for (std::uint64_t& word : filter_) word = in.fixed("the filter");
   for (std::size_t left = in.count("the number of sessions", kSessionsMax, 1); left > 0 && !in.failed(); --left) {
-    Envelope owner;
-    owner.session = in.bytes("the key of a session", 1 + SubmitOptions::kClientBytesMax);
-    Session& session = sessions_.use(owner.session.view());
-    session.has_client = owner.has_client();
+    const Bytes key = in.bytes("the key of a session", 1 + SubmitOptions::kClientBytesMax);
+    Session& session = sessions_.use(key.view());
+    session.has_client = key.view().starts_with(kClientSession);
     for (std::uint64_t* number : {&session.used_at.value, &session.forgotten.value, &session.floor}) {
       *number = in.varint("a field of a session");
     }

@@ -50,8 +50,7 @@ bool LogHistory::add(LogId before, const Entry& entry, bool& is_new) {
   if (made.kind == EntryKind::command && may_have_envelope && node::has_envelope(entry.data.view())) {
     if (const auto envelope = node::open_envelope(entry.data)) {
       made.command = content_hash(envelope->command.view());
-      if (!envelope->session.empty())
-        made.request = base::digest64(envelope->session.view(), envelope->stamp.sequence) | 1;
+      if (!envelope->session.empty()) made.request = base::digest64(envelope->session, envelope->stamp.sequence) | 1;
     }
   }
   if (made.kind == EntryKind::configuration) made.configuration = add_configuration(entry, made.configuration);
