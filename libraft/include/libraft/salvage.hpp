@@ -37,7 +37,7 @@ struct Damage {
   RecoveredState state;
   /// The entries after `state.start` and up to `state.last` that cannot be read. The ranges ascend and do not touch.
   std::vector<IndexRange> unreadable;
-  /// A sentence that names each damaged file and the position in it.
+  /// A sentence that names each damaged file and the position in it. It is empty if no damage was found.
   std::string description;
 };
 

@@ -85,6 +85,11 @@ TEST_CASE_METHOD(DamagedSurvivor, "a recovery keeps the entries before the first
   check_keeps(id(5), id(9));
 }
 
+TEST_CASE_METHOD(DamagedSurvivor, "an intact survivor is not called damaged") {
+  storage->close();
+  CHECK(inspect_survivor(*storage).value().damage.empty());
+}
+
 TEST_CASE_METHOD(DamagedSurvivor, "a recovery loses nothing if the snapshot covers the damaged entry") {
   take_snapshot(id(4), std::nullopt);
   damage_entry(4);

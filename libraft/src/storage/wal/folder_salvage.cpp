@@ -143,7 +143,6 @@ std::error_code FolderSalvage::examine(std::string& why) {
   for (std::string text : {has_damaged_snapshot ? "" : snapshot_problem(folder_, log.state.start), found->problem}) {
     if (!text.empty()) findings.texts.push_back(std::move(text));
   }
-  if (findings.texts.empty()) findings.texts.push_back(folder_.path + ": no record of the log is damaged");
 
   damage_ = {std::move(log.state), std::move(log.unreadable), fmt::format("{}", fmt::join(findings.texts, "; "))};
   old_mark_ = std::move(found->mark);
