@@ -29,8 +29,8 @@ endfunction()
 libraft_tool(raft_linearizability raft_linearizability.cpp LIBRARIES libraft_testkit)
 libraft_tool(raft_wal raft_wal.cpp LIBRARIES libraft)
 libraft_tool(raft_bench raft_bench/main.cpp LIBRARIES libraft)
-target_sources(raft_bench PRIVATE raft_bench/cluster.cpp raft_bench/limits.cpp raft_bench/load.cpp
-  raft_bench/processes.cpp)
+target_sources(raft_bench PRIVATE raft_bench/cluster.cpp raft_bench/delay.cpp raft_bench/limits.cpp
+  raft_bench/load.cpp raft_bench/processes.cpp)
 if(TARGET libraft_readable)
   target_link_libraries(raft_bench PRIVATE libraft_readable)
   target_compile_definitions(raft_bench PRIVATE LIBRAFT_HAS_READABLE)

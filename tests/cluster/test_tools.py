@@ -139,6 +139,7 @@ def test_raft_bench_prints_all_its_numbers_for_each_storage_and_transport(shell)
     assert measure("--in-process --storage memory --transport local")["fdatasync_per_op"] == 0
     assert measure("--rate 200 --reads 50")["ops_per_s"] <= 201
     measure("--call submit --node follower --storage memory")
+    assert measure("--reads 100 --node follower --round-trip-ms 20 --storage memory")["p50_us"] >= 20_000
     if "json" in shell.run("raft_bench", "--help"):
         measure("--storage json --transport http")
     shell.run("raft_bench", "--transport", "local", status=2)

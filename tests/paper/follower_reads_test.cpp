@@ -116,6 +116,17 @@ TEST_CASE("reads that arrive while a request is under way share the next one") {
   CHECK(requests == 2);
 }
 
+TEST_CASE("a read on a follower goes to the leader at once if no request is under way") {
+  Reading test;
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    test.cluster.network().clear();
+    test.ask(id);
+    REQUIRE(test.cluster.network().size() == 1);
+    while (!test.cluster.network().empty()) test.cluster.deliver(0);
+    CHECK(test.follower.reads.size() == id);
+  }
+}
+
 TEST_CASE("a request or a reply that was lost is repeated after a heartbeat interval") {
   Reading test;
   std::size_t requests = 0;

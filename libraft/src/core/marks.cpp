@@ -66,6 +66,7 @@ constexpr std::array<std::string_view, kMarkCount> kNames = {
     "apply_waits_for_install",
     "read_waits_for_noop",
     "read_waits_for_round",
+    "read_rounds_overlap",
     "read_forwarded",
     "read_forwarded_again",
     "read_proven_by_request",

@@ -75,6 +75,7 @@ enum class Mark : std::uint8_t {
   // Reads (§6.4).
   read_waits_for_noop,        ///< a read waits for the first commit of the leader's term
   read_waits_for_round,       ///< a read came while a round was under way
+  read_rounds_overlap,        ///< a round began while another one was under way
   read_forwarded,             ///< a follower asked its leader to confirm reads
   read_forwarded_again,       ///< the request was repeated, because no reply had come
   read_proven_by_request,     ///< with the follower that asks, a quorum still follows the leader

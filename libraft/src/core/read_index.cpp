@@ -3,11 +3,18 @@
 #include "core/timers.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace libraft::core {
 
 namespace {
+
+/// Reads that arrive while a round is in flight share the next one. It begins when the earlier ones have ended, or
+/// after this pause. So a near quorum gets one round at a time, and a read waits little for a distant one.
+constexpr Duration kRoundPauseMin = std::chrono::milliseconds(1);
+/// The pause grows with the age of the oldest round, so that about this many are in flight.
+constexpr int kRoundsInFlight = 16;
 
 void refuse(Context& context, RequestId id, errc error) {
   context.effects.reads.push_back({id, make_error_code(error), {}});
@@ -86,13 +93,19 @@ bool advance_reads(Context& context) {
   };
 
   confirm_reads();
-  // Only one round is in flight at a time. Reads that arrive in the meantime share the next one.
-  if (leader.reads.empty() || leader.reads.front().sequence != 0) return false;
-  ++leader.read_sequence;
-  for (WaitingRead& read : leader.reads) {
-    read.sequence = leader.read_sequence;
-    read.index = state.applying.commit;
+  if (leader.reads.empty() || leader.reads.back().sequence != 0) return false;
+  if (leader.reads.front().sequence != 0) {
+    if (context.now < leader.next_round_at) return false;
+    context.mark(Mark::read_rounds_overlap);
   }
+  ++leader.read_sequence;
+  for (auto read = leader.reads.rbegin(); read != leader.reads.rend() && read->sequence == 0; ++read) {
+    read->sequence = leader.read_sequence;
+    read->index = state.applying.commit;
+    read->round_at = context.now;
+  }
+  const Duration age = context.now - leader.reads.front().round_at;
+  leader.next_round_at = context.now + std::max(kRoundPauseMin, age / kRoundsInFlight);
   confirm_reads();  // a single voter needs no reply
   return !leader.reads.empty();
 }
@@ -104,7 +117,7 @@ void forward_reads(Context& context) {
   if (follower == nullptr || !follower->leader) return;
   ForwardedReads& reads = follower->reads;
   const bool is_late = !reads.asked.empty() && context.now - reads.asked_at >= context.state.options.heartbeat_interval;
-  const bool is_next = reads.asked.empty() && !reads.waiting.empty() && context.now >= reads.next_at();
+  const bool is_next = reads.asked.empty() && !reads.waiting.empty();
   if (!is_late && !is_next) return;
   if (is_next) {
     reads.asked = std::exchange(reads.waiting, {});

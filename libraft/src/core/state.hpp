@@ -51,9 +51,6 @@ class UnappliedBytes {
   std::size_t bytes_ = 0;
 };
 
-/// Reads on a follower gather for this long before it asks the leader again. That saves the leader most of the work.
-inline constexpr Duration kReadPause = std::chrono::milliseconds(1);
-
 /// Linearizable reads that the leader has to confirm (§6.4). Those that arrive while a request is under way share the
 /// next one.
 struct ForwardedReads {
@@ -61,9 +58,6 @@ struct ForwardedReads {
   std::vector<RequestId> asked;    ///< wait for the reply to `number`
   std::uint64_t number = 0;        ///< of the newest request; random, so that no late reply fits
   TimePoint asked_at;
-
-  /// When the reads in `waiting` can be sent, if no request is under way. The first request needs no pause.
-  [[nodiscard]] TimePoint next_at() const { return number == 0 ? TimePoint::min() : asked_at + kReadPause; }
   friend bool operator==(const ForwardedReads&, const ForwardedReads&) = default;
 };
 
@@ -96,6 +90,7 @@ struct WaitingRead {
   std::uint64_t number = 0;        ///< and its number
   std::uint64_t sequence = 0;      ///< the round that confirms it; zero: no round yet
   LogIndex index;                  ///< the commit index when the round began
+  TimePoint round_at = {};         ///< when the round began
   friend bool operator==(const WaitingRead&, const WaitingRead&) = default;
 };
 
@@ -117,8 +112,9 @@ struct CommitWatch {
 
 struct Leader {
   ProgressTracker followers;
-  LogIndex term_start;  ///< the no-op that began this term
-  std::deque<WaitingRead> reads;
+  LogIndex term_start;              ///< the no-op that began this term
+  std::deque<WaitingRead> reads;    ///< ascending by round; those without one come last
+  TimePoint next_round_at;          ///< while a round is in flight, the next one begins no earlier
   std::uint64_t read_sequence = 0;  ///< of the newest read round; rises within a term
   std::optional<Transfer> transfer;
   std::deque<ChangeRequested> changes;  ///< of the members; each waits until the configuration before it is committed

@@ -83,13 +83,12 @@ TimePoint next_deadline(const State& state) {
   TimePoint deadline =
       std::min({state.timers.election, state.timers.heartbeat, state.timers.quorum, state.timers.news});
   if (state.suspicion) deadline = std::min(deadline, state.suspicion->until);
-  if (const auto* follower = std::get_if<Follower>(&state.role)) {
-    const bool can_ask = follower->reads.asked.empty() && !follower->reads.waiting.empty();
-    return can_ask ? std::min(deadline, follower->reads.next_at()) : deadline;
-  }
   const auto* leader = std::get_if<Leader>(&state.role);
   if (leader == nullptr) return deadline;
   if (leader->transfer) deadline = std::min(deadline, leader->transfer->deadline);
+  const bool waits_for_round =
+      !leader->reads.empty() && leader->reads.front().sequence != 0 && leader->reads.back().sequence == 0;
+  if (waits_for_round) deadline = std::min(deadline, leader->next_round_at);
   for (const auto& [id, progress] : leader->followers) {
     deadline = std::min(deadline, progress.next_part_at(state.options));
   }

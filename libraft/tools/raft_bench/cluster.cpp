@@ -1,5 +1,6 @@
 #include "cluster.hpp"
 
+#include "delay.hpp"
 #include "load.hpp"
 #include "processes.hpp"
 
@@ -148,6 +149,10 @@ class Cluster {
     Components components;
     components.storage = storage(fmt::format("{}/node-{}", settings_.folder, self.id.value), *running.files);
     components.transport = transport(self);
+    if (settings_.round_trip_ms > 0) {
+      const std::chrono::duration<double, std::milli> delay(settings_.round_trip_ms / 2);
+      components.transport = with_delay(std::move(components.transport), std::chrono::duration_cast<Duration>(delay));
+    }
     components.state_machine = std::make_unique<EmptyStateMachine>();
     running.node = RaftNode::create(options, std::move(components)).value();
     if (const auto error = running.node->start()) {
@@ -159,7 +164,7 @@ class Cluster {
 
   /// Measures on `node`, in the process `number`.
   [[nodiscard]] Measurement measure(RaftNode& node, std::size_t number) const {
-    if (settings_.storage == "wal") fill_log(node, settings_.call);
+    if (settings_.storage == "wal" && settings_.reads_percent < 100) fill_log(node, settings_.call);
     std::vector<Usage> usages;
     const Latencies latencies = Load(node, settings_).measure([&] {
       update(shared_.meters[number]);

@@ -34,7 +34,10 @@ const std::vector<std::string> kTransports{"tcp", "local"};
 /// Returns what is wrong with the settings, or nothing.
 std::string problem(const Settings& settings) {
   if (settings.transport == "local" && !settings.in_process) return "--transport local needs --in-process";
-  if (settings.node == "follower" && settings.call != "submit") return "--node follower needs --call submit";
+  if (settings.node == "follower" && settings.call != "submit" && settings.reads_percent < 100) {
+    return "--node follower needs --call submit or --reads 100";
+  }
+  if (!(settings.round_trip_ms >= 0 && settings.round_trip_ms <= 500)) return "--round-trip-ms takes 0 to 500";
   if (settings.reads_percent > 100) return "--reads takes at most 100";
   if (settings.rate && *settings.rate <= 0) return "--rate must be above 0";
   return {};
@@ -98,8 +101,11 @@ int main(int argc, char** argv) {
   command_line.whole_number("--reads", settings.reads_percent, "how many percent are linearizable reads (default: 0)");
   command_line.whole_number("--seconds", settings.seconds, "length of the measurement (default: 5)", 1);
   command_line.choice("--call", settings.call, {"propose", "submit"}, "how commands are written (default: propose)");
-  command_line.choice("--node", settings.node, {"leader", "follower"},
-                      "the node that takes the operations; a follower needs --call submit (default: leader)");
+  command_line.choice(
+      "--node", settings.node, {"leader", "follower"},
+      "the node that takes the operations; a follower writes with --call submit only (default: leader)");
+  command_line.number("--round-trip-ms", settings.round_trip_ms,
+                      "delay the messages between the nodes by this round trip (default: 0)");
   command_line.flag("--in-process", settings.in_process, "run all nodes in this process");
   command_line.choice("--storage", settings.storage, kStorages, "where the nodes keep their logs (default: wal)");
   command_line.choice("--transport", settings.transport, kTransports, "how they are connected (default: tcp)");

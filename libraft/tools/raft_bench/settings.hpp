@@ -22,6 +22,7 @@ struct Settings {
   std::string folder;            ///< where the nodes keep their data
   std::string call = "propose";  ///< or submit
   std::string node = "leader";   ///< or follower: where the operations begin
+  double round_trip_ms = 0;      ///< added between the nodes
 };
 
 }  // namespace libraft::bench

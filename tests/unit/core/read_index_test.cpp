@@ -52,6 +52,35 @@ TEST_CASE("an answer that names an earlier round or one that never began confirm
   CHECK(reading.leader->reads.empty());
 }
 
+TEST_CASE("a read waits a millisecond for its own round, not for the end of a distant one") {
+  Reading reading;
+  Core& core = *reading.leader->core;
+  reading.cluster.network().clear();
+  reading.cluster.step(*reading.leader, ReadIndexRequested{{8}});
+  CHECK(reading.cluster.network().empty());
+  REQUIRE(core.next_deadline() == reading.cluster.now() + std::chrono::milliseconds(1));
+  reading.cluster.pass_time(std::chrono::milliseconds(1));
+  reading.cluster.step(*reading.leader, TimeAdvanced{});
+  REQUIRE(reading.cluster.network().size() == 2);
+  CHECK(std::get<AppendEntries>(reading.cluster.network().front().body).read_sequence == reading.round + 1);
+  reading.answer(reading.round);
+  CHECK(reading.leader->reads.size() == 1);
+  reading.answer(reading.round + 1);
+  CHECK(reading.leader->reads.size() == 2);
+}
+
+TEST_CASE("rounds that nobody answers become rare") {
+  Reading reading;
+  reading.cluster.network().clear();
+  for (std::uint64_t read = 10; read < 510; ++read) {
+    reading.cluster.pass_time(std::chrono::milliseconds(1));
+    reading.cluster.step(*reading.leader, ReadIndexRequested{{read}});
+  }
+  const std::uint64_t rounds =
+      std::get<AppendEntries>(reading.cluster.network().back().body).read_sequence - reading.round;
+  CHECK((rounds > 16 && rounds < 80));
+}
+
 // A node can lead again in a later term while a heartbeat of the earlier term is in flight. The reply names the later
 // term. If it also named the round, it would confirm a round that has not begun.
 TEST_CASE("the answer to a request of an older term names no round of reads") {
