@@ -59,7 +59,7 @@ step_conan() {
 step_newest() {
   local prefix=$work/newest build=$work/newest-build
   # The package of cpp-httplib needs zstd, but does not declare it.
-  conda_environment "$prefix" asio catch2 cli11 cpp-httplib 'fmt>=11' openssl rapidjson 'spdlog>=1.15' xxhash zstd
+  conda_environment "$prefix" asio catch2 cli11 cpp-httplib 'fmt>=11' openssl rapidjson xxhash zstd
   rm -rf "$build"
   cmake -S "$checkout" -B "$build" -G Ninja "${quick[@]}" -DCMAKE_PREFIX_PATH="$prefix" -DLIBRAFT_BUILD_BENCHMARKS=OFF \
     -DCMAKE_EXE_LINKER_FLAGS="-L$prefix/lib -Wl,-rpath,$prefix/lib"

@@ -194,7 +194,7 @@ TEST_CASE("a damaged snapshot is refused, and the state does not change") {
 TEST_CASE("the digest of the map depends on its pairs alone") {
   const auto digest_after = [](const std::vector<kvserver::Command>& commands) {
     MapStateMachine machine;
-    for (const auto& command : commands) static_cast<void>(machine.execute(encode(command).view()));
+    for (const auto& command : commands) static_cast<void>(machine.execute(encode(command)));
     return machine.replica_digest();
   };
   const auto digest = digest_after({SetCommand{"a", "bc"}});
@@ -203,7 +203,7 @@ TEST_CASE("the digest of the map depends on its pairs alone") {
   CHECK(digest != digest_after({SetCommand{"ab", "c"}}));
   CHECK(digest != digest_after({SetCommand{"a", "bd"}}));
   MapStateMachine restored;
-  static_cast<void>(restored.execute(encode(SetCommand{"x", "y"}).view()));
+  static_cast<void>(restored.execute(encode(SetCommand{"x", "y"})));
   REQUIRE_FALSE(restored.restore_text("kvserver-map 1 1\n1 2 a bc\n"));
   CHECK(restored.replica_digest() == digest);
 }
