@@ -98,10 +98,12 @@ void Comparer::advance_poll() {
   }
 }
 
-void Comparer::on_answer(NodeId from, CheckpointOffer offer) {
+void Comparer::on_answer(const Routing& route, CheckpointOffer offer) {
+  const NodeId from = route.from;
   if (!poll_ || offer.round != round_ || offer.is_pending) return;
   if (!core::is_member(parts_.core.configuration().value, from) || !poll_->ended.insert(from).second) return;
   if (offer.checkpoint) {
+    offer.checkpoint->disk = route.from_incarnation;
     poll_->checkpoints[from] = *std::move(offer.checkpoint);
     compared_at_[from] = poll_->at;
   } else if (poll_->at != LogIndex{}) {
@@ -112,10 +114,12 @@ void Comparer::on_answer(NodeId from, CheckpointOffer offer) {
 
 void Comparer::conclude() {
   Poll poll = *std::exchange(poll_, std::nullopt);
+  // A member that has missed the findings needs another round, even if the cluster is idle.
+  std::erase_if(compared_at_, [&poll](const auto& each) { return !poll.ended.contains(each.first); });
   if (poll.at == LogIndex{}) return;
   paused_since_ = parts_.runtime.now();
   const Configuration& members = parts_.core.configuration().value;
-  if (offer_.checkpoint) poll.checkpoints[self_] = *offer_.checkpoint;
+  if (offer_.checkpoint) (poll.checkpoints[self_] = *offer_.checkpoint).disk = incarnation_;
   const auto has_left = [&members](const auto& each) { return !core::is_member(members, each.first); };
   std::erase_if(poll.checkpoints, has_left);
   std::erase_if(compared_at_, has_left);

@@ -44,13 +44,17 @@ class Comparer {
   };
 
   /// `origin` is a random number that no other core has used.
-  Comparer(const NodeOptions& options, NodeId self, std::uint64_t origin, Parts parts)
-      : options_(options), self_(self), origin_(origin), parts_(std::move(parts)) {}
+  Comparer(const NodeOptions& options, const Identity& self, std::uint64_t origin, Parts parts)
+      : options_(options),
+        self_(self.node),
+        incarnation_(self.incarnation),
+        origin_(origin),
+        parts_(std::move(parts)) {}
 
   void take(VerifyRequest request);
   /// Answers the leader.
   void serve(const Routing& route, const CheckpointWanted& wanted);
-  void on_answer(NodeId from, CheckpointOffer offer);
+  void on_answer(const Routing& route, CheckpointOffer offer);
   /// The peer may have rebuilt its state machine.
   void on_greeted(NodeId peer) { compared_at_.erase(peer); }
 
@@ -84,6 +88,7 @@ class Comparer {
 
   const NodeOptions& options_;
   const NodeId self_;
+  const Incarnation incarnation_;
   const std::uint64_t origin_;
   const Parts parts_;
 

@@ -84,7 +84,9 @@ void Comparison::vote(Round& round, const Values& values, const Divergence& rang
   const auto winner = std::find_if(credible.begin(), credible.end(), [&](const auto& candidate) {
     return core::quorum_value(round.members, 0, [&](const Peer& voter) {
              const auto value = credible.find(voter.id);
-             return value != credible.end() && value->second == candidate.second ? 1 : 0;
+             if (value == credible.end() || value->second != candidate.second) return 0;
+             // A node that has lost its disk is no voter yet, and needs the others to become one.
+             return core::is_same(voter, {voter.id, round.checkpoints.at(voter.id).disk}) ? 1 : 0;
            }) == 1;
   });
   for (const auto& [id, value] : values) {

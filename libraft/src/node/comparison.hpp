@@ -21,6 +21,7 @@ struct Checkpoint {
   std::vector<std::uint64_t> reply_sums;  ///< see ReplyHistory::sums()
   std::optional<std::uint64_t> digest;
   std::uint32_t digest_version = 0;  ///< NodeOptions::state_machine_version, with which the digest may change
+  Incarnation disk = {};             ///< of the node; the leader takes it from the route of the message
 
   friend bool operator==(const Checkpoint&, const Checkpoint&) = default;
 };

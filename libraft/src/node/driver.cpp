@@ -73,7 +73,7 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
                       [this](TransferRequest request) { requests_.take(Request(std::move(request))); }}),
       address_poll_(options.core, identity_.node, {core_, status_, addresses_, sender_, reporter_}),
       joiner_(options, identity_.node, {core_, status_, addresses_, sender_, reporter_, [this] { use_members(); }}),
-      comparer_(options, identity_.node, parts.origin,
+      comparer_(options, identity_, parts.origin,
                 {core_, status_, applier_, sender_, reporter_, runtime_,
                  [this](std::string reason) { fail(errc::diverged, std::move(reason)); },
                  transport_.limits().message_bytes_max}) {
@@ -172,7 +172,7 @@ void Driver::take_note(const Message& message) {
   if (const auto* result = std::get_if<ForwardResult>(&note)) return submitter_.on_answer(route.from, *result);
   if (const auto* reply = std::get_if<JoinReply>(&note)) return joiner_.on_answer(route.from, *reply);
   if (const auto* offer = std::get_if<CheckpointOffer>(&note); offer != nullptr && !is_foreign) {
-    return comparer_.on_answer(route.from, *offer);
+    return comparer_.on_answer(route, *offer);
   }
   if (!is_note_alone(message) || !is_request(message.body)) return;
   if (greeting != nullptr) {

@@ -191,6 +191,32 @@ TEST_CASE("learners are compared, but outvote nobody") {
   CHECK(world.failed() == "23");
 }
 
+TEST_CASE("a node with a new disk outvotes nobody until it is a voter again") {
+  Configuration members;
+  members.voters = {{{1}, "", {11}}, {{2}, "", {12}}, {{3}, "", {13}}};
+  const std::uint64_t disk = GENERATE(12u, 22u);
+  const std::map<NodeId, node::Checkpoint> checkpoints{
+      {{1}, {1, {}, 7, 0, {11}}}, {{2}, {2, {}, 7, 0, {disk}}}, {{3}, {3, {}, 8, 0, {13}}}};
+  const Divergences found = node::Comparison().judge({5}, checkpoints, members).divergences;
+  CHECK(found.back() == Divergence{{3}, {1}, {5}, true, disk == 12});
+}
+
+TEST_CASE("a node that has missed its verdict gets it later, even if the cluster is idle") {
+  ComparedWorld world(3, stop_for_replies);
+  bool is_cut_off = true;
+  filter(world[1], [&](const Message& message) {
+    return message.route.to != NodeId{3} || !is_cut_off || world[1].logger->count("has diverged") == 0;
+  });
+  world.begin();
+  world[3].machine->misread = "a";
+  world.write("a");
+  world.pass(10s);
+  REQUIRE(world.failed().empty());
+  is_cut_off = false;
+  world.pass(5s);
+  CHECK(world.failed() == "3");
+}
+
 TEST_CASE("a node that replays its log with other replies is caught, even if the cluster is idle") {
   ComparedWorld world(3, stop_for_replies);
   world.begin();
