@@ -1,5 +1,7 @@
 #include <libraft/start_node.hpp>
 
+#include <algorithm>
+#include <chrono>
 #include <condition_variable>
 #include <csignal>
 #include <mutex>
@@ -7,6 +9,11 @@
 
 namespace libraft {
 namespace {
+
+/// A condition variable adds the time to its clock, which must not overflow.
+Duration within_a_century(Duration time) {
+  return std::min<Duration>(time, std::chrono::years(100));
+}
 
 sigset_t signals_to_stop() {
   sigset_t signals;
@@ -26,7 +33,7 @@ struct StopSignals::State {
     std::unique_lock lock(mutex);
     has_come = true;
     changed.notify_all();
-    if (!on_overdue || changed.wait_for(lock, stop_max, [this] { return is_ending; })) return;
+    if (!on_overdue || changed.wait_for(lock, within_a_century(stop_max), [this] { return is_ending; })) return;
     lock.unlock();
     on_overdue();
   }
@@ -66,7 +73,7 @@ void StopSignals::wait() const {
 
 bool StopSignals::wait_for(Duration timeout) const {
   std::unique_lock lock(state_->mutex);
-  return state_->changed.wait_for(lock, timeout, [this] { return state_->has_come; });
+  return state_->changed.wait_for(lock, within_a_century(timeout), [this] { return state_->has_come; });
 }
 
 }  // namespace libraft

@@ -46,6 +46,18 @@ FolderProblem data_problem(std::string sentence) {
   return {FolderProblem::Cause::data, std::move(sentence)};
 }
 
+/// Returns whether the folder has a log of wal_storage(), and whether it has one of json_storage().
+std::pair<bool, bool> kinds_of_logs_in(const std::filesystem::path& folder) {
+  std::pair<bool, bool> kinds;
+  std::error_code ignored;  // the replacement reports a folder that cannot be listed
+  for (const auto& file : std::filesystem::directory_iterator(folder, ignored)) {
+    const std::filesystem::path name = file.path().filename();
+    kinds.first = kinds.first || name.extension() == ".wal";
+    kinds.second = kinds.second || name == "raft_state.json" || name == "raft_log.jsonl";
+  }
+  return kinds;
+}
+
 storage::Opened salvaged_state(Storage& damaged) {
   const auto salvage = damaged.salvage();
   return salvage ? storage::Opened((*salvage)->damage().state) : storage::Opened(salvage.error());
@@ -60,6 +72,7 @@ DataFolder::DataFolder(std::filesystem::path path, MakeStorage make_storage)
 
 Result<std::filesystem::path> DataFolder::prepare() {
   storage_.reset();
+  has_looked_ = false;
   // Without this check, the node would start, and fail when it first votes.
   if (::access(path_.c_str(), R_OK | W_OK | X_OK) != 0 && errno != ENOENT) {
     const std::error_code error(errno, std::generic_category());
@@ -78,11 +91,13 @@ std::error_code DataFolder::open() {
       opened.error() == errc::corrupt_data && stored->can_salvage() ? salvaged_state(*stored) : opened;
   if (!found) return fail(found.error(), explain_storage_error(found.error(), stored->error_detail()));
   state_ = *std::move(found);
+  has_looked_ = true;
   storage_ = std::make_unique<storage::OpenedStorage>(std::move(stored), std::move(opened));
   return {};
 }
 
 bool DataFolder::is_empty() const {
+  if (!has_looked_) return false;
   return !state_ || (state_->last == LogId{} && state_->loss.last == LogId{} && !state_->snapshot);
 }
 
@@ -107,9 +122,7 @@ std::error_code DataFolder::format(ClusterId cluster, NodeId node) {
   if (!error) error = draft->format({cluster, {}, node, {random_id()}}, {});
   if (error) return fail(error, explain_storage_error(error, draft->error_detail()));
   draft->close();
-  const auto kept = accept_draft();
-  if (kept) storage::discard_empty_data(*kept);
-  return kept.error();
+  return replace_empty_data();
 }
 
 Result<Survivor> DataFolder::inspect() {
@@ -138,9 +151,7 @@ Result<BackupInfo> DataFolder::restore(const std::string& backup, ClusterId clus
   std::string reason;
   auto restored = restore_backup(**file, *make_draft(), node, &reason);
   if (!restored) return discard_draft(restored.error(), fmt::format("{}: {}", backup, reason));
-  const auto kept = accept_draft();
-  if (!kept) return kept.error();
-  storage::discard_empty_data(*kept);
+  if (const std::error_code error = replace_empty_data()) return error;
   return restored;
 }
 
@@ -187,6 +198,19 @@ Result<std::filesystem::path> DataFolder::accept_draft() {
   auto kept = storage::replace_data(*posix_file_system(), path_);
   if (!kept) return fail_replacement(kept.error());
   return kept;
+}
+
+/// A storage does not see the files of the other kind, so it may have called a folder with data empty.
+std::error_code DataFolder::replace_empty_data() {
+  const auto [had_wal, had_json] = kinds_of_logs_in(path_);
+  const auto [has_wal, has_json] = kinds_of_logs_in(storage::draft_folder(path_));
+  if ((had_wal && !has_wal) || (had_json && !has_json)) {
+    storage_.reset();
+    return discard_draft(errc::invalid_argument, path_.string() + " has the data of another kind of storage");
+  }
+  const auto kept = accept_draft();
+  if (kept) storage::discard_empty_data(*kept);
+  return kept.error();
 }
 
 std::error_code DataFolder::discard_draft(std::error_code error, const std::string& reason) {

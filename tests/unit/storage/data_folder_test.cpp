@@ -53,6 +53,15 @@ TEST_CASE_METHOD(FolderOfNode, "an empty data folder can move to another cluster
   CHECK(std::filesystem::exists(directory / "settings.json"));
 }
 
+TEST_CASE_METHOD(FolderOfNode, "a data folder keeps the log of another kind of storage") {
+  std::ofstream(directory / "raft_log.jsonl") << "{}";
+  CHECK_FALSE(data.is_empty());
+  REQUIRE_FALSE(data.open());
+  CHECK(data.format({3}, {1}) == errc::invalid_argument);
+  CHECK_THAT(data.problem().sentence, contains_text("another kind of storage. The old data are unchanged."));
+  CHECK(std::filesystem::file_size(directory / "raft_log.jsonl") == 2);
+}
+
 TEST_CASE_METHOD(FolderOfNode, "a data folder with a log refuses to be formatted or restored") {
   fill();
   REQUIRE_FALSE(data.open());

@@ -96,6 +96,7 @@ class LIBRAFT_EXPORT DataFolder {
   std::error_code close_with(Content content);
   [[nodiscard]] std::unique_ptr<Storage> make_draft() const;
   Result<std::filesystem::path> accept_draft();
+  std::error_code replace_empty_data();
   std::error_code discard_draft(std::error_code error, const std::string& reason);
   std::error_code fail_replacement(std::error_code error);
   std::error_code fail(std::error_code error, FolderProblem problem);
@@ -104,6 +105,7 @@ class LIBRAFT_EXPORT DataFolder {
   MakeStorage make_storage_;
   std::unique_ptr<Storage> storage_;  // null unless `state_` describes the files
   std::optional<RecoveredState> state_;
+  bool has_looked_ = false;  // the last open() has succeeded
   FolderProblem problem_;
 };
 
