@@ -23,7 +23,8 @@ def test_replicas_agree_under_load_and_after_a_restart_and_a_dead_node_is_named(
     cluster.check(load)
 
     follower = cluster.followers()[0]
-    assert follower.admin("POST", "/raft/verify").is_error(409, "not_leader")
+    refused = follower.admin("POST", "/raft/verify")
+    assert (refused.status, refused.json["leaderId"]) == (409, cluster.leader().name)
     follower.kill()
     assert f"{follower.name} was not compared: it is down" in verify(status=3)
     follower.start()

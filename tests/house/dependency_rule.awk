@@ -43,7 +43,7 @@ BEGIN {
   # Examples use public headers only, like any user.
   allow("example", "data interface protocol codec node storage transport http readable admin testkit own asio fmt xxhash httplib rapidjson posix other")
 
-  split("bytes configuration entry error export identity message options result status tls types versions", names, " ")
+  split("bytes configuration divergence entry error export identity message options result status tls types versions", names, " ")
   for (i in names) group_of_header[names[i]] = "data"
   split("transport storage salvage backup file_system state_machine runtime components logger observer leader_job", names, " ")
   for (i in names) group_of_header[names[i]] = "interface"

@@ -24,10 +24,10 @@ for argument in "$@"; do
   previous=$argument
 done
 
-# CMake writes "COMPILER OPTIONS -o OBJECT -c SOURCE".
+# CMake writes "COMPILER OPTIONS -o OBJECT -c SOURCE", with a backslash before each quote.
 original_source=${source//"$second"/$first}
 original=$(jq -r --arg file "$original_source" --arg options "${options[*]} -o " '
-  first(.[] | select(.file == $file) | .command |= gsub(" +"; " ") | select(.command | startswith($options))
+  first(.[] | select(.file == $file) | .command |= (gsub(" +"; " ") | gsub("\\\\"; "")) | select(.command | startswith($options))
     | .directory + "/" + (.command | ltrimstr($options) | split(" ")[0]))' \
   "$first/compile_commands.json" 2>/dev/null) || compile "$@"
 [ -f "$original" ] || compile "$@"
