@@ -157,7 +157,7 @@ WireMessage accepted(const std::variant<WireMessage, MessageRefused>& outcome) {
 }
 
 TEST_CASE("stored data: each JSON message since 912d36e is decoded, and encoded to the same bytes") {
-  const std::string commit = GENERATE("912d36e", "0186721", "00c1d59", "2978e1a");
+  const std::string commit = GENERATE("912d36e", "0186721", "00c1d59", "2978e1a", "1490aac");
   NodeNames names;
   for (const char* name : {"n1", "n2", "n3"}) names.add(node_id_of(name), name);
   std::set<std::size_t> kinds;
@@ -188,7 +188,7 @@ TEST_CASE("stored data: each JSON message of 03cd840 is refused with both versio
 }
 
 TEST_CASE("stored data: each TCP frame since 912d36e is decoded, and encoded to the same bytes") {
-  const std::string commit = GENERATE("912d36e", "0186721", "00c1d59", "2978e1a");
+  const std::string commit = GENERATE("912d36e", "0186721", "00c1d59", "2978e1a", "1490aac");
   constexpr std::size_t kMessageBytesMax = 1u << 20u;
   transport::FrameReader reader(kMessageBytesMax);
   const auto decode = [&reader](std::string_view bytes) {
