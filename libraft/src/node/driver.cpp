@@ -335,6 +335,7 @@ void Driver::step(const Event& event) {
     if (changed->event == PeerEvent::reachable) greeter_.hurry(runtime_.now());
   }
   if (status_.founder != upkeep_.memo().founder) upkeep_.set_founder(status_.founder);
+  upkeep_.follow_suspicion(status_);
   if (status_.commit != before.commit) upkeep_.set_members(core_.committed_configuration());
   snapshots_.on_applied(status_.applied);
   if (status_.lacks_space != before.lacks_space) {

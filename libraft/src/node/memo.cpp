@@ -50,9 +50,11 @@ std::string encode_memo(const Memo& memo) {
   if (memo.members.at != LogId{}) encode(memo.members.value, members);
   if (members.size() > Memo::kMembersBytesMax) members.clear();
   out.text(members);
-  if (members.empty()) return bytes;
-  out.varint(memo.members.at.index.value);
-  out.varint(memo.members.at.term.value);
+  if (!members.empty()) {
+    out.varint(memo.members.at.index.value);
+    out.varint(memo.members.at.term.value);
+  }
+  if (memo.suspects_loss) out.boolean(true);
   return bytes;
 }
 
@@ -77,6 +79,7 @@ Result<Memo> decode_memo(std::string_view bytes) {
     memo.members.at.index.value = in.varint("the index of the members");
     memo.members.at.term.value = in.varint("the term of the members");
   }
+  memo.suspects_loss = in.at() < input.size() && in.byte("the suspicion") == 1;
   // A later release may append fields, and a node can return from it while the cluster version is held.
   if (in.failed()) return in.error();
   return memo;

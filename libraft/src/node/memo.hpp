@@ -46,6 +46,8 @@ struct Memo {
   std::vector<SeenStart> seen;  ///< the least recently changed one first
   /// The newest committed members, once the cluster has notes. A snapshot may hold the only other copy.
   ConfigurationAt members = {};
+  /// Keeps LogLoss::is_suspected until the log has caught up. A storage forgets it with the first new entry.
+  bool suspects_loss = false;
 
   void add_start(std::uint64_t nonce);
   /// Remembers the latest of the starts of a peer, unless they lack the one seen before. Returns true for a change.

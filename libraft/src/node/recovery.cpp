@@ -108,6 +108,7 @@ void Recovery::check_identity() {
     auto memo = decode_memo(recovered_.state.memo);
     if (!memo) return fail(memo.error(), "the memo in the storage cannot be read");
     recovered_.memo = *std::move(memo);
+    if (recovered_.memo.suspects_loss) recovered_.state.loss.is_suspected = true;
     if (recovered_.memo.incarnation != Incarnation{}) found.incarnation = recovered_.memo.incarnation;
     if (recovered_.memo.rival != NodeId{}) refuse_second_cluster();
     return;
@@ -227,6 +228,7 @@ void Recovery::note_start() {
     memo.starts.clear();
   }
   memo.add_start(plan_.random);
+  memo.suspects_loss = recovered_.state.loss.is_suspected;
   const std::error_code error = storage_.write_memo(encode_memo(memo));
   if (!error) {
     recovered_.memo = std::move(memo);

@@ -29,6 +29,15 @@ void Upkeep::set_founder(Incarnation founder) {
   store_memo();
 }
 
+void Upkeep::follow_suspicion(const CoreStatus& status) {
+  if (!memo_.suspects_loss || status.loss.is_suspected) return;
+  caught_up_at_ = std::min(caught_up_at_.value_or(status.log_last.index), status.log_last.index);
+  if (status.durable < *caught_up_at_) return;
+  memo_.suspects_loss = false;
+  is_memo_stored_ = false;
+  store_memo();
+}
+
 void Upkeep::set_members(const ConfigurationAt& committed) {
   if (committed.at == memo_.members.at || committed.value.versions.cluster < kNotesClusterVersion) return;
   // After a restart, the core learns again what is committed.

@@ -7,6 +7,7 @@
 #include "node/memo.hpp"
 #include "node/reporter.hpp"
 
+#include <libraft/core.hpp>
 #include <libraft/options.hpp>
 #include <libraft/runtime.hpp>
 #include <libraft/storage.hpp>
@@ -37,6 +38,8 @@ class Upkeep {
 
   [[nodiscard]] const Memo& memo() const { return memo_; }
   void set_founder(Incarnation founder);
+  /// Ends Memo::suspects_loss once the entries that have ended the suspicion of the core are durable.
+  void follow_suspicion(const CoreStatus& status);
   void set_members(const ConfigurationAt& committed);
   /// See Memo::see().
   void see(NodeId node, Incarnation incarnation, std::span<const Start> starts);
@@ -71,7 +74,8 @@ class Upkeep {
   Errands writes_;
   Errands reads_;
   Memo memo_;
-  bool is_memo_stored_ = true;  // or on its way
+  std::optional<LogIndex> caught_up_at_;  // the end of the log when the suspicion ended
+  bool is_memo_stored_ = true;            // or on its way
   TimePoint next_at_;
   TimePoint scrub_at_;
 };

@@ -90,7 +90,7 @@ bool FaultLimits::can_corrupt(NodeId id, std::span<const Corruption> corruptions
   // A volume that has been full since the first start had no room for the marks.
   if (after.is_lost && memo_of(id).empty() && cluster_.can_salvage()) return false;
   // A crash may have torn one mark, which leaves the other as the last copy.
-  if (!cluster_.is_up(id) && !disk.is_sealed && after.memo != memo_of(id)) return false;
+  if (!cluster_.is_up(id) && (!disk.is_sealed || torn_.contains(id)) && after.memo != memo_of(id)) return false;
   // If the end of the log is not recorded yet, a loss there may look like a torn write, or like nothing at all.
   if (std::max(after.last(), after.loss.last) < disk.log.last()) {
     if (disk.is_sealed && is_further) return false;

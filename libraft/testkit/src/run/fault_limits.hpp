@@ -56,6 +56,10 @@ class FaultLimits final : public Watcher {
   // Watcher: follows the memos.
   void on_recovered(NodeId id, const std::optional<RecoveredState>& state) override {
     memos_[id] = state ? state->memo : "";
+    torn_.erase(id);
+  }
+  void on_fault(const FaultNote& note) override {
+    if (note.kind == "disk.torn_write") torn_.insert(note.node);
   }
   void on_memo_written(NodeId id, std::string_view memo) override { memos_[id] = memo; }
   void on_disk_lost(NodeId id) override { memos_.erase(id); }
@@ -83,6 +87,7 @@ class FaultLimits final : public Watcher {
   const DiskStorage& storages_;
   const bool is_patient_;
   std::map<NodeId, std::string> memos_;
+  std::set<NodeId> torn_;  // their last crash tore a write, which can be that of a memo beside an idle log
 };
 
 }  // namespace libraft::testkit
