@@ -19,7 +19,7 @@ Diverging::Diverging(const Service& service, Cluster& cluster, Configuration mem
       cluster_(cluster),
       members_(std::move(members)),
       ids_(core::members(members_)),
-      links_(settings.links),
+      settings_(settings),
       times_(times),
       random_(stream(settings.seed, Purpose::diverging)) {
   std::vector<NodeId> left = ids_;
@@ -37,13 +37,15 @@ std::optional<BrokenRule> Diverging::run() {
   // One kind for all, so that each victim differs from all other nodes.
   const bool is_of_state = cluster_.offers_digest(victims_.front()) && random_.chance(500000);
   for (const NodeId id : victims_) cluster_.quirk(id).kind = is_of_state ? Quirk::Kind::digest : Quirk::Kind::replies;
-  simulation.set_network(links_);
+  simulation.set_network(settings_.links);
   for (int i = 0; i < kFaultySteps; ++i) {
     if (random_.chance(300000)) disturb();
     step(random_.log_between(times_.timeout / 50, times_.timeout));
   }
+  LinkFaults healthy;
+  healthy.delay_max = settings_.simulation.message_delay_max;
+  simulation.set_network(healthy);
   simulation.heal();
-  simulation.set_network(0, 0);
   const TimePoint end = simulation.now() + 60 * times_.timeout + times_.transfer;
   do step(times_.timeout);
   while (unnoticed() != NodeId{} && simulation.now() < end && !verdicts_.has_violation());

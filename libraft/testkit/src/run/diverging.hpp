@@ -49,7 +49,7 @@ class Diverging {
   Cluster& cluster_;
   const Configuration members_;
   const std::vector<NodeId> ids_;  // of the members
-  const LinkFaults links_;
+  const Settings& settings_;
   const Times times_;
   Random random_;
   std::vector<NodeId> victims_;
