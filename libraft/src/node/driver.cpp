@@ -47,7 +47,7 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
       submitter_(options, identity_.node, parts.origin, {core_, status_, sender_, requests_, reporter_, runtime_}),
       snapshots_(parts.storage, runtime_, {*this, reporter_}),
       log_writer_(options, parts.storage, runtime_, {*this, sender_, reporter_}),
-      storage_reader_(parts.storage, runtime_, {*this, sender_, reporter_, status_}),
+      storage_reader_(options.core, parts.storage, runtime_, {*this, sender_, reporter_, status_}),
       applier_(options.core, parts.machine, parts.storage, runtime_, applied,
                {*this, pending_, reporter_,
                 [this](const TakeSnapshot& what, std::unique_ptr<SnapshotTask> task) {

@@ -177,6 +177,7 @@ void Repair::discount_old_copies() {
 Stock Repair::stock() const {
   const RecoveredState& state = plan_.damage().state;
   LogLoss loss = state.loss;
+  if (self_.memo.suspects_loss) loss.is_suspected = true;
   if (parts_.runtime.now() - begun_at_ >= options_.core.torn_write_patience) loss.is_suspected = false;
   return {terms_of(state), state.last.index, loss, state.hard_state.term, false, state.snapshot};
 }
@@ -244,6 +245,7 @@ void Repair::end_round(TimePoint now) {
     parts_.reporter.marks().hit(is_refuted ? Mark::repair_dropped_by_leader : Mark::repair_dropped_minority);
     parts_.reporter.log(LogLevel::warning, "dropping {} and all later ones, which were never committed",
                         missing_text());
+    is_tail_uncommitted_ = true;
     return rebuild({});
   }
   if (now >= warn_at_) {
@@ -349,6 +351,7 @@ void Repair::on_rebuilt(std::error_code error) {
     return fail(error, "the damaged storage could not be rebuilt: " + (detail_.empty() ? error.message() : detail_));
   }
   close();
+  if (error) is_tail_uncommitted_ = false;
   if (!error) {
     ++parts_.reporter.metrics().repairs;
     parts_.reporter.log(

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <exception>
-#include <iterator>
 #include <utility>
 
 namespace libraft::node {
@@ -37,15 +36,6 @@ void StorageReader::read(const ReadLog& read) {
 }
 
 void StorageReader::send(const SendSnapshotChunk& chunk) {
-  for (Task& task : waiting_) {
-    auto* const other = std::get_if<ChunkTask>(&task);
-    if (other == nullptr || other->request.to != chunk.to || other->request.meta.last != chunk.meta.last ||
-        other->request.offset != chunk.offset) {
-      continue;
-    }
-    other->request = chunk;
-    return;
-  }
   add(ChunkTask{chunk, {}});
 }
 
@@ -75,8 +65,31 @@ void StorageReader::close() {
 
 void StorageReader::add(Task task) {
   if (is_closed_) return;
-  waiting_.push_back(std::move(task));
+  enqueue(std::move(task));
   if (!is_reading_) start();
+}
+
+void StorageReader::enqueue(Task task) {
+  if (const auto* chunk = std::get_if<ChunkTask>(&task)) drop_chunks_outdated_by(chunk->request);
+  waiting_.push_back(std::move(task));
+}
+
+/// The core asks for the chunks of a follower in order. If it goes back, it asks for the later ones again. If it skips
+/// some, the follower has them. And only its newest requests can still be in flight.
+void StorageReader::drop_chunks_outdated_by(const SendSnapshotChunk& newest) {
+  std::uint64_t next_offset = newest.offset;
+  std::size_t room = chunks_max_ - 1;
+  for (auto at = waiting_.end(); at != waiting_.begin();) {
+    const auto* const other = std::get_if<ChunkTask>(&*--at);
+    if (other == nullptr || other->request.to != newest.to) continue;
+    const SendSnapshotChunk& request = other->request;
+    if (room == 0 || request.meta.last != newest.meta.last || request.offset + request.bytes_max != next_offset) {
+      at = waiting_.erase(at);
+      continue;
+    }
+    next_offset = request.offset;
+    --room;
+  }
 }
 
 void StorageReader::start() {
@@ -180,8 +193,7 @@ void StorageReader::done() noexcept {
 /// Repeats all reads of this job later, in their order. Reading twice does no harm.
 void StorageReader::postpone() {
   lacks_descriptors_ = false;
-  waiting_.insert(waiting_.begin(), std::make_move_iterator(tasks_.begin()), std::make_move_iterator(tasks_.end()));
-  tasks_.clear();
+  for (Task& later : std::exchange(waiting_, std::exchange(tasks_, {}))) enqueue(std::move(later));
   if (!std::exchange(has_warned_, true)) {
     parts_.reporter.log(LogLevel::warning, "the log cannot be read now, because too many files are open");
   }

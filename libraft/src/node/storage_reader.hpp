@@ -22,7 +22,8 @@
 
 namespace libraft::node {
 
-/// Invariant: the reads lane has at most one job, and answers come in the order of the requests.
+/// Invariant: the reads lane has at most one job, and answers come in the order of the requests. No more chunks wait
+/// for a follower than can be in flight to it.
 class StorageReader final : private Job {
  public:
   struct Parts {
@@ -32,12 +33,12 @@ class StorageReader final : private Job {
     const CoreStatus& status;  ///< after the last step
   };
 
-  StorageReader(Storage& storage, Runtime& runtime, const Parts& parts)
-      : storage_(storage), runtime_(runtime), parts_(parts) {}
+  StorageReader(const CoreOptions& options, Storage& storage, Runtime& runtime, const Parts& parts)
+      : chunks_max_(options.snapshot_chunks_in_flight_max), storage_(storage), runtime_(runtime), parts_(parts) {}
 
   /// Reads entries; the core gets them as LogRead.
   void read(const ReadLog& read);
-  /// Reads a chunk of a snapshot and sends it. If the same chunk already waits, it is read once, for the newest term.
+  /// Reads a chunk of a snapshot and sends it. Waiting chunks of this follower that it does not continue are dropped.
   void send(const SendSnapshotChunk& chunk);
 
   /// Closes snapshots from which no chunk was read for a while, unless a live follower `is_receiving` one.
@@ -67,6 +68,8 @@ class StorageReader final : private Job {
   using Task = std::variant<LogTask, ChunkTask, CloseReaders>;
 
   void add(Task task);
+  void enqueue(Task task);
+  void drop_chunks_outdated_by(const SendSnapshotChunk& newest);
   void start();
   void run() noexcept override;
   void done() noexcept override;
@@ -84,6 +87,7 @@ class StorageReader final : private Job {
   void report_damage(const SnapshotMeta& meta);
   void report(CloseReaders&) {}
 
+  const std::size_t chunks_max_;  // for each follower
   Storage& storage_;
   Runtime& runtime_;
   const Parts parts_;

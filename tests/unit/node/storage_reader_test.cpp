@@ -63,9 +63,15 @@ struct ReaderFixture : PartFixture {
     return chunks;
   }
 
+  static CoreOptions options() {
+    CoreOptions two_chunks;
+    two_chunks.snapshot_chunks_in_flight_max = 2;
+    return two_chunks;
+  }
+
   std::unique_ptr<Storage> storage = memory_storage();
   CoreStatus status;
-  node::StorageReader reader{*storage, runtime, {told, sender, reporter, status}};
+  node::StorageReader reader{options(), *storage, runtime, {told, sender, reporter, status}};
 };
 
 using Chunks = std::vector<std::pair<std::uint64_t, std::string>>;
@@ -113,7 +119,7 @@ TEST_CASE("a read waits while the process has too many open files") {
   PartFixture parts;
   BusyStorage storage;
   const CoreStatus status;
-  node::StorageReader reader(storage, parts.runtime, {parts.told, parts.sender, parts.reporter, status});
+  node::StorageReader reader({}, storage, parts.runtime, {parts.told, parts.sender, parts.reporter, status});
   reader.read({{1}, {1}, {1}, 1000});
   for (int i = 0; i < 2; ++i) {
     parts.runtime.run_all();
@@ -133,7 +139,7 @@ TEST_CASE("an exception of any type in the storage fails the node, not the proce
   PartFixture parts;
   ThrowingStorage storage;
   const CoreStatus status;
-  node::StorageReader reader(storage, parts.runtime, {parts.told, parts.sender, parts.reporter, status});
+  node::StorageReader reader({}, storage, parts.runtime, {parts.told, parts.sender, parts.reporter, status});
   reader.read({{1}, {1}, {2}, 1000});
   parts.runtime.run_all();
   CHECK(parts.told.error == errc::io_error);
@@ -161,6 +167,25 @@ TEST_CASE_METHOD(ReaderFixture, "a chunk that is requested again while it waits 
   }
   runtime.run_all();
   CHECK(sent() == Chunks{{0, "stat"}, {4, "e5"}, {0, "stat"}});
+}
+
+TEST_CASE_METHOD(ReaderFixture, "only the chunks in the window of a follower wait for a slow disk") {
+  publish(5, "state5");
+  reader.read({{1}, {2}, {3}, 1000});
+  const auto ask = [this](std::initializer_list<std::uint64_t> offsets) {
+    for (const std::uint64_t offset : offsets) send(2, meta_of(5, "state5"), offset, 1);
+  };
+  Chunks expected;
+  SECTION("the window has advanced") {
+    ask({0, 1, 2, 3});
+    expected = {{2, "a"}, {3, "t"}};
+  }
+  SECTION("the window has moved back and forth") {
+    ask({3, 4, 0, 1, 5});
+    expected = {{5, "5"}};
+  }
+  runtime.run_all();
+  CHECK(sent() == expected);
 }
 
 TEST_CASE_METHOD(ReaderFixture, "a chunk is not sent if the node no longer leads in the term of the request") {
