@@ -289,3 +289,28 @@ TEST_CASE("a small state is saved after a number of entries, a larger one when t
   static_cast<void>(large.commands_until_snapshot());
   CHECK(large.commands_until_snapshot() == 5);
 }
+
+TEST_CASE("the log behind a large snapshot is in proportion to its size, within the bounds in bytes") {
+  constexpr std::uint64_t kEntryBytes = 1 + kEntryOverheadBytes;
+  constexpr std::uint64_t kLarge = 2 * core::kSmallSnapshotBytes;
+  CoreOptions options;
+  options.snapshot_after_entries = 10000;
+  options.trailing_entries = 3;
+  options.trailing_entries_for_followers_max = 5;
+  const auto entries_behind = [&](std::uint64_t snapshot_size) {
+    SingleNode node(options, snapshot_size);
+    static_cast<void>(node.commands_until_snapshot());
+    return node.core->status().snapshot.index.value - node.core->status().log_start.index.value;
+  };
+  CHECK(entries_behind(kLarge) == 3);
+  options.snapshot_bytes_per_trailing_entry = 1024;
+  CHECK(entries_behind(core::kSmallSnapshotBytes) == 3);
+  CHECK(entries_behind(core::kSmallSnapshotBytes + 1) == 64);
+  CHECK(entries_behind(kLarge) == 128);
+  options.snapshot_bytes_per_trailing_entry = kLarge;
+  CHECK(entries_behind(kLarge) == 3);
+  options.snapshot_bytes_per_trailing_entry = 1;
+  CHECK(entries_behind(kLarge) == kLarge / 2 / kEntryBytes);
+  options.trailing_bytes_max = options.append_bytes_max = 10 * kEntryBytes;
+  CHECK(entries_behind(kLarge) == 10);
+}

@@ -110,6 +110,13 @@ struct CoreOptions {
   ///
   /// 10 s are enough for a full message on a link of 1 Mbit/s. The node waits at least four election timeouts.
   Duration commit_stall_max = std::chrono::seconds(10);
+  /// Behind a snapshot of more than 64 KiB, one entry stays in the log for each this many bytes of the snapshot, if
+  /// that is more than `trailing_entries`. These entries take at most half the size of the snapshot, and at most
+  /// `trailing_bytes_max`. Zero disables this.
+  ///
+  /// Set it if the size of your state varies widely: the more a snapshot costs to send, the longer a follower may be
+  /// away without needing one.
+  std::uint64_t snapshot_bytes_per_trailing_entry = 0;
 
   friend bool operator==(const CoreOptions&, const CoreOptions&) = default;
 };

@@ -58,19 +58,26 @@ void trim_log(Context& context) {
   state.snapshots.publishing = PendingPublish{write.id, *state.snapshots.newest, write.new_start, false};
 }
 
-/// Returns up to which entry the log can be compacted once a snapshot covers `covered`. Entries that followers still
+/// Returns up to which entry the log can be compacted once `snapshot` is published. Entries that followers still
 /// need stay, within bounds.
-LogIndex compaction_point(Context& context, LogIndex covered) {
+LogIndex compaction_point(Context& context, const SnapshotMeta& snapshot) {
   const CoreOptions& options = context.state.options;
+  const LogIndex covered = snapshot.last.index;
   const auto behind = [&](std::uint64_t entries) {
     return LogIndex{covered.value > entries ? covered.value - entries : 0};
   };
   const LogIndex lowest = context.state.log.sizes().lowest_within(covered, trailing_bytes_max(context.state));
-  LogIndex point = std::max(lowest, behind(options.trailing_entries));
+  LogIndex trailing = behind(options.trailing_entries);
+  if (options.snapshot_bytes_per_trailing_entry != 0 && snapshot.size > kSmallSnapshotBytes) {
+    // With large commands, that many entries would cost more than the snapshot that they spare.
+    const LogIndex affordable = context.state.log.sizes().lowest_within(covered, snapshot.size / 2);
+    const LogIndex in_proportion = behind(snapshot.size / options.snapshot_bytes_per_trailing_entry);
+    trailing = std::min(trailing, std::max(affordable, in_proportion));
+  }
+  LogIndex point = std::max(lowest, trailing);
   const Leader* leader = context.leader();
   if (leader == nullptr) return point;
-  LogIndex lowest_for_followers =
-      behind(std::max(options.trailing_entries, options.trailing_entries_for_followers_max));
+  LogIndex lowest_for_followers = std::min(trailing, behind(options.trailing_entries_for_followers_max));
   for (const auto& [id, progress] : leader->followers) {
     const Duration silence = context.now - progress.heard_at();
     const auto* sending = progress.snapshot();
@@ -83,7 +90,7 @@ LogIndex compaction_point(Context& context, LogIndex covered) {
       point = std::min(point, progress.match());
     }
   }
-  if (point < behind(options.trailing_entries)) context.mark(Mark::compaction_held_back);
+  if (point < trailing) context.mark(Mark::compaction_held_back);
   return std::max({point, lowest, lowest_for_followers});
 }
 
@@ -193,7 +200,7 @@ void on_snapshot_saved(Context& context, const SnapshotSaved& saved) {
   PersistBatch& write = batch(context);
   write.publish = saved.meta;
   PendingPublish publishing{write.id, saved.meta, std::nullopt, false};
-  const LogIndex point = compaction_point(context, saved.meta.last.index);
+  const LogIndex point = compaction_point(context, saved.meta);
   if (point > state.log.start().index) {
     publishing.compact_to = state.log.id_at(point);
     write.new_start = publishing.compact_to;

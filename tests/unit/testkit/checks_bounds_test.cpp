@@ -157,6 +157,24 @@ TEST_CASE("iB3: only the allowed number of entries stays behind a new snapshot")
   CHECK(publish_with_start(4, {}) == "iB3");
 }
 
+TEST_CASE("iB3: more entries may stay behind a large snapshot, in proportion to its size") {
+  const auto verdict = [](std::uint64_t size, LogIndex start) {
+    Bounds bounds;
+    bounds.options().trailing_entries = bounds.options().trailing_entries_for_followers_max = 0;
+    bounds.options().snapshot_bytes_per_trailing_entry = 1024;
+    bounds.look();
+    SnapshotMeta meta;
+    meta.last = {{100}, {1}};
+    meta.size = size;
+    bounds.stage.ledger.disks[kOne].log.start_after({start, {1}});
+    bounds.check.on_published(kOne, meta, {}, {});
+    return bounds.stage.verdict();
+  };
+  CHECK(verdict(core::kSmallSnapshotBytes, {99}) == "iB3");
+  CHECK(verdict(core::kSmallSnapshotBytes + 1, {36}).empty());
+  CHECK(verdict(core::kSmallSnapshotBytes + 1, {35}) == "iB3");
+}
+
 TEST_CASE("iB3: a missing snapshot is reported once it is late") {
   Bounds bounds;
   bounds.options().snapshot_after_entries = 4;

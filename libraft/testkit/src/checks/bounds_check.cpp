@@ -195,8 +195,11 @@ void BoundsCheck::on_published(NodeId node, const SnapshotMeta& meta, const Writ
   if (error || options == options_.end() || sending_.contains(node)) return;
   if (!terms_.contains(node)) return;  // between two cores, a node saves its state without compacting
   const LogIndex start = ledger_.disks[node].log.start().index;
+  const std::uint64_t bytes_per_entry = options->second.snapshot_bytes_per_trailing_entry;
+  const bool keeps_more = bytes_per_entry != 0 && meta.size > core::kSmallSnapshotBytes;
   const std::uint64_t max =
-      std::max(options->second.trailing_entries, options->second.trailing_entries_for_followers_max);
+      std::max({options->second.trailing_entries, options->second.trailing_entries_for_followers_max,
+                keeps_more ? meta.size / bytes_per_entry : 0});
   if (start >= meta.last.index || meta.last.index.value - start.value <= max) return;
   report("iB3", node,
          fmt::format("{} entries behind a new snapshot are kept; at most {} are allowed",

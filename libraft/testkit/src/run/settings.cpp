@@ -229,6 +229,7 @@ void mix_options(std::uint64_t seed, NodeId id, bool is_mixed, Duration work, No
   options.disk_stall_max = 50 * work + random.log_between(milliseconds(50), seconds(10));
   options.no_space_retry_interval = random.log_between(milliseconds(10), seconds(1));
   options.no_space_max = random.log_between(milliseconds(500), seconds(60));
+  options.core.snapshot_bytes_per_trailing_entry = random.chance(500000) ? 0 : random.log_between(64, 64u << 10);
 }
 
 /// A scrub makes a few passes in a run. Without one, only a read or a start finds damage.
