@@ -47,6 +47,8 @@ BEGIN {
   for (i in names) group_of_header[names[i]] = "data"
   split("transport storage salvage backup file_system state_machine runtime components logger observer leader_job", names, " ")
   for (i in names) group_of_header[names[i]] = "interface"
+  group_of_header["copy_on_write_map"] = "data"
+  group_of_header["snapshot_scanner"] = "interface"
   split("core event effects", names, " ")
   for (i in names) group_of_header[names[i]] = "protocol"
   group_of_header["codec"] = "codec"

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <libraft/backup.hpp>
+#include <libraft/copy_on_write_map.hpp>
 #include <libraft/divergence.hpp>
 #include <libraft/error.hpp>
 #include <libraft/logger.hpp>
@@ -12,6 +13,7 @@
 #include <libraft/options.hpp>
 #include <libraft/raft_node.hpp>
 #include <libraft/result.hpp>
+#include <libraft/snapshot_scanner.hpp>
 #include <libraft/start_node.hpp>
 #include <libraft/state_machine.hpp>
 #include <libraft/status.hpp>
