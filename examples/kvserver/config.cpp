@@ -112,9 +112,10 @@ libraft::NodeOptions Config::node_options() const {
   options.core.command_bytes_max =
       kCommandBytesMax + libraft::SubmitOptions::kClientBytesMax + libraft::SubmitOptions::kOverheadBytes;
   options.core.snapshot_after_entries = snapshot_threshold;
-  // After a snapshot, keep only the entries that a responding follower still needs.
+  // Behind a small snapshot, keep only the entries that a responding follower still needs.
   options.core.trailing_entries = 0;
   options.core.trailing_entries_for_followers_max = 1000;
+  options.core.snapshot_bytes_per_trailing_entry = 1024;
   return options;
 }
 

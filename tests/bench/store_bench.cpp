@@ -41,6 +41,16 @@ struct CountingSink final : libraft::SnapshotSink {
   std::string text;
 };
 
+struct TextReader final : libraft::SnapshotReader {
+  explicit TextReader(std::string_view whole) : text(whole) { description.size = text.size(); }
+  const libraft::SnapshotMeta& meta() const override { return description; }
+  libraft::Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
+    return text.copy(into.data(), into.size(), offset);
+  }
+  std::string_view text;
+  libraft::SnapshotMeta description;
+};
+
 void count_bytes(benchmark::State& state, std::size_t for_each) {
   state.SetItemsProcessed(state.iterations());
   state.SetBytesProcessed(state.iterations() * static_cast<std::int64_t>(for_each));
@@ -107,7 +117,7 @@ void snapshot_begin(benchmark::State& state) {
   MapStateMachine machine;
   fill(machine, static_cast<std::size_t>(state.range(0)));
   for (auto _ : state) benchmark::DoNotOptimize(machine.begin_snapshot());
-  state.SetItemsProcessed(state.iterations() * static_cast<std::int64_t>(kPairs));
+  state.SetItemsProcessed(state.iterations());
 }
 
 void snapshot_save(benchmark::State& state) {
@@ -129,8 +139,9 @@ void snapshot_restore(benchmark::State& state) {
   CountingSink sink;
   const libraft::StopFlag stop;
   if (machine.begin_snapshot()->save(sink, stop)) state.SkipWithError("the sink refused");
+  TextReader reader(sink.text);
   for (auto _ : state) {
-    if (machine.restore_text(sink.text)) state.SkipWithError("the snapshot was refused");
+    if (machine.restore(reader)) state.SkipWithError("the snapshot was refused");
   }
   count_bytes(state, sink.text.size());
 }

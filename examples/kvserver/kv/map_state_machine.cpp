@@ -1,56 +1,82 @@
 #include "kv/map_state_machine.hpp"
 
 #include <libraft/divergence.hpp>
+#include <libraft/snapshot_scanner.hpp>
 
-#include <limits>
 #include <stdexcept>
-#include <vector>
+#include <string>
+#include <utility>
+
+#ifdef __GLIBC__
+#include <malloc.h>
+#endif
 
 namespace kvserver {
 namespace {
 
 constexpr std::string_view kMagic = "kvserver-map";
 constexpr std::string_view kFormatVersion = "1";
+constexpr std::size_t kWordBytesMax = 64;
 constexpr std::size_t kChunkBytes = 64u << 10;
 
-using Pair = std::pair<std::string, std::string>;
+using Pair = libraft::CopyOnWriteMap::Pair;
 
 std::uint64_t hash_of(const Pair& pair) {
-  return libraft::stable_hash(pair.second, libraft::stable_hash(pair.first));
+  return libraft::stable_hash(pair.value(), libraft::stable_hash(pair.key()));
 }
 
-// Shares the immutable pairs with the state machine.
 class MapSnapshot final : public libraft::SnapshotTask {
  public:
-  explicit MapSnapshot(std::vector<std::shared_ptr<const Pair>> pairs) : pairs_(std::move(pairs)) {}
+  explicit MapSnapshot(libraft::CopyOnWriteMap::View pairs) : pairs_(std::move(pairs)) {}
 
   [[nodiscard]] std::error_code save(libraft::SnapshotSink& sink, const libraft::StopFlag& stop) override {
-    std::string chunk;
-    chunk.append(kMagic)
-        .append(" ")
-        .append(kFormatVersion)
-        .append(" ")
-        .append(std::to_string(pairs_.size()))
-        .append("\n");
-    for (const auto& pair : pairs_) {
-      append(chunk, *pair);
-      if (chunk.size() < kChunkBytes) continue;
+    std::string chunk(kMagic);
+    chunk.append(" ").append(kFormatVersion).append(" ").append(std::to_string(pairs_.size())).append("\n");
+    const auto flush = [&]() -> std::error_code {
       if (stop.requested()) return libraft::errc::cancelled;
-      if (const std::error_code failed = sink.write(chunk)) return failed;
+      const std::error_code error = chunk.empty() ? std::error_code{} : sink.write(chunk);
       chunk.clear();
-    }
-    if (stop.requested()) return libraft::errc::cancelled;
-    return chunk.empty() ? std::error_code{} : sink.write(chunk);
+      return error;
+    };
+    const std::error_code error = pairs_.for_each([&](const Pair& pair) {
+      append(chunk, pair);
+      return chunk.size() < kChunkBytes ? std::error_code{} : flush();
+    });
+    return error ? error : flush();
   }
 
  private:
   static void append(std::string& text, const Pair& pair) {
-    text.append(std::to_string(pair.first.size())).append(" ").append(std::to_string(pair.second.size()));
-    text.append(" ").append(pair.first).append(" ").append(pair.second).append("\n");
+    text.append(std::to_string(pair.key().size())).append(" ").append(std::to_string(pair.value().size()));
+    text.append(" ").append(pair.key()).append(" ").append(pair.value()).append("\n");
   }
 
-  std::vector<std::shared_ptr<const Pair>> pairs_;
+  libraft::CopyOnWriteMap::View pairs_;
 };
+
+/// Reads the first line of a snapshot, and returns the number of pairs.
+libraft::Result<std::uint64_t> read_header(libraft::SnapshotScanner& text) {
+  const auto magic = text.word(' ', kWordBytesMax);
+  if (!magic) return magic.error();
+  if (*magic != kMagic) return libraft::errc::corrupt_data;
+  const auto version = text.word(' ', kWordBytesMax);
+  if (!version) return version.error();
+  if (*version != kFormatVersion) return libraft::errc::unsupported_version;
+  return text.number('\n');
+}
+
+libraft::Result<Pair> read_pair(libraft::SnapshotScanner& text) {
+  const auto key_bytes = text.number(' ');
+  if (!key_bytes) return key_bytes.error();
+  const auto value_bytes = text.number(' ');
+  if (!value_bytes) return value_bytes.error();
+  // The sum below must not overflow.
+  if (*key_bytes > text.remaining() || *value_bytes > text.remaining()) return libraft::errc::corrupt_data;
+  const auto line = text.bytes(*key_bytes + 1 + *value_bytes + 1);
+  if (!line) return line.error();
+  if ((*line)[*key_bytes] != ' ' || line->back() != '\n') return libraft::errc::corrupt_data;
+  return Pair(line->substr(0, *key_bytes), line->substr(*key_bytes + 1, *value_bytes));
+}
 
 }  // namespace
 
@@ -75,62 +101,51 @@ std::string_view MapStateMachine::execute(std::string_view bytes) {
   const auto command = decode(bytes);
   if (!command) return {};
   if (const auto* change = std::get_if<SetCommand>(&*command)) {
-    set(change->key, change->value);
+    put({change->key, change->value});
     return kStoredReply;
   }
-  if (const auto node = pairs_.extract(std::get<DeleteCommand>(*command).key)) digest_ -= hash_of(*node.mapped());
+  if (const auto erased = pairs_.erase(std::get<DeleteCommand>(*command).key)) digest_ -= hash_of(*erased);
   return kDeletedReply;
 }
 
-void MapStateMachine::set(std::string_view key, std::string_view value) {
-  // Copies the key and the value, because a view would keep the whole message in memory.
-  auto pair = std::make_shared<const Pair>(key, value);
-  digest_ += hash_of(*pair);
-  const auto at = pairs_.lower_bound(key);
-  if (at == pairs_.end() || at->first != key) {
-    const std::string_view own_key = pair->first;
-    pairs_.emplace_hint(at, own_key, std::move(pair));
-    return;
-  }
-  // The key of the map must refer to the new pair.
-  auto node = pairs_.extract(at);
-  digest_ -= hash_of(*node.mapped());
-  node.key() = pair->first;
-  node.mapped() = std::move(pair);
-  pairs_.insert(std::move(node));
+void MapStateMachine::put(Pair pair) {
+  digest_ += hash_of(pair);
+  if (const auto replaced = pairs_.put(std::move(pair))) digest_ -= hash_of(*replaced);
 }
 
 std::unique_ptr<libraft::SnapshotTask> MapStateMachine::begin_snapshot() {
-  std::vector<std::shared_ptr<const Pair>> pairs;
-  pairs.reserve(pairs_.size());
-  for (const auto& [key, pair] : pairs_) pairs.push_back(pair);
-  return std::make_unique<MapSnapshot>(std::move(pairs));
+  return std::make_unique<MapSnapshot>(pairs_.capture());
 }
 
 std::error_code MapStateMachine::restore(libraft::SnapshotReader& snapshot) {
-  const auto text = libraft::read_all(snapshot, std::numeric_limits<std::size_t>::max());
-  return text ? restore_text(text->view()) : text.error();
+  clear();
+  const std::error_code error = load(snapshot);
+  if (error) clear();
+  return error;
 }
 
-std::error_code MapStateMachine::restore_text(std::string_view text) {
-  FieldReader fields(text);
-  if (fields.word(' ') != kMagic) return libraft::errc::corrupt_data;
-  if (fields.word(' ') != kFormatVersion) return libraft::errc::unsupported_version;
-  const auto count = fields.number('\n');
-  if (!count) return libraft::errc::corrupt_data;
-  Pairs restored;
-  for (std::size_t i = 0; i < *count; ++i) {
-    const auto line = fields.pair();
-    if (!line || !fields.skip('\n')) return libraft::errc::corrupt_data;
-    if (!restored.empty() && line->key <= restored.rbegin()->first) return libraft::errc::corrupt_data;
-    auto pair = std::make_shared<const Pair>(line->key, line->value);
-    const std::string_view own_key = pair->first;
-    restored.emplace_hint(restored.end(), own_key, std::move(pair));
-  }
-  if (!fields.at_end()) return libraft::errc::corrupt_data;
-  pairs_ = std::move(restored);
+void MapStateMachine::clear() {
+  pairs_.clear();
   digest_ = 0;
-  for (const auto& [key, pair] : pairs_) digest_ += hash_of(*pair);
+#ifdef __GLIBC__
+  // glibc keeps freed memory in the arena of the thread that allocated it, where this thread may not reuse it.
+  malloc_trim(0);
+#endif
+}
+
+std::error_code MapStateMachine::load(libraft::SnapshotReader& snapshot) {
+  libraft::SnapshotScanner text(snapshot);
+  const auto count = read_header(text);
+  if (!count) return count.error();
+  std::string previous_key;
+  for (std::uint64_t i = 0; i < *count; ++i) {
+    auto pair = read_pair(text);
+    if (!pair) return pair.error();
+    if (i > 0 && pair->key() <= previous_key) return libraft::errc::corrupt_data;
+    previous_key = pair->key();
+    put(*std::move(pair));
+  }
+  if (text.remaining() != 0) return libraft::errc::corrupt_data;
   return {};
 }
 
@@ -142,12 +157,6 @@ libraft::Result<libraft::Bytes> MapStateMachine::query(std::string_view key) {
   answer.reserve(value->size() + 1);
   answer.append("=").append(*value);
   return libraft::Bytes(std::move(answer));
-}
-
-std::optional<std::string_view> MapStateMachine::find(std::string_view key) const {
-  const auto at = pairs_.find(key);
-  if (at == pairs_.end()) return std::nullopt;
-  return at->second->second;
 }
 
 }  // namespace kvserver

@@ -10,18 +10,16 @@
 #include "kv/command.hpp"
 
 #include <libraft/bytes.hpp>
+#include <libraft/copy_on_write_map.hpp>
 #include <libraft/result.hpp>
 #include <libraft/state_machine.hpp>
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
-#include <string>
 #include <string_view>
 #include <system_error>
-#include <utility>
 
 namespace kvserver {
 
@@ -32,8 +30,8 @@ inline constexpr std::string_view kDeletedReply = "deleted";
 /// Extracts the value from the answer to a query. nullopt if the key does not exist.
 [[nodiscard]] std::optional<std::string_view> value_in(std::string_view query_answer);
 
-/// Not thread-safe, like every StateMachine. Pairs are immutable and shared with snapshots, so begin_snapshot() copies
-/// one pointer for each pair but no keys or values.
+/// Not thread-safe, like every StateMachine. Clients read only through query(), which the node never calls during a
+/// restore or after a failed one.
 class MapStateMachine final : public libraft::StateMachine {
  public:
   /// Throws at a command that this release does not understand, which fails the node.
@@ -42,25 +40,22 @@ class MapStateMachine final : public libraft::StateMachine {
   [[nodiscard]] std::string_view execute(std::string_view command);
 
   [[nodiscard]] std::unique_ptr<libraft::SnapshotTask> begin_snapshot() override;
-  /// Fails with errc::corrupt_data and keeps the current state if the snapshot is invalid.
+  /// Frees the old pairs first, so that one map is in memory at a time. If the snapshot is invalid, fails with
+  /// errc::corrupt_data and leaves the map empty.
   [[nodiscard]] std::error_code restore(libraft::SnapshotReader& snapshot) override;
-  /// Restores the state from the whole text of a snapshot.
-  [[nodiscard]] std::error_code restore_text(std::string_view text);
   /// Looks up a key. Pass the answer to value_in().
   [[nodiscard]] libraft::Result<libraft::Bytes> query(std::string_view key) override;
   [[nodiscard]] std::optional<std::uint64_t> replica_digest() override { return digest_; }
 
-  [[nodiscard]] std::optional<std::string_view> find(std::string_view key) const;
+  [[nodiscard]] std::optional<std::string_view> find(std::string_view key) const { return pairs_.find(key); }
   [[nodiscard]] std::size_t size() const { return pairs_.size(); }
 
  private:
-  using Pair = std::pair<std::string, std::string>;
-  // The key of the map is a view of pair.first.
-  using Pairs = std::map<std::string_view, std::shared_ptr<const Pair>>;
+  void put(libraft::CopyOnWriteMap::Pair pair);
+  void clear();
+  [[nodiscard]] std::error_code load(libraft::SnapshotReader& snapshot);
 
-  void set(std::string_view key, std::string_view value);
-
-  Pairs pairs_;
+  libraft::CopyOnWriteMap pairs_;
   std::uint64_t digest_ = 0;  // the sum of the hashes of all pairs
 };
 

@@ -289,6 +289,7 @@ TEST_CASE("the options of the node are valid and allow the largest key and value
   CHECK(options.bootstrap->voters.size() == 3);
   CHECK(options.core.snapshot_after_entries == 7);
   CHECK(options.core.trailing_entries == 0);
+  CHECK(options.core.snapshot_bytes_per_trailing_entry == 1024);
   CHECK(options.core.command_bytes_max >= kvserver::kCommandBytesMax);
 }
 

@@ -30,12 +30,16 @@ struct TextReader final : libraft::SnapshotReader {
   explicit TextReader(std::string whole) : text(std::move(whole)) { meta_.size = text.size(); }
   [[nodiscard]] const libraft::SnapshotMeta& meta() const override { return meta_; }
   [[nodiscard]] libraft::Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
+    longest_read = std::max(longest_read, into.size());
+    if (offset >= cancelled_from) return errc::cancelled;
     const auto part = std::string_view(text).substr(std::min<std::size_t>(offset, text.size())).substr(0, into.size());
     std::copy(part.begin(), part.end(), into.begin());
     return part.size();
   }
   std::string text;
   libraft::SnapshotMeta meta_;
+  std::size_t longest_read = 0;
+  std::uint64_t cancelled_from = ~std::uint64_t{0};
 };
 
 void set(MapStateMachine& machine, std::string_view key, std::string_view value) {
@@ -51,6 +55,11 @@ std::string snapshot_text(MapStateMachine& machine) {
   libraft::StopFlag stop;
   REQUIRE_FALSE(machine.begin_snapshot()->save(sink, stop));
   return sink.text;
+}
+
+std::error_code restore_text(MapStateMachine& machine, std::string text) {
+  TextReader reader(std::move(text));
+  return machine.restore(reader);
 }
 
 }  // namespace
@@ -162,33 +171,49 @@ TEST_CASE("restore replaces the whole state") {
   CHECK(other.find("empty") == "no more");
 }
 
+TEST_CASE("a long snapshot is restored in parts and can be cancelled") {
+  MapStateMachine machine;
+  for (int i = 0; i < 1000; ++i) set(machine, "key" + std::to_string(i), std::string(1000, 'v'));
+  TextReader reader(snapshot_text(machine));
+  MapStateMachine other;
+  CHECK_FALSE(other.restore(reader));
+  CHECK(reader.longest_read <= 64u << 10);
+  CHECK((snapshot_text(other) == reader.text));
+  CHECK(other.replica_digest() == machine.replica_digest());
+  reader.cancelled_from = reader.text.size() / 2;
+  CHECK(other.restore(reader) == errc::cancelled);
+  CHECK(other.size() == 0);
+}
+
 TEST_CASE("an empty state can be saved and restored") {
   MapStateMachine machine;
   CHECK(snapshot_text(machine) == "kvserver-map 1 0\n");
   MapStateMachine other;
   set(other, "stale", "x");
-  CHECK_FALSE(other.restore_text("kvserver-map 1 0\n"));
+  CHECK_FALSE(restore_text(other, "kvserver-map 1 0\n"));
   CHECK(other.size() == 0);
 }
 
-TEST_CASE("a damaged snapshot is refused, and the state does not change") {
+TEST_CASE("a damaged snapshot is refused, and no part of it stays") {
   MapStateMachine machine;
-  set(machine, "kept", "x");
+  set(machine, "stale", "x");
   const std::string good = "kvserver-map 1 2\n1 1 a 1\n1 1 b 2\n";
   for (std::size_t length = 0; length < good.size(); ++length) {
     INFO(length);
-    CHECK(machine.restore_text(good.substr(0, length)));
+    CHECK(restore_text(machine, good.substr(0, length)));
   }
-  for (const std::string& text : {good + "\n", good + "1 1 c 3\n", "kvserver-map 1 3\n1 1 a 1\n1 1 b 2\n"s,
-                                  "kvserver-map 1 1\n1 1 a 1\n1 1 b 2\n"s, "kvserver-map 1 2\n1 1 b 1\n1 1 a 2\n"s,
-                                  "kvserver-map 1 2\n1 1 a 1\n1 1 a 2\n"s, "kvserver-map 1 1\n1 9 a 1\n"s,
-                                  "other-map 1 0\n"s, "kvserver-map 1 18446744073709551615\n"s}) {
+  for (const std::string& text :
+       {good + "\n", good + "1 1 c 3\n", "kvserver-map 1 3\n1 1 a 1\n1 1 b 2\n"s,
+        "kvserver-map 1 1\n1 1 a 1\n1 1 b 2\n"s, "kvserver-map 1 2\n1 1 b 1\n1 1 a 2\n"s,
+        "kvserver-map 1 2\n1 1 a 1\n1 1 a 2\n"s, "kvserver-map 1 1\n1 9 a 1\n"s, "kvserver-map 1 1\n1 1 a-1\n"s,
+        "kvserver-map 1 1\n1 1 a 1-"s, "kvserver-map 1 1\n18446744073709551615 1 a\n"s, "other-map 1 0\n"s,
+        "kvserver-map 1 18446744073709551615\n"s}) {
     INFO(text);
-    CHECK(machine.restore_text(text) == errc::corrupt_data);
+    CHECK(restore_text(machine, text) == errc::corrupt_data);
+    CHECK(machine.size() == 0);
+    CHECK(machine.replica_digest() == 0u);
   }
-  CHECK(machine.restore_text("kvserver-map 2 0\n") == errc::unsupported_version);
-  CHECK(machine.size() == 1);
-  CHECK(machine.find("kept") == "x");
+  CHECK(restore_text(machine, "kvserver-map 2 0\n") == errc::unsupported_version);
 }
 
 TEST_CASE("the digest of the map depends on its pairs alone") {
@@ -204,6 +229,6 @@ TEST_CASE("the digest of the map depends on its pairs alone") {
   CHECK(digest != digest_after({SetCommand{"a", "bd"}}));
   MapStateMachine restored;
   static_cast<void>(restored.execute(encode(SetCommand{"x", "y"})));
-  REQUIRE_FALSE(restored.restore_text("kvserver-map 1 1\n1 2 a bc\n"));
+  REQUIRE_FALSE(restore_text(restored, "kvserver-map 1 1\n1 2 a bc\n"));
   CHECK(restored.replica_digest() == digest);
 }
