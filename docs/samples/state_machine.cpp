@@ -1,11 +1,12 @@
 // The samples in docs/state_machine.md: notes by name, and how they are tested.
+#include <libraft/copy_on_write_map.hpp>
+#include <libraft/snapshot_scanner.hpp>
 #include <libraft/state_machine.hpp>
 #include <libraft/storage/memory_storage.hpp>
 #include <libraft/testkit/simulation.hpp>
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <cstdlib>
 #include <iostream>
@@ -58,60 +59,24 @@ class NotesSnapshot final : public libraft::SnapshotTask {
 };
 // end of sample
 
-// Reads a snapshot through a buffer. Checks every size before it uses it.
-class SnapshotText {
+// sample: large
+class PairsSnapshot final : public libraft::SnapshotTask {
  public:
-  explicit SnapshotText(libraft::SnapshotReader& snapshot) : snapshot_(snapshot), rest_(snapshot.meta().size) {}
+  explicit PairsSnapshot(libraft::CopyOnWriteMap::View pairs) : pairs_(std::move(pairs)) {}
 
-  [[nodiscard]] bool at_end() const { return rest_ == 0; }
-
-  std::optional<std::string> bytes(std::uint64_t count) {
-    if (count > rest_) return std::nullopt;
-    std::string result;
-    result.reserve(count);
-    for (; count > 0; --count) {
-      const auto next = byte();
-      if (!next) return std::nullopt;
-      result += *next;
-    }
-    return result;
+  std::error_code save(libraft::SnapshotSink& sink, const libraft::StopFlag& stop) override {
+    if (const auto error = sink.write("pairs 1\n")) return error;
+    return pairs_.for_each([&](const libraft::CopyOnWriteMap::Pair& pair) -> std::error_code {
+      if (stop.requested()) return libraft::errc::cancelled;
+      std::string record = std::to_string(pair.key().size()) + ' ' + std::to_string(pair.value().size()) + '\n';
+      return sink.write(record.append(pair.key()).append(pair.value()));
+    });
   }
-
-  std::optional<std::uint64_t> number(char end) {
-    std::string digits;
-    for (auto next = byte(); next != end; next = byte()) {
-      if (!next || digits.size() == 20) return std::nullopt;
-      digits += *next;
-    }
-    std::uint64_t value = 0;
-    const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-    if (parsed.ec != std::errc() || parsed.ptr != digits.data() + digits.size()) return std::nullopt;
-    return value;
-  }
-
-  std::error_code error;  // the error that the storage returns
 
  private:
-  std::optional<char> byte() {
-    if (unread_.empty() && !fill()) return std::nullopt;
-    const char first = unread_.front();
-    unread_ = unread_.subspan(1);
-    --rest_;
-    return first;
-  }
-
-  bool fill() {
-    const auto count = snapshot_.read_at(snapshot_.meta().size - rest_, buffer_);
-    if (!count) error = count.error();
-    unread_ = std::span(buffer_).first(count ? *count : 0);
-    return !unread_.empty();
-  }
-
-  libraft::SnapshotReader& snapshot_;
-  std::uint64_t rest_;
-  std::vector<char> buffer_ = std::vector<char>(64u << 10);
-  std::span<const char> unread_;
+  libraft::CopyOnWriteMap::View pairs_;
 };
+// end of sample
 
 class NoteKeeper final : public libraft::StateMachine {
  public:
@@ -155,22 +120,25 @@ class NoteKeeper final : public libraft::StateMachine {
 
   // sample: restore
   std::error_code restore(libraft::SnapshotReader& snapshot) override {
-    SnapshotText from(snapshot);
-    Notes notes;
-    bool is_good = from.bytes(8) == "notes 1\n";
-    while (is_good && !from.at_end()) {
+    notes_.clear();
+    libraft::SnapshotScanner from(snapshot);
+    const auto format = from.word('\n', 100);
+    if (!format) return format.error();
+    if (*format != "notes 1") return libraft::errc::unsupported_version;
+    while (from.remaining() > 0) {
       const auto name_size = from.number(' ');
+      if (!name_size) return name_size.error();
       const auto version = from.number(' ');
+      if (!version) return version.error();
       const auto text_size = from.number('\n');
-      if (!name_size || !version || !text_size) break;
-      auto name = from.bytes(*name_size);
-      auto text = from.bytes(*text_size);
-      is_good = name && text;
-      if (is_good) notes[*std::move(name)] = std::make_shared<const Note>(Note{*version, *std::move(text)});
+      if (!text_size) return text_size.error();
+      const auto name = from.bytes(*name_size);
+      if (!name) return name.error();
+      auto& note = notes_[std::string(*name)];  // the next read invalidates `name`
+      const auto text = from.bytes(*text_size);
+      if (!text) return text.error();
+      note = std::make_shared<const Note>(Note{*version, std::string(*text)});
     }
-    if (from.error) return from.error;
-    if (!is_good || !from.at_end()) return libraft::errc::corrupt_data;
-    notes_ = std::move(notes);  // replaces the whole state
     return {};
   }
   // end of sample
@@ -285,6 +253,16 @@ bool survives_a_snapshot(NoteKeeper& original) {
   return copy.holds_the_same_as(original);
 }
 
+bool saves_the_captured_pairs() {
+  libraft::CopyOnWriteMap map;
+  map.put({"a", "old"});
+  PairsSnapshot task(map.capture());
+  map.put({"a", "new"});
+  MemorySnapshot snapshot;
+  if (task.save(snapshot, libraft::StopFlag())) return false;
+  return libraft::read_all(snapshot, 100).value().view() == "pairs 1\n1 3\naold";
+}
+
 // sample: simulation
 bool ends_equal(std::uint64_t seed) {
   SimulationOptions options;
@@ -366,6 +344,7 @@ int main() {
   is_good &= check("a query finds it", keeper.query("a").value().view() == "7 b c");
   is_good &= check("an empty query is refused", keeper.query("").error() == libraft::errc::bad_query);
   is_good &= check("a snapshot holds what it was captured with", survives_a_snapshot(keeper));
+  is_good &= check("so does that of a CopyOnWriteMap", saves_the_captured_pairs());
   for (std::uint64_t seed = 1; seed <= 5; ++seed) is_good &= check("the nodes end equal", ends_equal(seed));
   is_good &= check("a durable machine gets each event once", writes_each_event_once());
   return is_good ? EXIT_SUCCESS : EXIT_FAILURE;
