@@ -123,11 +123,16 @@ def test_raft_wal_prints_the_records_and_names_damage(shell):
     assert shell.run("raft_wal", "verify", folder, status=1) == f"{segment}: byte 0: the record is damaged\n"
 
 
+def bench(shell, options):
+    """Runs raft_bench, and returns its JSON."""
+    done = shell.attempt("raft_bench", "--seconds", 1, "--window", 8, *options.split())
+    assert done.returncode == 0, (options, done.stdout, done.stderr)
+    return json.loads(done.stdout.splitlines()[-1])
+
+
 def test_raft_bench_prints_all_its_numbers_for_each_storage_and_transport(shell):
     def measure(options):
-        done = shell.attempt("raft_bench", "--seconds", 1, "--window", 8, *options.split())
-        assert done.returncode == 0, (options, done.stdout, done.stderr)
-        result = json.loads(done.stdout.splitlines()[-1])
+        result = bench(shell, options)
         assert 0 < result["p50_us"] <= result["p99_us"] <= result["p999_us"]
         assert min(result["ops_per_s"], result["cpu_us_per_op"], result["rss_mib"]) > 0, result
         return result
@@ -136,10 +141,58 @@ def test_raft_bench_prints_all_its_numbers_for_each_storage_and_transport(shell)
     limits = measure("--limits")
     for name in ("fdatasync_per_op", "fdatasync_us", "fdatasync_per_s", "round_trip_us", "replicator_per_s"):
         assert limits[name] > 0, name
+    assert abs(limits["bytes_per_s"] - 256 * limits["ops_per_s"]) <= 256
+    assert abs(limits["disk_ratio"] - limits["bytes_per_s"] / limits["disk_bytes_per_s"]) < 0.01
     assert measure("--in-process --storage memory --transport local")["fdatasync_per_op"] == 0
     assert measure("--rate 200 --reads 50")["ops_per_s"] <= 201
     measure("--call submit --node follower --storage memory")
     assert measure("--reads 100 --node follower --round-trip-ms 20 --storage memory")["p50_us"] >= 20_000
     if "json" in shell.run("raft_bench", "--help"):
         measure("--storage json --transport http")
-    shell.run("raft_bench", "--transport", "local", status=2)
+
+
+def test_raft_bench_runs_five_nodes_and_the_largest_commands(shell):
+    shell.need("raft_bench")
+    five = bench(shell, "--nodes 5 --storage memory --limit replicator")
+    assert five["replicator_per_s"] > 0 and "disk_ratio" not in five
+    assert bench(shell, "--nodes 1 --storage memory --bytes 1048576 --rate 5")["bytes_per_s"] > 0
+
+
+def test_raft_bench_uses_tls_or_says_that_the_build_has_none(shell):
+    shell.need("raft_bench")
+    done = shell.attempt("raft_bench", "--tls", "--storage", "memory", "--seconds", 1, "--folder", "logs")
+    assert done.returncode == 0 or (done.returncode == 2 and "LIBRAFT_TLS=ON" in done.stderr), done.stderr
+    assert not list(shell.cwd.glob("logs/*")), "the key was left behind"
+
+
+def test_raft_bench_counts_the_snapshots_of_the_measured_time(shell):
+    shell.need("raft_bench")
+    load = "--storage memory --state-mib 1 --bytes 65536 --rate 100"
+    assert bench(shell, f"{load} --snapshot-entries 0")["snapshots"] == 0
+    assert bench(shell, f"{load} --snapshot-entries 10")["snapshots"] > 0
+    assert bench(shell, f"{load} --snapshot-seconds 0.2")["snapshots"] > 0
+
+
+def test_raft_bench_transfers_a_snapshot_no_faster_than_the_link_allows(shell):
+    shell.need("raft_bench")
+    result = bench(shell, "--transfer --state-mib 1 --round-trip-ms 10 --link-mbit 16")
+    assert result["transfer_bytes"] == 2**20
+    assert 0 < result["transfer_bytes_per_s"] <= 2_000_000
+
+
+def test_raft_bench_refuses_wrong_usage_with_status_2(shell):
+    shell.need("raft_bench")
+    for options, complaint in {
+        "--transport local": "needs --in-process",
+        "--nodes 0": "--nodes",
+        "--nodes 10": "--nodes takes 1 to 9",
+        "--nodes 1 --node follower --reads 100": "at least two nodes",
+        "--tls --transport local --in-process": "--tls needs",
+        "--link-mbit 0": "--link-mbit",
+        "--bytes 1048577": "--bytes takes at most 1048576",
+        "--bytes 1048576 --window 2000": "at most 1024 MiB",
+        "--snapshot-seconds 0": "--snapshot-seconds",
+        "--transfer": "needs --state-mib",
+        "--transfer --state-mib 1 --rate 5": "Leave out",
+    }.items():
+        assert complaint in shell.run("raft_bench", *options.split(), status=2), options

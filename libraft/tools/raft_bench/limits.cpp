@@ -11,11 +11,14 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <new>
 #include <string>
 #include <system_error>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -39,12 +42,13 @@ double median(std::vector<double> values) {
 /// A file that was full before, as those of wal_storage usually were. It starts over at its end.
 class Log {
  public:
-  explicit Log(const std::string& path) : file_(files_->open(path, OpenMode::create_or_truncate).value()) {
-    check(file_->write_at(0, std::string(kFileBytes, '\0')));
+  Log(const std::string& path, std::uint64_t batch_bytes)
+      : size_(std::max(kFileBytes, batch_bytes)), file_(files_->open(path, OpenMode::create_or_truncate).value()) {
+    check(file_->write_at(0, std::string(size_, '\0')));
     check(file_->sync());
   }
   void append(std::string_view bytes) {
-    if (at_ + bytes.size() > kFileBytes) at_ = 0;
+    if (at_ + bytes.size() > size_) at_ = 0;
     check(file_->write_at(at_, bytes));
     check(file_->sync());
     at_ += bytes.size();
@@ -56,40 +60,52 @@ class Log {
   }
 
   const std::shared_ptr<FileSystem> files_ = posix_file_system();
+  const std::uint64_t size_;
   std::unique_ptr<File> file_;
   std::uint64_t at_ = 0;
 };
 
-void measure_syncs(const Settings& settings, double seconds, Limits& limits) {
-  struct Result {
-    double median_us;
-    double a_second;
+struct Syncs {
+  double median_us = 0;
+  double a_second = 0;  ///< of all writers together
+};
+
+/// Lets one process for each node write and sync `bytes` at a time. They begin together, once all files are full.
+Syncs measure_syncs(const Settings& settings, std::size_t bytes, double seconds) {
+  struct Writers {
+    std::atomic<std::size_t> ready;
+    std::array<Syncs, kNodesMax> results;
   };
-  auto* const results = static_cast<Result*>(shared_memory(kNodes * sizeof(Result)));
-  for (std::size_t i = 0; i < kNodes; ++i) {
+  Writers& writers = *new (shared_memory(sizeof(Writers))) Writers{};
+  for (std::size_t i = 0; i < settings.nodes; ++i) {
     start_process("a writer", [&, i] {
-      Log log(fmt::format("{}/sync-{}", settings.folder, i));
-      const std::string bytes(settings.command_bytes, 'x');
+      Log log(fmt::format("{}/writer-{}", settings.folder, i), bytes);
+      const std::string batch(bytes, 'x');
+      ++writers.ready;
+      while (writers.ready < settings.nodes) std::this_thread::sleep_for(std::chrono::microseconds(200));
       std::vector<double> took;
       const Clock::time_point begin = Clock::now();
       while (us_since(begin) < seconds * 1e6) {
         const Clock::time_point before = Clock::now();
-        log.append(bytes);
+        log.append(batch);
         took.push_back(us_since(before));
       }
-      results[i] = {median(took), static_cast<double>(took.size()) / seconds};
+      const double a_second = static_cast<double>(took.size()) / us_since(begin) * 1e6;
+      writers.results[i] = {median(took), a_second};
     });
   }
-  wait_for(kNodes, [] {});
+  wait_for(settings.nodes, [&] { writers.ready = settings.nodes; });
+  Syncs all;
   std::vector<double> medians;
-  for (std::size_t i = 0; i < kNodes; ++i) {
-    medians.push_back(results[i].median_us);
-    limits.fdatasync_per_s += results[i].a_second;
+  for (std::size_t i = 0; i < settings.nodes; ++i) {
+    medians.push_back(writers.results[i].median_us);
+    all.a_second += writers.results[i].a_second;
   }
-  limits.fdatasync_us = median(medians);
+  all.median_us = median(medians);
+  return all;
 }
 
-void measure_round_trips(double seconds, Limits& limits) {
+double measure_round_trips(double seconds) {
   const std::pair ends = connected_sockets();
   const int client = ends.first;
   const int server = ends.second;
@@ -111,12 +127,12 @@ void measure_round_trips(double seconds, Limits& limits) {
   }
   ::close(client);
   wait_for(1, [] {});
-  limits.round_trip_us = median(took);
+  return median(took);
 }
 
 /// Writes each batch to its disk, and acknowledges it with one byte.
 void follow(int leader, const std::string& path, std::size_t batch_bytes) {
-  Log log(path);
+  Log log(path, batch_bytes);
   const char done = 1;
   write_all(leader, &done, 1);
   for (std::string batch(batch_bytes, '\0'); read_all(leader, batch.data(), batch.size());) {
@@ -125,11 +141,23 @@ void follow(int leader, const std::string& path, std::size_t batch_bytes) {
   }
 }
 
-/// Sends what is in flight as one batch to two followers, writes it too, and waits for the first acknowledgement: then
-/// a majority has it. The next batch begins at once.
-void measure_replicator(const Settings& settings, double seconds, Limits& limits) {
+}  // namespace
+
+Latency measure_latency(const Settings& settings, double seconds) {
+  const Syncs syncs = measure_syncs(settings, settings.command_bytes, seconds);
+  return {syncs.median_us, syncs.a_second, measure_round_trips(seconds / 2)};
+}
+
+double measure_disk(const Settings& settings, double seconds) {
   const std::size_t batch_bytes = settings.window * settings.command_bytes;
-  std::array<pollfd, kNodes - 1> followers{};
+  const double syncs_of_one =
+      measure_syncs(settings, batch_bytes, seconds).a_second / static_cast<double>(settings.nodes);
+  return syncs_of_one * static_cast<double>(batch_bytes);
+}
+
+double measure_replicator(const Settings& settings, double seconds) {
+  const std::size_t batch_bytes = settings.window * settings.command_bytes;
+  std::vector<pollfd> followers(settings.nodes - 1);
   for (std::size_t i = 0; i < followers.size(); ++i) {
     const std::pair ends = connected_sockets();
     const int client = ends.first;
@@ -142,18 +170,18 @@ void measure_replicator(const Settings& settings, double seconds, Limits& limits
     ::close(server);
     followers[i] = {client, POLLIN, 0};
   }
-  Log log(settings.folder + "/replicator-0");
+  Log log(settings.folder + "/replicator-0", batch_bytes);
   char done = 0;
   for (const pollfd& follower : followers) static_cast<void>(read_all(follower.fd, &done, 1));  // its file is ready
   const std::string batch(batch_bytes, 'x');
-  std::array<std::uint64_t, kNodes - 1> acknowledged{};
+  std::vector<std::uint64_t> acknowledged(followers.size());
   std::uint64_t batches = 0;
   const Clock::time_point begin = Clock::now();
   while (us_since(begin) < seconds * 1e6) {
     for (const pollfd& follower : followers) write_all(follower.fd, batch.data(), batch.size());
     log.append(batch);
     ++batches;
-    while (*std::max_element(acknowledged.begin(), acknowledged.end()) < batches) {
+    while (std::cmp_less(std::count(acknowledged.begin(), acknowledged.end(), batches), settings.nodes / 2)) {
       ::poll(followers.data(), followers.size(), -1);
       for (std::size_t i = 0; i < followers.size(); ++i) {
         if ((followers[i].revents & POLLIN) != 0 && read_all(followers[i].fd, &done, 1)) ++acknowledged[i];
@@ -168,18 +196,7 @@ void measure_replicator(const Settings& settings, double seconds, Limits& limits
     ::close(follower.fd);
   }
   wait_for(followers.size(), [] {});
-  limits.replicator_per_s = static_cast<double>(batches * settings.window) / took;
-}
-
-}  // namespace
-
-Limits measure_limits(const Settings& settings) {
-  const double seconds = static_cast<double>(settings.seconds) / 2;
-  Limits limits;
-  measure_syncs(settings, seconds, limits);
-  measure_round_trips(seconds / 2, limits);
-  measure_replicator(settings, seconds, limits);
-  return limits;
+  return static_cast<double>(batches * settings.window) / took;
 }
 
 }  // namespace libraft::bench

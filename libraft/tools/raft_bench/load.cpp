@@ -11,7 +11,9 @@ namespace libraft::bench {
 
 namespace {
 
-constexpr std::chrono::seconds kWarmUp{1};
+// Enough for the queues to reach their steady length.
+constexpr std::chrono::milliseconds kWarmUp{300};
+constexpr double kWarmUpRoundTrips = 5;
 
 }  // namespace
 
@@ -22,31 +24,45 @@ Load::Load(RaftNode& node, const Settings& settings)
       submits_(settings.call == "submit") {}
 
 Latencies Load::measure(const std::function<void()>& mark) {
-  if (settings_.rate) {
-    pacer_ = std::thread([this] { pace(*settings_.rate); });
-  } else {
-    in_flight_ = settings_.window;
-    for (std::uint64_t i = 0; i < settings_.window; ++i) begin(Clock::now());
-  }
+  start();
   std::this_thread::sleep_for(kWarmUp);
+  std::this_thread::sleep_for(std::chrono::duration<double, std::milli>(kWarmUpRoundTrips * settings_.round_trip_ms));
   mark();
   {
     const std::lock_guard lock(mutex_);
-    is_measuring_ = true;
     measured_since_ = Clock::now();
   }
   std::this_thread::sleep_for(std::chrono::seconds(settings_.seconds));
   std::chrono::duration<double> measured{};
   {
     const std::lock_guard lock(mutex_);
-    is_measuring_ = false;
-    measured = Clock::now() - measured_since_;
+    measured_until_ = Clock::now();
+    measured = measured_until_ - measured_since_;
   }
   mark();
   stop();
   if (refusals_ > 0)
     fmt::print(stderr, "raft_bench: the leader was overloaded, and refused {} times\n", refusals_.load());
   return result(measured.count());
+}
+
+void Load::run_until(const std::function<bool()>& is_done) {
+  start();
+  const auto has_failed = [this] {
+    const std::lock_guard lock(mutex_);
+    return static_cast<bool>(error_);
+  };
+  while (!has_failed() && !is_done()) std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  stop();
+}
+
+void Load::start() {
+  if (settings_.rate) {
+    pacer_ = std::thread([this] { pace(*settings_.rate); });
+  } else {
+    in_flight_ = settings_.window;
+    for (std::uint64_t i = 0; i < settings_.window; ++i) begin(Clock::now());
+  }
 }
 
 void Load::pace(double rate) {
@@ -78,7 +94,7 @@ void Load::propose(Clock::time_point due) {
   const auto done = [this, due](std::error_code error, const Applied&) {
     if (error != errc::overloaded || settings_.rate) return complete(due, error);
     ++refusals_;
-    if (is_stopping_) return complete(due, {});  // after the measurement, so it does not count
+    if (is_stopping_) return complete(due, {});  // its latency so far counts
     propose(due);
   };
   submits_ ? node_.async_submit(command_, done) : node_.async_propose(command_, done);
@@ -90,7 +106,10 @@ void Load::complete(Clock::time_point due, std::error_code error) {
   {
     const std::lock_guard lock(mutex_);
     if (error && !error_) error_ = error;
-    if (is_measuring_ && due >= measured_since_) {
+    // With a rate, a backlog from the warm-up must not raise the throughput above that rate.
+    if ((settings_.rate ? due : now) >= measured_since_ && now < measured_until_) ++completed_;
+    // Operations that end late count too. Otherwise, a pause at the end would not show.
+    if (due >= measured_since_ && due < measured_until_) {
       latencies_us_.push_back(std::chrono::duration<float, std::micro>(now - due).count());
     }
     goes_on = !error_ && !is_stopping_ && !settings_.rate;
@@ -108,12 +127,12 @@ void Load::stop() {
 }
 
 Latencies Load::result(double seconds) {
-  if (latencies_us_.empty()) throw std::runtime_error("no operation was complete in time");
+  if (completed_ == 0 || latencies_us_.empty()) throw std::runtime_error("no operation was complete in time");
   std::sort(latencies_us_.begin(), latencies_us_.end());
   const auto at = [this](double part) -> double {
     return latencies_us_[static_cast<std::size_t>(part * static_cast<double>(latencies_us_.size() - 1))];
   };
-  return {static_cast<double>(latencies_us_.size()), seconds, at(0.5), at(0.99), at(0.999)};
+  return {static_cast<double>(completed_), seconds, at(0.5), at(0.99), at(0.999)};
 }
 
 }  // namespace libraft::bench

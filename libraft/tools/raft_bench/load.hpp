@@ -34,10 +34,13 @@ class Load {
   /// Measures for the time in the settings, after a warm-up. Calls `mark` at the beginning and at the end of that time.
   /// Throws std::system_error if an operation fails.
   Latencies measure(const std::function<void()>& mark);
+  /// Runs without measuring until `is_done` returns true. Throws std::system_error if an operation fails.
+  void run_until(const std::function<bool()>& is_done);
 
  private:
   using Clock = std::chrono::steady_clock;
 
+  void start();
   void begin(Clock::time_point due);
   void propose(Clock::time_point due);
   void complete(Clock::time_point due, std::error_code error);
@@ -57,11 +60,12 @@ class Load {
   std::mutex mutex_;
   std::condition_variable idle_;
   // Guarded by mutex_:
-  bool is_measuring_ = false;
-  Clock::time_point measured_since_;
+  Clock::time_point measured_since_ = Clock::time_point::max();
+  Clock::time_point measured_until_ = Clock::time_point::max();
+  std::uint64_t completed_ = 0;  // in the measured time
   std::uint64_t in_flight_ = 0;
   std::error_code error_;
-  std::vector<float> latencies_us_;
+  std::vector<float> latencies_us_;  // of the operations that were due in the measured time
 };
 
 }  // namespace libraft::bench

@@ -1,10 +1,14 @@
-// raft_bench: measures how fast a cluster of three nodes on this machine is.
-#include "cluster.hpp"
+// raft_bench: measures how fast a cluster on this machine is.
 #include "command_line.hpp"
 #include "limits.hpp"
+#include "operations.hpp"
+#include "transfer.hpp"
+
+#include <libraft/options.hpp>
 
 #include <fmt/format.h>
 
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
@@ -15,12 +19,13 @@
 
 namespace {
 
-using libraft::bench::Limits;
+using libraft::bench::kMebibyte;
+using libraft::bench::kNodesMax;
 using libraft::bench::Measurement;
 using libraft::bench::Settings;
 
 constexpr char kAbout[] =
-    "Measures how fast a cluster is: three processes on this machine, connected by TCP, each with a durable log. A\n"
+    "Measures how fast a cluster is: processes on this machine, connected by TCP, each with a durable log. A\n"
     "command counts when a majority has synced it. The last line is JSON.";
 
 #ifdef LIBRAFT_HAS_READABLE
@@ -31,15 +36,45 @@ const std::vector<std::string> kStorages{"memory", "wal"};
 const std::vector<std::string> kTransports{"tcp", "local"};
 #endif
 
-/// Returns what is wrong with the settings, or nothing.
-std::string problem(const Settings& settings) {
+constexpr std::uint64_t kStateMibMax = 1u << 20;
+constexpr std::uint64_t kInFlightMibMax = 1024;
+
+/// Returns what is wrong with the options of the cluster, or nothing.
+std::string cluster_problem(const Settings& settings) {
+  if (settings.nodes > kNodesMax) return fmt::format("--nodes takes 1 to {}", kNodesMax);
   if (settings.transport == "local" && !settings.in_process) return "--transport local needs --in-process";
+#ifndef LIBRAFT_HAS_TLS
+  if (settings.tls) return "--tls needs a build with OpenSSL and LIBRAFT_TLS=ON";
+#endif
+  if (settings.tls && settings.transport != "tcp") return "--tls needs --transport tcp";
+  if (!(settings.round_trip_ms >= 0 && settings.round_trip_ms <= 500)) return "--round-trip-ms takes 0 to 500";
+  if (settings.snapshot_seconds.value_or(0) > 3600) return "--snapshot-seconds takes 0.01 to 3600";
+  if (settings.state_mib > kStateMibMax) return fmt::format("--state-mib takes at most {}", kStateMibMax);
+  return {};
+}
+
+/// Returns what is wrong with the options of the measurement, or nothing.
+std::string load_problem(const Settings& settings, const std::string& limit) {
+  if (settings.transfer && settings.state_mib == 0) return "--transfer needs --state-mib";
+  if (settings.transfer && (!limit.empty() || settings.rate || settings.reads_percent > 0 ||
+                            settings.node != "leader" || !settings.has_default_snapshots())) {
+    return "--transfer measures an idle cluster with default options. Leave out --limit, --limits, --rate, --reads, "
+           "--node, --snapshot-entries and --snapshot-seconds";
+  }
+  if (settings.node == "follower" && settings.nodes == 1) return "--node follower needs at least two nodes";
   if (settings.node == "follower" && settings.call != "submit" && settings.reads_percent < 100) {
     return "--node follower needs --call submit or --reads 100";
   }
-  if (!(settings.round_trip_ms >= 0 && settings.round_trip_ms <= 500)) return "--round-trip-ms takes 0 to 500";
   if (settings.reads_percent > 100) return "--reads takes at most 100";
   if (settings.rate && *settings.rate <= 0) return "--rate must be above 0";
+  const std::size_t overhead = settings.call == "submit" ? libraft::SubmitOptions::kOverheadBytes : 0;
+  const std::size_t bytes_max = libraft::CoreOptions().command_bytes_max - overhead;
+  if (settings.command_bytes > bytes_max) {
+    return fmt::format("--bytes takes at most {} with --call {}", bytes_max, settings.call);
+  }
+  if (settings.window > kInFlightMibMax * kMebibyte / settings.command_bytes) {
+    return fmt::format("--window times --bytes must be at most {} MiB", kInFlightMibMax);
+  }
   return {};
 }
 
@@ -48,31 +83,68 @@ std::string describe(const Settings& settings) {
                        : fmt::format("{} operations in flight", settings.window);
 }
 
-void run(const Settings& settings, bool measures_limits) {
-  const Measurement it = libraft::bench::measure_cluster(settings);
-  fmt::print("{}, {} bytes each: {:.0f} operations/s, {:.0f} us (median), {:.0f} us (99 %)\n", describe(settings),
-             settings.command_bytes, it.ops_per_s, it.p50_us, it.p99_us);
-  std::string json =
-      fmt::format(R"("ops_per_s":{:.0f},"p50_us":{:.1f},"p99_us":{:.1f},"p999_us":{:.1f},)"
-                  R"("cpu_us_per_op":{:.2f},"fdatasync_per_op":{:.4f},"rss_mib":{:.1f})",
-                  it.ops_per_s, it.p50_us, it.p99_us, it.p999_us, it.cpu_us_per_op, it.fdatasync_per_op, it.rss_mib);
-  if (measures_limits) {
-    const Limits limits = libraft::bench::measure_limits(settings);
-    fmt::print("this machine: fdatasync {:.0f} us, round trip {:.0f} us, a replicator without Raft {:.0f} commands/s\n",
-               limits.fdatasync_us, limits.round_trip_us, limits.replicator_per_s);
-    json += fmt::format(R"(,"fdatasync_us":{:.1f},"fdatasync_per_s":{:.0f},"round_trip_us":{:.1f},)"
-                        R"("replicator_per_s":{:.0f})",
-                        limits.fdatasync_us, limits.fdatasync_per_s, limits.round_trip_us, limits.replicator_per_s);
+/// Measures and prints the limit of this name, or all of them. Returns their JSON fields, each after a comma.
+std::string report_limits(const Settings& settings, const std::string& limit, const Measurement& cluster) {
+  const bool is_all = limit == "all";
+  const double seconds = static_cast<double>(settings.seconds) / (is_all ? 2 : 1);
+  std::string json;
+  if (is_all) {
+    const libraft::bench::Latency it = libraft::bench::measure_latency(settings, seconds);
+    fmt::print("this machine: fdatasync {:.0f} us, round trip {:.0f} us\n", it.fdatasync_us, it.round_trip_us);
+    json += fmt::format(R"(,"fdatasync_us":{:.1f},"fdatasync_per_s":{:.0f},"round_trip_us":{:.1f})", it.fdatasync_us,
+                        it.fdatasync_per_s, it.round_trip_us);
   }
-  fmt::print("{{{}}}\n", json);
+  if (is_all || limit == "disk") {
+    const double disk = libraft::bench::measure_disk(settings, seconds);
+    const double ratio = cluster.bytes_per_s / disk;
+    fmt::print("the disk: {:.1f} MB/s for each of {} syncing writers; libraft reaches {:.2f} of that\n", disk / 1e6,
+               settings.nodes, ratio);
+    json += fmt::format(R"(,"disk_bytes_per_s":{:.0f},"disk_ratio":{:.3f})", disk, ratio);
+  }
+  if (is_all || limit == "replicator") {
+    const double replicator = libraft::bench::measure_replicator(settings, seconds);
+    fmt::print("a replicator without Raft: {:.0f} commands/s\n", replicator);
+    json += fmt::format(R"(,"replicator_per_s":{:.0f})", replicator);
+  }
+  return json;
 }
 
-/// A folder that is deleted at the end.
+void report_operations(const Settings& settings, const std::string& limit) {
+  const Measurement it = libraft::bench::measure_operations(settings);
+  fmt::print("{}, {} bytes each: {:.0f} operations/s, p50 {:.0f} us, p99 {:.0f} us, p99.9 {:.0f} us, {} snapshots\n",
+             describe(settings), settings.command_bytes, it.ops_per_s, it.p50_us, it.p99_us, it.p999_us, it.snapshots);
+  if (it.snapshots == 0 && settings.snapshot_entries.value_or(0) > 0) {
+    fmt::print(stderr,
+               "raft_bench: no node took a snapshot. The log must grow by --snapshot-entries and by --state-mib first: "
+               "raise --seconds or --bytes, or use --snapshot-seconds\n");
+  }
+  const std::string limits = report_limits(settings, limit, it);
+  fmt::print(R"({{"ops_per_s":{:.0f},"p50_us":{:.1f},"p99_us":{:.1f},"p999_us":{:.1f},"cpu_us_per_op":{:.2f},)"
+             R"("fdatasync_per_op":{:.4f},"rss_mib":{:.1f},"bytes_per_s":{:.0f},"snapshots":{}{}}})"
+             "\n",
+             it.ops_per_s, it.p50_us, it.p99_us, it.p999_us, it.cpu_us_per_op, it.fdatasync_per_op, it.rss_mib,
+             it.bytes_per_s, it.snapshots, limits);
+}
+
+void report_transfer(const Settings& settings) {
+  const double seconds = libraft::bench::measure_transfer(settings);
+  const std::uint64_t bytes = settings.state_mib * kMebibyte;
+  const double speed = static_cast<double>(bytes) / seconds;
+  fmt::print("a snapshot of {} MiB reached a new node in {:.3f} s: {:.2f} MB/s\n", settings.state_mib, seconds,
+             speed / 1e6);
+  fmt::print(R"({{"transfer_bytes":{},"transfer_seconds":{:.4f},"transfer_bytes_per_s":{:.0f}}})"
+             "\n",
+             bytes, seconds, speed);
+}
+
+/// A new folder that is deleted at the end.
 class TemporaryFolder {
  public:
-  TemporaryFolder() : path_((std::filesystem::temp_directory_path() / "raft-bench-XXXXXX").string()) {
+  explicit TemporaryFolder(const std::filesystem::path& parent) : path_((parent / "raft-bench-XXXXXX").string()) {
+    std::error_code ignored;  // mkdtemp reports it
+    std::filesystem::create_directories(parent, ignored);
     if (::mkdtemp(path_.data()) == nullptr) {
-      throw std::system_error(errno, std::generic_category(), "cannot create a temporary folder");
+      throw std::system_error(errno, std::generic_category(), "cannot create a folder in " + parent.string());
     }
   }
   TemporaryFolder(const TemporaryFolder&) = delete;
@@ -87,12 +159,7 @@ class TemporaryFolder {
   std::string path_;
 };
 
-}  // namespace
-
-int main(int argc, char** argv) {
-  Settings settings;
-  bool measures_limits = false;
-  libraft::tools::CommandLine command_line(kAbout);
+void declare_options(libraft::tools::CommandLine& command_line, Settings& settings) {
   command_line.whole_number("--window", settings.window, "operations in flight (default: 64)", 1);
   command_line.number("--rate", settings.rate,
                       "begin this many operations a second instead; late ones count from when "
@@ -104,24 +171,52 @@ int main(int argc, char** argv) {
   command_line.choice(
       "--node", settings.node, {"leader", "follower"},
       "the node that takes the operations; a follower writes with --call submit only (default: leader)");
+  command_line.whole_number("--nodes", settings.nodes, "the number of voters (default: 3)", 1);
+  command_line.flag("--tls", settings.tls, "encrypt the connections, with a certificate made for this run");
   command_line.number("--round-trip-ms", settings.round_trip_ms,
                       "delay the messages between the nodes by this round trip (default: 0)");
+  command_line.number("--link-mbit", settings.link_mbit,
+                      "limit the speed from each node to each other one, in Mbit/s (default: no limit)", 0.1);
+  command_line.whole_number("--state-mib", settings.state_mib, "size of a snapshot in MiB (default: 0)");
+  command_line.whole_number("--snapshot-entries", settings.snapshot_entries,
+                            "take a snapshot when the log has grown by this many entries and by --state-mib; 0 takes "
+                            "none (default: the triggers of CoreOptions)");
+  command_line.number("--snapshot-seconds", settings.snapshot_seconds,
+                      "request a snapshot on all nodes at this interval, however short the log is", 0.01);
+  command_line.flag("--transfer", settings.transfer,
+                    "instead of operations, measure how fast a snapshot of --state-mib reaches a new node");
   command_line.flag("--in-process", settings.in_process, "run all nodes in this process");
   command_line.choice("--storage", settings.storage, kStorages, "where the nodes keep their logs (default: wal)");
   command_line.choice("--transport", settings.transport, kTransports, "how they are connected (default: tcp)");
   command_line.text("--folder", settings.folder,
-                    "the folder of the logs; choose the disk to measure (default: a temporary folder)");
-  command_line.flag("--limits", measures_limits,
-                    "also measure what this machine allows: syncs, round trips, and a replicator without Raft");
+                    "where to create the temporary folder of the logs; choose the disk to measure (default: TMPDIR)");
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  Settings settings;
+  bool measures_limits = false;
+  std::string limit;
+  libraft::tools::CommandLine command_line(kAbout);
+  declare_options(command_line, settings);
+  command_line.flag(
+      "--limits", measures_limits,
+      "also measure what this machine allows: syncs, round trips, the disk's rate, and a replicator without Raft");
+  command_line.choice("--limit", limit, {"disk", "replicator"},
+                      "measure only one of these limits, for all of --seconds");
   if (const auto end = command_line.parse(argc, argv)) return *end;
-  if (const std::string wrong = problem(settings); !wrong.empty()) {
+  if (measures_limits) limit = "all";
+  for (const std::string& wrong : {cluster_problem(settings), load_problem(settings, limit)}) {
+    if (wrong.empty()) continue;
     fmt::print(stderr, "raft_bench: {} (see --help)\n", wrong);
     return 2;
   }
   try {
-    const TemporaryFolder temporary;
-    if (settings.folder.empty()) settings.folder = temporary.path();
-    run(settings, measures_limits);
+    if (settings.folder.empty()) settings.folder = std::filesystem::temp_directory_path().string();
+    const TemporaryFolder temporary(settings.folder);
+    settings.folder = temporary.path();
+    settings.transfer ? report_transfer(settings) : report_operations(settings, limit);
     return 0;
   } catch (const std::exception& error) {
     fmt::print(stderr, "raft_bench: {}\n", error.what());

@@ -8,10 +8,13 @@
 
 namespace libraft::bench {
 
-inline constexpr std::size_t kNodes = 3;
+inline constexpr std::size_t kNodesMax = 9;
+inline constexpr std::uint64_t kMebibyte = 1u << 20;
 
 struct Settings {
+  std::uint64_t nodes = 3;
   bool in_process = false;
+  bool tls = false;
   std::string storage = "wal";    ///< or memory, or json
   std::string transport = "tcp";  ///< or http, or local
   std::uint64_t window = 64;      ///< operations in flight, unless there is a rate
@@ -19,10 +22,17 @@ struct Settings {
   std::uint64_t command_bytes = 256;
   std::uint64_t reads_percent = 0;
   std::uint64_t seconds = 5;
-  std::string folder;            ///< where the nodes keep their data
-  std::string call = "propose";  ///< or submit
-  std::string node = "leader";   ///< or follower: where the operations begin
-  double round_trip_ms = 0;      ///< added between the nodes
+  std::string folder;                             ///< where the nodes keep their data
+  std::string call = "propose";                   ///< or submit
+  std::string node = "leader";                    ///< or follower: where the operations begin
+  double round_trip_ms = 0;                       ///< added between the nodes
+  std::optional<double> link_mbit;                ///< the speed from each node to each other one
+  std::uint64_t state_mib = 0;                    ///< the size of a snapshot
+  std::optional<std::uint64_t> snapshot_entries;  ///< the only trigger of snapshots; zero for none
+  std::optional<double> snapshot_seconds;         ///< the pause between two requests for a snapshot
+  bool transfer = false;                          ///< measures a snapshot transfer instead of operations
+
+  [[nodiscard]] bool has_default_snapshots() const { return !snapshot_entries && !snapshot_seconds; }
 };
 
 }  // namespace libraft::bench
