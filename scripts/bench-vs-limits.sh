@@ -6,7 +6,7 @@
 #   --seconds N  how long libraft is measured in each round; default 5
 #
 # Runs raft_bench with 1, 64, 256 and 1024 commands in flight, and prints the medians of the rounds. The logs are in the
-# folder TMPDIR. Run nothing else at the same time.
+# folder TMPDIR. RAFT_BENCH names another program than that of the release build. Run nothing else at the same time.
 #
 # The last column shows whether the replicator is fast enough for a fair comparison: it divides the commands of the
 # replicator by the syncs that three writers make in the same time.
@@ -34,14 +34,14 @@ while [ $# -gt 0 ]; do
 done
 [[ "$rounds" =~ ^[1-9][0-9]?$ && "$seconds" =~ ^[1-9][0-9]?$ ]] || die "--rounds and --seconds need numbers from 1 to 99"
 
-build_program raft_bench
+ensure_raft_bench
 need_programs jq
 
 results=
 for ((round = 1; round <= rounds; round++)); do
   note "round $round of $rounds"
   for window in 1 64 256 1024; do
-    results+=$("$project_root/build/release/bin/raft_bench" --limits --window "$window" --seconds "$seconds" |
+    results+=$("$RAFT_BENCH" --limits --window "$window" --seconds "$seconds" |
       tail -n 1 | jq -c ".window = $window") || fail "raft_bench failed with $window commands in flight"
   done
 done

@@ -21,6 +21,17 @@ ensure_linearizability() {
   LINEARIZABILITY=$project_root/build/release/bin/raft_linearizability
 }
 
+# ensure_raft_bench: sets RAFT_BENCH to the path of the program. Unless the caller chose one, it is the release build.
+ensure_raft_bench() {
+  if [ -n "${RAFT_BENCH:-}" ]; then
+    [[ -f $RAFT_BENCH && -x $RAFT_BENCH ]] || die "'$RAFT_BENCH' is not a program"
+    RAFT_BENCH=$(cd "$(dirname "$RAFT_BENCH")" && pwd)/$(basename "$RAFT_BENCH")
+    return
+  fi
+  build_program raft_bench
+  RAFT_BENCH=$project_root/build/release/bin/raft_bench
+}
+
 build_program() { # target
   local build=$project_root/build/release log=$project_root/build/run-build.log options=()
   bash "$project_root/scripts/setup.sh" --run || die "the required packages are missing"

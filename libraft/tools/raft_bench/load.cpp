@@ -123,6 +123,8 @@ void Load::stop() {
   if (pacer_.joinable()) pacer_.join();
   std::unique_lock lock(mutex_);
   idle_.wait(lock, [this] { return in_flight_ == 0; });
+  const bool is_overload = settings_.rate && (error_ == errc::overloaded || error_ == errc::timeout);
+  if (is_overload) throw std::system_error(error_, "the cluster cannot keep up with --rate");
   if (error_) throw std::system_error(error_, "an operation failed");
 }
 
