@@ -20,23 +20,26 @@ namespace {
 
 constexpr std::size_t kStateBytes = 60'000;
 
-/// Counts the commands, and has a snapshot of kStateBytes.
+/// Counts the commands, and has a snapshot of `bytes`.
 class LargeCounter final : public StateMachine {
  public:
+  explicit LargeCounter(std::size_t bytes = kStateBytes) : bytes_(bytes) {}
+
   void apply(ApplyBatch& batch) override { count_ += batch.size(); }
   std::unique_ptr<SnapshotTask> begin_snapshot() override {
     std::string state = std::to_string(count_) + " ";
-    state.resize(kStateBytes, 'x');
+    state.resize(bytes_, 'x');
     return snapshot_of(Bytes(std::move(state)));
   }
   std::error_code restore(SnapshotReader& snapshot) override {
-    const auto state = read_all(snapshot, kStateBytes);
+    const auto state = read_all(snapshot, bytes_);
     if (!state) return state.error();
     count_ = std::stoull(std::string(state->view()));
     return {};
   }
 
  private:
+  std::size_t bytes_;
   std::uint64_t count_ = 0;
 };
 
@@ -123,4 +126,34 @@ TEST_CASE("the transfer of a snapshot continues after a restart of the receiver"
   scene.cluster.start(scene.away);
   CHECK(scene.received() >= before);
   scene.check_arrival(seconds(3));
+}
+
+TEST_CASE("a follower needs no snapshot while the log behind a large one reaches back far enough") {
+  const auto snapshots_after_missing = [](int writes) {
+    SimulationOptions options;
+    options.core.trailing_entries = options.core.trailing_entries_for_followers_max = 0;
+    options.core.snapshot_bytes_per_trailing_entry = 1000;
+    Simulation cluster(
+        options, [](NodeId) { return std::make_unique<LargeCounter>(120'000); }, testkit::wal_storages());
+    cluster.start_all();
+    REQUIRE(cluster.run_until([&] { return cluster.leader() != NodeId{}; }, seconds(10)));
+    const NodeId leader = cluster.leader();
+    const NodeId away = leader == NodeId{1} ? NodeId{2} : NodeId{1};
+    const auto write = [&](int count) {
+      for (int i = 0; i < count; ++i) cluster.propose(leader, Bytes("x"), {}, [](std::error_code, const Applied&) {});
+      cluster.run_for(seconds(2));
+    };
+    write(50);
+    cluster.crash(away, Unsynced::kept);
+    write(writes);
+    cluster.take_snapshot(leader, seconds(1), [](std::error_code, LogId) {});
+    cluster.run_for(seconds(1));
+    const Status status = cluster.status(leader);
+    CHECK(status.snapshot.index.value - status.log_start.index.value == 120);
+    cluster.start(away);
+    CHECK(cluster.run_until([&] { return cluster.status(away).applied >= status.applied; }, seconds(10)));
+    return cluster.metrics(away).snapshots_installed;
+  };
+  CHECK(snapshots_after_missing(100) == 0);
+  CHECK(snapshots_after_missing(140) == 1);
 }
