@@ -69,8 +69,8 @@ declare -A options=(
   [disk_1m]="--limit disk --bytes 1048576 --window $in_flight_mib"
   [plain]="--window 1024 --limit replicator"
   [tls]="--window 1024 --tls"
-  [snapshots_off]="--rate 5000 --state-mib 280 --snapshot-entries 0 --seconds 10"
-  [snapshots_on]="--rate 5000 --state-mib 280 --snapshot-seconds 5 --seconds 10"
+  [snapshots_off]="--rate 5000 --state-mib 280 --snapshot-entries 0 --seconds 12"
+  [snapshots_on]="--rate 5000 --state-mib 280 --snapshot-seconds 5 --seconds 12"
 )
 # For each case: the unit, then the figure and its baseline as filters of jq, which name the runs that they need.
 declare -A formulas=(

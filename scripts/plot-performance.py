@@ -71,7 +71,7 @@ def draw_throughput(runs: list[Run]) -> str:
 
 def draw_latency(runs: list[Run]) -> str:
     """Draws a line for each percentile, on a logarithmic scale. It leaves out rates that overload most rounds."""
-    rates = sorted({run["rate"] for run in runs})
+    rates: list[int] = sorted({run["rate"] for run in runs})
     lines = {name: [(rate, ms) for rate in rates if math.isfinite(ms := median_ms(runs, rate, name))]
              for name in PERCENTILES}
     points = list(itertools.chain(*lines.values()))
