@@ -39,6 +39,7 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
       status_(core_.status()),
       first_members_(core::state_of(core_).configurations.at(applied.index)),
       addresses_(start.recovered.identity.node, options.bootstrap.value_or(Configuration{})),
+      patient_until_(parts.patient_until.value_or(deadline_after(runtime_.now(), options.core.torn_write_patience))),
       peer_watch_(start.recovered.identity.node, kSilentElectionTimeouts * options.core.election_timeout, reporter_),
       version_watch_(start.versions, reporter_),
       sender_(parts.transport, start.recovered.identity, reporter_.metrics()),

@@ -52,7 +52,6 @@ void Node::recover() {
   plan.held = held_ ? &*held_ : nullptr;
   plan.is_damaged = damage_.has_value();
   plan.revelation = revelation_;
-  plan.is_tail_uncommitted = repair_ && repair_->is_tail_uncommitted();
   plan.may_salvage = repairs_in_a_row_ < kRepairsInARowMax;
   is_recovering_ = true;
   recovery_ = std::make_unique<Recovery>(*components_.storage, machine_, runtime_, std::move(plan), *this);
@@ -60,7 +59,8 @@ void Node::recover() {
 }
 
 void Node::on_recovered(Recovered recovered) {
-  end_recovery(recovered.state.identity, [&] { begin_to_run(recovered); });
+  const std::optional<TimePoint> patient_until = repair_ ? repair_->patient_until() : std::nullopt;
+  end_recovery(recovered.state.identity, [&] { begin_to_run(recovered, patient_until); });
 }
 
 void Node::on_salvaged(Salvage& salvage, const Recovered& recovered) {
@@ -89,7 +89,7 @@ void Node::end_recovery(const Identity& identity, const std::function<void()>& b
   if (is_first) started(failure_ ? failure_->error : std::error_code{});
 }
 
-void Node::begin_to_run(const Recovered& recovered) {
+void Node::begin_to_run(const Recovered& recovered, std::optional<TimePoint> patient_until) {
   CoreStart start;
   start.recovered = recovered.state;
   start.applied = recovered.applied.index;
@@ -103,11 +103,11 @@ void Node::begin_to_run(const Recovered& recovered) {
   revelation_.reset();
   const bool is_repaired = std::exchange(repairs_in_a_row_, 0) != 0;
   const std::uint64_t origin = draw();
-  driver_ =
-      std::make_unique<Driver>(options_,
-                               Driver::Parts{*components_.storage, *components_.transport, machine_, runtime_,
-                                             reporter_, *this, core_listener_, versions_, recovered.free_bytes, origin},
-                               start, recovered.applied, recovered.memo);
+  driver_ = std::make_unique<Driver>(
+      options_,
+      Driver::Parts{*components_.storage, *components_.transport, machine_, runtime_, reporter_, *this, core_listener_,
+                    versions_, recovered.free_bytes, origin, patient_until},
+      start, recovered.applied, recovered.memo);
   if (!recovered.repair.empty()) reporter_.log(LogLevel::warning, "{}", recovered.repair);
   reporter_.on_recovered(driver_->status(), identity_);
   if (!versions_.hold.empty()) {

@@ -60,7 +60,6 @@ class Recovery final : private Job {
     bool is_damaged = false;    ///< the storage has reported damage
     std::optional<Revelation> revelation = {};
     bool may_salvage = true;
-    bool is_tail_uncommitted = false;  ///< see Repair::is_tail_uncommitted()
   };
 
   Recovery(Storage& storage, SessionMachine& machine, Runtime& runtime, Plan plan, Listener& listener)

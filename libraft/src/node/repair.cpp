@@ -1,6 +1,7 @@
 #include "node/repair.hpp"
 
 #include "core/announcement.hpp"
+#include "core/lost_entries.hpp"
 #include "core/members.hpp"
 #include "node/greeter.hpp"
 
@@ -174,11 +175,15 @@ void Repair::discount_old_copies() {
   }
 }
 
+std::optional<TimePoint> Repair::patient_until() const {
+  if (!plan_.damage().state.loss.is_suspected && !self_.memo.suspects_loss) return std::nullopt;
+  return core::end_of_patience(options_.core, begun_at_);
+}
+
 Stock Repair::stock() const {
   const RecoveredState& state = plan_.damage().state;
-  LogLoss loss = state.loss;
-  if (self_.memo.suspects_loss) loss.is_suspected = true;
-  if (parts_.runtime.now() - begun_at_ >= options_.core.torn_write_patience) loss.is_suspected = false;
+  const std::optional<TimePoint> until = patient_until();
+  const LogLoss loss{state.loss.last, until && parts_.runtime.now() < *until};
   return {terms_of(state), state.last.index, loss, state.hard_state.term, false, state.snapshot};
 }
 
@@ -245,8 +250,8 @@ void Repair::end_round(TimePoint now) {
     parts_.reporter.marks().hit(is_refuted ? Mark::repair_dropped_by_leader : Mark::repair_dropped_minority);
     parts_.reporter.log(LogLevel::warning, "dropping {} and all later ones, which were never committed",
                         missing_text());
-    is_tail_uncommitted_ = true;
-    return rebuild({});
+    // A torn write may have destroyed other entries that had replaced these, so a suspicion stays.
+    return rebuild({LogId{}, plan_.damage().state.loss.is_suspected});
   }
   if (now >= warn_at_) {
     warn_at_ = kNever;
@@ -351,7 +356,6 @@ void Repair::on_rebuilt(std::error_code error) {
     return fail(error, "the damaged storage could not be rebuilt: " + (detail_.empty() ? error.message() : detail_));
   }
   close();
-  if (error) is_tail_uncommitted_ = false;
   if (!error) {
     ++parts_.reporter.metrics().repairs;
     parts_.reporter.log(

@@ -65,9 +65,9 @@ class Repair {
   [[nodiscard]] TimePoint next_deadline() const { return next_round_at_; }
 
   [[nodiscard]] const RepairPlan& plan() const { return plan_; }
-  /// True if the rebuilt log ends before an entry that was never committed. A torn write can only have destroyed later
-  /// entries, so the node no longer suspects a loss.
-  [[nodiscard]] bool is_tail_uncommitted() const { return is_tail_uncommitted_; }
+  /// If the node suspects a torn write: until when it tells its peers that it may have had the entries that they ask
+  /// for.
+  [[nodiscard]] std::optional<TimePoint> patient_until() const;
   /// A sentence for Status::repair.
   [[nodiscard]] std::string situation() const;
 
@@ -117,7 +117,6 @@ class Repair {
   Supplier supplier_;
   StopFlag stop_;
   bool is_busy_ = false;  // saving, rebuilding or closed
-  bool is_tail_uncommitted_ = false;
 
   const TimePoint begun_at_;
   std::uint64_t round_;

@@ -53,26 +53,42 @@ TEST_CASE("a node withholds its vote after a torn write until it has caught up, 
   CHECK(follower.status().abstention.empty());
 }
 
-TEST_CASE("a repair that drops uncommitted entries ends the suspicion after an earlier torn write") {
+TEST_CASE("a suspicion outlasts a repair that drops entries, and delays the repairs of peers only once") {
   WalWorld world(3);
-  Member& leader = world.start();
+  const auto strand = [&world](Member& leader, const char* command) {
+    world.network.disconnect(leader.id);
+    leader.propose(command);
+    world.pass(600ms);
+    leader.crash();
+  };
+  Member& torn = world.start();
   world.write({"a"});
-  for (std::uint64_t id = 1; id <= 3; ++id) {
-    if (&world[id] != &leader) world[id].crash();
-  }
-  leader.propose("stranded");
-  world.pass(600ms);
-  leader.crash();
-  start_torn(world, leader);
-  REQUIRE_FALSE(leader.status().abstention.empty());
-  leader.crash();
-  world.flip(leader, ".wal", "stranded");
-  world.create_and_start_all();
-  REQUIRE(world.run_until([&] {
-    return leader.status().repair.empty() && leader.status().state == NodeState::running &&
-           leader.node->metrics().repairs == 1;
-  }));
-  CHECK(leader.status().abstention.empty());
+  strand(torn, "stranded");
+  Member& newer = world.elect();
+  Member& intact = world[6 - torn.id.value - newer.id.value];
+  world.pass(300ms);
+  strand(newer, "also lost");
+  const Term newest_term = intact.status().term;
+  // The node learns the term from a refusal, while nobody can lead.
+  const Duration election_timeout = std::exchange(intact.options.core.election_timeout, 60s);
+  world.restart(intact);
+  intact.options.core.election_timeout = election_timeout;
+  start_torn(world, torn);
+  REQUIRE(world.run_until([&] { return torn.status().term >= newest_term; }));
+  world.pass(300ms);
+  world.stop_all();
+  world.flip(torn, ".wal", "stranded");
+  world.flip(newer, ".wal", "also lost");
+
+  const Duration patience = torn.options.core.torn_write_patience;
+  world.create_and_start(torn);
+  world.pass(patience - 10s);
+  world.create_and_start(newer);
+  world.create_and_start(intact);
+  REQUIRE(world.run_until([&] { return torn.node->metrics().repairs == 1 && torn.status().repair.empty(); }));
+  CHECK_FALSE(torn.status().abstention.empty());
+  CHECK_FALSE(newer.status().repair.empty());
+  CHECK(world.run_until([&] { return newer.status().repair.empty(); }, patience - 10s));
   CHECK(world.all_reach({"a"}));
 }
 
