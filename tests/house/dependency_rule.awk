@@ -57,7 +57,7 @@ BEGIN {
   group_of_header["storage/json_storage"] = group_of_header["transport/http_transport"] = "readable"
 
   # In the core, a file includes files of its own or a lower level, without circles.
-  split("members quorum term_runs log_sizes entry_cache inflight_window marks announcement", names, " ")
+  split("members quorum term_runs log_sizes entry_cache inflight_window snapshot_window marks announcement", names, " ")
   for (i in names) core_level[names[i]] = 1
   split("log progress vote_tally address_history", names, " ")
   for (i in names) core_level[names[i]] = 2

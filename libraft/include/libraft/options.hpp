@@ -74,6 +74,9 @@ struct CoreOptions {
   /// The next snapshot waits until the new part of the log is this many times as large as the last snapshot. After a
   /// snapshot of 100 MiB, for example, the default waits for 400 MiB of log. Snapshots of up to 64 KiB cost little, so
   /// they do not delay `snapshot_after_entries`.
+  ///
+  /// After a larger snapshot, each voter waits for a different share of its size in addition, so that the members do
+  /// not all take their snapshots at the same time.
   std::uint64_t snapshot_growth_factor = 4;
   /// The number of entries that stay in the log although the newest snapshot covers them. A follower that is a little
   /// late then needs entries instead of a whole snapshot.
@@ -87,13 +90,14 @@ struct CoreOptions {
   ///
   /// With 256 MiB, large commands cannot fill the disk. A follower that is further behind gets a snapshot.
   std::uint64_t trailing_bytes_max = 256u << 20;
-  /// The maximum size in bytes of the snapshot data in one message.
+  /// The maximum size in bytes of the snapshot data in one message. On a slow link, the leader sends less.
   std::size_t snapshot_chunk_bytes = 256u << 10;
   /// The maximum number of messages with snapshot data in flight to one follower. The follower keeps at most this many
   /// in memory until they are stored.
   ///
-  /// With 4, the network and the disks of both nodes work at the same time.
-  std::size_t snapshot_chunks_in_flight_max = 4;
+  /// The leader begins with 4, and sends more while the link keeps up and they fit into `in_flight_bytes_max`. With 64,
+  /// a link with a round trip of 20 ms can carry 800 MB/s.
+  std::size_t snapshot_chunks_in_flight_max = 64;
   /// The maximum speed, in bytes per second, at which a leader sends a snapshot to one follower. Zero means no limit.
   ///
   /// Set it if snapshots would take bandwidth or disk time that your service needs.

@@ -114,6 +114,7 @@ void add_progress(Hasher& hasher, const Progress& progress) {
   hasher.add(sending != nullptr ? sending->sent : 0);
   hasher.add(sending != nullptr && sending->is_probing ? 1 : 0);
   hasher.add(sending != nullptr ? sending->doublings : 0);
+  hasher.add(sending != nullptr ? sending->window.bytes() : 0);
 }
 
 void add_leader(Hasher& hasher, const Named& named, const Leader& leader) {

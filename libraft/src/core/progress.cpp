@@ -118,8 +118,8 @@ void Progress::become_probe() {
   mode_ = Probe{};
 }
 
-void Progress::become_snapshot(const SnapshotMeta& meta, TimePoint now) {
-  mode_ = SendingSnapshot{meta, 0, 0, true, 0, false, now, 0, now};
+void Progress::become_snapshot(const SnapshotMeta& meta, const CoreOptions& options, TimePoint now) {
+  mode_ = SendingSnapshot{meta, SnapshotWindow(options), 0, 0, true, 0, false, now, 0, now};
 }
 
 namespace {
@@ -148,17 +148,18 @@ Duration time_for(std::uint64_t bytes, std::uint64_t bytes_per_second) {
 TimePoint Progress::next_part_at(const CoreOptions& options) const {
   const auto* sending = std::get_if<SendingSnapshot>(&mode_);
   if (sending == nullptr || sending->sent == end_of(*sending)) return kNever;
-  const std::size_t parts_max = sending->is_probing ? 1 : options.snapshot_chunks_in_flight_max;
-  const std::uint64_t in_flight = sending->sent - sending->stored;
-  const bool has_room = in_flight == 0 || (in_flight - 1) / options.snapshot_chunk_bytes + 1 < parts_max;
+  const bool has_room =
+      sending->is_probing ? sending->sent == sending->stored : sending->window.has_room(options, sending->stored);
   return has_room ? sending->next_part_at : kNever;
 }
 
 void Progress::part_sent(const CoreOptions& options, TimePoint now) {
   auto& sending = std::get<SendingSnapshot>(mode_);
   if (sending.sent == sending.stored) sending.advanced_at = now;
-  const std::uint64_t bytes = std::min<std::uint64_t>(options.snapshot_chunk_bytes, end_of(sending) - sending.sent);
+  const std::uint64_t bytes =
+      std::min<std::uint64_t>(sending.window.part_bytes(options), end_of(sending) - sending.sent);
   sending.sent += bytes;
+  if (!sending.is_probing) sending.window.sent(options, sending.stored, sending.sent, now);
   if (++sending.unanswered > 1) sending.can_overtake = true;
   sending.next_part_at = now + time_for(bytes, options.snapshot_bytes_per_second_max);
 }
@@ -180,6 +181,7 @@ void Progress::snapshot_stored(std::uint64_t offset, const CoreOptions& options,
   if (is_early && sending.doublings > 0) --sending.doublings;
   RAFT_ASSERT(offset <= sending.meta.size, "a follower stores no more than the snapshot");
   sending.stored = offset;
+  sending.window.acknowledged(options, offset, now);
   sending.sent = sending.is_probing ? offset : std::max(sending.sent, offset);
   sending.is_probing = false;
   sending.advanced_at = now;
@@ -191,8 +193,9 @@ bool Progress::part_answered() {
   return sending.unanswered == 0 && sending.can_overtake && !sending.is_probing && sending.sent > sending.stored;
 }
 
-void Progress::repeat_parts(TimePoint now) {
+void Progress::repeat_parts(const CoreOptions& options, TimePoint now) {
   auto& sending = std::get<SendingSnapshot>(mode_);
+  if (!sending.is_probing) sending.window.lost(options);
   sending.unanswered = 0;
   sending.can_overtake = false;
   sending.sent = sending.stored;

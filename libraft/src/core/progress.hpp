@@ -2,6 +2,7 @@
 #pragma once
 
 #include "core/inflight_window.hpp"
+#include "core/snapshot_window.hpp"
 
 #include <libraft/message.hpp>
 #include <libraft/options.hpp>
@@ -31,6 +32,7 @@ struct Replicate {
 /// The follower needs compacted entries, so it gets a snapshot in several parts at a time.
 struct SendingSnapshot {
   SnapshotMeta meta;
+  SnapshotWindow window;
   std::uint64_t stored = 0;  ///< the follower has stored the snapshot up to here
   std::uint64_t sent = 0;    ///< and the parts up to here are in flight
   /// At the beginning and after a loss, only one part is in flight. The reply to it says where to continue.
@@ -164,7 +166,7 @@ class Progress {
   [[nodiscard]] bool is_saturated() const { return is_saturated_; }
   /// Messages were lost, so the leader must find out which entries arrived.
   void become_probe();
-  void become_snapshot(const SnapshotMeta& meta, TimePoint now);
+  void become_snapshot(const SnapshotMeta& meta, const CoreOptions& options, TimePoint now);
   /// Returns when the next part of the snapshot can be sent. kNever: not before a reply.
   [[nodiscard]] TimePoint next_part_at(const CoreOptions& options) const;
   /// The part at `snapshot()->sent` was sent.
@@ -179,7 +181,7 @@ class Progress {
   /// Waits longer for the next parts. They may only be late, and copies of them would slow down a slow link even more.
   void wait_longer();
   /// Parts may be lost, so the transfer continues after what the follower has stored.
-  void repeat_parts(TimePoint now);
+  void repeat_parts(const CoreOptions& options, TimePoint now);
   /// A part could not be read. The next attempt waits, as if the part was lost.
   void part_failed(TimePoint now);
   /// Read `id` loads entries for this follower from storage. Zero: no read is in flight.

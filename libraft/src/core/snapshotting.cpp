@@ -25,6 +25,16 @@ LogIndex newest_index(const Snapshots& snapshots) {
   return snapshots.newest ? snapshots.newest->last.index : LogIndex{};
 }
 
+/// Returns for how many more bytes of log this node delays its next snapshot. Each voter has another period, so a
+/// majority is rarely writing snapshots at the same time.
+std::uint64_t stagger_bytes(const State& state, std::uint64_t last_size) {
+  const std::vector<Peer>& voters = state.configuration().voters;
+  if (last_size <= kSmallSnapshotBytes || voters.empty()) return 0;
+  const auto rank =
+      std::count_if(voters.begin(), voters.end(), [&](const Peer& voter) { return voter.id < state.self; });
+  return last_size / voters.size() * static_cast<std::uint64_t>(rank);
+}
+
 bool is_due(const State& state) {
   const CoreOptions& options = state.options;
   const Snapshots& snapshots = state.snapshots;
@@ -38,7 +48,8 @@ bool is_due(const State& state) {
   // §5.1.2: the log must outgrow the state, so that the cost of snapshots stays in proportion to that of the log.
   const std::uint64_t bytes = state.log.sizes().between(newest_index(snapshots), state.applying.handed_out);
   const std::uint64_t last_size = snapshots.newest ? snapshots.newest->size : 0;
-  const bool has_outgrown_state = bytes / options.snapshot_growth_factor >= last_size;
+  const std::uint64_t counted = bytes - std::min(bytes, stagger_bytes(state, last_size));
+  const bool has_outgrown_state = counted / options.snapshot_growth_factor >= last_size;
   const bool has_bytes = options.snapshot_after_bytes != 0 && bytes >= options.snapshot_after_bytes;
   return has_outgrown_state ? has_entries || has_bytes : has_entries && last_size <= kSmallSnapshotBytes;
 }
@@ -125,7 +136,7 @@ bool has_room_for(const State& state, const InstallSnapshot& request) {
   const auto& incoming = state.snapshots.incoming;
   if (!incoming || incoming->storing.empty()) return true;
   return incoming->meta == request.meta && !incoming->has_failed &&
-         incoming->storing.size() < state.options.snapshot_chunks_in_flight_max;
+         incoming->storing.size() < snapshot_parts_max(state.options);
 }
 
 /// Returns true if the part begins at `offset` and lies within the snapshot. Only an empty snapshot has an empty part.
@@ -227,7 +238,7 @@ void begin_snapshot_transfer(Context& context, Progress& progress) {
   const auto& newest = context.state.snapshots.newest;
   RAFT_ASSERT(newest && newest->last.index >= context.state.log.start().index, "a snapshot covers what is compacted");
   context.mark(Mark::snapshot_transfer_begun);
-  progress.become_snapshot(*newest, context.now);
+  progress.become_snapshot(*newest, context.state.options, context.now);
 }
 
 void send_snapshot_chunks(Context& context, NodeId to, Progress& progress) {
@@ -235,7 +246,8 @@ void send_snapshot_chunks(Context& context, NodeId to, Progress& progress) {
   while (progress.next_part_at(options) <= context.now) {
     const SendingSnapshot& sending = *progress.snapshot();
     context.effects.snapshot_sends.push_back({to, context.state.term, sending.meta, sending.sent,
-                                              options.snapshot_chunk_bytes, resting_on(context, Rests::on_term_write)});
+                                              sending.window.part_bytes(options),
+                                              resting_on(context, Rests::on_term_write)});
     progress.part_sent(options, context.now);
   }
 }
@@ -267,7 +279,7 @@ void repeat_snapshot_chunks(Context& context, Progress& progress) {
   const bool is_hopeless = progress.snapshot()->doublings >= kDoublingsBeforeDoubt;
   if (is_hopeless && offer_newer_snapshot(context, progress)) return;
   progress.wait_longer();
-  progress.repeat_parts(context.now);
+  progress.repeat_parts(context.state.options, context.now);
 }
 
 void on_install_snapshot_reply(Context& context, const Routing& route, const InstallSnapshotReply& reply) {
@@ -301,7 +313,7 @@ void on_install_snapshot_reply(Context& context, const Routing& route, const Ins
   }
   if (!progress->part_answered()) return;  // repeat_snapshot_chunks() repeats lost parts
   context.mark(Mark::snapshot_chunks_reordered);
-  progress->repeat_parts(context.now);
+  progress->repeat_parts(context.state.options, context.now);
 }
 
 void on_snapshot_send_failed(Context& context, const SnapshotSendFailed& failed) {

@@ -16,6 +16,9 @@ CoreOptions within(const TransportLimits& limits, CoreOptions core) {
   core.append_bytes_max = std::min(core.append_bytes_max, limits.message_bytes_max);
   core.snapshot_chunk_bytes = std::min(core.snapshot_chunk_bytes, limits.message_bytes_max);
   core.in_flight_messages_max = std::min(core.in_flight_messages_max, limits.in_flight_max);
+  // Each transport has room for the first four chunks.
+  core.snapshot_chunks_in_flight_max =
+      std::min(core.snapshot_chunks_in_flight_max, std::max<std::size_t>(limits.in_flight_max, 4));
   return core;
 }
 

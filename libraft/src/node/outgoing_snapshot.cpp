@@ -5,8 +5,18 @@
 #include <algorithm>
 #include <span>
 #include <string>
+#include <utility>
 
 namespace libraft::node {
+namespace {
+
+/// A part rarely begins at a block, so larger ones would be read twice too often.
+constexpr std::size_t kBlockBytesMax = 32u << 10;
+
+}  // namespace
+
+OutgoingSnapshot::OutgoingSnapshot(std::shared_ptr<SnapshotReader> reader, std::size_t chunk_bytes)
+    : reader_(std::move(reader)), block_bytes_(std::min(chunk_bytes, kBlockBytesMax)) {}
 
 Result<Bytes> OutgoingSnapshot::part(std::uint64_t offset, std::size_t bytes_max) {
   if (offset > meta().size) return errc::invalid_argument;
@@ -16,33 +26,38 @@ Result<Bytes> OutgoingSnapshot::part(std::uint64_t offset, std::size_t bytes_max
     hashed_ = 0;
     checksums_.clear();
   }
-  auto data = read(offset, bytes_max);
+  const std::uint64_t end = offset + std::min<std::uint64_t>(bytes_max, meta().size - offset);
+  const std::uint64_t begin = offset - offset % block_bytes_;
+  auto data = read_blocks(begin, end);
   if (!data) return data.error();
-  if (offset + data->size() == meta().size) {
+  if (end == meta().size) {
     while (hashed_ < meta().size) {
-      if (const auto rest = read(hashed_, std::max<std::size_t>(bytes_max, 1)); !rest) return rest.error();
+      if (const auto rest = read_blocks(hashed_, hashed_ + 1); !rest) return rest.error();
     }
     if (digest_.value() != meta().digest) return errc::corrupt_data;
   }
-  return Bytes(*std::move(data));
+  return Bytes(*std::move(data)).slice(offset - begin, end - offset);
 }
 
-Result<std::string> OutgoingSnapshot::read(std::uint64_t offset, std::size_t bytes_max) {
-  std::string data(std::min<std::uint64_t>(bytes_max, meta().size - offset), '\0');
+/// Reads from the block at `begin` up to the first end of a block at or after `end`.
+Result<std::string> OutgoingSnapshot::read_blocks(std::uint64_t begin, std::uint64_t end) {
+  end = std::min(meta().size, (end + block_bytes_ - 1) / block_bytes_ * block_bytes_);
+  std::string data(end - begin, '\0');
   for (std::size_t filled = 0; filled < data.size();) {
-    const auto count = reader_->read_at(offset + filled, std::span<char>(data).subspan(filled));
+    const auto count = reader_->read_at(begin + filled, std::span<char>(data).subspan(filled));
     if (!count) return count.error();
     if (*count == 0) return errc::corrupt_data;  // the file ends too early
     filled += *count;
   }
-  const std::pair place(offset, data.size());
-  if (offset == hashed_) {
-    digest_.update(data);
-    hashed_ += data.size();
-    checksums_[place] = base::digest64(data);
-  } else if (const auto first = checksums_.find(place);
-             first != checksums_.end() && first->second != base::digest64(data)) {
-    return errc::corrupt_data;
+  for (std::uint64_t at = begin; at < end && at <= hashed_; at += block_bytes_) {
+    const std::string_view block = std::string_view(data).substr(at - begin, block_bytes_);
+    if (at == hashed_) {
+      digest_.update(block);
+      hashed_ += block.size();
+      checksums_.push_back(base::digest64(block));
+    } else if (checksums_[at / block_bytes_] != base::digest64(block)) {
+      return errc::corrupt_data;
+    }
   }
   return data;
 }

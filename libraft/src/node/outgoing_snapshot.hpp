@@ -8,17 +8,18 @@
 #include <libraft/storage.hpp>
 
 #include <cstdint>
-#include <map>
 #include <memory>
-#include <utility>
+#include <string>
+#include <vector>
 
 namespace libraft::node {
 
-/// The digest grows with the parts that are read in order, so a usual transfer reads each byte once. A part that
+/// The digest grows with the blocks that are read in order, so a usual transfer needs no pass of its own. A block that
 /// is read again, for a retry or for another node, is compared with the checksum of its first reading.
 class OutgoingSnapshot {
  public:
-  explicit OutgoingSnapshot(std::shared_ptr<SnapshotReader> reader) : reader_(std::move(reader)) {}
+  /// `chunk_bytes` is the size of the largest parts.
+  OutgoingSnapshot(std::shared_ptr<SnapshotReader> reader, std::size_t chunk_bytes);
 
   [[nodiscard]] const SnapshotMeta& meta() const { return reader_->meta(); }
   /// Returns up to `bytes_max` bytes from `offset` on. At the latest for the last part, returns errc::corrupt_data if
@@ -26,12 +27,13 @@ class OutgoingSnapshot {
   [[nodiscard]] Result<Bytes> part(std::uint64_t offset, std::size_t bytes_max);
 
  private:
-  [[nodiscard]] Result<std::string> read(std::uint64_t offset, std::size_t bytes_max);
+  [[nodiscard]] Result<std::string> read_blocks(std::uint64_t begin, std::uint64_t end);
 
   std::shared_ptr<SnapshotReader> reader_;
+  std::size_t block_bytes_;
   base::Digest digest_;
   std::uint64_t hashed_ = 0;
-  std::map<std::pair<std::uint64_t, std::size_t>, std::uint64_t> checksums_;  // of the hashed parts, by offset and size
+  std::vector<std::uint64_t> checksums_;  // of the hashed blocks
 };
 
 }  // namespace libraft::node

@@ -1,5 +1,6 @@
 #include "node/storage_reader.hpp"
 
+#include "core/snapshot_window.hpp"
 #include "node/request.hpp"
 
 #include <libraft/error.hpp>
@@ -30,6 +31,13 @@ bool is_answer(std::error_code error) {
 }
 
 }  // namespace
+
+StorageReader::StorageReader(const CoreOptions& options, Storage& storage, Runtime& runtime, const Parts& parts)
+    : chunks_max_(core::snapshot_parts_max(options)),
+      chunk_bytes_(options.snapshot_chunk_bytes),
+      storage_(storage),
+      runtime_(runtime),
+      parts_(parts) {}
 
 void StorageReader::read(const ReadLog& read) {
   add(LogTask{read, {}});
@@ -162,7 +170,7 @@ Result<OutgoingSnapshot*> StorageReader::reader_of(const SnapshotMeta& meta) {
   if (!newest) return newest.error();
   if ((*newest)->meta() != meta) return errc::snapshot_stale;
   if (readers_.size() == kReadersMax) readers_.erase(readers_.begin());
-  return &readers_.emplace_back(*std::move(newest));
+  return &readers_.emplace_back(*std::move(newest), chunk_bytes_);
 }
 
 void StorageReader::carry_out(CloseReaders&) {

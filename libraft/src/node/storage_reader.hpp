@@ -33,8 +33,7 @@ class StorageReader final : private Job {
     const CoreStatus& status;  ///< after the last step
   };
 
-  StorageReader(const CoreOptions& options, Storage& storage, Runtime& runtime, const Parts& parts)
-      : chunks_max_(options.snapshot_chunks_in_flight_max), storage_(storage), runtime_(runtime), parts_(parts) {}
+  StorageReader(const CoreOptions& options, Storage& storage, Runtime& runtime, const Parts& parts);
 
   /// Reads entries; the core gets them as LogRead.
   void read(const ReadLog& read);
@@ -88,6 +87,7 @@ class StorageReader final : private Job {
   void report(CloseReaders&) {}
 
   const std::size_t chunks_max_;  // for each follower
+  const std::size_t chunk_bytes_;
   Storage& storage_;
   Runtime& runtime_;
   const Parts parts_;

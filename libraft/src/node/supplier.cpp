@@ -75,7 +75,7 @@ Result<SnapshotPart> Supplier::read_part(SnapshotWanted wanted) {
     auto newest = parts_.open_snapshot();
     if (!newest) return newest.error();
     if (!fits((*newest)->meta())) return errc::snapshot_stale;
-    snapshot_.emplace(*std::move(newest));
+    snapshot_.emplace(*std::move(newest), options_.snapshot_chunk_bytes);
   }
   wanted.meta = snapshot_->meta();
   auto data = snapshot_->part(wanted.offset, options_.snapshot_chunk_bytes);

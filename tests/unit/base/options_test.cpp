@@ -52,7 +52,7 @@ TEST_CASE("the defaults are those that the header promises, and they are valid")
   CHECK(core.snapshot_after_bytes == 64u << 20);
   CHECK(core.trailing_entries == 10000);
   CHECK(core.snapshot_chunk_bytes == 256u << 10);
-  CHECK(core.snapshot_chunks_in_flight_max == 4);
+  CHECK(core.snapshot_chunks_in_flight_max == 64);
   CHECK(core.snapshot_bytes_per_second_max == 0);
   CHECK(validate(core).empty());
   const NodeOptions node = options_of_three();

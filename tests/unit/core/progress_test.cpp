@@ -129,7 +129,7 @@ TEST_CASE("a follower that gets a snapshot gets no entries until it has what the
   Progress progress({5}, {});
   SnapshotMeta meta;
   meta.last = {{20}, {3}};
-  progress.become_snapshot(meta, {});
+  progress.become_snapshot(meta, {}, {});
   CHECK_FALSE(progress.can_send(options(8)));
   CHECK_FALSE(progress.refused({4}, {0}));
   progress.accepted({19}, {19});

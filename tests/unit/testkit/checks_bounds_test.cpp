@@ -213,6 +213,7 @@ TEST_CASE("iB1: queues of a node may reach their bounds and not exceed them") {
   options.write_bytes_max = 50;
   options.core = bounds.options();
   options.core.apply_bytes_max = 60;
+  options.core.in_flight_bytes_max = 4 * options.core.snapshot_chunk_bytes;
   bounds.options().command_bytes_max = 8;
   node::Gauges legal;
   node::Gauges crime;

@@ -181,7 +181,9 @@ void BoundsCheck::judge_machine(NodeId node, const NodeOptions& options, const n
 void BoundsCheck::judge_snapshots(NodeId node, const NodeOptions& options, const node::Gauges& gauges) {
   std::size_t bytes_max = 0;
   for (const auto& [id, core] : options_) bytes_max = std::max(bytes_max, core.snapshot_chunk_bytes);
-  const std::size_t chunks_max = options.core.snapshot_chunks_in_flight_max;
+  const CoreOptions& own = options.core;
+  const std::size_t chunks_max = std::min(own.snapshot_chunks_in_flight_max,
+                                          std::max<std::size_t>(4, own.in_flight_bytes_max / own.snapshot_chunk_bytes));
   judge(node, "chunks wait to be stored", gauges.chunks_to_store.count, chunks_max);
   judge(node, "bytes of chunks wait to be stored", gauges.chunks_to_store.bytes, chunks_max * bytes_max);
   judge(node, "chunks wait to be sent", gauges.chunks_to_send, chunks_max * terms_[node].nodes);

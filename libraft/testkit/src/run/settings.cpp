@@ -111,7 +111,7 @@ CoreOptions draw_core(Random& random) {
   core.trailing_entries_for_followers_max = random.chance(300000) ? 0 : random.log_between(1, 10000);
   core.trailing_bytes_max = core.append_bytes_max;  // the least that is allowed, which is random already
   core.snapshot_chunk_bytes = random.log_between(64, 256u << 10);
-  core.snapshot_chunks_in_flight_max = random.between(1, 8);
+  core.snapshot_chunks_in_flight_max = random.log_between(1, 64);
   core.snapshot_bytes_per_second_max =
       random.chance(800000) ? 0 : random.log_between(kSnapshotBytesPerSecondMin, 1u << 20);
   return core;
