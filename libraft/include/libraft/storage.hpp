@@ -150,7 +150,7 @@ struct Salvage;
 /// call:
 /// - `read`, for entries whose write has returned. If the running `write` or `publish` removes these entries, `read`
 ///   returns either the unchanged entries, `errc::compacted` or `errc::unavailable`;
-/// - `create_snapshot`, `receive_snapshot`, `newest_snapshot`, `scrub` and `error_detail`;
+/// - `create_snapshot`, `receive_snapshot`, `newest_snapshot`, `scrub`, `reclaim` and `error_detail`;
 /// - all functions of the snapshot writers and readers.
 ///
 /// **Testing.** libraft::testkit::run_storage_conformance() checks your implementation. Its variants for storages on
@@ -273,6 +273,13 @@ struct Storage {
   /// Returns how many more bytes the log and the snapshots can take together. With this number, the node compacts
   /// before the volume is full, and keeps room for its next snapshot. After an error, it does neither.
   [[nodiscard]] virtual Result<std::uint64_t> free_bytes() { return std::make_error_code(std::errc::not_supported); }
+
+  /// Frees a little of the space of replaced snapshots and compacted entries, so that `write` and `publish` need not.
+  /// Returns false if nothing is left to free. The node calls it several times a second, and again at once after true.
+  ///
+  /// Calls overlap neither each other nor `create_snapshot` and `receive_snapshot`. The default returns
+  /// `std::errc::not_supported`, and the node then stops calling it. Any other error is final.
+  [[nodiscard]] virtual Result<bool> reclaim() { return std::make_error_code(std::errc::not_supported); }
 };
 
 /// @}

@@ -19,6 +19,8 @@ Upkeep::Upkeep(const NodeOptions& options, Storage& storage, Runtime& runtime, M
               [this](Failure thrown) { parts_.events.fail(thrown.error, std::move(thrown.reason)); }),
       reads_(runtime, Lane::reads,
              [this](Failure thrown) { parts_.events.fail(thrown.error, std::move(thrown.reason)); }),
+      reclaims_(runtime, Lane::background,
+                [this](Failure thrown) { parts_.events.fail(thrown.error, std::move(thrown.reason)); }),
       memo_(std::move(memo)),
       next_at_(runtime.now() + kInterval),
       scrub_at_(deadline_after(runtime.now(), options.scrub_pause)) {}  // opening the storage has verified it
@@ -58,6 +60,7 @@ void Upkeep::on_time(TimePoint now) {
   next_at_ = now + kInterval;
   store_memo();
   if (writes_.size() == 0) tend();
+  if (reclaims_.size() == 0) reclaim();
   if (now >= scrub_at_ && reads_.size() == 0 && options_.scrub_bytes_per_second != 0) scrub();
 }
 
@@ -65,6 +68,7 @@ void Upkeep::close() {
   next_at_ = kNever;
   writes_.close();
   reads_.close();
+  reclaims_.close();
 }
 
 Upkeep::Attempt Upkeep::attempt(std::error_code error) const {
@@ -109,6 +113,21 @@ void Upkeep::tend() {
         if (parts_.on_measured) parts_.on_measured(result.free_bytes);
         if (!result.error || result.error == errc::no_space) return;
         parts_.events.fail(result.error, "the storage cannot be used any more: " + result.detail);
+      });
+}
+
+void Upkeep::reclaim() {
+  reclaims_.add(
+      [this] {
+        const Result<bool> has_freed = storage_.reclaim();
+        return std::pair(has_freed && *has_freed, attempt(has_freed.error()));
+      },
+      [this](const std::pair<bool, Attempt>& outcome) {
+        const auto& [has_freed, result] = outcome;
+        if (result.error == std::errc::not_supported) return reclaims_.close();
+        if (result.error)
+          return parts_.events.fail(result.error, "the storage cannot be used any more: " + result.detail);
+        if (has_freed) reclaim();
       });
 }
 

@@ -64,6 +64,7 @@ class Upkeep {
   void store_memo();
   [[nodiscard]] std::optional<std::uint64_t> free_bytes();
   void tend();
+  void reclaim();
   void scrub();
   void on_scrubbed(const Attempt& result);
 
@@ -73,6 +74,7 @@ class Upkeep {
   const Parts parts_;
   Errands writes_;
   Errands reads_;
+  Errands reclaims_;
   Memo memo_;
   std::optional<LogIndex> caught_up_at_;  // the end of the log when the suspicion ended
   bool is_memo_stored_ = true;            // or on its way

@@ -59,6 +59,7 @@ class OpenedStorage final : public Storage {
   bool can_salvage() const override { return storage_->can_salvage(); }
   Result<Salvage*> salvage() override { return storage_->salvage(); }
   Result<std::uint64_t> free_bytes() override { return storage_->free_bytes(); }
+  Result<bool> reclaim() override { return storage_->reclaim(); }
 
  private:
   const std::unique_ptr<Storage> storage_;

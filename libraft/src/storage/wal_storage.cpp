@@ -19,6 +19,7 @@
 #include "storage/wal/folder_scan.hpp"
 #include "storage/wal/log.hpp"
 #include "storage/wal/mark_files.hpp"
+#include "storage/wal/retired_files.hpp"
 #include "storage/wal/scrubber.hpp"
 #include "storage/wal/snapshot_files.hpp"
 
@@ -53,7 +54,8 @@ class WalStorage final : public Storage {
         folder_(trimmed(std::move(folder))),
         segment_bytes_(std::max(options.segment_bytes, kSegmentBytesMin)),
         damaged_bytes_max_(options.damaged_bytes_max),
-        snapshots_(files_, folder_),
+        retired_(std::make_shared<wal::RetiredFiles>(files_, folder_)),
+        snapshots_(files_, folder_, retired_),
         marks_(*files_, folder_) {}
   WalStorage(const WalStorage&) = delete;
   WalStorage& operator=(const WalStorage&) = delete;
@@ -75,7 +77,8 @@ class WalStorage final : public Storage {
   Result<Scrubbed> scrub(std::size_t bytes) override;
   [[nodiscard]] bool can_salvage() const override { return true; }
   Result<Salvage*> salvage() override;
-  Result<std::uint64_t> free_bytes() override { return usable() ? usable() : log_->free_bytes(); }
+  Result<std::uint64_t> free_bytes() override;
+  Result<bool> reclaim() override;
 
  private:
   static std::string trimmed(std::string folder) {
@@ -109,6 +112,7 @@ class WalStorage final : public Storage {
   const std::string folder_;
   const std::uint64_t segment_bytes_;
   const std::uint64_t damaged_bytes_max_;
+  const std::shared_ptr<wal::RetiredFiles> retired_;
   wal::SnapshotFiles snapshots_;
   wal::MarkFiles marks_;
   std::unique_ptr<FileLock> lock_;
@@ -210,7 +214,7 @@ Result<std::optional<RecoveredState>> WalStorage::load() {
   side_ = std::move(scan.side);
 
   if (const auto error = remove_temporary_files()) return fail(error, folder_ + ": " + error.message());
-  auto log = std::make_unique<wal::Log>(*files_, folder_, segment_bytes_);
+  auto log = std::make_unique<wal::Log>(*files_, *retired_, folder_, segment_bytes_);
   if (const auto error = log->resume(scan.log)) return fail(error, folder_ + ": " + error.message());
   if (log->state().head.configuration.at != LogId{}) log->set_configuration({{}, side_.genesis});
   if (const auto snapshot = snapshots_.newest()) log->set_configuration(snapshot->meta().configuration);
@@ -267,7 +271,7 @@ RecoveredState WalStorage::recovered() const {
 std::error_code WalStorage::format(const Identity& identity, const Configuration& genesis) {
   if (!lock_) return errc::not_formatted;
   if (log_ || salvage_) return fail(errc::already_formatted, folder_ + ": the folder already contains a log");
-  auto log = std::make_unique<wal::Log>(*files_, folder_, segment_bytes_);
+  auto log = std::make_unique<wal::Log>(*files_, *retired_, folder_, segment_bytes_);
   wal::SegmentHead head;
   head.identity = identity;
   head.configuration.value = genesis;
@@ -307,6 +311,7 @@ void WalStorage::close_files() noexcept {
   scrubber_.reset();
   marks_.close();
   snapshots_.close();
+  retired_->close();
   log_.reset();
   marked_ = {};
   const std::lock_guard lock(mutex_);
@@ -366,11 +371,13 @@ Result<std::vector<Entry>> WalStorage::read(LogIndex first, LogIndex last, std::
 
 Result<std::unique_ptr<SnapshotWriter>> WalStorage::create_snapshot(const SnapshotMeta&) {
   if (const auto error = usable()) return error;
+  retired_->close_unnamed();
   return snapshots_.create(log_->state().head.identity);
 }
 
 Result<std::unique_ptr<SnapshotWriter>> WalStorage::receive_snapshot(const SnapshotMeta& meta) {
   if (const auto error = usable()) return error;
+  retired_->close_unnamed();
   return snapshots_.receive(log_->state().head.identity, meta);
 }
 
@@ -396,6 +403,18 @@ Result<std::shared_ptr<SnapshotReader>> WalStorage::newest_snapshot() {
   auto newest = snapshots_.newest();
   if (!newest) return errc::no_snapshot;
   return newest;
+}
+
+Result<std::uint64_t> WalStorage::free_bytes() {
+  if (const auto error = usable()) return error;
+  const auto snapshot = snapshots_.newest();
+  return log_->free_bytes(snapshot ? snapshot->meta().size : 0);
+}
+
+Result<bool> WalStorage::reclaim() {
+  if (usable()) return false;  // the call that has failed reports it
+  const auto has_freed = retired_->reclaim();
+  return has_freed ? has_freed : fail_for_good(has_freed.error(), folder_ + ": " + has_freed.error().message());
 }
 
 // --- The mark and the scrub ----------------------------------------------------------------------------------------

@@ -20,8 +20,6 @@ constexpr std::uint64_t kPreparedBytes = 256u << 10;
 constexpr std::uint64_t kLargeWriteBytes = 32u << 10;
 /// Removing a large file takes time, so a write never removes many.
 constexpr int kRemovalsMax = 4;
-/// As many files as a snapshot usually makes superfluous.
-constexpr std::size_t kSparesMax = 4;
 /// Reserved space is of no use to a snapshot. So a file takes at most this part of the free space, and files are kept
 /// for reuse only while the space is sufficient for as many.
 constexpr std::uint64_t kFilesInFreeSpace = 32;
@@ -141,12 +139,11 @@ std::error_code Log::begin_segment(const WriteBatch& batch) {
   for_each_record(batch, [&](RecordType type, const LogId& id, std::string_view data) { encoder.add(type, id, data); });
   end_write();
 
-  const bool is_new = spares_.empty();
   auto created = create_file(path(at.segment));
   if (!created) return created.error();
   file_ = std::move(created->file);
   file_size_ = created->size;
-  prepared_ = is_new ? 0 : file_size_;
+  prepared_ = created->is_reused ? file_size_ : 0;
   {
     const std::lock_guard lock(mutex_);
     segments_.push_back({at.segment, head_bytes, {}});
@@ -172,26 +169,31 @@ void Log::prepare_space(std::uint64_t write_at) {
 }
 
 /// Opens a new file, or one that can be used again, and sets `path` to its name.
-Result<std::unique_ptr<File>> Log::open_file(std::string& path) {
-  while (!spares_.empty()) {
+Result<Log::NewFile> Log::open_file(std::string& path) {
+  while (auto spare = retired_.take_spare()) {
     // A crash could give the file its old name back, unless the folder is synced. So its content must stay until then.
     if (const auto error = files_.sync_directory(folder_)) return final_error(error);
-    auto file = files_.open(spares_.back(), OpenMode::write);
-    if (!file && is_too_many_files(file.error())) return file.error();
-    const std::string spare = std::move(spares_.back());
-    spares_.pop_back();
+    auto file = files_.open(*spare, OpenMode::write);
+    if (!file && is_too_many_files(file.error())) {
+      retired_.put_back(*std::move(spare));
+      return file.error();
+    }
     if (!file) continue;  // somebody has removed it
-    path = spare;
-    return file;
+    path = *std::move(spare);
+    return NewFile{*std::move(file), 0, true};
   }
-  return files_.open(path, OpenMode::create_or_truncate);
+  auto file = files_.open(path, OpenMode::create_or_truncate);
+  if (!file) return file.error();
+  return NewFile{*std::move(file), 0, false};
 }
 
-Result<std::uint64_t> Log::free_bytes() {
+/// The node keeps room for its next snapshot. Files that wait for their removal must not make it refuse commands.
+Result<std::uint64_t> Log::free_bytes(std::uint64_t snapshot_bytes) {
   const auto free = files_.free_bytes(folder_);
-  if (!free || *free / kFilesInFreeSpace >= segment_bytes_) return free;
+  if (!free || (*free - std::min(*free, 2 * snapshot_bytes)) / kFilesInFreeSpace >= segment_bytes_) return free;
   remove_compacted_segments(static_cast<int>(segments_.size()));  // no further write may come that would do it
-  for (const std::string& spare : std::exchange(spares_, {})) static_cast<void>(files_.remove(spare));
+  retired_.remove_surplus();
+  if (*free / kFilesInFreeSpace < segment_bytes_) retired_.remove_spares();
   return files_.free_bytes(folder_);
 }
 
@@ -208,7 +210,8 @@ Result<Log::NewFile> Log::create_file(const std::string& path) {
     // Nothing has changed, so the node may retry.
     return is_too_many_files(opened.error()) ? make_error_code(errc::no_space) : opened.error();
   }
-  NewFile created{*std::move(opened), std::max<std::uint64_t>(next_file_bytes(), buffer_.size())};
+  NewFile created = *std::move(opened);
+  created.size = std::max<std::uint64_t>(next_file_bytes(), buffer_.size());
   File& file = *created.file;
   auto error = file.truncate(created.size);
   while (error == errc::no_space && created.size > buffer_.size()) {  // an almost full disk may have room for less
@@ -260,8 +263,7 @@ void Log::commit(const WriteBatch& batch, Place at, std::uint64_t checksum) {
   segment.end = at.offset;
 }
 
-/// Keeps some of the files for new segments: to remove a file can stop a disk for 100 ms, and the first write to new
-/// space takes longer than the second. If a removal fails or is not durable, the next open() removes the file.
+/// If a removal fails or is not durable, the next open() removes the file.
 void Log::remove_compacted_segments(int count_max) {
   for (int i = 0; i < count_max && segments_.size() > 1; ++i) {
     if (segments_.front().last_entry > state_.head.start.index) return;
@@ -270,12 +272,7 @@ void Log::remove_compacted_segments(int count_max) {
       const std::lock_guard lock(mutex_);
       segments_.pop_front();  // first, so that a scrub that misses the file knows why
     }
-    std::string spare = old + std::string(kTemporarySuffix);
-    if (spares_.size() < kSparesMax && !files_.rename(old, spare)) {
-      spares_.push_back(std::move(spare));
-    } else {
-      static_cast<void>(files_.remove(old));
-    }
+    retired_.add_segment(old);
   }
 }
 

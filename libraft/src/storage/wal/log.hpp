@@ -16,6 +16,7 @@
 
 #include "storage/wal/log_scan.hpp"
 #include "storage/wal/log_state.hpp"
+#include "storage/wal/retired_files.hpp"
 
 namespace libraft::wal {
 
@@ -25,8 +26,8 @@ namespace libraft::wal {
 /// Threads: read() and segments() may run beside write().
 class Log {
  public:
-  Log(FileSystem& files, std::string folder, std::uint64_t segment_bytes)
-      : files_(files), folder_(std::move(folder)), segment_bytes_(segment_bytes) {}
+  Log(FileSystem& files, RetiredFiles& retired, std::string folder, std::uint64_t segment_bytes)
+      : files_(files), retired_(retired), folder_(std::move(folder)), segment_bytes_(segment_bytes) {}
 
   /// Creates the first file. The folder has no log.
   [[nodiscard]] std::error_code create(const SegmentHead& head);
@@ -39,7 +40,7 @@ class Log {
   /// the state stays as it was.
   [[nodiscard]] std::error_code write(const WriteBatch& batch);
   /// Returns the free space of the volume. If it is short, first removes all files that the log does not need.
-  [[nodiscard]] Result<std::uint64_t> free_bytes();
+  [[nodiscard]] Result<std::uint64_t> free_bytes(std::uint64_t snapshot_bytes);
   /// The next file begins with this configuration.
   void set_configuration(const ConfigurationAt& configuration) { state_.head.configuration = configuration; }
 
@@ -60,6 +61,7 @@ class Log {
   struct NewFile {
     std::unique_ptr<File> file;
     std::uint64_t size = 0;
+    bool is_reused = false;
   };
 
   template <class Visit>
@@ -73,10 +75,11 @@ class Log {
   [[nodiscard]] std::error_code write_again(std::uint64_t from, std::uint64_t to);
   void commit(const WriteBatch& batch, Place at, std::uint64_t checksum);
   void remove_compacted_segments(int count_max);
-  [[nodiscard]] Result<std::unique_ptr<File>> open_file(std::string& path);
+  [[nodiscard]] Result<NewFile> open_file(std::string& path);
   [[nodiscard]] std::string path(std::uint64_t segment) const { return folder_ + "/" + segment_name(segment); }
 
   FileSystem& files_;
+  RetiredFiles& retired_;
   const std::string folder_;
   const std::uint64_t segment_bytes_;
 
@@ -85,7 +88,6 @@ class Log {
   std::uint64_t file_size_ = 0;
   std::uint64_t prepared_ = 0;  // up to here, the file needs no new space on the disk
   std::uint64_t checksum_ = 0;
-  std::vector<std::string> spares_;  // files of removed segments, for new ones
   std::string buffer_;
 
   std::mutex mutex_;  // guards changes of the members below, which readers use

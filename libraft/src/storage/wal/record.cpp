@@ -17,6 +17,8 @@ using base::get_number;
 using base::put_number;
 
 constexpr char kBeginsWrite = 1;
+/// From this size on, zeroing the space for the data costs more than extending the buffer three times.
+constexpr std::size_t kAppendedBytesMin = 1024;
 
 // The layout of the header.
 constexpr std::size_t kPreviousAt = 8;
@@ -96,7 +98,13 @@ std::optional<Record> parse_record(std::string_view bytes, const Place& place) {
 void WriteEncoder::add(RecordType type, const LogId& id, std::string_view data) {
   const std::size_t at = bytes_.size();
   const Place place{place_.segment, place_.offset + at};
-  bytes_.resize(at + record_bytes(data.size()), '\0');
+  const std::size_t end = at + record_bytes(data.size());
+  if (data.size() >= kAppendedBytesMin) {
+    bytes_.append(kHeaderBytes, '\0').append(data).resize(end, '\0');
+  } else {
+    bytes_.resize(end, '\0');
+    data.copy(bytes_.data() + at + kHeaderBytes, data.size());
+  }
   char* const record = bytes_.data() + at;
   const auto field = [](std::size_t field_at, std::uint64_t value) { return value << (8 * (field_at - kLengthAt)); };
   const std::uint64_t fields = field(kLengthAt, data.size()) | field(kTypeAt, static_cast<std::uint8_t>(type)) |
@@ -105,7 +113,6 @@ void WriteEncoder::add(RecordType type, const LogId& id, std::string_view data) 
   put_number(record + kLengthAt, fields);
   put_number(record + kTermAt, id.term.value);
   put_number(record + kIndexAt, id.index.value);
-  data.copy(record + kHeaderBytes, data.size());
   put_number(record + kLengthAt, fields | field(kHeaderChecksumAt, checksum_of_blank({record, kHeaderBytes}, place)));
   checksum_ = checksum_of(std::string_view(bytes_).substr(at), place);
   put_number(record, checksum_);

@@ -20,8 +20,10 @@ namespace libraft::wal {
 namespace {
 
 constexpr std::size_t kFlushBytes = 256u << 10;
-/// A large sync at the end would stop the syncs of the log for a long time.
-constexpr std::uint64_t kUnsyncedBytesMax = 16u << 20;
+/// A sync of the log waits for the sync of a snapshot, about 2 ms for each MiB.
+constexpr std::uint64_t kUnsyncedBytesMax = 1u << 20;
+/// The log is idle while a snapshot of a leader arrives, and each sync holds up the transfer.
+constexpr std::uint64_t kUnsyncedReceivedBytesMax = 16u << 20;
 constexpr std::size_t kNumbers = 4;  // before the encoded description: version, cluster, group, size of the description
 constexpr std::size_t kDescriptionBytesMax = 16u << 20;
 
@@ -46,7 +48,19 @@ std::string encode_trailer(const Identity& identity, const SnapshotMeta& meta) {
 
 class SnapshotFiles::Reader final : public SnapshotReader {
  public:
-  Reader(SnapshotMeta meta, std::unique_ptr<File> file) : meta_(std::move(meta)), file_(std::move(file)) {}
+  /// A reader of an earlier life of the storage may still use a file that was `found`, so that one must stay whole.
+  enum class Origin { found, written };
+
+  Reader(SnapshotMeta meta, std::unique_ptr<File> file, Origin origin)
+      : meta_(std::move(meta)), origin_(origin), file_(std::move(file)) {}
+  Reader(const Reader&) = delete;
+  Reader& operator=(const Reader&) = delete;
+  ~Reader() override {
+    if (const auto retired = retired_.lock()) retired->add_snapshot(std::move(file_), origin_ == Origin::written);
+  }
+
+  /// Call it once a newer snapshot has durably replaced this one.
+  void retire_to(std::weak_ptr<RetiredFiles> retired) { retired_ = std::move(retired); }
 
   [[nodiscard]] const SnapshotMeta& meta() const override { return meta_; }
 
@@ -62,6 +76,8 @@ class SnapshotFiles::Reader final : public SnapshotReader {
 
  private:
   const SnapshotMeta meta_;
+  const Origin origin_;
+  std::weak_ptr<RetiredFiles> retired_;
   std::mutex mutex_;  // a File belongs to one thread at a time
   std::unique_ptr<File> file_;
 };
@@ -144,7 +160,7 @@ class SnapshotFiles::Writer final : public SnapshotWriter {
     digest_.update(buffer_);
     size_ += buffer_.size();
     buffer_.clear();
-    if (size_ - synced_ < kUnsyncedBytesMax) return {};
+    if (size_ - synced_ < (is_lasting_ ? kUnsyncedReceivedBytesMax : kUnsyncedBytesMax)) return {};
     synced_ = size_;
     return checked(file_->sync());
   }
@@ -170,8 +186,9 @@ class SnapshotFiles::Writer final : public SnapshotWriter {
   std::uint64_t resumed_at_ = 0;
 };
 
-SnapshotFiles::SnapshotFiles(std::shared_ptr<FileSystem> files, const std::string& folder)
-    : shared_(std::make_shared<Shared>()) {
+SnapshotFiles::SnapshotFiles(std::shared_ptr<FileSystem> files, const std::string& folder,
+                             std::weak_ptr<RetiredFiles> retired)
+    : shared_(std::make_shared<Shared>()), retired_(std::move(retired)) {
   shared_->files = std::move(files);
   shared_->folder = folder;
 }
@@ -239,7 +256,7 @@ std::error_code SnapshotFiles::open(const Identity& identity, std::string& why) 
   if (!meta) return fail(meta.error());
   if (const auto error = verify_data(**file, *meta, why)) return fail(error);
   const std::lock_guard lock(mutex_);
-  newest_ = std::make_shared<Reader>(*std::move(meta), *std::move(file));
+  newest_ = std::make_shared<Reader>(*std::move(meta), *std::move(file), Reader::Origin::found);
   why.clear();
   return {};
 }
@@ -318,7 +335,7 @@ std::error_code SnapshotFiles::publish(SnapshotWriter& writer) {
   auto& own = dynamic_cast<Writer&>(writer);
   const std::string path = shared_->folder + "/" + std::string(kSnapshotName);
   if (const auto error = shared_->files->rename(own.path(), path)) return error;
-  auto reader = std::make_shared<Reader>(own.meta(), own.take_file());
+  auto reader = std::make_shared<Reader>(own.meta(), own.take_file(), Reader::Origin::written);
   // The name may be durable or not after an error, so no error can promise that nothing has changed.
   if (const auto error = shared_->files->sync_directory(shared_->folder)) {
     return error == errc::no_space ? make_error_code(errc::io_error) : error;
@@ -326,6 +343,7 @@ std::error_code SnapshotFiles::publish(SnapshotWriter& writer) {
   remove_parts(own.meta().last.index);
   const std::lock_guard lock(mutex_);
   newest_.swap(reader);  // the older snapshot, which may be large, is closed without the lock
+  if (reader) reader->retire_to(retired_);
   return {};
 }
 

@@ -19,6 +19,7 @@
 #include <system_error>
 
 #include "storage/wal/log_scan.hpp"
+#include "storage/wal/retired_files.hpp"
 
 namespace libraft::wal {
 
@@ -31,7 +32,8 @@ inline constexpr std::string_view kPartSuffix = ".part";
 /// Threads: create(), newest() and the writers and readers may be used beside publish().
 class SnapshotFiles {
  public:
-  SnapshotFiles(std::shared_ptr<FileSystem> files, const std::string& folder);
+  /// `retired` gets each replaced snapshot when its last reader ends.
+  SnapshotFiles(std::shared_ptr<FileSystem> files, const std::string& folder, std::weak_ptr<RetiredFiles> retired = {});
 
   /// Opens the newest snapshot, if there is one, and verifies all of it. After an error, `why` names the file.
   [[nodiscard]] std::error_code open(const Identity& identity, std::string& why);
@@ -65,6 +67,7 @@ class SnapshotFiles {
   };
 
   std::shared_ptr<Shared> shared_;
+  const std::weak_ptr<RetiredFiles> retired_;
   mutable std::mutex mutex_;  // guards newest_
   std::shared_ptr<Reader> newest_;
 };

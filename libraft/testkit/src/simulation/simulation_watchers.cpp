@@ -133,6 +133,11 @@ class WatchedStorage final : public Storage {
   }
   Result<Scrubbed> scrub(std::size_t bytes) override { return storage_->scrub(bytes); }
   Result<std::uint64_t> free_bytes() override { return storage_->free_bytes(); }
+  Result<bool> reclaim() override {
+    const Result<bool> has_freed = storage_->reclaim();
+    if (!has_freed && has_freed.error() != std::errc::not_supported) note_change(has_freed.error());
+    return has_freed;
+  }
   [[nodiscard]] bool can_salvage() const override { return storage_->can_salvage(); }
   Result<Salvage*> salvage() override {
     is_sound_ = false;
