@@ -83,7 +83,8 @@ libraft_fuzzer(codec LIBRARIES libraft_core)
 libraft_fuzzer(wal_storage LIBRARIES fuzzed_storage)
 libraft_fuzzer(schedule LIBRARIES core_cluster)
 libraft_fuzzer(tcp_frame LIBRARIES libraft_core libraft_xxhash fmt::fmt
-  SOURCES ${PROJECT_SOURCE_DIR}/libraft/src/transport/tcp/frame.cpp)
+  SOURCES ${PROJECT_SOURCE_DIR}/libraft/src/transport/tcp/frame.cpp
+    ${PROJECT_SOURCE_DIR}/libraft/src/transport/tcp/buffer_pool.cpp)
 if(kvserver_parts)
   libraft_fuzzer(message_json LIBRARIES ${kvserver_parts})
   libraft_fuzzer(json_storage LIBRARIES ${kvserver_parts})

@@ -25,6 +25,14 @@ class Bytes {
   explicit Bytes(std::string_view text) : Bytes(std::string(text)) {}
   /// Copies a string that ends with a null character.
   explicit Bytes(const char* text) : Bytes(std::string(text)) {}
+  /// Shares `text`, which must not be null and must not change while it is shared. With a deleter of your own, the
+  /// memory can return to a pool.
+  [[nodiscard]] static Bytes sharing(std::shared_ptr<const std::string> text) {
+    Bytes shared;
+    shared.view_ = *text;
+    shared.owner_ = std::move(text);
+    return shared;
+  }
 
   /// Returns the bytes. The view is valid as long as this object or a copy of it exists.
   [[nodiscard]] std::string_view view() const noexcept { return view_; }

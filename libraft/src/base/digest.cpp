@@ -1,5 +1,7 @@
 #include "base/digest.hpp"
 
+#include "base/avx2/digest_avx2.hpp"
+
 #ifndef XXH_INLINE_ALL
 #define XXH_INLINE_ALL
 #endif
@@ -14,6 +16,21 @@ struct Digest::State {
 };
 
 namespace {
+
+#ifdef LIBRAFT_HAS_AVX2_DIGEST
+/// XXH3 uses no vector instructions for up to 240 bytes.
+bool prefers_avx2(std::string_view bytes) {
+  return bytes.size() > 240 && __builtin_cpu_supports("avx2");
+}
+#endif
+
+/// The states for 64 and 128 bits are the same.
+void add_to(XXH3_state_t& state, std::string_view bytes) {
+#ifdef LIBRAFT_HAS_AVX2_DIGEST
+  if (prefers_avx2(bytes)) return avx2::update(&state, bytes.data(), bytes.size());
+#endif
+  if (!bytes.empty()) XXH3_64bits_update(&state, bytes.data(), bytes.size());
+}
 
 Digest128 halves(XXH128_hash_t hash) {
   return {hash.low64, hash.high64};
@@ -38,7 +55,7 @@ Digest& Digest::operator=(Digest&&) noexcept = default;
 Digest::~Digest() = default;
 
 void Digest::update(std::string_view bytes) {
-  if (!bytes.empty()) XXH3_128bits_update(&state_->xxh, bytes.data(), bytes.size());
+  add_to(state_->xxh, bytes);
 }
 
 Digest128 Digest::value() const {
@@ -50,6 +67,9 @@ Digest128 digest128(std::string_view bytes) {
 }
 
 std::uint64_t digest64(std::string_view bytes, std::uint64_t seed) {
+#ifdef LIBRAFT_HAS_AVX2_DIGEST
+  if (prefers_avx2(bytes)) return avx2::hash64(bytes.data(), bytes.size(), seed);
+#endif
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
 }
 
@@ -57,7 +77,7 @@ std::uint64_t digest64(std::span<const std::string_view> pieces) {
   if (pieces.size() == 1) return digest64(pieces.front());
   XXH3_state_t state{};
   XXH3_64bits_reset(&state);
-  for (const std::string_view piece : pieces) XXH3_64bits_update(&state, piece.data(), piece.size());
+  for (const std::string_view piece : pieces) add_to(state, piece);
   return XXH3_64bits_digest(&state);
 }
 

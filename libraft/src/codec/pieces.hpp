@@ -13,7 +13,7 @@
 namespace libraft::codec {
 
 /// Up to this size, copying data costs less than handling one more piece.
-inline constexpr std::size_t kCopiedBytesMax = 4096;
+inline constexpr std::size_t kCopiedBytesMax = 2048;
 
 /// Appends the encoding of `message` up to its payload: the entries of an AppendEntries, or the data of an
 /// InstallSnapshot. Followed by the pieces of encode_payload() and encode_note(), it is the same as encode().

@@ -1,6 +1,7 @@
 #include "base/digest.hpp"
 
 #include <string>
+#include <vector>
 
 #include "support/catch.hpp"
 
@@ -41,4 +42,15 @@ TEST_CASE("a copied digest is independent") {
 TEST_CASE("another seed gives another hash") {
   CHECK(digest64("text", 1) != digest64("text"));
   CHECK(digest64("text", 0) == digest64("text"));
+}
+
+TEST_CASE("long inputs, which may use other instructions, have the same hash as their short pieces") {
+  std::string text;
+  for (int i = 0; i < 5000; ++i) text.push_back(static_cast<char>(i * 31 + (i >> 7)));
+  for (const std::size_t size : {241u, 1024u, 1025u, 5000u}) {
+    const std::string_view whole = std::string_view(text).substr(0, size);
+    std::vector<std::string_view> pieces;
+    for (std::size_t at = 0; at < size; at += 200) pieces.push_back(whole.substr(at, 200));
+    CHECK(digest64(pieces) == digest64(whole));
+  }
 }

@@ -154,7 +154,7 @@ TEST_CASE("a frame takes memory only as it arrives") {
 }
 
 TEST_CASE("entries are encoded once for several followers, and large commands are not copied") {
-  const Bytes small(std::string(3000, 's'));
+  const Bytes small(std::string(codec::kCopiedBytesMax, 's'));
   const Bytes large(std::string(codec::kCopiedBytesMax + 1, 'l'));
   FrameWriter writer(kMessageBytesMax);
   const auto pieces_for = [&](std::uint64_t to) {

@@ -16,8 +16,10 @@
 namespace libraft::transport {
 namespace {
 
-constexpr std::size_t kSmallReadBytes = 4096;  // for a hello
-constexpr std::size_t kReadBytes = 64u << 10;
+constexpr std::size_t kSmallReadBytes = 4096;  // for a hello; the buffer grows when reads fill it
+constexpr std::size_t kReadBytesMax = 256u << 10;
+/// An idle connection holds no memory of earlier frames for longer.
+constexpr std::chrono::seconds kPoolLifetime{5};
 
 /// Sends small messages at once, and ends the connection if the other end confirms neither data nor probes for
 /// `silence_max`. All of this is best effort, because systems differ.
@@ -179,7 +181,6 @@ std::string Connection::refusal_of(const Routing& hello) const {
 // Receiving.
 
 void Connection::read() {
-  if (is_open_) buffer_.resize(kReadBytes);
   stream_->read_some(asio::buffer(buffer_), then(&Connection::on_read));
 }
 
@@ -204,7 +205,18 @@ void Connection::on_read(std::error_code error, std::size_t size) {
   if (!messages_.empty()) shared_.sink.receive(messages_);
   messages_.clear();
   if (!reader_.problem().empty()) return end({reader_.problem(), true});
-  if (!refusal_) read();
+  if (refusal_) return;
+  if (is_open_ && size == buffer_.size()) buffer_.resize(std::min(4 * size, kReadBytesMax));
+  if (reader_.has_pool() && !std::exchange(is_pool_timed_, true)) {
+    deadline_.expires_after(kPoolLifetime);
+    deadline_.async_wait(then(&Connection::on_pool_expired));
+  }
+  read();
+}
+
+void Connection::on_pool_expired(std::error_code, std::size_t) {
+  is_pool_timed_ = false;
+  reader_.release_pool();
 }
 
 void Connection::on_message(Message message) {

@@ -108,6 +108,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   void read();
   void on_read(std::error_code error, std::size_t size);
+  void on_pool_expired(std::error_code error, std::size_t);
   void on_message(Message message);
 
   void on_written(std::error_code error, std::size_t size);
@@ -121,7 +122,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Incarnation incarnation_;
   Tcp::endpoint remote_;
   std::unique_ptr<Stream> stream_;
-  asio::steady_timer deadline_;  ///< ends a connection that does not open in time
+  asio::steady_timer deadline_;  ///< ends a connection that does not open in time; then frees the pool of `reader_`
   bool is_open_ = false;
   bool is_closed_ = false;
   std::optional<Problem> refusal_;  ///< the connection ends when `queue_` is empty
@@ -129,6 +130,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Receiving.
   std::vector<char> buffer_;
   FrameReader reader_;
+  bool is_pool_timed_ = false;
   std::vector<Message> messages_;
 
   // Sending.

@@ -125,15 +125,24 @@ bool FrameReader::take(std::string_view& input, std::size_t size) {
   const std::string_view taken = input.substr(0, size - checked_.size());
   const std::size_t arrived = checked_.size() + taken.size();
   if (arrived > checked_.capacity()) {
-    // A new string, because reserve() of a used one may take more than asked.
-    std::string larger;
-    larger.reserve(std::min(size, std::max(kReadAheadBytes, 4 * arrived)));
+    std::string larger = buffer_for(size, arrived);
     larger += checked_;
     checked_ = std::move(larger);
   }
   checked_ += taken;
   input.remove_prefix(taken.size());
   return checked_.size() == size;
+}
+
+/// Returns an empty string with room for more than what has `arrived` of `size` bytes.
+std::string FrameReader::buffer_for(std::size_t size, std::size_t arrived) {
+  if (pool_ && size >= BufferPool::kBufferBytesMin) {
+    if (auto used = pool_->take(size)) return *std::move(used);
+  }
+  // A new string, because reserve() of a used one may take more than asked.
+  std::string buffer;
+  buffer.reserve(std::min(BufferPool::capacity_for(size), std::max(kReadAheadBytes, 4 * arrived)));
+  return buffer;
 }
 
 bool FrameReader::is_header_valid() {
@@ -154,7 +163,9 @@ std::size_t FrameReader::body_bytes() const {
 }
 
 FrameReader::Item FrameReader::finish() {
-  const Bytes checked(std::exchange(checked_, {}));
+  const bool is_large = checked_.size() >= BufferPool::kBufferBytesMin;
+  if (is_large && !pool_) pool_ = std::make_shared<BufferPool>();
+  const Bytes checked = is_large ? pool_->share(std::exchange(checked_, {})) : Bytes(std::exchange(checked_, {}));
   start_size_ = 0;
   if (base::digest64(checked.view()) != base::get_number({start_.data(), start_.size()}, kChecksumAt)) {
     problem_ = "a frame was damaged on the way: its checksum is wrong";

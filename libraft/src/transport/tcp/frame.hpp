@@ -1,12 +1,15 @@
 // Frames: what the nodes send each other over TCP. docs/formats.md has the grammar. Nothing here does input or output.
 #pragma once
 
+#include "transport/tcp/buffer_pool.hpp"
+
 #include <libraft/bytes.hpp>
 #include <libraft/message.hpp>
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -57,8 +60,8 @@ class FrameWriter {
 
 /// Reads the frames of one connection: a Hello, then messages. The bytes may come from an attacker.
 ///
-/// Invariant: a frame takes at most `kReadAheadBytes` or four times as much memory as has arrived of it. Only a node
-/// that said hello may send more than a Hello needs.
+/// Invariant: a frame takes the memory of an earlier one, or at most `kReadAheadBytes` or four times as much as has
+/// arrived of it. Only a node that said hello may send more than a Hello needs.
 class FrameReader {
  public:
   explicit FrameReader(std::size_t message_bytes_max) : message_bytes_max_(message_bytes_max) {}
@@ -71,11 +74,15 @@ class FrameReader {
   [[nodiscard]] const std::string& problem() const { return problem_; }
   /// Returns the memory that the incomplete frame takes.
   [[nodiscard]] std::size_t memory() const { return checked_.capacity(); }
+  /// True if the memory of large frames is kept for later ones, until release_pool().
+  [[nodiscard]] bool has_pool() const { return pool_ != nullptr; }
+  void release_pool() { pool_.reset(); }
 
   static constexpr std::size_t kReadAheadBytes = 256u << 10;
 
  private:
   [[nodiscard]] bool take(std::string_view& input, std::size_t size);
+  [[nodiscard]] std::string buffer_for(std::size_t size, std::size_t arrived);
   [[nodiscard]] bool is_header_valid();
   [[nodiscard]] std::size_t body_bytes() const;
   [[nodiscard]] Item finish();
@@ -87,6 +94,7 @@ class FrameReader {
   std::array<char, 12> start_{};  ///< the magic number and the checksum
   std::size_t start_size_ = 0;    ///< how much of it has arrived
   std::string checked_;           ///< what the checksum covers: the rest of the header, then the body
+  std::shared_ptr<BufferPool> pool_;
   std::string problem_;
 };
 

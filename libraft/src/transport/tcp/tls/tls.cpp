@@ -1,6 +1,7 @@
 #include "transport/tcp/tls.hpp"
 
 #include "tls/openssl/credentials.hpp"
+#include "transport/tcp/tls/tls_channel.hpp"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -42,31 +43,27 @@ bool has_other_name(X509* certificate, const TcpOptions& options, NodeId id) {
 class TlsStream final : public Stream {
  public:
   TlsStream(Tcp::socket socket, ssl::context& context, Side side, const TcpOptions& options)
-      : options_(options), side_(side), stream_(std::move(socket), context) {}
+      : options_(options), channel_(std::move(socket), context.native_handle(), side) {}
 
-  [[nodiscard]] Tcp::socket& socket() override { return stream_.next_layer(); }
+  [[nodiscard]] Tcp::socket& socket() override { return channel_.socket(); }
 
-  void handshake(Callback done) override {
-    const auto role = side_ == Side::dials ? ssl::stream_base::client : ssl::stream_base::server;
-    stream_.async_handshake(role, std::move(done));
-  }
-  void read_some(asio::mutable_buffer into, Callback done) override { stream_.async_read_some(into, std::move(done)); }
+  void handshake(Callback done) override { channel_.handshake(std::move(done)); }
+  void read_some(asio::mutable_buffer into, Callback done) override { channel_.read_some(into, std::move(done)); }
   void write_some(std::span<const asio::const_buffer> pieces, Callback done) override {
-    stream_.async_write_some(pieces, std::move(done));
+    channel_.write_some(pieces, std::move(done));
   }
 
   [[nodiscard]] std::string objection_to(NodeId id) const override {
-    const std::unique_ptr<X509, decltype(&X509_free)> shown(SSL_get_peer_certificate(handle()), &X509_free);
+    const std::unique_ptr<X509, decltype(&X509_free)> shown(SSL_get_peer_certificate(channel_.handle()), &X509_free);
     const std::string name = name_of(options_, id);
     if (has_name(shown.get(), name) || has_other_name(shown.get(), options_, id)) return {};
     return fmt::format("its certificate belongs to another node: it does not contain the DNS name \"{}\"", name);
   }
 
   [[nodiscard]] Problem explain(std::error_code error) const override {
-    if (const long verified = SSL_get_verify_result(handle()); verified != X509_V_OK) {
+    if (const long verified = SSL_get_verify_result(channel_.handle()); verified != X509_V_OK) {
       return {std::string("its certificate was refused: ") + X509_verify_cert_error_string(verified), true};
     }
-    if (error == ssl::error::stream_truncated) return Stream::explain(asio::error::eof);
     if (error.category() != asio::error::get_ssl_category()) return Stream::explain(error);
     const int reason = ERR_GET_REASON(static_cast<unsigned long>(error.value()));
     if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST) return {"it does not use TLS", true};
@@ -74,11 +71,8 @@ class TlsStream final : public Stream {
   }
 
  private:
-  [[nodiscard]] SSL* handle() const { return const_cast<ssl::stream<Tcp::socket>&>(stream_).native_handle(); }
-
   const TcpOptions& options_;
-  const Side side_;
-  ssl::stream<Tcp::socket> stream_;
+  TlsChannel channel_;
 };
 
 class TlsStreams final : public Streams {
