@@ -51,9 +51,7 @@ void SnapshotWindow::acknowledged(const CoreOptions& options, std::uint64_t stor
   const Duration target = std::max(options.election_timeout / 8, 2 * *shortest_round_trip_);
   if (round_trip > 2 * target) {
     resize(options, bytes_ / 2);
-  } else if (round_trip <= target / 2 && has_lost_) {
-    resize(options, bytes_ + (bytes_ + 3) / 4);
-  } else if (round_trip <= target / 2) {
+  } else if (round_trip <= target / 2 && !has_lost_) {
     resize(options, bytes_ * (round_trip <= target / 4 ? 4 : 2));
   } else if (round_trip <= target * 3 / 4) {
     resize(options, bytes_ + (bytes_ + 3) / 4);
