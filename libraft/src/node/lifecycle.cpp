@@ -52,6 +52,7 @@ void Node::recover() {
   plan.held = held_ ? &*held_ : nullptr;
   plan.is_damaged = damage_.has_value();
   plan.revelation = revelation_;
+  plan.is_suspicion_refuted = repair_ && repair_->is_suspicion_refuted();
   plan.may_salvage = repairs_in_a_row_ < kRepairsInARowMax;
   is_recovering_ = true;
   recovery_ = std::make_unique<Recovery>(*components_.storage, machine_, runtime_, std::move(plan), *this);

@@ -108,7 +108,7 @@ void Recovery::check_identity() {
     auto memo = decode_memo(recovered_.state.memo);
     if (!memo) return fail(memo.error(), "the memo in the storage cannot be read");
     recovered_.memo = *std::move(memo);
-    if (recovered_.memo.suspects_loss) recovered_.state.loss.is_suspected = true;
+    if (recovered_.memo.suspects_loss && !plan_.is_suspicion_refuted) recovered_.state.loss.is_suspected = true;
     if (recovered_.memo.incarnation != Incarnation{}) found.incarnation = recovered_.memo.incarnation;
     if (recovered_.memo.rival != NodeId{}) refuse_second_cluster();
     return;

@@ -60,6 +60,7 @@ class Recovery final : private Job {
     bool is_damaged = false;    ///< the storage has reported damage
     std::optional<Revelation> revelation = {};
     bool may_salvage = true;
+    bool is_suspicion_refuted = false;  ///< see Repair::is_suspicion_refuted()
   };
 
   Recovery(Storage& storage, SessionMachine& machine, Runtime& runtime, Plan plan, Listener& listener)

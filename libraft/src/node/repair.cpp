@@ -176,6 +176,7 @@ void Repair::discount_old_copies() {
 }
 
 std::optional<TimePoint> Repair::patient_until() const {
+  if (is_suspicion_refuted_) return std::nullopt;
   if (!plan_.damage().state.loss.is_suspected && !self_.memo.suspects_loss) return std::nullopt;
   return core::end_of_patience(options_.core, begun_at_);
 }
@@ -250,8 +251,10 @@ void Repair::end_round(TimePoint now) {
     parts_.reporter.marks().hit(is_refuted ? Mark::repair_dropped_by_leader : Mark::repair_dropped_minority);
     parts_.reporter.log(LogLevel::warning, "dropping {} and all later ones, which were never committed",
                         missing_text());
-    // A torn write may have destroyed other entries that had replaced these, so a suspicion stays.
-    return rebuild({LogId{}, plan_.damage().state.loss.is_suspected});
+    // A torn write destroyed successors of this entry, unless entries of a later term had replaced it.
+    const RecoveredState& state = plan_.damage().state;
+    is_suspicion_refuted_ = plan_.missing()->anchor.term >= state.hard_state.term;
+    return rebuild({LogId{}, state.loss.is_suspected && !is_suspicion_refuted_});
   }
   if (now >= warn_at_) {
     warn_at_ = kNever;
@@ -356,6 +359,7 @@ void Repair::on_rebuilt(std::error_code error) {
     return fail(error, "the damaged storage could not be rebuilt: " + (detail_.empty() ? error.message() : detail_));
   }
   close();
+  if (error) is_suspicion_refuted_ = false;
   if (!error) {
     ++parts_.reporter.metrics().repairs;
     parts_.reporter.log(

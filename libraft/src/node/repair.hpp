@@ -68,6 +68,8 @@ class Repair {
   /// If the node suspects a torn write: until when it tells its peers that it may have had the entries that they ask
   /// for.
   [[nodiscard]] std::optional<TimePoint> patient_until() const;
+  /// True if the repair has shown that no torn write can have destroyed a committed entry.
+  [[nodiscard]] bool is_suspicion_refuted() const { return is_suspicion_refuted_; }
   /// A sentence for Status::repair.
   [[nodiscard]] std::string situation() const;
 
@@ -117,6 +119,7 @@ class Repair {
   Supplier supplier_;
   StopFlag stop_;
   bool is_busy_ = false;  // saving, rebuilding or closed
+  bool is_suspicion_refuted_ = false;
 
   const TimePoint begun_at_;
   std::uint64_t round_;

@@ -53,7 +53,27 @@ TEST_CASE("a node withholds its vote after a torn write until it has caught up, 
   CHECK(follower.status().abstention.empty());
 }
 
-TEST_CASE("a suspicion outlasts a repair that drops entries, and delays the repairs of peers only once") {
+TEST_CASE("a repair that drops an entry of the node's own term ends the suspicion after an earlier torn write") {
+  WalWorld world(3);
+  Member& leader = world.start();
+  world.write({"a"});
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    if (&world[id] != &leader) world[id].crash();
+  }
+  leader.propose("stranded");
+  world.pass(600ms);
+  leader.crash();
+  start_torn(world, leader);
+  REQUIRE_FALSE(leader.status().abstention.empty());
+  leader.crash();
+  world.flip(leader, ".wal", "stranded");
+  world.create_and_start_all();
+  REQUIRE(world.run_until([&] { return leader.node->metrics().repairs == 1 && leader.status().repair.empty(); }));
+  CHECK(leader.status().abstention.empty());
+  CHECK(world.all_reach({"a"}));
+}
+
+TEST_CASE("a suspicion outlasts the drop of an older entry, and delays the repairs of peers only once") {
   WalWorld world(3);
   const auto strand = [&world](Member& leader, const char* command) {
     world.network.disconnect(leader.id);
