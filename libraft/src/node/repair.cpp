@@ -1,9 +1,9 @@
 #include "node/repair.hpp"
 
 #include "core/announcement.hpp"
-#include "core/lost_entries.hpp"
 #include "core/members.hpp"
 #include "node/greeter.hpp"
+#include "node/request.hpp"
 
 #include <libraft/error.hpp>
 
@@ -178,7 +178,7 @@ void Repair::discount_old_copies() {
 std::optional<TimePoint> Repair::patient_until() const {
   if (is_suspicion_refuted_) return std::nullopt;
   if (!plan_.damage().state.loss.is_suspected && !self_.memo.suspects_loss) return std::nullopt;
-  return core::end_of_patience(options_.core, begun_at_);
+  return deadline_after(begun_at_, options_.core.torn_write_patience);
 }
 
 Stock Repair::stock() const {
