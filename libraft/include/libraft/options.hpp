@@ -232,6 +232,17 @@ struct NodeOptions {
   OnDivergence on_different_replies = OnDivergence::report;
   /// What this node does if StateMachine::replica_digest() differs between members.
   OnDivergence on_different_states = OnDivergence::stop;
+
+  /// Lets an idle group sleep: its leader then sends a heartbeat only this often. Zero disables this. Use the same
+  /// value on all members.
+  ///
+  /// A request wakes the group at once, and so does a transport that reports the leader as unreachable. If the leader
+  /// ends unnoticed, an election follows after two of these intervals. See docs/groups.md.
+  Duration sleep_interval = Duration::zero();
+  /// The voter that should lead whenever it is healthy and has all entries. Use the same value on all members.
+  ///
+  /// Another leader hands over to it, also after RaftNode::transfer_leadership. See docs/groups.md.
+  std::optional<NodeId> preferred_leader;
 };
 
 /// Returns a sentence that describes the first invalid option, or an empty string if all options are valid.

@@ -139,6 +139,7 @@ struct Status {
   std::optional<std::chrono::system_clock::time_point> certificate_expiry = {};
   /// The members whose replicas differ from others, as a leader last reported them.
   std::vector<Divergence> divergences = {};
+  bool is_asleep = false;  ///< true while the node is idle and its timers rest; see NodeOptions::sleep_interval
 };
 
 /// Counts durations by their length.

@@ -136,6 +136,16 @@ struct Scrubbed {
   bool is_complete = true;  ///< true if the step has ended a pass over all data
 };
 
+/// Receives the result of Storage::begin_write or Storage::begin_write_memo.
+struct WriteListener {
+  /// Gets the result that the blocking function would have returned. Call it exactly once, on any thread, but never
+  /// inside the call that began the write. It neither blocks nor calls the storage.
+  virtual void on_written(std::error_code error) noexcept = 0;
+
+ protected:
+  ~WriteListener() = default;
+};
+
 struct Salvage;
 
 /// Where a node keeps its term, its vote, its log and its snapshots. Implement it to use a store of your own.
@@ -280,6 +290,25 @@ struct Storage {
   /// Calls overlap neither each other nor `create_snapshot` and `receive_snapshot`. The default returns
   /// `std::errc::not_supported`, and the node then stops calling it. Any other error is final.
   [[nodiscard]] virtual Result<bool> reclaim() { return std::make_error_code(std::errc::not_supported); }
+
+  // The functions below are optional. With them, many nodes wait for one sync without a thread for each.
+
+  /// Begins a `write` without blocking, and returns true. It counts as a running `write` until `listener` is called.
+  /// The entries of `batch` stay valid until then.
+  ///
+  /// If it returns false, as the default does, it has done nothing, and the node calls `write`.
+  [[nodiscard]] virtual bool begin_write(const WriteBatch& batch, WriteListener& listener) {
+    static_cast<void>(batch);
+    static_cast<void>(listener);
+    return false;
+  }
+
+  /// Begins a `write_memo` as `begin_write` begins a `write`. `memo` stays valid until `listener` is called.
+  [[nodiscard]] virtual bool begin_write_memo(std::string_view memo, WriteListener& listener) {
+    static_cast<void>(memo);
+    static_cast<void>(listener);
+    return false;
+  }
 };
 
 /// @}

@@ -1,0 +1,57 @@
+// SharedLog: one write-ahead log, with one sync, for all Raft groups of a process.
+#pragma once
+
+#include <libraft/export.hpp>
+#include <libraft/file_system.hpp>
+#include <libraft/result.hpp>
+#include <libraft/storage.hpp>
+#include <libraft/types.hpp>
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <system_error>
+#include <vector>
+
+namespace libraft {
+
+/// @addtogroup run_a_node
+/// @{
+
+/// The options of shared_log().
+struct SharedLogOptions {
+  /// The file system that contains the folder, or null for that of the operating system. An object that you pass here
+  /// must outlive the log, its storages and their snapshot readers.
+  FileSystem* files = nullptr;
+  /// The size in bytes of a log file. The minimum is 4 KiB.
+  std::uint64_t segment_bytes = 64u << 20;
+  /// Names a group whose entries keep an old file alive, so that you can ask it for a snapshot. It runs on a thread of
+  /// the log and must not block.
+  std::function<void(GroupId)> on_snapshot_wanted = {};
+};
+
+/// A write-ahead log that hands out a Storage for each group.
+///
+/// **Thread safety.** Any thread may call it. **Ownership.** Its storages keep the log open.
+struct SharedLog {
+  virtual ~SharedLog() = default;
+
+  /// Locks the folder and reads the log. Call it once, before the other functions.
+  [[nodiscard]] virtual std::error_code open() = 0;
+  /// Returns the groups that have data, in ascending order.
+  [[nodiscard]] virtual std::vector<GroupId> groups() const = 0;
+  /// Returns the storage of `group`, which is empty for a new group. Only one storage of a group can be open at a time.
+  [[nodiscard]] virtual std::unique_ptr<Storage> storage(GroupId group) = 0;
+  /// Deletes all data of `group`, durably. Returns `errc::locked` while its storage is open.
+  [[nodiscard]] virtual std::error_code remove(GroupId group) = 0;
+  /// Returns a sentence about the last error of `open` or `remove`. Empty if there was none.
+  [[nodiscard]] virtual std::string error_detail() const = 0;
+};
+
+/// Returns a log that keeps everything in `folder`, which it creates.
+[[nodiscard]] LIBRAFT_EXPORT std::unique_ptr<SharedLog> shared_log(std::string folder, SharedLogOptions options = {});
+
+/// @}
+
+}  // namespace libraft
