@@ -74,6 +74,15 @@ std::string validate(const NodeOptions& options) {
   if (options.scrub_pause < Duration::zero()) return "scrub_pause must not be negative.";
   if (options.compare_interval <= Duration::zero()) return "compare_interval must be positive.";
   if (options.sessions_max == 0 || options.sessions_max > 1u << 20) return "sessions_max must be from 1 to 2^20.";
+  if (options.sleep_interval != Duration::zero()) {
+    const CoreOptions& core = options.core;
+    if (options.sleep_interval < core.election_timeout) return "sleep_interval must be 0 or at least election_timeout.";
+    if (core.heartbeat_interval > core.election_timeout / 4) {
+      return "sleep_interval needs an election_timeout of at least four heartbeat intervals: a node that wakes must "
+             "have time to reach its leader.";
+    }
+  }
+  if (options.preferred_leader == NodeId{}) return "preferred_leader must not be 0, which stands for nobody.";
   if (options.join) {
     if (options.bootstrap) return "join: a node that joins a cluster has no bootstrap.";
     const NodeId through = options.join->through.id;

@@ -62,6 +62,7 @@ class Comparer {
   /// Rounds begin and poll with the heartbeats, so only requests have a deadline.
   [[nodiscard]] TimePoint next_deadline() const;
   [[nodiscard]] std::vector<Divergence> divergences() const { return comparison_.divergences(); }
+  [[nodiscard]] bool is_polling() const { return poll_.has_value(); }
   [[nodiscard]] std::size_t size() const { return waiting_.size() + (poll_ ? poll_->requests.size() : 0); }
   void end_all(std::error_code error);
 

@@ -35,6 +35,7 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
       core_listener_(parts.core_listener),
       identity_(start.recovered.identity),
       supports_notes_(start.versions.newest.cluster >= kNotesClusterVersion),
+      clock_(runtime_),
       core_(options.core, start),
       status_(core_.status()),
       first_members_(core::state_of(core_).configurations.at(applied.index)),
@@ -47,7 +48,7 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
       requests_(options, start.recovered.identity.node, {pending_, reporter_, status_}),
       submitter_(options, identity_.node, parts.origin, {core_, status_, sender_, requests_, reporter_, runtime_}),
       snapshots_(parts.storage, runtime_, {*this, reporter_}),
-      log_writer_(options, parts.storage, runtime_, {*this, sender_, reporter_}),
+      log_writer_(options, parts.storage, runtime_, {*this, sender_, reporter_, parts.lane}),
       storage_reader_(options.core, parts.storage, runtime_, {*this, sender_, reporter_, status_}),
       applier_(options.core, parts.machine, parts.storage, runtime_, applied,
                {*this, pending_, reporter_,
@@ -57,7 +58,7 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
                 parts.versions, &submitter_},
                first_members_.value.versions.state_machine),
       upkeep_(options, parts.storage, runtime_, std::move(memo),
-              {*this, reporter_, [this](std::optional<std::uint64_t> free) { on_measured(free); }}),
+              {*this, reporter_, [this](std::optional<std::uint64_t> free) { on_measured(free); }, parts.lane}),
       greeter_(options.core, start, {core_, status_, upkeep_.memo(), sender_}),
       supplies_(runtime_, Lane::reads, [this](Failure thrown) { fail(thrown.error, std::move(thrown.reason)); }),
       supplier_(options.core, supplies_,
@@ -77,7 +78,9 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
       comparer_(options, identity_, parts.origin,
                 {core_, status_, applier_, sender_, reporter_, runtime_,
                  [this](std::string reason) { fail(errc::diverged, std::move(reason)); },
-                 transport_.limits().message_bytes_max}) {
+                 transport_.limits().message_bytes_max}),
+      sleep_(options, {core_, status_, clock_, sender_, runtime_}),
+      preference_(options, {core_, status_, clock_, reporter_, runtime_}) {
   parts.machine.settle_for(parts.origin);
   update_members();
   // The first reply to a leader must show a lack of space. The events wait for the first round.
@@ -131,82 +134,12 @@ void Driver::read_progress(std::vector<PeerProgress>& followers) const {
 }
 
 void Driver::try_other_addresses() {
-  for (const NodeId id : peer_watch_.take_lost(runtime_.now())) {
+  for (const NodeId id : peer_watch_.take_lost(clock_.now())) {
     const auto address = addresses_.try_other(id);
     if (!address) continue;
     reporter_.log(LogLevel::info, "trying node {} at {}", id.value, *address);
     use_members();
   }
-}
-
-// Notes.
-
-void Driver::receive(Message&& message) {
-  if (is_closed_) return;
-  greeter_.on_received(message);
-  address_trial_.on_received(message);
-  if (!message.note.empty() && supports_notes_) {
-    take_note(message);
-    if (is_note_alone(message)) return;
-  }
-  deliver(MessageReceived{std::move(message)});
-}
-
-void Driver::take_note(const Message& message) {
-  const Routing& route = message.route;
-  auto decoded = decode_note(message.note);
-  if (!decoded) ++reporter_.metrics().messages_dropped;
-  const Note note = decoded ? *std::move(decoded) : Note{};
-  const bool is_foreign =
-      route.founder != Incarnation{} && status_.founder != Incarnation{} && route.founder != status_.founder;
-  const auto* const greeting = std::get_if<Greeting>(&note);
-  if (greeting != nullptr) {
-    if (const auto revelation = greeter_.examine(route, *greeting)) {
-      close();
-      return host_.on_revelation(*revelation);
-    }
-    if (!is_foreign) upkeep_.see(route.from, route.from_incarnation, greeting->starts);
-  }
-  if (const auto* addresses = std::get_if<AddressesInUse>(&note); addresses != nullptr && !is_foreign) {
-    if (auto change = address_poll_.on_answer(route.from, *addresses)) deliver(*std::move(change));
-  }
-  if (const auto* result = std::get_if<ForwardResult>(&note)) return submitter_.on_answer(route.from, *result);
-  if (const auto* reply = std::get_if<JoinReply>(&note)) return joiner_.on_answer(route.from, *reply);
-  if (const auto* offer = std::get_if<CheckpointOffer>(&note); offer != nullptr && !is_foreign) {
-    return comparer_.on_answer(route, *offer);
-  }
-  if (!is_note_alone(message) || !is_request(message.body)) return;
-  if (greeting != nullptr) {
-    comparer_.on_greeted(route.from);
-    return answer(route, greeter_.greeting_for(route.from));
-  }
-  if (is_foreign) return answer(route, Declined{});
-  if (const auto* forwarded = std::get_if<Forwarded>(&note)) return submitter_.serve(route, *forwarded);
-  if (const auto* wanted = std::get_if<CheckpointWanted>(&note)) return comparer_.serve(route, *wanted);
-  if (const auto* wanted = std::get_if<JoinWanted>(&note)) {
-    if (auto change = joiner_.serve(route, *wanted)) deliver(*std::move(change));
-    return;
-  }
-  if (std::holds_alternative<AddressesWanted>(note)) return answer(route, AddressesInUse{addresses_.listed()});
-  if (const auto* wanted = std::get_if<SnapshotWanted>(&note)) return supplier_.serve(route, *wanted);
-  const auto* const wanted = std::get_if<EntriesWanted>(&note);
-  if (wanted == nullptr) return answer(route, Declined{});
-  const core::State& state = core::state_of(core_);
-  const LogTerms terms{status_.log_start, state.log.terms().runs()};
-  const bool leads = status_.role == Role::leader;
-  // The peer may have the only copy of entries that this node has lost, so the vote waits for it. The answer must not:
-  // the repair of the peer may depend on it.
-  core_.note_repair(runtime_.now(), route.from, route.from_incarnation, wanted->anchor);
-  LogLoss loss = status_.loss;
-  if (runtime_.now() >= patient_until_) loss.is_suspected = false;
-  supplier_.serve(route, *wanted, {terms, status_.durable, loss, status_.term, leads, state.snapshots.newest});
-}
-
-void Driver::answer(const Routing& request, const Note& note) {
-  // Entries belong to the cluster that the log names, committed or not. A greeting claims only what is certain.
-  const bool is_greeting = std::holds_alternative<Greeting>(note);
-  sender_.submit(answer_to(request, is_greeting ? status_.founder : core_.configuration().value.founder, note));
-  wake();
 }
 
 // Health.
@@ -238,6 +171,7 @@ void Driver::update_health() {
 // Rounds.
 
 void Driver::end_round() {
+  if (preference_.hurry_election(greeter_)) deliver(TimeAdvanced{});
   is_gathering_ = false;
   if (!is_closed_) submitter_.flush();
   requests_.begin_turn(runtime_.now());
@@ -291,6 +225,7 @@ void Driver::run_round() noexcept {
   try {
     while (const auto event = next_event()) step(*event);
     if (!is_closed_) submitter_.flush();
+    if (!is_closed_ && sleep_.is_enabled()) sleep_.end_round(sleep_.may_sleep() && is_idle());
     // Messages first: the disks of the others then work at the same time as this one.
     if (!is_closed_) sender_.flush();
     log_writer_.start();
@@ -318,15 +253,17 @@ std::optional<Event> Driver::next_event() {
 
 void Driver::step(const Event& event) {
   const CoreStatus before = status_;
-  core_.step(runtime_.now(), event, effects_);
+  sleep_.before_step(event);
+  core_.step(clock_.now(), event, effects_);
   status_ = core_.status();
+  sleep_.after_step(before);
   if (core_listener_ != nullptr) core_listener_->on_core_step({event, effects_, before, status_});
   reporter_.on_step(event, effects_, before, status_);
   carry_out(effects_);
   if (const auto* persisted = std::get_if<Persisted>(&event)) snapshots_.on_persisted(persisted->upto);
   if (const auto* received = std::get_if<MessageReceived>(&event)) {
     const TimePoint now = runtime_.now();
-    peer_watch_.on_message(received->message.route.from, now);
+    peer_watch_.on_message(received->message.route.from, clock_.at(now));
     round_trips_.on_received(received->message, now);
   }
   if (const auto* changed = std::get_if<PeerChanged>(&event)) {
@@ -357,6 +294,7 @@ void Driver::carry_out(Effects& effects) {
     SpaceWatch& space = health_watch_.space();
     if (space.on_appended(charged_bytes(batch.entries))) upkeep_.measure();
     log_writer_.write(std::move(batch), std::move(snapshot));
+    upkeep_.on_written();
     if (space.is_exhausted()) update_health();
   }
   const TimePoint now = runtime_.now();
@@ -378,6 +316,7 @@ void Driver::carry_out(Effects& effects) {
 void Driver::on_time(TimePoint now) {
   if (is_closed_) return;
   begin_round();
+  sleep_.on_time(now);
   requests_.on_time(now);
   submitter_.on_time(now);
   joiner_.on_time(now);
@@ -385,7 +324,7 @@ void Driver::on_time(TimePoint now) {
   const std::vector<PeerProgress> followers = core_.progress();
   storage_reader_.on_time(now, is_sending_snapshot(followers));
   version_watch_.on_time(core_.committed_configuration().value.versions, followers);
-  peer_watch_.on_time(now, status_, addresses_.in_use());
+  peer_watch_.on_time(clock_.at(now), status_, addresses_.in_use());
   try_other_addresses();
   upkeep_.on_time(now);
   greeter_.on_time(now, followers);
@@ -394,17 +333,26 @@ void Driver::on_time(TimePoint now) {
   if (auto change = address_poll_.on_time(now)) deliver(*std::move(change));
   update_health();
   if (is_transport_started_) certificate_expiry_ = transport_.certificate_expiry();
-  if (core_.next_deadline() <= now) deliver(TimeAdvanced{});
+  if (auto transfer = preference_.on_time(followers)) deliver(*transfer);
+  if (clock_.when(core_.next_deadline()) <= now) deliver(TimeAdvanced{});
   if (!is_closed_) comparer_.on_time(now);
   end_round();
 }
 
 TimePoint Driver::next_deadline() {
   if (is_closed_) return kNever;
-  return std::min({core_.next_deadline(), requests_.next_deadline(), log_writer_.next_deadline(),
-                   storage_reader_.next_deadline(), upkeep_.next_deadline(), greeter_.next_deadline(),
-                   address_trial_.next_deadline(), submitter_.next_deadline(), joiner_.next_deadline(),
-                   comparer_.next_deadline(), fail_at_});
+  const TimePoint urgent =
+      std::min({requests_.next_deadline(), log_writer_.next_deadline(), storage_reader_.next_deadline(),
+                address_trial_.next_deadline(), submitter_.next_deadline(), joiner_.next_deadline(),
+                comparer_.next_deadline(), sleep_.next_deadline(), fail_at_});
+  if (is_asleep()) return std::min(urgent, upkeep_.has_work() ? upkeep_.next_deadline() : kNever);
+  return std::min({urgent, clock_.when(core_.next_deadline()), upkeep_.next_deadline(), greeter_.next_deadline()});
+}
+
+/// Returns true if no part beside the core waits for a peer or for the core's timers.
+bool Driver::is_idle() const {
+  return submitter_.size() == 0 && !comparer_.is_polling() && !preference_.is_waiting() && !machine_failure_ &&
+         address_trial_.next_deadline() == kNever && joiner_.next_deadline() == kNever;
 }
 
 void Driver::read(Gauges& gauges) const {
@@ -439,7 +387,7 @@ void Driver::fail_now(Failure failure) {
 }
 
 void Driver::close() {
-  is_closed_ = true;
+  if (!std::exchange(is_closed_, true)) sleep_.close();
   events_.clear();
   log_writer_.close();
   storage_reader_.close();

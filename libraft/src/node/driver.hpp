@@ -16,6 +16,7 @@
 #include "node/address_trial.hpp"
 #include "node/applier.hpp"
 #include "node/comparer.hpp"
+#include "node/core_clock.hpp"
 #include "node/event_sink.hpp"
 #include "node/greeter.hpp"
 #include "node/health_watch.hpp"
@@ -24,12 +25,14 @@
 #include "node/log_writer.hpp"
 #include "node/peer_watch.hpp"
 #include "node/pending_requests.hpp"
+#include "node/preference.hpp"
 #include "node/reporter.hpp"
 #include "node/request.hpp"
 #include "node/requests.hpp"
 #include "node/round_trips.hpp"
 #include "node/saved_state.hpp"
 #include "node/sender.hpp"
+#include "node/sleep.hpp"
 #include "node/snapshots.hpp"
 #include "node/storage_reader.hpp"
 #include "node/submitter.hpp"
@@ -85,6 +88,7 @@ class Driver final : private EventSink {
     std::uint64_t origin = 0;                      ///< see Submitter
     /// Of the repair before this core. The repairs of peers may wait for its end, so it does not begin again.
     std::optional<TimePoint> patient_until = {};
+    StorageLane* lane = nullptr;  ///< `runtime`, if writes may end without a thread that waits
   };
 
   /// `options` respect the limits of the transport. `applied` is the last entry that the state machine holds.
@@ -112,6 +116,7 @@ class Driver final : private EventSink {
   [[nodiscard]] std::vector<NodeId> silent() const { return peer_watch_.silent(); }
   [[nodiscard]] const std::string& founding_risk() const { return founding_risk_; }
   [[nodiscard]] Impairment impairment() const;
+  [[nodiscard]] bool is_asleep() const { return clock_.is_stopped(); }
   [[nodiscard]] const std::optional<DiskSpace>& space() const { return health_watch_.space().space(); }
   [[nodiscard]] std::optional<std::chrono::system_clock::time_point> certificate_expiry() const {
     return certificate_expiry_;
@@ -145,6 +150,7 @@ class Driver final : private EventSink {
   void fail_now(Failure failure);
 
   [[nodiscard]] bool is_busy() const { return is_running_ || is_gathering_; }
+  [[nodiscard]] bool is_idle() const;
   void run_round() noexcept;
   [[nodiscard]] std::optional<Event> next_event();
   void step(const Event& event);
@@ -168,6 +174,7 @@ class Driver final : private EventSink {
   const Identity identity_;
   const bool supports_notes_;
 
+  CoreClock clock_;
   Core core_;
   CoreStatus status_;
   const ConfigurationAt first_members_;  // in force for the state machine when this core started
@@ -207,6 +214,8 @@ class Driver final : private EventSink {
   AddressPoll address_poll_;
   Joiner joiner_;
   Comparer comparer_;
+  Sleep sleep_;
+  Preference preference_;
 };
 
 }  // namespace libraft::node

@@ -12,6 +12,12 @@ void Errands::close() {
   waiting_.clear();
 }
 
+void Errands::add_write(StorageLane& lane, std::function<bool(WriteListener&)> begin,
+                        std::function<std::error_code()> write, std::function<void(std::error_code)> then) {
+  add_errand({[this, write = std::move(write)] { written_ = write(); },
+              [this, then = std::move(then)] { then(written_); }, std::move(begin), &lane});
+}
+
 void Errands::add_errand(Errand errand) {
   if (is_closed_) return;
   waiting_.push_back(std::move(errand));
@@ -22,11 +28,17 @@ void Errands::start() {
   if (current_ || waiting_.empty()) return;
   current_ = std::move(waiting_.front());
   waiting_.pop_front();
-  runtime_.submit(lane_, *this);
+  current_->lane != nullptr ? current_->lane->write(*this) : runtime_.submit(lane_, *this);
 }
 
 void Errands::run() noexcept {
-  attempt(current_->work);
+  if (!thrown_) attempt(current_->work);
+}
+
+bool Errands::begin(WriteListener& listener) noexcept {
+  bool has_begun = false;
+  attempt([&] { has_begun = current_->begin(listener); });
+  return has_begun;
 }
 
 void Errands::done() noexcept {

@@ -1,6 +1,8 @@
 // Errands: runs rare pieces of blocking work on a lane, one after the other.
 #pragma once
 
+#include "node/storage_lane.hpp"
+
 #include <libraft/runtime.hpp>
 #include <libraft/status.hpp>
 
@@ -14,7 +16,7 @@
 namespace libraft::node {
 
 /// Protocol lane only. Invariant: the lane has at most one job of this object.
-class Errands final : private Job {
+class Errands final : private WriteJob {
  public:
   /// An exception from an errand closes this object and goes to `on_thrown`.
   Errands(Runtime& runtime, Lane lane, std::function<void(Failure)> on_thrown)
@@ -28,6 +30,11 @@ class Errands final : private Job {
                 [result, then = std::move(then)] { then(std::move(**result)); }});
   }
 
+  /// Lets `begin` start a write without blocking, and calls `write` on the storage lane if it returns false. Then calls
+  /// `then` with the result on the protocol lane.
+  void add_write(StorageLane& lane, std::function<bool(WriteListener&)> begin, std::function<std::error_code()> write,
+                 std::function<void(std::error_code)> then);
+
   /// The errands that have not ended.
   [[nodiscard]] std::size_t size() const { return waiting_.size() + (current_ ? 1 : 0); }
   /// Starts nothing more. The current errand ends without its second part.
@@ -37,11 +44,15 @@ class Errands final : private Job {
   struct Errand {
     std::function<void()> work;
     std::function<void()> then;
+    std::function<bool(WriteListener&)> begin = {};
+    StorageLane* lane = nullptr;  ///< with `begin`
   };
 
   void add_errand(Errand errand);
   void start();
   void run() noexcept override;
+  [[nodiscard]] bool begin(WriteListener& listener) noexcept override;
+  void end(std::error_code error) noexcept override { written_ = error; }
   void done() noexcept override;
   void attempt(const std::function<void()>& part) noexcept;
 
@@ -54,6 +65,7 @@ class Errands final : private Job {
   // Used by the lane while there is a current errand.
   std::optional<Errand> current_;
   std::optional<Failure> thrown_;
+  std::error_code written_;  // the result of a write
 };
 
 }  // namespace libraft::node

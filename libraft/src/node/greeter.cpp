@@ -90,6 +90,13 @@ void Greeter::on_received(const Message& message) {
   (is_probe_answer ? probed_ : greeted_).insert(message.route.from);
 }
 
+bool Greeter::have_all_answered() const {
+  const std::vector<Peer>& voters = parts_.core.configuration().value.voters;
+  return std::all_of(voters.begin(), voters.end(), [this](const Peer& peer) {
+    return peer.id == self_.node || probed_.contains(peer.id) || greeted_.contains(peer.id);
+  });
+}
+
 void Greeter::hurry(TimePoint now) {
   pause_ = options_.heartbeat_interval;
   next_round_at_ = std::min(next_round_at_, now + pause_);

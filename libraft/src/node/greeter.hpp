@@ -52,6 +52,8 @@ class Greeter {
 
   /// Notes which peers have answered.
   void on_received(const Message& message);
+  /// Returns true if all other voters have answered since the start.
+  [[nodiscard]] bool have_all_answered() const;
   /// Makes the next round due, because the members have changed or one can be reached again.
   void hurry(TimePoint now);
   void on_time(TimePoint now, std::span<const PeerProgress> followers);

@@ -171,16 +171,15 @@ void LogWriter::submit_job() {
   is_writing_ = true;
   begun_at_ = runtime_.now();
   stall_at_ = deadline_after(begun_at_, options_.disk_stall_max);
-  runtime_.submit(Lane::storage, *this);
+  error_ = {};
+  detail_.clear();
+  parts_.lane != nullptr && !snapshot_ ? parts_.lane->write(*this) : runtime_.submit(Lane::storage, *this);
 }
 
-// On the storage lane.
-
-void LogWriter::run() noexcept {
-  detail_.clear();
-  const TimePoint begin = runtime_.now();
+template <class Call>
+void LogWriter::attempt(Call call) noexcept {
   try {
-    write_or_publish();
+    call();
   } catch (const std::exception& exception) {
     error_ = errc::io_error;
     detail_ = std::string("it threw an exception: ") + exception.what();
@@ -188,7 +187,28 @@ void LogWriter::run() noexcept {
     error_ = errc::io_error;
     detail_ = "it threw an exception that is not derived from std::exception";
   }
-  took_ = runtime_.now() - begin;
+}
+
+bool LogWriter::begin(WriteListener& listener) noexcept {
+  bool has_begun = false;
+  begun_ = write_.view();
+  attempt([&] { has_begun = storage_.begin_write(begun_, listener); });
+  return has_begun;
+}
+
+void LogWriter::end(std::error_code error) noexcept {
+  error_ = error;
+  if (error) attempt([this] { detail_ = storage_.error_detail(); });
+  took_ = runtime_.now() - begun_at_;
+}
+
+// On the storage lane.
+
+void LogWriter::run() noexcept {
+  if (error_) return;  // begin() has thrown
+  const TimePoint start = runtime_.now();
+  attempt([this] { write_or_publish(); });
+  took_ = runtime_.now() - start;
 }
 
 void LogWriter::write_or_publish() {

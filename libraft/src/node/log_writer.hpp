@@ -5,6 +5,7 @@
 #include "node/inspection.hpp"
 #include "node/reporter.hpp"
 #include "node/sender.hpp"
+#include "node/storage_lane.hpp"
 
 #include <libraft/effects.hpp>
 #include <libraft/options.hpp>
@@ -56,12 +57,13 @@ class MergedWrite {
 
 /// Invariant: the storage has at most one write at a time, and batches are written in the order of their ids. The
 /// sender learns that a write is durable before the core does.
-class LogWriter final : private Job {
+class LogWriter final : private WriteJob {
  public:
   struct Parts {
     EventSink& events;
     Sender& sender;
     Reporter& reporter;
+    StorageLane* lane = nullptr;  ///< without it, each write blocks
   };
 
   LogWriter(const NodeOptions& options, Storage& storage, Runtime& runtime, const Parts& parts)
@@ -94,6 +96,10 @@ class LogWriter final : private Job {
   void gather();
   void submit_job();
   void run() noexcept override;
+  [[nodiscard]] bool begin(WriteListener& listener) noexcept override;
+  void end(std::error_code error) noexcept override;
+  template <class Call>
+  void attempt(Call call) noexcept;
   void done() noexcept override;
   void write_or_publish();
   void publish();
@@ -116,6 +122,7 @@ class LogWriter final : private Job {
 
   // Used by the storage lane while is_writing_.
   MergedWrite write_;
+  WriteBatch begun_;  // the view of `write_` that Storage::begin_write has
   std::unique_ptr<SnapshotWriter> snapshot_;
   std::error_code error_;
   Duration took_{};

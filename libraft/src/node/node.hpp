@@ -24,6 +24,7 @@
 #include "node/request.hpp"
 #include "node/session_machine.hpp"
 #include "node/status_board.hpp"
+#include "node/storage_lane.hpp"
 #include "node/version_watch.hpp"
 
 #include <libraft/components.hpp>
@@ -101,7 +102,10 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   /// Stops and destroys the transport, which may depend on other objects of the user.
   void abandon() noexcept;
   /// Closes the storage. Call it when all lanes are idle. The node can then be destroyed.
-  void close_abandoned() noexcept { close_on(Lane::storage); }
+  void close_abandoned() noexcept {
+    runtime_.wait_for_write();
+    close_on(Lane::storage);
+  }
 
   // For the testkit: on the protocol lane, or while nothing runs.
 
@@ -206,7 +210,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   NodeOptions options_;
   Components components_;
   SessionMachine machine_;
-  Runtime& runtime_;
+  StorageLane runtime_;
   const Randomness randomness_;
   Identity identity_;
   OwnVersions versions_;

@@ -30,6 +30,7 @@ void StatusBoard::note_repair(std::string repair, const RepairPlan* plan, const 
   followers_.clear();
   silent_.clear();
   impairment_ = Impairment::none;
+  is_asleep_ = false;
   if (plan == nullptr) return;
   const RecoveredState& state = plan->damage().state;
   core_.term = state.hard_state.term;
@@ -53,6 +54,7 @@ void StatusBoard::note(const Driver& driver) {
   moved_ = driver.moved();
   silent_ = driver.silent();
   impairment_ = driver.impairment();
+  is_asleep_ = driver.is_asleep();
   space_ = driver.space();
   certificate_expiry_ = driver.certificate_expiry();
   divergences_ = driver.divergences();
@@ -72,6 +74,7 @@ Status StatusBoard::status() const {
     if (repair_.empty()) status.abstention = abstention_of(core_, members_.value, life_.identity);
     status.founding_risk = founding_risk_;
     status.impairment = impairment_;
+    status.is_asleep = is_asleep_;
     status.space = space_;
     status.certificate_expiry = certificate_expiry_;
   }

@@ -58,6 +58,7 @@ class StatusBoard {
   std::vector<Divergence> divergences_;
   std::string repair_;
   std::string founding_risk_;
+  bool is_asleep_ = false;
   Impairment impairment_ = Impairment::none;
   std::optional<DiskSpace> space_;
   std::optional<std::chrono::system_clock::time_point> certificate_expiry_;

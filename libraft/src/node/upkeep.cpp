@@ -81,14 +81,20 @@ void Upkeep::store_memo() {
   constexpr std::size_t kWritesMax = 2;  // later changes wait for on_time()
   if (is_memo_stored_ || writes_.size() >= kWritesMax) return;
   is_memo_stored_ = true;
-  writes_.add([this, bytes = encode_memo(memo_)] { return attempt(storage_.write_memo(bytes)); },
-              [this](const Attempt& result) {
-                if (result.error == errc::no_space) {
-                  is_memo_stored_ = false;
-                } else if (result.error && result.error != std::errc::not_supported) {
-                  parts_.events.fail(result.error, "the storage could not write: " + result.detail);
-                }
-              });
+  const Bytes bytes(encode_memo(memo_));
+  const auto write = [this, bytes] { return storage_.write_memo(bytes.view()); };
+  const auto then = [this](std::error_code error) {
+    if (error == errc::no_space) {
+      is_memo_stored_ = false;
+    } else if (error && error != std::errc::not_supported) {
+      parts_.events.fail(error, "the storage could not write: " + attempt(error).detail);
+    }
+  };
+  if (parts_.lane == nullptr) return writes_.add(write, then);
+  const auto begin = [this, bytes](WriteListener& listener) {
+    return storage_.begin_write_memo(bytes.view(), listener);
+  };
+  writes_.add_write(*parts_.lane, begin, write, then);
 }
 
 std::optional<std::uint64_t> Upkeep::free_bytes() {
@@ -103,6 +109,7 @@ void Upkeep::measure() {
 }
 
 void Upkeep::tend() {
+  if (tends_due_ > 0) --tends_due_;
   writes_.add(
       [this] {
         Attempt result = attempt(storage_.tend());

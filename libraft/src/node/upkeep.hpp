@@ -28,6 +28,7 @@ class Upkeep {
     Reporter& reporter;
     /// Gets the free bytes, in order with the results of writes; nullopt if the storage does not know them.
     std::function<void(std::optional<std::uint64_t>)> on_measured = {};
+    StorageLane* lane = nullptr;  ///< without it, each write blocks
   };
 
   /// A folder that is gone must be noticed within a second.
@@ -45,6 +46,11 @@ class Upkeep {
   void see(NodeId node, Incarnation incarnation, std::span<const Start> starts);
   /// Measures the free space before the regular time.
   void measure();
+
+  /// The storage takes two calls of `tend` to see that its log is idle.
+  void on_written() { tends_due_ = 2; }
+  /// Returns false if nothing has changed that on_time() must attend to soon.
+  [[nodiscard]] bool has_work() const { return tends_due_ > 0 || !is_memo_stored_; }
 
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline() const { return next_at_; }
@@ -78,6 +84,7 @@ class Upkeep {
   Memo memo_;
   std::optional<LogIndex> caught_up_at_;  // the end of the log when the suspicion ended
   bool is_memo_stored_ = true;            // or on its way
+  unsigned tends_due_ = 0;
   TimePoint next_at_;
   TimePoint scrub_at_;
 };

@@ -80,6 +80,9 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
     {"disk.small_volume", "a volume is so small that the node's own data fill it", 300000, false},
     {"members.address", "at the end, members move, and an administrator states wrong addresses", 0, false},
     {"process.divergence", "the members compare their replicas, and at the end some of them diverge", 250000, false},
+    {"options.sleep", "the nodes sleep whenever they are idle", 250000, false},
+    {"options.preferred_leader", "one node is the preferred leader", 200000, false},
+    {"disk.async_writes", "the storages write without blocking a lane", 300000, false},
 }};
 
 constexpr const KindOfFault& kind_of(Fault fault) {
@@ -287,6 +290,25 @@ void draw_comparisons(Settings& settings) {
   };
 }
 
+/// Draws what the nodes of a host of many groups do. A sleep is short enough for the limits of LivenessCheck.
+void draw_group_options(Settings& settings) {
+  SimulationOptions& simulation = settings.simulation;
+  CoreOptions& core = simulation.core;
+  Random random = stream(settings.seed, Purpose::groups);
+  const bool sleeps = settings.faults.contains(Fault::sleep);
+  if (sleeps) core.election_timeout = std::max(core.election_timeout, 4 * core.heartbeat_interval);
+  const Duration interval = random.between(core.election_timeout, 2 * core.election_timeout);
+  std::optional<NodeId> preferred;
+  if (settings.faults.contains(Fault::preferred_leader)) preferred = NodeId{random.between(1, simulation.nodes)};
+  simulation.begins_writes = settings.faults.contains(Fault::async_writes);
+  simulation.adjust = [adjust = std::move(simulation.adjust), sleeps, interval, preferred](NodeId id,
+                                                                                           NodeOptions& node) {
+    adjust(id, node);
+    if (sleeps) node.sleep_interval = interval;
+    node.preferred_leader = preferred;
+  };
+}
+
 std::set<Fault> draw_faults(std::uint64_t seed, bool fixed_profile) {
   std::set<Fault> faults;
   for (std::size_t i = 0; i < kFaults; ++i) {
@@ -414,6 +436,7 @@ Settings settings_of(std::uint64_t seed, const SimulateOptions& options) {
     draw_sessions(settings);
   }
   draw_comparisons(settings);
+  draw_group_options(settings);
   if (options.seconds) {
     settings.under_faults = std::chrono::duration_cast<Duration>(std::chrono::duration<double>(*options.seconds));
   }

@@ -74,11 +74,14 @@ enum class Fault : std::uint8_t {
   small_volume,
   address,  // from here on, each has a phase of its own
   divergence,
+  sleep,  // from here on, they last for the whole run
+  preferred_leader,
+  async_writes,
 };
-inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::divergence) + 1;
+inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::async_writes) + 1;
 inline constexpr std::size_t kFaultsOfTheWholeRun = static_cast<std::size_t>(Fault::partition);
 [[nodiscard]] constexpr bool is_of_the_whole_run(Fault fault) {
-  return static_cast<std::size_t>(fault) < kFaultsOfTheWholeRun;
+  return static_cast<std::size_t>(fault) < kFaultsOfTheWholeRun || fault >= Fault::sleep;
 }
 
 [[nodiscard]] std::string_view name_of(Fault fault);
@@ -100,6 +103,7 @@ enum class Purpose : std::uint64_t {
   sessions,
   comparisons,
   diverging,
+  groups,
   plan = 100,
   client = 1000,
   machine = 2000,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <utility>
+#include "simulation/async_writes.hpp"
 
 namespace libraft::testkit {
 
@@ -117,6 +118,7 @@ Components Simulation::World::components_of(Member& member) {
   if (!watchers_.empty() || member.disk) {
     components.storage = watched(std::move(components.storage), member.id, watchers_, member.disk.get());
   }
+  if (options_.begins_writes) components.storage = with_async_writes(std::move(components.storage), *member.runtime);
   if (!watchers_.empty()) {
     components.state_machine =
         watched(std::move(components.state_machine), member.id, watchers_, member.state_disk.get());

@@ -41,6 +41,7 @@ struct SimulationOptions {
   Duration work_delay_max = std::chrono::milliseconds(1);     ///< the longest time that one job of a node takes
   /// Changes the options of a node before each start. May be empty.
   std::function<void(NodeId, NodeOptions&)> adjust;
+  bool begins_writes = false;  ///< lets each storage offer Storage::begin_write, as that of a shared log does
 };
 
 /// The faults of one link, which is one direction between two nodes.

@@ -1,0 +1,79 @@
+// The way of a message from the inbox to the core, and of its note to the parts beside the core.
+#include "node/driver.hpp"
+
+#include "core/state.hpp"
+
+#include <utility>
+
+namespace libraft::node {
+
+void Driver::receive(Message&& message) {
+  if (is_closed_) return;
+  sleep_.on_message(message);
+  greeter_.on_received(message);
+  address_trial_.on_received(message);
+  if (!message.note.empty() && supports_notes_) {
+    take_note(message);
+    if (is_note_alone(message)) return;
+  }
+  deliver(MessageReceived{std::move(message)});
+}
+
+void Driver::take_note(const Message& message) {
+  const Routing& route = message.route;
+  auto decoded = decode_note(message.note);
+  if (!decoded) ++reporter_.metrics().messages_dropped;
+  const Note note = decoded ? *std::move(decoded) : Note{};
+  const bool is_foreign =
+      route.founder != Incarnation{} && status_.founder != Incarnation{} && route.founder != status_.founder;
+  const auto* const greeting = std::get_if<Greeting>(&note);
+  if (greeting != nullptr) {
+    if (const auto revelation = greeter_.examine(route, *greeting)) {
+      close();
+      return host_.on_revelation(*revelation);
+    }
+    if (!is_foreign) upkeep_.see(route.from, route.from_incarnation, greeting->starts);
+  }
+  if (const auto* addresses = std::get_if<AddressesInUse>(&note); addresses != nullptr && !is_foreign) {
+    if (auto change = address_poll_.on_answer(route.from, *addresses)) deliver(*std::move(change));
+  }
+  if (const auto* result = std::get_if<ForwardResult>(&note)) return submitter_.on_answer(route.from, *result);
+  if (const auto* reply = std::get_if<JoinReply>(&note)) return joiner_.on_answer(route.from, *reply);
+  if (const auto* offer = std::get_if<CheckpointOffer>(&note); offer != nullptr && !is_foreign) {
+    return comparer_.on_answer(route, *offer);
+  }
+  if (!is_note_alone(message) || !is_request(message.body)) return;
+  if (greeting != nullptr) {
+    comparer_.on_greeted(route.from);
+    return answer(route, greeter_.greeting_for(route.from));
+  }
+  if (is_foreign) return answer(route, Declined{});
+  if (const auto* forwarded = std::get_if<Forwarded>(&note)) return submitter_.serve(route, *forwarded);
+  if (const auto* wanted = std::get_if<CheckpointWanted>(&note)) return comparer_.serve(route, *wanted);
+  if (const auto* wanted = std::get_if<JoinWanted>(&note)) {
+    if (auto change = joiner_.serve(route, *wanted)) deliver(*std::move(change));
+    return;
+  }
+  if (std::holds_alternative<AddressesWanted>(note)) return answer(route, AddressesInUse{addresses_.listed()});
+  if (const auto* wanted = std::get_if<SnapshotWanted>(&note)) return supplier_.serve(route, *wanted);
+  const auto* const wanted = std::get_if<EntriesWanted>(&note);
+  if (wanted == nullptr) return answer(route, Declined{});
+  const core::State& state = core::state_of(core_);
+  const LogTerms terms{status_.log_start, state.log.terms().runs()};
+  const bool leads = status_.role == Role::leader;
+  // The peer may have the only copy of entries that this node has lost, so the vote waits for it. The answer must not:
+  // the repair of the peer may depend on it.
+  core_.note_repair(clock_.now(), route.from, route.from_incarnation, wanted->anchor);
+  LogLoss loss = status_.loss;
+  if (runtime_.now() >= patient_until_) loss.is_suspected = false;
+  supplier_.serve(route, *wanted, {terms, status_.durable, loss, status_.term, leads, state.snapshots.newest});
+}
+
+void Driver::answer(const Routing& request, const Note& note) {
+  // Entries belong to the cluster that the log names, committed or not. A greeting claims only what is certain.
+  const bool is_greeting = std::holds_alternative<Greeting>(note);
+  sender_.submit(answer_to(request, is_greeting ? status_.founder : core_.configuration().value.founder, note));
+  wake();
+}
+
+}  // namespace libraft::node

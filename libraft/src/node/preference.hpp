@@ -1,0 +1,51 @@
+// Preference: brings leadership to NodeOptions::preferred_leader, by an early election or by a transfer (thesis §3.10).
+#pragma once
+
+#include "node/core_clock.hpp"
+#include "node/greeter.hpp"
+#include "node/reporter.hpp"
+
+#include <libraft/core.hpp>
+#include <libraft/event.hpp>
+#include <libraft/options.hpp>
+#include <libraft/runtime.hpp>
+
+#include <optional>
+#include <span>
+
+namespace libraft::node {
+
+/// Protocol lane only.
+class Preference {
+ public:
+  struct Parts {
+    const Core& core;
+    const CoreStatus& status;  ///< after the last step
+    CoreClock& clock;
+    Reporter& reporter;
+    const Runtime& runtime;
+  };
+
+  Preference(const NodeOptions& options, const Parts& parts);
+
+  /// On the preferred node, once after its start: makes the election timer expire when all voters are up and none
+  /// leads. Returns true if it did.
+  [[nodiscard]] bool hurry_election(const Greeter& greeter);
+  /// On another leader: returns a transfer once the preferred node has been fit for a while.
+  [[nodiscard]] std::optional<TransferRequested> on_time(std::span<const PeerProgress> followers);
+  /// Returns true if a transfer will follow soon.
+  [[nodiscard]] bool is_waiting() const;
+
+ private:
+  [[nodiscard]] const PeerProgress* find_fit(std::span<const PeerProgress> followers) const;
+
+  const NodeOptions& options_;
+  const Parts parts_;
+  std::optional<Term> first_term_;  // while the node may still hurry
+  Term term_;                       // of `transfer_at_`
+  TimePoint transfer_at_ = kNever;  // on the clock of the runtime, as is the next
+  TimePoint forgiven_at_;           // when the earlier transfers no longer count
+  int patience_timeouts_;
+};
+
+}  // namespace libraft::node

@@ -1,0 +1,250 @@
+// Idle groups that sleep, and all the ways in which they must wake.
+#include "node_world.hpp"
+#include "support/catch.hpp"
+
+#include <cstdint>
+
+namespace libraft::test::sleeping {
+namespace {
+
+/// Three nodes that have elected a leader and have fallen asleep.
+struct Sleepers {
+  explicit Sleepers(std::uint64_t voters = 3)
+      : world(voters,
+              [](NodeOptions& options) {
+                options.sleep_interval = 60s;
+                options.founds_with_newest_versions = true;
+              }),
+        size(voters) {
+    world.create_and_start_all();
+    leader = &world.elect();
+    REQUIRE(fall_asleep());
+    world.pass(1s);
+    term = leader->status().term;
+  }
+
+  [[nodiscard]] bool are_asleep() {
+    for (std::uint64_t id = 1; id <= size; ++id) {
+      if (world[id].node && !world[id].status().is_asleep) return false;
+    }
+    return true;
+  }
+  [[nodiscard]] bool fall_asleep(Duration limit = 1s) {
+    return world.run_until([this] { return are_asleep(); }, limit);
+  }
+  [[nodiscard]] bool elect_another(Duration limit) {
+    return world.run_until([this] { return world.leader() != nullptr && world.leader()->status().term > term; }, limit);
+  }
+  [[nodiscard]] std::uint64_t messages() {
+    std::uint64_t sent = 0;
+    for (std::uint64_t id = 1; id <= size; ++id) sent += world[id].node ? world[id].node->metrics().messages_sent : 0;
+    return sent;
+  }
+  [[nodiscard]] Member& follower() { return world.follower_of(*leader); }
+
+  NodeWorld world;
+  std::uint64_t size;
+  Member* leader = nullptr;
+  Term term;
+};
+
+}  // namespace
+
+TEST_CASE("an idle group exchanges one heartbeat in each sleep interval, and keeps its leader") {
+  Sleepers group;
+  group.world.pass(70s);  // for the comparison of the replicas
+  const std::uint64_t before = group.messages();
+  group.world.pass(600s);
+  CHECK(group.messages() - before == 10 * 4);
+  CHECK(group.leader->leads());
+  CHECK(group.leader->status().term == group.term);
+  CHECK(group.leader->status().silent.empty());
+  CHECK(group.leader->logger->count("has not answered") == 0);
+}
+
+TEST_CASE("a single node sleeps too") {
+  Sleepers group(1);
+  group.world.pass(100s);
+  const auto done = group.leader->propose("a");
+  group.world.run();
+  CHECK(done->is_done());
+  CHECK(group.fall_asleep());
+}
+
+TEST_CASE("each kind of request is served at once by a group that sleeps") {
+  Sleepers group;
+  const auto serves = [&group](const auto& begin) {
+    group.world.pass(20s);
+    REQUIRE(group.are_asleep());
+    const auto outcome = begin();
+    return group.world.run_until([&] { return outcome->is_done(); }, 200ms);
+  };
+  CHECK(serves([&] { return group.leader->propose("a"); }));
+  CHECK(serves([&] { return group.follower().submit("b"); }));
+  CHECK(serves([&] { return group.leader->query(""); }));
+  CHECK(serves([&] { return group.follower().query(""); }));
+  CHECK(serves([&] { return group.follower().snapshot(); }));
+  CHECK(serves([&] { return group.leader->verify(); }));
+  CHECK(group.follower().machine->commands == std::vector<std::string>{"a", "b"});
+  CHECK(group.leader->status().term == group.term);
+  CHECK(serves([&] { return group.leader->transfer(group.follower().id, 1s); }));
+  CHECK(group.fall_asleep());
+}
+
+TEST_CASE("a local read and a wait wake nobody, and the wait still times out") {
+  Sleepers group;
+  const std::uint64_t before = group.messages();
+  const auto read = group.follower().query("", Consistency::local);
+  const auto wait = group.follower().wait_applied(LogIndex{99}, 2s);
+  group.world.pass(2s);
+  CHECK(read->is_done());
+  CHECK(wait->calls == 1);
+  CHECK(group.messages() == before);
+}
+
+TEST_CASE("followers that sleep elect a leader at once when the connection to theirs closes, also repeatedly") {
+  Sleepers group;
+  for (int round = 0; round < 4; ++round) {
+    group.leader->crash();
+    REQUIRE(group.elect_another(200ms));
+    group.world.create_and_start(*group.leader);
+    group.leader = group.world.leader();
+    group.term = group.leader->status().term;
+    REQUIRE(group.fall_asleep(2s));
+    group.world.pass(1s);
+  }
+}
+
+TEST_CASE("a group whose leader is cut off unnoticed elects another after two sleep intervals") {
+  Sleepers group;
+  group.world.network.disconnect(group.leader->id);
+  CHECK(group.elect_another(125s));
+  CHECK_FALSE(group.leader->leads());
+}
+
+TEST_CASE("a request on a follower replaces a leader that was cut off unnoticed") {
+  Sleepers group;
+  group.world.network.disconnect(group.leader->id);
+  const auto done = group.follower().submit("a");
+  CHECK(group.world.run_until([&] { return done->is_done(); }, 5s));
+}
+
+TEST_CASE("a leader that fails wakes its followers, although its transport goes on") {
+  Sleepers group;
+  group.leader->node->abort({errc::io_error, "broken"});
+  CHECK(group.elect_another(3s));
+}
+
+TEST_CASE("a leader whose disk hangs does not sleep, and is replaced") {
+  Sleepers group;
+  group.leader->runtime->block(Lane::storage);
+  group.leader->propose("a");
+  CHECK(group.elect_another(15s));
+}
+
+TEST_CASE("a late heartbeat of a leader that is gone does not send its followers back to sleep") {
+  Sleepers group;
+  std::vector<Message> heartbeats;
+  group.world.network.drop_if([&](const Message& message) {
+    if (std::holds_alternative<AppendEntries>(message.body)) heartbeats.push_back(message);
+    return false;
+  });
+  REQUIRE(group.world.run_until([&] { return !heartbeats.empty(); }, 61s));
+  REQUIRE(group.fall_asleep());
+  group.world.network.drop_if({});
+  MessageSink* sink = nullptr;
+  struct Tap final : Transport {
+    explicit Tap(MessageSink*& found) : sink(found) {}
+    [[nodiscard]] TransportLimits limits() const override { return {}; }
+    [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
+    std::error_code start(const Identity&, MessageSink& given) override {
+      sink = &given;
+      return {};
+    }
+    void set_peers(std::span<const Peer>) override {}
+    void send(std::span<Message>) override {}
+    void stop() noexcept override {}
+    MessageSink*& sink;
+  };
+  Message heartbeat = heartbeats.back();
+  Member& follower = group.world[heartbeat.route.to.value];
+  follower.crash();
+  follower.wrap_transport = [&sink](std::unique_ptr<Transport>) { return std::make_unique<Tap>(sink); };
+  group.world.create_and_start(follower);
+  group.world.run();
+  const auto sleeps_after_heartbeats = [&] {
+    for (int i = 0; i < 2; ++i) {
+      Message copy = heartbeat;
+      sink->receive({&copy, 1});
+      group.world.run();
+    }
+    return follower.status().is_asleep;
+  };
+  CHECK(sleeps_after_heartbeats());
+  sink->peer_changed(group.leader->id, PeerEvent::unreachable);
+  CHECK_FALSE(sleeps_after_heartbeats());
+  sink->peer_changed(group.leader->id, PeerEvent::reachable);
+  group.world.run();
+  CHECK(sleeps_after_heartbeats());
+}
+
+TEST_CASE("a group sleeps while a member is down, and that member catches up when it returns") {
+  Sleepers group;
+  Member& away = group.follower();
+  away.crash();
+  const auto done = group.leader->propose("a");
+  REQUIRE(group.fall_asleep(2s));
+  CHECK(done->is_done());
+  group.world.pass(200s);
+  CHECK(group.are_asleep());
+  group.world.create_and_start(away);
+  CHECK(group.world.run_until([&] { return away.machine->commands.size() == 1; }, 500ms));
+  CHECK(away.status().leader == group.leader->id);
+  CHECK(group.fall_asleep());
+  CHECK(group.leader->status().term == group.term);
+}
+
+TEST_CASE("a follower that missed the last heartbeat wakes its leader instead of starting an election") {
+  Sleepers group;
+  Member& follower = group.follower();
+  group.world.network.disconnect({group.leader->id, follower.id});
+  const auto read = follower.read_index();
+  group.world.pass(300ms);
+  group.world.network.reconnect_all();
+  CHECK(group.fall_asleep());
+  CHECK(read->is_done());
+  CHECK(group.leader->status().term == group.term);
+}
+
+TEST_CASE("a leader that sleeps steps down when it loses its majority") {
+  Sleepers group;
+  group.follower().crash();
+  group.follower().crash();
+  CHECK(group.world.run_until([&] { return !group.leader->leads(); }, 1500ms));
+}
+
+TEST_CASE("a member that is added to a group that sleeps gets the log") {
+  Sleepers group;
+  group.leader->propose("a");
+  group.world.pass(1s);
+  const auto change = group.leader->change({1, 2, 3, 4});
+  group.world.pass(5s);
+  Member& added = group.world.start_newcomer(4);
+  CHECK(group.world.run_until([&] { return change->is_done(); }, 2s));
+  group.size = 4;
+  CHECK(group.fall_asleep());
+  CHECK(added.machine->commands.size() == 1);
+}
+
+TEST_CASE("options with which a node could not wake in time are refused") {
+  NodeOptions options;
+  options.id = NodeId{1};
+  options.sleep_interval = 1s;
+  CHECK(validate(options).empty());
+  options.core.heartbeat_interval = 251ms;
+  CHECK(validate(options).starts_with("sleep_interval needs"));
+  options.sleep_interval = -1s;
+  CHECK(validate(options).starts_with("sleep_interval must"));
+}
+
+}  // namespace libraft::test::sleeping
