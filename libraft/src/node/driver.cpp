@@ -333,7 +333,7 @@ void Driver::on_time(TimePoint now) {
   if (auto change = address_poll_.on_time(now)) deliver(*std::move(change));
   update_health();
   if (is_transport_started_) certificate_expiry_ = transport_.certificate_expiry();
-  if (auto transfer = preference_.on_time(followers)) deliver(*transfer);
+  if (auto transfer = preference_.on_time(followers)) requests_.take(Request(*std::move(transfer)));
   if (clock_.when(core_.next_deadline()) <= now) deliver(TimeAdvanced{});
   if (!is_closed_) comparer_.on_time(now);
   end_round();

@@ -34,7 +34,7 @@ bool Preference::hurry_election(const Greeter& greeter) {
   return !is_needless;
 }
 
-std::optional<TransferRequested> Preference::on_time(std::span<const PeerProgress> followers) {
+std::optional<TransferRequest> Preference::on_time(std::span<const PeerProgress> followers) {
   if (!options_.preferred_leader) return std::nullopt;
   const PeerProgress* const preferred = find_fit(followers);
   if (preferred == nullptr || term_ != parts_.status.term) transfer_at_ = kNever;
@@ -52,7 +52,8 @@ std::optional<TransferRequested> Preference::on_time(std::span<const PeerProgres
   patience_timeouts_ = std::min(2 * patience_timeouts_, kPatienceTimeoutsMax);
   forgiven_at_ = now + 2 * kPatienceTimeoutsMax * timeout;
   parts_.reporter.log(LogLevel::info, "handing over to node {}, the preferred leader", preferred->id.value);
-  return TransferRequested{{}, preferred->id};
+  return TransferRequest{preferred->id, timeout, now + timeout,
+                         detail::make_completion<std::error_code>([](std::error_code) {})};
 }
 
 bool Preference::is_waiting() const {

@@ -4,9 +4,9 @@
 #include "node/core_clock.hpp"
 #include "node/greeter.hpp"
 #include "node/reporter.hpp"
+#include "node/request.hpp"
 
 #include <libraft/core.hpp>
-#include <libraft/event.hpp>
 #include <libraft/options.hpp>
 #include <libraft/runtime.hpp>
 
@@ -32,7 +32,7 @@ class Preference {
   /// leads. Returns true if it did.
   [[nodiscard]] bool hurry_election(const Greeter& greeter);
   /// On another leader: returns a transfer once the preferred node has been fit for a while.
-  [[nodiscard]] std::optional<TransferRequested> on_time(std::span<const PeerProgress> followers);
+  [[nodiscard]] std::optional<TransferRequest> on_time(std::span<const PeerProgress> followers);
   /// Returns true if a transfer will follow soon.
   [[nodiscard]] bool is_waiting() const;
 

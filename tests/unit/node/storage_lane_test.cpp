@@ -136,6 +136,7 @@ TEST_CASE("a write that does not block is repeated if the disk is full, and fail
   test.world.pass(600ms);
   test.drain();
   CHECK(done->is_done());
+  test.world.pass(1s);  // until the node has measured its space again
 
   test.node.propose("b");
   test.device.throws = GENERATE(false, true);
