@@ -49,6 +49,7 @@ BEGIN {
   for (i in names) group_of_header[names[i]] = "interface"
   group_of_header["copy_on_write_map"] = "data"
   group_of_header["snapshot_scanner"] = "interface"
+  group_of_header["durable_state"] = "interface"
   split("core event effects", names, " ")
   for (i in names) group_of_header[names[i]] = "protocol"
   group_of_header["codec"] = "codec"

@@ -160,6 +160,14 @@ class LIBRAFT_EXPORT Core {
   /// no effects.
   void hurry_commit(NodeId follower, LogIndex index);
 
+  /// Makes a leader that is sending a snapshot to `follower` send `snapshot` instead. Use it if the stored snapshots do
+  /// not contain the state. `snapshot` must end with an applied entry. It has no effects, so pass a TimeAdvanced.
+  void send_snapshot(TimePoint now, NodeId follower, const SnapshotMeta& snapshot);
+
+  /// Makes CoreOptions::snapshot_growth_factor count the last snapshot with at least this size, so that the log keeps
+  /// the entries after a snapshot of send_snapshot(). Zero ends this. It has no effects.
+  void set_snapshot_cost(std::uint64_t bytes);
+
   /// Returns when to pass the next TimeAdvanced, or kNever. The deadline can change with each step.
   [[nodiscard]] TimePoint next_deadline() const;
 

@@ -7,6 +7,7 @@
 #include <libraft/backup.hpp>
 #include <libraft/copy_on_write_map.hpp>
 #include <libraft/divergence.hpp>
+#include <libraft/durable_state.hpp>
 #include <libraft/error.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/observer.hpp>

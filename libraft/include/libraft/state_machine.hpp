@@ -126,6 +126,8 @@ struct SnapshotTask {
 /// Reads a whole snapshot into memory. Returns `errc::message_too_large` if it is longer than `bytes_max`.
 [[nodiscard]] LIBRAFT_EXPORT Result<Bytes> read_all(SnapshotReader& reader, std::size_t bytes_max);
 
+struct DurableState;
+
 /// The part of your service that the cluster replicates. Implement it to give your commands a meaning.
 ///
 /// All nodes apply the same commands in the same order (Ongaro's thesis, §3.1). The state must therefore depend on the
@@ -202,6 +204,10 @@ struct StateMachine {
   /// No command is applied until it returns. For a large state, keep a sum of the stable_hash() of each item up to date
   /// in `apply`. The guide is docs/divergence.md.
   [[nodiscard]] virtual std::optional<std::uint64_t> replica_digest() { return std::nullopt; }
+
+  /// Returns an object that lives as long as the state machine, if the node should store no copy of the state; see
+  /// durable_state.hpp. The state machine must then have a durable_index(). The node asks once, when it starts.
+  [[nodiscard]] virtual DurableState* durable_state() { return nullptr; }
 };
 
 /// @}

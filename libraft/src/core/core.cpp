@@ -318,6 +318,18 @@ void Core::hurry_commit(NodeId follower, LogIndex index) {
   if (progress != nullptr) progress->read_confirmed(index);
 }
 
+void Core::send_snapshot(TimePoint now, NodeId follower, const SnapshotMeta& snapshot) {
+  RAFT_ASSERT(snapshot.last.index <= state_->applying.commit, "a snapshot holds committed entries only (§5.1)");
+  auto* const leader = std::get_if<core::Leader>(&state_->role);
+  core::Progress* const progress = leader == nullptr ? nullptr : leader->followers.find(follower);
+  if (progress == nullptr || progress->snapshot() == nullptr) return;
+  progress->become_snapshot(snapshot, state_->options, std::max(state_->timers.now, now));
+}
+
+void Core::set_snapshot_cost(std::uint64_t bytes) {
+  state_->snapshots.cost = bytes;
+}
+
 TimePoint Core::next_deadline() const {
   return core::next_deadline(*state_);
 }

@@ -186,6 +186,7 @@ void add_snapshots(Hasher& hasher, const Named& named, const Snapshots& snapshot
   hasher.add(snapshots.incoming ? snapshots.incoming->storing.size() : 0);
   hasher.add(snapshots.is_taking ? 1 : 0);
   hasher.add(snapshots.is_wanted ? 1 : 0);
+  if (snapshots.cost != 0) hasher.add(snapshots.cost);
 }
 
 }  // namespace

@@ -47,7 +47,7 @@ bool is_due(const State& state) {
   if (!has_entries && !may_have_bytes) return false;  // the usual case
   // §5.1.2: the log must outgrow the state, so that the cost of snapshots stays in proportion to that of the log.
   const std::uint64_t bytes = state.log.sizes().between(newest_index(snapshots), state.applying.handed_out);
-  const std::uint64_t last_size = snapshots.newest ? snapshots.newest->size : 0;
+  const std::uint64_t last_size = std::max(snapshots.newest ? snapshots.newest->size : 0, snapshots.cost);
   const std::uint64_t counted = bytes - std::min(bytes, stagger_bytes(state, last_size));
   const bool has_outgrown_state = counted / options.snapshot_growth_factor >= last_size;
   const bool has_bytes = options.snapshot_after_bytes != 0 && bytes >= options.snapshot_after_bytes;

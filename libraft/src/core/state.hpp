@@ -181,6 +181,7 @@ struct Snapshots {
   std::optional<IncomingSnapshot> incoming;
   bool is_taking = false;  ///< a TakeSnapshot is in progress
   bool is_wanted = false;  ///< asked for by the user
+  std::uint64_t cost = 0;  ///< see Core::set_snapshot_cost
 
   /// A snapshot from the leader waits for its write. The state machine gets no entries until it has the snapshot.
   [[nodiscard]] bool is_installing() const { return publishing && publishing->is_install; }

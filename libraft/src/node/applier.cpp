@@ -2,6 +2,7 @@
 
 #include "base/assert.hpp"
 #include "node/checked_snapshot.hpp"
+#include "node/restoring.hpp"
 
 #include <libraft/codec.hpp>
 #include <libraft/error.hpp>
@@ -70,6 +71,10 @@ void Applier::place_order() {
 
 void Applier::capture(const TakeSnapshot& what) {
   add(Capture{what, nullptr});
+}
+
+void Applier::capture_state(std::function<void(CapturedState)> done) {
+  add(CaptureState{std::move(done), {}});
 }
 
 void Applier::query(RequestId id, std::string request) {
@@ -161,7 +166,8 @@ void Applier::carry_out(Restore& task) {
     is_state_known_ = true;
     return;
   }
-  if ((*reader)->meta() != task.meta) {
+  // For a DurableState, the storage has only a placeholder of the snapshot.
+  if (machine_.area() != nullptr ? (*reader)->meta().last != task.meta.last : (*reader)->meta() != task.meta) {
     error_ = errc::invariant_violated;
     detail_ = "the newest snapshot of the storage is not the one to restore";
     return;
@@ -174,9 +180,8 @@ void Applier::carry_out(Restore& task) {
     return;
   }
   if (!use_versions(task.meta.configuration.value.versions)) return;
-  CheckedSnapshot snapshot(**reader, stop_);
-  const std::error_code error = machine_.restore(snapshot);
-  if (snapshot.is_damaged()) {
+  const auto [error, has_found_damage] = restore_from(**reader, machine_, stop_);
+  if (has_found_damage) {
     error_ = errc::corrupt_data;
     detail_ = "the snapshot to restore is damaged";
   } else if (error) {
@@ -242,6 +247,10 @@ void Applier::carry_out(Capture& task) {
   detail_ = "the state machine returned no task from begin_snapshot()";
 }
 
+void Applier::carry_out(CaptureState& task) {
+  task.state = {machine_.begin_capture(), lane_applied_, lane_members_};
+}
+
 void Applier::carry_out(Query& task) {
   task.answer = machine_.query(task.request);
   task.seen = lane_applied_;
@@ -296,6 +305,10 @@ void Applier::report(Apply& task) {
 
 void Applier::report(Capture& task) {
   parts_.save(task.what, std::move(task.task));
+}
+
+void Applier::report(CaptureState& task) {
+  task.done(std::move(task.state));
 }
 
 void Applier::report(Query& task) {

@@ -51,6 +51,11 @@ class Applier final : private Job {
     /// Gets nullopt if a snapshot has skipped the entry. `replica` in the checkpoint is restores() at that entry.
     std::function<void(std::optional<Checkpoint>, Duration took)> done;
   };
+  struct CapturedState {
+    Result<BegunCapture> capture = errc::cancelled;
+    LogId last;
+    std::optional<ConfigurationAt> members;  ///< see held_members()
+  };
 
   /// `applied` is the last entry that the state machine holds, and `state_machine_version` is in force there.
   Applier(const CoreOptions& options, SessionMachine& machine, Storage& storage, Runtime& runtime, LogId applied,
@@ -70,6 +75,8 @@ class Applier final : private Job {
   /// The runs are contiguous.
   void apply(std::vector<Entries> runs);
   void capture(const TakeSnapshot& what);
+  /// Captures a DurableState after the entries that were handed in.
+  void capture_state(std::function<void(CapturedState)> done);
   void query(RequestId id, std::string request);
   /// Takes a checkpoint when the state machine has applied the entry. Replaces an order that has not begun. Returns
   /// false if it is too late.
@@ -112,6 +119,10 @@ class Applier final : private Job {
     TakeSnapshot what;
     std::unique_ptr<SnapshotTask> task;
   };
+  struct CaptureState {
+    std::function<void(CapturedState)> done;
+    CapturedState state;
+  };
   struct Query {
     RequestId id;
     std::string request;
@@ -123,7 +134,7 @@ class Applier final : private Job {
     std::optional<Checkpoint> checkpoint;
     Duration took{};
   };
-  using Task = std::variant<Restore, Apply, Capture, Query, Examine>;
+  using Task = std::variant<Restore, Apply, Capture, CaptureState, Query, Examine>;
 
   void hand_in(Entries run);
   /// Queues the order if the entries have reached it.
@@ -138,6 +149,7 @@ class Applier final : private Job {
   void carry_out(Restore& task);
   void carry_out(Apply& task);
   void carry_out(Capture& task);
+  void carry_out(CaptureState& task);
   void carry_out(Query& task);
   void carry_out(Examine& task);
   void apply_batch(Apply& task, std::vector<AppliedCommand> commands, LogId last);
@@ -148,6 +160,7 @@ class Applier final : private Job {
   void report(Restore& task);
   void report(Apply& task);
   void report(Capture& task);
+  void report(CaptureState& task);
   void report(Query& task);
   void report(Examine& task);
 

@@ -47,7 +47,7 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
       pending_([this](RequestId id, std::string query) { applier_.query(id, std::move(query)); }),
       requests_(options, start.recovered.identity.node, {pending_, reporter_, status_}),
       submitter_(options, identity_.node, parts.origin, {core_, status_, sender_, requests_, reporter_, runtime_}),
-      snapshots_(parts.storage, runtime_, {*this, reporter_}),
+      snapshots_(parts.storage, runtime_, {*this, reporter_, parts.machine.area()}),
       log_writer_(options, parts.storage, runtime_, {*this, sender_, reporter_, parts.lane}),
       storage_reader_(options.core, parts.storage, runtime_, {*this, sender_, reporter_, status_}),
       applier_(options.core, parts.machine, parts.storage, runtime_, applied,
@@ -65,7 +65,7 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
                 {[&storage = parts.storage](LogIndex first, LogIndex last, std::size_t bytes_max) {
                    return storage.read(first, last, bytes_max);
                  },
-                 [&storage = parts.storage] { return storage.newest_snapshot(); },
+                 [this] { return captures_ ? captures_->newest() : storage_.newest_snapshot(); },
                  [this](const Routing& request, const Note& note) { answer(request, note); },
                  [this](const char* what) { fail(errc::corrupt_data, what); }}),
       health_watch_(options, reporter_),
@@ -81,6 +81,12 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
                  transport_.limits().message_bytes_max}),
       sleep_(options, {core_, status_, clock_, sender_, runtime_}),
       preference_(options, {core_, status_, clock_, reporter_, runtime_}) {
+  if (parts.machine.area() != nullptr) {
+    captures_.emplace(
+        options.core,
+        Captures::Parts{core_, status_, clock_, applier_, storage_reader_, *this, reporter_, runtime_, first_members_},
+        parts.is_state_stored);
+  }
   parts.machine.settle_for(parts.origin);
   update_members();
   // The first reply to a leader must show a lack of space. The events wait for the first round.
@@ -155,6 +161,9 @@ void Driver::on_measured(std::optional<std::uint64_t> free_bytes) {
   log_writer_.read(log);
   SpaceUsage usage = usage_of(core_);
   usage.unwritten = log.write.bytes + log.unwritten.bytes;
+  // The storage gets no received snapshot, and the next one of its own is a placeholder.
+  if (captures_) usage.incoming = 0;
+  if (captures_ && captures_->is_oversized()) usage.snapshot = 0;
   const bool wants_snapshot = health_watch_.space().on_measured(*free_bytes, usage, runtime_.now());
   update_health();
   if (wants_snapshot) deliver(SnapshotRequested{});
@@ -200,12 +209,13 @@ void Driver::take(Request&& request) {
 }
 
 void Driver::open_backup(BackupRequest request) {
-  supplies_.add(
-      [this] { return storage_.newest_snapshot(); },
-      [this, id = pending_.add_backup(std::move(request))](const Result<std::shared_ptr<SnapshotReader>>& newest) {
-        pending_.on_backup_opened(id, newest ? Result<Backup>(Backup(identity_, *newest)) : newest.error());
-        settle();
-      });
+  const RequestId id = pending_.add_backup(std::move(request));
+  const auto on_opened = [this, id](const Result<std::shared_ptr<SnapshotReader>>& newest) {
+    pending_.on_backup_opened(id, newest ? Result<Backup>(Backup(identity_, *newest)) : newest.error());
+    settle();
+  };
+  if (captures_) return captures_->open_backup(on_opened);
+  supplies_.add([this] { return storage_.newest_snapshot(); }, on_opened);
 }
 
 void Driver::wake() {
@@ -259,6 +269,7 @@ void Driver::step(const Event& event) {
   sleep_.after_step(before);
   if (core_listener_ != nullptr) core_listener_->on_core_step({event, effects_, before, status_});
   reporter_.on_step(event, effects_, before, status_);
+  if (captures_) captures_->on_step(event, effects_);
   carry_out(effects_);
   if (const auto* persisted = std::get_if<Persisted>(&event)) snapshots_.on_persisted(persisted->upto);
   if (const auto* received = std::get_if<MessageReceived>(&event)) {
@@ -304,7 +315,9 @@ void Driver::carry_out(Effects& effects) {
     sender_.submit(std::move(outgoing));
   }
   for (const ReadLog& read : effects.log_reads) storage_reader_.read(read);
-  for (const SendSnapshotChunk& chunk : effects.snapshot_sends) storage_reader_.send(chunk);
+  for (const SendSnapshotChunk& chunk : effects.snapshot_sends) {
+    captures_ ? captures_->send(chunk) : storage_reader_.send(chunk);
+  }
   if (effects.snapshot_store) snapshots_.store(*std::move(effects.snapshot_store));
   if (effects.restore) applier_.restore(effects.restore->meta);
   applier_.apply(std::move(effects.apply));
@@ -323,6 +336,7 @@ void Driver::on_time(TimePoint now) {
   log_writer_.on_time(now);
   const std::vector<PeerProgress> followers = core_.progress();
   storage_reader_.on_time(now, is_sending_snapshot(followers));
+  if (captures_) captures_->on_time(followers);
   version_watch_.on_time(core_.committed_configuration().value.versions, followers);
   peer_watch_.on_time(clock_.at(now), status_, addresses_.in_use());
   try_other_addresses();
@@ -352,7 +366,8 @@ TimePoint Driver::next_deadline() {
 /// Returns true if no part beside the core waits for a peer or for the core's timers.
 bool Driver::is_idle() const {
   return submitter_.size() == 0 && !comparer_.is_polling() && !preference_.is_waiting() && !machine_failure_ &&
-         address_trial_.next_deadline() == kNever && joiner_.next_deadline() == kNever;
+         address_trial_.next_deadline() == kNever && joiner_.next_deadline() == kNever &&
+         (!captures_ || captures_->is_idle());
 }
 
 void Driver::read(Gauges& gauges) const {
@@ -395,6 +410,7 @@ void Driver::close() {
   snapshots_.close();
   upkeep_.close();
   supplies_.close();
+  if (captures_) captures_->close();
 }
 
 void Driver::end_requests(std::error_code harmless) {
@@ -411,6 +427,7 @@ void Driver::release() noexcept {
   storage_reader_.release();
   snapshots_.release();
   supplier_.release();
+  if (captures_) captures_->release();
 }
 
 std::optional<HeldState> Driver::hold_state(StateMachine& machine) const {

@@ -15,6 +15,7 @@
 #include "node/address_poll.hpp"
 #include "node/address_trial.hpp"
 #include "node/applier.hpp"
+#include "node/captures.hpp"
 #include "node/comparer.hpp"
 #include "node/core_clock.hpp"
 #include "node/event_sink.hpp"
@@ -88,7 +89,8 @@ class Driver final : private EventSink {
     std::uint64_t origin = 0;                      ///< see Submitter
     /// Of the repair before this core. The repairs of peers may wait for its end, so it does not begin again.
     std::optional<TimePoint> patient_until = {};
-    StorageLane* lane = nullptr;  ///< `runtime`, if writes may end without a thread that waits
+    StorageLane* lane = nullptr;   ///< `runtime`, if writes may end without a thread that waits
+    bool is_state_stored = false;  ///< see Recovered
   };
 
   /// `options` respect the limits of the transport. `applied` is the last entry that the state machine holds.
@@ -216,6 +218,7 @@ class Driver final : private EventSink {
   Comparer comparer_;
   Sleep sleep_;
   Preference preference_;
+  std::optional<Captures> captures_;  // for a DurableState
 };
 
 }  // namespace libraft::node

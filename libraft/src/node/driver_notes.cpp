@@ -55,7 +55,10 @@ void Driver::take_note(const Message& message) {
     return;
   }
   if (std::holds_alternative<AddressesWanted>(note)) return answer(route, AddressesInUse{addresses_.listed()});
-  if (const auto* wanted = std::get_if<SnapshotWanted>(&note)) return supplier_.serve(route, *wanted);
+  if (const auto* wanted = std::get_if<SnapshotWanted>(&note)) {
+    if (captures_) captures_->on_fetched();
+    return supplier_.serve(route, *wanted);
+  }
   const auto* const wanted = std::get_if<EntriesWanted>(&note);
   if (wanted == nullptr) return answer(route, Declined{});
   const core::State& state = core::state_of(core_);
@@ -66,7 +69,8 @@ void Driver::take_note(const Message& message) {
   core_.note_repair(clock_.now(), route.from, route.from_incarnation, wanted->anchor);
   LogLoss loss = status_.loss;
   if (runtime_.now() >= patient_until_) loss.is_suspected = false;
-  supplier_.serve(route, *wanted, {terms, status_.durable, loss, status_.term, leads, state.snapshots.newest});
+  const auto snapshot = captures_ ? captures_->offer_for(wanted->range.first) : state.snapshots.newest;
+  supplier_.serve(route, *wanted, {terms, status_.durable, loss, status_.term, leads, snapshot});
 }
 
 void Driver::answer(const Routing& request, const Note& note) {

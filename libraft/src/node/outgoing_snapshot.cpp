@@ -1,5 +1,7 @@
 #include "node/outgoing_snapshot.hpp"
 
+#include "node/snapshot_trailer.hpp"
+
 #include <libraft/error.hpp>
 
 #include <algorithm>
@@ -12,11 +14,14 @@ namespace {
 
 /// A part rarely begins at a block, so larger ones would be read twice too often.
 constexpr std::size_t kBlockBytesMax = 32u << 10;
+/// Keeps the checksums within 8 MiB. Beyond 32 GiB, the blocks grow instead.
+constexpr std::uint64_t kOutgoingBlocksMax = 1u << 20;
 
 }  // namespace
 
 OutgoingSnapshot::OutgoingSnapshot(std::shared_ptr<SnapshotReader> reader, std::size_t chunk_bytes)
-    : reader_(std::move(reader)), block_bytes_(std::min(chunk_bytes, kBlockBytesMax)) {}
+    : reader_(std::move(reader)),
+      block_bytes_(std::max<std::uint64_t>(std::min(chunk_bytes, kBlockBytesMax), meta().size / kOutgoingBlocksMax)) {}
 
 Result<Bytes> OutgoingSnapshot::part(std::uint64_t offset, std::size_t bytes_max) {
   if (offset > meta().size) return errc::invalid_argument;
@@ -36,6 +41,10 @@ Result<Bytes> OutgoingSnapshot::part(std::uint64_t offset, std::size_t bytes_max
     }
     if (digest_.value() != meta().digest) return errc::corrupt_data;
   }
+  if (end == meta().size && head_ == kPlaceholderHead) {
+    const Result<bool> lacks_state = is_placeholder(*reader_);
+    if (!lacks_state || *lacks_state) return lacks_state ? errc::no_snapshot : lacks_state.error();
+  }
   return Bytes(*std::move(data)).slice(offset - begin, end - offset);
 }
 
@@ -52,6 +61,7 @@ Result<std::string> OutgoingSnapshot::read_blocks(std::uint64_t begin, std::uint
   for (std::uint64_t at = begin; at < end && at <= hashed_; at += block_bytes_) {
     const std::string_view block = std::string_view(data).substr(at - begin, block_bytes_);
     if (at == hashed_) {
+      if (at == head_.size()) head_ += block.substr(0, kPlaceholderHead.size() - head_.size());
       digest_.update(block);
       hashed_ += block.size();
       checksums_.push_back(base::digest64(block));

@@ -23,7 +23,8 @@ class OutgoingSnapshot {
 
   [[nodiscard]] const SnapshotMeta& meta() const { return reader_->meta(); }
   /// Returns up to `bytes_max` bytes from `offset` on. At the latest for the last part, returns errc::corrupt_data if
-  /// the snapshot does not match its digest. After an error, open the snapshot again.
+  /// the snapshot does not match its digest, and errc::no_snapshot if it is a placeholder. After an error, open the
+  /// snapshot again.
   [[nodiscard]] Result<Bytes> part(std::uint64_t offset, std::size_t bytes_max);
 
  private:
@@ -33,6 +34,7 @@ class OutgoingSnapshot {
   std::size_t block_bytes_;
   base::Digest digest_;
   std::uint64_t hashed_ = 0;
+  std::string head_;                      // the first bytes, as many as a placeholder is known by
   std::vector<std::uint64_t> checksums_;  // of the hashed blocks
 };
 

@@ -2,6 +2,9 @@
 
 #include "node/checked_snapshot.hpp"
 #include "node/log_terms.hpp"
+#include "node/lost_state.hpp"
+#include "node/restoring.hpp"
+#include "node/snapshot_trailer.hpp"
 
 #include <libraft/error.hpp>
 
@@ -94,6 +97,9 @@ void Recovery::salvage_storage() {
   check_identity();
   if (!failure_) check_versions();
   salvage_ = *salvage;
+  if (lost_state_.empty()) return;
+  without_snapshot_ = std::make_unique<LostState>(**salvage, lost_state_);
+  salvage_ = without_snapshot_.get();
 }
 
 void Recovery::check_versions() {
@@ -241,6 +247,14 @@ void Recovery::restore_state_machine() {
   std::optional<LogIndex> durable = machine_.durable_index();
   const auto& snapshot = recovered_.state.snapshot;
   recovered_.apply_durable_only = durable.has_value();
+  if (const auto error = machine_.open_area()) {
+    return fail(error, "the folder of DurableState::transfer_folder() cannot be used: " + error.message());
+  }
+  if (machine_.area() != nullptr && !durable) {
+    return fail(errc::invalid_argument, "a state machine with a durable_state() must have a durable_index()");
+  }
+  if (durable && snapshot) examine_snapshot();
+  if (failure_ || is_snapshot_damaged_) return;
   if (plan_.held != nullptr) durable = plan_.held->meta.last.index;
   // The log of the second cluster is gone and had no command, but a durable state machine has stored its last index.
   // After a crash before this point, the node refuses to start, because the state machine is ahead of the empty log.
@@ -260,26 +274,18 @@ void Recovery::restore_state_machine() {
                             durable->value, recovered_.state.last.index.value));
   }
   if (snapshot && (!durable || *durable < covered)) {
-    // After a restore from damaged data, the state is unknown. Before it, a repair is possible.
-    is_snapshot_damaged_ = plan_.may_salvage && storage_.can_salvage() && is_damaged(*snapshot_, stop_);
-    if (is_snapshot_damaged_) return;
-    CheckedSnapshot checked(*snapshot_, stop_);
-    const std::error_code error = machine_.restore(checked);
-    if (error && stop_.requested()) return fail(errc::cancelled, "the node was stopped while it restored a snapshot");
-    if (checked.is_damaged()) return fail(errc::corrupt_data, "the snapshot to restore is damaged");
-    if (error) {
-      return fail(errc::state_machine_failed,
-                  fmt::format("the state machine could not restore the snapshot that covers entry {}: {}",
-                              covered.value, error.message()));
-    }
+    reach_snapshot(recovered_.apply_durable_only ? durable : std::nullopt);
+    if (failure_ || is_snapshot_damaged_) return;
   } else if (plan_.held == nullptr) {
     const std::error_code error = recover_sessions(durable.value_or(LogIndex{}));
-    is_snapshot_damaged_ = error == errc::corrupt_data && plan_.may_salvage && storage_.can_salvage();
+    is_snapshot_damaged_ = error == errc::corrupt_data && can_salvage();
     if (is_snapshot_damaged_) return;
     if (error) return fail(error, "the sessions could not be read from the snapshot and the log");
   }
   snapshot_.reset();
   const LogIndex applied = std::max(durable.value_or(LogIndex{}), covered);
+  discard_restored_snapshot(applied);
+  if (failure_) return;
   if (snapshot && snapshot->last.index == applied) {
     recovered_.applied = snapshot->last;
   } else if (const auto term = terms_of(recovered_.state).at(applied)) {
@@ -289,6 +295,77 @@ void Recovery::restore_state_machine() {
                                          "applied last",
                                          applied.value));
   }
+}
+
+void Recovery::examine_snapshot() {
+  if (!snapshot_) return;
+  const Result<bool> lacks_state = is_placeholder(*snapshot_);
+  is_snapshot_damaged_ = lacks_state.error() == errc::corrupt_data && can_salvage();
+  if (is_snapshot_damaged_) return;
+  if (!lacks_state) return fail(lacks_state.error(), "the newest snapshot could not be read");
+  is_placeholder_ = *lacks_state;
+  recovered_.is_state_stored = !is_placeholder_;
+  if (is_placeholder_ && machine_.area() == nullptr) {
+    return fail(errc::invalid_argument,
+                "the storage has no copy of the state, because an earlier state machine had a durable_state(), but "
+                "this one has none. Return to that state machine, or let the node join again with empty data");
+  }
+  if (!is_placeholder_ || snapshot_->meta().last != LogId{}) return;
+  snapshot_.reset();  // see LostState::rebuild()
+  recovered_.state.snapshot.reset();
+}
+
+void Recovery::reach_snapshot(std::optional<LogIndex> durable) {
+  const LogIndex covered = recovered_.state.snapshot->last.index;
+  // The sessions of a held state would not survive an attempt. An empty state is restored faster than it is replayed.
+  if (durable > LogIndex{} && durable >= recovered_.state.start.index && plan_.held == nullptr) {
+    const Result<bool> is_reached = replay_up_to(*snapshot_, *durable, storage_, machine_, stop_);
+    if (!is_reached) return fail(is_reached.error(), "the log behind the snapshot could not be read");
+    if (*is_reached) return;
+  }
+  // After a restore from damaged data, the state is unknown. Before it, a repair is possible.
+  is_snapshot_damaged_ = can_salvage() && is_damaged(*snapshot_, stop_);
+  if (is_snapshot_damaged_) return;
+  if (is_placeholder_ && !has_received_snapshot()) {
+    if (failure_) return;
+    lost_state_ = fmt::format(
+        "the state machine holds entry {}, but had made entry {} durable, and the storage has no "
+        "copy of the state",
+        durable.value_or(LogIndex{}).value, covered.value);
+    is_snapshot_damaged_ = can_salvage();
+    if (is_snapshot_damaged_) return;
+    return fail(errc::state_machine_failed,
+                lost_state_ + ". Bring the state back, or let the node join again with empty data");
+  }
+  const auto [error, has_found_damage] = restore_from(*snapshot_, machine_, stop_);
+  if (error && stop_.requested()) return fail(errc::cancelled, "the node was stopped while it restored a snapshot");
+  if (has_found_damage) return fail(errc::corrupt_data, "the snapshot to restore is damaged");
+  if (!error) return;
+  fail(errc::state_machine_failed,
+       fmt::format("the state machine could not restore the snapshot that covers entry {}: {}", covered.value,
+                   error.message()));
+}
+
+/// A crash can fall between publishing the placeholder of a received snapshot and the end of its restore.
+bool Recovery::has_received_snapshot() {
+  const auto received = machine_.area()->received(snapshot_->meta().last);
+  const bool is_whole = received && !is_damaged(**received, stop_);
+  if (stop_.requested()) {
+    fail(errc::cancelled, "the node was stopped while it verified a snapshot");
+  } else if (!received && received.error() != errc::no_snapshot && received.error() != errc::corrupt_data) {
+    fail(received.error(), "the received snapshot could not be opened: " + received.error().message());
+  }
+  return is_whole && !failure_;
+}
+
+/// A crash can also fall between that restore and the removal of the files.
+void Recovery::discard_restored_snapshot(LogIndex applied) {
+  TransferArea* const area = machine_.area();
+  const std::optional<LogIndex> incoming = area != nullptr ? area->incoming_index() : std::nullopt;
+  if (!incoming || *incoming > applied) return;
+  const std::error_code error = area->sync();
+  if (!error) return area->discard_incoming(applied);
+  if (error != errc::no_space) fail(errc::state_machine_failed, "the state machine could not sync: " + error.message());
 }
 
 std::error_code Recovery::recover_sessions(LogIndex upto) {

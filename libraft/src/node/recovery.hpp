@@ -2,8 +2,8 @@
 //
 //     storage lane   open; if the storage is empty, format it and open it again; check its identity; find the
 //                    snapshot; note this start in the memo. If the storage is damaged, salvage it for a Repair instead
-//     apply lane     ask the state machine what it holds; if the snapshot covers more, verify and restore it;
-//                    otherwise bring the sessions up to the state machine
+//     apply lane     ask the state machine what it holds; if the snapshot covers more, apply the log up to it, or
+//                    verify and restore it; otherwise bring the sessions up to the state machine
 #pragma once
 
 #include "node/greeter.hpp"
@@ -35,6 +35,7 @@ struct Recovered {
   bool apply_durable_only = false;
   std::string repair;  ///< what the storage removed when it was opened; mostly empty
   std::optional<std::uint64_t> free_bytes;
+  bool is_state_stored = false;  ///< the state machine is durable, and there is a snapshot that is no placeholder
 };
 
 /// Runs once.
@@ -87,6 +88,11 @@ class Recovery final : private Job {
   void refuse_second_cluster();
   void note_start();
   void restore_state_machine();
+  void examine_snapshot();
+  void reach_snapshot(std::optional<LogIndex> durable);
+  [[nodiscard]] bool has_received_snapshot();
+  void discard_restored_snapshot(LogIndex applied);
+  [[nodiscard]] bool can_salvage() const { return plan_.may_salvage && storage_.can_salvage(); }
   [[nodiscard]] std::error_code recover_sessions(LogIndex upto);
   void fail(std::error_code error, std::string_view what);
   void fail_by_exception(std::string_view what);
@@ -103,6 +109,9 @@ class Recovery final : private Job {
   std::shared_ptr<SnapshotReader> snapshot_;
   Salvage* salvage_ = nullptr;
   bool is_snapshot_damaged_ = false;  // since the storage was opened
+  bool is_placeholder_ = false;
+  std::string lost_state_;  // says why the placeholder counts as damaged
+  std::unique_ptr<Salvage> without_snapshot_;
   StopFlag stop_;
   std::optional<Failure> failure_;
 };

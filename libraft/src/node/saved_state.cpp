@@ -1,6 +1,9 @@
 #include "node/saved_state.hpp"
 
 #include "base/digest.hpp"
+#include "node/restoring.hpp"
+#include "node/session_machine.hpp"
+#include "node/snapshot_trailer.hpp"
 
 #include <libraft/error.hpp>
 
@@ -64,7 +67,16 @@ SaveErrors save_state(SnapshotTask& task, const StopFlag& stop, SnapshotWriter& 
   return {writer.finish(meta), {}};
 }
 
-std::error_code rewind_to_start(StateMachine& machine, const StopFlag& stop) {
+std::error_code save_placeholder(std::string_view sessions, SnapshotWriter& writer, SnapshotMeta& meta) {
+  return save_state(*snapshot_of(Bytes(placeholder_with(sessions))), StopFlag(), writer, meta).storage;
+}
+
+std::error_code rewind_to_start(SessionMachine& machine, const StopFlag& stop) {
+  if (machine.area() != nullptr) {
+    auto begun = machine.begin_capture();
+    const auto capture = begun ? finish_capture(*std::move(begun), {}, stop) : begun.error();
+    return capture ? restore_from(**capture, machine, stop).error : capture.error();
+  }
   StateInMemory state;
   std::unique_ptr<SnapshotTask> task = machine.begin_snapshot();
   if (!task) return errc::state_machine_failed;

@@ -6,6 +6,7 @@
 #include <libraft/storage.hpp>
 
 #include <memory>
+#include <string_view>
 #include <system_error>
 
 namespace libraft::node {
@@ -19,9 +20,14 @@ struct SaveErrors {
 [[nodiscard]] SaveErrors save_state(SnapshotTask& task, const StopFlag& stop, SnapshotWriter& writer,
                                     SnapshotMeta& meta);
 
+/// Writes a placeholder with these sessions and finishes it. Fills in the size and the digest of `meta`.
+[[nodiscard]] std::error_code save_placeholder(std::string_view sessions, SnapshotWriter& writer, SnapshotMeta& meta);
+
+class SessionMachine;
+
 /// Restores `machine` from its own state, as a snapshot that covers no entry. This takes its durable index back to
 /// zero. The machine must have applied no command. Its state passes through memory.
-[[nodiscard]] std::error_code rewind_to_start(StateMachine& machine, const StopFlag& stop);
+[[nodiscard]] std::error_code rewind_to_start(SessionMachine& machine, const StopFlag& stop);
 
 /// What the state machine holds while its node has no core. The state may be the only intact copy on this node.
 struct HeldState {

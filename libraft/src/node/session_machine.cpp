@@ -19,6 +19,21 @@ Envelope envelope_at(LogIndex index, const Bytes& entry) {
   return *std::move(envelope);
 }
 
+/// The log is compacted behind a placeholder, so the state must be durable first.
+class PlaceholderTask final : public SnapshotTask {
+ public:
+  PlaceholderTask(TransferArea& area, std::string sessions) : area_(area), sessions_(std::move(sessions)) {}
+
+  std::error_code save(SnapshotSink& sink, const StopFlag&) override {
+    if (const auto error = area_.sync()) return error;
+    return sink.write(placeholder_with(sessions_));
+  }
+
+ private:
+  TransferArea& area_;
+  const std::string sessions_;
+};
+
 }  // namespace
 
 void SessionMachine::apply(ApplyBatch& batch) {
@@ -95,21 +110,31 @@ void SessionMachine::on_members(const ConfigurationAt& members) {
 }
 
 std::unique_ptr<SnapshotTask> SessionMachine::begin_snapshot() {
-  std::unique_ptr<SnapshotTask> state = machine_.begin_snapshot();
+  if (area_) return std::make_unique<PlaceholderTask>(*area_, encoded_sessions());
+  return with_sessions(machine_.begin_snapshot());
+}
+
+std::unique_ptr<SnapshotTask> SessionMachine::with_sessions(std::unique_ptr<SnapshotTask> state) const {
   if (!state || !envelopes_after_) return state;
+  return with_trailer(std::move(state), encoded_sessions());
+}
+
+std::string SessionMachine::encoded_sessions() const {
   std::string trailer;
   if (!table_.empty()) {
     codec::Writer out(trailer);
     table_.write(out);
     replies_.write(out);
   }
-  return with_trailer(std::move(state), std::move(trailer));
+  return trailer;
 }
 
 std::error_code SessionMachine::restore(SnapshotReader& snapshot) {
   if (history_) history_->begin_after(snapshot.meta().last.index);
   const auto state_size = load(snapshot);
   if (!state_size) return state_size.error();
+  if (has_loaded_placeholder_) return errc::no_snapshot;
+  const auto lock = area_ ? area_->exclude_sync() : std::unique_lock<std::mutex>();
   if (*state_size == snapshot.meta().size) return machine_.restore(snapshot);
   StateReader state(snapshot, *state_size);
   return machine_.restore(state);
@@ -117,6 +142,7 @@ std::error_code SessionMachine::restore(SnapshotReader& snapshot) {
 
 void SessionMachine::clear() {
   envelopes_after_.reset();
+  has_loaded_placeholder_ = false;
   table_ = {};
   replies_ = ReplyCache(replies_bytes_max_);
 }
@@ -127,6 +153,7 @@ Result<std::uint64_t> SessionMachine::load(SnapshotReader& snapshot) {
   if (!envelopes_after_) return snapshot.meta().size;
   const auto trailer = read_trailer(snapshot);
   if (!trailer) return trailer.error();
+  has_loaded_placeholder_ = trailer->is_of_placeholder;
   if (trailer->data.empty()) return trailer->state_size;
   const CodecLimits limits;
   codec::Reader in(trailer->data, limits, nullptr);
@@ -144,6 +171,59 @@ void SessionMachine::replay(const Entry& entry) {
     const Envelope envelope = envelope_at(entry.id.index, entry.data);
     if (!envelope.session.empty()) static_cast<void>(table_.admit(envelope, entry.id.index));
   }
+}
+
+bool SessionMachine::can_redo(const Entry& entry) const {
+  if (entry.kind != EntryKind::command || !is_enveloped(entry.id.index, entry.data.view())) return true;
+  const std::optional<Envelope> envelope = open_envelope(entry.data);
+  return envelope && (envelope->session.empty() || replies_.find(*envelope) != nullptr);
+}
+
+void SessionMachine::redo(std::span<const Entry> entries, std::uint32_t state_machine_version) {
+  std::vector<AppliedCommand> commands;
+  for (const Entry& entry : entries) {
+    if (entry.kind != EntryKind::command) continue;
+    const LogIndex index = entry.id.index;
+    Envelope envelope =
+        is_enveloped(index, entry.data.view()) ? envelope_at(index, entry.data) : Envelope{{}, {}, entry.data};
+    const Applied* const first = envelope.session.empty() ? nullptr : replies_.find(envelope);
+    if (first == nullptr || first->index == index) commands.emplace_back(entry.id, std::move(envelope.command));
+  }
+  ApplyBatch batch(std::move(commands), entries.back().id, state_machine_version);
+  machine_.apply(batch);
+}
+
+std::error_code SessionMachine::open_area() {
+  if (std::exchange(has_asked_for_area_, true)) return {};
+  DurableState* const state = machine_.durable_state();
+  if (state == nullptr) return {};
+  TransferFolder folder = state->transfer_folder();
+  if (!folder.files || folder.path.empty()) return errc::invalid_argument;
+  area_ = std::make_unique<TransferArea>(*state, std::move(folder));
+  return area_->open();
+}
+
+Result<BegunCapture> SessionMachine::begin_capture() {
+  auto slot = area_->claim_slot();
+  if (!slot) return slot.error();
+  const SnapshotFolder& folder = (*slot)->folder();
+  const std::error_code error = area_->state().capture_files(folder.path);
+  if (error == std::errc::not_supported) {
+    std::unique_ptr<SnapshotTask> task = with_sessions(machine_.begin_snapshot());
+    // The error may be that of a system call, and the state machine may have no other way to be captured.
+    if (!task) return error;
+    return BegunCapture{*std::move(slot), std::move(task)};
+  }
+  auto rest = error ? error : describe_files(folder);
+  if (!rest) return rest.error();
+  return BegunCapture{*std::move(slot), with_sessions(snapshot_of(Bytes(*std::move(rest))))};
+}
+
+std::error_code SessionMachine::restore_files(SnapshotReader& received) {
+  if (history_) history_->begin_after(received.meta().last.index);
+  if (const auto loaded = load(received); !loaded) return loaded.error();
+  const auto lock = area_->exclude_sync();
+  return area_->state().restore_files(area_->incoming_folder().path, received.meta());
 }
 
 }  // namespace libraft::node

@@ -4,6 +4,7 @@
 #include "node/reply_cache.hpp"
 #include "node/reply_history.hpp"
 #include "node/session_table.hpp"
+#include "node/transfer_area.hpp"
 
 #include <libraft/components.hpp>
 #include <libraft/entry.hpp>
@@ -13,6 +14,8 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
+#include <string>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -38,6 +41,7 @@ class SessionMachine final : public StateMachine {
   }
 
   void apply(ApplyBatch& batch) override;
+  /// For a DurableState, the task syncs the state and writes a placeholder.
   [[nodiscard]] std::unique_ptr<SnapshotTask> begin_snapshot() override;
   [[nodiscard]] std::error_code restore(SnapshotReader& snapshot) override;
   [[nodiscard]] Result<Bytes> query(std::string_view request) override { return machine_.query(request); }
@@ -63,10 +67,30 @@ class SessionMachine final : public StateMachine {
   /// Takes note of an entry that the state machine has applied in an earlier life. Its reply is lost.
   void replay(const Entry& entry);
 
+  // It can also be behind its snapshot. After load(), these bring it to the sessions.
+
+  /// Returns true if the replies show whether the entry was executed.
+  [[nodiscard]] bool can_redo(const Entry& entry) const;
+  /// Applies entries that the sessions cover already.
+  void redo(std::span<const Entry> entries, std::uint32_t state_machine_version);
+
+  // A DurableState.
+
+  /// Asks the state machine for its DurableState, unless it has done so before.
+  [[nodiscard]] std::error_code open_area();
+  /// Null without a DurableState. It does not change after open_area(), so all lanes may call this function.
+  [[nodiscard]] TransferArea* area() const { return area_.get(); }
+  /// Captures the state and the sessions.
+  [[nodiscard]] Result<BegunCapture> begin_capture();
+  /// Restores the file set that the area has received.
+  [[nodiscard]] std::error_code restore_files(SnapshotReader& received);
+
  private:
   [[nodiscard]] bool is_enveloped(LogIndex index, std::string_view entry) const {
     return has_envelope(entry) && envelopes_after_ && index > *envelopes_after_;
   }
+  [[nodiscard]] std::string encoded_sessions() const;
+  [[nodiscard]] std::unique_ptr<SnapshotTask> with_sessions(std::unique_ptr<SnapshotTask> state) const;
   void execute(ApplyBatch& batch);
   void settle(const Envelope& envelope, Verdict verdict);
 
@@ -78,6 +102,9 @@ class SessionMachine final : public StateMachine {
   std::optional<ReplyHistory> history_;
   std::uint64_t origin_ = 0;
   std::vector<Settled> settled_;
+  bool has_asked_for_area_ = false;
+  bool has_loaded_placeholder_ = false;
+  std::unique_ptr<TransferArea> area_;
 };
 
 }  // namespace libraft::node

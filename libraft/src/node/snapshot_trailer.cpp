@@ -14,6 +14,17 @@ namespace {
 constexpr std::string_view kTrailerMagic = "\xffraft-s1";
 /// The size of the data, their checksum, and the magic number.
 constexpr std::size_t kTrailerFootBytes = 2 * sizeof(std::uint64_t) + kTrailerMagic.size();
+constexpr std::size_t kPlaceholderStateBytes = kPlaceholderHead.find('\n') + 1;
+constexpr std::string_view kPlaceholderMark = kPlaceholderHead.substr(kPlaceholderStateBytes);
+
+std::string foot_of(std::string_view trailer) {
+  std::string foot;
+  codec::Writer out(foot);
+  out.fixed(trailer.size());
+  out.fixed(base::digest64(trailer));
+  out.bytes(kTrailerMagic);
+  return foot;
+}
 
 class TrailerTask final : public SnapshotTask {
  public:
@@ -24,13 +35,8 @@ class TrailerTask final : public SnapshotTask {
     EndKeeper keeper(sink);
     if (const auto error = state_->save(keeper, stop)) return error;
     if (trailer_.empty() && keeper.end != kTrailerMagic) return {};
-    std::string foot;
-    codec::Writer out(foot);
-    out.fixed(trailer_.size());
-    out.fixed(base::digest64(trailer_));
-    out.bytes(kTrailerMagic);
     if (const auto error = sink.write(trailer_)) return error;
-    return sink.write(foot);
+    return sink.write(foot_of(trailer_));
   }
 
  private:
@@ -63,6 +69,25 @@ std::unique_ptr<SnapshotTask> with_trailer(std::unique_ptr<SnapshotTask> state, 
   return std::make_unique<TrailerTask>(std::move(state), std::move(trailer));
 }
 
+std::string placeholder_with(std::string_view sessions) {
+  std::string bytes(kPlaceholderHead);
+  bytes += sessions;
+  return bytes += foot_of(std::string_view(bytes).substr(kPlaceholderStateBytes));
+}
+
+Result<bool> is_placeholder(SnapshotReader& snapshot) {
+  const std::uint64_t size = snapshot.meta().size;
+  if (size < kPlaceholderHead.size() + kTrailerFootBytes) return false;
+  const auto head = read_exactly(snapshot, 0, kPlaceholderHead.size());
+  if (!head) return head.error();
+  if (*head != kPlaceholderHead) return false;
+  // A state can begin with any bytes, but cannot pass for the trailer.
+  const auto foot = read_exactly(snapshot, size - kTrailerFootBytes, kTrailerFootBytes);
+  if (!foot) return foot.error();
+  return foot->ends_with(kTrailerMagic) &&
+         base::get_number(*foot, 0) == size - kTrailerFootBytes - kPlaceholderStateBytes;
+}
+
 Result<Trailer> read_trailer(SnapshotReader& snapshot) {
   const std::uint64_t size = snapshot.meta().size;
   if (size < kTrailerFootBytes) return Trailer{{}, size};
@@ -75,7 +100,9 @@ Result<Trailer> read_trailer(SnapshotReader& snapshot) {
   auto data = read_exactly(snapshot, foot_at - count, count);
   if (!data) return data.error();
   if (base::digest64(*data) != base::get_number(*foot, sizeof count)) return errc::corrupt_data;
-  return Trailer{Bytes(*std::move(data)), foot_at - count};
+  const bool is_of_placeholder = data->starts_with(kPlaceholderMark);
+  if (is_of_placeholder) data->erase(0, kPlaceholderMark.size());
+  return Trailer{Bytes(*std::move(data)), foot_at - count, is_of_placeholder};
 }
 
 Result<std::size_t> StateReader::read_at(std::uint64_t offset, std::span<char> into) {

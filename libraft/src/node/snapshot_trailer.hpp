@@ -9,6 +9,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <string_view>
 
 namespace libraft::node {
 
@@ -16,9 +17,19 @@ namespace libraft::node {
 /// So the snapshots of a service without sessions contain only its own bytes.
 [[nodiscard]] std::unique_ptr<SnapshotTask> with_trailer(std::unique_ptr<SnapshotTask> state, std::string trailer);
 
+/// A placeholder is a stored snapshot without a state, because a DurableState has it. It begins with these bytes. The
+/// first part takes the place of the state. The second begins the trailer, and no sessions begin like that.
+inline constexpr std::string_view kPlaceholderHead =
+    "\xffraft: no state here\n\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff";
+
+/// Returns the bytes of a placeholder whose trailer has `sessions`.
+[[nodiscard]] std::string placeholder_with(std::string_view sessions);
+[[nodiscard]] Result<bool> is_placeholder(SnapshotReader& snapshot);
+
 struct Trailer {
   Bytes data;                    ///< empty if there is none
   std::uint64_t state_size = 0;  ///< the bytes before it
+  bool is_of_placeholder = false;
 };
 /// Returns `errc::corrupt_data` if the trailer is damaged.
 [[nodiscard]] Result<Trailer> read_trailer(SnapshotReader& snapshot);

@@ -1,6 +1,8 @@
 #include "node/snapshots.hpp"
 
+#include "node/envelope.hpp"
 #include "node/saved_state.hpp"
+#include "node/snapshot_trailer.hpp"
 
 #include <libraft/error.hpp>
 
@@ -115,6 +117,8 @@ void Snapshots::carry_out(Save& task) {
   task.error = task.stop->requested() || incoming_ ? make_error_code(errc::cancelled) : write_snapshot(task);
   task.task.reset();
   if (task.error) task.finished.writer.reset();
+  // The log may have overtaken a whole snapshot, or one from before a restart. The state is durable now.
+  if (!task.error && parts_.area != nullptr) parts_.area->discard_incoming(task.what.last.index);
 }
 
 std::error_code Snapshots::fail_if_device_is_broken(std::error_code error) {
@@ -175,21 +179,41 @@ std::error_code Snapshots::store_chunk(Store& task) {
 
 std::error_code Snapshots::begin_incoming(const SnapshotMeta& meta) {
   incoming_.reset();
-  auto writer = storage_.receive_snapshot(meta);
+  auto writer = parts_.area != nullptr ? parts_.area->receive(meta) : storage_.receive_snapshot(meta);
   if (!writer) return fail_if_device_is_broken(writer.error());
   const std::uint64_t size = (*writer)->size();
   incoming_ = Incoming{meta, *std::move(writer), size, {}};
-  if (size == 0) incoming_->digest.emplace();
+  if (size == 0 && parts_.area == nullptr) incoming_->digest.emplace();
   return {};
 }
 
 std::error_code Snapshots::finish_incoming(Store& task) {
   if (incoming_->digest && incoming_->digest->value() != incoming_->meta.digest) return errc::corrupt_data;
   if (const auto error = incoming_->writer->finish(incoming_->meta)) return fail_if_device_is_broken(error);
+  if (parts_.area != nullptr) {
+    auto placeholder = write_placeholder_of(incoming_->meta);
+    if (!placeholder) return fail_if_device_is_broken(placeholder.error());
+    incoming_->writer = *std::move(placeholder);
+  }
   task.finished.meta = incoming_->meta;
   task.finished.writer = std::move(incoming_->writer);
   incoming_.reset();
   return {};
+}
+
+Result<std::unique_ptr<SnapshotWriter>> Snapshots::write_placeholder_of(SnapshotMeta received) {
+  Result<Trailer> trailer = Trailer{};
+  if (allows_envelopes(received.configuration)) {
+    const auto snapshot = parts_.area->received(received.last);
+    trailer = snapshot ? read_trailer(**snapshot) : snapshot.error();
+  }
+  if (trailer.error() == errc::corrupt_data) incoming_->writer->discard();
+  if (!trailer) return trailer.error();
+  auto writer = storage_.create_snapshot(received);
+  if (const auto error = writer ? save_placeholder(trailer->data.view(), **writer, received) : writer.error()) {
+    return error;
+  }
+  return writer;
 }
 
 void Snapshots::carry_out(Delete& task) {

@@ -5,6 +5,7 @@
 #include "node/event_sink.hpp"
 #include "node/inspection.hpp"
 #include "node/reporter.hpp"
+#include "node/transfer_area.hpp"
 
 #include <libraft/effects.hpp>
 #include <libraft/event.hpp>
@@ -32,6 +33,8 @@ class Snapshots final : private Job {
   struct Parts {
     EventSink& events;
     Reporter& reporter;
+    /// Of a DurableState. It gets the snapshots of leaders, and the storage only their placeholders.
+    TransferArea* area = nullptr;
   };
 
   Snapshots(Storage& storage, Runtime& runtime, const Parts& parts)
@@ -92,7 +95,7 @@ class Snapshots final : private Job {
     SnapshotMeta meta;
     std::unique_ptr<SnapshotWriter> writer;
     std::uint64_t size;
-    std::optional<base::Digest> digest;  ///< nullopt: the storage had a part of the snapshot, so it compares the digest
+    std::optional<base::Digest> digest;  ///< nullopt if the writer compares the digest
   };
 
   void add(Task task);
@@ -113,6 +116,7 @@ class Snapshots final : private Job {
   [[nodiscard]] std::error_code store_chunk(Store& task);
   [[nodiscard]] std::error_code begin_incoming(const SnapshotMeta& meta);
   [[nodiscard]] std::error_code finish_incoming(Store& task);
+  [[nodiscard]] Result<std::unique_ptr<SnapshotWriter>> write_placeholder_of(SnapshotMeta received);
 
   // On the protocol lane.
   void report(Save& task);

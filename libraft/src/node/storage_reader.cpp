@@ -47,6 +47,14 @@ void StorageReader::send(const SendSnapshotChunk& chunk) {
   add(ChunkTask{chunk, {}});
 }
 
+void StorageReader::send(const SendSnapshotChunk& chunk, const std::shared_ptr<SnapshotReader>& capture) {
+  add(ChunkTask{chunk, {}, false, capture});
+}
+
+void StorageReader::forget(const SnapshotMeta& meta) {
+  add(CloseReaders{meta});
+}
+
 void StorageReader::on_time(TimePoint now, bool is_receiving) {
   if (now >= retry_at_) start();
   if (now < close_readers_at_) return;
@@ -148,10 +156,12 @@ void StorageReader::carry_out(LogTask& task) {
 void StorageReader::carry_out(ChunkTask& task) {
   const SendSnapshotChunk& request = task.request;
   if (damaged_ == request.meta) return;
-  const auto reader = reader_of(request.meta);
+  const auto reader = reader_of(task);
   auto data = reader ? (*reader)->part(request.offset, request.bytes_max) : reader.error();
   if (data) {
     task.data = *std::move(data);
+  } else if (task.capture) {
+    task.error = data.error();  // the storage is not at fault, and the next capture may have the same bytes
   } else if (data.error() == errc::corrupt_data) {
     damaged_ = request.meta;
     task.has_found_damage = true;
@@ -159,22 +169,25 @@ void StorageReader::carry_out(ChunkTask& task) {
   if (reader && !task.data) readers_.clear();  // the file may be deleted, so the next attempt opens it again
 }
 
-Result<OutgoingSnapshot*> StorageReader::reader_of(const SnapshotMeta& meta) {
+Result<OutgoingSnapshot*> StorageReader::reader_of(const ChunkTask& task) {
+  const SnapshotMeta& meta = task.request.meta;
   const auto found =
       std::find_if(readers_.begin(), readers_.end(), [&](const auto& reader) { return reader.meta() == meta; });
   if (found != readers_.end()) {
     std::rotate(found, found + 1, readers_.end());  // the least recently used one comes first
     return &readers_.back();
   }
-  auto newest = storage_.newest_snapshot();
+  auto newest =
+      task.capture ? Result<std::shared_ptr<SnapshotReader>>(task.capture->lock()) : storage_.newest_snapshot();
   if (!newest) return newest.error();
-  if ((*newest)->meta() != meta) return errc::snapshot_stale;
+  if (!*newest || (*newest)->meta() != meta) return errc::snapshot_stale;
   if (readers_.size() == kReadersMax) readers_.erase(readers_.begin());
   return &readers_.emplace_back(*std::move(newest), chunk_bytes_);
 }
 
-void StorageReader::carry_out(CloseReaders&) {
-  readers_.clear();
+void StorageReader::carry_out(CloseReaders& task) {
+  std::erase_if(readers_,
+                [&task](const OutgoingSnapshot& reader) { return !task.only || reader.meta() == *task.only; });
 }
 
 // Back on the protocol lane.
@@ -217,6 +230,10 @@ void StorageReader::report(ChunkTask& task) {
   const SendSnapshotChunk& request = task.request;
   close_readers_at_ = deadline_after(runtime_.now(), kReadersIdleMax);
   if (task.has_found_damage) report_damage(request.meta);
+  if (task.error && task.error != errc::snapshot_stale) {
+    parts_.reporter.log(LogLevel::warning, "the state that was captured after entry {} cannot be sent: {}",
+                        request.meta.last.index.value, task.error.message());
+  }
   if (!task.data) return parts_.events.deliver(SnapshotSendFailed{request.to, request.meta.last});
   // A follower refuses chunks of a leadership that has ended.
   if (parts_.status.role != Role::leader || parts_.status.term != request.term) {

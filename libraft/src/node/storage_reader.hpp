@@ -39,6 +39,10 @@ class StorageReader final : private Job {
   void read(const ReadLog& read);
   /// Reads a chunk of a snapshot and sends it. Waiting chunks of this follower that it does not continue are dropped.
   void send(const SendSnapshotChunk& chunk);
+  /// Does the same with a capture instead of the stored snapshot.
+  void send(const SendSnapshotChunk& chunk, const std::shared_ptr<SnapshotReader>& capture);
+  /// Closes this snapshot.
+  void forget(const SnapshotMeta& meta);
 
   /// Closes snapshots from which no chunk was read for a while, unless a live follower `is_receiving` one.
   void on_time(TimePoint now, bool is_receiving);
@@ -62,8 +66,12 @@ class StorageReader final : private Job {
     SendSnapshotChunk request;
     std::optional<Bytes> data;  ///< nullopt: the snapshot is gone or cannot be read
     bool has_found_damage = false;
+    std::optional<std::weak_ptr<SnapshotReader>> capture = {};
+    std::error_code error = {};
   };
-  struct CloseReaders {};
+  struct CloseReaders {
+    std::optional<SnapshotMeta> only = {};
+  };
   using Task = std::variant<LogTask, ChunkTask, CloseReaders>;
 
   void add(Task task);
@@ -78,7 +86,7 @@ class StorageReader final : private Job {
   void carry_out(LogTask& task);
   void carry_out(ChunkTask& task);
   void carry_out(CloseReaders& task);
-  [[nodiscard]] Result<OutgoingSnapshot*> reader_of(const SnapshotMeta& meta);
+  [[nodiscard]] Result<OutgoingSnapshot*> reader_of(const ChunkTask& task);
 
   // On the protocol lane.
   void report(LogTask& task);

@@ -168,7 +168,7 @@ class Member {
     Components components;
     components.transport = wrap_transport ? wrap_transport(network.endpoint(id)) : network.endpoint(id);
     components.storage = wrap_storage ? wrap_storage(memory_storage(disk)) : memory_storage(disk);
-    components.state_machine = std::make_unique<ListMachine>(machine);
+    components.state_machine = make_machine ? make_machine() : std::make_unique<ListMachine>(machine);
     components.observer = observer;
     components.logger = logger;
     node.emplace(options, std::move(components), *runtime,
@@ -268,7 +268,8 @@ class Member {
   std::uint64_t disks = 1;  ///< how many disks the node has had
   std::function<std::unique_ptr<Storage>(std::unique_ptr<Storage>)> wrap_storage;
   std::function<std::unique_ptr<Transport>(std::unique_ptr<Transport>)> wrap_transport;
-  std::optional<LogIndex> durable;  ///< of the state machine
+  std::function<std::unique_ptr<StateMachine>()> make_machine;  ///< in place of a ListMachine
+  std::optional<LogIndex> durable;                              ///< of the state machine
   std::shared_ptr<LogLines> logger = std::make_shared<LogLines>();
 
   std::unique_ptr<FakeRuntime> runtime;

@@ -97,6 +97,10 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   void on_batch(NodeId node, const ApplyBatch& batch) override;
   void on_applied(NodeId node, LogId id, const Bytes& command, const Bytes& reply) override;
   void on_batch_interrupted(NodeId node, const ApplyBatch& batch) override;
+  void on_state_found(NodeId node, LogIndex durable) override {
+    safety_.on_state_found(node, durable);
+    sessions_.on_state_found(node, durable);
+  }
   void on_capture(NodeId node) override { states_.on_capture(node); }
   void on_restored(NodeId node, const SnapshotMeta& meta) override;
   void on_sent(const Message& message) override;

@@ -35,6 +35,7 @@ class SafetyCheck final : public Watcher {
   void on_crashed(NodeId node) override;
   void on_stopped(NodeId node) override;
   void on_applied(NodeId node, LogId id, const Bytes& command, const Bytes& reply) override;
+  void on_state_found(NodeId node, LogIndex durable) override { machines_[node] = durable; }
   void on_restored(NodeId node, const SnapshotMeta& meta) override;
   void on_sent(const Message& message) override;
   void on_disk_lost(NodeId node) override;

@@ -21,6 +21,7 @@ class SessionCheck final : public Watcher {
   void on_core_started(NodeId node, const CoreOptions&, const CoreStart& start, const CoreStatus&) override {
     held_[node] = start.applied;
   }
+  void on_state_found(NodeId node, LogIndex durable) override { held_[node] = durable; }
   void on_restored(NodeId node, const SnapshotMeta& meta) override { held_[node] = meta.last.index; }
   void on_batch(NodeId node, const ApplyBatch& batch) override;
   void on_ended(const Operation& operation, const Outcome& outcome) override;

@@ -30,6 +30,7 @@ class QuirkyMachine final : public StateMachine {
   std::unique_ptr<SnapshotTask> begin_snapshot() override { return machine_->begin_snapshot(); }
   Result<Bytes> query(std::string_view request) override { return machine_->query(request); }
   [[nodiscard]] std::optional<LogIndex> durable_index() const override { return machine_->durable_index(); }
+  DurableState* durable_state() override { return machine_->durable_state(); }
 
  private:
   const std::unique_ptr<StateMachine> machine_;

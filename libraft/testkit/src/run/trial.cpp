@@ -172,9 +172,13 @@ void Trial::on_failed(NodeId id, const Failure& failure) {
                           failure.error.message()));
 }
 
-// A snapshot also holds the replies of sessions, which a durable state machine loses in a restart.
+// A snapshot also holds the replies of sessions, which a durable state machine loses in a restart. With a DurableState,
+// a stored snapshot holds nothing else.
 DescribeState Trial::state_describer() {
-  if (!service_.describe_state && !(service_.durable_machine && service_.uses_submit)) return {};
+  FaultFileSystem files;
+  const bool differ =
+      service_.durable_machine && (service_.uses_submit || service_.durable_machine(files)->durable_state() != nullptr);
+  if (!service_.describe_state && !differ) return {};
   return [this](NodeId id) -> std::optional<std::string> {
     auto state = cluster_.state_of(id);
     if (!state || (service_.durable_machine && cluster_.simulation().state_machine_disk(id).power_is_off())) return {};

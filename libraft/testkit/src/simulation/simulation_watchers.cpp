@@ -1,5 +1,6 @@
 #include "simulation/simulation_watchers.hpp"
 
+#include <libraft/durable_state.hpp>
 #include <libraft/error.hpp>
 #include <libraft/salvage.hpp>
 
@@ -163,7 +164,7 @@ class WatchedStorage final : public Storage {
   std::uint64_t idle_tends_ = 0;  // since the last change
 };
 
-class WatchedMachine final : public StateMachine {
+class WatchedMachine final : public StateMachine, private DurableState {
  public:
   WatchedMachine(std::unique_ptr<StateMachine> machine, NodeId node, const Watchers& watchers,
                  const SimulatedDisk* disk)
@@ -195,9 +196,29 @@ class WatchedMachine final : public StateMachine {
   }
   Result<Bytes> query(std::string_view request) override { return machine_->query(request); }
   std::optional<std::uint64_t> replica_digest() override { return machine_->replica_digest(); }
-  [[nodiscard]] std::optional<LogIndex> durable_index() const override { return machine_->durable_index(); }
+  [[nodiscard]] std::optional<LogIndex> durable_index() const override {
+    const std::optional<LogIndex> durable = machine_->durable_index();
+    if (durable && !std::exchange(was_asked_, true)) watchers_.on_state_found(node_, *durable);
+    return durable;
+  }
+  DurableState* durable_state() override {
+    state_ = machine_->durable_state();
+    return state_ != nullptr ? this : nullptr;
+  }
 
  private:
+  TransferFolder transfer_folder() override { return state_->transfer_folder(); }
+  std::error_code sync() override { return state_->sync(); }
+  std::error_code capture_files(const std::string& folder) override {
+    watchers_.on_capture(node_);
+    return state_->capture_files(folder);
+  }
+  std::error_code restore_files(const std::string& folder, const SnapshotMeta& snapshot) override {
+    const std::error_code error = state_->restore_files(folder, snapshot);
+    if (!error && !is_power_off()) watchers_.on_restored(node_, snapshot);
+    return error;
+  }
+
   /// The node crashes at the end of its present job, so nobody sees what the state machine does until then.
   [[nodiscard]] bool is_power_off() const { return disk_ != nullptr && disk_->files().power_is_off(); }
 
@@ -205,6 +226,8 @@ class WatchedMachine final : public StateMachine {
   NodeId node_;
   const Watchers& watchers_;
   const SimulatedDisk* disk_;
+  DurableState* state_ = nullptr;
+  mutable bool was_asked_ = false;  // for its durable index
 };
 
 }  // namespace

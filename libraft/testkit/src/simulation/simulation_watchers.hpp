@@ -94,6 +94,9 @@ class Watchers {
   void on_folder_deleted(NodeId node) const {
     for (Watcher* watcher : list_) watcher->on_folder_deleted(node);
   }
+  void on_state_found(NodeId node, LogIndex durable) const {
+    for (Watcher* watcher : list_) watcher->on_state_found(node, durable);
+  }
   void on_batch(NodeId node, const ApplyBatch& batch) const {
     for (Watcher* watcher : list_) watcher->on_batch(node, batch);
   }

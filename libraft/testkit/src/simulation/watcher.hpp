@@ -116,11 +116,13 @@ struct Watcher {
   virtual void on_folder_deleted(NodeId) {}
 
   // Its state machine.
+  /// The durable index of a state machine that has just been opened.
+  virtual void on_state_found(NodeId, LogIndex) {}
   virtual void on_batch(NodeId, const ApplyBatch&) {}  ///< before the batch is applied
   virtual void on_applied(NodeId, LogId, [[maybe_unused]] const Bytes& command, [[maybe_unused]] const Bytes& reply) {}
   /// Instead of on_applied: the power failed during the batch. A durable state machine may have kept it.
   virtual void on_batch_interrupted(NodeId, const ApplyBatch&) {}
-  virtual void on_capture(NodeId) {}  ///< before StateMachine::begin_snapshot
+  virtual void on_capture(NodeId) {}  ///< before the state is captured
   virtual void on_restored(NodeId, const SnapshotMeta&) {}
 
   // The network: on_sent comes before all faults, and on_delivered after them.

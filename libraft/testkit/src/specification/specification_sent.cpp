@@ -23,8 +23,10 @@ void Specification::judge_messages(const Effects& effects) {
        is_due ? 1 : 0);
   for (const SendSnapshotChunk& chunk : effects.snapshot_sends) {
     must(has_led() && chunk.term == term_, "a snapshot is sent by a node that does not lead (figure 5.3)");
-    must(chunk.meta.last <= disk_.snapshot(), "a snapshot up to {} is sent that is not on disk (figure 5.3)",
-         chunk.meta.last.index.value);
+    // A state machine that is durable itself is captured for the transfer; see Core::send_snapshot.
+    const bool is_captured = applies_durable_only_ && chunk.meta.last.index <= handed_out_ && log_.has(chunk.meta.last);
+    must(chunk.meta.last <= disk_.snapshot() || is_captured,
+         "a snapshot up to {} is sent that is not on disk (figure 5.3)", chunk.meta.last.index.value);
     must(leadership_.followers.count(chunk.to) > 0, "a snapshot is sent to node {}, which is no member",
          chunk.to.value);
     judge_rests(chunk.after, disk_.of_term(), "the term");
