@@ -41,6 +41,12 @@ class Mailbox {
     return std::exchange(bytes_, 0);
   }
 
+  /// Frees the memory for items, if there are none.
+  void shrink() {
+    const std::lock_guard lock(mutex_);
+    if (items_.empty()) items_ = std::vector<T>();
+  }
+
  private:
   /// An empty mailbox accepts any item. Otherwise, an item above the limit could never be added.
   [[nodiscard]] bool has_room(std::size_t bytes) const {

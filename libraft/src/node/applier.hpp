@@ -18,8 +18,8 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -170,7 +170,7 @@ class Applier final : private Job {
   Runtime& runtime_;
   const Parts parts_;
 
-  std::deque<Task> queue_;
+  std::list<Task> queue_;
   LogIndex handed_in_;                    // the last entry that a task covers
   std::optional<CheckpointOrder> order_;  // for a later entry
   std::uint64_t restores_ = 0;

@@ -46,7 +46,7 @@
 
 #include <chrono>
 #include <cstddef>
-#include <deque>
+#include <list>
 #include <optional>
 #include <string>
 #include <system_error>
@@ -108,6 +108,11 @@ class Driver final : private EventSink {
   void take(Request&& request);
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline();
+  /// Frees the buffers that rounds reuse. Call it between rounds.
+  void shrink() {
+    effects_ = {};
+    sender_.shrink();
+  }
 
   [[nodiscard]] const CoreStatus& status() const { return status_; }
   [[nodiscard]] const Core& core() const { return core_; }
@@ -188,7 +193,7 @@ class Driver final : private EventSink {
   bool is_replacing_ = false;  // see is_replacing()
   std::optional<std::chrono::system_clock::time_point> certificate_expiry_;
 
-  std::deque<Event> events_;
+  std::list<Event> events_;
   bool is_running_ = false;
   bool is_gathering_ = false;
   bool is_closed_ = false;

@@ -7,8 +7,8 @@
 #include <libraft/status.hpp>
 
 #include <cstddef>
-#include <deque>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -59,7 +59,7 @@ class Errands final : private WriteJob {
   Runtime& runtime_;
   const Lane lane_;
   const std::function<void(Failure)> on_thrown_;
-  std::deque<Errand> waiting_;
+  std::list<Errand> waiting_;
   bool is_closed_ = false;
 
   // Used by the lane while there is a current errand.

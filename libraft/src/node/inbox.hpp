@@ -69,6 +69,11 @@ class Inbox final : public MessageSink {
     return {into.size(), bytes};
   }
 
+  void shrink() {
+    deliveries_.shrink();
+    requests_.shrink();
+  }
+
   /// The number of messages that were dropped because the inbox was full.
   [[nodiscard]] std::uint64_t dropped() const { return dropped_.load(std::memory_order_relaxed); }
 

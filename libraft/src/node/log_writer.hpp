@@ -13,7 +13,7 @@
 #include <libraft/storage.hpp>
 
 #include <cstddef>
-#include <deque>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -112,7 +112,7 @@ class LogWriter final : private WriteJob {
   Runtime& runtime_;
   const Parts parts_;
 
-  std::deque<Queued> queue_;
+  std::list<Queued> queue_;
   bool is_writing_ = false;
   bool is_closed_ = false;
   TimePoint begun_at_;

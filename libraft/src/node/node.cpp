@@ -167,6 +167,17 @@ void Node::take_inbox() noexcept {
     fail({errc::invariant_violated, "an exception that is not derived from std::exception was thrown"});
   }
   if (driver_) driver_->end_round();
+  shrink_if_asleep();
+}
+
+/// A process may have thousands of nodes, of which few are awake.
+void Node::shrink_if_asleep() {
+  if (!driver_ || !driver_->is_asleep()) return;
+  driver_->shrink();
+  inbox_.shrink();
+  deliveries_ = std::vector<Delivery>();
+  requests_ = std::vector<IncomingRequest>();
+  if (!is_recovering_) recovery_.reset();
 }
 
 void Node::take_deliveries() {

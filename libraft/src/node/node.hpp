@@ -158,6 +158,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void on_inbox() noexcept;
   void on_timer() noexcept;
   void take_inbox() noexcept;
+  void shrink_if_asleep();
   void take_deliveries();
   void take_requests();
   void take(Message message);

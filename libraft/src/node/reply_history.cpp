@@ -2,6 +2,7 @@
 
 #include "base/digest.hpp"
 
+#include <bit>
 #include <utility>
 
 namespace libraft::node {
@@ -68,7 +69,9 @@ void ReplyHistory::note_last() {
   constexpr std::uint64_t kStride = 1u << kBitsOfLevel;
   std::uint64_t multiple = last_.value;
   for (auto& level : levels_) {
-    level[multiple % kPointsOfLevel] = sum_;
+    const std::size_t slot = multiple % kPointsOfLevel;
+    if (slot >= level.size()) level.resize(std::bit_ceil(slot + 1));
+    level[slot] = sum_;
     if (multiple % kStride != 0) return;
     multiple /= kStride;
   }

@@ -14,7 +14,7 @@ namespace libraft::node {
 /// The hash is a sum, so the difference of two points covers exactly the entries between them. Nodes can therefore
 /// compare any range that both have applied, wherever each has begun.
 ///
-/// Level n keeps the sums at the last 64 multiples of 8^n. So the history has a fixed size, reaches back over 100
+/// Level n keeps the sums at the last 64 multiples of 8^n. So the history has a bounded size, reaches back over 100
 /// million entries, and locates a difference to about a seventh of its age.
 ///
 /// Invariant: each point from `start_` to `last_` that points_at(last_) lists has its sum in `levels_`.
@@ -43,7 +43,7 @@ class ReplyHistory {
   LogIndex start_;
   LogIndex last_;
   std::uint64_t sum_ = 0;
-  std::array<std::array<std::uint64_t, kPointsOfLevel>, kLevels> levels_{};
+  std::array<std::vector<std::uint64_t>, kLevels> levels_;  // each grows to kPointsOfLevel
 };
 
 }  // namespace libraft::node

@@ -294,7 +294,7 @@ void Requests::on_time(TimePoint now) {
 }
 
 void Requests::end_all(std::error_code harmless) {
-  std::deque<ProposalGroup> groups;
+  std::list<ProposalGroup> groups;
   groups.swap(gathered_);
   gathered_size_ = 0;
   is_holding_ = false;

@@ -11,8 +11,8 @@
 #include <libraft/options.hpp>
 
 #include <cstddef>
-#include <deque>
 #include <functional>
+#include <list>
 #include <optional>
 #include <system_error>
 #include <vector>
@@ -114,7 +114,7 @@ class Requests {
   Reporter& reporter_;
   const CoreStatus& status_;
 
-  std::deque<ProposalGroup> gathered_;
+  std::list<ProposalGroup> gathered_;
   std::size_t gathered_size_ = 0;  // proposals in gathered_
   bool is_holding_ = false;        // gathered_ waits for the proposals in flight,
   TimePoint hold_until_;           // but not longer than this
@@ -123,8 +123,8 @@ class Requests {
   std::vector<SubmittedBatch> submitted_;  // likewise
   bool has_envelopes_ = false;             // the next entry may have one
   std::optional<RequestId> read_group_;
-  std::deque<TransferRequested> transfers_;
-  std::deque<ChangeRequested> changes_;
+  std::list<TransferRequested> transfers_;
+  std::list<ChangeRequested> changes_;
   bool wants_snapshot_ = false;
   LogId seen_snapshot_;  // at the end of the last round
 };

@@ -38,6 +38,11 @@ class Sender {
   /// Passes the messages that are ready to the transport, in one call.
   void flush();
 
+  void shrink() {
+    held_.shrink_to_fit();
+    ready_.shrink_to_fit();
+  }
+
   [[nodiscard]] std::size_t held() const { return held_.size(); }
 
   /// If the disk stalls and this many messages wait, further ones are dropped. Raft repeats what still matters.

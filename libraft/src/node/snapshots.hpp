@@ -14,7 +14,7 @@
 #include <libraft/storage.hpp>
 
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -129,7 +129,7 @@ class Snapshots final : private Job {
   Runtime& runtime_;
   const Parts parts_;
 
-  std::deque<Task> queue_;
+  std::list<Task> queue_;
   std::shared_ptr<StopFlag> running_save_;
   Finished finished_;  // while it is reported
   bool is_finished_own_ = false;

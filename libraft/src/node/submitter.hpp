@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <optional>
 #include <system_error>
 #include <vector>
@@ -103,7 +104,7 @@ class Submitter {
 
   std::optional<NodeId> leader_;  // that the batches went to,
   Term term_;                     // in this term
-  std::deque<Batch> unanswered_;
+  std::list<Batch> unanswered_;
   std::uint64_t last_batch_;
   unsigned silences_ = 0;  // batches in a row without an answer
   std::optional<TimePoint> paused_until_;
