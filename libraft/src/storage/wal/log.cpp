@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <span>
 #include <utility>
 
 #include "storage/wal/file_errors.hpp"
@@ -14,23 +13,8 @@ namespace libraft::wal {
 namespace {
 
 constexpr std::uint64_t kWriteBytesMax = 2u << 30;
-constexpr std::size_t kBufferBytesKept = 8u << 20;
-constexpr std::uint64_t kPreparedBytes = 256u << 10;
-/// Writes of at least this size take less time without preparation.
-constexpr std::uint64_t kLargeWriteBytes = 32u << 10;
 /// Removing a large file takes time, so a write never removes many.
 constexpr int kRemovalsMax = 4;
-/// Reserved space is of no use to a snapshot. So a file takes at most this part of the free space, and files are kept
-/// for reuse only while the space is sufficient for as many.
-constexpr std::uint64_t kFilesInFreeSpace = 32;
-constexpr std::uint64_t kShortFileBytesMin = 4u << 10;
-
-/// Removes everything after `size`, durably, after a write that found no space.
-std::error_code undo_write(File& file, std::uint64_t size) {
-  if (const auto error = file.truncate(size)) return final_error(error);
-  if (const auto error = file.sync()) return final_error(error);
-  return errc::no_space;
-}
 
 }  // namespace
 
@@ -46,42 +30,17 @@ std::error_code Log::resume(LogScan& scan) {
   state_ = std::move(scan.state);
   segments_ = std::move(scan.segments);
   checksum_ = scan.checksum;
-  file_size_ = scan.file_size;
-  auto file = files_.open(path(segments_.back().number), OpenMode::write);
-  if (!file) return file.error();
-  file_ = *std::move(file);
-  if (const auto error = write_again(scan.last_write, segments_.back().end)) return error;
-  return files_.sync_directory(folder_);
+  return writer_.resume(end(), scan.file_size, scan.last_write);
 }
 
 std::error_code Log::remove_remains(const LogScan& scan) {
   if (scan.tail.bytes != 0) {
-    // Removes the remains of a torn write, or of an older segment, and reserves their space again.
-    const std::uint64_t end = segments_.back().end;
-    if (const auto error = file_->truncate(end)) return error;
-    const auto error = file_->truncate(file_size_);
-    if (error && error != errc::no_space) return error;
-    if (error) file_size_ = end;  // the next write begins a new file
-    if (const auto failure = file_->sync()) return failure;
+    if (const auto error = writer_.remove_tail(segments_.back().end)) return error;
   }
   for (const std::string& name : scan.leftovers) {
     if (const auto error = files_.remove(folder_ + "/" + name)) return error;
   }
   return scan.leftovers.empty() ? std::error_code{} : files_.sync_directory(folder_);
-}
-
-/// If a sync of an earlier process failed, its last write may be readable but not on the disk. Another sync alone would
-/// not help: after the error, the kernel may treat the unwritten pages as clean.
-std::error_code Log::write_again(std::uint64_t from, std::uint64_t to) {
-  constexpr std::uint64_t kRewriteBytes = 1u << 20;
-  for (std::uint64_t at = from; at < to; at += kRewriteBytes) {
-    buffer_.resize(std::min(kRewriteBytes, to - at));
-    const auto got = file_->read_at(at, buffer_);
-    if (!got) return got.error();
-    if (*got != buffer_.size()) return errc::io_error;
-    if (const auto error = file_->write_at(at, buffer_)) return error;
-  }
-  return file_->sync();
 }
 
 // --- Writing -------------------------------------------------------------------------------------------------------
@@ -107,84 +66,34 @@ std::error_code Log::write(const WriteBatch& batch) {
                   [&needed](RecordType, const LogId&, std::string_view data) { needed += record_bytes(data.size()); });
   if (needed == 0) return {};
   if (needed > kWriteBytesMax) return errc::message_too_large;
-  const bool fits = segments_.back().end + needed + kHeaderBytes <= file_size_;
+  const bool fits = writer_.fits(segments_.back().end + needed);
   if (const auto error = fits ? append(batch) : begin_segment(batch)) return error;
   remove_compacted_segments(kRemovalsMax);
-  if (buffer_.capacity() > kBufferBytesKept) std::string().swap(buffer_);
   return {};
 }
 
 std::error_code Log::append(const WriteBatch& batch) {
   const Place at{segments_.back().number, segments_.back().end};
-  WriteEncoder encoder(at, checksum_, buffer_);
+  WriteEncoder encoder(at, checksum_, writer_.buffer());
   for_each_record(batch, [&](RecordType type, const LogId& id, std::string_view data) { encoder.add(type, id, data); });
-  end_write();
-  prepare_space(at.offset);
-  if (const auto error = file_->write_at(at.offset, buffer_)) {
-    if (error != errc::no_space) return error;
-    file_size_ = at.offset;
-    return undo_write(*file_, at.offset);
-  }
-  if (const auto error = file_->sync()) return final_error(error);
-  if (file_->is_removed()) return errc::corrupt_data;
+  if (const auto error = writer_.append(at.offset)) return error;
   commit(batch, at, encoder.checksum());
   return {};
 }
 
 std::error_code Log::begin_segment(const WriteBatch& batch) {
   const Place at{segments_.empty() ? 1 : segments_.back().number + 1, 0};
-  WriteEncoder encoder(at, checksum_, buffer_);
+  WriteEncoder encoder(at, checksum_, writer_.buffer());
   encoder.add(RecordType::segment, {LogIndex{at.segment}, {}}, encode_head(state_.head));
-  const std::uint64_t head_bytes = buffer_.size();
+  const std::uint64_t head_bytes = writer_.buffer().size();
   for_each_record(batch, [&](RecordType type, const LogId& id, std::string_view data) { encoder.add(type, id, data); });
-  end_write();
-
-  auto created = create_file(path(at.segment));
-  if (!created) return created.error();
-  file_ = std::move(created->file);
-  file_size_ = created->size;
-  prepared_ = created->is_reused ? file_size_ : 0;
+  if (const auto error = writer_.create(at.segment)) return error;
   {
     const std::lock_guard lock(mutex_);
     segments_.push_back({at.segment, head_bytes, {}});
   }
   commit(batch, {at.segment, head_bytes}, encoder.checksum());
   return {};
-}
-
-/// Zeros follow each write. So the next start sees whether another write had begun, although the file may have been
-/// used before.
-void Log::end_write() {
-  buffer_.append(kHeaderBytes, '\0');
-}
-
-/// A sync takes longer if the file system must note that reserved space is in use now. So a small write that
-/// reaches such space fills the next part of the file with zeros. To fill a whole file at once would stop all writes
-/// for too long.
-void Log::prepare_space(std::uint64_t write_at) {
-  const std::uint64_t end = write_at + buffer_.size();
-  if (end <= prepared_) return;
-  prepared_ = buffer_.size() < kLargeWriteBytes ? std::min(end + kPreparedBytes, file_size_) : end;
-  buffer_.resize(prepared_ - write_at, '\0');
-}
-
-/// Opens a new file, or one that can be used again, and sets `path` to its name.
-Result<Log::NewFile> Log::open_file(std::string& path) {
-  while (auto spare = retired_.take_spare()) {
-    // A crash could give the file its old name back, unless the folder is synced. So its content must stay until then.
-    if (const auto error = files_.sync_directory(folder_)) return final_error(error);
-    auto file = files_.open(*spare, OpenMode::write);
-    if (!file && is_too_many_files(file.error())) {
-      retired_.put_back(*std::move(spare));
-      return file.error();
-    }
-    if (!file) continue;  // somebody has removed it
-    path = *std::move(spare);
-    return NewFile{*std::move(file), 0, true};
-  }
-  auto file = files_.open(path, OpenMode::create_or_truncate);
-  if (!file) return file.error();
-  return NewFile{*std::move(file), 0, false};
 }
 
 /// The node keeps room for its next snapshot. Files that wait for their removal must not make it refuse commands.
@@ -195,40 +104,6 @@ Result<std::uint64_t> Log::free_bytes(std::uint64_t snapshot_bytes) {
   retired_.remove_surplus();
   if (*free / kFilesInFreeSpace < segment_bytes_) retired_.remove_spares();
   return files_.free_bytes(folder_);
-}
-
-std::uint64_t Log::next_file_bytes() {
-  const auto free = files_.free_bytes(folder_);
-  return free ? std::min(segment_bytes_, std::max(*free / kFilesInFreeSpace, kShortFileBytesMin)) : segment_bytes_;
-}
-
-/// Creates a file that contains the buffer, durably. Until it is complete, it has a temporary name.
-Result<Log::NewFile> Log::create_file(const std::string& path) {
-  std::string temporary = path + std::string(kTemporarySuffix);
-  auto opened = open_file(temporary);
-  if (!opened) {
-    // Nothing has changed, so the node may retry.
-    return is_too_many_files(opened.error()) ? make_error_code(errc::no_space) : opened.error();
-  }
-  NewFile created = *std::move(opened);
-  created.size = std::max<std::uint64_t>(next_file_bytes(), buffer_.size());
-  File& file = *created.file;
-  auto error = file.truncate(created.size);
-  while (error == errc::no_space && created.size > buffer_.size()) {  // an almost full disk may have room for less
-    created.size = std::max<std::uint64_t>(created.size / 8, buffer_.size());
-    error = file.truncate(created.size);
-  }
-  if (!error) error = file.write_at(0, buffer_);
-  if (!error) {
-    if (const auto failure = file.sync()) return final_error(failure);
-    error = files_.rename(temporary, path);
-  }
-  if (error) {
-    static_cast<void>(files_.remove(temporary));  // if this fails, the next open() removes the file
-    return error;
-  }
-  if (const auto failure = files_.sync_directory(folder_)) return final_error(failure);
-  return created;
 }
 
 /// Applies a durable batch, whose first record is at `at`, to the state.

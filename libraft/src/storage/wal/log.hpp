@@ -17,6 +17,7 @@
 #include "storage/wal/log_scan.hpp"
 #include "storage/wal/log_state.hpp"
 #include "storage/wal/retired_files.hpp"
+#include "storage/wal/segment_writer.hpp"
 
 namespace libraft::wal {
 
@@ -55,27 +56,15 @@ class Log {
   [[nodiscard]] std::string last_path() const { return path(segments_.back().number); }
   [[nodiscard]] Place end() const { return {segments_.back().number, segments_.back().end}; }
   [[nodiscard]] std::uint64_t checksum() const { return checksum_; }  ///< of the last record
-  [[nodiscard]] bool last_file_is_removed() { return file_->is_removed(); }
+  [[nodiscard]] bool last_file_is_removed() { return writer_.is_removed(); }
 
  private:
-  struct NewFile {
-    std::unique_ptr<File> file;
-    std::uint64_t size = 0;
-    bool is_reused = false;
-  };
-
   template <class Visit>
   void for_each_record(const WriteBatch& batch, Visit visit) const;
   [[nodiscard]] std::error_code append(const WriteBatch& batch);
   [[nodiscard]] std::error_code begin_segment(const WriteBatch& batch);
-  void end_write();
-  void prepare_space(std::uint64_t write_at);
-  [[nodiscard]] std::uint64_t next_file_bytes();
-  [[nodiscard]] Result<NewFile> create_file(const std::string& path);
-  [[nodiscard]] std::error_code write_again(std::uint64_t from, std::uint64_t to);
   void commit(const WriteBatch& batch, Place at, std::uint64_t checksum);
   void remove_compacted_segments(int count_max);
-  [[nodiscard]] Result<NewFile> open_file(std::string& path);
   [[nodiscard]] std::string path(std::uint64_t segment) const { return folder_ + "/" + segment_name(segment); }
 
   FileSystem& files_;
@@ -84,11 +73,8 @@ class Log {
   const std::uint64_t segment_bytes_;
 
   // Used by the thread that writes.
-  std::unique_ptr<File> file_;  // the last segment
-  std::uint64_t file_size_ = 0;
-  std::uint64_t prepared_ = 0;  // up to here, the file needs no new space on the disk
+  SegmentWriter writer_{files_, retired_, folder_, segment_bytes_};
   std::uint64_t checksum_ = 0;
-  std::string buffer_;
 
   std::mutex mutex_;  // guards changes of the members below, which readers use
   LogState state_;
