@@ -52,6 +52,7 @@ void run_storage_conformance(const StorageFactory& factory, const ConformanceRep
   run_rules(storage_basic_rules(), factory, report);
   run_rules(storage_log_rules(), factory, report);
   run_rules(storage_snapshot_rules(), factory, report);
+  run_rules(storage_begun_write_rules(), factory, report);
   const StorageMedium abilities = factory();
   if (abilities.set_full) run_rules(storage_space_rules(), factory, report);
   if (abilities.cut_power && abilities.restore_power) run_rules(storage_crash_rules(), factory, report);

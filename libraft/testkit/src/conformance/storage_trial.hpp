@@ -54,6 +54,8 @@ struct StorageRule {
 std::span<const StorageRule> storage_basic_rules();
 std::span<const StorageRule> storage_log_rules();
 std::span<const StorageRule> storage_snapshot_rules();
+/// For Storage::begin_write and Storage::begin_write_memo. They use the abilities that the medium has.
+std::span<const StorageRule> storage_begun_write_rules();
 /// For media that can be full.
 std::span<const StorageRule> storage_space_rules();
 /// For media that can crash.
