@@ -24,20 +24,33 @@ struct SharedLogOptions {
   /// The file system that contains the folder, or null for that of the operating system. An object that you pass here
   /// must outlive the log, its storages and their snapshot readers.
   FileSystem* files = nullptr;
-  /// The size in bytes of a log file. The minimum is 4 KiB.
+  /// The size in bytes of a log file. The minimum is 4 KiB, and the maximum 1 GiB. If the volume is short of space, the
+  /// log makes smaller files.
   std::uint64_t segment_bytes = 64u << 20;
   /// Names a group whose entries keep an old file alive, so that you can ask it for a snapshot. It runs on a thread of
   /// the log and must not block.
   std::function<void(GroupId)> on_snapshot_wanted = {};
+  /// While the log has more bytes than this, it calls `on_snapshot_wanted` with each new file.
+  ///
+  /// The size of the log decides how long `open` takes and how much memory its index needs. 1 GiB is read in seconds.
+  std::uint64_t log_bytes_goal = 1u << 30;
+  /// If false, the log starts no thread. The blocking calls then write themselves, and Storage::begin_write returns
+  /// false. The same calls give the same files, as a deterministic simulation needs.
+  bool has_thread = true;
 };
 
-/// A write-ahead log that hands out a Storage for each group.
+/// A write-ahead log that hands out a Storage for each group. All writes that wait share one sync.
+///
+/// Nodes do not repair this log from their peers. The guide is docs/shared_log.md.
 ///
 /// **Thread safety.** Any thread may call it. **Ownership.** Its storages keep the log open.
 struct SharedLog {
   virtual ~SharedLog() = default;
 
   /// Locks the folder and reads the log. Call it once, before the other functions.
+  ///
+  /// It removes a write that a crash has interrupted. After other damage, it returns `errc::corrupt_data` and changes
+  /// nothing.
   [[nodiscard]] virtual std::error_code open() = 0;
   /// Returns the groups that have data, in ascending order.
   [[nodiscard]] virtual std::vector<GroupId> groups() const = 0;
@@ -46,6 +59,8 @@ struct SharedLog {
   /// Deletes all data of `group`, durably. Returns `errc::locked` while its storage is open.
   [[nodiscard]] virtual std::error_code remove(GroupId group) = 0;
   /// Returns a sentence about the last error of `open` or `remove`. Empty if there was none.
+  ///
+  /// After `open` has removed an incomplete write or restored a mark, the sentence says so.
   [[nodiscard]] virtual std::string error_detail() const = 0;
 };
 

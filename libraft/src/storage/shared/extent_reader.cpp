@@ -1,0 +1,89 @@
+#include "storage/shared/extent_reader.hpp"
+
+#include <libraft/error.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/wal/file_errors.hpp"
+
+namespace libraft::shared {
+
+Result<std::span<const EntryView>> ExtentReader::read(GroupId group, const Extent& extent, std::string& why) {
+  const auto fail = [&](std::error_code error) {
+    why = fmt::format("{}: byte {}: entry {} of group {} {}", journal_.path(extent.segment), extent.offset,
+                      extent.first.value, group.value,
+                      error == errc::corrupt_data ? "is damaged" : "cannot be read: " + error.message());
+    return wal::as_damage(error);
+  };
+  if (!file_ || segment_ != extent.segment) {
+    file_.reset();
+    auto file = journal_.files().open(journal_.path(extent.segment), OpenMode::read);
+    if (!file) return fail(file.error());
+    file_ = *std::move(file);
+    segment_ = extent.segment;
+  }
+  record_.resize(extent.bytes);
+  const auto got = file_->read_at(extent.offset, record_);
+  if (!got) return fail(got.error());
+  const auto record = wal::parse_record(std::string_view(record_).substr(0, *got), extent.place());
+  if (!record || record->id.index.value != group.value || !decode_change(record->data, change_)) {
+    return fail(errc::corrupt_data);
+  }
+  const std::span<const EntryView> all = change_.entries;
+  if (all.empty() || all.front().id.index > extent.first || next(all.back().id.index) < extent.end()) {
+    return fail(errc::corrupt_data);
+  }
+  return all.subspan(extent.first.value - all.front().id.index.value, extent.count);
+}
+
+Result<std::vector<Entry>> ExtentReader::read(GroupId group, LogIndex first, LogIndex last, std::size_t bytes_max,
+                                              std::string& why) {
+  auto extents = locate(group, first, last, bytes_max);
+  if (!extents) return extents.error();
+  std::vector<Entry> entries;
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < extents->size();) {
+    const Extent extent = (*extents)[i++];
+    const auto found = read(group, extent, why);
+    if (!found) {
+      // Since we looked, the entries may have been copied or compacted, and their file deleted or used again.
+      extents = locate(group, first, last, bytes_max);
+      const auto is_same = [&extent](const Extent& each) { return each.place() == extent.place(); };
+      if (extents && std::any_of(extents->begin(), extents->end(), is_same)) return found.error();
+      why.clear();
+      if (!extents) return extents.error();
+      entries.clear();
+      bytes = i = 0;
+      continue;
+    }
+    for (const EntryView& entry : *found) {
+      if (entry.id.index < first || entry.id.index > last) continue;
+      bytes += entry.data.size() + kEntryOverheadBytes;
+      if (bytes > bytes_max && !entries.empty()) return entries;
+      entries.push_back({entry.id, entry.kind, Bytes(entry.data)});
+    }
+  }
+  return entries;
+}
+
+Result<std::vector<Extent>> ExtentReader::locate(GroupId group, LogIndex first, LogIndex last,
+                                                 std::size_t bytes_max) const {
+  return journal_.inspect([&](const GroupIndex& index) -> Result<std::vector<Extent>> {
+    const Group* const found = index.find(group);
+    if (found == nullptr) return errc::not_formatted;
+    if (first <= found->state.start.index) return errc::compacted;
+    if (last > found->state.last().index || first > last) return errc::unavailable;
+    // Not even empty entries would fit beyond this one.
+    const LogIndex reach{first.value +
+                         std::min<std::uint64_t>(last.value - first.value, bytes_max / kEntryOverheadBytes)};
+    const auto at = [found](LogIndex entry) {
+      return found->extents.begin() + static_cast<std::ptrdiff_t>(extent_from(*found, entry));
+    };
+    return std::vector<Extent>(at(first), at(reach) + 1);
+  });
+}
+
+}  // namespace libraft::shared

@@ -1,0 +1,41 @@
+// ExtentReader: reads the entries of a group from the segments of a shared log.
+#pragma once
+
+#include <libraft/entry.hpp>
+#include <libraft/file_system.hpp>
+#include <libraft/result.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "storage/shared/journal.hpp"
+
+namespace libraft::shared {
+
+/// Has at most one file open, until it is destroyed. After an error, `why` names the file and the position.
+class ExtentReader {
+ public:
+  explicit ExtentReader(const Journal& journal) : journal_(journal) {}
+
+  /// Returns the entries of `extent`. They are valid until the next call.
+  [[nodiscard]] Result<std::span<const EntryView>> read(GroupId group, const Extent& extent, std::string& why);
+  /// See Storage::read(). It may run beside the writes of the log.
+  [[nodiscard]] Result<std::vector<Entry>> read(GroupId group, LogIndex first, LogIndex last, std::size_t bytes_max,
+                                                std::string& why);
+
+ private:
+  [[nodiscard]] Result<std::vector<Extent>> locate(GroupId group, LogIndex first, LogIndex last,
+                                                   std::size_t bytes_max) const;
+
+  const Journal& journal_;
+  std::unique_ptr<File> file_;
+  std::uint64_t segment_ = 0;  // of file_
+  std::string record_;
+  Change change_;
+};
+
+}  // namespace libraft::shared

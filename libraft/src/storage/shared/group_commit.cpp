@@ -1,0 +1,193 @@
+#include "storage/shared/group_commit.hpp"
+
+#include <libraft/error.hpp>
+
+#include <algorithm>
+#include <exception>
+#include <string>
+#include <utility>
+
+#include "storage/batch_rules.hpp"
+#include "storage/wal/file_errors.hpp"
+
+namespace libraft::shared {
+namespace {
+
+/// Bounds how long the other groups wait behind the busy ones. Larger turns would save hardly any time.
+constexpr std::uint64_t kTurnBytes = 4u << 20;
+/// Positions in a segment have 32 bits.
+constexpr std::uint64_t kRequestBytesMax = 1u << 30;
+constexpr std::uint64_t kCopiedBytesMin = 256u << 10;
+constexpr std::size_t kGroupMemoBytesMax = 16u << 10;
+
+std::uint64_t weight_of(const Request& request) {
+  std::uint64_t bytes = wal::kHeaderBytes + request.memo.size();
+  for (const Entry& entry : request.batch.entries) bytes += charged_bytes(entry);
+  return bytes;
+}
+
+/// The writer has no caller to whom it could pass an exception of the file system or of a callback.
+template <class Work>
+Fault without_exception(Work work) {
+  try {
+    return work();
+  } catch (const std::exception& thrown) {
+    return {errc::io_error, std::string("the shared log failed with an exception: ") + thrown.what()};
+  } catch (...) {
+    return {errc::io_error, "the shared log failed with an exception that is not derived from std::exception"};
+  }
+}
+
+}  // namespace
+
+void GroupCommit::turn(std::vector<Request*>& waiting, std::vector<Request*>& done) noexcept {
+  const std::uint64_t bytes = select(waiting, done);
+  Fault fault = faults_.of_log();
+  if (!fault) fault = without_exception([&] { return carry_out(done, bytes); });
+  if (!fault) return;
+  faults_.fail(fault);
+  for (Request* const request : done) request->result = fault;
+}
+
+/// A request that does not fit stays ahead of all later ones, so large requests take turns, and small ones pass them.
+std::uint64_t GroupCommit::select(std::vector<Request*>& waiting, std::vector<Request*>& taken) {
+  std::uint64_t bytes = 0;
+  std::uint64_t room = kTurnBytes;
+  std::size_t left = 0;
+  for (Request* const request : waiting) {
+    const std::uint64_t weight = weight_of(*request);
+    if (weight > room && !taken.empty()) {
+      waiting[left++] = request;
+      continue;
+    }
+    if (weight > kRequestBytesMax) {
+      request->result = {errc::message_too_large, "a write has more than 1 GiB"};
+    } else {
+      bytes += weight;
+      room -= taken.empty() ? std::min(weight, kTurnBytes / 2) : weight;
+    }
+    taken.push_back(request);
+  }
+  waiting.resize(left);
+  return bytes;
+}
+
+/// Returns only errors that are final for the log. The others go to their requests.
+Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_t bytes) {
+  must_mark_ = should_mark_ = false;
+  const auto is_tend = [](const Request* request) { return request->kind == Request::Kind::tend; };
+  if (std::any_of(requests.begin(), requests.end(), is_tend)) {
+    if (Fault fault = tend()) return fault;
+  }
+  draft_.clear();
+  // The cleaner must be faster than the groups, or the log would grow without a bound.
+  if (cleaner_.is_due()) cleaner_.add_copies(draft_, std::clamp(2 * bytes, kCopiedBytesMin, 8 * kTurnBytes));
+  for (Request* const request : requests) add(*request);
+
+  const std::uint64_t segment = journal_.index().end().segment;
+  Fault fault;
+  if (cleaner_.needs_new_segment()) {
+    fault = journal_.begin_segment(draft_);
+  } else if (!draft_.records().empty()) {
+    fault = journal_.append(draft_);
+  }
+  if (fault.error == errc::no_space) fault = write_what_fits(requests, fault);
+  if (fault) return fault;
+
+  should_mark_ |= journal_.index().end().segment != segment || (journal_.has_unused_segment() && !is_mark_stuck_);
+  if (must_mark_ || should_mark_) {
+    fault = journal_.write_mark();
+    is_mark_stuck_ = static_cast<bool>(fault);
+    // Once a vote is in the log, it is too late for errc::no_space.
+    if (fault && (must_mark_ || fault.error != errc::no_space)) return {wal::final_error(fault.error), fault.detail};
+  }
+  cleaner_.ask_for_snapshots();
+  return {};
+}
+
+/// A large write that finds the disk full must not keep votes and compactions from the space that is reserved.
+Fault GroupCommit::write_what_fits(const std::vector<Request*>& requests, const Fault& no_space) {
+  cleaner_.pause();
+  draft_.clear();
+  must_mark_ = false;
+  for (Request* const request : requests) {
+    const std::size_t records = draft_.records().size();
+    const bool must_mark = must_mark_;
+    add(*request);
+    if (draft_.records().size() == records || journal_.fits(draft_.bytes())) continue;
+    draft_.keep_first(records);
+    must_mark_ = must_mark;
+    request->result = no_space;
+  }
+  Fault fault = draft_.records().empty() ? Fault{} : journal_.append(draft_);
+  if (fault.error != errc::no_space) return fault;
+  must_mark_ = false;
+  for (Request* const request : requests) {
+    if (!request->result) request->result = no_space;
+  }
+  return {};
+}
+
+void GroupCommit::add(Request& request) {
+  if (request.result || request.kind == Request::Kind::tend) return;
+  const Group* const group = journal_.index().find(request.group);
+  if (request.kind == Request::Kind::format) {
+    if (group != nullptr) request.result = {errc::already_formatted, "the log already contains this group"};
+    if (group == nullptr) draft_.add_state({request.group, journal_.take_generation()}, *request.first);
+  } else if (group == nullptr) {
+    request.result = {errc::not_formatted, "the log does not contain this group"};
+  } else if (request.kind == Request::Kind::write) {
+    add_write(request, *group);
+  } else if (request.kind == Request::Kind::removal) {
+    draft_.add_removal({request.group, group->generation});
+    should_mark_ = true;
+  } else if (request.memo.size() > kGroupMemoBytesMax) {
+    request.result = {errc::invalid_argument, "the memo has more than 16 KiB"};
+  } else {
+    GroupState state = group->state;
+    state.memo = request.memo;
+    draft_.add_state({request.group, group->generation}, state);
+  }
+}
+
+/// Most writes need no mark. It is needed where damage could otherwise hide a vote, or the removal of entries from the
+/// end of the log.
+void GroupCommit::add_write(Request& request, const Group& group) {
+  const GroupState& state = group.state;
+  const LogIndex last = state.last().index;
+  WriteBatch batch = request.batch;
+  const std::string_view rule = storage::broken_rule(batch, state.start.index, last, request.covered);
+  if (!rule.empty()) {
+    request.result = {errc::invalid_argument, std::string(rule)};
+    return;
+  }
+  if (batch.hard_state == state.hard_state) batch.hard_state.reset();
+  if (batch.truncate_from == next(last)) batch.truncate_from.reset();
+  if (batch.new_start == state.start) batch.new_start.reset();
+  must_mark_ |= batch.hard_state.has_value();
+  should_mark_ |= batch.truncate_from || (batch.new_start && batch.new_start->index > last);
+  draft_.add_change({request.group, group.generation}, batch);
+}
+
+Fault GroupCommit::tend() {
+  cleaner_.resume();
+  is_mark_stuck_ = false;
+  const wal::Place end = journal_.index().end();
+  const bool is_idle = std::exchange(tended_, end) == end;
+  should_mark_ = (is_idle && journal_.mark_is_behind()) || journal_.marks().needs_repair();
+  return journal_.check_files();
+}
+
+bool GroupCommit::has_chores() const {
+  if (faults_.of_log()) return false;
+  if (cleaner_.needs_new_segment()) return true;
+  return journal_.has_unused_segment() ? !is_mark_stuck_ : cleaner_.is_due();
+}
+
+void GroupCommit::settle() noexcept {
+  if (!mark_is_behind()) return;
+  const Fault fault = without_exception([this] { return journal_.write_mark(); });
+  if (fault && fault.error != errc::no_space) faults_.fail(fault);
+}
+
+}  // namespace libraft::shared

@@ -1,0 +1,69 @@
+// GroupCommit: turns the waiting requests of all groups into one write with one sync.
+#pragma once
+
+#include <libraft/identity.hpp>
+#include <libraft/storage.hpp>
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "storage/shared/cleaner.hpp"
+#include "storage/shared/faults.hpp"
+#include "storage/shared/journal.hpp"
+
+namespace libraft::shared {
+
+/// A call that needs the writer. A group has at most one request at a time, apart from `tend`.
+struct Request {
+  enum class Kind { write, memo, format, removal, tend };
+
+  Kind kind = Kind::tend;
+  GroupId group = {};
+  WriteBatch batch = {};
+  LogIndex covered = {};  ///< for a write: the last entry of the newest snapshot
+  std::string_view memo = {};
+  const GroupState* first = nullptr;  ///< for a format
+  WriteListener* listener = nullptr;  ///< null if a thread waits for the request
+
+  Fault result = {};
+  bool is_done = false;  ///< only without a listener
+};
+
+/// Invariant: the records of a turn are made from the durable index. The copies of the cleaner come first, so that the
+/// requests apply on top of them.
+///
+/// Threads: one at a time.
+class GroupCommit {
+ public:
+  GroupCommit(Journal& journal, Cleaner& cleaner, Faults& faults)
+      : journal_(journal), cleaner_(cleaner), faults_(faults) {}
+
+  /// Carries out the first request of `waiting` and those that fit beside it, and moves them to the empty `done`. Also
+  /// does a step of the chores.
+  void turn(std::vector<Request*>& waiting, std::vector<Request*>& done) noexcept;
+  /// Returns true if a turn without requests would bring the deletion of a segment nearer.
+  [[nodiscard]] bool has_chores() const;
+  [[nodiscard]] bool mark_is_behind() const { return journal_.mark_is_behind() && !faults_.of_log(); }
+  /// Records the end of an idle log.
+  void settle() noexcept;
+
+ private:
+  [[nodiscard]] static std::uint64_t select(std::vector<Request*>& waiting, std::vector<Request*>& taken);
+  [[nodiscard]] Fault carry_out(const std::vector<Request*>& requests, std::uint64_t bytes);
+  [[nodiscard]] Fault write_what_fits(const std::vector<Request*>& requests, const Fault& no_space);
+  [[nodiscard]] Fault tend();
+  void add(Request& request);
+  void add_write(Request& request, const Group& group);
+
+  Journal& journal_;
+  Cleaner& cleaner_;
+  Faults& faults_;
+  Draft draft_;
+  bool must_mark_ = false;      // the draft contains a vote, which counts only with its mark
+  bool should_mark_ = false;    // the mark may wait for free space
+  bool is_mark_stuck_ = false;  // it has found no space; tend() tries again
+  wal::Place tended_;           // the end of the log at the last tend()
+};
+
+}  // namespace libraft::shared

@@ -1,0 +1,170 @@
+#include "storage/shared/group_index.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace libraft::shared {
+namespace {
+
+constexpr std::string_view kInvalidRecord = "the data of the record is invalid";
+
+std::vector<Extent>::iterator extent_at(Group& group, LogIndex index) {
+  return group.extents.begin() + static_cast<std::ptrdiff_t>(extent_from(group, index));
+}
+
+/// A group that becomes idle must not keep the memory of its busiest time.
+void release_memory(std::vector<Extent>& extents) {
+  constexpr std::size_t kExtentsKept = 16;
+  if (extents.capacity() > 4 * extents.size() + kExtentsKept) std::vector<Extent>(extents).swap(extents);
+}
+
+}  // namespace
+
+std::string_view GroupIndex::apply(wal::RecordType type, const Owner& owner, std::string_view data) {
+  SegmentUse& segment = segments_.back();
+  const std::uint64_t bytes = wal::record_bytes(data.size());
+  Extent record{{}, segment.number, static_cast<std::uint32_t>(segment.end), static_cast<std::uint32_t>(bytes), 0};
+  segment.end += bytes;
+  if (segment.end > UINT32_MAX) return "the file is too long";
+
+  const auto [found, is_new] = groups_.try_emplace(owner.group);
+  Group& group = found->second;
+  if (is_new) group.generation = owner.generation;
+  // Segments are deleted oldest first, so no record outlives the tombstone of its generation.
+  if (group.generation != owner.generation) return "the record belongs to another generation of its group";
+
+  if (type == kRemovalRecord) {
+    release_state(group);
+    erase(group, group.extents.begin(), group.extents.end());
+    groups_.erase(found);
+    return {};
+  }
+  if (type == kStateRecord) {
+    if (!decode_state(data, group.state)) return kInvalidRecord;
+    release_state(group);
+    group.state_segment = segment.number;
+    group.state_bytes = bytes;
+    segment.live += bytes;
+    return {};
+  }
+  if (!decode_change(data, change_)) return kInvalidRecord;
+  if (!change_.entries.empty()) record.first = change_.entries.front().id.index;
+  record.count = static_cast<std::uint32_t>(change_.entries.size());
+  return type == kChangeRecord ? apply_change(group, record) : apply_copy(group, record);
+}
+
+std::string_view GroupIndex::apply_change(Group& group, const Extent& record) {
+  // Without a state record, only the extents count. A later state record replaces the rest.
+  const bool is_known = group.state_segment != 0;
+  GroupState& state = group.state;
+  if (change_.hard_state) state.hard_state = *change_.hard_state;
+  if (const auto from = change_.truncate_from) {
+    if (is_known && (*from <= state.start.index || *from > next(state.last().index))) {
+      return "a truncation is outside of the log of its group";
+    }
+    truncate(group, *from);
+  }
+  if (change_.new_start) start_after(group, *change_.new_start);
+  if (record.count == 0) return {};
+
+  const bool continues = is_known ? record.first == next(state.last().index)
+                                  : group.extents.empty() || record.first >= group.extents.back().end();
+  if (!continues) return "the entries do not continue the log of their group";
+  for (const EntryView& entry : change_.entries) {
+    if (state.term_runs.empty() || state.term_runs.back().term != entry.id.term) state.term_runs.emplace_back();
+    state.term_runs.back() = entry.id;
+    if (entry.kind == EntryKind::configuration) state.configurations.push_back({entry.id, std::string(entry.data)});
+  }
+  state.is_suspected = false;
+  group.extents.push_back(record);
+  live(record.segment) += record.bytes;
+  return {};
+}
+
+/// A copy replaces the extents of its entries, or fills the gap that their deleted segment has left.
+std::string_view GroupIndex::apply_copy(Group& group, const Extent& record) {
+  if (record.count == 0) return kInvalidRecord;
+  auto from = extent_at(group, record.first);
+  if (from != group.extents.end() && from->first < record.first) return "a copy begins within another record";
+  const auto to = extent_at(group, record.end());
+  if (to != group.extents.end() && to->first < record.end()) {
+    // The next copy has the rest of this extent.
+    to->count = static_cast<std::uint32_t>(to->end().value - record.end().value);
+    to->first = record.end();
+  }
+  live(record.segment) += record.bytes;
+  if (from == to) {
+    group.extents.insert(from, record);
+    return {};
+  }
+  live(from->segment) -= from->bytes;
+  *from = record;
+  erase(group, ++from, to);
+  release_memory(group.extents);
+  return {};
+}
+
+void GroupIndex::truncate(Group& group, LogIndex from) {
+  auto cut = extent_at(group, from);
+  if (cut != group.extents.end() && cut->first < from) {
+    cut->count = static_cast<std::uint32_t>(from.value - cut->first.value);
+    ++cut;
+  }
+  erase(group, cut, group.extents.end());
+
+  GroupState& state = group.state;
+  std::vector<LogId>& runs = state.term_runs;
+  const auto first_of_last_run = [&] { return next(runs.size() == 1 ? state.start.index : runs.end()[-2].index); };
+  while (!runs.empty() && first_of_last_run() >= from) runs.pop_back();
+  if (!runs.empty()) runs.back().index = std::min(runs.back().index, previous(from));
+  std::erase_if(state.configurations, [from](const StoredConfiguration& each) { return each.at.index >= from; });
+}
+
+void GroupIndex::start_after(Group& group, const LogId& start) {
+  const LogIndex first = next(start.index);
+  const auto kept = erase(group, group.extents.begin(), extent_at(group, first));
+  if (kept != group.extents.end() && kept->first < first) {
+    kept->count = static_cast<std::uint32_t>(kept->end().value - first.value);
+    kept->first = first;
+  }
+  release_memory(group.extents);
+
+  GroupState& state = group.state;
+  state.start = start;
+  std::erase_if(state.term_runs, [first](const LogId& run) { return run.index < first; });
+  std::erase_if(state.configurations, [first](const StoredConfiguration& each) { return each.at.index < first; });
+}
+
+void GroupIndex::release_state(const Group& group) {
+  if (group.state_segment != 0) live(group.state_segment) -= group.state_bytes;
+}
+
+std::vector<Extent>::iterator GroupIndex::erase(Group& group, std::vector<Extent>::iterator from,
+                                                std::vector<Extent>::iterator to) {
+  for (auto extent = from; extent != to; ++extent) live(extent->segment) -= extent->bytes;
+  return group.extents.erase(from, to);
+}
+
+void GroupIndex::suspect_all() {
+  for (auto& [id, group] : groups_) group.state.is_suspected = true;
+}
+
+const Group* GroupIndex::find(GroupId group) const {
+  const auto found = groups_.find(group);
+  return found == groups_.end() ? nullptr : &found->second;
+}
+
+std::size_t extent_from(const Group& group, LogIndex index) {
+  const auto is_before = [index](const Extent& extent) { return extent.end() <= index; };
+  const auto found = std::partition_point(group.extents.begin(), group.extents.end(), is_before);
+  return static_cast<std::size_t>(found - group.extents.begin());
+}
+
+std::uint64_t entry_bytes(const Group& group) {
+  std::uint64_t bytes = 0;
+  for (const Extent& extent : group.extents) bytes += extent.bytes;
+  return bytes;
+}
+
+}  // namespace libraft::shared

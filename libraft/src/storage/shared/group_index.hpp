@@ -1,0 +1,86 @@
+// GroupIndex: what each group has after the records so far, and where it is. Recovery and writes change it in the same
+// way.
+#pragma once
+
+#include <libraft/types.hpp>
+
+#include <cstdint>
+#include <deque>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "storage/shared/records.hpp"
+#include "storage/wal/record.hpp"
+
+namespace libraft::shared {
+
+/// The entries of one record that are still in the log of their group.
+struct Extent {
+  LogIndex first;
+  std::uint64_t segment = 0;
+  std::uint32_t offset = 0;
+  std::uint32_t bytes = 0;  ///< of the whole record
+  std::uint32_t count = 0;
+
+  [[nodiscard]] LogIndex end() const { return {first.value + count}; }
+  [[nodiscard]] wal::Place place() const { return {segment, offset}; }
+};
+
+struct Group {
+  std::uint64_t generation = 0;
+  /// The segment of the newest state record. It is zero while a recovery has seen only changes, because the older state
+  /// record was deleted. `state` is then unknown, and `extents` may have gaps.
+  std::uint64_t state_segment = 0;
+  std::uint64_t state_bytes = 0;
+  GroupState state;
+  std::vector<Extent> extents;  ///< ascending by index, which is not the order of their places
+};
+
+struct SegmentUse {
+  std::uint64_t number = 0;
+  std::uint64_t end = 0;   ///< the position after its last record
+  std::uint64_t live = 0;  ///< the bytes of the records that a group still needs
+};
+
+/// Invariant: the segments have consecutive numbers. Each extent and each state record counts as live in one of them.
+class GroupIndex {
+ public:
+  /// Continues the log with a segment whose first record ends at `end`.
+  void add_segment(std::uint64_t number, std::uint64_t end) { segments_.push_back({number, end, 0}); }
+  /// The oldest segment must have no live records.
+  void drop_oldest_segment() { segments_.pop_front(); }
+  /// Applies the next record of the last segment. Returns what is wrong with it, or an empty string.
+  [[nodiscard]] std::string_view apply(wal::RecordType type, const Owner& owner, std::string_view data);
+  /// Notes that each group may have lost entries.
+  void suspect_all();
+
+  /// Null if the group has no data.
+  [[nodiscard]] const Group* find(GroupId group) const;
+  [[nodiscard]] const std::unordered_map<GroupId, Group>& groups() const { return groups_; }
+  [[nodiscard]] const std::deque<SegmentUse>& segments() const { return segments_; }
+  [[nodiscard]] wal::Place end() const { return {segments_.back().number, segments_.back().end}; }
+
+ private:
+  [[nodiscard]] std::string_view apply_change(Group& group, const Extent& record);
+  [[nodiscard]] std::string_view apply_copy(Group& group, const Extent& record);
+  void truncate(Group& group, LogIndex from);
+  void start_after(Group& group, const LogId& start);
+  void release_state(const Group& group);
+  std::vector<Extent>::iterator erase(Group& group, std::vector<Extent>::iterator from,
+                                      std::vector<Extent>::iterator to);
+  [[nodiscard]] std::uint64_t& live(std::uint64_t segment) {
+    return segments_[segment - segments_.front().number].live;
+  }
+
+  std::unordered_map<GroupId, Group> groups_;
+  std::deque<SegmentUse> segments_;
+  Change change_;  // of the current record; a member, so that it keeps its memory
+};
+
+/// Returns the first extent that ends after `index`.
+[[nodiscard]] std::size_t extent_from(const Group& group, LogIndex index);
+/// Returns about how many bytes the entries of the group take in the log.
+[[nodiscard]] std::uint64_t entry_bytes(const Group& group);
+
+}  // namespace libraft::shared

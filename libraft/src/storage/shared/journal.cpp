@@ -1,0 +1,149 @@
+#include "storage/shared/journal.hpp"
+
+#include <libraft/error.hpp>
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace libraft::shared {
+namespace {
+
+/// Removing a large file takes time, so a write never removes many.
+constexpr std::size_t kDroppedSegmentsMax = 4;
+
+void add_records(wal::WriteEncoder& encoder, const Draft& draft) {
+  for (const Draft::Record& record : draft.records()) {
+    encoder.add(record.type, {LogIndex{record.owner.group.value}, Term{record.owner.generation}}, draft.data(record));
+  }
+}
+
+}  // namespace
+
+Journal::Journal(const std::shared_ptr<FileSystem>& files, std::string folder, std::uint64_t segment_bytes)
+    : files_(*files),
+      folder_(std::move(folder)),
+      segment_bytes_(segment_bytes),
+      retired_(files, folder_),
+      marks_(files_, folder_),
+      writer_(files_, retired_, folder_, segment_bytes) {}
+
+// --- Opening -------------------------------------------------------------------------------------------------------
+
+Result<Replayed> Journal::replay(std::string& why) {
+  if (const auto error = files_.create_directories(folder_)) {
+    why = folder_ + ": " + error.message();
+    return error;
+  }
+  auto lock = files_.lock(folder_ + "/lock");
+  if (!lock) {
+    why = folder_ + "/lock: " +
+          (lock.error() == errc::locked ? "another log uses this folder. Stop its process, or choose another folder"
+                                        : lock.error().message());
+    return lock.error();
+  }
+  lock_ = *std::move(lock);
+  return replay_log(files_, folder_, marks_, why);
+}
+
+Fault Journal::resume(Replayed log) {
+  index_ = std::move(log.index);
+  bounds_ = log.bounds;
+  next_generation_ = log.next_generation;
+  const bool is_new = index_.segments().empty();
+  if (!is_new) {
+    if (const auto error = writer_.resume(bounds_.end, log.file_size, log.last_write)) {
+      return explained(error, path(bounds_.end.segment));
+    }
+  }
+  // The mark must record a torn write, and which segments are leftovers, before the evidence is removed.
+  marks_.resume();
+  if (const auto error = marks_.write(mark_of(bounds_))) return explained(error, folder_ + "/mark.*");
+  marked_ = bounds_;
+  if (log.tail.bytes != 0) {
+    if (const auto error = writer_.remove_tail(bounds_.end.offset)) return explained(error, path(bounds_.end.segment));
+  }
+  for (const std::string& name : log.leftovers) {
+    if (const auto error = files_.remove(folder_ + "/" + name)) return explained(error, folder_ + "/" + name);
+  }
+  if (!log.leftovers.empty()) {
+    if (const auto error = files_.sync_directory(folder_)) return explained(error, folder_);
+  }
+  if (!is_new) return {};
+  if (Fault fault = begin_segment({})) return fault;
+  return write_mark();
+}
+
+// --- Writing -------------------------------------------------------------------------------------------------------
+
+Fault Journal::append(const Draft& draft) {
+  if (!fits(draft.bytes())) return begin_segment(draft);
+  wal::WriteEncoder encoder(bounds_.end, bounds_.checksum, writer_.buffer());
+  add_records(encoder, draft);
+  if (const auto error = writer_.append(bounds_.end.offset)) return explained(error, path(bounds_.end.segment));
+  const std::lock_guard lock(mutex_);
+  return commit(draft, encoder.checksum());
+}
+
+Fault Journal::begin_segment(const Draft& draft) {
+  const std::uint64_t number = bounds_.end.segment + 1;
+  if (Fault fault = number > 1 ? check_files() : Fault{}) return fault;
+  wal::WriteEncoder encoder({number, 0}, bounds_.checksum, writer_.buffer());
+  encoder.add(wal::RecordType::segment, {LogIndex{number}, {}}, encode_segment_head(next_generation_));
+  const std::uint64_t head_bytes = writer_.buffer().size();
+  add_records(encoder, draft);
+  if (const auto error = writer_.create(number)) return explained(error, path(number));
+  const std::lock_guard lock(mutex_);
+  index_.add_segment(number, head_bytes);
+  return commit(draft, encoder.checksum());
+}
+
+Fault Journal::commit(const Draft& draft, std::uint64_t checksum) {
+  for (const Draft::Record& record : draft.records()) {
+    const std::string_view problem = index_.apply(record.type, record.owner, draft.data(record));
+    if (!problem.empty()) {
+      return {errc::invariant_violated, fmt::format("a write of group {}: {}", record.owner.group.value, problem)};
+    }
+  }
+  bounds_.end = index_.end();
+  bounds_.checksum = checksum;
+  return {};
+}
+
+/// A crash can bring back any of the deleted files. The mark says that they are leftovers, so the log always loses its
+/// oldest segments first, and a tombstone never goes before the records that it cancels.
+Fault Journal::write_mark() {
+  if (Fault fault = check_files()) return fault;
+  const std::deque<SegmentUse>& segments = index_.segments();
+  std::size_t unused = 0;
+  while (unused < kDroppedSegmentsMax && unused + 1 < segments.size() && segments[unused].live == 0) ++unused;
+  Bounds wanted = bounds_;
+  wanted.first += unused;
+  if (const auto error = marks_.write(mark_of(wanted))) return explained(error, folder_ + "/mark.*");
+  marked_ = wanted;
+  for (; bounds_.first < wanted.first; ++bounds_.first) {
+    {
+      const std::lock_guard lock(mutex_);
+      index_.drop_oldest_segment();  // first, so that a reader that misses the file knows why
+    }
+    retired_.add_segment(path(bounds_.first));
+  }
+  return {};
+}
+
+Fault Journal::check_files() {
+  if (!writer_.is_removed() && !lock_->is_lost()) return {};
+  return explained(errc::corrupt_data, path(bounds_.end.segment));
+}
+
+Fault Journal::explained(std::error_code error, const std::string& file) {
+  if (!lock_->is_lost()) {
+    const bool is_deleted = error == errc::corrupt_data;
+    return {error, file + ": " + (is_deleted ? "the file was deleted while the log was open" : error.message())};
+  }
+  return {errc::io_error, folder_ +
+                              ": the folder or its file 'lock' was deleted, moved or unmounted while the log was open. "
+                              "No group can store anything any more"};
+}
+
+}  // namespace libraft::shared

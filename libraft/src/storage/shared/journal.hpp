@@ -1,0 +1,87 @@
+// Journal: the segments and the mark of a shared log, and the index of their records.
+#pragma once
+
+#include <libraft/file_system.hpp>
+
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <system_error>
+
+#include "storage/shared/faults.hpp"
+#include "storage/shared/group_index.hpp"
+#include "storage/shared/log_replay.hpp"
+#include "storage/shared/records.hpp"
+#include "storage/wal/log_scan.hpp"
+#include "storage/wal/mark_files.hpp"
+#include "storage/wal/retired_files.hpp"
+#include "storage/wal/segment_writer.hpp"
+
+namespace libraft::shared {
+
+/// Invariant: the index contains exactly the durable records. The mark is written after the records that it describes,
+/// and before a segment is deleted. After any error but errc::no_space, nothing may be written any more.
+///
+/// Threads: one at a time writes, and only that one may use index(). The last group of functions is for all threads.
+class Journal {
+ public:
+  Journal(const std::shared_ptr<FileSystem>& files, std::string folder, std::uint64_t segment_bytes);
+
+  /// Locks the folder and reads the log. Changes nothing in a folder that has a log.
+  [[nodiscard]] Result<Replayed> replay(std::string& why);
+  /// Makes the replayed log durable, or creates a new one. Removes what a crash has left behind.
+  [[nodiscard]] Fault resume(Replayed log);
+
+  [[nodiscard]] const GroupIndex& index() const { return index_; }
+  [[nodiscard]] std::uint64_t take_generation() { return next_generation_++; }
+  /// Returns true if the last segment has room for this many bytes of records.
+  [[nodiscard]] bool fits(std::uint64_t bytes) const { return writer_.fits(bounds_.end.offset + bytes); }
+  /// Makes the records durable in the last segment, or in a new one if they do not fit.
+  [[nodiscard]] Fault append(const Draft& draft);
+  /// Makes the records durable in a new segment.
+  [[nodiscard]] Fault begin_segment(const Draft& draft);
+  /// Records the end of the log in the mark. Then deletes a few of the oldest segments, if no group needs them.
+  [[nodiscard]] Fault write_mark();
+  [[nodiscard]] bool mark_is_behind() const { return marked_ != bounds_; }
+  [[nodiscard]] bool has_unused_segment() const {
+    return index_.segments().size() > 1 && index_.segments().front().live == 0;
+  }
+  /// Returns an error if the folder or the last segment was deleted.
+  [[nodiscard]] Fault check_files();
+
+  /// Calls `visit` with the index, which no write changes meanwhile, and returns its result.
+  template <class Visit>
+  auto inspect(Visit visit) const {
+    const std::lock_guard lock(mutex_);
+    return visit(index_);
+  }
+  [[nodiscard]] FileSystem& files() const { return files_; }
+  [[nodiscard]] const std::string& folder() const { return folder_; }
+  [[nodiscard]] std::string path(std::uint64_t segment) const { return folder_ + "/" + wal::segment_name(segment); }
+  [[nodiscard]] std::uint64_t segment_bytes() const { return segment_bytes_; }
+  [[nodiscard]] wal::RetiredFiles& retired() { return retired_; }
+  [[nodiscard]] wal::MarkFiles& marks() { return marks_; }
+
+ private:
+  [[nodiscard]] Fault commit(const Draft& draft, std::uint64_t checksum);
+  [[nodiscard]] Fault explained(std::error_code error, const std::string& file);
+
+  FileSystem& files_;
+  const std::string folder_;
+  const std::uint64_t segment_bytes_;
+  std::unique_ptr<FileLock> lock_;
+  wal::RetiredFiles retired_;
+  wal::MarkFiles marks_;
+
+  // Used by the thread that writes.
+  wal::SegmentWriter writer_;
+  Bounds bounds_;
+  Bounds marked_;
+  std::uint64_t next_generation_ = 1;
+
+  mutable std::mutex mutex_;  // guards changes of index_
+  GroupIndex index_;
+};
+
+}  // namespace libraft::shared

@@ -1,0 +1,257 @@
+#include "storage/shared/log_replay.hpp"
+
+#include <libraft/error.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "base/little_endian.hpp"
+#include "storage/wal/file_errors.hpp"
+#include "storage/wal/log_scan.hpp"
+
+namespace libraft::shared {
+namespace {
+
+constexpr std::size_t kPairBytes = 16;
+
+std::string encode_pair(std::uint64_t first, std::uint64_t second) {
+  std::string data(kPairBytes, '\0');
+  base::put_number(data.data(), first);
+  base::put_number(data.data() + 8, second);
+  return data;
+}
+
+class Replay {
+ public:
+  Replay(FileSystem& files, const std::string& folder, std::string& why) : files_(files), folder_(folder), why_(why) {}
+
+  Result<Replayed> run(wal::MarkFiles& marks);
+
+ private:
+  struct OpenSegment {
+    std::unique_ptr<File> file;
+    std::uint64_t size = 0;
+    std::uint64_t previous = 0;  ///< the checksum of the last record in the segment before
+    std::uint64_t next_generation = 0;
+  };
+
+  std::error_code find_leftovers();
+  std::error_code read_mark(wal::MarkFiles& marks, const std::vector<std::uint64_t>& segments);
+  Result<OpenSegment> open(std::uint64_t number);
+  std::error_code replay_segments(std::uint64_t last);
+  std::error_code replay_segment(std::uint64_t number, OpenSegment& from, std::optional<std::uint64_t> end_checksum);
+  std::error_code apply(const wal::Place& place, const wal::Record& record);
+  std::error_code end_log(OpenSegment& from, const wal::Place& at);
+  void pass(const wal::Place& place);
+  std::error_code check_groups();
+
+  [[nodiscard]] std::string path(std::uint64_t segment) const { return folder_ + "/" + wal::segment_name(segment); }
+  std::error_code fail(const wal::Place& place, std::error_code error, std::string_view what) {
+    why_ = fmt::format("{}: byte {}: {}", path(place.segment), place.offset, what);
+    return error;
+  }
+  std::error_code fail(const std::string& file, std::error_code error) {
+    why_ = file + ": " + (error == std::errc::no_such_file_or_directory ? "the file is missing" : error.message());
+    return wal::as_damage(error);
+  }
+
+  FileSystem& files_;
+  const std::string& folder_;
+  std::string& why_;
+  Replayed log_;
+  Bounds marked_;
+  bool has_met_mark_ = false;
+  bool has_passed_tear_ = false;
+};
+
+Result<Replayed> Replay::run(wal::MarkFiles& marks) {
+  const auto segments = wal::list_segments(files_, folder_);
+  if (!segments) return fail(folder_, segments.error());
+  if (const auto error = read_mark(marks, *segments)) return error;
+  if (const auto error = find_leftovers()) return error;
+  for (const std::uint64_t number : *segments) {
+    if (number < marked_.first) log_.leftovers.push_back(wal::segment_name(number));
+  }
+  log_.bounds = marked_;
+  const std::uint64_t last = std::max(segments->empty() ? 0 : segments->back(), marked_.end.segment);
+  if (last == 0) return std::move(log_);
+  if (const auto error = replay_segments(last)) return error;
+  if (!has_met_mark_ && marked_.end != wal::Place{}) {
+    return fail(std::min(log_.bounds.end, marked_.end), errc::corrupt_data,
+                fmt::format("records are damaged or missing. The log had reached byte {} of {}", marked_.end.offset,
+                            wal::segment_name(marked_.end.segment)));
+  }
+  if (const auto error = check_groups()) return error;
+  return std::move(log_);
+}
+
+std::error_code Replay::find_leftovers() {
+  const auto names = files_.list(folder_);
+  if (!names) return fail(folder_, names.error());
+  for (const std::string& name : *names) {
+    if (!name.ends_with(wal::kTemporarySuffix)) continue;
+    const std::string_view target(name.data(), name.size() - wal::kTemporarySuffix.size());
+    if (target.ends_with(wal::kSegmentSuffix) || target.starts_with(wal::kMarkPrefix)) log_.leftovers.push_back(name);
+  }
+  return {};
+}
+
+/// A new log gets its mark before its first segment. So segments without a mark have lost it.
+std::error_code Replay::read_mark(wal::MarkFiles& marks, const std::vector<std::uint64_t>& segments) {
+  const auto found = marks.read(why_);
+  if (!found) return found.error();
+  const std::optional<wal::Mark>& mark = found->mark;
+  if (mark && mark->head.identity == Identity{} && mark->side.memo.size() == kPairBytes && mark->begin.segment != 0) {
+    const std::string& torn_at = mark->side.memo;
+    marked_ = {
+        mark->begin.segment, mark->end, mark->checksum, {base::get_number(torn_at, 0), base::get_number(torn_at, 8)}};
+    if (!found->problem.empty()) log_.remarks = found->problem + ". It was restored from the other copy.";
+    return {};
+  }
+  if (!mark && !found->is_lost && segments.empty()) return {};
+  if (!segments.empty()) {
+    // The version tells whether the files are those of another storage.
+    if (const auto error = open(segments.back()).error(); error && error != errc::corrupt_data) return error;
+  }
+  why_ = fmt::format("{}/{}*: {}", folder_, wal::kMarkPrefix,
+                     mark ? "the mark belongs to another storage"
+                          : "both copies are damaged or missing, so nothing confirms that the log is complete");
+  return mark ? errc::identity_mismatch : errc::corrupt_data;
+}
+
+Result<Replay::OpenSegment> Replay::open(std::uint64_t number) {
+  auto file = files_.open(path(number), OpenMode::read);
+  const auto size = file ? (*file)->size() : file.error();
+  if (!size) return fail(path(number), size.error());
+  wal::SegmentReader reader(**file, *size, {number, 0});
+  const auto head = reader.next();
+  if (!head) return fail(path(number), head.error());
+  if (!*head || (*head)->type != wal::RecordType::segment || (*head)->data.size() < kPairBytes) {
+    return fail({number, 0}, errc::corrupt_data, "the first record is damaged");
+  }
+  const std::uint64_t version = base::get_number((*head)->data, 0);
+  if (version != kSharedLogVersion) {
+    return fail({number, 0}, errc::unsupported_version,
+                version > kSharedLogVersion
+                    ? wal::explain_version(version)
+                    : "the file belongs to a wal_storage. Choose another folder for the shared log");
+  }
+  return OpenSegment{*std::move(file), *size, (*head)->previous, base::get_number((*head)->data, 8)};
+}
+
+/// The first record of a segment has the checksum of the last record in the segment before, which ends exactly there.
+std::error_code Replay::replay_segments(std::uint64_t last) {
+  auto current = open(marked_.first);
+  if (!current) return current.error();
+  log_.bounds.checksum = current->previous;
+  for (std::uint64_t number = marked_.first; number < last; ++number) {
+    auto following = open(number + 1);
+    if (!following) return following.error();
+    if (const auto error = replay_segment(number, *current, following->previous)) return error;
+    *current = *std::move(following);
+  }
+  return replay_segment(std::max(last, marked_.first), *current, std::nullopt);
+}
+
+std::error_code Replay::replay_segment(std::uint64_t number, OpenSegment& from,
+                                       std::optional<std::uint64_t> end_checksum) {
+  log_.next_generation = std::max(log_.next_generation, from.next_generation);
+  wal::SegmentReader reader(*from.file, from.size, {number, 0});
+  while (reader.place().offset == 0 || log_.bounds.checksum != end_checksum) {
+    const wal::Place place = reader.place();
+    const auto record = reader.next();
+    if (!record) return fail(path(number), record.error());
+    if (!*record && !end_checksum && place.offset > 0) return end_log(from, place);
+    if (!*record) return fail(place, errc::corrupt_data, "the record is damaged");
+    if ((*record)->previous != log_.bounds.checksum) {
+      return fail(place, errc::corrupt_data, "the record does not follow the one before it. A write was lost");
+    }
+    pass(place);
+    if (const auto error = apply(place, **record)) return error;
+    log_.bounds.end = reader.place();
+    log_.bounds.checksum = (*record)->checksum;
+    if (reader.place() == marked_.end) has_met_mark_ = (*record)->checksum == marked_.checksum;
+    if ((*record)->begins_write) log_.last_write = place.offset;
+  }
+  return {};
+}
+
+std::error_code Replay::apply(const wal::Place& place, const wal::Record& record) {
+  if (place.offset == 0) {
+    log_.index.add_segment(place.segment, record.bytes);
+    return {};
+  }
+  if (record.type < kStateRecord || record.type > kRemovalRecord) {
+    return fail(place, errc::unsupported_version,
+                fmt::format("the record has the unknown type {}. A newer release of libraft wrote this file",
+                            static_cast<int>(record.type)));
+  }
+  const Owner owner{GroupId{record.id.index.value}, record.id.term.value};
+  log_.next_generation = std::max(log_.next_generation, owner.generation + 1);
+  const std::string_view problem = log_.index.apply(record.type, owner, record.data);
+  return problem.empty() ? std::error_code{} : fail(place, errc::corrupt_data, problem);
+}
+
+std::error_code Replay::end_log(OpenSegment& from, const wal::Place& at) {
+  log_.file_size = from.size;
+  const auto tail = wal::examine_tail(*from.file, from.size, at);
+  if (!tail) return fail(path(at.segment), tail.error());
+  if (tail->kind == wal::Tail::Kind::damaged) return fail(at, errc::corrupt_data, "the record is damaged");
+  log_.tail = *tail;
+  pass(at);
+  if (tail->kind != wal::Tail::Kind::torn) return {};
+  // Nothing tells whose records the damaged bytes were.
+  log_.index.suspect_all();
+  log_.bounds.torn_at = at;
+  log_.remarks += fmt::format(
+      "{}{}: byte {}: the last write is incomplete and does not count ({} bytes). A crash during a write causes this. "
+      "If this process did not crash, its disk has damaged the file.",
+      log_.remarks.empty() ? "" : " ", path(at.segment), at.offset, tail->bytes);
+  return {};
+}
+
+/// Repeats the suspicion of an earlier start at its place, so that only later entries of a group end it.
+void Replay::pass(const wal::Place& place) {
+  if (has_passed_tear_ || place < marked_.torn_at) return;
+  has_passed_tear_ = true;
+  log_.index.suspect_all();
+}
+
+std::error_code Replay::check_groups() {
+  for (const auto& [id, group] : log_.index.groups()) {
+    LogIndex expected = next(group.state.start.index);
+    bool is_whole = group.state_segment != 0;
+    for (const Extent& extent : group.extents) is_whole &= std::exchange(expected, extent.end()) == extent.first;
+    if (is_whole && expected == next(group.state.last().index)) continue;
+    why_ = fmt::format("{}: records of group {} are missing. They were in a file before this one", path(marked_.first),
+                       id.value);
+    return errc::corrupt_data;
+  }
+  return {};
+}
+
+}  // namespace
+
+/// The mark has the format of wal_storage, without a state of its own.
+wal::Mark mark_of(const Bounds& bounds) {
+  wal::Mark mark;
+  mark.begin = {bounds.first, 0};
+  mark.end = bounds.end;
+  mark.checksum = bounds.checksum;
+  mark.side.memo = encode_pair(bounds.torn_at.segment, bounds.torn_at.offset);
+  return mark;
+}
+
+std::string encode_segment_head(std::uint64_t next_generation) {
+  return encode_pair(kSharedLogVersion, next_generation);
+}
+
+Result<Replayed> replay_log(FileSystem& files, const std::string& folder, wal::MarkFiles& marks, std::string& why) {
+  return Replay(files, folder, why).run(marks);
+}
+
+}  // namespace libraft::shared

@@ -1,0 +1,46 @@
+// Reads and verifies the marks and the segments of a shared log when it is opened. Changes nothing.
+#pragma once
+
+#include <libraft/file_system.hpp>
+#include <libraft/result.hpp>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "storage/shared/group_index.hpp"
+#include "storage/wal/mark_files.hpp"
+#include "storage/wal/segment_reader.hpp"
+
+namespace libraft::shared {
+
+/// What the mark files say about a shared log.
+struct Bounds {
+  std::uint64_t first = 1;     ///< the oldest segment; older files do not belong to the log
+  wal::Place end;              ///< behind a record that was durable; zero before the first segment exists
+  std::uint64_t checksum = 0;  ///< of that record
+  wal::Place torn_at;          ///< where the newest torn write began; zero if there was none
+
+  friend bool operator==(const Bounds&, const Bounds&) = default;
+};
+
+[[nodiscard]] wal::Mark mark_of(const Bounds& bounds);
+/// Returns the data of the first record of a segment.
+[[nodiscard]] std::string encode_segment_head(std::uint64_t next_generation);
+
+struct Replayed {
+  GroupIndex index;  ///< has no segments if the log is new
+  Bounds bounds;     ///< up to the last intact record
+  std::uint64_t next_generation = 1;
+  std::uint64_t file_size = 0;         ///< of the last segment
+  std::uint64_t last_write = 0;        ///< where the last write begins in the last segment
+  wal::Tail tail;                      ///< behind the last record; never damaged
+  std::vector<std::string> leftovers;  ///< the names of temporary files and of segments before the first one
+  std::string remarks;                 ///< sentences about a torn write and about the marks; mostly empty
+};
+
+/// After an error, `why` names the file and the position.
+[[nodiscard]] Result<Replayed> replay_log(FileSystem& files, const std::string& folder, wal::MarkFiles& marks,
+                                          std::string& why);
+
+}  // namespace libraft::shared

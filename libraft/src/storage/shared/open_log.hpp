@@ -1,0 +1,105 @@
+// OpenLog: the parts of a shared log, and what its storages do for all groups together.
+#pragma once
+
+#include <libraft/result.hpp>
+#include <libraft/storage/shared_log.hpp>
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <unordered_set>
+
+#include "storage/shared/cleaner.hpp"
+#include "storage/shared/faults.hpp"
+#include "storage/shared/group_commit.hpp"
+#include "storage/shared/journal.hpp"
+#include "storage/shared/log_scrub.hpp"
+#include "storage/shared/snapshot_folder.hpp"
+#include "storage/shared/write_queue.hpp"
+
+namespace libraft::shared {
+
+/// Lets the calls of all storages do a periodic job once, without a clock. A call does the job if its storage has
+/// already called since the job was last done. So the job is done as often as the most active node asks for it.
+class Rounds {
+ public:
+  /// `seen` belongs to the calling storage.
+  [[nodiscard]] bool is_due(std::uint64_t& seen) {
+    std::uint64_t round = seen;
+    const bool is_due = round_.compare_exchange_strong(round, seen + 1);
+    seen = is_due ? seen + 1 : round;
+    return is_due;
+  }
+
+ private:
+  std::atomic<std::uint64_t> round_{0};
+};
+
+/// Thread-safe after open().
+class OpenLog {
+ public:
+  /// What a storage has seen of the Rounds.
+  struct Seen {
+    std::uint64_t tend = 0;
+    std::uint64_t scrub = 0;
+    std::uint64_t free_bytes = 0;
+    std::uint64_t reclaim = 0;
+  };
+
+  OpenLog(const std::string& folder, const SharedLogOptions& options);
+  OpenLog(const OpenLog&) = delete;
+  OpenLog& operator=(const OpenLog&) = delete;
+  ~OpenLog();
+
+  /// Without an error, the detail says what was repaired.
+  [[nodiscard]] Fault open();
+
+  /// Reserves a group for one storage, or for its removal. Returns false if it is in use.
+  [[nodiscard]] bool claim(GroupId group);
+  void release(GroupId group);
+  /// Deletes a group that the caller has claimed.
+  [[nodiscard]] Fault remove(GroupId group);
+
+  // See Storage.
+  [[nodiscard]] Fault tend(Seen& seen);
+  [[nodiscard]] Result<Scrubbed> scrub(Seen& seen, std::size_t bytes, std::string& why);
+  [[nodiscard]] Result<std::uint64_t> free_bytes(Seen& seen);
+  [[nodiscard]] Result<bool> reclaim(Seen& seen);
+
+  [[nodiscard]] Faults& faults() { return faults_; }
+  [[nodiscard]] const Journal& journal() const { return journal_; }
+  [[nodiscard]] SnapshotFolder& snapshots() { return snapshots_; }
+  [[nodiscard]] WriteQueue& queue() { return queue_; }
+
+ private:
+  [[nodiscard]] bool is_due(Rounds& rounds, std::uint64_t& seen) { return rounds.is_due(seen) || claims_ == 1; }
+  Result<std::uint64_t> measure();
+
+  const std::shared_ptr<FileSystem> files_;
+  Faults faults_;
+  Journal journal_;
+  SnapshotFolder snapshots_;
+  Cleaner cleaner_;
+  GroupCommit commit_;
+  WriteQueue queue_;
+  bool is_open_ = false;
+
+  Rounds tend_rounds_;
+  Rounds scrub_rounds_;
+  Rounds free_bytes_rounds_;
+  Rounds reclaim_rounds_;
+  std::atomic<std::size_t> claims_{0};
+
+  std::mutex scrub_mutex_;  // guards scrub_
+  LogScrub scrub_;
+  std::mutex reclaim_mutex_;  // keeps calls of RetiredFiles::reclaim from overlapping
+
+  std::mutex mutex_;  // guards the members below
+  std::unordered_set<GroupId> claimed_;
+  Result<std::uint64_t> free_bytes_ = std::make_error_code(std::errc::not_supported);
+};
+
+}  // namespace libraft::shared

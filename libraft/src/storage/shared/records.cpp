@@ -1,0 +1,195 @@
+#include "storage/shared/records.hpp"
+
+#include <utility>
+
+namespace libraft::shared {
+namespace {
+
+// The parts of a change.
+constexpr std::uint64_t kHasHardState = 1;
+constexpr std::uint64_t kHasTruncation = 2;
+constexpr std::uint64_t kHasStart = 4;
+
+constexpr std::size_t kDraftBytesKept = 8u << 20;
+
+void put(std::string& out, std::uint64_t number) {
+  for (; number >= 0x80; number >>= 7) out.push_back(static_cast<char>(number | 0x80));
+  out.push_back(static_cast<char>(number));
+}
+
+void put(std::string& out, std::string_view text) {
+  put(out, std::uint64_t{text.size()});
+  out += text;
+}
+
+void put(std::string& out, const LogId& id) {
+  put(out, id.index.value);
+  put(out, id.term.value);
+}
+
+void put(std::string& out, const HardState& state) {
+  put(out, state.term.value);
+  put(out, std::uint64_t{state.vote ? 1u : 0u});
+  if (state.vote) put(out, state.vote->value);
+}
+
+/// Invariant: after the first error, is_valid() stays false and nothing is left to read.
+class FieldReader {
+ public:
+  explicit FieldReader(std::string_view data) : rest_(data) {}
+
+  [[nodiscard]] bool is_valid() const { return is_valid_; }
+  [[nodiscard]] bool is_at_end() const { return rest_.empty(); }
+
+  std::uint64_t number() {
+    std::uint64_t value = 0;
+    for (unsigned shift = 0; shift < 64 && !rest_.empty(); shift += 7) {
+      const auto byte = static_cast<unsigned char>(rest_.front());
+      rest_.remove_prefix(1);
+      value |= std::uint64_t{byte & 0x7fu} << shift;
+      if (byte < 0x80) return value;
+    }
+    fail();
+    return 0;
+  }
+  std::string_view text() {
+    const std::uint64_t size = number();
+    if (size <= rest_.size()) return std::exchange(rest_, rest_.substr(size)).substr(0, size);
+    fail();
+    return {};
+  }
+  LogId id() { return {LogIndex{number()}, Term{number()}}; }
+  HardState hard_state() {
+    HardState state{Term{number()}, std::nullopt};
+    if (number() != 0) state.vote = NodeId{number()};
+    return state;
+  }
+
+ private:
+  void fail() {
+    is_valid_ = false;
+    rest_ = {};
+  }
+
+  std::string_view rest_;
+  bool is_valid_ = true;
+};
+
+}  // namespace
+
+bool decode_state(std::string_view data, GroupState& state) {
+  FieldReader in(data);
+  state = {};
+  state.identity = {{in.number()}, {in.number()}, {in.number()}, {in.number()}};
+  state.hard_state = in.hard_state();
+  state.start = in.id();
+  state.is_suspected = in.number() != 0;
+  state.genesis = in.text();
+  state.memo = in.text();
+  for (std::uint64_t count = in.number(); count > 0 && in.is_valid(); --count) {
+    const LogId run = in.id();
+    if (run.index <= state.last().index) return false;
+    state.term_runs.push_back(run);
+  }
+  for (std::uint64_t count = in.number(); count > 0 && in.is_valid(); --count) {
+    const LogId at = in.id();
+    state.configurations.push_back({at, std::string(in.text())});
+  }
+  return in.is_valid() && in.is_at_end();
+}
+
+bool decode_change(std::string_view data, Change& change) {
+  FieldReader in(data);
+  const std::uint64_t parts = in.number();
+  if (parts > (kHasHardState | kHasTruncation | kHasStart)) return false;
+  change.hard_state.reset();
+  change.truncate_from.reset();
+  change.new_start.reset();
+  change.entries.clear();
+  if ((parts & kHasHardState) != 0) change.hard_state = in.hard_state();
+  if ((parts & kHasTruncation) != 0) change.truncate_from = LogIndex{in.number()};
+  if ((parts & kHasStart) != 0) change.new_start = in.id();
+  if (in.is_at_end()) return in.is_valid();
+  for (LogIndex index{in.number()}; !in.is_at_end(); index = next(index)) {
+    const std::uint64_t kind = in.number();
+    if (index == LogIndex{} || kind == 0 || kind > static_cast<std::uint64_t>(EntryKind::configuration)) return false;
+    const Term term{in.number()};
+    change.entries.push_back({{index, term}, static_cast<EntryKind>(kind), in.text()});
+  }
+  return in.is_valid();
+}
+
+void Draft::add_state(const Owner& owner, const GroupState& state) {
+  begin(kStateRecord, owner);
+  const Identity& identity = state.identity;
+  for (const std::uint64_t number :
+       {identity.cluster.value, identity.group.value, identity.node.value, identity.incarnation.value}) {
+    put(data_, number);
+  }
+  put(data_, state.hard_state);
+  put(data_, state.start);
+  put(data_, std::uint64_t{state.is_suspected ? 1u : 0u});
+  put(data_, state.genesis);
+  put(data_, state.memo);
+  put(data_, std::uint64_t{state.term_runs.size()});
+  for (const LogId& run : state.term_runs) put(data_, run);
+  put(data_, std::uint64_t{state.configurations.size()});
+  for (const StoredConfiguration& configuration : state.configurations) {
+    put(data_, configuration.at);
+    put(data_, configuration.encoded);
+  }
+  records_.back().end = data_.size();
+}
+
+void Draft::add_change(const Owner& owner, const WriteBatch& batch) {
+  const std::uint64_t parts = (batch.hard_state ? kHasHardState : 0) | (batch.truncate_from ? kHasTruncation : 0) |
+                              (batch.new_start ? kHasStart : 0);
+  if (parts == 0 && batch.entries.empty()) return;
+  begin(kChangeRecord, owner);
+  put(data_, parts);
+  if (batch.hard_state) put(data_, *batch.hard_state);
+  if (batch.truncate_from) put(data_, batch.truncate_from->value);
+  if (batch.new_start) put(data_, *batch.new_start);
+  records_.back().end = data_.size();
+  for (const Entry& entry : batch.entries) {
+    add_entry(kChangeRecord, owner, {entry.id, entry.kind, entry.data.view()}, true);
+  }
+}
+
+void Draft::add_copy(const Owner& owner, const EntryView& entry) {
+  const bool continues = !records_.empty() && records_.back().type == kCopyRecord && records_.back().owner == owner &&
+                         next_ == entry.id.index;
+  add_entry(kCopyRecord, owner, entry, continues);
+}
+
+void Draft::keep_first(std::size_t count) {
+  records_.resize(count);
+  data_.resize(records_.empty() ? 0 : records_.back().end);
+  next_ = {};
+}
+
+void Draft::clear() {
+  if (data_.capacity() > kDraftBytesKept) std::string().swap(data_);
+  data_.clear();
+  records_.clear();
+}
+
+void Draft::begin(wal::RecordType type, const Owner& owner) {
+  records_.push_back({type, owner, data_.size(), data_.size()});
+  next_ = {};
+}
+
+void Draft::add_entry(wal::RecordType type, const Owner& owner, const EntryView& entry, bool continues) {
+  if (!continues || data_.size() - records_.back().begin >= kRecordBytesGoal) {
+    begin(type, owner);
+    put(data_, std::uint64_t{0});  // no other parts
+  }
+  if (next_ == LogIndex{}) put(data_, entry.id.index.value);
+  put(data_, static_cast<std::uint64_t>(entry.kind));
+  put(data_, entry.id.term.value);
+  put(data_, entry.data);
+  next_ = next(entry.id.index);
+  records_.back().end = data_.size();
+}
+
+}  // namespace libraft::shared

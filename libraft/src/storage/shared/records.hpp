@@ -1,0 +1,113 @@
+// The data of the records in a shared log. wal/record.hpp frames them, and docs/formats.md has their grammar.
+#pragma once
+
+#include <libraft/entry.hpp>
+#include <libraft/identity.hpp>
+#include <libraft/storage.hpp>
+#include <libraft/types.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "storage/wal/record.hpp"
+
+namespace libraft::shared {
+
+/// It is at the place of wal::kFormatVersion, so that each of the two storages refuses the files of the other.
+inline constexpr std::uint64_t kSharedLogVersion = 7;
+
+inline constexpr wal::RecordType kStateRecord{80};    ///< everything about a group except its entries
+inline constexpr wal::RecordType kChangeRecord{81};   ///< a WriteBatch, or a part of a large one
+inline constexpr wal::RecordType kCopyRecord{82};     ///< entries of an older segment, which it replaces
+inline constexpr wal::RecordType kRemovalRecord{83};  ///< the tombstone of a group
+
+/// A record takes no further entry beyond this size, because a read verifies whole records.
+inline constexpr std::size_t kRecordBytesGoal = 64u << 10;
+
+/// One life of a group, from its format to its removal. A log never uses a generation twice.
+struct Owner {
+  GroupId group;
+  std::uint64_t generation = 0;
+
+  friend auto operator<=>(const Owner&, const Owner&) = default;
+};
+
+struct StoredConfiguration {
+  LogId at;
+  std::string encoded;
+};
+
+/// Invariant: `term_runs` has the last entry of each term after `start`.
+struct GroupState {
+  Identity identity;
+  HardState hard_state;
+  LogId start;
+  bool is_suspected = false;  ///< see LogLoss
+  std::string genesis;        ///< encoded, which takes less memory
+  std::string memo;
+  std::vector<LogId> term_runs;
+  std::vector<StoredConfiguration> configurations;  ///< of the entries after `start`
+
+  [[nodiscard]] LogId last() const { return term_runs.empty() ? start : term_runs.back(); }
+};
+
+struct EntryView {
+  LogId id;
+  EntryKind kind = EntryKind::noop;
+  std::string_view data;
+};
+
+/// The data of a change or a copy. It points into the record.
+struct Change {
+  std::optional<HardState> hard_state;
+  std::optional<LogIndex> truncate_from;
+  std::optional<LogId> new_start;
+  std::vector<EntryView> entries;
+};
+
+[[nodiscard]] bool decode_state(std::string_view data, GroupState& state);
+[[nodiscard]] bool decode_change(std::string_view data, Change& change);
+
+/// The records of one write, before their place in the log is known.
+class Draft {
+ public:
+  struct Record {
+    wal::RecordType type{};
+    Owner owner;
+    std::size_t begin = 0;  ///< of its data
+    std::size_t end = 0;
+  };
+
+  void add_state(const Owner& owner, const GroupState& state);
+  /// Adds as many records as the entries need, and none for an empty batch.
+  void add_change(const Owner& owner, const WriteBatch& batch);
+  /// Extends the last record if it is a copy that ends before this entry.
+  void add_copy(const Owner& owner, const EntryView& entry);
+  void add_removal(const Owner& owner) { begin(kRemovalRecord, owner); }
+  /// Removes all records after the first `count`.
+  void keep_first(std::size_t count);
+  void clear();
+
+  [[nodiscard]] const std::vector<Record>& records() const { return records_; }
+  [[nodiscard]] std::string_view data(const Record& record) const {
+    return std::string_view(data_).substr(record.begin, record.end - record.begin);
+  }
+  /// The size of the records in a file, or a little more.
+  [[nodiscard]] std::uint64_t bytes() const {
+    return data_.size() + records_.size() * (wal::kHeaderBytes + wal::kAlignment - 1);
+  }
+
+ private:
+  void begin(wal::RecordType type, const Owner& owner);
+  void add_entry(wal::RecordType type, const Owner& owner, const EntryView& entry, bool continues);
+
+  std::string data_;
+  std::vector<Record> records_;
+  LogIndex next_;  // the entry that would continue the last record; zero if it has no entries
+};
+
+}  // namespace libraft::shared

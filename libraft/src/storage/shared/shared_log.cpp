@@ -1,0 +1,127 @@
+// The shared log. A write goes from group_storage through write_queue and group_commit to the journal.
+#include <libraft/storage/shared_log.hpp>
+
+#include <libraft/error.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <mutex>
+#include <thread>
+#include <utility>
+
+#include "storage/shared/group_storage.hpp"
+#include "storage/shared/open_log.hpp"
+
+namespace libraft {
+namespace shared {
+namespace {
+
+/// Runs the writer as long as the SharedLog or one of its storages exists.
+class WriterThread {
+ public:
+  explicit WriterThread(const std::shared_ptr<OpenLog>& log) : log_(log), thread_([log] { log->queue().serve(); }) {}
+  WriterThread(const WriterThread&) = delete;
+  WriterThread& operator=(const WriterThread&) = delete;
+  ~WriterThread() {
+    log_->queue().stop();
+    // A listener may have released the last storage. The thread then closes the log itself.
+    if (thread_.get_id() == std::this_thread::get_id()) {
+      thread_.detach();
+    } else {
+      thread_.join();
+    }
+  }
+
+ private:
+  const std::shared_ptr<OpenLog> log_;
+  std::thread thread_;
+};
+
+/// Invariant: `log_` exists after a successful open(). Until then, `refusal_` says why it does not.
+class SharedLogOnFiles final : public SharedLog {
+ public:
+  SharedLogOnFiles(std::string folder, SharedLogOptions options)
+      : folder_(std::move(folder)), options_(std::move(options)) {
+    while (folder_.size() > 1 && folder_.back() == '/') folder_.pop_back();
+  }
+
+  std::error_code open() override {
+    if (opened()) return report({errc::invalid_argument, folder_ + ": the shared log is already open"});
+    auto log = std::make_shared<OpenLog>(folder_, options_);
+    const Fault result = log->open();
+    if (!result && options_.has_thread) log = std::shared_ptr<OpenLog>(std::make_shared<WriterThread>(log), log.get());
+    const std::lock_guard lock(mutex_);
+    detail_ = result.detail;
+    if (result) {
+      refusal_ = result;
+    } else {
+      log_ = std::move(log);
+    }
+    return result.error;
+  }
+
+  [[nodiscard]] std::vector<GroupId> groups() const override {
+    std::vector<GroupId> found;
+    if (const auto log = opened()) {
+      log->journal().inspect([&found](const GroupIndex& index) {
+        for (const auto& [id, group] : index.groups()) found.push_back(id);
+      });
+    }
+    std::sort(found.begin(), found.end());
+    return found;
+  }
+
+  std::unique_ptr<Storage> storage(GroupId group) override {
+    auto log = opened();
+    return log ? group_storage(std::move(log), group) : refusing_storage(refusal());
+  }
+
+  std::error_code remove(GroupId group) override {
+    const auto log = opened();
+    if (!log) return report(refusal());
+    if (!log->claim(group)) {
+      return report({errc::locked, fmt::format("the storage of group {} is open. Stop its node first", group.value)});
+    }
+    const Fault result = log->remove(group);
+    log->release(group);
+    return result ? report(result) : std::error_code{};
+  }
+
+  [[nodiscard]] std::string error_detail() const override {
+    const std::lock_guard lock(mutex_);
+    return detail_;
+  }
+
+ private:
+  [[nodiscard]] std::shared_ptr<OpenLog> opened() const {
+    const std::lock_guard lock(mutex_);
+    return log_;
+  }
+  [[nodiscard]] Fault refusal() const {
+    const std::lock_guard lock(mutex_);
+    return refusal_;
+  }
+  std::error_code report(const Fault& fault) {
+    const std::lock_guard lock(mutex_);
+    detail_ = fault.detail;
+    return fault.error;
+  }
+
+  std::string folder_;
+  const SharedLogOptions options_;
+
+  mutable std::mutex mutex_;  // guards the members below
+  std::shared_ptr<OpenLog> log_;
+  Fault refusal_{errc::invalid_argument, "the shared log is not open. Call SharedLog::open first"};
+  std::string detail_;
+};
+
+}  // namespace
+}  // namespace shared
+
+std::unique_ptr<SharedLog> shared_log(std::string folder, SharedLogOptions options) {
+  return std::make_unique<shared::SharedLogOnFiles>(std::move(folder), std::move(options));
+}
+
+}  // namespace libraft

@@ -1,0 +1,88 @@
+#include "storage/shared/write_queue.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace libraft::shared {
+namespace {
+
+/// The log counts as idle after this time, even if all its nodes sleep and none calls Storage::tend.
+constexpr std::chrono::milliseconds kIdleAfter(400);
+
+}  // namespace
+
+Fault WriteQueue::run(Request request) {
+  std::unique_lock lock(mutex_);
+  arrivals_.push_back(&request);
+  if (std::exchange(is_asleep_, false)) arrived_.notify_one();
+  while (!request.is_done) {
+    if (has_thread_ || is_in_turn_) {
+      turned_.wait(lock);
+    } else {
+      turn(lock);
+    }
+  }
+  return std::move(request.result);
+}
+
+bool WriteQueue::begin(Request& request) {
+  if (!has_thread_) return false;
+  const std::lock_guard lock(mutex_);
+  arrivals_.push_back(&request);
+  if (std::exchange(is_asleep_, false)) arrived_.notify_one();
+  return true;
+}
+
+void WriteQueue::serve() {
+  std::unique_lock lock(mutex_);
+  const auto is_woken = [this] { return !is_asleep_; };
+  while (!is_stopping_ || !arrivals_.empty() || !waiting_.empty()) {
+    if (!arrivals_.empty() || !waiting_.empty() || commit_.has_chores()) {
+      turn(lock);
+      continue;
+    }
+    is_asleep_ = true;
+    if (!commit_.mark_is_behind()) {
+      arrived_.wait(lock, is_woken);
+    } else if (!arrived_.wait_for(lock, kIdleAfter, is_woken)) {
+      is_asleep_ = false;
+      lock.unlock();
+      commit_.settle();
+      lock.lock();
+    }
+  }
+}
+
+void WriteQueue::stop() {
+  const std::lock_guard lock(mutex_);
+  is_stopping_ = true;
+  is_asleep_ = false;
+  arrived_.notify_one();
+}
+
+void WriteQueue::turn(std::unique_lock<std::mutex>& lock) {
+  is_in_turn_ = true;
+  waiting_.insert(waiting_.end(), arrivals_.begin(), arrivals_.end());
+  arrivals_.clear();
+  lock.unlock();
+
+  done_.clear();
+  commit_.turn(waiting_, done_);
+  std::size_t blocking = 0;
+  for (Request* const request : done_) {
+    // As soon as its listener knows the result, a request may be used again or destroyed.
+    if (request->listener != nullptr) {
+      request->listener->on_written(request->result.error);
+    } else {
+      done_[blocking++] = request;
+    }
+  }
+
+  lock.lock();
+  for (std::size_t i = 0; i < blocking; ++i) done_[i]->is_done = true;
+  is_in_turn_ = false;
+  if (blocking != 0) turned_.notify_all();
+}
+
+}  // namespace libraft::shared

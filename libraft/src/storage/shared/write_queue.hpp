@@ -1,0 +1,48 @@
+// WriteQueue: collects the requests of all threads, and lets one thread at a time carry them out.
+#pragma once
+
+#include <condition_variable>
+#include <mutex>
+#include <vector>
+
+#include "storage/shared/group_commit.hpp"
+
+namespace libraft::shared {
+
+/// Invariant: at most one thread is in a turn, and it holds no lock meanwhile. So begin() never waits for the disk.
+///
+/// Thread-safe.
+class WriteQueue {
+ public:
+  /// With `has_thread`, a thread must call serve(). Without it, the callers of run() take the turns.
+  WriteQueue(GroupCommit& commit, bool has_thread) : commit_(commit), has_thread_(has_thread) {}
+
+  /// Carries out a request that has no listener, and returns its result.
+  [[nodiscard]] Fault run(Request request);
+  /// Queues a request that has a listener. Returns false if there is no thread for it.
+  [[nodiscard]] bool begin(Request& request);
+
+  /// Takes turns until stop() was called and no request is left.
+  void serve();
+  void stop();
+
+ private:
+  void turn(std::unique_lock<std::mutex>& lock);
+
+  GroupCommit& commit_;
+  const bool has_thread_;
+
+  // Used by the thread that is in a turn.
+  std::vector<Request*> waiting_;
+  std::vector<Request*> done_;
+
+  std::mutex mutex_;  // guards the members below, and Request::is_done
+  std::condition_variable arrived_;
+  std::condition_variable turned_;
+  std::vector<Request*> arrivals_;
+  bool is_in_turn_ = false;
+  bool is_asleep_ = false;  // the thread waits for arrived_
+  bool is_stopping_ = false;
+};
+
+}  // namespace libraft::shared

@@ -1,0 +1,150 @@
+// A group of the shared log follows the rules of Storage, and survives every crash that the simulated disk can cause.
+#include <libraft/storage/shared_log.hpp>
+#include <libraft/testkit/fault_file_system.hpp>
+#include <libraft/testkit/storage_conformance.hpp>
+
+#include "support/catch.hpp"
+#include "support/effort.hpp"
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace libraft::test::shared_conformance {
+namespace {
+
+constexpr GroupId kTested{7};
+constexpr GroupId kNeighbour{8};
+
+enum class Company { alone, with_neighbour };
+
+/// Opens the whole log with the storage, as the start of a process does. A neighbour writes before each write of the
+/// tested group, so that the log begins new files and copies the records of both groups forward.
+class GroupWithLog final : public Storage {
+ public:
+  GroupWithLog(SharedLogOptions options, Company company) : options_(std::move(options)), company_(company) {}
+
+  Result<std::optional<RecoveredState>> open() override {
+    close();
+    log_ = shared_log("data", options_);
+    const std::error_code error = log_->open();
+    group_ = log_->storage(kTested);
+    if (error) return error;
+    if (const auto wrong = open_neighbour()) return wrong;
+    return group_->open();
+  }
+  void close() noexcept override {
+    neighbour_.reset();
+    group_.reset();
+    log_.reset();
+  }
+  std::error_code write(const WriteBatch& batch) override {
+    disturb();
+    return group_->write(batch);
+  }
+  std::error_code publish(std::unique_ptr<SnapshotWriter> snapshot, const WriteBatch& batch) override {
+    disturb();
+    return group_->publish(std::move(snapshot), batch);
+  }
+  // All other calls are passed on.
+  std::error_code format(const Identity& identity, const Configuration& genesis) override {
+    return group_->format(identity, genesis);
+  }
+  Result<std::vector<Entry>> read(LogIndex first, LogIndex last, std::size_t bytes_max) override {
+    return group_->read(first, last, bytes_max);
+  }
+  Result<std::unique_ptr<SnapshotWriter>> create_snapshot(const SnapshotMeta& meta) override {
+    return group_->create_snapshot(meta);
+  }
+  Result<std::unique_ptr<SnapshotWriter>> receive_snapshot(const SnapshotMeta& meta) override {
+    return group_->receive_snapshot(meta);
+  }
+  Result<std::shared_ptr<SnapshotReader>> newest_snapshot() override { return group_->newest_snapshot(); }
+  [[nodiscard]] std::string error_detail() const override { return group_ ? group_->error_detail() : ""; }
+  std::error_code write_memo(std::string_view memo) override { return group_->write_memo(memo); }
+  std::error_code tend() override { return group_->tend(); }
+  bool begin_write(const WriteBatch& batch, WriteListener& listener) override {
+    return group_->begin_write(batch, listener);
+  }
+  bool begin_write_memo(std::string_view memo, WriteListener& listener) override {
+    return group_->begin_write_memo(memo, listener);
+  }
+
+ private:
+  /// Mostly zeros, because a sector that does not change adds no crash state.
+  static Entry only_entry() { return {{{1}, {1}}, EntryKind::command, Bytes(std::string(2500, '\0') + "end")}; }
+
+  std::error_code open_neighbour() {
+    if (company_ == Company::alone) return {};
+    neighbour_ = log_->storage(kNeighbour);
+    const auto found = neighbour_->open();
+    has_neighbour_ = found && *found;
+    if (!has_neighbour_ || (*found)->last == LogId{}) return found.error();
+    const auto entries = neighbour_->read({1}, (*found)->last.index, SIZE_MAX);
+    return entries && *entries != std::vector{only_entry()} ? make_error_code(errc::malformed) : entries.error();
+  }
+
+  /// A final error reaches the tested group too. After errc::no_space, that group must go on.
+  void disturb() {
+    if (!neighbour_) return;
+    if (!has_neighbour_) has_neighbour_ = !neighbour_->format({{1}, kNeighbour, {1}, {1}}, {});
+    const std::vector entries{only_entry()};
+    if (has_neighbour_) static_cast<void>(neighbour_->write({std::nullopt, LogIndex{1}, std::nullopt, entries}));
+  }
+
+  const SharedLogOptions options_;
+  const Company company_;
+  std::unique_ptr<SharedLog> log_;
+  std::unique_ptr<Storage> group_;
+  std::unique_ptr<Storage> neighbour_;
+  bool has_neighbour_ = false;
+};
+
+/// Small files, so that the log often begins a new one. The suites count the file calls, so they need no thread.
+testkit::FileStorageFactory small_log(Company company) {
+  return [company](FileSystem& files) {
+    return std::make_unique<GroupWithLog>(SharedLogOptions{.files = &files, .segment_bytes = 4096, .has_thread = false},
+                                          company);
+  };
+}
+
+void require_passed(const testkit::ConformanceCheck& check) {
+  INFO(check.name << ": " << check.detail);
+  CHECK(check.passed);
+}
+
+}  // namespace
+
+TEST_CASE("a group of the shared log follows the rules with the thread of the log") {
+  const auto medium = [] {
+    const auto disk = std::make_shared<testkit::FaultFileSystem>();
+    testkit::StorageMedium made;
+    made.make = [disk] {
+      return std::make_unique<GroupWithLog>(SharedLogOptions{.files = disk.get(), .segment_bytes = 4096},
+                                            Company::with_neighbour);
+    };
+    made.cut_power = [disk] { disk->power_off(); };
+    made.restore_power = [disk](std::uint64_t seed) { disk->crash(seed); };
+    made.set_full = [disk](bool full) {
+      disk->set_bytes_max(full ? disk->bytes_used() : testkit::FaultFileSystem::kUnlimited);
+    };
+    return made;
+  };
+  testkit::run_storage_conformance(medium, require_passed);
+}
+
+TEST_CASE("a group of the shared log follows the rules on a disk that fails") {
+  testkit::run_file_storage_conformance(small_log(Company::with_neighbour), require_passed);
+}
+
+TEST_CASE("a group of the shared log recovers from every state that a crash can leave") {
+  testkit::run_crash_state_conformance(
+      small_log(Company::alone), kIsSlowBuild ? slow_build_bounds() : testkit::CrashStateBounds{}, require_passed);
+}
+
+TEST_CASE("a group of the shared log recovers from every crash state while another group writes") {
+  testkit::run_crash_state_conformance(small_log(Company::with_neighbour), slow_build_bounds(), require_passed);
+}
+
+}  // namespace libraft::test::shared_conformance
