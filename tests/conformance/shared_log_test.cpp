@@ -135,16 +135,25 @@ TEST_CASE("a group of the shared log follows the rules with the thread of the lo
 }
 
 TEST_CASE("a group of the shared log follows the rules on a disk that fails") {
-  testkit::run_file_storage_conformance(small_log(Company::with_neighbour), require_passed);
+  testkit::run_file_storage_conformance(small_log(is_sampled() ? Company::alone : Company::with_neighbour),
+                                        require_passed);
 }
 
 TEST_CASE("a group of the shared log recovers from every state that a crash can leave") {
-  testkit::run_crash_state_conformance(
-      small_log(Company::alone), kIsSlowBuild ? slow_build_bounds() : testkit::CrashStateBounds{}, require_passed);
+  const bool is_thorough = is_full_run() && !kIsSlowBuild;
+  testkit::run_crash_state_conformance(small_log(Company::alone),
+                                       is_thorough ? testkit::CrashStateBounds{} : slow_build_bounds(), require_passed);
 }
 
-TEST_CASE("a group of the shared log recovers from every crash state while another group writes") {
-  testkit::run_crash_state_conformance(small_log(Company::with_neighbour), slow_build_bounds(), require_passed);
+TEST_CASE("a group of the shared log recovers from crashes while another group writes") {
+  testkit::CrashStateBounds bounds = slow_build_bounds();
+  if (!is_full_run() || kIsSlowBuild) {
+    bounds.operations_max = kIsSlowBuild ? 1 : 2;
+    bounds.pending_max = 5;
+    bounds.drawn = 5;
+    bounds.second_crash_operations_max = 0;
+  }
+  testkit::run_crash_state_conformance(small_log(Company::with_neighbour), bounds, require_passed);
 }
 
 }  // namespace libraft::test::shared_conformance

@@ -41,7 +41,8 @@ struct SharedLogOptions {
 
 /// A write-ahead log that hands out a Storage for each group. All writes that wait share one sync.
 ///
-/// Nodes do not repair this log from their peers. The guide is docs/shared_log.md.
+/// Nodes repair damaged snapshots from their peers, and entries whose damage is found while the log is open. A log file
+/// that is damaged when the log is opened cannot be repaired. The guide is docs/shared_log.md.
 ///
 /// **Thread safety.** Any thread may call it. **Ownership.** Its storages keep the log open.
 struct SharedLog {

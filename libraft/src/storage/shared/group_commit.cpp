@@ -133,11 +133,17 @@ void GroupCommit::add(Request& request) {
   const Group* const group = journal_.index().find(request.group);
   if (request.kind == Request::Kind::format) {
     if (group != nullptr) request.result = {errc::already_formatted, "the log already contains this group"};
-    if (group == nullptr) draft_.add_state({request.group, journal_.take_generation()}, *request.first);
+    if (group == nullptr) draft_.add_state({request.group, journal_.take_generation()}, *request.state);
   } else if (group == nullptr) {
     request.result = {errc::not_formatted, "the log does not contain this group"};
   } else if (request.kind == Request::Kind::write) {
     add_write(request, *group);
+  } else if (request.kind == Request::Kind::rebuild) {
+    // Until the state counts, the copies only repeat entries or lie before the start.
+    const Owner owner{request.group, group->generation};
+    for (const Entry& entry : request.batch.entries) draft_.add_copy(owner, {entry.id, entry.kind, entry.data.view()});
+    draft_.add_state(owner, *request.state);
+    should_mark_ = true;
   } else if (request.kind == Request::Kind::removal) {
     draft_.add_removal({request.group, group->generation});
     should_mark_ = true;

@@ -16,14 +16,14 @@ namespace libraft::shared {
 
 /// A call that needs the writer. A group has at most one request at a time, apart from `tend`.
 struct Request {
-  enum class Kind { write, memo, format, removal, tend };
+  enum class Kind { write, memo, format, rebuild, removal, tend };
 
   Kind kind = Kind::tend;
   GroupId group = {};
-  WriteBatch batch = {};
+  WriteBatch batch = {};  ///< for a rebuild: the entries that need a new place; they may have gaps
   LogIndex covered = {};  ///< for a write: the last entry of the newest snapshot
   std::string_view memo = {};
-  const GroupState* first = nullptr;  ///< for a format
+  const GroupState* state = nullptr;  ///< for a format or a rebuild
   WriteListener* listener = nullptr;  ///< null if a thread waits for the request
 
   Fault result = {};

@@ -46,12 +46,16 @@ std::string_view GroupIndex::apply(wal::RecordType type, const Owner& owner, std
     group.state_segment = segment.number;
     group.state_bytes = bytes;
     segment.live += bytes;
+    trim(group);
     return {};
   }
   if (!decode_change(data, change_)) return kInvalidRecord;
   if (!change_.entries.empty()) record.first = change_.entries.front().id.index;
   record.count = static_cast<std::uint32_t>(change_.entries.size());
-  return type == kChangeRecord ? apply_change(group, record) : apply_copy(group, record);
+  if (type == kCopyRecord) return apply_copy(group, record);
+  const std::string_view problem = apply_change(group, record);
+  if (group.state.last() >= group.state.loss.last) group.state.loss.last = {};
+  return problem;
 }
 
 std::string_view GroupIndex::apply_change(Group& group, const Extent& record) {
@@ -71,12 +75,8 @@ std::string_view GroupIndex::apply_change(Group& group, const Extent& record) {
   const bool continues = is_known ? record.first == next(state.last().index)
                                   : group.extents.empty() || record.first >= group.extents.back().end();
   if (!continues) return "the entries do not continue the log of their group";
-  for (const EntryView& entry : change_.entries) {
-    if (state.term_runs.empty() || state.term_runs.back().term != entry.id.term) state.term_runs.emplace_back();
-    state.term_runs.back() = entry.id;
-    if (entry.kind == EntryKind::configuration) state.configurations.push_back({entry.id, std::string(entry.data)});
-  }
-  state.is_suspected = false;
+  for (const EntryView& entry : change_.entries) state.append(entry);
+  state.loss.is_suspected = false;
   group.extents.push_back(record);
   live(record.segment) += record.bytes;
   return {};
@@ -85,14 +85,10 @@ std::string_view GroupIndex::apply_change(Group& group, const Extent& record) {
 /// A copy replaces the extents of its entries, or fills the gap that their deleted segment has left.
 std::string_view GroupIndex::apply_copy(Group& group, const Extent& record) {
   if (record.count == 0) return kInvalidRecord;
+  split(group, record.first);
+  split(group, record.end());
   auto from = extent_at(group, record.first);
-  if (from != group.extents.end() && from->first < record.first) return "a copy begins within another record";
   const auto to = extent_at(group, record.end());
-  if (to != group.extents.end() && to->first < record.end()) {
-    // The next copy has the rest of this extent.
-    to->count = static_cast<std::uint32_t>(to->end().value - record.end().value);
-    to->first = record.end();
-  }
   live(record.segment) += record.bytes;
   if (from == to) {
     group.extents.insert(from, record);
@@ -105,14 +101,39 @@ std::string_view GroupIndex::apply_copy(Group& group, const Extent& record) {
   return {};
 }
 
-void GroupIndex::truncate(Group& group, LogIndex from) {
-  auto cut = extent_at(group, from);
-  if (cut != group.extents.end() && cut->first < from) {
-    cut->count = static_cast<std::uint32_t>(from.value - cut->first.value);
-    ++cut;
-  }
-  erase(group, cut, group.extents.end());
+void GroupIndex::split(Group& group, LogIndex at) {
+  const auto front = extent_at(group, at);
+  if (front == group.extents.end() || front->first >= at) return;
+  Extent back = *front;
+  front->count = static_cast<std::uint32_t>(at.value - front->first.value);
+  back.first = at;
+  back.count -= front->count;
+  live(back.segment) += back.bytes;
+  group.extents.insert(front + 1, back);
+}
 
+void GroupIndex::drop_before(Group& group, LogIndex first) {
+  split(group, first);
+  erase(group, group.extents.begin(), extent_at(group, first));
+  release_memory(group.extents);
+}
+
+void GroupIndex::drop_from(Group& group, LogIndex from) {
+  split(group, from);
+  erase(group, extent_at(group, from), group.extents.end());
+}
+
+void GroupIndex::trim(Group& group) {
+  drop_before(group, next(group.state.start.index));
+  drop_from(group, next(group.state.last().index));
+}
+
+void GroupIndex::trim_all() {
+  for (auto& [id, group] : groups_) trim(group);
+}
+
+void GroupIndex::truncate(Group& group, LogIndex from) {
+  drop_from(group, from);
   GroupState& state = group.state;
   std::vector<LogId>& runs = state.term_runs;
   const auto first_of_last_run = [&] { return next(runs.size() == 1 ? state.start.index : runs.end()[-2].index); };
@@ -123,13 +144,7 @@ void GroupIndex::truncate(Group& group, LogIndex from) {
 
 void GroupIndex::start_after(Group& group, const LogId& start) {
   const LogIndex first = next(start.index);
-  const auto kept = erase(group, group.extents.begin(), extent_at(group, first));
-  if (kept != group.extents.end() && kept->first < first) {
-    kept->count = static_cast<std::uint32_t>(kept->end().value - first.value);
-    kept->first = first;
-  }
-  release_memory(group.extents);
-
+  drop_before(group, first);
   GroupState& state = group.state;
   state.start = start;
   std::erase_if(state.term_runs, [first](const LogId& run) { return run.index < first; });
@@ -140,14 +155,13 @@ void GroupIndex::release_state(const Group& group) {
   if (group.state_segment != 0) live(group.state_segment) -= group.state_bytes;
 }
 
-std::vector<Extent>::iterator GroupIndex::erase(Group& group, std::vector<Extent>::iterator from,
-                                                std::vector<Extent>::iterator to) {
+void GroupIndex::erase(Group& group, std::vector<Extent>::iterator from, std::vector<Extent>::iterator to) {
   for (auto extent = from; extent != to; ++extent) live(extent->segment) -= extent->bytes;
-  return group.extents.erase(from, to);
+  group.extents.erase(from, to);
 }
 
 void GroupIndex::suspect_all() {
-  for (auto& [id, group] : groups_) group.state.is_suspected = true;
+  for (auto& [id, group] : groups_) group.state.loss.is_suspected = true;
 }
 
 const Group* GroupIndex::find(GroupId group) const {

@@ -54,6 +54,8 @@ class GroupIndex {
   [[nodiscard]] std::string_view apply(wal::RecordType type, const Owner& owner, std::string_view data);
   /// Notes that each group may have lost entries.
   void suspect_all();
+  /// Forgets the entries before the start of each group. A repair that a crash has interrupted leaves such copies.
+  void trim_all();
 
   /// Null if the group has no data.
   [[nodiscard]] const Group* find(GroupId group) const;
@@ -67,8 +69,13 @@ class GroupIndex {
   void truncate(Group& group, LogIndex from);
   void start_after(Group& group, const LogId& start);
   void release_state(const Group& group);
-  std::vector<Extent>::iterator erase(Group& group, std::vector<Extent>::iterator from,
-                                      std::vector<Extent>::iterator to);
+  /// Lets no extent contain both `at` and the entry before it.
+  void split(Group& group, LogIndex at);
+  void drop_before(Group& group, LogIndex first);
+  void drop_from(Group& group, LogIndex from);
+  /// Drops the extents outside of the log of the group.
+  void trim(Group& group);
+  void erase(Group& group, std::vector<Extent>::iterator from, std::vector<Extent>::iterator to);
   [[nodiscard]] std::uint64_t& live(std::uint64_t segment) {
     return segments_[segment - segments_.front().number].live;
   }

@@ -183,28 +183,42 @@ Result<std::unique_ptr<SnapshotWriter>> GroupSnapshots::receive(const SnapshotMe
   return std::make_unique<Writer>(session, *std::move(file));
 }
 
-Result<LogIndex> GroupSnapshots::check(const SnapshotWriter* writer) const {
+Result<SnapshotMeta> GroupSnapshots::finished(const SnapshotWriter* writer) const {
   const auto* const own = dynamic_cast<const Writer*>(writer);
   const std::lock_guard lock(mutex_);
   if (own == nullptr || own->session != session_.lock()) return errc::invalid_argument;
-  const auto meta = own->session->files.finished(own->file.get());
-  if (!meta) return meta.error();
-  if (newest_ && meta->last.index <= newest_->index) return errc::snapshot_stale;
-  return meta->last.index;
+  return own->session->files.finished(own->file.get());
 }
 
-std::error_code GroupSnapshots::publish(SnapshotWriter& writer, std::string& why) {
+bool GroupSnapshots::covers(LogIndex last) const {
+  const std::lock_guard lock(mutex_);
+  return newest_ && last <= newest_->index;
+}
+
+Fault GroupSnapshots::publish(SnapshotWriter& writer) {
   auto& own = dynamic_cast<Writer&>(writer);
   const std::lock_guard lock(mutex_);
-  std::error_code error = detach_reader();
-  if (!error) error = own.session->files.publish(*own.file);
-  if (error) {
-    why = folder_.snapshot_path(owner_) + ": " + error.message();
-    return error;
-  }
+  if (const auto error = detach_reader()) return fail_to_replace(error);
+  if (const auto error = own.session->files.publish(*own.file)) return fail_to_replace(error);
   newest_ = own.session->files.newest()->meta().last;
   folder_.note_snapshot(owner_);
   return {};
+}
+
+Fault GroupSnapshots::remove_damaged() {
+  if (folder_.files_of(owner_).version == 0) return {};
+  if (const auto error = folder_.files()->remove(folder_.snapshot_path(owner_))) return fail_to_replace(error);
+  if (const auto error = folder_.files()->sync_directory(folder_.path()))
+    return fail_to_replace(wal::final_error(error));
+  folder_.forget_snapshot(owner_);
+  return {};
+}
+
+/// A failed change of the folder leaves the names of all groups in doubt.
+Fault GroupSnapshots::fail_to_replace(std::error_code error) {
+  Fault fault{error, folder_.snapshot_path(owner_) + ": " + error.message()};
+  if (error != errc::no_space && error != std::errc::no_such_file_or_directory) faults_.fail(fault);
+  return fault;
 }
 
 std::error_code GroupSnapshots::detach_reader() {

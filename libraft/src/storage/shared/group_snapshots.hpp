@@ -20,7 +20,7 @@ namespace libraft::shared {
 /// Thread-safe, except for open() and close().
 class GroupSnapshots {
  public:
-  explicit GroupSnapshots(SnapshotFolder& folder) : folder_(folder) {}
+  GroupSnapshots(SnapshotFolder& folder, Faults& faults) : folder_(folder), faults_(faults) {}
 
   /// Verifies the newest snapshot, and returns its description if there is one.
   [[nodiscard]] Result<std::optional<SnapshotMeta>> open(const Owner& owner, const Identity& identity,
@@ -30,11 +30,14 @@ class GroupSnapshots {
 
   [[nodiscard]] std::unique_ptr<SnapshotWriter> create();
   [[nodiscard]] Result<std::unique_ptr<SnapshotWriter>> receive(const SnapshotMeta& meta);
-  /// Returns the last entry that the snapshot covers. Returns errc::snapshot_stale if it is not newer than the newest
-  /// one, and errc::invalid_argument if it was given up or is not finished.
-  [[nodiscard]] Result<LogIndex> check(const SnapshotWriter* writer) const;
-  /// Makes a snapshot that has passed check() the newest one, durably.
-  [[nodiscard]] std::error_code publish(SnapshotWriter& writer, std::string& why);
+  /// Returns errc::invalid_argument if the snapshot was given up or is not finished.
+  [[nodiscard]] Result<SnapshotMeta> finished(const SnapshotWriter* writer) const;
+  /// Returns true if the newest snapshot covers `last`.
+  [[nodiscard]] bool covers(LogIndex last) const;
+  /// Makes a finished() snapshot the newest one, durably.
+  [[nodiscard]] Fault publish(SnapshotWriter& writer);
+  /// Removes a snapshot that open() has refused, durably.
+  [[nodiscard]] Fault remove_damaged();
   [[nodiscard]] Result<std::shared_ptr<SnapshotReader>> newest(std::string& why);
 
  private:
@@ -45,8 +48,10 @@ class GroupSnapshots {
 
   [[nodiscard]] std::shared_ptr<Session> begin_session();
   [[nodiscard]] std::error_code detach_reader();
+  [[nodiscard]] Fault fail_to_replace(std::error_code error);
 
   SnapshotFolder& folder_;
+  Faults& faults_;
   Owner owner_;
   Identity identity_;
 

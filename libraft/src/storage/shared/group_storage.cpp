@@ -11,19 +11,20 @@
 #include <utility>
 
 #include "storage/batch_rules.hpp"
-#include "storage/configurations_in_log.hpp"
 #include "storage/shared/extent_reader.hpp"
+#include "storage/shared/group_salvage.hpp"
 #include "storage/shared/group_snapshots.hpp"
+#include "storage/shared/stored_group.hpp"
 
 namespace libraft::shared {
 namespace {
 
-/// Invariant: the group is claimed from a successful open() to close(). `owner_` has a generation while the group is
-/// open and formatted.
+/// Invariant: the group is claimed from a successful open(), or from salvage(), to close(). `owner_` has a generation
+/// while the group is open and formatted.
 class GroupStorage final : public Storage, private WriteListener {
  public:
   GroupStorage(std::shared_ptr<OpenLog> log, GroupId group)
-      : log_(std::move(log)), owner_{group, 0}, snapshots_(log_->snapshots()) {}
+      : log_(std::move(log)), owner_{group, 0}, snapshots_(log_->snapshots(), log_->faults()) {}
   GroupStorage(const GroupStorage&) = delete;
   GroupStorage& operator=(const GroupStorage&) = delete;
   ~GroupStorage() override { close(); }
@@ -51,12 +52,14 @@ class GroupStorage final : public Storage, private WriteListener {
 
   std::error_code tend() override;
   Result<Scrubbed> scrub(std::size_t bytes) override;
+  [[nodiscard]] bool can_salvage() const override { return true; }
+  Result<Salvage*> salvage() override;
   Result<std::uint64_t> free_bytes() override;
   Result<bool> reclaim() override;
 
  private:
   [[nodiscard]] Result<std::optional<RecoveredState>> load();
-  [[nodiscard]] Result<RecoveredState> recovered(GroupState state, std::optional<SnapshotMeta> snapshot);
+  [[nodiscard]] std::error_code claim();
 
   [[nodiscard]] Request write_request(const WriteBatch& batch) const {
     return {.kind = Request::Kind::write, .group = owner_.group, .batch = batch, .covered = covered_};
@@ -76,6 +79,7 @@ class GroupStorage final : public Storage, private WriteListener {
   Owner owner_;
   bool is_claimed_ = false;
   GroupSnapshots snapshots_;
+  std::unique_ptr<Salvage> salvage_;
   OpenLog::Seen seen_;
 
   // Used by the one call that writes.
@@ -118,13 +122,16 @@ std::string GroupStorage::error_detail() const {
 
 // --- Opening -------------------------------------------------------------------------------------------------------
 
-Result<std::optional<RecoveredState>> GroupStorage::open() {
+std::error_code GroupStorage::claim() {
   close();
   is_claimed_ = log_->claim(owner_.group);
-  if (!is_claimed_) {
-    return fail({errc::locked, fmt::format("another storage of group {} is open, or the group is being removed",
-                                           owner_.group.value)});
-  }
+  if (is_claimed_) return {};
+  return fail({errc::locked,
+               fmt::format("another storage of group {} is open, or the group is being removed", owner_.group.value)});
+}
+
+Result<std::optional<RecoveredState>> GroupStorage::open() {
+  if (const auto error = claim()) return error;
   auto loaded = load();
   if (loaded) return loaded;
   std::string detail = error_detail();
@@ -133,57 +140,28 @@ Result<std::optional<RecoveredState>> GroupStorage::open() {
 }
 
 Result<std::optional<RecoveredState>> GroupStorage::load() {
-  GroupState state;
-  std::uint64_t log_bytes = 0;
-  log_->journal().inspect([&](const GroupIndex& index) {
-    const Group* const group = index.find(owner_.group);
-    if (group == nullptr) return;
-    owner_.generation = group->generation;
-    state = group->state;
-    log_bytes = entry_bytes(*group);
-  });
-  if (Fault fault = log_->faults().of(owner_)) return fail(std::move(fault));
-  if (owner_.generation == 0) return std::optional<RecoveredState>{};
+  const StoredGroup group = stored_group(log_->journal(), owner_.group);
+  if (Fault fault = log_->faults().of(group.owner)) return fail(std::move(fault));
+  if (group.owner.generation == 0) return std::optional<RecoveredState>{};
   std::string why;
-  auto snapshot = snapshots_.open(owner_, state.identity, why);
+  const auto snapshot = snapshots_.open(group.owner, group.state.identity, why);
   if (!snapshot) return fail({snapshot.error(), why});
-  auto found = recovered(std::move(state), *std::move(snapshot));
-  if (!found) return found.error();
-  found->log_bytes = log_bytes;
+  why = snapshot_problem(log_->snapshots(), group, *snapshot);
+  if (!why.empty()) return fail({errc::corrupt_data, why});
+  auto found = recovered_state(group, *snapshot, why);
+  if (!found) return fail({found.error(), why});
+  owner_ = group.owner;
+  covered_ = *snapshot ? (*snapshot)->last.index : LogIndex{};
   return std::optional(*std::move(found));
 }
 
-Result<RecoveredState> GroupStorage::recovered(GroupState state, std::optional<SnapshotMeta> snapshot) {
-  const LogId covered = snapshot ? snapshot->last : LogId{};
-  if (covered.index <= state.start.index && covered != state.start) {
-    return fail(
-        {errc::corrupt_data, fmt::format("{}: the file is {}, but the log of the group starts after entry {}",
-                                         log_->snapshots().snapshot_path(owner_),
-                                         snapshot ? "an older or foreign one" : "missing", state.start.index.value)});
-  }
-  covered_ = covered.index;
-  auto genesis = decode_configuration(Bytes(std::move(state.genesis)));
-  std::error_code error = genesis.error();
-  storage::ConfigurationsInLog configurations;
-  for (StoredConfiguration& each : state.configurations) {
-    if (!error) error = configurations.add(each.at, Bytes(std::move(each.encoded)));
-  }
-  if (error) {
-    return fail(
-        {error, fmt::format("a configuration of group {} cannot be read: {}", owner_.group.value, error.message())});
-  }
-  RecoveredState found;
-  found.identity = state.identity;
-  found.hard_state = state.hard_state;
-  found.start = state.start;
-  found.last = state.last();
-  found.term_runs = std::move(state.term_runs);
-  found.configurations =
-      configurations.after(snapshot ? snapshot->configuration : ConfigurationAt{{}, *std::move(genesis)}, covered_);
-  found.snapshot = std::move(snapshot);
-  found.loss.is_suspected = state.is_suspected;
-  found.memo = std::move(state.memo);
-  return found;
+Result<Salvage*> GroupStorage::salvage() {
+  if (const auto error = claim()) return error;
+  const auto explain = [this](Fault fault) { return fail(std::move(fault)); };
+  auto salvage = salvage_group(*log_, snapshots_, owner_.group, explain);
+  if (!salvage) return salvage.error();
+  salvage_ = *std::move(salvage);
+  return salvage_.get();
 }
 
 std::error_code GroupStorage::format(const Identity& identity, const Configuration& genesis) {
@@ -191,13 +169,14 @@ std::error_code GroupStorage::format(const Identity& identity, const Configurati
   GroupState first;
   first.identity = identity;
   encode(genesis, first.genesis);
-  if (Fault fault = log_->queue().run({.kind = Request::Kind::format, .group = owner_.group, .first = &first})) {
+  if (Fault fault = log_->queue().run({.kind = Request::Kind::format, .group = owner_.group, .state = &first})) {
     return fail(std::move(fault));
   }
   return load().error();
 }
 
 void GroupStorage::close() noexcept {
+  salvage_.reset();
   try {
     snapshots_.close();
   } catch (...) {  // NOLINT(bugprone-empty-catch): a reader that is left over then reads by the name of the file
@@ -251,27 +230,19 @@ Result<std::unique_ptr<SnapshotWriter>> GroupStorage::receive_snapshot(const Sna
 
 std::error_code GroupStorage::publish(std::unique_ptr<SnapshotWriter> snapshot, const WriteBatch& batch) {
   if (const auto error = usable()) return error;
-  const auto covered = snapshots_.check(snapshot.get());
-  if (!covered) {
-    return fail({covered.error(), covered.error() == errc::snapshot_stale
-                                      ? "the newest snapshot already covers as much"
-                                      : "the snapshot is not finished, or a newer one was begun"});
-  }
+  const auto meta = snapshots_.finished(snapshot.get());
+  if (!meta) return fail({meta.error(), "the snapshot is not finished, or a newer one was begun"});
+  const LogIndex covered = meta->last.index;
+  if (snapshots_.covers(covered)) return fail({errc::snapshot_stale, "the newest snapshot already covers as much"});
   const auto [start, last] = log_->journal().inspect([this](const GroupIndex& index) {
     const GroupState& state = index.find(owner_.group)->state;
     return std::pair(state.start.index, state.last().index);
   });
-  const std::string_view rule = storage::broken_rule(batch, start, last, *covered);
+  const std::string_view rule = storage::broken_rule(batch, start, last, covered);
   if (!rule.empty()) return end_write({errc::invalid_argument, std::string(rule)});
-  std::string why;
-  if (const auto error = snapshots_.publish(*snapshot, why)) {
-    // A failed sync of the folder leaves the snapshots of all groups in doubt.
-    const bool is_unchanged = error == errc::no_space || error == std::errc::no_such_file_or_directory;
-    if (!is_unchanged) log_->faults().fail({error, why});
-    return end_write({error, why});
-  }
+  if (const auto error = end_write(snapshots_.publish(*snapshot))) return error;
   snapshot.reset();
-  covered_ = *covered;
+  covered_ = covered;
   return write(batch);
 }
 

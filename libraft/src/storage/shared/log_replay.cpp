@@ -85,6 +85,7 @@ Result<Replayed> Replay::run(wal::MarkFiles& marks) {
                 fmt::format("records are damaged or missing. The log had reached byte {} of {}", marked_.end.offset,
                             wal::segment_name(marked_.end.segment)));
   }
+  log_.index.trim_all();
   if (const auto error = check_groups()) return error;
   return std::move(log_);
 }

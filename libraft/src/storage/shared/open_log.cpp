@@ -68,7 +68,7 @@ Fault OpenLog::remove(GroupId group) {
 }
 
 Fault OpenLog::tend(Seen& seen) {
-  return is_due(tend_rounds_, seen.tend) ? queue_.run({.kind = Request::Kind::tend}) : Fault{};
+  return is_due(tend_rounds_, seen.tend) ? queue_.tend() : Fault{};
 }
 
 /// The storages that do not scrub report a complete pass, so that their nodes pause.

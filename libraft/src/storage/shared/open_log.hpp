@@ -72,6 +72,7 @@ class OpenLog {
   [[nodiscard]] Faults& faults() { return faults_; }
   [[nodiscard]] const Journal& journal() const { return journal_; }
   [[nodiscard]] SnapshotFolder& snapshots() { return snapshots_; }
+  [[nodiscard]] Cleaner& cleaner() { return cleaner_; }
   [[nodiscard]] WriteQueue& queue() { return queue_; }
 
  private:

@@ -83,7 +83,7 @@ bool decode_state(std::string_view data, GroupState& state) {
   state.identity = {{in.number()}, {in.number()}, {in.number()}, {in.number()}};
   state.hard_state = in.hard_state();
   state.start = in.id();
-  state.is_suspected = in.number() != 0;
+  state.loss = {in.id(), in.number() != 0};
   state.genesis = in.text();
   state.memo = in.text();
   for (std::uint64_t count = in.number(); count > 0 && in.is_valid(); --count) {
@@ -128,7 +128,8 @@ void Draft::add_state(const Owner& owner, const GroupState& state) {
   }
   put(data_, state.hard_state);
   put(data_, state.start);
-  put(data_, std::uint64_t{state.is_suspected ? 1u : 0u});
+  put(data_, state.loss.last);
+  put(data_, std::uint64_t{state.loss.is_suspected ? 1u : 0u});
   put(data_, state.genesis);
   put(data_, state.memo);
   put(data_, std::uint64_t{state.term_runs.size()});

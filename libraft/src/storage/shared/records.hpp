@@ -22,7 +22,7 @@ inline constexpr std::uint64_t kSharedLogVersion = 7;
 
 inline constexpr wal::RecordType kStateRecord{80};    ///< everything about a group except its entries
 inline constexpr wal::RecordType kChangeRecord{81};   ///< a WriteBatch, or a part of a large one
-inline constexpr wal::RecordType kCopyRecord{82};     ///< entries of an older segment, which it replaces
+inline constexpr wal::RecordType kCopyRecord{82};     ///< a new place for entries
 inline constexpr wal::RecordType kRemovalRecord{83};  ///< the tombstone of a group
 
 /// A record takes no further entry beyond this size, because a read verifies whole records.
@@ -36,6 +36,12 @@ struct Owner {
   friend auto operator<=>(const Owner&, const Owner&) = default;
 };
 
+struct EntryView {
+  LogId id;
+  EntryKind kind = EntryKind::noop;
+  std::string_view data;
+};
+
 struct StoredConfiguration {
   LogId at;
   std::string encoded;
@@ -46,19 +52,19 @@ struct GroupState {
   Identity identity;
   HardState hard_state;
   LogId start;
-  bool is_suspected = false;  ///< see LogLoss
-  std::string genesis;        ///< encoded, which takes less memory
+  LogLoss loss;
+  std::string genesis;  ///< encoded, which takes less memory
   std::string memo;
   std::vector<LogId> term_runs;
   std::vector<StoredConfiguration> configurations;  ///< of the entries after `start`
 
   [[nodiscard]] LogId last() const { return term_runs.empty() ? start : term_runs.back(); }
-};
-
-struct EntryView {
-  LogId id;
-  EntryKind kind = EntryKind::noop;
-  std::string_view data;
+  /// Notes the next entry of the log.
+  void append(const EntryView& entry) {
+    if (term_runs.empty() || term_runs.back().term != entry.id.term) term_runs.emplace_back();
+    term_runs.back() = entry.id;
+    if (entry.kind == EntryKind::configuration) configurations.push_back({entry.id, std::string(entry.data)});
+  }
 };
 
 /// The data of a change or a copy. It points into the record.

@@ -45,7 +45,7 @@ Fault SnapshotFolder::survey(const Replayed& log) {
     const Group* const group = log.index.find(owner.group);
     const bool is_alive = group != nullptr && group->generation == owner.generation;
     if (is_alive && is_snapshot) {
-      groups_[owner].version = 1;
+      groups_[owner].version = ++numbers_;
     } else if (is_alive && is_part && groups_[owner].part.empty()) {
       groups_[owner].part = name;
     } else {
@@ -81,7 +81,12 @@ std::optional<Owner> SnapshotFolder::next_with_snapshot(const Owner& owner) cons
 
 void SnapshotFolder::note_snapshot(const Owner& owner) {
   const std::lock_guard lock(mutex_);
-  ++groups_[owner].version;
+  groups_[owner].version = ++numbers_;
+}
+
+void SnapshotFolder::forget_snapshot(const Owner& owner) {
+  const std::lock_guard lock(mutex_);
+  groups_[owner].version = 0;
 }
 
 void SnapshotFolder::note_part(const Owner& owner, std::string name) {

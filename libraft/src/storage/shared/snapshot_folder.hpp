@@ -24,7 +24,7 @@ namespace libraft::shared {
 class SnapshotFolder {
  public:
   struct Files {
-    std::uint64_t version = 0;  ///< zero without a snapshot; it grows with each new one
+    std::uint64_t version = 0;  ///< zero without a snapshot; each new one gets another number
     std::string part;           ///< the name, without the prefix, of an unfinished snapshot of a leader; may be gone
   };
 
@@ -40,6 +40,7 @@ class SnapshotFolder {
   /// Returns the next group after `owner` that has a snapshot.
   [[nodiscard]] std::optional<Owner> next_with_snapshot(const Owner& owner) const;
   void note_snapshot(const Owner& owner);
+  void forget_snapshot(const Owner& owner);
   void note_part(const Owner& owner, std::string name);
   /// Removes the files of a group whose tombstone is durable. If that fails, the next start removes them.
   void remove(const Owner& owner);

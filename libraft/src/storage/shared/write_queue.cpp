@@ -9,13 +9,14 @@ namespace {
 
 /// The log counts as idle after this time, even if all its nodes sleep and none calls Storage::tend.
 constexpr std::chrono::milliseconds kIdleAfter(400);
+constexpr std::chrono::milliseconds kGatheringMax(2);
 
 }  // namespace
 
 Fault WriteQueue::run(Request request) {
   std::unique_lock lock(mutex_);
-  arrivals_.push_back(&request);
-  if (std::exchange(is_asleep_, false)) arrived_.notify_one();
+  add(request);
+  if (returning_ != 0 && --returning_ == 0) arrived_.notify_one();
   while (!request.is_done) {
     if (has_thread_ || is_in_turn_) {
       turned_.wait(lock);
@@ -29,9 +30,22 @@ Fault WriteQueue::run(Request request) {
 bool WriteQueue::begin(Request& request) {
   if (!has_thread_) return false;
   const std::lock_guard lock(mutex_);
+  add(request);
+  return true;
+}
+
+Fault WriteQueue::tend() {
+  if (!has_thread_) return run({.kind = Request::Kind::tend});
+  const std::lock_guard lock(mutex_);
+  if (!tend_.is_done) return {};
+  tend_ = {.kind = Request::Kind::tend};
+  add(tend_);
+  return {};  // an error is final, so each storage reports it with its next call
+}
+
+void WriteQueue::add(Request& request) {
   arrivals_.push_back(&request);
   if (std::exchange(is_asleep_, false)) arrived_.notify_one();
-  return true;
 }
 
 void WriteQueue::serve() {
@@ -39,7 +53,11 @@ void WriteQueue::serve() {
   const auto is_woken = [this] { return !is_asleep_; };
   while (!is_stopping_ || !arrivals_.empty() || !waiting_.empty()) {
     if (!arrivals_.empty() || !waiting_.empty() || commit_.has_chores()) {
+      const auto begun = std::chrono::steady_clock::now();
       turn(lock);
+      // Threads that start many groups would otherwise form two halves, which take turns and need twice the syncs.
+      const auto patience = std::min<Duration>((std::chrono::steady_clock::now() - begun) / 4, kGatheringMax);
+      if (returning_ != 0) arrived_.wait_for(lock, patience, [this] { return returning_ == 0; });
       continue;
     }
     is_asleep_ = true;
@@ -80,7 +98,12 @@ void WriteQueue::turn(std::unique_lock<std::mutex>& lock) {
   }
 
   lock.lock();
-  for (std::size_t i = 0; i < blocking; ++i) done_[i]->is_done = true;
+  returning_ = 0;
+  for (std::size_t i = 0; i < blocking; ++i) {
+    const Request::Kind kind = done_[i]->kind;
+    if (kind == Request::Kind::format || kind == Request::Kind::memo || kind == Request::Kind::removal) ++returning_;
+    done_[i]->is_done = true;
+  }
   is_in_turn_ = false;
   if (blocking != 0) turned_.notify_all();
 }

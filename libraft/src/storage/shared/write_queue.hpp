@@ -2,6 +2,7 @@
 #pragma once
 
 #include <condition_variable>
+#include <cstddef>
 #include <mutex>
 #include <vector>
 
@@ -21,6 +22,8 @@ class WriteQueue {
   [[nodiscard]] Fault run(Request request);
   /// Queues a request that has a listener. Returns false if there is no thread for it.
   [[nodiscard]] bool begin(Request& request);
+  /// Has the next turn tend the log. It waits for that only if there is no thread.
+  [[nodiscard]] Fault tend();
 
   /// Takes turns until stop() was called and no request is left.
   void serve();
@@ -28,6 +31,7 @@ class WriteQueue {
 
  private:
   void turn(std::unique_lock<std::mutex>& lock);
+  void add(Request& request);
 
   GroupCommit& commit_;
   const bool has_thread_;
@@ -40,6 +44,8 @@ class WriteQueue {
   std::condition_variable arrived_;
   std::condition_variable turned_;
   std::vector<Request*> arrivals_;
+  Request tend_{.is_done = true};
+  std::size_t returning_ = 0;  // the threads of the last turn that probably have another group to start or remove
   bool is_in_turn_ = false;
   bool is_asleep_ = false;  // the thread waits for arrived_
   bool is_stopping_ = false;
