@@ -1,0 +1,54 @@
+// WriteQueue: collects the requests of all threads, and lets one thread at a time carry them out.
+#pragma once
+
+#include <condition_variable>
+#include <cstddef>
+#include <mutex>
+#include <vector>
+
+#include "storage/shared/group_commit.hpp"
+
+namespace libraft::shared {
+
+/// Invariant: at most one thread is in a turn, and it holds no lock meanwhile. So begin() never waits for the disk.
+///
+/// Thread-safe.
+class WriteQueue {
+ public:
+  /// With `has_thread`, a thread must call serve(). Without it, the callers of run() take the turns.
+  WriteQueue(GroupCommit& commit, bool has_thread) : commit_(commit), has_thread_(has_thread) {}
+
+  /// Carries out a request that has no listener, and returns its result.
+  [[nodiscard]] Fault run(Request request);
+  /// Queues a request that has a listener. Returns false if there is no thread for it.
+  [[nodiscard]] bool begin(Request& request);
+  /// Has the next turn tend the log. It waits for that only if there is no thread.
+  [[nodiscard]] Fault tend();
+
+  /// Takes turns until stop() was called and no request is left.
+  void serve();
+  void stop();
+
+ private:
+  void turn(std::unique_lock<std::mutex>& lock);
+  void add(Request& request);
+
+  GroupCommit& commit_;
+  const bool has_thread_;
+
+  // Used by the thread that is in a turn.
+  std::vector<Request*> waiting_;
+  std::vector<Request*> done_;
+
+  std::mutex mutex_;  // guards the members below, and Request::is_done
+  std::condition_variable arrived_;
+  std::condition_variable turned_;
+  std::vector<Request*> arrivals_;
+  Request tend_{.is_done = true};
+  std::size_t returning_ = 0;  // the threads of the last turn that probably have another group to start or remove
+  bool is_in_turn_ = false;
+  bool is_asleep_ = false;  // the thread waits for arrived_
+  bool is_stopping_ = false;
+};
+
+}  // namespace libraft::shared
