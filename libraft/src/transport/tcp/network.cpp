@@ -1,39 +1,27 @@
 #include "transport/tcp/network.hpp"
 
-#include <fcntl.h>
-
-#include <libraft/error.hpp>
-
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <chrono>
+#include <utility>
 
 namespace libraft::transport {
-namespace {
-
-/// Enough for all real problems, and little for an attacker who invents new ones.
-constexpr std::size_t kRefusalsMax = 1000;
-/// If the process has no more file descriptors, for example.
-constexpr std::chrono::milliseconds kAcceptPause{100};
-
-}  // namespace
 
 Network::Network(Shared& shared)
-    : shared_(shared),
-      frames_(shared.options.message_bytes_max),
-      acceptor_(shared.executor),
-      accept_again_(shared.executor),
-      tend_again_(shared.executor) {}
+    : shared_(shared), frames_(shared.options.message_bytes_max), port_(shared, [this](NodeId visitor) {
+        if (const auto peer = peers_.find(visitor); peer != peers_.end()) peer->second->hurry();
+      }) {}
 
-// Outgoing messages.
+void Network::close() {
+  peers_.clear();
+  port_.close();
+}
 
 void Network::set_peers(const std::vector<Peer>& peers) {
   std::map<NodeId, std::unique_ptr<PeerLinks>> kept;
   for (const Peer& peer : peers) {
     const auto known = peers_.find(peer.id);
     const bool is_same = known != peers_.end() && known->second && known->second->peer().address == peer.address;
-    kept.emplace(peer.id, is_same ? std::move(known->second) : std::make_unique<PeerLinks>(shared_, peer));
+    const auto report = [this, id = peer.id](PeerEvent event) { shared_.sink.peer_changed(id, event); };
+    kept.emplace(peer.id, is_same ? std::move(known->second) : std::make_unique<PeerLinks>(shared_, peer, report));
   }
   peers_ = std::move(kept);
 }
@@ -61,151 +49,7 @@ Connection* Network::connection_for(const Message& message) {
   const Identity& self = shared_.self;
   if (route.cluster != self.cluster || route.group != self.group || route.from != self.node) return nullptr;
   const auto peer = peers_.find(route.to);
-  Connection* const own = peer == peers_.end() ? nullptr : &peer->second->connection_for(message);
-  // Only a ReadIndex with a note avoids the connection of the heartbeats for the sake of its reply.
-  const bool would_delay = has_large_note(message) && !std::holds_alternative<ReadIndexReply>(message.body);
-  if (would_delay && own != nullptr && own->is_open()) return own;
-  if (!is_request(message.body)) {
-    const auto asked = incoming_.find(route.exchange);
-    if (asked != incoming_.end() && asked->second->is_open() && asked->second->peer() == route.to) {
-      return asked->second.get();
-    }
-  }
-  return own;
-}
-
-// Incoming connections.
-
-std::error_code Network::listen(std::string& problem) {
-  const std::string& listen = shared_.options.listen;
-  const auto address = split_address(listen);
-  if (!address) {
-    problem = fmt::format("`listen` is \"{}\". Set it to an address and a port, such as 10.0.0.1:7000", listen);
-    return errc::invalid_options;
-  }
-  std::error_code error;
-  Tcp::resolver resolver(shared_.executor);
-  const auto found = resolver.resolve(address->host, std::to_string(address->port), Tcp::resolver::passive, error);
-  if (error || found.empty()) {
-    problem = fmt::format("`listen` is \"{}\", and this name cannot be looked up: {}", listen, error.message());
-    return errc::invalid_options;
-  }
-  const Tcp::endpoint endpoint = *found.begin();
-  if (!shared_.allows(endpoint.address())) {
-    problem = fmt::format(
-        "`listen` is \"{}\", which other machines can reach, and there is no TLS. Set `tls`, or `allow_insecure` if "
-        "everyone in the network is trusted, or listen on 127.0.0.1",
-        listen);
-    return errc::invalid_options;
-  }
-  acceptor_.open(endpoint.protocol(), error);
-  if (!error) ::fcntl(acceptor_.native_handle(), F_SETFD, FD_CLOEXEC);
-  if (!error) acceptor_.set_option(Tcp::acceptor::reuse_address(true), error);
-  if (!error) acceptor_.bind(endpoint, error);
-  if (!error) acceptor_.listen(asio::socket_base::max_listen_connections, error);
-  if (error) {
-    const char* const advice = error == asio::error::address_in_use ? "Stop the other process or choose another port"
-                                                                    : "Check that the address belongs to this machine";
-    problem = fmt::format("cannot listen on {}: {}. {}", listen, error.message(), advice);
-    return {error.value(), std::system_category()};  // Asio's own category does not equal std::errc
-  }
-  shared_.pool.watch(acceptor_.native_handle());
-  shared_.sink.log(LogLevel::info, fmt::format("listens for other nodes on {}", to_string(acceptor_.local_endpoint())));
-  return {};
-}
-
-void Network::close() {
-  peers_.clear();
-  for (const auto& [number, connection] : incoming_) connection->close();
-  incoming_.clear();
-  std::error_code ignored;
-  acceptor_.close(ignored);
-  accept_again_.cancel();
-  tend_again_.cancel();
-}
-
-void Network::tend() {
-  if (!acceptor_.is_open() || !shared_.options.tls) return;
-  tend_again_.expires_after(std::chrono::seconds(1));
-  tend_again_.async_wait([this, in_use = shared_.in_use](std::error_code) { tend(); });
-  shared_.guard([this] { shared_.streams->tend(); });
-}
-
-void Network::accept() {
-  if (!acceptor_.is_open()) return;
-  acceptor_.async_accept([this, in_use = shared_.in_use](std::error_code error, Tcp::socket socket) {
-    if (!acceptor_.is_open()) return;
-    if (!error) {
-      is_accept_failing_ = false;
-      accept();  // first, because an exception must not end it
-      return shared_.guard([&] { on_accepted(std::move(socket)); });
-    }
-    if (!std::exchange(is_accept_failing_, true)) {
-      shared_.sink.log(LogLevel::error, "cannot accept connections of other nodes: " + error.message());
-    }
-    accept_again_.expires_after(kAcceptPause);
-    accept_again_.async_wait([this, in_use = shared_.in_use](std::error_code) { accept(); });
-  });
-}
-
-void Network::on_accepted(Tcp::socket socket) {
-  if (!make_room()) {
-    std::error_code ignored;
-    return log_refusal(socket.remote_endpoint(ignored), {}, "`incoming_connections_max` connections are in use");
-  }
-  const std::uint64_t number = ++last_number_;
-  const auto connection = std::make_shared<Connection>(shared_, *this, NodeId{}, number);
-  incoming_.emplace(number, connection);
-  connection->start(std::move(socket));
-}
-
-/// Makes room for one more connection, at the expense of one that has not said who it is. Returns false if there is
-/// none.
-bool Network::make_room() {
-  if (incoming_.size() < shared_.options.incoming_connections_max) return true;
-  const auto silent =
-      std::find_if(incoming_.begin(), incoming_.end(), [](const auto& item) { return !item.second->is_open(); });
-  if (silent == incoming_.end()) return false;
-  silent->second->close();
-  incoming_.erase(silent);
-  return true;
-}
-
-void Network::on_open(Connection& connection) {
-  const asio::ip::address address = connection.remote().address();
-  std::erase_if(refusals_, [&](const auto& refusal) { return refusal.first == address; });
-  log_second_disk(connection);
-  // The peer is up, so this node can connect to it as well.
-  if (const auto peer = peers_.find(connection.peer()); peer != peers_.end()) peer->second->hurry();
-}
-
-/// A copy of a member may run elsewhere. The node ignores one of the two, and the user needs to find both. Says so for
-/// the first connection of a disk only.
-void Network::log_second_disk(const Connection& connection) {
-  const Connection* other = nullptr;
-  for (const auto& [number, each] : incoming_) {
-    if (each.get() == &connection || !each->is_open() || each->peer() != connection.peer()) continue;
-    if (each->incarnation() == connection.incarnation()) return;
-    other = each.get();
-  }
-  if (other == nullptr) return;
-  shared_.sink.log(LogLevel::warning,
-                   fmt::format("two nodes with the id {} and different disks are connected: one from {}, the other "
-                               "from {}. If both run, stop one of them",
-                               connection.peer().value, to_string(other->remote()), to_string(connection.remote())));
-}
-
-void Network::on_end(Connection& connection, const Problem& problem) {
-  incoming_.erase(connection.number());
-  if (problem.is_refusal) log_refusal(connection.remote(), connection.peer(), problem.text);
-}
-
-/// `peer` is zero if the other end did not say who it is.
-void Network::log_refusal(const Tcp::endpoint& remote, NodeId peer, const std::string& reason) {
-  if (refusals_.size() >= kRefusalsMax || !refusals_.emplace(remote.address(), reason).second) return;
-  const std::string name = peer == NodeId{} ? "" : fmt::format("node {} at ", peer.value);
-  shared_.sink.log(LogLevel::warning,
-                   fmt::format("refused a connection from {}{}: {}", name, to_string(remote), reason));
+  return port_.connection_for(message, peer == peers_.end() ? nullptr : peer->second.get());
 }
 
 }  // namespace libraft::transport

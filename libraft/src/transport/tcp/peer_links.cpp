@@ -17,9 +17,10 @@ bool is_large(const Message& message) {
 
 }  // namespace
 
-PeerLinks::PeerLinks(Shared& shared, const Peer& peer)
+PeerLinks::PeerLinks(Shared& shared, const Peer& peer, std::function<void(PeerEvent)> report)
     : shared_(shared),
       peer_(peer),
+      report_(std::move(report)),
       name_(shared,
             [this](bool has_changed) {
               urgent_->on_looked_up(has_changed);
@@ -48,12 +49,12 @@ void PeerLinks::hurry() {
 void PeerLinks::on_link_open() {
   if (!urgent_->connection().is_open() || !bulk_->connection().is_open()) return;
   opened_ = std::chrono::steady_clock::now();
-  if (std::exchange(is_reachable_, true) != true) shared_.sink.peer_changed(peer_.id, PeerEvent::reachable);
+  if (std::exchange(is_reachable_, true) != true) report_(PeerEvent::reachable);
   if (outage_ && !std::exchange(outage_->is_over, true)) log(LogLevel::info, "can be reached now");
 }
 
 void PeerLinks::on_link_failed(const Problem& problem) {
-  if (std::exchange(is_reachable_, false) != false) shared_.sink.peer_changed(peer_.id, PeerEvent::unreachable);
+  if (std::exchange(is_reachable_, false) != false) report_(PeerEvent::unreachable);
   const bool has_lasted = std::chrono::steady_clock::now() - opened_ >= kLasting;
   if (outage_ && outage_->is_over && has_lasted) outage_.reset();
   const bool is_news = !outage_ || (problem.is_refusal && problem.text != outage_->refusal);

@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -27,11 +28,12 @@ struct Outage {
 /// Entries, snapshots and large notes have a connection of their own, so that votes, heartbeats and replies never wait
 /// behind them, not even in the buffers of the system.
 ///
-/// Invariant: the sink knows whether both connections are open, once the first attempt has ended. An outage is logged
+/// Invariant: the owner knows whether both connections are open, once the first attempt has ended. An outage is logged
 /// once, and its end as well.
 class PeerLinks final : public Link::Listener {
  public:
-  PeerLinks(Shared& shared, const Peer& peer);
+  /// `report` gets `reachable` and `unreachable`, perhaps before the constructor returns.
+  PeerLinks(Shared& shared, const Peer& peer, std::function<void(PeerEvent)> report);
   ~PeerLinks();
   PeerLinks(const PeerLinks&) = delete;
   PeerLinks& operator=(const PeerLinks&) = delete;
@@ -49,10 +51,11 @@ class PeerLinks final : public Link::Listener {
 
   Shared& shared_;
   const Peer peer_;
+  const std::function<void(PeerEvent)> report_;
   NameLookup name_;
   const std::shared_ptr<Link> urgent_;
   const std::shared_ptr<Link> bulk_;
-  std::optional<bool> is_reachable_;  ///< as the sink knows it
+  std::optional<bool> is_reachable_;  ///< as the owner knows it
   std::optional<Outage> outage_;
   std::chrono::steady_clock::time_point opened_;
 };

@@ -1,17 +1,12 @@
 // The transport over TCP: checks the options, and hands messages over to its strand.
 #include <libraft/transport/tcp_transport.hpp>
 
-#include "threads/thread_pool.hpp"
+#include "transport/tcp/engine.hpp"
 #include "transport/tcp/network.hpp"
-#include "transport/tcp/tls.hpp"
 
 #include <libraft/error.hpp>
 
-#include <fmt/format.h>
-#include <asio/strand.hpp>
-
 #include <algorithm>
-#include <condition_variable>
 #include <iterator>
 #include <memory>
 #include <mutex>
@@ -20,52 +15,19 @@
 namespace libraft {
 namespace {
 
-using transport::Network;
-using transport::Shared;
-
-/// Returns what is wrong with the options. Empty if nothing is. The other parts check `listen` and `tls`.
-std::string validate(const TcpOptions& options) {
-  constexpr std::size_t kMessageBytesMax = 1u << 30;  // the length of a frame has 32 bits
-  if (options.greeting.size() > transport::kGreetingBytesMax) {
-    return fmt::format("`greeting` has {} bytes. It may have {}", options.greeting.size(),
-                       transport::kGreetingBytesMax);
-  }
-  if (options.silence_max < std::chrono::milliseconds(1)) return "`silence_max` must be at least 1 ms";
-  if (options.reconnect_pause_max < std::chrono::milliseconds(1)) return "`reconnect_pause_max` must be at least 1 ms";
-  if (options.message_bytes_max == 0 || options.message_bytes_max > kMessageBytesMax) {
-    return "`message_bytes_max` must be at least 1 and at most 1 GiB";
-  }
-  if (options.incoming_connections_max == 0) return "`incoming_connections_max` must be at least 1";
-  return {};
-}
-
 /// A started transport. Everything except the public functions runs on a strand of the library's threads.
 class RunningTransport {
  public:
   RunningTransport(const Identity& self, const TcpOptions& options, MessageSink& sink)
-      : shared_{*pool_, asio::make_strand(pool_->executor()), self, options, sink, {}, {}}, network_(shared_) {}
+      : sink_(sink), engine_(self, options, sink), network_(engine_.shared()) {}
   RunningTransport(const RunningTransport&) = delete;
   RunningTransport& operator=(const RunningTransport&) = delete;
   ~RunningTransport() {
-    if (shared_.in_use) stop();
+    engine_.stop([this] { network_.close(); });
   }
 
-  [[nodiscard]] std::error_code start(std::string& problem) {
-    const threads::ThreadPool::Blocking blocking;  // on files and names
-    shared_.streams = shared_.options.tls
-                          ? transport::tls_streams(shared_.options, shared_.self.node, shared_.sink, problem)
-                          : transport::plain_streams();
-    if (!shared_.streams) return errc::invalid_options;
-    if (const std::error_code error = network_.listen(problem)) return error;
-    shared_.in_use = std::shared_ptr<void>(this, [this](void*) { on_unused(); });
-    pool_->schedule(shared_.executor, [this] {
-      network_.accept();
-      network_.tend();
-    });
-    return {};
-  }
-
-  [[nodiscard]] const transport::Streams& streams() const { return *shared_.streams; }
+  [[nodiscard]] std::error_code start(std::string& problem) { return engine_.start(network_.port(), problem); }
+  [[nodiscard]] const transport::Streams& streams() const { return engine_.streams(); }
 
   void set_peers(std::span<const Peer> peers) {
     const std::lock_guard lock(mutex_);
@@ -82,7 +44,7 @@ class RunningTransport {
       wake();
     }
     for (const Message& lost : messages.subspan(taken)) {
-      shared_.sink.peer_changed(lost.route.to, PeerEvent::dropped);
+      sink_.peer_changed(lost.route.to, PeerEvent::dropped);
     }
   }
 
@@ -94,7 +56,7 @@ class RunningTransport {
   /// so its thread goes on with it, and no other one must wake.
   void wake() {
     if (std::exchange(is_awake_, true)) return;
-    pool_->schedule(shared_.executor, [this] { shared_.guard([this] { take(); }); });
+    engine_.schedule([this] { take(); });
   }
 
   void take() {
@@ -111,33 +73,15 @@ class RunningTransport {
     taken_.clear();  // frees the entries
   }
 
-  /// Closes everything, and waits until no function of this transport is left on the threads.
-  void stop() {
-    const threads::ThreadPool::Blocking blocking;
-    pool_->schedule(shared_.executor, [this] {
-      network_.close();
-      shared_.in_use.reset();
-    });
-    std::unique_lock lock(mutex_);
-    ended_.wait(lock, [this] { return has_ended_; });
-  }
-  void on_unused() {
-    const std::lock_guard lock(mutex_);
-    has_ended_ = true;
-    ended_.notify_one();  // under the lock, because the waiting thread then destroys this object
-  }
-
-  const std::shared_ptr<threads::ThreadPool> pool_ = threads::ThreadPool::shared();  // first, because all else uses it
-  Shared shared_;
-  Network network_;  // by the strand
+  MessageSink& sink_;
+  transport::Engine engine_;
+  transport::Network network_;  // by the strand
   std::vector<Message> taken_;
 
   std::mutex mutex_;
   std::vector<Message> waiting_;                // by mutex_
   std::optional<std::vector<Peer>> new_peers_;  // by mutex_
   bool is_awake_ = false;                       // by mutex_
-  bool has_ended_ = false;                      // by mutex_
-  std::condition_variable ended_;
 };
 
 class TcpTransport final : public Transport {
@@ -150,7 +94,7 @@ class TcpTransport final : public Transport {
 
   [[nodiscard]] std::error_code start(const Identity& self, MessageSink& sink) override {
     if (running_) return errc::invalid_argument;
-    problem_ = validate(options_);
+    problem_ = transport::problem_of(options_);
     if (!problem_.empty()) return errc::invalid_options;
     try {
       auto running = std::make_unique<RunningTransport>(self, options_, sink);
