@@ -5,11 +5,13 @@
 #include <libraft/testkit/storage_conformance.hpp>
 #include <libraft/testkit/transport_conformance.hpp>
 #include <libraft/transport/local_transport.hpp>
+#include <libraft/transport/shared_tcp.hpp>
 #include <libraft/transport/tcp_transport.hpp>
 
 #include <cstdlib>
 #include <iostream>
 #include <memory>
+#include <stdexcept>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -32,6 +34,15 @@ using libraft::testkit::ConformanceCheck;
   // sample: tcp
   components.transport = libraft::tcp_transport({.listen = "10.0.0.1:7000", .tls = tls});
   options.bootstrap.emplace().voters = {{{1}, "10.0.0.1:7000"}, {{2}, "10.0.0.2:7000"}, {{3}, "10.0.0.3:7000"}};
+  // end of sample
+}
+
+[[maybe_unused]] void use_shared_tcp(libraft::Components& components, libraft::ClusterId cluster, NodeId self,
+                                     const libraft::TlsFiles& tls, const std::shared_ptr<libraft::Logger>& logger) {
+  // sample: shared tcp
+  const auto endpoint = libraft::shared_tcp({.listen = "10.0.0.1:7000", .tls = tls});
+  if (endpoint->start(cluster, self, logger)) throw std::runtime_error(endpoint->error_detail());
+  components.transport = endpoint->transport();  // for each group
   // end of sample
 }
 

@@ -137,9 +137,11 @@ class RawConnection {
     std::error_code ignored;  // the other end may have closed the connection
     asio::write(socket_, asio::buffer(bytes), ignored);
   }
-  void say_hello(std::uint64_t from, std::uint64_t to, ClusterId cluster = kTcpCluster) {
-    write(transport::frame_of({{cluster, {}, {from}, {to}, {1}, {}}, "raw"}).view());
+  void say_hello(std::uint64_t from, std::uint64_t to, ClusterId cluster = kTcpCluster, GroupId group = {}) {
+    write(transport::frame_of({{cluster, group, {from}, {to}, {1}, {}}, "raw"}).view());
   }
+
+  void accept_notices() { reader_.accept_notices(); }
 
   /// Returns the next hello or message, or nullopt if the connection is closed.
   std::optional<transport::FrameReader::Item> next() {
@@ -186,10 +188,10 @@ class RawNode {
       : id_(id), acceptor_(context_, {asio::ip::make_address(loopback_address()), port_of(id)}) {}
 
   /// Accepts a connection from the node `from` and says hello.
-  std::unique_ptr<RawConnection> accept(std::uint64_t from) {
+  std::unique_ptr<RawConnection> accept(std::uint64_t from, GroupId group = {}) {
     auto connection = std::make_unique<RawConnection>(acceptor_);
     REQUIRE(connection->next());
-    connection->say_hello(id_, from);
+    connection->say_hello(id_, from, kTcpCluster, group);
     return connection;
   }
 

@@ -60,7 +60,9 @@ Connection::Connection(Shared& shared, Owner& owner, NodeId dialled, std::uint64
       peer_(dialled),
       deadline_(shared.executor),
       buffer_(kSmallReadBytes),
-      reader_(shared.options.message_bytes_max) {}
+      reader_(shared.options.message_bytes_max) {
+  if (shared.multiplexer != nullptr) reader_.accept_notices();
+}
 
 /// Everything that this connection does runs in here. An exception ends only the connection.
 template <class Part>
@@ -93,6 +95,7 @@ void Connection::close() {
   deadline_.cancel();
   std::error_code ignored;
   if (stream_) stream_->socket().close(ignored);
+  if (shared_.multiplexer != nullptr) shared_.multiplexer->on_close(*this);
 }
 
 // Opening.
@@ -153,6 +156,7 @@ void Connection::on_hello(const Hello& hello) {
   held_.clear();
   flush();
   owner_.on_open(*this);
+  if (shared_.multiplexer != nullptr) shared_.multiplexer->on_open(*this);
   if (shared_.options.on_greeting) shared_.options.on_greeting(peer_, hello.greeting);
 }
 
@@ -164,6 +168,9 @@ std::string Connection::refusal_of(const Routing& hello) const {
                        self.cluster.value);
   }
   if (hello.group != self.group) {
+    const char* const advice = "Use the same kind of transport on all nodes";
+    if (hello.group == kAllGroups) return fmt::format("it uses shared_tcp, and this node tcp_transport. {}", advice);
+    if (self.group == kAllGroups) return fmt::format("it uses tcp_transport, and this node shared_tcp. {}", advice);
     return fmt::format("it belongs to group {}, and this node to group {}", hello.group.value, self.group.value);
   }
   if (hello.from != peer_) {
@@ -190,6 +197,7 @@ void Connection::on_read(std::error_code error, std::size_t size) {
     if (is_open_ || problem.is_refusal) return end(problem);
     return end({"it closed the connection before it said hello. Its log may say why"});
   }
+  has_read_ = true;
   std::string_view input(buffer_.data(), size);
   while (!is_closed_ && !refusal_) {
     FrameReader::Item item = reader_.next(input);
@@ -197,13 +205,15 @@ void Connection::on_read(std::error_code error, std::size_t size) {
       on_message(std::move(*message));
     } else if (const auto* hello = std::get_if<Hello>(&item)) {
       on_hello(*hello);
+    } else if (const auto* notices = std::get_if<Notices>(&item)) {
+      deliver();  // keeps the order
+      shared_.multiplexer->on_notices(*this, *notices);
     } else {
       break;
     }
   }
   if (is_closed_) return;
-  if (!messages_.empty()) shared_.sink.receive(messages_);
-  messages_.clear();
+  deliver();
   if (!reader_.problem().empty()) return end({reader_.problem(), true});
   if (refusal_) return;
   if (is_open_ && size == buffer_.size()) buffer_.resize(std::min(4 * size, kReadBytesMax));
@@ -222,13 +232,19 @@ void Connection::on_pool_expired(std::error_code, std::size_t) {
 void Connection::on_message(Message message) {
   const Identity& self = shared_.self;
   Routing& route = message.route;
-  if (route.from != peer_ || route.to != self.node || route.cluster != self.cluster || route.group != self.group) {
+  const bool is_known_group = route.group == self.group || shared_.multiplexer != nullptr;
+  if (route.from != peer_ || route.to != self.node || route.cluster != self.cluster || !is_known_group) {
     return end({fmt::format("it sent a message from node {} to node {} in group {} of cluster {}", route.from.value,
                             route.to.value, route.group.value, route.cluster.value),
                 true});
   }
   route.exchange = number_;
   messages_.push_back(std::move(message));
+}
+
+void Connection::deliver() {
+  if (!messages_.empty()) shared_.sink.receive(messages_);
+  messages_.clear();
 }
 
 // Sending.
@@ -265,6 +281,7 @@ void Connection::on_written(std::error_code error, std::size_t size) {
     is_full_ = false;
     shared_.sink.peer_changed(peer_, PeerEvent::writable);
   }
+  if (shared_.multiplexer != nullptr) shared_.multiplexer->on_writing(*this);
   if (queue_.empty()) {
     writing_.reset();
     if (refusal_) end(*refusal_);

@@ -18,9 +18,24 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace libraft::transport {
+
+/// Follows all connections of a shared endpoint, and decides what they send.
+class Multiplexer {
+ public:
+  virtual void on_open(Connection& connection) = 0;
+  virtual void on_notices(Connection& connection, const Notices& notices) = 0;
+  /// The connection is about to write. This function may call its send(), but not its flush().
+  virtual void on_writing(Connection& connection) = 0;
+  /// May be called twice, and for a connection that was never open.
+  virtual void on_close(Connection& connection) = 0;
+
+ protected:
+  ~Multiplexer() = default;
+};
 
 /// What the parts of a running transport share. All of them run on the executor.
 struct Shared {
@@ -31,6 +46,7 @@ struct Shared {
   MessageSink& sink;
   std::unique_ptr<Streams> streams;
   std::shared_ptr<void> in_use;  ///< everything that uses this object has a copy; gone when the transport has ended
+  Multiplexer* multiplexer = nullptr;  ///< only in a shared endpoint
 
   /// Calls `part`, and logs what it throws.
   template <class Part>
@@ -92,6 +108,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   [[nodiscard]] Incarnation incarnation() const { return incarnation_; }
   /// The address of the other end.
   [[nodiscard]] const Tcp::endpoint& remote() const { return remote_; }
+  [[nodiscard]] std::size_t queued_bytes() const { return queued_bytes_; }
+  /// Returns true if bytes have arrived since the last call.
+  [[nodiscard]] bool take_sign_of_life() { return std::exchange(has_read_, false); }
 
  private:
   friend struct Callback;
@@ -110,6 +129,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void on_read(std::error_code error, std::size_t size);
   void on_pool_expired(std::error_code error, std::size_t);
   void on_message(Message message);
+  void deliver();
 
   void on_written(std::error_code error, std::size_t size);
 
@@ -131,6 +151,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::vector<char> buffer_;
   FrameReader reader_;
   bool is_pool_timed_ = false;
+  bool has_read_ = false;
   std::vector<Message> messages_;
 
   // Sending.

@@ -15,7 +15,7 @@
 namespace libraft::transport {
 namespace {
 
-enum class FrameType : std::uint8_t { hello = 1, message = 2 };
+enum class FrameType : std::uint8_t { hello = 1, message = 2, notices = 3 };
 
 constexpr std::string_view kMagic = "RAFT";
 // The checksum follows the magic number and covers everything after itself: version, type, length and body.
@@ -28,6 +28,7 @@ constexpr std::size_t kHeaderBytes = kCheckedAt + kCheckedHeaderBytes;
 constexpr std::size_t kHelloBytesMax = kGreetingBytesMax + 128;
 /// Enough for everything in a message except commands and snapshot data: the positions of 131072 entries, for example.
 constexpr std::size_t kEncodingBytesMax = 4u << 20;
+static_assert(kNoticesBytesMax <= kEncodingBytesMax);
 /// A note may contain as many entries as a message, and their positions. This is its share of kEncodingBytesMax.
 constexpr std::size_t kNoteExcessBytesMax = 512u << 10;
 
@@ -70,6 +71,12 @@ Bytes frame_of(const Hello& hello) {
   codec::write(out, hello.route);
   out.text(hello.greeting);
   return seal(FrameType::hello, std::move(head), {});
+}
+
+Bytes frame_of_notices(std::string_view encoded) {
+  std::string head(kHeaderBytes, '\0');
+  head += encoded;
+  return seal(FrameType::notices, std::move(head), {});
 }
 
 std::span<const Bytes> FrameWriter::write(const Message& message) {
@@ -175,6 +182,7 @@ FrameReader::Item FrameReader::finish() {
   const Bytes body = checked.slice(kCheckedHeaderBytes, checked.size());
   if (type == FrameType::hello && !has_hello_) return read_hello(body);
   if (type == FrameType::message && has_hello_) return read_message(body);
+  if (type == FrameType::notices && has_hello_ && accepts_notices_) return Notices{body};
   problem_ = fmt::format("it sent an unexpected frame of type {}", static_cast<int>(type));
   return {};
 }

@@ -9,6 +9,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <memory>
 #include <span>
 #include <string>
@@ -21,6 +22,10 @@ namespace libraft::transport {
 /// The version of frames. The message in a frame has a version of its own.
 inline constexpr std::uint8_t kFrameVersion = 2;
 inline constexpr std::size_t kGreetingBytesMax = 4096;
+/// The group in the hello of a shared endpoint, whose connections carry the messages of all groups.
+inline constexpr GroupId kAllGroups{std::numeric_limits<std::uint64_t>::max()};
+/// Every reader takes a frame of this size, whatever its options are.
+inline constexpr std::size_t kNoticesBytesMax = 4u << 20;
 
 /// The first frame that each end of a connection sends.
 struct Hello {
@@ -29,8 +34,15 @@ struct Hello {
   std::uint8_t newest_version = kFrameVersion;  ///< of frames; replies announce the cluster version
 };
 
+/// The body of a frame in which shared endpoints tell each other about themselves and their groups.
+struct Notices {
+  Bytes encoded;
+};
+
 /// Returns a frame with `hello`.
 [[nodiscard]] Bytes frame_of(const Hello& hello);
+/// Returns a frame with notices of at most `kNoticesBytesMax`.
+[[nodiscard]] Bytes frame_of_notices(std::string_view encoded);
 
 /// Makes frames of messages. A leader sends the same entries to several followers: it encodes them once.
 class FrameWriter {
@@ -66,7 +78,7 @@ class FrameReader {
  public:
   explicit FrameReader(std::size_t message_bytes_max) : message_bytes_max_(message_bytes_max) {}
 
-  using Item = std::variant<std::monostate, Hello, Message>;
+  using Item = std::variant<std::monostate, Hello, Message, Notices>;
   /// Takes bytes from the front of `input` until a frame is complete, and returns its content. Returns nothing if it
   /// needs more bytes, or after an error.
   [[nodiscard]] Item next(std::string_view& input);
@@ -77,6 +89,8 @@ class FrameReader {
   /// True if the memory of large frames is kept for later ones, until release_pool().
   [[nodiscard]] bool has_pool() const { return pool_ != nullptr; }
   void release_pool() { pool_.reset(); }
+  /// Without this call, a frame with notices is an error.
+  void accept_notices() { accepts_notices_ = true; }
 
   static constexpr std::size_t kReadAheadBytes = 256u << 10;
 
@@ -91,6 +105,7 @@ class FrameReader {
 
   const std::size_t message_bytes_max_;
   bool has_hello_ = false;
+  bool accepts_notices_ = false;
   std::array<char, 12> start_{};  ///< the magic number and the checksum
   std::size_t start_size_ = 0;    ///< how much of it has arrived
   std::string checked_;           ///< what the checksum covers: the rest of the header, then the body

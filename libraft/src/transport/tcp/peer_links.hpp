@@ -41,6 +41,8 @@ class PeerLinks final : public Link::Listener {
   [[nodiscard]] const Peer& peer() const { return peer_; }
   /// Returns the connection for a message of this kind.
   [[nodiscard]] Connection& connection_for(const Message& message);
+  /// Returns the connection for heartbeats.
+  [[nodiscard]] Connection& urgent() { return urgent_->connection(); }
   /// Ends a pause between two attempts to connect, because the peer seems to be back.
   void hurry();
 

@@ -152,10 +152,13 @@ void Port::log_second_disk(const Connection& connection) {
     other = each.get();
   }
   if (other == nullptr) return;
-  shared_.sink.log(LogLevel::warning,
-                   fmt::format("two nodes with the id {} and different disks are connected: one from {}, the other "
-                               "from {}. If both run, stop one of them",
-                               connection.peer().value, to_string(other->remote()), to_string(connection.remote())));
+  // A shared endpoint has no disk. Its incarnation stands for its process.
+  const char* const what = shared_.multiplexer == nullptr ? " and different disks" : "";
+  shared_.sink.log(
+      LogLevel::warning,
+      fmt::format("two nodes with the id {}{} are connected: one from {}, the other from {}. If both run, "
+                  "stop one of them",
+                  connection.peer().value, what, to_string(other->remote()), to_string(connection.remote())));
 }
 
 void Port::on_end(Connection& connection, const Problem& problem) {

@@ -1,0 +1,132 @@
+// The shared endpoint and the transports that it hands out: checks what their users pass in.
+#include <libraft/transport/shared_tcp.hpp>
+
+#include "transport/tcp/shared/running_endpoint.hpp"
+
+#include <libraft/error.hpp>
+
+#include <fmt/format.h>
+
+#include <atomic>
+#include <mutex>
+#include <random>
+#include <utility>
+
+namespace libraft::transport {
+namespace {
+
+/// What an endpoint and its transports own together.
+struct Hub {
+  explicit Hub(TcpOptions given) : options(std::move(given)) {}
+
+  const TcpOptions options;
+  std::atomic<RunningEndpoint*> running = nullptr;  ///< `owned`, for those who must not wait for the lock
+
+  std::mutex mutex;
+  std::unique_ptr<RunningEndpoint> owned;  // by mutex; never replaced
+  std::string problem;                     // by mutex; of the last start
+};
+
+class TransportOfGroup final : public Transport {
+ public:
+  explicit TransportOfGroup(std::shared_ptr<Hub> hub) : hub_(std::move(hub)) {}
+  TransportOfGroup(const TransportOfGroup&) = delete;
+  TransportOfGroup& operator=(const TransportOfGroup&) = delete;
+  ~TransportOfGroup() override { stop(); }
+
+  [[nodiscard]] TransportLimits limits() const override {
+    return {hub_->options.message_bytes_max, TransportLimits{}.in_flight_max};
+  }
+
+  [[nodiscard]] std::error_code start(const Identity& self, MessageSink& sink) override {
+    if (ticket_) return refuse("this transport has started already");
+    if (hub_->running == nullptr) return refuse("the shared endpoint does not listen. Call SharedTcp::start first");
+    const Identity& host = endpoint().self();
+    if (self.cluster != host.cluster || self.node != host.node) {
+      return refuse(fmt::format("group {} is node {} of cluster {}, but the shared endpoint is node {} of cluster {}",
+                                self.group.value, self.node.value, self.cluster.value, host.node.value,
+                                host.cluster.value));
+    }
+    ticket_ = endpoint().start_group(self.group, sink);
+    if (!ticket_) return refuse(fmt::format("group {} runs on this endpoint already. Stop it first", self.group.value));
+    problem_.clear();
+    return {};
+  }
+
+  void set_peers(std::span<const Peer> peers) override {
+    if (ticket_) endpoint().set_peers(*ticket_, peers);
+  }
+  void send(std::span<Message> messages) override {
+    if (ticket_ && !messages.empty()) endpoint().send(*ticket_, messages);
+  }
+  void stop() noexcept override {
+    if (ticket_) endpoint().stop_group(*ticket_);
+    ticket_.reset();
+  }
+  [[nodiscard]] std::string error_detail() const override { return problem_; }
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
+  [[nodiscard]] std::optional<std::chrono::system_clock::time_point> certificate_expiry() const override {
+    return ticket_ ? endpoint().streams().expiry() : std::nullopt;
+  }
+
+ private:
+  [[nodiscard]] RunningEndpoint& endpoint() const { return *hub_->running; }
+  [[nodiscard]] std::error_code refuse(std::string problem) {
+    problem_ = std::move(problem);
+    return errc::invalid_argument;
+  }
+
+  const std::shared_ptr<Hub> hub_;
+  std::optional<RunningEndpoint::Ticket> ticket_;
+  std::string problem_;  ///< of the last start()
+};
+
+class SharedEndpoint final : public SharedTcp {
+ public:
+  explicit SharedEndpoint(TcpOptions options) : hub_(std::make_shared<Hub>(std::move(options))) {}
+
+  [[nodiscard]] std::error_code start(ClusterId cluster, NodeId self, std::shared_ptr<Logger> logger) override {
+    const std::lock_guard lock(hub_->mutex);
+    if (hub_->owned) {
+      hub_->problem = "the shared endpoint has started already";
+      return errc::invalid_argument;
+    }
+    hub_->problem = self == NodeId{} ? "the id of a node must not be 0" : problem_of(hub_->options);
+    if (!hub_->problem.empty()) return errc::invalid_options;
+    try {
+      // The groups have incarnations of their own. This one lets a peer notice two processes with one id.
+      std::random_device device;
+      const Incarnation process{std::uniform_int_distribution<std::uint64_t>(1)(device)};
+      auto endpoint = std::make_unique<RunningEndpoint>(Identity{cluster, kAllGroups, self, process}, hub_->options,
+                                                        std::move(logger));
+      if (const std::error_code error = endpoint->start(hub_->problem)) return error;
+      hub_->owned = std::move(endpoint);
+      hub_->running = hub_->owned.get();
+      return {};
+    } catch (const std::system_error& exception) {  // too many threads or open files
+      hub_->problem = exception.what();
+      return exception.code();
+    }
+  }
+
+  [[nodiscard]] std::unique_ptr<Transport> transport() override { return std::make_unique<TransportOfGroup>(hub_); }
+
+  [[nodiscard]] std::string error_detail() const override {
+    const std::lock_guard lock(hub_->mutex);
+    return hub_->problem;
+  }
+
+ private:
+  const std::shared_ptr<Hub> hub_;
+};
+
+}  // namespace
+}  // namespace libraft::transport
+
+namespace libraft {
+
+std::unique_ptr<SharedTcp> shared_tcp(TcpOptions options) {
+  return std::make_unique<transport::SharedEndpoint>(std::move(options));
+}
+
+}  // namespace libraft

@@ -1,0 +1,229 @@
+#include "transport/tcp/shared/switchboard.hpp"
+
+#include "base/peer_address.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+namespace libraft::transport {
+namespace {
+
+/// Silence is counted in beats and not by the clock. So a process that was paused itself does not blame its peers.
+constexpr int kSilentBeatsMax = 6;
+
+Destination* find_destination(const std::vector<Destination*>& destinations, NodeId peer) {
+  const auto found = std::find_if(destinations.begin(), destinations.end(),
+                                  [peer](const Destination* each) { return each->id() == peer; });
+  return found == destinations.end() ? nullptr : *found;
+}
+
+}  // namespace
+
+Switchboard::Switchboard(Shared& shared, GroupTable& groups, std::size_t queue_bytes_max)
+    : shared_(shared),
+      groups_(groups),
+      queue_bytes_max_(queue_bytes_max),
+      frames_(shared.options.message_bytes_max),
+      port_(shared,
+            [this](NodeId visitor) {
+              for (Destination* destination : destinations_of(visitor)) destination->links().hurry();
+            }),
+      next_beat_(shared.executor) {
+  shared.multiplexer = this;
+}
+
+void Switchboard::close() {
+  is_closed_ = true;
+  next_beat_.cancel();
+  destinations_.clear();
+  port_.close();
+  unflushed_.clear();
+}
+
+// Groups.
+
+void Switchboard::start_group(const std::shared_ptr<GroupGate>& gate) {
+  groups_.add(gate);
+  announce({Notice::Kind::runs, gate->group()});
+}
+
+void Switchboard::stop_group(GroupId id) {
+  set_peers(id, {});
+  groups_.remove(id);
+  announce({Notice::Kind::absent, id});
+}
+
+void Switchboard::announce(const Notice& notice) {
+  for (const auto& [key, line] : lines_) {
+    if (line.is_subscribed) use(*line.connection).outlet.notify(notice);
+  }
+}
+
+void Switchboard::set_peers(GroupId id, std::span<const Peer> peers) {
+  GroupTable::Group* const group = groups_.find(id);
+  if (group == nullptr) return;
+  may_have_unused_ = true;
+  std::vector<Destination*> named;
+  named.reserve(peers.size());
+  for (const Peer& peer : peers) {
+    if (find_destination(named, peer.id) != nullptr) continue;
+    Destination* const destination = named.emplace_back(&destination_for(peer));
+    if (find_destination(group->destinations, peer.id) != destination) destination->add(group->gate);
+  }
+  for (Destination* old : group->destinations) {
+    if (find_destination(named, old->id()) != old) old->remove(id);
+  }
+  group->destinations = std::move(named);
+}
+
+Destination& Switchboard::destination_for(const Peer& peer) {
+  const auto notify = [this](Connection& connection, const Notice& notice) { use(connection).outlet.notify(notice); };
+  Place place(peer.id, base::without_name(peer.address));
+  return destinations_.try_emplace(std::move(place), shared_, peer, notify).first->second;
+}
+
+std::vector<Destination*> Switchboard::destinations_of(NodeId peer) {
+  std::vector<Destination*> found;
+  for (auto at = destinations_.lower_bound({peer, {}}); at != destinations_.end() && at->first.first == peer; ++at) {
+    found.push_back(&at->second);
+  }
+  return found;
+}
+
+// Messages.
+
+void Switchboard::send(std::span<const Message> messages) {
+  while (!messages.empty()) {
+    const GroupId id = messages.front().route.group;
+    std::size_t count = 1;
+    while (count < messages.size() && messages[count].route.group == id) ++count;
+    if (const GroupTable::Group* group = groups_.find(id)) send_of_group(*group, messages.first(count));
+    messages = messages.subspan(count);
+  }
+}
+
+void Switchboard::send_of_group(const GroupTable::Group& group, std::span<const Message> messages) {
+  std::map<NodeId, bool> is_saturated;  // for each peer that has lost a message
+  for (const Message& message : messages) {
+    Destination* const destination = find_destination(group.destinations, message.route.to);
+    Connection* const connection =
+        port_.connection_for(message, destination == nullptr ? nullptr : &destination->links());
+    if (connection == nullptr) continue;
+    const std::span<const Bytes> frame = frames_.write(message);
+    if (frame.empty()) {
+      is_saturated.try_emplace(message.route.to, false);
+    } else if (!use(*connection).outlet.send(message.route.group, frame)) {
+      is_saturated[message.route.to] = true;
+    }
+  }
+  frames_.forget();  // after each group, because the writer searches all that it remembers
+  for (const auto& [peer, is_full] : is_saturated) {
+    // In this order, because a leader takes any other event as the end of a saturation.
+    group.gate->report(peer, PeerEvent::dropped);
+    if (is_full) group.gate->report(peer, PeerEvent::saturated);
+  }
+}
+
+void Switchboard::finish_batch() {
+  flush();  // first, because a group may send its last messages just before it stops
+  if (!std::exchange(may_have_unused_, false)) return;
+  std::erase_if(destinations_, [](const auto& item) { return item.second.is_unused(); });
+}
+
+// Connections.
+
+Switchboard::Line& Switchboard::use(Connection& connection) {
+  Line& line = lines_.try_emplace(&connection, connection, groups_, queue_bytes_max_).first->second;
+  if (!std::exchange(line.is_unflushed, true)) unflushed_.push_back(line.connection);
+  return line;
+}
+
+void Switchboard::flush() {
+  while (!unflushed_.empty()) {
+    const std::shared_ptr<Connection> connection = std::move(unflushed_.back());
+    unflushed_.pop_back();
+    const auto found = lines_.find(connection.get());
+    if (found == lines_.end()) continue;
+    found->second.is_unflushed = false;
+    found->second.outlet.feed();
+    connection->flush();
+  }
+}
+
+void Switchboard::on_open(Connection& connection) {
+  if (connection.is_open()) use(connection);
+  flush();
+}
+
+void Switchboard::on_writing(Connection& connection) {
+  if (const auto found = lines_.find(&connection); found != lines_.end()) found->second.outlet.feed();
+}
+
+/// Reports no `dropped`. Requests are lost only with a link, and `unreachable` says that.
+void Switchboard::on_close(Connection& connection) {
+  auto closed = lines_.extract(&connection);
+  if (closed) closed.mapped().outlet.clear();
+}
+
+void Switchboard::on_notices(Connection& connection, const Notices& notices) {
+  Destination* origin = nullptr;
+  for (Destination* each : destinations_of(connection.peer())) {
+    if (&each->links().urgent() == &connection) origin = each;
+  }
+  const std::string problem = read_notices(notices, [&](const Notice& notice) {
+    if (notice.kind == Notice::Kind::ask) {
+      Line& line = use(connection);
+      line.is_subscribed = true;
+      const bool runs = groups_.find(notice.group) != nullptr;
+      line.outlet.notify({runs ? Notice::Kind::runs : Notice::Kind::absent, notice.group});
+    } else if (origin != nullptr) {
+      origin->on_notice(notice);
+    }
+  });
+  if (!problem.empty()) connection.end({problem, true});
+  flush();
+}
+
+// Beats. The system answers the probes of TCP even if a process hangs, so the processes must speak themselves.
+
+void Switchboard::keep_beating() {
+  const Duration interval = shared_.options.silence_max / kSilentBeatsMax;
+  next_beat_.expires_after(std::max<Duration>(interval, std::chrono::milliseconds(1)));
+  next_beat_.async_wait([this, in_use = shared_.in_use](std::error_code) {
+    if (is_closed_) return;
+    keep_beating();
+    shared_.guard([this] { beat(); });
+  });
+}
+
+void Switchboard::beat() {
+  for (auto& [place, destination] : destinations_) destination.on_beat();
+  std::vector<std::pair<std::shared_ptr<Connection>, Problem>> ending;
+  for (auto& [key, line] : lines_) {
+    Connection& connection = *line.connection;
+    if (!connection.is_open()) continue;
+    line.beats_silent = connection.take_sign_of_life() ? 0 : line.beats_silent + 1;
+    line.beats_open = std::min(line.beats_open + 1, Destination::kLastingBeats);
+    if (line.beats_silent >= kSilentBeatsMax) {
+      ending.emplace_back(line.connection, Problem{"it has been silent for `silence_max`"});
+    } else if (line.outlet.has_lost_notices()) {
+      // After the next connection, all groups are asked again.
+      ending.emplace_back(line.connection, Problem{"it does not read the notices about groups fast enough", true});
+    } else {
+      // A peer that has just connected may have just started. This node is about to connect to it.
+      const bool is_cut_off = line.beats_open == Destination::kLastingBeats && is_cut_off_from(connection.peer());
+      use(connection).outlet.notify({is_cut_off ? Notice::Kind::cut_off : Notice::Kind::alive});
+    }
+  }
+  for (const auto& [connection, problem] : ending) connection->end(problem);
+  flush();
+}
+
+/// One group with a wrong address does not count, as long as another address works.
+bool Switchboard::is_cut_off_from(NodeId peer) {
+  const std::vector<Destination*> known = destinations_of(peer);
+  return !known.empty() &&
+         std::all_of(known.begin(), known.end(), [](const Destination* each) { return each->stays_down(); });
+}
+
+}  // namespace libraft::transport

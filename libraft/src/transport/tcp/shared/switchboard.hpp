@@ -1,0 +1,86 @@
+// Switchboard: connects the groups of a shared endpoint with its connections.
+#pragma once
+
+#include "transport/tcp/port.hpp"
+#include "transport/tcp/shared/destination.hpp"
+#include "transport/tcp/shared/outlet.hpp"
+
+#include <asio/steady_timer.hpp>
+
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+namespace libraft::transport {
+
+/// Collects what the groups send until finish_batch(), so that each connection writes once for all of them.
+///
+/// Invariant: after finish_batch(), there is one destination for each pair of node and address that a group names. Each
+/// open connection has a line. Use it on the executor only.
+class Switchboard final : public Multiplexer {
+ public:
+  /// `groups` is the sink of `shared`.
+  Switchboard(Shared& shared, GroupTable& groups, std::size_t queue_bytes_max);
+
+  [[nodiscard]] Port& port() { return port_; }
+  /// From now on, tells the peers that this process lives, and ends the connections of those that do not.
+  void keep_beating();
+  /// Ends all connections. Afterwards, only functions that have begun already may still run.
+  void close();
+
+  void start_group(const std::shared_ptr<GroupGate>& gate);
+  void set_peers(GroupId id, std::span<const Peer> peers);
+  void send(std::span<const Message> messages);
+  void stop_group(GroupId id);
+  /// Call it after the four functions above.
+  void finish_batch();
+
+ private:
+  /// A connection, and what the endpoint keeps for it.
+  struct Line {
+    Line(Connection& used, GroupTable& groups, std::size_t queue_bytes_max)
+        : connection(used.shared_from_this()), outlet(used, groups, queue_bytes_max) {}
+
+    std::shared_ptr<Connection> connection;
+    Outlet outlet;
+    bool is_unflushed = false;   ///< and listed in `unflushed_`
+    bool is_subscribed = false;  ///< the peer has asked about a group, so it learns of each start and stop
+    int beats_open = 0;          ///< stops at Destination::kLastingBeats
+    int beats_silent = 0;
+  };
+  /// The address has no name before it.
+  using Place = std::pair<NodeId, std::string>;
+
+  void on_open(Connection& connection) override;
+  void on_notices(Connection& connection, const Notices& notices) override;
+  void on_writing(Connection& connection) override;
+  void on_close(Connection& connection) override;
+
+  [[nodiscard]] Destination& destination_for(const Peer& peer);
+  [[nodiscard]] std::vector<Destination*> destinations_of(NodeId peer);
+  void send_of_group(const GroupTable::Group& group, std::span<const Message> messages);
+  void announce(const Notice& notice);
+  void beat();
+  [[nodiscard]] bool is_cut_off_from(NodeId peer);
+  /// Returns the line of a connection that is not closed. The next flush() includes it.
+  Line& use(Connection& connection);
+  void flush();
+
+  Shared& shared_;
+  GroupTable& groups_;
+  const std::size_t queue_bytes_max_;
+  FrameWriter frames_;
+  std::unordered_map<const Connection*, Line> lines_;
+  std::vector<std::shared_ptr<Connection>> unflushed_;
+  std::map<Place, Destination> destinations_;  // after `lines_`, because it closes connections when it is destroyed
+  bool may_have_unused_ = false;               ///< destinations
+  Port port_;
+  asio::steady_timer next_beat_;
+  bool is_closed_ = false;
+};
+
+}  // namespace libraft::transport
