@@ -5,6 +5,7 @@
 #include "support/certificates.hpp"
 #include "support/loopback.hpp"
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <functional>
@@ -20,11 +21,13 @@ namespace {
 /// Counts the messages of the groups beside the one under test, which has the number 0.
 struct NeighbourSink final : MessageSink {
   void receive(std::span<Message> messages) override {
-    for (const Message& message : messages) ++(message.route.group == GroupId{} ? strays : received);
+    for (const Message& message : messages) {
+      ++(message.route.group == GroupId{} ? strays : received_from.at(message.route.from.value));
+    }
   }
   void peer_changed(NodeId, PeerEvent) override {}
 
-  std::atomic<int> received = 0;
+  std::array<std::atomic<int>, 4> received_from{};  ///< by node
   std::atomic<int> strays = 0;
 };
 
@@ -39,8 +42,16 @@ class Neighbours {
       REQUIRE_FALSE(transport.start({host.cluster, {group}, host.node, {1}}, sink));
       transport.set_peers(peers_);
     }
-    thread_ = std::thread([this, end = end_.get_future()] {
-      while (end.wait_for(std::chrono::milliseconds(5)) == std::future_status::timeout) send();
+    thread_ = std::thread([this, &arrived = sink.received_from.at(host.node.value), end = end_.get_future()] {
+      // Like a leader, they send more when the last messages have arrived or seem lost. So a slow build keeps up.
+      constexpr int kPausesMax = 40;
+      int expected = 0;
+      for (int pauses = 0; end.wait_for(std::chrono::milliseconds(5)) == std::future_status::timeout; ++pauses) {
+        if (arrived < expected && pauses < kPausesMax) continue;
+        pauses = 0;
+        expected = arrived;
+        expected += send();
+      }
     });
   }
   Neighbours(const Neighbours&) = delete;
@@ -51,7 +62,9 @@ class Neighbours {
   }
 
  private:
-  void send() {
+  /// Returns the number of messages.
+  int send() {
+    int count = 0;
     const Entries entries({{{{1}, {1}}, EntryKind::command, Bytes(std::string(10'000, 'n'))}});
     for (const auto& [group, transport] : transports_) {
       for (const Peer& peer : peers_) {
@@ -59,8 +72,10 @@ class Neighbours {
         std::vector<Message> messages{{route, AppendEntries{{1}, {}, {}, {}, 0}},
                                       {route, AppendEntries{{1}, {}, entries, {}, 0}}};
         transport->send(messages);
+        count += 2;
       }
     }
+    return count;
   }
 
   const Identity host_;
@@ -133,7 +148,7 @@ void expect_shared_conformance(Company company, const test::Certificates* certif
     INFO(check.name << ": " << check.detail);
     CHECK(check.passed);
   }));
-  CHECK((sink.received > 0) == (company == Company::neighbours));
+  CHECK((sink.received_from[1] > 0) == (company == Company::neighbours));
   CHECK(sink.strays == 0);
 }
 

@@ -147,7 +147,7 @@ TEST_CASE("a peer whose system answers but whose process is silent is unreachabl
   SharedGroup group(host, {1}, {2});
   const RawLinks links(peer, group);
   links.say_runs({1});
-  CHECK(group.has_learnt({kUp, kDown}));
+  REQUIRE(group.has_learnt({kUp, kDown}));
   CHECK(host.logs("it has been silent for `silence_max`"));
   idle_there.send(heartbeat());
   CHECK(idle.receives(1));
@@ -165,7 +165,7 @@ TEST_CASE("both sides learn of a failure in one direction, and messages still ta
   REQUIRE(group.has_learnt({kUp}));
   cut_off.look_at(address_of(9));
   CHECK(cut_off.learns(kDown));
-  CHECK(group.has_learnt({kUp, kDown}));
+  REQUIRE(group.has_learnt({kUp, kDown}));
   CHECK(first.logs("node 2 answers, but cannot connect to this node"));
   SharedGroup late(first, {2}, {2});
   CHECK(late.has_learnt({kDown}));

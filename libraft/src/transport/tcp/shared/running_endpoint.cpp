@@ -2,6 +2,7 @@
 
 #include <asio/post.hpp>
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -123,7 +124,11 @@ void RunningEndpoint::take() {
   }
   send_up_to(taken_.size());
   switchboard_.finish_batch();
+  // Thousands of groups that start together leave many megabytes here, which an idle process does not need.
+  constexpr std::size_t kKeptMessages = 4096;
+  const bool is_oversized = taken_.capacity() > std::max(kKeptMessages, 16 * taken_.size());
   taken_.clear();  // frees the entries
+  if (is_oversized) taken_.shrink_to_fit();
 }
 
 void RunningEndpoint::apply(const Change& change) {
