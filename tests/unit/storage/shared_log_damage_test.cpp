@@ -52,7 +52,7 @@ std::string scrub_pass(Groups& groups, std::uint64_t group) {
 
 }  // namespace
 
-TEST_CASE("after a torn write, each group of the shared log suspects a loss until it appends an entry") {
+TEST_CASE("each group of the shared log suspects a loss after a torn write until it appends an entry") {
   Groups groups;
   begin_with_two_groups(groups);
   groups.run(3, Do().format());

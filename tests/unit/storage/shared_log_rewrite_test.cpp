@@ -111,6 +111,9 @@ Step random_step(const Groups& groups, std::mt19937_64& random) {
 TEST_CASE("an idle group does not keep old files of the shared log") {
   Groups groups;
   begin_with_busy_group(groups);
+  groups.run(2, Do().format());
+  groups.run(2, Do().hard_state(7, NodeId{1}));
+  groups.outlive_files(kBusy);
   groups.run(1, Do().format());
   groups.run(1, Do().hard_state(3, NodeId{3}).entries(1, 4, 1).entries(5, 9, 3));
   groups.run(1, Do().snapshot(2, 1, "at 2").start(2, 1));
@@ -279,7 +282,7 @@ TEST_CASE("the shared log asks only the groups with many entries in its oldest f
   CHECK(asked == std::set{GroupId{2}});
 }
 
-TEST_CASE("groups that write, compact and vanish at random keep their data through crashes") {
+TEST_CASE("groups that write and vanish at random keep their data through crashes") {
   for (std::uint64_t seed = 0; seed < (kIsSlowBuild ? 3 : 20); ++seed) {
     INFO("seed " << seed);
     std::mt19937_64 random(seed);

@@ -169,6 +169,17 @@ TEST_CASE("a crash during the rebuild of a group leaves its old log or its new o
   }
 }
 
+TEST_CASE("a group of the shared log opens without reading a large snapshot, but its salvage reads it") {
+  Groups groups;
+  begin_with_log(groups);
+  groups.run(1, Do().snapshot(5, 1, std::string(1u << 20, '.') + "the end"));
+  const std::string path = groups.damage("the end");
+  CHECK(groups[1].open().value()->snapshot.has_value());
+  const Damage& damage = groups[1].salvage().value()->damage();
+  CHECK(!damage.state.snapshot);
+  CHECK(mentions(damage.description, path));
+}
+
 TEST_CASE("the rebuild of a group refuses a log that is not its own, and changes nothing") {
   Groups groups;
   begin_with_log(groups);

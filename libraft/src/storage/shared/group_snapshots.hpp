@@ -5,6 +5,7 @@
 #include <libraft/result.hpp>
 #include <libraft/storage.hpp>
 
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -22,9 +23,10 @@ class GroupSnapshots {
  public:
   GroupSnapshots(SnapshotFolder& folder, Faults& faults) : folder_(folder), faults_(faults) {}
 
-  /// Verifies the newest snapshot, and returns its description if there is one.
+  /// Returns the description of the newest snapshot, if there is one. Verifies its data, unless it has more than
+  /// `verified_bytes_max`.
   [[nodiscard]] Result<std::optional<SnapshotMeta>> open(const Owner& owner, const Identity& identity,
-                                                         std::string& why);
+                                                         std::uint64_t verified_bytes_max, std::string& why);
   /// Gives up the snapshot that is being written. Readers stay valid.
   void close();
 
