@@ -9,6 +9,7 @@
       <tab type="user" url="@ref state_machine" title="Write a state machine"/>
       <tab type="user" url="@ref sessions" title="Exactly-once writes"/>
       <tab type="user" url="@ref divergence" title="Replicas that diverge"/>
+      <tab type="user" url="@ref groups" title="Many groups"/>
       <tab type="user" url="@ref examples" title="Examples"/>
       <tab type="user" url="@ref storage" title="Write a storage"/>
       <tab type="user" url="@ref transport" title="Write a transport"/>

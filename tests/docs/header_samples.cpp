@@ -6,6 +6,7 @@
 #include <libraft/admin/admin_pages.hpp>
 #include <libraft/codec.hpp>
 #include <libraft/core.hpp>
+#include <libraft/group_host.hpp>
 #include <libraft/libraft.hpp>
 #include <libraft/http/http_server.hpp>
 #include <libraft/http/json.hpp>
@@ -149,6 +150,17 @@ void transfer(libraft::NodeId id, const std::string& folder, const std::vector<l
   auto node = libraft::start_node({.id = id, .folder = folder, .members = members}, std::make_unique<Bank>()).value();
   auto done = node->submit(libraft::Bytes("transfer alice bob 5"));
   // end of sample
+}
+
+std::error_code shard(libraft::NodeId id, const std::string& folder, const std::vector<libraft::Peer>& members) {
+  using Bank = MyStateMachine;
+  // sample: group_host.hpp
+  const auto make_bank = [](libraft::GroupId) { return std::make_unique<Bank>(); };
+  auto host = libraft::start_host({id, folder, members, make_bank}).value();
+  if (auto error = host->create({{1}, {2}, {3}})) return error;
+  auto done = host->group({2})->submit(libraft::Bytes("transfer alice bob 5"));
+  // end of sample
+  return done.error();
 }
 
 std::error_code add_member(libraft::RaftNode& node) {

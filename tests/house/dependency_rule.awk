@@ -17,13 +17,14 @@ BEGIN {
   allow("header:completion", "data")
   allow("header:detail", "data completion detail asio")
   allow("header:node", "data interface completion detail node asio")
+  allow("header:host", "data interface node storage transport")
   allow("header:storage", "data interface codec storage")
   allow("header:transport", "data interface codec transport")
   allow("header:tcp", "data interface codec transport asio")
   allow("header:testkit", "data interface protocol codec testkit")
   allow("header:http", "data interface http")
   allow("header:readable", "data interface http readable")
-  allow("header:admin", "data interface node http admin")
+  allow("header:admin", "data interface node host http admin")
   # Sources of the library.
   allow("src:base", "data interface src:base xxhash posix")
   allow("src:codec", "data codec src:codec src:base")
@@ -31,7 +32,7 @@ BEGIN {
   allow("src:node", "data interface protocol codec completion src:node src:core src:codec src:base fmt")
   allow("src:threads", "data interface src:threads asio posix")
   allow("src:runtime", "data interface protocol completion detail node asio src:runtime src:threads src:node src:base fmt")
-  allow("src:setup", "data interface node storage transport src:base fmt")
+  allow("src:setup", "data interface node host storage transport src:setup src:threads src:base fmt asio")
   allow("src:storage", "data interface codec storage src:storage src:base fmt posix")
   allow("src:transport", "data interface codec transport src:transport src:base fmt posix")
   allow("src:tcp", "data interface codec transport src:transport src:tls src:threads src:codec src:base fmt posix asio openssl")
@@ -39,9 +40,9 @@ BEGIN {
   allow("src:testkit", "data interface protocol codec completion storage testkit src:testkit src:node src:core src:codec src:base fmt")
   allow("src:http", "data interface http src:http src:base src:threads src:tls fmt posix asio openssl rapidjson")
   allow("src:readable", "data interface codec storage http readable src:readable src:http src:base src:storage fmt posix httplib xxhash")
-  allow("src:admin", "data interface node http admin src:admin src:http fmt")
+  allow("src:admin", "data interface node host http admin src:admin src:http fmt")
   # Examples use public headers only, like any user.
-  allow("example", "data interface protocol codec node storage transport http readable admin testkit own asio fmt xxhash httplib rapidjson posix other")
+  allow("example", "data interface protocol codec node host storage transport http readable admin testkit own asio fmt xxhash httplib rapidjson posix other")
 
   split("bytes configuration divergence entry error export identity message options result status tls types versions", names, " ")
   for (i in names) group_of_header[names[i]] = "data"
@@ -53,6 +54,7 @@ BEGIN {
   for (i in names) group_of_header[names[i]] = "protocol"
   group_of_header["codec"] = "codec"
   group_of_header["raft_node"] = group_of_header["start_node"] = group_of_header["libraft"] = "node"
+  group_of_header["group_host"] = "host"
   group_of_header["detail/completion"] = "completion"
   group_of_header["storage/json_storage"] = group_of_header["transport/http_transport"] = "readable"
 

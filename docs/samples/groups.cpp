@@ -1,0 +1,44 @@
+// A host that is the only member of its groups.
+#include <libraft/group_host.hpp>
+
+#include <cstdlib>
+#include <filesystem>
+#include <iostream>
+
+struct Shard final : libraft::StateMachine {
+  void apply(libraft::ApplyBatch& batch) override { count += batch.size(); }
+  std::unique_ptr<libraft::SnapshotTask> begin_snapshot() override {
+    return libraft::snapshot_of(libraft::Bytes(std::to_string(count)));
+  }
+  std::error_code restore(libraft::SnapshotReader& snapshot) override {
+    count = std::stoull(std::string(libraft::read_all(snapshot, 100).value().view()));
+    return {};
+  }
+  std::size_t count = 0;
+};
+
+int serve(const std::string& folder) {
+  const libraft::NodeId id{1};
+  const std::vector<libraft::Peer> members{{id, "127.0.0.1:0"}};
+  // sample: start
+  libraft::HostSetup setup{.id = id, .folder = folder, .members = members};
+  setup.make_state_machine = [](libraft::GroupId) { return std::make_unique<Shard>(); };
+  const std::unique_ptr<libraft::GroupHost> host = libraft::start_host(setup).value();
+
+  if (std::string reason; host->create({{1}, {2}, {3}}, {}, &reason)) {
+    std::cerr << reason << '\n';
+    return EXIT_FAILURE;
+  }
+  const std::shared_ptr<libraft::RaftNode> node = host->group({2});
+  const libraft::Result<libraft::Applied> done = node->submit(libraft::Bytes("add"));
+  // end of sample
+  return done && !host->remove({{3}}) && !host->stop() ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+int main() {
+  std::string folder = std::filesystem::temp_directory_path() / "libraft-sample-XXXXXX";
+  if (::mkdtemp(folder.data()) == nullptr) return EXIT_FAILURE;
+  const int status = serve(folder);
+  std::filesystem::remove_all(folder);
+  return status;
+}

@@ -1,0 +1,196 @@
+// GroupHost: many Raft groups in one process, with one log, one port and a few threads.
+#pragma once
+
+#include <libraft/export.hpp>
+#include <libraft/logger.hpp>
+#include <libraft/observer.hpp>
+#include <libraft/raft_node.hpp>
+#include <libraft/result.hpp>
+#include <libraft/state_machine.hpp>
+#include <libraft/status.hpp>
+#include <libraft/storage/shared_log.hpp>
+#include <libraft/tls.hpp>
+#include <libraft/transport/tcp_transport.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <system_error>
+#include <vector>
+
+namespace libraft {
+
+/// @addtogroup run_a_node
+/// @{
+
+/// The limits that all groups of a host share. docs/groups.md says what they do not cover.
+struct HostBudget {
+  /// The maximum number of groups. Each group gets this fraction of `cache_bytes`, so do not set it far too high.
+  std::size_t groups_max = 1024;
+  /// The maximum size in bytes of the cached log entries and the stored replies of all groups together.
+  ///
+  /// With 1 GiB, each of 1024 groups has room for the entries that it has in flight.
+  std::size_t cache_bytes = 1u << 30;
+  /// The maximum number of groups that write a snapshot at the same time. Each needs a thread.
+  ///
+  /// With 2, one slow snapshot does not hold up the others.
+  std::size_t snapshots_max = 2;
+  /// The number of further threads for calls of the log that block, such as reads. Ordinary writes need none.
+  std::size_t disk_threads = 4;
+  /// The maximum number of groups that open their storage and restore their state at the same time.
+  ///
+  /// With 32, the threads above always have work, and their writes share a sync.
+  std::size_t starts_max = 32;
+  /// The maximum number of groups that have been started and wait for their first leader. Further groups start later,
+  /// unless a group finds no leader within half of its election timeout.
+  ///
+  /// Two cores complete 1024 elections well within that time.
+  std::size_t elections_max = 1024;
+};
+
+/// Describes a host for start_host(). Set the first four fields.
+struct HostSetup {
+  NodeId id = {};           ///< this node, in all of its groups; not zero, and never reused for another node
+  std::string folder = {};  ///< the folder of its log and snapshots; it is created if it is missing
+  /// The first voters of each group, with addresses such as "10.0.0.1:7000". List the same ones on all hosts.
+  std::vector<Peer> members = {};
+  /// Makes the state machine of a group, each time that the group starts. Like `adjust` and `make_observer`, it runs in
+  /// the thread that calls start_host() or GroupHost::create, and must not create or remove groups.
+  std::function<std::unique_ptr<StateMachine>(GroupId)> make_state_machine = {};
+  std::optional<TlsFiles> tls = {};     ///< see TcpOptions::tls
+  bool cluster_exists = false;          ///< sets NodeOptions::cluster_exists in all groups; use it after a lost disk
+  bool allow_insecure = false;          ///< see TcpOptions::allow_insecure
+  std::string listen = {};              ///< see TcpOptions::listen; by default, the address of this node in `members`
+  std::shared_ptr<Logger> logger = {};  ///< by default, stderr_logger()
+  ClusterId cluster = {};               ///< see NodeOptions::cluster
+  /// Changes the options of the group NodeOptions::group, such as its first voters. It must keep the three ids.
+  std::function<void(NodeOptions&)> adjust = {};
+  /// Makes the observer of a group, or returns null.
+  std::function<std::shared_ptr<Observer>(GroupId)> make_observer = {};
+  /// Unless `adjust` sets NodeOptions::preferred_leader, consecutive groups prefer their first voters in turn.
+  bool spreads_leaders = true;
+  HostBudget budget = {};  ///< the limits of all groups together
+  /// How long start_host() and GroupHost::create wait for the last groups, so that a slow one does not hold them up.
+  Duration start_timeout = std::chrono::seconds(10);
+  std::function<void(SharedLogOptions&)> adjust_log = {};  ///< changes the options of the log
+  std::function<void(TcpOptions&)> adjust_tcp = {};        ///< changes the options of the connections
+};
+
+/// The options of GroupHost::create.
+struct CreateOptions {
+  /// Says that the groups run on other hosts already. This host then never founds them, but waits for their leaders.
+  bool groups_exist = false;
+};
+
+/// The state of all groups of a host, as GroupHost::summary returns it.
+struct HostSummary {
+  std::size_t groups = 0;                   ///< the number of groups
+  std::map<NodeState, std::size_t> states;  ///< the number of groups in each state that occurs
+  std::map<Role, std::size_t> roles;        ///< the number of running groups in which this node has each role
+  std::map<NodeId, std::size_t> leaders;    ///< the number of groups that each node leads, as far as this one knows
+  std::size_t without_leader = 0;           ///< groups that know no leader, including those that do not run
+  std::size_t asleep = 0;                   ///< groups that sleep; see NodeOptions::sleep_interval
+  std::size_t unhealthy = 0;                ///< groups that GroupHost::unhealthy lists
+  Metrics metrics;                          ///< the sums over all groups, including those that were removed
+  /// See Transport::certificate_expiry.
+  std::optional<std::chrono::system_clock::time_point> certificate_expiry;
+};
+
+/// A group that may need an operator.
+struct UnhealthyGroup {
+  GroupId group;        ///< the group
+  std::string problem;  ///< its most serious problem, such as "it knows no leader"
+
+  friend bool operator==(const UnhealthyGroup&, const UnhealthyGroup&) = default;
+};
+
+class GroupHost;
+
+/// Opens the log in HostSetup::folder, begins to listen, and starts the groups that the log has.
+///
+/// A group that fails while it starts does not fail the host; GroupHost::unhealthy lists it. After any other error, the
+/// host logs a sentence about it, which `reason` receives too.
+[[nodiscard]] LIBRAFT_EXPORT Result<std::unique_ptr<GroupHost>> start_host(HostSetup setup,
+                                                                           std::string* reason = nullptr);
+
+/// Runs one member of each of many Raft groups. Each of them is an ordinary RaftNode.
+///
+/// ```cpp
+/// const auto make_bank = [](libraft::GroupId) { return std::make_unique<Bank>(); };
+/// auto host = libraft::start_host({id, folder, members, make_bank}).value();
+/// if (auto error = host->create({{1}, {2}, {3}})) return error;
+/// auto done = host->group({2})->submit(libraft::Bytes("transfer alice bob 5"));
+/// ```
+///
+/// Hosts do not tell each other about groups. Create and remove a group on each of its members.
+///
+/// **Thread safety.** Any thread may call any function. create(), remove() and stop() block. In an observer or a
+/// handler without an executor, they return `errc::would_deadlock`. Destroy the host on a thread of your own, after all
+/// other calls have returned.
+///
+/// **Ownership.** A node that you hold stays valid after its group is removed and after the host is destroyed. Its
+/// requests then end with `errc::stopped`. It keeps its state machine, the lock of the folder and the port.
+///
+/// The guide is docs/groups.md.
+class LIBRAFT_EXPORT GroupHost {
+ public:
+  /// Stops all groups immediately, as the destructor of RaftNode does. Call stop() first to stop them gracefully.
+  ~GroupHost();
+  GroupHost(const GroupHost&) = delete;
+  GroupHost& operator=(const GroupHost&) = delete;
+
+  /// Creates groups durably, and waits until they run. It skips those that run already, and restarts those that have
+  /// failed or stopped. It does not wait for their leaders. Many groups in one call are faster than many calls.
+  ///
+  /// An id is not zero, and is never reused for another group. If this host has removed the group before, it waits for
+  /// the leader of the old group, as after a lost disk.
+  ///
+  /// Returns `errc::overloaded` and does nothing if HostBudget::groups_max would be exceeded. If a group does not
+  /// start, the others still do, and it returns the first error. After `errc::timeout`, a group is still starting.
+  /// `reason`, if given, receives a sentence about the error.
+  [[nodiscard]] std::error_code create(std::vector<GroupId> groups, CreateOptions options = {},
+                                       std::string* reason = nullptr);
+
+  /// Stops groups gracefully, and deletes their logs and snapshots on this host, durably. It skips unknown groups.
+  ///
+  /// After an error, such as `errc::timeout` for a state machine that does not return, call it again. `reason`, if
+  /// given, receives a sentence about the error.
+  [[nodiscard]] std::error_code remove(std::vector<GroupId> groups, std::string* reason = nullptr);
+
+  /// Stops all groups at the same time, as RaftNode::stop does, and releases them. Their data stay.
+  ///
+  /// Returns `errc::timeout` if a group is still busy. Later calls of create() and remove() return `errc::stopped`.
+  [[nodiscard]] std::error_code stop(StopOptions options = StopOptions());
+
+  /// Returns the node of a group, or null if this host has no such group.
+  [[nodiscard]] std::shared_ptr<RaftNode> group(GroupId id) const;
+  /// Returns the ids of all groups, in ascending order.
+  [[nodiscard]] std::vector<GroupId> groups() const;
+
+  /// Returns the state of all groups in numbers. It looks at each group, but wakes none.
+  [[nodiscard]] HostSummary summary() const;
+  /// Returns the groups that have a problem, in ascending order. It looks at each group, but wakes none.
+  [[nodiscard]] std::vector<UnhealthyGroup> unhealthy() const;
+
+  /// Returns HostSetup::id.
+  [[nodiscard]] NodeId id() const;
+  /// Returns HostSetup::members.
+  [[nodiscard]] const std::vector<Peer>& members() const;
+
+ private:
+  friend Result<std::unique_ptr<GroupHost>> start_host(HostSetup setup, std::string* reason);
+
+  class Impl;
+  explicit GroupHost(std::unique_ptr<Impl> impl);
+
+  std::unique_ptr<Impl> impl_;
+};
+
+/// @}
+
+}  // namespace libraft

@@ -1,0 +1,91 @@
+#include "setup/group_options.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <vector>
+
+namespace libraft::hosting {
+namespace {
+
+constexpr std::size_t kHostThreadsMax = 1024;
+
+/// The shared log copies the entries behind a snapshot forward, so all groups together keep only about this many.
+constexpr std::uint64_t kTrailingEntriesOfHost = 1u << 18;
+
+/// A dead process closes its connections, which begins the elections at once. So long timeouts cost little, and they
+/// keep thousands of simultaneous elections from timing out.
+void slow_timers_down(NodeOptions& options) {
+  options.core.heartbeat_interval = std::chrono::seconds(1);
+  options.core.election_timeout = std::chrono::seconds(4);
+  options.sleep_interval = std::chrono::seconds(60);
+  options.compare_interval = std::chrono::seconds(60);
+  options.scrub_pause = std::chrono::minutes(10);
+}
+
+void take_share(const HostBudget& budget, NodeOptions& options) {
+  const std::size_t quarter = budget.cache_bytes / budget.groups_max / 4;
+  options.core.entry_cache_bytes = std::min(options.core.entry_cache_bytes, 3 * quarter);
+  options.session_replies_bytes_max = std::min(options.session_replies_bytes_max, quarter);
+  options.core.trailing_entries = std::min(options.core.trailing_entries, kTrailingEntriesOfHost / budget.groups_max);
+}
+
+/// All hosts must choose the same voter, in whatever order they list them.
+NodeId voter_in_turn(GroupId group, const std::vector<Peer>& voters) {
+  std::vector<NodeId> ids(voters.size());
+  std::transform(voters.begin(), voters.end(), ids.begin(), [](const Peer& voter) { return voter.id; });
+  std::sort(ids.begin(), ids.end());
+  return ids[(group.value - 1) % ids.size()];
+}
+
+}  // namespace
+
+std::string problem_of(const HostSetup& setup) {
+  const auto is_self = [&setup](const Peer& peer) { return peer.id == setup.id; };
+  if (std::none_of(setup.members.begin(), setup.members.end(), is_self)) {
+    return fmt::format("`members` does not list this node, whose id is {}", setup.id.value);
+  }
+  if (setup.folder.empty()) return "`folder` is empty. Give each host a folder of its own";
+  if (!setup.make_state_machine) return "`make_state_machine` is empty";
+  if (setup.start_timeout <= Duration::zero()) return "`start_timeout` must be positive";
+  const HostBudget& budget = setup.budget;
+  if (budget.groups_max == 0 || budget.starts_max == 0 || budget.elections_max == 0) {
+    return "`groups_max`, `starts_max` and `elections_max` of the budget must be positive";
+  }
+  for (const std::size_t threads : {budget.snapshots_max, budget.disk_threads}) {
+    if (threads == 0 || threads > kHostThreadsMax) {
+      return fmt::format("`snapshots_max` and `disk_threads` of the budget must be from 1 to {}", kHostThreadsMax);
+    }
+  }
+  if (budget.cache_bytes / budget.groups_max < 4096) {
+    return "`cache_bytes` of the budget must be at least 4 KiB for each of `groups_max`";
+  }
+  NodeOptions options;
+  options.id = setup.id;
+  options.bootstrap.emplace().voters = setup.members;
+  const std::string invalid = validate(options);
+  return invalid.empty() ? invalid : "`id` or `members` is invalid: " + invalid;
+}
+
+NodeOptions options_of(GroupId group, const HostSetup& setup, bool is_founded) {
+  NodeOptions options;
+  options.cluster = setup.cluster;
+  options.group = group;
+  options.id = setup.id;
+  options.bootstrap.emplace().voters = setup.members;
+  options.cluster_exists = setup.cluster_exists;
+  options.founds_with_newest_versions = true;
+  options.reports_no_leader = true;
+  slow_timers_down(options);
+  take_share(setup.budget, options);
+  if (setup.adjust) setup.adjust(options);
+  if (is_founded) options.cluster_exists = true;
+  const bool has_voters = options.bootstrap && !options.bootstrap->voters.empty();
+  if (setup.spreads_leaders && has_voters && !options.preferred_leader) {
+    options.preferred_leader = voter_in_turn(group, options.bootstrap->voters);
+  }
+  return options;
+}
+
+}  // namespace libraft::hosting

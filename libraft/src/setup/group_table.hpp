@@ -1,0 +1,73 @@
+// GroupTable: the nodes of a host, and which of them a call is creating or removing.
+#pragma once
+
+#include "setup/disk_workers.hpp"
+
+#include <libraft/group_host.hpp>
+#include <libraft/raft_node.hpp>
+
+#include <condition_variable>
+#include <cstddef>
+#include <deque>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <span>
+#include <system_error>
+#include <vector>
+
+namespace libraft::hosting {
+
+/// The member of one group on this host.
+struct Replica {
+  GroupId group;
+  std::shared_ptr<RaftNode> node;
+  std::shared_ptr<DiskWorkers::Client> background;  ///< runs the background lane of `node`
+};
+
+/// Invariant: only the holder of a claim on a group adds or erases its replica, until the table is closed. Thread-safe.
+class GroupTable : public std::enable_shared_from_this<GroupTable> {
+ public:
+  struct Contents {
+    std::vector<Replica> replicas;  ///< ascending
+    Metrics erased;                 ///< the sums over all former replicas
+  };
+
+  explicit GroupTable(const HostBudget& budget) : budget_(budget) {}
+
+  /// Waits until no other call has claimed any of `groups`, and claims them. Returns `errc::stopped` after close().
+  [[nodiscard]] std::error_code claim(std::span<const GroupId> groups);
+  /// Keeps room for replicas of these claimed groups until they are released. Returns false if there is too little.
+  [[nodiscard]] bool reserve(std::span<const GroupId> groups);
+  void release(std::span<const GroupId> groups);
+  /// Refuses further claims, and waits until all are released.
+  void close();
+
+  void add(Replica replica);
+  /// The caller must hold the node, so that it is not destroyed under the lock.
+  void erase(const Replica& replica);
+  /// Returns a replica without a node if there is none.
+  [[nodiscard]] Replica find(GroupId group) const;
+  [[nodiscard]] Contents contents() const;
+
+  /// Asks `group` for a snapshot when its turn has come. It never blocks.
+  void request_snapshot(GroupId group);
+
+ private:
+  void begin_snapshots();
+
+  const HostBudget budget_;
+  mutable std::mutex mutex_;
+  std::condition_variable released_;
+  // Guarded by mutex_:
+  std::map<GroupId, Replica> replicas_;
+  Metrics erased_;
+  std::set<GroupId> claimed_;
+  std::set<GroupId> reserved_;  // claimed groups that will get a replica
+  bool is_closed_ = false;
+  std::deque<GroupId> snapshot_queue_;
+  std::set<GroupId> snapshots_wanted_;  // the groups in the queue, and those that have been asked
+};
+
+}  // namespace libraft::hosting

@@ -1,0 +1,58 @@
+#include "setup/host_summary.hpp"
+
+#include <fmt/format.h>
+
+#include <array>
+
+namespace libraft::hosting {
+
+std::string problem_of(const Status& status) {
+  if (status.failure) return "it has failed: " + status.failure->reason;
+  if (status.state != NodeState::running) return fmt::format("its state is \"{}\"", to_string(status.state));
+  if (!status.repair.empty()) return "it repairs its data: " + status.repair;
+  if (status.is_removed) return "the group has removed this node. Remove the group from this host";
+  if (status.impairment != Impairment::none) return fmt::format("it is impaired: {}", to_string(status.impairment));
+  if (!status.divergences.empty()) return "its replicas differ: " + to_string(status.divergences.front());
+  if (!status.abstention.empty()) return "it abstains: " + status.abstention;
+  if (!status.leader) return "it knows no leader";
+  if (!status.silent.empty()) return fmt::format("node {} does not answer", status.silent.front().value);
+  for (const PeerProgress& follower : status.progress) {
+    // A leader falls asleep before it counts a follower as silent.
+    if (!follower.is_active) return fmt::format("node {} does not answer", follower.id.value);
+    if (follower.impairment == Impairment::none) continue;
+    return fmt::format("node {} is impaired: {}", follower.id.value, to_string(follower.impairment));
+  }
+  return {};
+}
+
+void add_status(const Status& status, HostSummary& summary) {
+  ++summary.groups;
+  ++summary.states[status.state];
+  if (status.state == NodeState::running) ++summary.roles[status.role];
+  ++(status.leader ? summary.leaders[*status.leader] : summary.without_leader);
+  if (status.is_asleep) ++summary.asleep;
+  if (!problem_of(status).empty()) ++summary.unhealthy;
+  // A sleeping group may not have noticed a renewal yet.
+  if (status.certificate_expiry > summary.certificate_expiry) summary.certificate_expiry = status.certificate_expiry;
+}
+
+void add_metrics(const Metrics& metrics, Metrics& sum) {
+  constexpr std::array kNumbers{&Metrics::proposals,           &Metrics::proposals_refused, &Metrics::entries_applied,
+                                &Metrics::elections_started,   &Metrics::leader_changes,    &Metrics::messages_sent,
+                                &Metrics::messages_received,   &Metrics::messages_dropped,  &Metrics::writes,
+                                &Metrics::entries_written,     &Metrics::entries_truncated, &Metrics::snapshots_taken,
+                                &Metrics::snapshots_installed, &Metrics::snapshots_sent,    &Metrics::requests_waiting,
+                                &Metrics::damage_found,        &Metrics::repairs,           &Metrics::bytes_scrubbed,
+                                &Metrics::comparisons};
+  constexpr std::array kHistograms{&Metrics::commit_times, &Metrics::write_times, &Metrics::apply_times};
+  static_assert(sizeof(Metrics) == kNumbers.size() * sizeof(std::uint64_t) + kHistograms.size() * sizeof(Histogram),
+                "add the new field of Metrics above");
+  for (const auto number : kNumbers) sum.*number += metrics.*number;
+  for (const auto times : kHistograms) {
+    Histogram& total = sum.*times;
+    for (std::size_t i = 0; i < total.counts.size(); ++i) total.counts[i] += (metrics.*times).counts[i];
+    total.sum += (metrics.*times).sum;
+  }
+}
+
+}  // namespace libraft::hosting

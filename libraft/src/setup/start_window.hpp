@@ -1,0 +1,49 @@
+// StartWindow: starts the groups of a host in waves, so that their elections do not overload the hosts.
+#pragma once
+
+#include <libraft/group_host.hpp>
+#include <libraft/raft_node.hpp>
+
+#include <condition_variable>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+
+namespace libraft::hosting {
+
+/// Invariant: at most HostBudget::starts_max nodes are starting. Thread-safe.
+///
+/// A node also waits while HostBudget::elections_max others have no leader yet. But if the other hosts are down, no
+/// wave would ever end. So once a node has found no leader in time, the present batches no longer wait for leaders.
+class StartWindow : public std::enable_shared_from_this<StartWindow> {
+ public:
+  /// The nodes of one call.
+  struct Batch;
+
+  explicit StartWindow(const HostBudget& budget) : budget_(budget) {}
+
+  [[nodiscard]] std::shared_ptr<Batch> begin_batch();
+  /// Waits for room, and begins to start `node`. Returns false after close(). Stop the node before you destroy it.
+  [[nodiscard]] bool start(RaftNode& node, Duration leader_patience, const std::shared_ptr<Batch>& batch);
+  /// Waits until the nodes of `batch` have started. Returns the first failure.
+  [[nodiscard]] std::optional<Failure> finish(const Batch& batch, Duration timeout);
+  /// Ends all waiting.
+  void close();
+
+ private:
+  void on_started(RaftNode& node, std::error_code error, Batch& batch);
+  void on_election_ended(std::error_code error);
+
+  const HostBudget budget_;
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  // Guarded by mutex_, like the batches:
+  std::size_t starting_ = 0;
+  std::size_t without_leader_ = 0;  // includes those that are starting
+  std::uint64_t timeouts_ = 0;      // how many nodes have found no leader in time
+  bool is_closed_ = false;
+};
+
+}  // namespace libraft::hosting

@@ -1,0 +1,55 @@
+// The parts of a GroupHost that need no node.
+#include "setup/group_log.hpp"
+#include "setup/group_options.hpp"
+#include "support/catch.hpp"
+#include "support/host_cluster.hpp"
+
+namespace libraft::test::hosts {
+
+TEST_CASE("the lines of groups name their group, and only so many pass in a period") {
+  const auto collected = std::make_shared<LineCollector>();
+  hosting::GroupLog log(collected);
+  const hosting::GroupLog::Time begin{};
+  std::vector<std::string> expected;
+  log.log({1}, LogLevel::info, "leads", begin);
+  for (std::uint64_t group = 1; group <= 1000; ++group) {
+    log.log({group}, LogLevel::warning, "silence", begin);
+    if (group <= 20) expected.push_back("group " + std::to_string(group) + ": silence");
+  }
+  log.log({7}, LogLevel::error, "failed", begin);
+  log.log({8}, LogLevel::warning, "later", begin + hosting::GroupLog::kPeriod);
+  collected->level = LogLevel::debug;
+  log.log({9}, LogLevel::info, "leads", begin);
+  expected.insert(expected.end(),
+                  {"further warnings of groups are left out for up to 10 s. See the unhealthy groups",
+                   "group 7: failed", "980 warnings of groups were left out", "group 8: later", "group 9: leads"});
+  CHECK(collected->lines == expected);
+}
+
+TEST_CASE("groups prefer their voters in turn, unless the user chooses") {
+  HostSetup setup{.id = {5}, .members = {{{9}, "c"}, {{2}, "a"}, {{5}, "b"}}};
+  const auto preferred = [&setup](std::uint64_t group) {
+    return hosting::options_of({group}, setup, false).preferred_leader.value_or(NodeId{}).value;
+  };
+  CHECK(std::vector{preferred(1), preferred(2), preferred(3), preferred(4)} == std::vector<std::uint64_t>{2, 5, 9, 2});
+  setup.adjust = [](NodeOptions& options) {
+    if (options.group.value == 1) options.preferred_leader = NodeId{9};
+    if (options.group.value == 2) options.bootstrap->voters = {{{5}, "b"}, {{7}, "d"}};
+    if (options.group.value == 3) options.bootstrap.reset();
+  };
+  CHECK(std::vector{preferred(1), preferred(2), preferred(3)} == std::vector<std::uint64_t>{9, 7, 0});
+  setup.spreads_leaders = false;
+  CHECK(std::vector{preferred(1), preferred(2)} == std::vector<std::uint64_t>{9, 0});
+}
+
+TEST_CASE("the caches of all groups fit into the budget") {
+  HostSetup setup{.id = {1}, .members = {{{1}, "a"}}};
+  for (const std::size_t groups : {1u, 1024u, 100'000u}) {
+    setup.budget.groups_max = groups;
+    const NodeOptions options = hosting::options_of({1}, setup, false);
+    CHECK(validate(options).empty());
+    CHECK(groups * (options.core.entry_cache_bytes + options.session_replies_bytes_max) <= setup.budget.cache_bytes);
+  }
+}
+
+}  // namespace libraft::test::hosts
