@@ -158,8 +158,10 @@ json::Value content_of(const Answer& answer, const std::string& url) {
   return parsed(answer.body);
 }
 
-Cluster::Cluster(const std::string& endpoints, std::chrono::duration<double> timeout, libraft::TlsFiles tls)
+Cluster::Cluster(const std::string& endpoints, std::chrono::duration<double> timeout, libraft::TlsFiles tls,
+                 std::optional<std::uint64_t> group)
     : tls_(std::move(tls)),
+      group_(group),
       timeout_(std::chrono::duration_cast<milliseconds>(std::min(timeout, kTimeoutMax))),
       deadline_(std::chrono::steady_clock::now() + timeout_) {
   check_files(tls_);
@@ -213,6 +215,10 @@ std::optional<Node> Cluster::look_at(const std::string& url, std::string& proble
     problem = answer.body;
   } else if (text_in(node.status, "error") == "starting") {
     problem = "is still starting";
+  } else if (text_in(node.status, "error") == "needs_group") {
+    problem = "hosts many groups. Name one with --group, or see 'raftctl groups'";
+  } else if (text_in(node.status, "error") == "no_group") {
+    problem = "is not a member of this group";
   } else if (text_in(node.status, "error") == "tls_required") {
     problem = "speaks TLS. Use --cacert, --cert and --key";
   } else {
@@ -241,6 +247,7 @@ Answer Cluster::send(const std::string& url, const std::string& method, const st
   httplib::Request request;
   request.method = method;
   request.path = path;
+  if (group_) request.path += fmt::format("{}group={}", path.find('?') == std::string::npos ? '?' : '&', *group_);
   request.headers = {{"Host", place->authority()}, {"Content-Type", "application/json"}};
   request.body = body;
   Answer answer;

@@ -69,7 +69,12 @@ struct Change {
 class Cluster {
  public:
   /// `endpoints` is a list of URLs. The whole command may take `timeout`. With any file in `tls`, all requests use TLS.
-  Cluster(const std::string& endpoints, std::chrono::duration<double> timeout, libraft::TlsFiles tls = {});
+  /// On hosts of many groups, all requests concern `group`.
+  Cluster(const std::string& endpoints, std::chrono::duration<double> timeout, libraft::TlsFiles tls = {},
+          std::optional<std::uint64_t> group = {});
+
+  /// Returns the URLs that the user named.
+  [[nodiscard]] const std::vector<std::string>& urls() const { return urls_; }
 
   /// Returns the leader or, if none answers, another node. Throws Failure if no node answers.
   [[nodiscard]] Node contact() const;
@@ -95,6 +100,7 @@ class Cluster {
   [[nodiscard]] Answer wait_for_members() const;
 
   libraft::TlsFiles tls_;
+  std::optional<std::uint64_t> group_;
   std::vector<std::string> urls_;
   std::chrono::milliseconds timeout_;
   std::chrono::steady_clock::time_point deadline_;

@@ -1,5 +1,7 @@
 #include "commands.hpp"
 
+#include "table.hpp"
+
 #include <libraft/http/node_names.hpp>
 #include <libraft/versions.hpp>
 
@@ -58,21 +60,6 @@ void require_member(const Members& members, const std::string& id) {
   std::vector<std::string> names;
   for (const Member& one : members.list) names.push_back(one.id);
   throw Failure(kNotDone, fmt::format("{} is not a member. The members are {}.", id, fmt::join(names, ", ")));
-}
-
-template <std::size_t Columns>
-std::string table(const std::vector<std::array<std::string, Columns>>& rows) {
-  std::array<std::size_t, Columns> widths{};
-  for (const auto& row : rows) {
-    for (std::size_t i = 0; i < Columns; ++i) widths[i] = std::max(widths[i], row[i].size());
-  }
-  std::string text;
-  for (const auto& row : rows) {
-    for (std::size_t i = 0; i < Columns; ++i) text += fmt::format("{:<{}}  ", row[i], widths[i]);
-    text.erase(text.find_last_not_of(' ') + 1);
-    text += '\n';
-  }
-  return text;
 }
 
 /// Asks all members at the same time, because each one that is down costs some seconds.

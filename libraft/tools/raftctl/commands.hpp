@@ -20,6 +20,7 @@ struct Arguments {
   std::optional<std::uint64_t> entry;
   bool is_watching = false;
   bool waits_not = false;
+  std::uint64_t limit = 20;  ///< of the unhealthy groups of each host
 };
 
 /// The output of a command.
@@ -40,6 +41,7 @@ struct Report {
 [[nodiscard]] Report take_snapshots(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report back_up(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report verify(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report show_groups(const Cluster& cluster, const Arguments& given);
 
 /// Returns the names of all members.
 [[nodiscard]] std::vector<std::string> member_names(const Cluster& cluster);

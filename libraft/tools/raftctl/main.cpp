@@ -3,6 +3,7 @@
 //     commands  what each command does
 //     backup    the command backup
 //     verify    the command verify
+//     groups    the command groups
 //     cluster   finds the leader and sends requests
 #include "command_line.hpp"
 #include "commands.hpp"
@@ -18,6 +19,7 @@
 #include <cstdlib>
 #include <exception>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -39,9 +41,10 @@ struct Settings {
   std::string output = "table";
   double timeout_s = 30;
   libraft::TlsFiles tls;
+  std::optional<std::uint64_t> group;
   Arguments arguments;
 
-  [[nodiscard]] Cluster cluster() const { return {endpoints, std::chrono::duration<double>(timeout_s), tls}; }
+  [[nodiscard]] Cluster cluster() const { return {endpoints, std::chrono::duration<double>(timeout_s), tls, group}; }
 };
 
 using Action = Report (*)(const Cluster&, const Arguments&);
@@ -50,7 +53,7 @@ const std::map<std::string, Action> kActions{
     {"status", raftctl::show_status}, {"members", raftctl::show_members},    {"add", raftctl::add},
     {"remove", raftctl::remove},      {"replace", raftctl::replace},         {"transfer", raftctl::transfer},
     {"explain", raftctl::explain},    {"snapshot", raftctl::take_snapshots}, {"backup", raftctl::back_up},
-    {"verify", raftctl::verify},
+    {"verify", raftctl::verify},      {"groups", raftctl::show_groups},
 };
 
 void declare(CommandLine& line, Settings& settings) {
@@ -62,6 +65,7 @@ void declare(CommandLine& line, Settings& settings) {
             "use TLS, and trust the authorities in this file (default: the variable RAFTCTL_CACERT)");
   line.text("--cert", settings.tls.certificate, "use TLS with this certificate (default: the variable RAFTCTL_CERT)");
   line.text("--key", settings.tls.key, "the private key of the certificate (default: the variable RAFTCTL_KEY)");
+  line.whole_number("--group", settings.group, "on hosts of many groups, the group to show or change", 1);
   line.choice("-o,--output", settings.output, {"table", "json"}, "print text for people, or JSON (default: table)");
   line.number("--timeout", settings.timeout_s, "give up after N seconds (default: 30)", 0.1);
 
@@ -89,6 +93,8 @@ void declare(CommandLine& line, Settings& settings) {
   line.command("backup", "Save all data of the running cluster in a file, and verify it")
       .argument("file", given.file, "the file to write");
   (void)line.command("verify", "Compare the replicas of all members now");
+  line.command("groups", "Show hosts of many groups, and their unhealthy groups")
+      .whole_number("--limit", given.limit, "list at most N unhealthy groups of each host (default: 20)");
 }
 
 /// Prints what a shell can offer for the last word.
@@ -159,6 +165,9 @@ int run(int argc, const char* const* argv) {
     return raftctl::kDone;
   }
   if (const auto end = line.parse(argc, argv)) return *end;
+  if (settings.group && line.chosen() == "groups") {
+    throw Failure(raftctl::kUsage, "'groups' shows all groups. For one of them, use 'status' with --group.");
+  }
   if (settings.arguments.is_watching) watch(settings);
   const Cluster cluster = settings.cluster();
   const Report report = kActions.at(line.chosen())(cluster, settings.arguments);

@@ -6,6 +6,7 @@
 #include "admin/member_changes.hpp"
 #include "admin/metrics_text.hpp"
 #include "admin/node_json.hpp"
+#include "admin/replies.hpp"
 #include "http/query.hpp"
 
 #include <libraft/error.hpp>
@@ -20,56 +21,18 @@
 namespace libraft {
 namespace {
 
+using admin::health_reply;
+using admin::readable_by_pages;
+using admin::text_reply;
 using readable::error_reply;
 using readable::HttpReply;
 using readable::HttpRequest;
-
-HttpReply text_reply(int status, std::string text) {
-  HttpReply reply = readable::json_reply(status, std::move(text));
-  reply.content_type = "text/plain; charset=utf-8";
-  return reply;
-}
-
-/// Lets pages that come from other servers read the reply, because the live view asks all nodes.
-HttpReply readable_by_pages(HttpReply reply) {
-  reply.headers.emplace_back("Access-Control-Allow-Origin", "*");
-  return reply;
-}
-
-/// Looks like the answers of Kubernetes, because people and tools know them.
-HttpReply health_reply(std::string_view name, const std::vector<admin::Check>& checks, const HttpRequest& request) {
-  std::string lines;
-  bool is_fine = true;
-  for (const admin::Check& check : checks) {
-    is_fine = is_fine && check.problem.empty();
-    lines +=
-        check.problem.empty() ? "[+]" + check.name + " ok\n" : "[-]" + check.name + " failed: " + check.problem + "\n";
-  }
-  if (is_fine && !request.query.contains("verbose")) return text_reply(200, "ok\n");
-  return text_reply(is_fine ? 200 : 503, lines + std::string(name) + " check " + (is_fine ? "passed\n" : "failed\n"));
-}
-
-AdminOptions complete(AdminOptions options) {
-  if (!options.url_of) {
-    options.url_of = [](const Peer& peer) {
-      const bool is_url = peer.address.empty() || peer.address.find("://") != std::string::npos;
-      return is_url ? peer.address : "http://" + peer.address;
-    };
-  }
-  if (!options.address_of) {
-    options.address_of = [](const std::string&, const std::string& url) {
-      const std::size_t scheme = url.find("://");
-      return scheme == std::string::npos ? url : url.substr(scheme + 3);
-    };
-  }
-  return options;
-}
 
 }  // namespace
 
 class AdminPages::Impl {
  public:
-  Impl(RaftNode& node, AdminOptions options) : node_(node), options_(complete(std::move(options))) {}
+  Impl(RaftNode& node, AdminOptions options) : node_(node), options_(admin::with_defaults(std::move(options))) {}
 
   struct Page {
     std::string_view method;
@@ -81,6 +44,9 @@ class AdminPages::Impl {
 
   [[nodiscard]] HttpReply answer(const Page& page, const HttpRequest& request) const {
     downloads_.end_idle();
+    if (const auto named = request.query.find("group"); named != request.query.end()) {
+      if (admin::whole_number(named->second) != node_.status().identity.group.value) return admin::no_group_reply();
+    }
     if (page.method == "GET" || may_change(request)) return (this->*page.answer)(request);
     return options_.changes == AdminChanges::nobody
                ? error_reply(403, "read_only", "These pages do not change the cluster.")
@@ -97,9 +63,7 @@ class AdminPages::Impl {
            (options_.changes == AdminChanges::local_only && request.is_local);
   }
   [[nodiscard]] HttpReply metrics(const HttpRequest&) const {
-    HttpReply reply = readable_by_pages(text_reply(200, admin::metrics_text(node_.status(), node_.metrics(), labels_)));
-    reply.content_type = "text/plain; version=0.0.4; charset=utf-8";
-    return reply;
+    return admin::metrics_reply(admin::metrics_text(node_.status(), node_.metrics(), labels_));
   }
   [[nodiscard]] HttpReply livez(const HttpRequest& request) const {
     return health_reply("livez", admin::live_checks(node_.status()), request);
@@ -215,21 +179,25 @@ HttpReply AdminPages::respond(std::string_view method, std::string_view path, st
   if (method == "HEAD") method = "GET";
   auto parameters = readable::parse_query(query);
   if (!parameters) return error_reply(400, "bad_query", "The query is malformed.");
+  return answer({method, path, *std::move(parameters), body, is_local});
+}
+
+HttpReply AdminPages::answer(const HttpRequest& request) const {
   bool is_path = false;
   for (const Impl::Page& page : Impl::pages) {
-    if (page.path != path) continue;
+    if (page.path != request.path) continue;
     is_path = true;
-    if (page.method == method) return impl_->answer(page, {method, path, *std::move(parameters), body, is_local});
+    if (page.method == request.method) return impl_->answer(page, request);
   }
-  return is_path ? error_reply(405, "method_not_allowed", "This page does not support this method.")
-                 : error_reply(404, "not_found", "This page does not exist.");
+  return admin::no_page_reply(is_path);
+}
+
+void AdminPages::route_all(readable::HttpServer& server, const readable::BlockingHttpHandler& handler) {
+  for (const Impl::Page& page : Impl::pages) server.route(std::string(page.method), std::string(page.path), handler);
 }
 
 void AdminPages::install(readable::HttpServer& server) const {
-  for (const Impl::Page& page : Impl::pages) {
-    server.route(std::string(page.method), std::string(page.path),
-                 [impl = impl_.get(), &page](const HttpRequest& request) { return impl->answer(page, request); });
-  }
+  route_all(server, [this](const HttpRequest& request) { return answer(request); });
 }
 
 HttpReply redirect_to_live_view() {

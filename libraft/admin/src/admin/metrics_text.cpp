@@ -53,6 +53,9 @@ class Text {
   void of_follower(std::string_view name, const std::string& follower, Number value) {
     write("libraft_{}{{follower=\"{}\"}} {}\n", name, escaped(follower), value);
   }
+  void labelled(std::string_view name, std::string_view label, std::string_view text, std::uint64_t value) {
+    write("libraft_{}{{{}=\"{}\"}} {}\n", name, label, escaped(text), value);
+  }
   [[nodiscard]] std::string take() { return std::move(text_); }
 
  private:
@@ -63,6 +66,12 @@ class Text {
 
   std::string text_;
 };
+
+void write_expiry(Text& out, std::chrono::system_clock::time_point expiry) {
+  const auto seconds = std::chrono::floor<std::chrono::seconds>(expiry.time_since_epoch()).count();
+  out.gauge("certificate_expiry_timestamp_seconds", "When the first of the certificates in use expires.",
+            static_cast<std::uint64_t>(std::max<std::int64_t>(seconds, 0)));
+}
 
 void write_state(Text& out, const Status& status) {
   out.gauge("running", "1 if the node takes part in the cluster.", status.state == NodeState::running ? 1 : 0);
@@ -79,12 +88,7 @@ void write_state(Text& out, const Status& status) {
     out.gauge("reserve_bytes", "The part of the free space that is kept for the next snapshot.",
               status.space->reserve_bytes);
   }
-  if (status.certificate_expiry) {
-    const auto seconds =
-        std::chrono::floor<std::chrono::seconds>(status.certificate_expiry->time_since_epoch()).count();
-    out.gauge("certificate_expiry_timestamp_seconds", "When the first of the certificates in use expires.",
-              static_cast<std::uint64_t>(std::max<std::int64_t>(seconds, 0)));
-  }
+  if (status.certificate_expiry) write_expiry(out, *status.certificate_expiry);
   out.gauge("is_leader", "1 if the node leads.", status.role == Role::leader ? 1 : 0);
   out.gauge("has_leader", "1 if the node knows the leader.", status.leader ? 1 : 0);
   out.gauge("term", "The current term.", status.term.value);
@@ -153,6 +157,9 @@ void write_counters(Text& out, const Metrics& metrics) {
   out.counter("repairs_total", "Completed repairs of stored data.", metrics.repairs);
   out.counter("scrubbed_bytes_total", "Stored bytes verified in the background.", metrics.bytes_scrubbed);
   out.counter("comparisons_total", "Comparisons of the replicas in which this node took part.", metrics.comparisons);
+  out.histogram("commit_seconds", "The time from a proposal until it is applied on the leader.", metrics.commit_times);
+  out.histogram("write_seconds", "The time to write a batch of entries durably.", metrics.write_times);
+  out.histogram("apply_seconds", "The time that the state machine needs for a batch of entries.", metrics.apply_times);
 }
 
 }  // namespace
@@ -163,9 +170,31 @@ std::string metrics_text(const Status& status, const Metrics& metrics, const Lab
   write_followers(out, status, labels);
   write_versions(out, status, labels);
   write_counters(out, metrics);
-  out.histogram("commit_seconds", "The time from a proposal until it is applied on the leader.", metrics.commit_times);
-  out.histogram("write_seconds", "The time to write a batch of entries durably.", metrics.write_times);
-  out.histogram("apply_seconds", "The time that the state machine needs for a batch of entries.", metrics.apply_times);
+  return out.take();
+}
+
+std::string metrics_text(const HostSummary& summary, const Labels& labels) {
+  const auto count = [](const auto& counts, auto key) { return counts.contains(key) ? counts.at(key) : 0; };
+  Text out;
+  out.gauge("groups", "The number of groups on this host.", summary.groups);
+  out.gauge("groups_unhealthy", "Groups that have a problem.", summary.unhealthy);
+  out.gauge("groups_without_leader", "Groups that know no leader.", summary.without_leader);
+  out.gauge("groups_asleep", "Groups that are idle and sleep.", summary.asleep);
+  out.begin("groups_by_state", "The number of groups in each state.", "gauge");
+  for (const NodeState state : {NodeState::created, NodeState::starting, NodeState::running, NodeState::stopping,
+                                NodeState::stopped, NodeState::failed}) {
+    out.labelled("groups_by_state", "state", to_string(state), count(summary.states, state));
+  }
+  out.begin("groups_by_role", "The number of running groups in which this node has each role.", "gauge");
+  for (const Role role : {Role::follower, Role::pre_candidate, Role::candidate, Role::leader}) {
+    out.labelled("groups_by_role", "role", to_string(role), count(summary.roles, role));
+  }
+  out.begin("groups_by_leader", "The number of groups that each node leads, as far as this one knows.", "gauge");
+  for (const auto& [node, groups] : summary.leaders) {
+    out.labelled("groups_by_leader", "leader", labels.text(node), groups);
+  }
+  if (summary.certificate_expiry) write_expiry(out, *summary.certificate_expiry);
+  write_counters(out, summary.metrics);
   return out.take();
 }
 

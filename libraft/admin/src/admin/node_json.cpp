@@ -144,6 +144,7 @@ std::string status_json(const Status& status, const Metrics& metrics, const Labe
       .member("votedFor", labels.text(status.voted_for))
       .member("commitIndex", status.commit.value)
       .member("lastApplied", status.applied.value);
+  if (status.is_asleep) out.member("asleep", true);
   if (status.failure) out.bytes("failure", status.failure->reason);
   if (!status.repair.empty()) out.bytes("repair", status.repair);
   if (!status.abstention.empty()) out.bytes("abstention", status.abstention);

@@ -95,6 +95,11 @@ class LIBRAFT_EXPORT AdminPages {
   [[nodiscard]] Result<std::uint16_t> serve(readable::HttpServerOptions options);
 
  private:
+  friend class HostPages;
+
+  [[nodiscard]] readable::HttpReply answer(const readable::HttpRequest& request) const;
+  static void route_all(readable::HttpServer& server, const readable::BlockingHttpHandler& handler);
+
   class Impl;
   std::unique_ptr<Impl> impl_;
 };

@@ -1,0 +1,57 @@
+// HostPages: pages about a host of many groups, for any HTTP server.
+#pragma once
+
+#include <libraft/admin/admin_pages.hpp>
+#include <libraft/export.hpp>
+#include <libraft/group_host.hpp>
+#include <libraft/http/http_server.hpp>
+#include <libraft/result.hpp>
+
+#include <cstdint>
+#include <memory>
+#include <string_view>
+
+namespace libraft {
+
+/// @addtogroup admin
+/// @{
+
+/// Pages about a GroupHost, for administrators, monitoring and tools. Use them like AdminPages.
+///
+/// | page | shows |
+/// |---|---|
+/// | `/raft/groups` | a summary of all groups, and the unhealthy ones |
+/// | `/metrics` | sums over all groups for Prometheus, without a series for each group |
+/// | `/livez` | 200 unless all groups have failed |
+/// | `/readyz` | 200 unless all groups lack a leader |
+/// | any page of AdminPages, with `?group=7` | the same as for a single node |
+///
+/// docs/admin_pages.md describes them.
+///
+/// @warning The pages have no login. Before you set AdminOptions::changes, make sure that only administrators can reach
+/// them.
+///
+/// **Thread safety.** As for AdminPages.
+class LIBRAFT_EXPORT HostPages {
+ public:
+  explicit HostPages(GroupHost& host, AdminOptions options = {});  ///< `host` must outlive the pages
+  ~HostPages();
+  HostPages(const HostPages&) = delete;
+  HostPages& operator=(const HostPages&) = delete;
+
+  /// Answers a request, as AdminPages::respond does.
+  [[nodiscard]] readable::HttpReply respond(std::string_view method, std::string_view path, std::string_view query = {},
+                                            std::string_view body = {}, bool is_local = false) const;
+  /// Adds the pages to `server`, which must stop before the pages are destroyed.
+  void install(readable::HttpServer& server) const;
+  /// Serves the pages on a port of their own, as AdminPages::serve does.
+  [[nodiscard]] Result<std::uint16_t> serve(readable::HttpServerOptions options);
+
+ private:
+  class Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+/// @}
+
+}  // namespace libraft

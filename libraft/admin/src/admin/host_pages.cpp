@@ -1,0 +1,169 @@
+#include <libraft/admin/host_pages.hpp>
+
+#include "admin/labels.hpp"
+#include "admin/metrics_text.hpp"
+#include "admin/replies.hpp"
+#include "http/query.hpp"
+
+#include <libraft/http/json.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace libraft {
+
+class HostPages::Impl {
+ public:
+  using Reply = readable::HttpReply;
+  using Request = readable::HttpRequest;
+
+  static constexpr std::string_view kSummaryPath = "/raft/groups";
+
+  Impl(GroupHost& host, AdminOptions options) : host_(host), options_(admin::with_defaults(std::move(options))) {}
+
+  [[nodiscard]] Reply answer(const Request& request) {
+    forget_idle_backups();
+    const std::string_view path = request.path;
+    if (path != kSummaryPath && request.query.contains("group")) return answer_for_group(request);
+    if (path != kSummaryPath && path != "/metrics" && path != "/livez" && path != "/readyz") {
+      if (!path.starts_with("/raft/") && path != "/ui" && path != "/explain") return admin::no_page_reply(false);
+      return readable::error_reply(400, "needs_group", "This node hosts many groups. Name one, as in ?group=1.");
+    }
+    if (request.method != "GET") return admin::no_page_reply(true);
+    if (path == kSummaryPath) return summary_reply(request);
+    const HostSummary summary = host_.summary();
+    if (path == "/metrics") return admin::metrics_reply(admin::metrics_text(summary, labels_));
+    // A restart or a load balancer would hit all groups, so a single one decides nothing.
+    const auto are_all = [&summary](std::size_t groups) { return groups == summary.groups && groups != 0; };
+    if (path == "/readyz") {
+      return admin::health_reply("readyz", {{"leader", are_all(summary.without_leader) ? "no group knows one" : ""}},
+                                 request);
+    }
+    const auto failed = summary.states.find(NodeState::failed);
+    const bool have_failed = failed != summary.states.end() && are_all(failed->second);
+    return admin::health_reply("livez", {{"groups", have_failed ? "all of them have failed" : ""}}, request);
+  }
+
+  [[nodiscard]] readable::HttpServer& open_server(readable::HttpServerOptions options) {
+    return server_.emplace(std::move(options));
+  }
+
+ private:
+  using Time = std::chrono::steady_clock::time_point;
+
+  /// As long as the pages of a node keep a backup that nobody fetches.
+  static constexpr std::chrono::seconds kBackupIdleMax{60};
+
+  struct GroupPages {
+    GroupPages(std::shared_ptr<RaftNode> of, const AdminOptions& options)
+        : node(std::move(of)), pages(*node, options) {}
+
+    const std::shared_ptr<RaftNode> node;
+    const AdminPages pages;
+  };
+  struct Kept {
+    std::shared_ptr<GroupPages> pages;
+    Time used_at;
+  };
+
+  [[nodiscard]] Reply answer_for_group(const Request& request) {
+    const GroupId group{admin::whole_number(request.parameter("group")).value_or(0)};
+    if (group == GroupId{}) return readable::error_reply(400, "bad_group", "The group must be a number from 1 on.");
+    std::shared_ptr<RaftNode> node = host_.group(group);
+    if (!node) return admin::no_group_reply();
+    if (!request.path.starts_with("/raft/backup")) return GroupPages(std::move(node), options_).pages.answer(request);
+    // The pieces of a backup need the pages that began it.
+    std::shared_ptr<GroupPages> pages = std::make_shared<GroupPages>(node, options_);
+    std::shared_ptr<GroupPages> outdated;  // ends without the lock
+    {
+      const std::lock_guard lock(mutex_);
+      Kept& kept = backups_[group];
+      if (!kept.pages || kept.pages->node != node) outdated = std::exchange(kept.pages, pages);
+      pages = kept.pages;
+      kept.used_at = Time::max();  // a snapshot may take long
+    }
+    Reply reply = pages->pages.answer(request);
+    const std::lock_guard lock(mutex_);
+    if (const auto kept = backups_.find(group); kept != backups_.end()) {
+      kept->second.used_at = std::chrono::steady_clock::now();
+    }
+    return reply;
+  }
+
+  void forget_idle_backups() {
+    const Time idle_since = std::chrono::steady_clock::now() - kBackupIdleMax;
+    std::vector<std::shared_ptr<GroupPages>> idle;  // they end without the lock
+    const std::lock_guard lock(mutex_);
+    for (auto& [group, kept] : backups_) {
+      if (kept.used_at < idle_since) idle.push_back(std::move(kept.pages));
+    }
+    std::erase_if(backups_, [](const auto& kept) { return !kept.second.pages; });
+  }
+
+  [[nodiscard]] Reply summary_reply(const Request& request) const {
+    const auto limit = admin::whole_number(request.parameter("limit", "100"));
+    const auto after = admin::whole_number(request.parameter("after", "0"));
+    if (!limit || !after) return readable::error_reply(400, "bad_query", "The limit and after must be whole numbers.");
+    const HostSummary summary = host_.summary();
+    readable::json::Writer out;
+    out.begin_object().member("nodeId", labels_.text(host_.id())).member("groups", summary.groups);
+    out.member("withoutLeader", summary.without_leader).member("asleep", summary.asleep).key("states").begin_object();
+    for (const auto& [state, groups] : summary.states) out.member(to_string(state), groups);
+    out.end_object().key("roles").begin_object();
+    for (const auto& [role, groups] : summary.roles) out.member(to_string(role), groups);
+    out.end_object().key("leaders").begin_object();
+    for (const auto& [node, groups] : summary.leaders) out.member(labels_.text(node), groups);
+    out.end_object().key("members").begin_array();
+    for (const Peer& member : host_.members()) {
+      out.begin_object().member("id", labels_.text(member.id)).member("raftUrl", options_.url_of(member)).end_object();
+    }
+    const auto unhealthy = summary.unhealthy == 0 ? std::vector<UnhealthyGroup>() : host_.unhealthy();
+    out.end_array().member("unhealthy", unhealthy.size()).key("unhealthyGroups").begin_array();
+    std::uint64_t listed = 0;
+    for (const UnhealthyGroup& each : unhealthy) {
+      if (each.group.value <= *after || listed++ >= *limit) continue;
+      out.begin_object().member("group", each.group.value).bytes("problem", each.problem).end_object();
+    }
+    out.end_array().end_object();
+    return admin::readable_by_pages(readable::json_reply(200, out.take().value_or("{}")));
+  }
+
+  GroupHost& host_;
+  const AdminOptions options_;
+  const admin::Labels labels_{options_.names.get()};
+  std::mutex mutex_;
+  std::map<GroupId, Kept> backups_;             // guarded by mutex_
+  std::optional<readable::HttpServer> server_;  // of serve(); destroyed first, because it uses the rest
+};
+
+HostPages::HostPages(GroupHost& host, AdminOptions options) : impl_(std::make_unique<Impl>(host, std::move(options))) {}
+HostPages::~HostPages() = default;
+
+readable::HttpReply HostPages::respond(std::string_view method, std::string_view path, std::string_view query,
+                                       std::string_view body, bool is_local) const {
+  auto parameters = readable::parse_query(query);
+  if (!parameters) return readable::error_reply(400, "bad_query", "The query is malformed.");
+  return impl_->answer({method == "HEAD" ? "GET" : method, path, *std::move(parameters), body, is_local});
+}
+
+void HostPages::install(readable::HttpServer& server) const {
+  const readable::BlockingHttpHandler handler = [impl = impl_.get()](const readable::HttpRequest& request) {
+    return impl->answer(request);
+  };
+  AdminPages::route_all(server, handler);
+  server.route("GET", std::string(Impl::kSummaryPath), handler);
+}
+
+Result<std::uint16_t> HostPages::serve(readable::HttpServerOptions options) {
+  readable::HttpServer& server = impl_->open_server(std::move(options));
+  install(server);
+  if (const auto error = server.start()) return error;
+  return server.port();
+}
+
+}  // namespace libraft

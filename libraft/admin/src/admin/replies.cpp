@@ -1,0 +1,71 @@
+#include "admin/replies.hpp"
+
+#include <charconv>
+#include <utility>
+
+namespace libraft::admin {
+
+using readable::HttpReply;
+using readable::HttpRequest;
+
+HttpReply text_reply(int status, std::string text) {
+  HttpReply reply = readable::json_reply(status, std::move(text));
+  reply.content_type = "text/plain; charset=utf-8";
+  return reply;
+}
+
+HttpReply readable_by_pages(HttpReply reply) {
+  reply.headers.emplace_back("Access-Control-Allow-Origin", "*");
+  return reply;
+}
+
+HttpReply health_reply(std::string_view name, const std::vector<Check>& checks, const HttpRequest& request) {
+  std::string lines;
+  bool is_fine = true;
+  for (const Check& check : checks) {
+    is_fine = is_fine && check.problem.empty();
+    lines +=
+        check.problem.empty() ? "[+]" + check.name + " ok\n" : "[-]" + check.name + " failed: " + check.problem + "\n";
+  }
+  if (is_fine && !request.query.contains("verbose")) return text_reply(200, "ok\n");
+  return text_reply(is_fine ? 200 : 503, lines + std::string(name) + " check " + (is_fine ? "passed\n" : "failed\n"));
+}
+
+HttpReply metrics_reply(std::string text) {
+  HttpReply reply = readable_by_pages(text_reply(200, std::move(text)));
+  reply.content_type = "text/plain; version=0.0.4; charset=utf-8";
+  return reply;
+}
+
+HttpReply no_page_reply(bool is_path) {
+  return is_path ? readable::error_reply(405, "method_not_allowed", "This page does not support this method.")
+                 : readable::error_reply(404, "not_found", "This page does not exist.");
+}
+
+HttpReply no_group_reply() {
+  return readable::error_reply(404, "no_group", "This node is not a member of this group.");
+}
+
+std::optional<std::uint64_t> whole_number(std::string_view text) {
+  std::uint64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  return error == std::errc() && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
+}
+
+AdminOptions with_defaults(AdminOptions options) {
+  if (!options.url_of) {
+    options.url_of = [](const Peer& peer) {
+      const bool is_url = peer.address.empty() || peer.address.find("://") != std::string::npos;
+      return is_url ? peer.address : "http://" + peer.address;
+    };
+  }
+  if (!options.address_of) {
+    options.address_of = [](const std::string&, const std::string& url) {
+      const std::size_t scheme = url.find("://");
+      return scheme == std::string::npos ? url : url.substr(scheme + 3);
+    };
+  }
+  return options;
+}
+
+}  // namespace libraft::admin

@@ -1,0 +1,33 @@
+// What the pages of a node and those of a host share.
+#pragma once
+
+#include "admin/health.hpp"
+
+#include <libraft/admin/admin_pages.hpp>
+#include <libraft/http/http_server.hpp>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace libraft::admin {
+
+[[nodiscard]] readable::HttpReply text_reply(int status, std::string text);
+/// Lets pages that come from other servers read the reply, because the live view asks all nodes.
+[[nodiscard]] readable::HttpReply readable_by_pages(readable::HttpReply reply);
+/// Looks like the answers of Kubernetes, because people and tools know them.
+[[nodiscard]] readable::HttpReply health_reply(std::string_view name, const std::vector<Check>& checks,
+                                               const readable::HttpRequest& request);
+[[nodiscard]] readable::HttpReply metrics_reply(std::string text);
+/// `is_path` says that the path exists for another method.
+[[nodiscard]] readable::HttpReply no_page_reply(bool is_path);
+[[nodiscard]] readable::HttpReply no_group_reply();
+
+/// Returns nullopt unless the whole text is a decimal number.
+[[nodiscard]] std::optional<std::uint64_t> whole_number(std::string_view text);
+/// Fills in the functions that `options` lacks.
+[[nodiscard]] AdminOptions with_defaults(AdminOptions options);
+
+}  // namespace libraft::admin

@@ -1,0 +1,88 @@
+// HostPages on a real host.
+#include <libraft/admin/host_pages.hpp>
+
+#include "support/catch.hpp"
+#include "support/host_cluster.hpp"
+
+#include <libraft/http/json.hpp>
+
+namespace libraft::test::hosts {
+namespace {
+
+/// Groups 1 and 2 have a leader, and groups 3 to 5 wait for one.
+struct HostWithPages : HostCluster {
+  HostWithPages() {
+    REQUIRE_FALSE(host.create(range(1, 2)));
+    REQUIRE_FALSE(host.create(range(3, 5), {.groups_exist = true}));
+    REQUIRE(count_up(host, 1) == "1");
+    REQUIRE(count_up(host, 2) == "1");
+  }
+
+  GroupHost& host = start(setup_alone());
+  const HostPages pages{host, {.changes = AdminChanges::local_only}};
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(HostWithPages, "the summary of a host counts its groups, and lists the unhealthy ones in parts") {
+  REQUIRE(comes_true([&] { return host.summary().asleep == 2; }));
+  const std::string problem = host.unhealthy().at(1).problem;
+  const std::string expected =
+      R"({"nodeId":"1","groups":5,"withoutLeader":3,"asleep":2,"states":{"running":5},)"
+      R"("roles":{"follower":3,"leader":2},"leaders":{"1":2},"members":[{"id":"1","raftUrl":"http://)" +
+      peers[0].address + R"("}],"unhealthy":3,"unhealthyGroups":[{"group":4,"problem":")" + problem + R"("}]})";
+  CHECK(comes_true([&] { return pages.respond("GET", "/raft/groups", "after=3&limit=1").body == expected; }));
+  CHECK(pages.respond("GET", "/raft/groups", "limit=-1").status == 400);
+  CHECK(pages.respond("POST", "/raft/groups").status == 405);
+}
+
+TEST_CASE_METHOD(HostWithPages, "the metrics of a host are sums, and more groups add no series") {
+  const std::string text = pages.respond("GET", "/metrics").body;
+  for (const char* line :
+       {"groups 5", "groups_unhealthy 3", "groups_by_state{state=\"failed\"} 0", "groups_by_role{role=\"leader\"} 2",
+        "groups_by_leader{leader=\"1\"} 2", "elections_started_total 2"}) {
+    CHECK_THAT(text, contains_text(std::string("\nlibraft_") + line + "\n"));
+  }
+  REQUIRE_FALSE(host.create(range(6, 20)));
+  const std::string more = pages.respond("GET", "/metrics").body;
+  CHECK(std::count(more.begin(), more.end(), '\n') == std::count(text.begin(), text.end(), '\n'));
+}
+
+TEST_CASE_METHOD(HostWithPages, "a host is ready while any group has a leader, and each group has its own probes") {
+  CHECK(pages.respond("GET", "/livez").status == 200);
+  CHECK(pages.respond("GET", "/readyz").status == 200);
+  CHECK(pages.respond("GET", "/readyz", "group=3").status == 503);
+  REQUIRE_FALSE(host.remove(range(1, 2)));
+  CHECK(pages.respond("GET", "/readyz").status == 503);
+  CHECK(pages.respond("GET", "/livez").status == 200);
+}
+
+TEST_CASE_METHOD(HostWithPages, "the pages of a node serve the group that the query names") {
+  CHECK_THAT(pages.respond("GET", "/raft/status", "group=1").body, contains_text(R"("state":"leader")"));
+  CHECK_THAT(pages.respond("GET", "/raft/status", "group=3").body, contains_text(R"("state":"follower")"));
+  CHECK_THAT(pages.respond("GET", "/raft/status").body, contains_text("needs_group"));
+  CHECK_THAT(pages.respond("GET", "/raft/status", "group=9").body, contains_text("no_group"));
+  for (const char* query : {"group=", "group=0", "group=1x", "group=99999999999999999999"}) {
+    CHECK_THAT(pages.respond("GET", "/raft/status", query).body, contains_text("bad_group"));
+  }
+  CHECK(pages.respond("GET", "/nothing").status == 404);
+  CHECK(pages.respond("POST", "/raft/snapshot", "group=2").status == 403);
+  CHECK(pages.respond("POST", "/raft/snapshot", "group=2", "", true).status / 100 == 2);
+  CHECK(host.group({1})->status().snapshot == LogId{});
+  CHECK(comes_true([&] { return host.group({2})->status().snapshot != LogId{}; }));
+  // The pages of a single node do not take a request for another group as their own.
+  CHECK(AdminPages(*host.group({1})).respond("GET", "/raft/status", "group=2").status == 404);
+}
+
+TEST_CASE_METHOD(HostWithPages, "the backup of a group lasts over several requests") {
+  std::string error;
+  const auto begun = readable::json::parse(pages.respond("POST", "/raft/backup", "group=1", "", true).body, error);
+  REQUIRE((begun && begun->find_string("id") != nullptr));
+  const std::string query = "offset=0&id=" + *begun->find_string("id");
+  CHECK(pages.respond("POST", "/raft/backup/piece", query + "&group=2", "", true).status == 404);
+  const readable::HttpReply piece = pages.respond("POST", "/raft/backup/piece", query + "&group=1", "", true);
+  CHECK(piece.status == 200);
+  CHECK(piece.body.size() == begun->find("size")->u64().value_or(0));
+}
+
+}  // namespace libraft::test::hosts
