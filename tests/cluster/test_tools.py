@@ -180,6 +180,15 @@ def test_raft_bench_transfers_a_snapshot_no_faster_than_the_link_allows(shell):
     assert 0 < result["transfer_bytes_per_s"] <= 2_000_000
 
 
+def test_raft_bench_measures_busy_and_idle_groups(shell):
+    shell.need("raft_bench")
+    busy = bench(shell, "--groups 2")  # one host leads no group
+    assert busy["groups"] == 2 and min(busy["ops_per_s"], busy["cpu_us_per_op"], busy["fdatasync_per_op"]) > 0
+    idle = bench(shell, "--groups 30 --idle")
+    assert idle["asleep"] == 30 and 0 < idle["descriptors"] <= 64 and idle["threads"] > 0
+    assert min(idle["start_seconds"], idle["failover_seconds"], idle["restart_seconds"], idle["rss_mib"]) > 0
+
+
 def test_raft_bench_refuses_wrong_usage_with_status_2(shell):
     shell.need("raft_bench")
     for options, complaint in {
@@ -194,5 +203,9 @@ def test_raft_bench_refuses_wrong_usage_with_status_2(shell):
         "--snapshot-seconds 0": "--snapshot-seconds",
         "--transfer": "needs --state-mib",
         "--transfer --state-mib 1 --rate 5": "Leave out",
+        "--idle": "need --groups",
+        "--groups 100001": "--groups takes 1 to 100000",
+        "--groups 2 --rate 5": "--groups works only with",
+        "--groups 2 --idle --nodes 2": "at least three",
     }.items():
         assert complaint in shell.run("raft_bench", *options.split(), status=2), options

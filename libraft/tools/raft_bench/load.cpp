@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <stdexcept>
 #include <string>
+#include <utility>
 
 namespace libraft::bench {
 
@@ -17,8 +18,8 @@ constexpr double kWarmUpRoundTrips = 5;
 
 }  // namespace
 
-Load::Load(RaftNode& node, const Settings& settings)
-    : node_(node),
+Load::Load(std::vector<RaftNode*> nodes, const Settings& settings)
+    : nodes_(std::move(nodes)),
       settings_(settings),
       command_(std::string(settings.command_bytes, 'x')),
       submits_(settings.call == "submit") {}
@@ -61,7 +62,7 @@ void Load::start() {
     pacer_ = std::thread([this] { pace(*settings_.rate); });
   } else {
     in_flight_ = settings_.window;
-    for (std::uint64_t i = 0; i < settings_.window; ++i) begin(Clock::now());
+    for (std::uint64_t i = 0; i < settings_.window; ++i) begin(*nodes_[i % nodes_.size()], Clock::now());
   }
 }
 
@@ -75,32 +76,32 @@ void Load::pace(double rate) {
       const std::lock_guard lock(mutex_);
       ++in_flight_;
     }
-    begin(due);
+    begin(*nodes_[i % nodes_.size()], due);
   }
 }
 
-void Load::begin(Clock::time_point due) {
+void Load::begin(RaftNode& node, Clock::time_point due) {
   // Spreads the reads evenly.
   const bool is_read = begun_++ * settings_.reads_percent % 100 + settings_.reads_percent >= 100;
   if (is_read) {
-    node_.async_read_index([this, due](std::error_code error, LogIndex) { complete(due, error); });
+    node.async_read_index([this, &node, due](std::error_code error, LogIndex) { complete(node, due, error); });
   } else {
-    propose(due);
+    propose(node, due);
   }
 }
 
 /// The leader applies back-pressure if its own disk falls behind those of the followers. A closed loop then retries.
-void Load::propose(Clock::time_point due) {
-  const auto done = [this, due](std::error_code error, const Applied&) {
-    if (error != errc::overloaded || settings_.rate) return complete(due, error);
+void Load::propose(RaftNode& node, Clock::time_point due) {
+  const auto done = [this, &node, due](std::error_code error, const Applied&) {
+    if (error != errc::overloaded || settings_.rate) return complete(node, due, error);
     ++refusals_;
-    if (is_stopping_) return complete(due, {});  // its latency so far counts
-    propose(due);
+    if (is_stopping_) return complete(node, due, {});  // its latency so far counts
+    propose(node, due);
   };
-  submits_ ? node_.async_submit(command_, done) : node_.async_propose(command_, done);
+  submits_ ? node.async_submit(command_, done) : node.async_propose(command_, done);
 }
 
-void Load::complete(Clock::time_point due, std::error_code error) {
+void Load::complete(RaftNode& node, Clock::time_point due, std::error_code error) {
   const Clock::time_point now = Clock::now();
   bool goes_on = false;
   {
@@ -115,7 +116,7 @@ void Load::complete(Clock::time_point due, std::error_code error) {
     goes_on = !error_ && !is_stopping_ && !settings_.rate;
     if (!goes_on && --in_flight_ == 0) idle_.notify_all();
   }
-  if (goes_on) begin(now);
+  if (goes_on) begin(node, now);
 }
 
 void Load::stop() {
@@ -129,6 +130,7 @@ void Load::stop() {
 }
 
 Latencies Load::result(double seconds) {
+  if (nodes_.empty()) return {.seconds = seconds};  // a host that leads no group
   if (completed_ == 0 || latencies_us_.empty()) throw std::runtime_error("no operation was complete in time");
   std::sort(latencies_us_.begin(), latencies_us_.end());
   const auto at = [this](double part) -> double {

@@ -1,4 +1,4 @@
-// Load: clients that write to one node, and read from it.
+// Load: clients that write to nodes, and read from them.
 #pragma once
 
 #include "settings.hpp"
@@ -29,7 +29,9 @@ struct Latencies {
 /// counts from the time when it was due, so that a pause of the cluster counts for all that it delays.
 class Load {
  public:
-  Load(RaftNode& node, const Settings& settings);
+  Load(RaftNode& node, const Settings& settings) : Load(std::vector{&node}, settings) {}
+  /// Divides the operations among `nodes`.
+  Load(std::vector<RaftNode*> nodes, const Settings& settings);
 
   /// Measures for the time in the settings, after a warm-up. Calls `mark` at the beginning and at the end of that time.
   /// Throws std::system_error if an operation fails.
@@ -41,14 +43,14 @@ class Load {
   using Clock = std::chrono::steady_clock;
 
   void start();
-  void begin(Clock::time_point due);
-  void propose(Clock::time_point due);
-  void complete(Clock::time_point due, std::error_code error);
+  void begin(RaftNode& node, Clock::time_point due);
+  void propose(RaftNode& node, Clock::time_point due);
+  void complete(RaftNode& node, Clock::time_point due, std::error_code error);
   void pace(double rate);
   void stop();
   [[nodiscard]] Latencies result(double seconds);
 
-  RaftNode& node_;
+  const std::vector<RaftNode*> nodes_;
   const Settings& settings_;
   const Bytes command_;
   const bool submits_;

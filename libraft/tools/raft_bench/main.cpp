@@ -1,5 +1,6 @@
 // raft_bench: measures how fast a cluster on this machine is.
 #include "command_line.hpp"
+#include "groups.hpp"
 #include "limits.hpp"
 #include "operations.hpp"
 #include "transfer.hpp"
@@ -8,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
@@ -38,6 +40,8 @@ const std::vector<std::string> kTransports{"tcp", "local"};
 
 constexpr std::uint64_t kStateMibMax = 1u << 20;
 constexpr std::uint64_t kInFlightMibMax = 1024;
+constexpr std::uint64_t kGroupsMax = 100'000;
+constexpr std::uint64_t kBaselineWindow = 1024;
 
 /// Returns what is wrong with the options of the cluster, or nothing.
 std::string cluster_problem(const Settings& settings) {
@@ -78,6 +82,21 @@ std::string load_problem(const Settings& settings, const std::string& limit) {
   return {};
 }
 
+/// Returns what is wrong with the options for many groups, or nothing.
+std::string groups_problem(const Settings& settings, const std::string& limit) {
+  if (settings.groups == 0) return settings.idle || settings.baseline ? "--idle and --baseline need --groups" : "";
+  if (settings.groups > kGroupsMax) return fmt::format("--groups takes 1 to {}", kGroupsMax);
+  const bool is_plain = settings.storage == "wal" && settings.transport == "tcp" && !settings.in_process &&
+                        settings.node == "leader" && settings.round_trip_ms <= 0 && !settings.link_mbit;
+  if (!is_plain || !limit.empty() || settings.rate || settings.transfer || !settings.has_default_snapshots()) {
+    return "--groups works only with --window, --bytes, --reads, --seconds, --call, --nodes, --tls, --state-mib, "
+           "--folder, --idle and --baseline";
+  }
+  if (settings.idle && settings.baseline) return "--baseline compares operations, so leave out --idle";
+  if (settings.idle && settings.nodes < 3) return "--idle kills a node, so it needs at least three";
+  return {};
+}
+
 std::string describe(const Settings& settings) {
   return settings.rate ? fmt::format("{} operations a second", *settings.rate)
                        : fmt::format("{} operations in flight", settings.window);
@@ -109,6 +128,13 @@ std::string report_limits(const Settings& settings, const std::string& limit, co
   return json;
 }
 
+std::string json_fields(const Measurement& it) {
+  return fmt::format(R"("ops_per_s":{:.0f},"p50_us":{:.1f},"p99_us":{:.1f},"p999_us":{:.1f},"cpu_us_per_op":{:.2f},)"
+                     R"("fdatasync_per_op":{:.4f},"rss_mib":{:.1f},"bytes_per_s":{:.0f},"snapshots":{})",
+                     it.ops_per_s, it.p50_us, it.p99_us, it.p999_us, it.cpu_us_per_op, it.fdatasync_per_op, it.rss_mib,
+                     it.bytes_per_s, it.snapshots);
+}
+
 void report_operations(const Settings& settings, const std::string& limit) {
   const Measurement it = libraft::bench::measure_operations(settings);
   fmt::print("{}, {} bytes each: {:.0f} operations/s, p50 {:.0f} us, p99 {:.0f} us, p99.9 {:.0f} us, {} snapshots\n",
@@ -119,11 +145,7 @@ void report_operations(const Settings& settings, const std::string& limit) {
                "raise --seconds or --bytes, or use --snapshot-seconds\n");
   }
   const std::string limits = report_limits(settings, limit, it);
-  fmt::print(R"({{"ops_per_s":{:.0f},"p50_us":{:.1f},"p99_us":{:.1f},"p999_us":{:.1f},"cpu_us_per_op":{:.2f},)"
-             R"("fdatasync_per_op":{:.4f},"rss_mib":{:.1f},"bytes_per_s":{:.0f},"snapshots":{}{}}})"
-             "\n",
-             it.ops_per_s, it.p50_us, it.p99_us, it.p999_us, it.cpu_us_per_op, it.fdatasync_per_op, it.rss_mib,
-             it.bytes_per_s, it.snapshots, limits);
+  fmt::print("{{{}{}}}\n", json_fields(it), limits);
 }
 
 void report_transfer(const Settings& settings) {
@@ -135,6 +157,43 @@ void report_transfer(const Settings& settings) {
   fmt::print(R"({{"transfer_bytes":{},"transfer_seconds":{:.4f},"transfer_bytes_per_s":{:.0f}}})"
              "\n",
              bytes, seconds, speed);
+}
+
+void report_busy_groups(const Settings& settings) {
+  const Measurement it = libraft::bench::measure_busy_groups(settings);
+  fmt::print("{} groups, {}, {} bytes each: {:.0f} operations/s, p50 {:.0f} us, p99 {:.0f} us, {} snapshots\n",
+             settings.groups, describe(settings), settings.command_bytes, it.ops_per_s, it.p50_us, it.p99_us,
+             it.snapshots);
+  std::string baseline;
+  if (settings.baseline) {
+    std::fflush(stdout);
+    Settings plain = settings;
+    plain.window = std::min(kBaselineWindow, kInFlightMibMax * kMebibyte / settings.command_bytes);
+    const double ops_per_s = libraft::bench::measure_operations(plain).ops_per_s;
+    fmt::print("one group without a host, {}: {:.0f} operations/s; the groups reach {:.2f} of that\n", describe(plain),
+               ops_per_s, it.ops_per_s / ops_per_s);
+    baseline = fmt::format(R"(,"baseline_per_s":{:.0f},"baseline_ratio":{:.3f})", ops_per_s, it.ops_per_s / ops_per_s);
+  }
+  fmt::print(R"({{"groups":{},{}{}}})"
+             "\n",
+             settings.groups, json_fields(it), baseline);
+}
+
+void report_idle_groups(const Settings& settings) {
+  const libraft::bench::IdleGroups it = libraft::bench::measure_idle_groups(settings);
+  fmt::print(
+      "{} groups have leaders {:.2f} s after the first start, {:.2f} s after the kill of a process, and {:.2f} s "
+      "after a restart of all\n",
+      settings.groups, it.start_seconds, it.failover_seconds, it.restart_seconds);
+  fmt::print("idle, with {} groups asleep: at most {:.2f} % of a core and {:.0f} MiB in a process\n", it.asleep,
+             it.cpu_percent, it.rss_mib);
+  fmt::print("peaks in a process: {:.0f} MiB, {} threads, {} descriptors\n", it.peak_rss_mib, it.threads,
+             it.descriptors);
+  fmt::print(R"({{"groups":{},"start_seconds":{:.3f},"failover_seconds":{:.3f},"restart_seconds":{:.3f},"asleep":{},)"
+             R"("cpu_percent":{:.3f},"rss_mib":{:.1f},"peak_rss_mib":{:.1f},"threads":{},"descriptors":{}}})"
+             "\n",
+             settings.groups, it.start_seconds, it.failover_seconds, it.restart_seconds, it.asleep, it.cpu_percent,
+             it.rss_mib, it.peak_rss_mib, it.threads, it.descriptors);
 }
 
 /// A new folder that is deleted at the end.
@@ -185,6 +244,12 @@ void declare_options(libraft::tools::CommandLine& command_line, Settings& settin
                       "request a snapshot on all nodes at this interval, however short the log is", 0.01);
   command_line.flag("--transfer", settings.transfer,
                     "instead of operations, measure how fast a snapshot of --state-mib reaches a new node");
+  command_line.whole_number("--groups", settings.groups,
+                            "run a host of this many groups in each process; they divide --window among them", 1);
+  command_line.flag("--idle", settings.idle,
+                    "with --groups: measure the start, the cost of --seconds without operations, and a failover");
+  command_line.flag("--baseline", settings.baseline,
+                    "with --groups: also measure one group without a host, with 1024 operations in flight");
   command_line.flag("--in-process", settings.in_process, "run all nodes in this process");
   command_line.choice("--storage", settings.storage, kStorages, "where the nodes keep their logs (default: wal)");
   command_line.choice("--transport", settings.transport, kTransports, "how they are connected (default: tcp)");
@@ -207,7 +272,8 @@ int main(int argc, char** argv) {
                       "measure only one of these limits, for all of --seconds");
   if (const auto end = command_line.parse(argc, argv)) return *end;
   if (measures_limits) limit = "all";
-  for (const std::string& wrong : {cluster_problem(settings), load_problem(settings, limit)}) {
+  for (const std::string& wrong :
+       {cluster_problem(settings), load_problem(settings, limit), groups_problem(settings, limit)}) {
     if (wrong.empty()) continue;
     fmt::print(stderr, "raft_bench: {} (see --help)\n", wrong);
     return 2;
@@ -216,7 +282,11 @@ int main(int argc, char** argv) {
     if (settings.folder.empty()) settings.folder = std::filesystem::temp_directory_path().string();
     const TemporaryFolder temporary(settings.folder);
     settings.folder = temporary.path();
-    settings.transfer ? report_transfer(settings) : report_operations(settings, limit);
+    if (settings.groups > 0) {
+      settings.idle ? report_idle_groups(settings) : report_busy_groups(settings);
+    } else {
+      settings.transfer ? report_transfer(settings) : report_operations(settings, limit);
+    }
     return 0;
   } catch (const std::exception& error) {
     fmt::print(stderr, "raft_bench: {}\n", error.what());

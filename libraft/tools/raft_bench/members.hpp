@@ -30,6 +30,7 @@ class Members {
 
   /// Returns the voters. With Settings::transfer, a node follows that is no member yet.
   [[nodiscard]] const std::vector<Peer>& peers() const { return peers_; }
+  [[nodiscard]] const std::optional<TlsFiles>& tls() const { return tls_; }
   /// Starts the node `peers()[number]`. Throws if that fails.
   [[nodiscard]] Running start(std::size_t number) const;
 

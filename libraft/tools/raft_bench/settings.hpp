@@ -31,6 +31,9 @@ struct Settings {
   std::optional<std::uint64_t> snapshot_entries;  ///< the only trigger of snapshots; zero for none
   std::optional<double> snapshot_seconds;         ///< the pause between two requests for a snapshot
   bool transfer = false;                          ///< measures a snapshot transfer instead of operations
+  std::uint64_t groups = 0;                       ///< runs hosts with this many groups; zero for plain nodes
+  bool idle = false;                              ///< measures idle groups instead of operations
+  bool baseline = false;                          ///< also measures plain nodes, to compare the groups with
 
   [[nodiscard]] bool has_default_snapshots() const { return !snapshot_entries && !snapshot_seconds; }
 };
