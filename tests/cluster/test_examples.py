@@ -1,5 +1,6 @@
 """The examples work as their documents say, and lose nothing when the leader is killed."""
 
+import json
 import re
 
 import pytest
@@ -43,6 +44,9 @@ class Service:
 
     def follow_guide(self, heading):
         self.leader()
+        self.run_commands(heading)
+
+    def run_commands(self, heading):
         section = documents.read("examples.md").partition(f"\n## {heading}")[2].partition("\n## ")[0]
         assert documents.follow(section, self.shell.bash) > 0
 
@@ -123,3 +127,45 @@ def test_the_database_refuses_unsafe_statements_and_survives_kills(shell):
     service.kill(*NUMBERS)
     service.start(*NUMBERS)
     wait_until(lambda: has_all(killed), "the node has all rows after a restart")
+
+
+def test_the_sharded_store_spreads_its_keys_and_leaders_and_survives_kills(shell):
+    def raftctl(*words):
+        return shell.attempt("raftctl", "--endpoints", "127.0.0.1:8031,127.0.0.1:8032", *words)
+
+    def leads():
+        done = raftctl("groups", "-o", "json")
+        return done.returncode == 0 and [host["leads"] for host in json.loads(done.stdout)["hosts"]]
+
+    def ask(method, number, key, value=""):
+        return fetch(method, f"http://127.0.0.1:{8030 + number}/values?key={key}", value.encode(), timeout_s=15)
+
+    def has_all(number):
+        return all(ask("GET", number, key).text == value + "\n" for key, value in values.items())
+
+    shell.need("raftctl")
+    service = Service(shell, "sharded", 8030)
+    wait_until(lambda: leads() == [20, 20, 20], "each node leads a third of the groups", interval_s=0.1)
+    service.run_commands("A sharded store")
+    values = {f"key{number}": f'a "value" \\ {number}' for number in range(60)}
+    assert len({ask("PUT", 1, key, value).text for key, value in values.items()}) > 30
+    assert ask("DELETE", 2, "color").status == 200 and ask("GET", 3, "color").status == 404
+    assert ask("GET", 1, "").status == 400
+
+    assert "All groups are healthy." in raftctl("groups").stdout
+    assert "2 leads in term" in raftctl("status", "--group", 5).stdout
+    assert "Name one with --group" in raftctl("status").stderr
+    assert "is not a member of this group" in raftctl("status", "--group", 61).stderr
+    assert raftctl("groups", "--group", 1).returncode == 2
+
+    service.kill(1)
+    wait_until(lambda: has_all(2), "the other nodes serve all groups")
+    report = raftctl("groups", "--limit", 1)
+    assert report.returncode == 1 and "Host 1 does not answer at http://127.0.0.1:8031." in report.stdout
+    wait_until(lambda: "on host 2: node 1 does not answer." in raftctl("groups").stdout, "a group names the dead node",
+               interval_s=0.1)
+    service.start(1)
+    assert service.running.pop(2).stop() == 0
+    service.kill(3)
+    service.start(2, 3)
+    wait_until(lambda: has_all(1), "the nodes have all values after a restart")
