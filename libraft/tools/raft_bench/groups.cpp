@@ -87,6 +87,11 @@ IdleGroups measure_idle_groups(const Settings& settings) {
   Hosts hosts(settings);
   IdleGroups result;
   result.start_seconds = start_hosts(hosts, result);
+  await_sleep(hosts, settings.groups);
+  note_peaks(hosts, result);
+
+  hosts.kill_all();
+  result.restart_seconds = start_hosts(hosts, result);
   result.asleep = await_sleep(hosts, settings.groups);
 
   const Stopwatch::time_point idle_since = Stopwatch::now();
@@ -101,10 +106,6 @@ IdleGroups measure_idle_groups(const Settings& settings) {
   const Stopwatch::time_point killed_at = Stopwatch::now();
   hosts.kill_last();
   result.failover_seconds = await_leaders(hosts, killed_at, result);
-  note_peaks(hosts, result);
-
-  hosts.kill_all();
-  result.restart_seconds = start_hosts(hosts, result);
   note_peaks(hosts, result);
   return result;
 }
