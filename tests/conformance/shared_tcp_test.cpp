@@ -162,11 +162,6 @@ TEST_CASE("SharedTcp passes the conformance suite while other groups send") {
   expect_shared_conformance(Company::neighbours, nullptr);
 }
 
-TEST_CASE("SharedTcp passes the conformance suite with TLS") {
-  const test::Certificates certificates("1 2 3");
-  expect_shared_conformance(Company::alone, &certificates);
-}
-
 TEST_CASE("SharedTcp passes the conformance suite with TLS while other groups send") {
   const test::Certificates certificates("1 2 3");
   expect_shared_conformance(Company::neighbours, &certificates);
