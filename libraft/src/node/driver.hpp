@@ -15,6 +15,7 @@
 #include "node/address_poll.hpp"
 #include "node/address_trial.hpp"
 #include "node/applier.hpp"
+#include "node/captures.hpp"
 #include "node/comparer.hpp"
 #include "node/core_clock.hpp"
 #include "node/event_sink.hpp"
@@ -45,7 +46,7 @@
 
 #include <chrono>
 #include <cstddef>
-#include <deque>
+#include <list>
 #include <optional>
 #include <string>
 #include <system_error>
@@ -88,7 +89,8 @@ class Driver final : private EventSink {
     std::uint64_t origin = 0;                      ///< see Submitter
     /// Of the repair before this core. The repairs of peers may wait for its end, so it does not begin again.
     std::optional<TimePoint> patient_until = {};
-    StorageLane* lane = nullptr;  ///< `runtime`, if writes may end without a thread that waits
+    StorageLane* lane = nullptr;   ///< `runtime`, if writes may end without a thread that waits
+    bool is_state_stored = false;  ///< see Recovered
   };
 
   /// `options` respect the limits of the transport. `applied` is the last entry that the state machine holds.
@@ -106,6 +108,11 @@ class Driver final : private EventSink {
   void take(Request&& request);
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline();
+  /// Frees the buffers that rounds reuse. Call it between rounds.
+  void shrink() {
+    effects_ = {};
+    sender_.shrink();
+  }
 
   [[nodiscard]] const CoreStatus& status() const { return status_; }
   [[nodiscard]] const Core& core() const { return core_; }
@@ -186,7 +193,7 @@ class Driver final : private EventSink {
   bool is_replacing_ = false;  // see is_replacing()
   std::optional<std::chrono::system_clock::time_point> certificate_expiry_;
 
-  std::deque<Event> events_;
+  std::list<Event> events_;
   bool is_running_ = false;
   bool is_gathering_ = false;
   bool is_closed_ = false;
@@ -216,6 +223,7 @@ class Driver final : private EventSink {
   Comparer comparer_;
   Sleep sleep_;
   Preference preference_;
+  std::optional<Captures> captures_;  // for a DurableState
 };
 
 }  // namespace libraft::node
