@@ -311,7 +311,7 @@ TEST_CASE_METHOD(TroubledHost, "stuck state machines hold up no other group") {
   CHECK(host.groups() == range(2, 9));
 }
 
-TEST_CASE_METHOD(TroubledHost, "only two groups write a snapshot at a time, and another one can be removed meanwhile") {
+TEST_CASE_METHOD(TroubledHost, "only two groups write a snapshot at a time and hold up no removal") {
   GroupHost& host = start(troubled_setup());
   REQUIRE_FALSE(host.create(range(1, 5)));
   for (std::uint64_t group = 1; group <= 5; ++group) CHECK(count_up(host, group) == "1");
