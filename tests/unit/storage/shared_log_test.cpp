@@ -337,12 +337,14 @@ TEST_CASE("threads write, read and remove their groups while the shared log move
   };
   std::vector<std::thread> threads;
   for (const std::uint64_t group : {1u, 2u, 3u}) threads.emplace_back(write, GroupId{group});
+  std::string details;
   while (writers > 0) {
     const auto entries = idle.read({1}, {20}, SIZE_MAX);
-    if (!entries || *entries != expected || !idle.scrub(5000)) ++problems;
+    if (!entries || *entries != expected || !idle.scrub(5000)) details += idle.error_detail() + "\n";
   }
   for (std::thread& thread : threads) thread.join();
   CHECK(problems == 0);
+  CHECK(details == std::string());
   CHECK(!groups.disk.contents("data/0000000000000001.wal"));
   groups.verify_after_crash();
 }

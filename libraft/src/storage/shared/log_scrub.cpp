@@ -108,13 +108,18 @@ std::error_code LogScrub::verify_snapshot(std::string& why) {
 
 std::error_code LogScrub::open_snapshot(std::string& what) {
   used_ += kOpeningBytes;
-  const Identity identity = journal_.inspect([this](const GroupIndex& index) {
+  const auto identity = journal_.inspect([this](const GroupIndex& index) {
     const Group* const group = index.find(owner_.group);
-    return group != nullptr ? group->state.identity : Identity{};
+    const bool is_alive = group != nullptr && group->generation == owner_.generation;
+    return is_alive ? std::optional(group->state.identity) : std::nullopt;
   });
+  if (!identity) {
+    snapshot_->version = 0;  // the file of a removed group goes a moment after its tombstone
+    return errc::cancelled;
+  }
   auto file = snapshots_.files()->open(snapshots_.snapshot_path(owner_), OpenMode::read);
   if (!file) return file.error();
-  auto meta = wal::read_trailer(**file, identity, what);
+  auto meta = wal::read_trailer(**file, *identity, what);
   if (meta.error() == errc::identity_mismatch || meta.error() == errc::unsupported_version) return errc::corrupt_data;
   if (!meta) return meta.error();
   snapshot_->file = *std::move(file);
