@@ -344,7 +344,8 @@ TEST_CASE("threads write, read and remove their groups while the shared log move
   }
   for (std::thread& thread : threads) thread.join();
   CHECK(problems == 0);
-  CHECK(details == std::string());
+  INFO(details);
+  CHECK(details.empty());
   CHECK(!groups.disk.contents("data/0000000000000001.wal"));
   groups.verify_after_crash();
 }

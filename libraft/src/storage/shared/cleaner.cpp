@@ -56,7 +56,7 @@ bool Cleaner::copy_group(GroupId id, ExtentReader& reader, Draft& draft, std::ui
     std::string why;
     const auto entries = reader.read(id, extent, why);
     if (!entries) {
-      if (entries.error() == errc::corrupt_data) faults_.report_damage(owner, std::move(why));
+      if (entries.error() == errc::corrupt_data) faults_.report_damage(owner, why);
       is_blocked_ = true;
       return true;
     }

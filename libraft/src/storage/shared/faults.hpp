@@ -6,10 +6,8 @@
 #include <atomic>
 #include <map>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <system_error>
-#include <utility>
 
 #include "storage/shared/records.hpp"
 
@@ -26,17 +24,16 @@ struct Fault {
 /// Invariant: the first final error stays. Thread-safe, and without a lock as long as there is no fault.
 class Faults {
  public:
-  /// Ends the log for all groups, and returns `fault`.
-  Fault fail(Fault fault) {
+  /// Ends the log for all groups.
+  void fail(const Fault& fault) {
     const std::lock_guard lock(mutex_);
     if (!final_) final_ = fault;
     has_any_ = true;
-    return fault;
   }
-  /// Ends one group, whose data cannot be read.
-  void report_damage(const Owner& owner, std::string detail) {
+  /// Stops one group, whose data cannot be read, until forget().
+  void report_damage(const Owner& owner, const std::string& detail) {
     const std::lock_guard lock(mutex_);
-    damage_.try_emplace(owner, std::move(detail));
+    damage_.try_emplace(owner, detail);
     has_any_ = true;
   }
   void forget(const Owner& owner) {

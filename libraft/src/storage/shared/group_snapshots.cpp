@@ -112,8 +112,9 @@ class GroupSnapshots::Reader final : public SnapshotReader {
   std::error_code keep_file() {
     const std::lock_guard lock(mutex_);
     auto file = files_->open(path_, OpenMode::read);
-    if (file) kept_ = *std::move(file);
-    return file.error();
+    if (!file) return file.error();
+    kept_ = *std::move(file);
+    return {};
   }
   /// Makes all reads fail, because keep_file() has failed.
   void lose_file(std::error_code error) {

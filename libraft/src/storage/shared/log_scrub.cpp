@@ -30,7 +30,7 @@ Result<Scrubbed> LogScrub::step(std::size_t bytes, std::string& why) {
       error = verify_snapshot(why);
     } else if (const auto owner = snapshots_.next_with_snapshot(owner_)) {
       owner_ = *owner;
-      snapshot_.emplace().version = snapshots_.files_of(owner_).version;
+      snapshot_ = SnapshotPass{snapshots_.files_of(owner_).version, nullptr, {}, 0, {}};
     } else {
       next_ = end_ = {};
       owner_ = {};

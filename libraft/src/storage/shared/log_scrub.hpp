@@ -21,7 +21,7 @@ namespace libraft::shared {
 
 /// Invariant: a pass verifies the log up to where it ended when the pass began, so that writes cannot prolong it.
 ///
-/// Damage ends only the groups that need the damaged bytes. For a segment, the cleaner finds them while it moves the
+/// Damage stops only the groups that need the damaged bytes. For a segment, the cleaner finds them while it moves the
 /// others out.
 ///
 /// Threads: one at a time, beside the writes of the log.
