@@ -22,8 +22,8 @@ cd "$project_root" || exit 1
 quick_stages=(setup build-release test-release)
 default_stages=("${quick_stages[@]}" docs simulate explore)
 ci_stages=("${default_stages[@]}" lint build-asan test-asan build-tsan test-tsan process-sanitized)
-full_stages=("${ci_stages[@]}" combinations build-old old-programs upgrade mutants fuzz packages package-managers
-  other-release)
+full_stages=("${ci_stages[@]}" combinations rocksdb build-old old-programs upgrade mutants fuzz packages
+  package-managers other-release)
 combinations=("json http" "wal tcp" "json tcp" "wal http") # of KV_STORAGE and KV_TRANSPORT
 stages=()
 mode=default
@@ -293,6 +293,9 @@ stage_combinations() {
   done
   return "$failed"
 }
+
+# Without RocksDB, the target does not exist, and the stage fails.
+stage_rocksdb() { build release rocksdb_test && build/release/bin/rocksdb_test build/rocksdb-data 5120; }
 
 stage_build_old() { bash scripts/old-release.sh kvserver; }
 

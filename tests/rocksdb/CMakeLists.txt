@@ -1,0 +1,12 @@
+# Only the stage "rocksdb" of scripts/test.sh builds and runs this test. That stage fails if the target is missing.
+find_library(ROCKSDB_LIBRARY rocksdb)
+find_path(ROCKSDB_INCLUDE_DIR rocksdb/db.h)
+if(NOT ROCKSDB_LIBRARY OR NOT ROCKSDB_INCLUDE_DIR)
+  message(STATUS "RocksDB is not installed, so the full run will fail (Debian: librocksdb-dev)")
+  return()
+endif()
+add_executable(rocksdb_test EXCLUDE_FROM_ALL rocksdb_test.cpp)
+target_include_directories(rocksdb_test SYSTEM PRIVATE ${ROCKSDB_INCLUDE_DIR})
+target_link_libraries(rocksdb_test PRIVATE libraft ${ROCKSDB_LIBRARY})
+set_target_properties(rocksdb_test PROPERTIES CXX_EXTENSIONS OFF)
+libraft_warnings(rocksdb_test)
