@@ -4,6 +4,7 @@
 #include <libraft/admin/admin_pages.hpp>
 #include <libraft/http/http_server.hpp>
 #include <libraft/libraft.hpp>
+#include <libraft/storage/posix_file_system.hpp>
 #include <libraft/storage/snapshot_file.hpp>
 
 #include <sqlite3.h>
@@ -87,7 +88,7 @@ std::error_code copy(const Database& from, const Database& to) {
 }
 
 // The state that the cluster replicates. The table "raft" contains the last executed entry of the log.
-class ReplicatedDatabase final : public libraft::StateMachine {
+class ReplicatedDatabase final : public libraft::StateMachine, private libraft::DurableState {
  public:
   explicit ReplicatedDatabase(const std::string& file) : file_(file), database_(open(file)) {
     run(database_, "PRAGMA journal_mode = WAL; CREATE TABLE IF NOT EXISTS raft AS SELECT 0 AS applied");
@@ -107,6 +108,14 @@ class ReplicatedDatabase final : public libraft::StateMachine {
   }
   std::optional<libraft::LogIndex> durable_index() const override {
     return libraft::LogIndex{std::stoull(run(database_, "SELECT applied FROM raft"))};
+  }
+  // The node stores no copy of the database. It calls begin_snapshot() only for another node or a backup.
+  libraft::DurableState* durable_state() override { return this; }
+  libraft::TransferFolder transfer_folder() override { return {libraft::posix_file_system(), file_ + ".transfers"}; }
+  std::error_code sync() override {
+    // A commit does not wait for the disk. It stays in this file until SQLite has made it durable in the database.
+    const auto recent = libraft::posix_file_system()->open(file_ + "-wal", libraft::OpenMode::write);
+    return recent ? (*recent)->sync() : recent.error();
   }
   std::unique_ptr<libraft::SnapshotTask> begin_snapshot() override {
     const Database reader = open(file_);
