@@ -22,7 +22,7 @@ Upkeep::Upkeep(const NodeOptions& options, Storage& storage, Runtime& runtime, M
       reclaims_(runtime, Lane::background,
                 [this](Failure thrown) { parts_.events.fail(thrown.error, std::move(thrown.reason)); }),
       memo_(std::move(memo)),
-      next_at_(runtime.now() + kInterval),
+      next_at_(runtime.now() + interval()),
       scrub_at_(deadline_after(runtime.now(), options.scrub_pause)) {}  // opening the storage has verified it
 
 void Upkeep::set_founder(Incarnation founder) {
@@ -57,7 +57,7 @@ void Upkeep::see(NodeId node, Incarnation incarnation, std::span<const Start> st
 
 void Upkeep::on_time(TimePoint now) {
   if (now < next_at_) return;
-  next_at_ = now + kInterval;
+  next_at_ = now + interval();
   store_memo();
   if (writes_.size() == 0) tend();
   if (reclaims_.size() == 0) reclaim();
@@ -69,6 +69,11 @@ void Upkeep::close() {
   writes_.close();
   reads_.close();
   reclaims_.close();
+}
+
+/// Nodes that may sleep come in thousands, and each pass wakes other threads.
+Duration Upkeep::interval() const {
+  return options_.sleep_interval == Duration::zero() ? kInterval : std::max(kInterval, options_.core.election_timeout);
 }
 
 Upkeep::Attempt Upkeep::attempt(std::error_code error) const {

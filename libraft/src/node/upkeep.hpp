@@ -66,6 +66,7 @@ class Upkeep {
     std::optional<std::uint64_t> free_bytes = {};
   };
 
+  [[nodiscard]] Duration interval() const;
   [[nodiscard]] Attempt attempt(std::error_code error) const;
   void store_memo();
   [[nodiscard]] std::optional<std::uint64_t> free_bytes();

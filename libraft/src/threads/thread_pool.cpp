@@ -149,7 +149,10 @@ bool ThreadPool::begin_to_block(Relief relief) {
 
 void ThreadPool::report_to(const std::shared_ptr<Logger>& logger) {
   const std::lock_guard lock(mutex_);
-  std::erase_if(loggers_, [](const std::weak_ptr<Logger>& known) { return known.expired(); });
+  // Only before the vector grows, because thousands of nodes may come one after the other.
+  if (loggers_.size() == loggers_.capacity()) {
+    std::erase_if(loggers_, [](const std::weak_ptr<Logger>& known) { return known.expired(); });
+  }
   if (logger) loggers_.push_back(logger);
 }
 
