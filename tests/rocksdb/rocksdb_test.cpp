@@ -143,7 +143,7 @@ class Trial {
     options.timeout = 120s;
     for (std::uint64_t left = count; left > 0; --left) {
       const std::string key = std::to_string(1'000'000'000 + ++pairs_);
-      libraft::Bytes command(key + ' ' + key + std::string(kValueBytes, static_cast<char>(pairs_)));
+      libraft::Bytes command((key + ' ').append(key).append(kValueBytes, static_cast<char>(pairs_)));
       nodes_.at(1)->async_submit(std::move(command), options, [&](std::error_code error, const libraft::Applied&) {
         if (error) ++failures;
         ended.release();

@@ -43,7 +43,7 @@ class StoredList final : public StateMachine, private DurableState {
       std::string text = state_.substr(state_.find(':') + 1) + std::string(command.command()) + ',';
       if (text.size() > kTextBytesMax) text.erase(0, text.size() - kTextBytesMax);
       const std::string hash = std::to_string(stable_hash(state_ + text));
-      state_ = hash + ':' + text;
+      state_.assign(hash).append(":").append(text);
       command.reply(hash);
     }
     applied_ = batch.last().index;
