@@ -262,6 +262,7 @@ std::optional<Event> Driver::next_event() {
 }
 
 void Driver::step(const Event& event) {
+  if (const auto* got = std::get_if<MessageReceived>(&event); got != nullptr && sleep_.is_rival(got->message)) return;
   const CoreStatus before = status_;
   sleep_.before_step(event);
   core_.step(clock_.now(), event, effects_);

@@ -228,7 +228,7 @@ void LogWriter::publish() {
   } else if (error_ == make_error_code(errc::no_space)) {
     // publish() used the snapshot up. If it is the newest now, only the rest of the batch is missing: retry that.
     const auto newest = storage_.newest_snapshot();
-    if (newest && (*newest)->meta() == *write_.publish()) return;
+    if (newest && (*newest)->meta().last == write_.publish()->last) return;
     error_ = errc::io_error;
     detail_ = "the disk was full while a snapshot was published: " + storage_.error_detail();
   }

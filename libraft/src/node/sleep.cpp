@@ -19,6 +19,19 @@ void Sleep::on_message(const Message& message) {
   if (append->previous == parts_.status.log_last) heartbeat_ = {parts_.clock.now(), append->commit};
 }
 
+/// When a process dies, thousands of groups wake at once, and their messages take longer than the turns in which the
+/// voters campaign. Two of them would then grant each other's pre-vote, split the vote, and wait for a timeout.
+bool Sleep::is_rival(const Message& message) const {
+  const auto* const request = std::get_if<PreVote>(&message.body);
+  const CoreStatus& status = parts_.status;
+  if (!is_enabled() || request == nullptr || status.role != Role::pre_candidate) return false;
+  const core::Timers& timers = core::state_of(parts_.core).timers;
+  const bool is_hurried =
+      timers.lost_term == status.term && parts_.clock.now() - timers.leader_lost < options_.core.election_timeout / 2;
+  return is_hurried && message.route.from > options_.id && request->term.value == status.term.value + 1 &&
+         request->last <= status.log_last && status.loss == LogLoss{};
+}
+
 void Sleep::before_step(const Event& event) {
   if (!is_enabled()) return;
   // Results of the lanes do not count, because may_sleep() sees what they change.
@@ -100,13 +113,17 @@ void Sleep::wake_followers() {
   }
 }
 
-/// Returns true if the change concerns this node.
+/// Returns true if the node must wake now.
 bool Sleep::take(const PeerChanged& change) {
   if (change.event == PeerEvent::reachable) unreachable_.erase(change.peer);
   if (change.event == PeerEvent::unreachable && core::is_member(parts_.core.configuration().value, change.peer)) {
     unreachable_.insert(change.peer);
   }
-  return parts_.status.role != Role::follower || parts_.status.leader == change.peer;
+  if (parts_.status.role == Role::follower) return parts_.status.leader == change.peer;
+  if (!parts_.clock.is_stopped() || change.event != PeerEvent::unreachable || unreachable_.size() > 1) return true;
+  // The groups that this peer led need the processor first. Any request still wakes this one.
+  wake_at_ = std::min(wake_at_, deadline_after(parts_.runtime.now(), options_.core.election_timeout));
+  return false;
 }
 
 bool Sleep::may_sleep() const {

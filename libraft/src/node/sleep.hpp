@@ -36,6 +36,8 @@ class Sleep {
 
   /// Call it for each message, before anything else sees it.
   void on_message(const Message& message);
+  /// Returns true for a pre-vote that this node should ignore, because its own one comes first.
+  [[nodiscard]] bool is_rival(const Message& message) const;
   void before_step(const Event& event);
   void after_step(const CoreStatus& before);
   /// Returns true if the core has nothing to do. The parts beside it may.

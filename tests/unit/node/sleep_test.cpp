@@ -2,7 +2,9 @@
 #include "node_world.hpp"
 #include "support/catch.hpp"
 
+#include <algorithm>
 #include <cstdint>
+#include <vector>
 
 namespace libraft::test::sleeping {
 namespace {
@@ -46,6 +48,63 @@ struct Sleepers {
   std::uint64_t size;
   Member* leader = nullptr;
   Term term;
+};
+
+/// The test's end of a transport.
+struct Wire {
+  MessageSink* sink = nullptr;
+  std::vector<Message> sent;
+};
+
+class WireTransport final : public Transport {
+ public:
+  explicit WireTransport(Wire& wire) : wire_(wire) {}
+  [[nodiscard]] TransportLimits limits() const override { return {}; }
+  std::error_code start(const Identity& /*self*/, MessageSink& sink) override {
+    wire_.sink = &sink;
+    return {};
+  }
+  void set_peers(std::span<const Peer> /*peers*/) override {}
+  void send(std::span<Message> messages) override {
+    wire_.sent.insert(wire_.sent.end(), messages.begin(), messages.end());
+  }
+  void stop() noexcept override {}
+
+ private:
+  Wire& wire_;
+};
+
+/// A follower of node 1 that hears only what the test says.
+struct Puppet {
+  explicit Puppet(std::uint64_t id = 2) : node(world[id]) {
+    world.create_and_start_all();
+    world.pass(2s);
+    REQUIRE(world[1].leads());
+    last = world[1].status().log_last;
+    node.crash();
+    node.wrap_transport = [this](const std::unique_ptr<Transport>&) { return std::make_unique<WireTransport>(wire); };
+    world.create_and_start(node);
+    world.run();
+  }
+  void receive(NodeId from, MessageBody body) {
+    Message message{{node.options.cluster, {}, from, node.id, world[from.value].status().identity.incarnation, {}},
+                    std::move(body)};
+    wire.sink->receive({&message, 1});
+    world.run();
+  }
+  [[nodiscard]] bool sleeps_after_heartbeats() {
+    for (int i = 0; i < 2; ++i) receive(NodeId{1}, AppendEntries{last.term, last, {}, last.index});
+    return node.status().is_asleep;
+  }
+
+  Wire wire;
+  NodeWorld world{3, [](NodeOptions& options) {
+                    options.sleep_interval = 60s;
+                    options.preferred_leader = NodeId{1};
+                    options.hold_versions = true;
+                  }};
+  Member& node;
+  LogId last;
 };
 
 }  // namespace
@@ -143,49 +202,45 @@ TEST_CASE("a leader whose disk hangs does not sleep, and is replaced") {
 }
 
 TEST_CASE("a late heartbeat of a leader that is gone does not send its followers back to sleep") {
+  Puppet puppet;
+  CHECK(puppet.sleeps_after_heartbeats());
+  puppet.wire.sink->peer_changed(NodeId{1}, PeerEvent::unreachable);
+  CHECK_FALSE(puppet.sleeps_after_heartbeats());
+  puppet.wire.sink->peer_changed(NodeId{1}, PeerEvent::reachable);
+  puppet.world.run();
+  CHECK(puppet.sleeps_after_heartbeats());
+}
+
+TEST_CASE("of two followers whose pre-votes cross after the loss of their leader, only the second grants one") {
+  const bool is_first = GENERATE(true, false);
+  Puppet puppet(is_first ? 2 : 3);
+  REQUIRE(puppet.sleeps_after_heartbeats());
+  puppet.wire.sink->peer_changed(NodeId{1}, PeerEvent::unreachable);
+  REQUIRE(puppet.world.run_until([&] { return puppet.node.status().role == Role::pre_candidate; }, 100ms));
+  const auto grants = [&] {
+    const Status status = puppet.node.status();
+    puppet.wire.sent.clear();
+    puppet.receive(NodeId{is_first ? 3U : 2U}, PreVote{Term{status.term.value + 1}, status.log_last});
+    return std::any_of(puppet.wire.sent.begin(), puppet.wire.sent.end(), [](const Message& message) {
+      const auto* const reply = std::get_if<PreVoteReply>(&message.body);
+      return reply != nullptr && reply->granted;
+    });
+  };
+  CHECK(grants() != is_first);
+  puppet.world.pass(600ms);
+  CHECK(grants());
+}
+
+TEST_CASE("a leader that sleeps notices within two election timeouts that a follower is gone") {
   Sleepers group;
-  std::vector<Message> heartbeats;
-  group.world.network.drop_if([&](const Message& message) {
-    if (std::holds_alternative<AppendEntries>(message.body)) heartbeats.push_back(message);
-    return false;
-  });
-  REQUIRE(group.world.run_until([&] { return !heartbeats.empty(); }, 61s));
-  REQUIRE(group.fall_asleep());
-  group.world.network.drop_if({});
-  MessageSink* sink = nullptr;
-  struct Tap final : Transport {
-    explicit Tap(MessageSink*& found) : sink(found) {}
-    [[nodiscard]] TransportLimits limits() const override { return {}; }
-    [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
-    std::error_code start(const Identity&, MessageSink& given) override {
-      sink = &given;
-      return {};
-    }
-    void set_peers(std::span<const Peer>) override {}
-    void send(std::span<Message>) override {}
-    void stop() noexcept override {}
-    MessageSink*& sink;
-  };
-  Message heartbeat = heartbeats.back();
-  Member& follower = group.world[heartbeat.route.to.value];
-  follower.crash();
-  follower.wrap_transport = [&sink](std::unique_ptr<Transport>) { return std::make_unique<Tap>(sink); };
-  group.world.create_and_start(follower);
-  group.world.run();
-  const auto sleeps_after_heartbeats = [&] {
-    for (int i = 0; i < 2; ++i) {
-      Message copy = heartbeat;
-      sink->receive({&copy, 1});
-      group.world.run();
-    }
-    return follower.status().is_asleep;
-  };
-  CHECK(sleeps_after_heartbeats());
-  sink->peer_changed(group.leader->id, PeerEvent::unreachable);
-  CHECK_FALSE(sleeps_after_heartbeats());
-  sink->peer_changed(group.leader->id, PeerEvent::reachable);
-  group.world.run();
-  CHECK(sleeps_after_heartbeats());
+  Member& gone = group.follower();
+  gone.crash();
+  group.world.pass(500ms);
+  CHECK(group.are_asleep());
+  group.world.pass(1600ms);
+  for (const PeerProgress& follower : group.leader->status().progress)
+    CHECK(follower.is_active == (follower.id != gone.id));
+  CHECK(group.are_asleep());
 }
 
 TEST_CASE("a group sleeps while a member is down, and that member catches up when it returns") {
@@ -193,6 +248,7 @@ TEST_CASE("a group sleeps while a member is down, and that member catches up whe
   Member& away = group.follower();
   away.crash();
   const auto done = group.leader->propose("a");
+  group.world.run();
   REQUIRE(group.fall_asleep(2s));
   CHECK(done->is_done());
   group.world.pass(200s);
@@ -214,6 +270,15 @@ TEST_CASE("a follower that missed the last heartbeat wakes its leader instead of
   CHECK(group.fall_asleep());
   CHECK(read->is_done());
   CHECK(group.leader->status().term == group.term);
+}
+
+TEST_CASE("a follower that wakes by itself gets a heartbeat, and never loses its leader") {
+  Sleepers group;
+  Member& follower = group.follower();
+  const auto saved = follower.snapshot();
+  CHECK_FALSE(group.world.run_until([&] { return !follower.status().leader; }, 5s));
+  CHECK(saved->is_done());
+  CHECK(group.are_asleep());
 }
 
 TEST_CASE("a leader that sleeps steps down when it loses its majority") {
