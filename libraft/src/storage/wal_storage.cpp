@@ -29,8 +29,6 @@ namespace {
 constexpr std::string_view kLockName = "lock";
 constexpr std::uint64_t kSegmentBytesMin = 4u << 10;
 constexpr std::size_t kMemoBytesMax = 16u << 10;
-/// A start does not read a larger snapshot. The node verifies it before a restore, while it sends it, and by the scrub.
-constexpr std::uint64_t kVerifiedAtOpenBytesMax = 16u << 20;
 /// After a failed update of the mark, tend() waits for twice as many calls as before, up to this number.
 constexpr unsigned kMarkPauseMax = 64;
 
@@ -209,7 +207,6 @@ Result<std::optional<RecoveredState>> WalStorage::load() {
   if (const auto error = files_->create_directories(folder_)) return fail(error, folder_ + ": " + error.message());
   if (const auto error = take_lock()) return error;
   std::string why;
-  snapshots_.verify_at_most(kVerifiedAtOpenBytesMax);
   auto scanned = wal::scan_folder(parts(), {}, why);
   if (!scanned) return fail(scanned.error(), why);
   if (!*scanned) return std::optional<RecoveredState>{};
@@ -291,7 +288,6 @@ Result<Salvage*> WalStorage::salvage() {
   if (const auto error = lock_ ? check_folder() : take_lock()) return error;
   const auto explain = [this](std::string detail) { static_cast<void>(fail({}, std::move(detail))); };
   std::string why;
-  snapshots_.verify_at_most(~std::uint64_t{0});
   auto salvage = wal::salvage_folder(parts(), {damaged_bytes_max_, explain}, why);
   if (!salvage) {
     close();

@@ -169,12 +169,12 @@ TEST_CASE("a crash during the rebuild of a group leaves its old log or its new o
   }
 }
 
-TEST_CASE("a group of the shared log opens without reading a large snapshot, but its salvage reads it") {
+TEST_CASE("a group of the shared log verifies a large snapshot when it opens") {
   Groups groups;
   begin_with_log(groups);
   groups.run(1, Do().snapshot(5, 1, std::string(1u << 20, '.') + "the end"));
   const std::string path = groups.damage("the end");
-  CHECK(groups[1].open().value()->snapshot.has_value());
+  CHECK(groups[1].open().error() == errc::corrupt_data);
   const Damage& damage = groups[1].salvage().value()->damage();
   CHECK(!damage.state.snapshot);
   CHECK(mentions(damage.description, path));

@@ -296,7 +296,7 @@ TEST_CASE("a change in the shared log has the documented bytes") {
   groups.run(7, Do().format());
   groups.run(7, Do().entries(1, 4, 1));
   groups.run(7, Do().hard_state(2, NodeId{1}).entry(testkit::sample_entry(5, 2, "add 5")));
-  const std::string group_and_data = std::string("\1\0\0\0\0\0\0\0\7\0\0\0\0\0\0\0", 16) + "\1\2\1\1\5\2\2\5add 5";
+  const std::string group_and_data("\1\0\0\0\0\0\0\0\7\0\0\0\0\0\0\0\1\2\1\1\5\2\2\5add 5", 29);
   CHECK(mentions(*groups.disk.contents(groups.segments().back()), group_and_data));
 }
 

@@ -132,13 +132,12 @@ class GroupSnapshots::Reader final : public SnapshotReader {
 };
 
 Result<std::optional<SnapshotMeta>> GroupSnapshots::open(const Owner& owner, const Identity& identity,
-                                                         std::uint64_t verified_bytes_max, std::string& why) {
+                                                         std::string& why) {
   owner_ = owner;
   identity_ = identity;
   newest_.reset();
   if (folder_.files_of(owner).version == 0) return std::optional<SnapshotMeta>{};
   Session session(folder_, owner);
-  session.files.verify_at_most(verified_bytes_max);
   if (const auto error = session.files.open(identity, why)) {
     if (why.starts_with(session.view->prefix() + "/")) why[session.view->prefix().size()] = '.';
     return error;

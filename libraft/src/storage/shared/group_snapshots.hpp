@@ -23,10 +23,9 @@ class GroupSnapshots {
  public:
   GroupSnapshots(SnapshotFolder& folder, Faults& faults) : folder_(folder), faults_(faults) {}
 
-  /// Returns the description of the newest snapshot, if there is one. Verifies its data, unless it has more than
-  /// `verified_bytes_max`.
+  /// Returns the description of the newest snapshot, if there is one. Verifies its data.
   [[nodiscard]] Result<std::optional<SnapshotMeta>> open(const Owner& owner, const Identity& identity,
-                                                         std::uint64_t verified_bytes_max, std::string& why);
+                                                         std::string& why);
   /// Gives up the snapshot that is being written. Readers stay valid.
   void close();
 

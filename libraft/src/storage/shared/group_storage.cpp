@@ -19,9 +19,6 @@
 namespace libraft::shared {
 namespace {
 
-/// A start does not read a larger snapshot. The node verifies it before a restore, while it sends it, and by the scrub.
-constexpr std::uint64_t kSmallSnapshotBytes = 1u << 20;
-
 /// Invariant: the group is claimed from a successful open(), or from salvage(), to close(). `owner_` has a generation
 /// while the group is open and formatted.
 class GroupStorage final : public Storage, private WriteListener {
@@ -147,7 +144,7 @@ Result<std::optional<RecoveredState>> GroupStorage::load() {
   if (Fault fault = log_->faults().of(group.owner)) return fail(std::move(fault));
   if (group.owner.generation == 0) return std::optional<RecoveredState>{};
   std::string why;
-  const auto snapshot = snapshots_.open(group.owner, group.state.identity, kSmallSnapshotBytes, why);
+  const auto snapshot = snapshots_.open(group.owner, group.state.identity, why);
   if (!snapshot) return fail({snapshot.error(), why});
   why = snapshot_problem(log_->snapshots(), group, *snapshot);
   if (!why.empty()) return fail({errc::corrupt_data, why});

@@ -254,9 +254,7 @@ std::error_code SnapshotFiles::open(const Identity& identity, std::string& why) 
   if (!file) return fail(file.error());
   auto meta = read_trailer(**file, identity, why);
   if (!meta) return fail(meta.error());
-  if (meta->size <= verified_bytes_max_) {
-    if (const auto error = verify_data(**file, *meta, why)) return fail(error);
-  }
+  if (const auto error = verify_data(**file, *meta, why)) return fail(error);
   const std::lock_guard lock(mutex_);
   newest_ = std::make_shared<Reader>(*std::move(meta), *std::move(file), Reader::Origin::found);
   why.clear();

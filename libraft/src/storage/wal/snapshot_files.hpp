@@ -37,8 +37,6 @@ class SnapshotFiles {
 
   /// Opens the newest snapshot, if there is one, and verifies all of it. After an error, `why` names the file.
   [[nodiscard]] std::error_code open(const Identity& identity, std::string& why);
-  /// From now on, open() reads only the description of a snapshot with more than `bytes` of data.
-  void verify_at_most(std::uint64_t bytes) { verified_bytes_max_ = bytes; }
   /// Gives up the snapshot that is being written. Readers stay valid.
   void close();
 
@@ -70,7 +68,6 @@ class SnapshotFiles {
 
   std::shared_ptr<Shared> shared_;
   const std::weak_ptr<RetiredFiles> retired_;
-  std::uint64_t verified_bytes_max_ = ~std::uint64_t{0};
   mutable std::mutex mutex_;  // guards newest_
   std::shared_ptr<Reader> newest_;
 };
