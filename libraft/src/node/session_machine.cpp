@@ -176,7 +176,11 @@ void SessionMachine::replay(const Entry& entry) {
 bool SessionMachine::can_redo(const Entry& entry) const {
   if (entry.kind != EntryKind::command || !is_enveloped(entry.id.index, entry.data.view())) return true;
   const std::optional<Envelope> envelope = open_envelope(entry.data);
-  return envelope && (envelope->session.empty() || replies_.find(*envelope) != nullptr);
+  if (!envelope || envelope->session.empty()) return envelope.has_value();
+  const Applied* const first = replies_.find(*envelope);
+  if (first == nullptr) return false;
+  // A reply outlives its session. A request that began after that reply may be a new one with the same number.
+  return first->index == entry.id.index || (first->index < entry.id.index && envelope->stamp.since < first->index);
 }
 
 void SessionMachine::redo(std::span<const Entry> entries, std::uint32_t state_machine_version) {

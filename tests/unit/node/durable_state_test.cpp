@@ -132,6 +132,26 @@ TEST_CASE("a durable state is restored if the snapshot does not show which entri
   CHECK(world.of(node).counts->restores == 1);
 }
 
+TEST_CASE("a request is no repeat of one from an expired session with the same client and number") {
+  ListWorld world(1, Kind::copied, [](CoreOptions& options) { options.trailing_entries = 100; });
+  world[1].options.sessions_max = 2;
+  Member& node = world.start();
+  world.submit("a", "returns", 1);
+  world.submit("b", "second", 1);
+  SubmitOptions again;
+  again.since = world.submit("c", "third", 1).index;
+  again.client = "returns";
+  again.sequence = 1;
+  REQUIRE_FALSE(world.of(node).machine->store());
+  const auto done = node.submit("new", again);
+  REQUIRE(world.run_until([&] { return done->is_done(); }));
+  world.take_snapshots();
+  const std::string state = world.of(node).machine->state();
+  REQUIRE(mentions(state, "new"));
+  world.restart(node);
+  CHECK(world.of(node).machine->state() == state);
+}
+
 // Without one.
 
 TEST_CASE("the log is compacted without a capture, and sessions survive a restart") {
@@ -351,7 +371,7 @@ TEST_CASE("a list of files is refused if a name could leave the folder") {
   }
 }
 
-TEST_CASE("opening a storage does not read a large snapshot, but a salvage does") {
+TEST_CASE("opening a storage verifies a large snapshot, because the sessions come from it") {
   testkit::FaultFileSystem files;
   const auto storage = wal_storage("/data", {.files = &files});
   REQUIRE(storage->open());
@@ -363,7 +383,7 @@ TEST_CASE("opening a storage does not read a large snapshot, but a salvage does"
   REQUIRE_FALSE(node::save_state(*snapshot_of(data), StopFlag(), *writer, meta).storage);
   REQUIRE_FALSE(storage->publish(std::move(writer), {}));
   REQUIRE(files.overwrite("/data/snapshot", 5, "y"));
-  CHECK(storage->open().value().value().snapshot == meta);
+  CHECK(storage->open().error() == errc::corrupt_data);
   CHECK_FALSE(storage->salvage().value()->damage().state.snapshot);
 }
 
