@@ -32,6 +32,29 @@ namespace {
 /// The first failure of a call, or nullopt.
 using Outcome = std::optional<Failure>;
 
+/// Takes the place of a state machine that could not be made, so that its node fails and the host shows why.
+class MissingMachine final : public StateMachine {
+ public:
+  explicit MissingMachine(std::exception_ptr thrown) { thrown_.swap(thrown); }
+
+  [[nodiscard]] std::optional<LogIndex> durable_index() const override { std::rethrow_exception(thrown_); }
+  void apply(ApplyBatch& /*batch*/) override { std::rethrow_exception(thrown_); }
+  std::unique_ptr<SnapshotTask> begin_snapshot() override { std::rethrow_exception(thrown_); }
+  std::error_code restore(SnapshotReader& /*snapshot*/) override { std::rethrow_exception(thrown_); }
+
+ private:
+  std::exception_ptr thrown_;
+};
+
+std::unique_ptr<StateMachine> machine_of(GroupId group, const HostSetup& setup, bool is_stored) {
+  try {
+    return setup.make_state_machine(group);
+  } catch (...) {
+    if (!is_stored) throw;
+    return std::make_unique<MissingMachine>(std::current_exception());
+  }
+}
+
 void keep_first(Outcome& first, Outcome later) {
   if (!first) first = std::move(later);
 }
@@ -121,6 +144,7 @@ class GroupHost::Impl {
     for (const GroupId group : groups) {
       if (Outcome failure = start(group, batch)) return failure;
     }
+    is_opening_ = false;
     if (const Outcome failure = window_->finish(*batch, setup.start_timeout)) log(LogLevel::warning, failure->reason);
     log(LogLevel::info, fmt::format("node {} hosts {} groups", setup.id.value, groups.size()));
     return {};
@@ -207,7 +231,14 @@ class GroupHost::Impl {
       groups->request_snapshot(group);
       if (also) also(group);
     };
-    founded_.emplace(options.files != nullptr ? *options.files : *own_files_, setup.folder + "/founded");
+    FileSystem& files = options.files != nullptr ? *options.files : *own_files_;
+    const auto is_of_node = [](const std::string& name) { return name.ends_with(".wal") || name == "raft_state.json"; };
+    if (const auto names = files.list(setup.folder); names && std::any_of(names->begin(), names->end(), is_of_node)) {
+      return Failure{
+          errc::invalid_options,
+          setup.folder + " has the data of a single node, which a host cannot open. Choose another `folder`"};
+    }
+    founded_.emplace(files, setup.folder + "/founded");
     log_ = shared_log(setup.folder + "/log", std::move(options));
     const std::error_code error = log_->open();
     const std::string detail = log_->error_detail();
@@ -241,7 +272,7 @@ class GroupHost::Impl {
     Components components;
     try {
       options = hosting::options_of(group, setup, *is_founded);
-      components.state_machine = setup.make_state_machine(group);
+      components.state_machine = hosting::machine_of(group, setup, is_opening_);
       if (setup.make_observer) components.observer = setup.make_observer(group);
     } catch (const std::exception& exception) {
       return refuse(errc::state_machine_failed, std::string("an exception was thrown: ") + exception.what());
@@ -320,6 +351,7 @@ class GroupHost::Impl {
   std::mutex stop_mutex_;
   // Between open() and stop(), only the holders of claims use these:
   std::optional<hosting::FoundedGroups> founded_;
+  bool is_opening_ = true;  // the groups that start have data
   std::unique_ptr<SharedLog> log_;
   std::unique_ptr<SharedTcp> tcp_;
 };

@@ -1,5 +1,6 @@
 // GroupHost, with real threads, files and sockets.
 #include <libraft/group_host.hpp>
+#include <libraft/storage/wal_storage.hpp>
 
 #include "support/catch.hpp"
 #include "support/certificates.hpp"
@@ -274,6 +275,31 @@ TEST_CASE_METHOD(HostCluster, "a host refuses a group that it cannot create, and
   std::promise<std::error_code> in_handler;
   host.group({1})->async_wait_leader(60s, [&](std::error_code, NodeId) { in_handler.set_value(host.remove({{3}})); });
   CHECK(in_handler.get_future().get() == errc::would_deadlock);
+}
+
+TEST_CASE_METHOD(HostCluster, "a stored group whose state machine cannot be made fails alone") {
+  REQUIRE_FALSE(start(setup_alone()).create(range(1, 2)));
+  running = {};
+  HostSetup setup = setup_alone();
+  setup.make_state_machine = [](GroupId group) {
+    if (group.value == 1) throw std::runtime_error("the database is damaged");
+    return std::make_unique<Counter>();
+  };
+  GroupHost& host = start(setup);
+  CHECK(count_up(host, 2) == "1");
+  REQUIRE(host.unhealthy().size() == 1);
+  CHECK_THAT(host.unhealthy().front().problem, contains_text("the database is damaged"));
+  CHECK_FALSE(host.remove({{1}}));
+}
+
+TEST_CASE_METHOD(HostCluster, "a host refuses the folder of a single node") {
+  const HostSetup setup = setup_alone();
+  const auto storage = wal_storage(setup.folder);
+  REQUIRE(storage->open());
+  REQUIRE_FALSE(storage->format({{7}, {}, {1}, {1}}, {}));
+  std::string reason;
+  CHECK(start_host(setup, &reason).error() == errc::invalid_options);
+  CHECK_THAT(reason, contains_text("has the data of a single node"));
 }
 
 TEST_CASE_METHOD(TroubledHost, "a failed group is unhealthy and logged, until create restarts it") {
