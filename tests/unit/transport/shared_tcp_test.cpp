@@ -203,8 +203,8 @@ TEST_CASE("the links to a peer close with the last group that names it") {
   const RawLinks links(peer, staying);
   stopping.reset();
   staying.send(TimeoutNow{{9}});
-  staying.transport().set_peers({});
   CHECK(RawLinks::next_message(*links.urgent).body == MessageBody(TimeoutNow{{9}}));
+  staying.transport().set_peers({});
   links.urgent->wait_for_end();
   links.bulk->wait_for_end();
 }
