@@ -6,15 +6,16 @@
 #   --binary FILE  the kvserver; default: the release build
 #   --keys N       the number of keys, each with a value of 256 bytes; default 1000000, which is a snapshot of 280 MB
 #   --rate N       puts a second to random keys, open-loop; default 5000
-#   --rounds N     how often the latency is measured with and without snapshots, in turn; default 5. With 0, only the
-#                  memory is measured.
+#   --rounds N     how often the latency is measured with and without snapshots, in turn, and how often the memory;
+#                  default 5. With 0, only the memory is measured, once.
 #   --seconds N    the length of one measurement; default 10. It lasts longer if its snapshots do.
 #   --order NAME   the nodes take their snapshots "together" or "in-turn"; default together
 #   --json FILE    also write the results of all latency measurements to this file
 #
 # The nodes use KV_STORAGE=wal and KV_TRANSPORT=tcp. In a measurement with snapshots, each node takes one, on request.
 # Prints the medians of the latencies and their ratios. Then prints the peak memory of a follower that receives a
-# snapshot while it has a full map, and of one that restarts. Needs Linux. Run nothing else at the same time.
+# snapshot while it has a full map, and of one that restarts, from the round with the median ratio. Needs Linux. Run
+# nothing else at the same time.
 set -u
 # shellcheck source=scripts/lib/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
@@ -103,13 +104,18 @@ print_latencies() {
 
 memory_kib() { awk -v name="$2:" '$1 == name { print $2 }' "/proc/${node_pids[$1]}/status"; } # node VmRSS|VmHWM
 
-# print_memory TITLE I [KIB]: the steady memory is that of the node now, or KIB if that is less.
-print_memory() {
+# note_memory CASE I [KIB]: the steady memory is that of the node now, or KIB if that is less.
+note_memory() {
   local steady
   steady=$(memory_kib "$2" VmRSS)
   ((steady <= ${3:-$steady})) || steady=$3
-  awk -v title="$1" -v steady="$steady" -v peak="$(memory_kib "$2" VmHWM)" \
-    'BEGIN { printf "%-25s %8.0f %8.0f %8.2f\n", title, steady / 1024, peak / 1024, peak / steady }'
+  awk -v steady="$steady" -v peak="$(memory_kib "$2" VmHWM)" \
+    'BEGIN { printf "%8.0f %8.0f %8.2f\n", steady / 1024, peak / 1024, peak / steady }' >>"$scratch/memory-$1"
+}
+
+print_memory() { # case title
+  LC_ALL=C sort -n -k 3 "$scratch/memory-$1" |
+    awk -v title="$2" '{ rounds[NR] = $0 } END { printf "%-25s %s\n", title, rounds[int(NR / 2) + 1] }'
 }
 
 # leave_behind I: pauses a follower until the leader no longer has the entries that it needs.
@@ -138,14 +144,13 @@ measure_memory() {
   node_resume "$follower"
   wait_converged 120
   [ "$(node_status "$follower" .snapshotsInstalled)" -gt "$installed" ] || fail "n$follower needed no snapshot"
-  printf '\n%-25s %8s %8s %8s\n' 'memory in MiB' steady peak ratio
-  print_memory 'restore in a running node' "$follower" "$before"
+  note_memory running "$follower" "$before"
 
   node_kill "$follower"
   node_start "$follower"
   node_wait_up "$follower"
   wait_converged 120
-  print_memory 'restore at the start' "$follower" "$before"
+  note_memory start "$follower" "$before"
 }
 
 # --- The run ---------------------------------------------------------------------------------------------------------
@@ -165,5 +170,10 @@ for ((round = 1; round <= rounds; round++)); do
 done
 [ -z "$json" ] || cp "$results" "$json" || die "cannot write $json"
 [ "$rounds" -eq 0 ] || print_latencies
-wait_converged
-measure_memory
+for ((round = 1; round == 1 || round <= rounds; round++)); do
+  wait_converged
+  measure_memory
+done
+printf '\n%-25s %8s %8s %8s\n' 'memory in MiB' steady peak ratio
+print_memory running 'restore in a running node'
+print_memory start 'restore at the start'
