@@ -360,7 +360,7 @@ TimePoint Driver::next_deadline() {
       std::min({requests_.next_deadline(), log_writer_.next_deadline(), storage_reader_.next_deadline(),
                 address_trial_.next_deadline(), submitter_.next_deadline(), joiner_.next_deadline(),
                 comparer_.next_deadline(), sleep_.next_deadline(), fail_at_});
-  if (is_asleep()) return std::min(urgent, upkeep_.has_work() ? upkeep_.next_deadline() : kNever);
+  if (is_asleep()) return std::min(urgent, upkeep_.next_deadline_in_sleep());
   return std::min({urgent, clock_.when(core_.next_deadline()), upkeep_.next_deadline(), greeter_.next_deadline()});
 }
 

@@ -253,8 +253,9 @@ void Node::arm() {
       std::min({driver_ ? driver_->next_deadline() : kNever, repair_ ? repair_->next_deadline() : kNever,
                 parked_.next_deadline(), stop_deadline_, overdue_at_});
   // A timer that fires too early finds nothing due and is armed again. That is cheaper than moving it with each
-  // heartbeat.
-  if (deadline >= armed_) return;
+  // heartbeat, except for a node that sleeps.
+  const bool is_asleep = driver_ && driver_->is_asleep();
+  if (is_asleep ? deadline == armed_ : deadline >= armed_) return;
   armed_ = deadline;
   runtime_.arm(deadline, timer_job_);
 }

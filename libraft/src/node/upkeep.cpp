@@ -60,8 +60,19 @@ void Upkeep::on_time(TimePoint now) {
   next_at_ = now + interval();
   store_memo();
   if (writes_.size() == 0) tend();
-  if (reclaims_.size() == 0) reclaim();
+  // A reader may release a retired snapshot without a write. A node that may sleep frees that with its next scrub.
+  const bool is_reclaim_due = may_have_retired_ || options_.sleep_interval == Duration::zero() || now >= scrub_at_;
+  if (reclaims_.size() == 0 && is_reclaim_due) {
+    may_have_retired_ = tends_due_ > 0;
+    reclaim();
+  }
   if (now >= scrub_at_ && reads_.size() == 0 && options_.scrub_bytes_per_second != 0) scrub();
+}
+
+/// A leader wakes earlier, and needs no timer for this.
+TimePoint Upkeep::next_deadline_in_sleep() const {
+  if (tends_due_ > 0 || !is_memo_stored_) return next_at_;
+  return deadline_after(deadline_after(next_at_, options_.sleep_interval), options_.sleep_interval);
 }
 
 void Upkeep::close() {

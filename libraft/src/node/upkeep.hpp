@@ -48,12 +48,14 @@ class Upkeep {
   void measure();
 
   /// The storage takes two calls of `tend` to see that its log is idle.
-  void on_written() { tends_due_ = 2; }
-  /// Returns false if nothing has changed that on_time() must attend to soon.
-  [[nodiscard]] bool has_work() const { return tends_due_ > 0 || !is_memo_stored_; }
+  void on_written() {
+    tends_due_ = 2;
+    may_have_retired_ = true;
+  }
 
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline() const { return next_at_; }
+  [[nodiscard]] TimePoint next_deadline_in_sleep() const;
   /// Starts nothing more.
   void close();
 
@@ -86,6 +88,7 @@ class Upkeep {
   std::optional<LogIndex> caught_up_at_;  // the end of the log when the suspicion ended
   bool is_memo_stored_ = true;            // or on its way
   unsigned tends_due_ = 0;
+  bool may_have_retired_ = true;  // the storage may have files to free
   TimePoint next_at_;
   TimePoint scrub_at_;
 };
