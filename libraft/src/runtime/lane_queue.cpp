@@ -17,18 +17,13 @@ using threads::ThreadPool;
 /// The lane whose job the calling thread runs. The protocol lane does not set it.
 thread_local const LaneQueue* lane_of_job = nullptr;
 
-/// True if `executor` is a strand on an `Inner`, and the calling thread runs it. Asio does not check the type itself.
-template <class Inner>
-bool is_within(const asio::any_io_executor& executor) {
-  return executor.target_type() == typeid(asio::strand<Inner>) &&
-         executor.target<asio::strand<Inner>>()->running_in_this_thread();
-}
+/// After this many other functions, the data of a node have probably left the cache.
+constexpr std::uint64_t kFunctionsUntilCold = 32;
 
-/// On the pool, only the protocol lane needs a strand, because it shares its executor with the timer and the user.
-asio::any_io_executor executor_of(const asio::any_io_executor& given, ThreadPool* pool, const LaneQueue* protocol) {
-  if (given) return asio::make_strand(given);
-  if (protocol == nullptr) return asio::make_strand(pool->executor());
-  return pool->executor();
+/// True if `executor` is a strand of the user's executor, and the calling thread runs it. Asio does not check the type.
+bool is_within(const asio::any_io_executor& executor) {
+  using Strand = asio::strand<asio::any_io_executor>;
+  return executor.target_type() == typeid(Strand) && executor.target<Strand>()->running_in_this_thread();
 }
 
 void call(const Work& work) {
@@ -46,7 +41,10 @@ void call(const Work& work) {
 
 LaneQueue::LaneQueue(const asio::any_io_executor& given, ThreadPool* pool, std::shared_ptr<LaneQueue> protocol)
     : pool_(given ? nullptr : pool),
-      executor_(executor_of(given, pool, protocol.get())),
+      strand_(given || protocol ? std::nullopt : std::optional(asio::make_strand(PoolExecutor(pool->executor())))),
+      executor_(given     ? asio::any_io_executor(asio::make_strand(given))
+                : strand_ ? *strand_
+                          : asio::any_io_executor()),
       protocol_(std::move(protocol)) {}
 
 void LaneQueue::add(Work work, bool is_last) {
@@ -67,24 +65,31 @@ void LaneQueue::wait_idle() {
 }
 
 bool LaneQueue::is_here() const {
-  return lane_of_job == this || is_within<asio::any_io_executor>(executor_) ||
-         is_within<ThreadPool::Executor>(executor_);
+  if (lane_of_job == this) return true;
+  return pool_ != nullptr ? strand_ && strand_->running_in_this_thread() : is_within(executor_);
 }
 
 void LaneQueue::schedule() {
-  if (pool_ != nullptr) relief_.on_scheduled(pool_->activity());
+  if (pool_ != nullptr) {
+    const ThreadPool::Activity activity = pool_->activity();
+    relief_.on_scheduled(activity);
+    scheduled_at_ = activity.functions_run;
+  }
   enqueue();
 }
 
 // The function keeps the lane alive, because the user's executor may destroy it after the node.
 void LaneQueue::enqueue() {
   auto next = [self = shared_from_this()] { self->protocol_ ? self->run_job() : self->run_batch(); };
-  if (pool_ != nullptr) return pool_->schedule(executor_, std::move(next));
+  if (strand_) return pool_->schedule(*strand_, std::move(next));
+  if (pool_ != nullptr) return pool_->schedule(PoolExecutor(pool_->executor()), std::move(next));
   asio::post(executor_, std::move(next));
 }
 
 // The protocol lane. Each call runs one batch, so that others can use the executor in between.
 void LaneQueue::run_batch() {
+  if (pool_ != nullptr && pool_->activity().functions_run - scheduled_at_ > kFunctionsUntilCold)
+    threads::FollowUp::allow();
   begin_batch();
   try {
     while (batch_next_ < batch_.size()) call(batch_[batch_next_++]);
@@ -98,7 +103,7 @@ void LaneQueue::run_batch() {
 // The other lanes. Each call runs one job, because the next job may block and must not delay the result of this one.
 void LaneQueue::run_job() {
   const std::optional<Relief> relief = pool_ != nullptr ? relief_.choose(pool_->activity()) : Relief::at_once;
-  if (!relief) return enqueue();
+  if (!relief) return pool_->schedule(pool_->executor(), [self = shared_from_this()] { self->run_job(); });
   begin_batch();
   const Work work = batch_[batch_next_++];
   {

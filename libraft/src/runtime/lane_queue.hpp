@@ -4,6 +4,7 @@
 // the library's own pool runs the lanes that it wakes itself, as soon as its current lane has a pause.
 #pragma once
 
+#include "threads/follow_up.hpp"
 #include "threads/relief_policy.hpp"
 #include "threads/thread_pool.hpp"
 
@@ -11,11 +12,14 @@
 #include <libraft/runtime.hpp>
 
 #include <asio/any_io_executor.hpp>
+#include <asio/strand.hpp>
 
 #include <condition_variable>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <vector>
 
 namespace libraft::runtime {
@@ -50,6 +54,8 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
   [[nodiscard]] const asio::any_io_executor& executor() const { return executor_; }
 
  private:
+  using PoolExecutor = threads::FollowUpExecutor<threads::ThreadPool::Executor>;
+
   void add(Work work, bool is_last);
   void schedule();
   void enqueue();
@@ -59,7 +65,9 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
   void end_batch();
 
   threads::ThreadPool* const pool_;  // null on an executor of the user
-  const asio::any_io_executor executor_;
+  // On the pool, only the protocol lane needs a strand, because it shares its executor with the timer and the user.
+  const std::optional<asio::strand<PoolExecutor>> strand_;
+  const asio::any_io_executor executor_;  // empty for the other lanes on the pool
   const std::shared_ptr<LaneQueue> protocol_;
 
   // By mutex_.
@@ -73,7 +81,9 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
   std::vector<Work> batch_;
   std::size_t batch_next_ = 0;
 
-  threads::ReliefPolicy relief_;  // by the thread that has set `is_scheduled_`, then by the batch
+  // By the thread that has set `is_scheduled_`, then by the batch.
+  threads::ReliefPolicy relief_;
+  std::uint64_t scheduled_at_ = 0;  // see ThreadPool::Activity::functions_run
 };
 
 }  // namespace libraft::runtime

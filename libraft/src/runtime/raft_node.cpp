@@ -89,7 +89,7 @@ struct Nothing {};
 
 /// The incarnation is random even if the options have a seed, because it must differ from that of every other disk.
 [[nodiscard]] node::Randomness draw(const NodeOptions& options) {
-  std::random_device source;
+  thread_local std::random_device source;  // making one takes 60 µs on a virtual machine
   node::Randomness randomness;
   randomness.seed = options.random_seed ? *options.random_seed : random_number(source);
   randomness.incarnation = {random_number(source)};

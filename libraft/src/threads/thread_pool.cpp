@@ -1,5 +1,7 @@
 #include "threads/thread_pool.hpp"
 
+#include "threads/follow_up.hpp"
+
 #include <pthread.h>
 #include <unistd.h>
 
@@ -13,6 +15,11 @@ namespace {
 
 thread_local ThreadPool* here = nullptr;
 thread_local bool is_blocking = false;
+thread_local std::unique_ptr<FollowUp> follow_up;
+thread_local int follow_ups_left = 0;
+
+/// Enough to apply a command, answer it, and propose the next one.
+constexpr int kFollowUpsMax = 4;
 
 /// If more threads than this block, the next one takes over at once. Otherwise, the delays of many hung disks add up.
 constexpr std::size_t kBlockedWithDelayMax = 2;
@@ -26,6 +33,19 @@ void name_this_thread(const std::string& name) {
 }
 
 }  // namespace
+
+void FollowUp::allow() {
+  follow_ups_left = kFollowUpsMax;
+}
+
+bool FollowUp::is_possible() {
+  return follow_ups_left > 0 && ThreadPool::must_not_block() && !follow_up;
+}
+
+void FollowUp::set(std::unique_ptr<FollowUp> function) {
+  --follow_ups_left;
+  follow_up = std::move(function);
+}
 
 std::shared_ptr<ThreadPool> ThreadPool::shared() {
   static std::mutex mutex;
@@ -92,10 +112,15 @@ void ThreadPool::run(std::size_t number) noexcept {
       report("an exception that is not derived from std::exception was not caught");
     }
   }
+  follow_up.reset();  // while its context exists
 }
 
+/// A follow-up may block, so it runs only after Asio has queued the functions that the current one has deferred.
 void ThreadPool::work() {
-  if (active_ <= options_.active_max) {
+  if (!follow_up) follow_ups_left = 0;
+  if (const std::unique_ptr<FollowUp> next = std::move(follow_up)) {
+    next->run();
+  } else if (active_ <= options_.active_max) {
     context_.run_one();
   } else if (context_.poll_one() == 0) {
     return rest();

@@ -1,9 +1,11 @@
 #include "threads/thread_pool.hpp"
 
 #include "support/catch.hpp"
+#include "threads/follow_up.hpp"
 
 #include <asio/post.hpp>
 
+#include <functional>
 #include <future>
 #include <latch>
 #include <memory>
@@ -44,6 +46,51 @@ TEST_CASE("other work goes on, however many functions block") {
     asio::post(pool->executor(), [&] { ran.set_value(); });
     ran.get_future().wait();
   }
+}
+
+TEST_CASE("follow-ups pass the queue only when they are allowed, and only a few in a row") {
+  const bool is_allowed = GENERATE(false, true);
+  std::string order;
+  std::promise<void> ended;
+  std::function<void()> again;
+  ThreadPool pool({});
+  // Both threads of a new pool are active. A strand would hide the order, so one of them is kept away.
+  std::latch is_away(1);
+  std::latch is_over(1);
+  pool.schedule(pool.executor(), [&] {
+    is_away.count_down();
+    is_over.wait();
+  });
+  is_away.wait();
+  const FollowUpExecutor executor(pool.executor());
+  again = [&] {
+    order += 'f';
+    order.size() < 7 ? pool.schedule(executor, again) : ended.set_value();
+  };
+  pool.schedule(pool.executor(), [&] {
+    if (is_allowed) FollowUp::allow();
+    pool.schedule(pool.executor(), [&] { order += 'q'; });
+    pool.schedule(executor, again);
+  });
+  ended.get_future().wait();
+  is_over.count_down();
+  CHECK(order == (is_allowed ? "ffffqff" : "qffffff"));
+}
+
+TEST_CASE("a follow-up that blocks does not hold back the functions that were deferred before it") {
+  std::latch deferred_ran(1);
+  std::promise<void> ended;
+  ThreadPool pool({});
+  pool.schedule(pool.executor(), [&] {
+    FollowUp::allow();
+    pool.schedule(pool.executor(), [&] { deferred_ran.count_down(); });
+    pool.schedule(FollowUpExecutor(pool.executor()), [&] {
+      const ThreadPool::Blocking blocking;
+      deferred_ran.wait();
+      ended.set_value();
+    });
+  });
+  CHECK(ended.get_future().wait_for(std::chrono::seconds(30)) == std::future_status::ready);
 }
 
 TEST_CASE("all parts of a process share one pool, which ends with the last of them") {
