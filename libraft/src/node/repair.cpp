@@ -4,6 +4,7 @@
 #include "core/members.hpp"
 #include "node/greeter.hpp"
 #include "node/request.hpp"
+#include "node/snapshot_trailer.hpp"
 
 #include <libraft/error.hpp>
 
@@ -54,10 +55,22 @@ void Repair::start() {
   addresses_.update(members, members.addresses);
   sender_.set_peers(addresses_.in_use());
   warn_at_ = begun_at_ + kRepairWarningAfter * options_.core.election_timeout;
+  if (plan_.damage().state.snapshot) examine_snapshot();
   const auto wanted = plan_.missing();
   const HeldState* const held = parts_.held;
   if (held != nullptr && held->task && wanted && wanted->range.first <= held->meta.last.index) return save_own_state();
   advance();
+}
+
+/// A placeholder cannot be sent. A peer that chose it would never turn to a node that can capture its state.
+void Repair::examine_snapshot() {
+  errands_.add(
+      [this] {
+        const auto snapshot = parts_.salvage.snapshot();
+        const Result<bool> lacks_state = snapshot ? is_placeholder(**snapshot) : snapshot.error();
+        return lacks_state && *lacks_state;
+      },
+      [this](bool lacks_state) { offers_snapshot_ = !lacks_state; });
 }
 
 /// The state machine has applied the damaged entries, so a snapshot of it replaces them without any peer.
@@ -185,7 +198,7 @@ Stock Repair::stock() const {
   const RecoveredState& state = plan_.damage().state;
   const std::optional<TimePoint> until = patient_until();
   const LogLoss loss{state.loss.last, until && parts_.runtime.now() < *until};
-  return {terms_of(state), state.last.index, loss, state.hard_state.term, false, state.snapshot};
+  return {terms_of(state), state.last.index, loss, state.hard_state.term, false, state.snapshot, offers_snapshot_};
 }
 
 void Repair::take(const Routing& route, const EntriesOffer& offer) {

@@ -87,6 +87,7 @@ class Repair {
     TimePoint advanced_at;
   };
 
+  void examine_snapshot();
   void advance();
   void save_own_state();
   void ask();
@@ -120,6 +121,7 @@ class Repair {
   StopFlag stop_;
   bool is_busy_ = false;  // saving, rebuilding or closed
   bool is_suspicion_refuted_ = false;
+  bool offers_snapshot_ = false;  // that of the storage; see examine_snapshot()
 
   const TimePoint begun_at_;
   std::uint64_t round_;

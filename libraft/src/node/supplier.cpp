@@ -35,8 +35,8 @@ bool Supplier::is_busy() const {
 
 void Supplier::serve(const Routing& route, const EntriesWanted& wanted, const Stock& stock) {
   if (is_busy()) return parts_.answer(route, Declined{});
-  const EntriesOffer offer{
-      wanted.round, holding_of(wanted, stock), stock.leads ? stock.term : Term{}, stock.snapshot, {}};
+  const std::optional<SnapshotMeta> snapshot = stock.offers_snapshot ? stock.snapshot : std::nullopt;
+  const EntriesOffer offer{wanted.round, holding_of(wanted, stock), stock.leads ? stock.term : Term{}, snapshot, {}};
   const LogIndex first = wanted.range.first;
   if (offer.holding != Holding::has || first > std::min(stock.durable, wanted.range.last)) {
     return parts_.answer(route, offer);

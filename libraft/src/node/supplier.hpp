@@ -24,6 +24,7 @@ struct Stock {
   Term term;
   bool leads = false;
   std::optional<SnapshotMeta> snapshot;
+  bool offers_snapshot = true;  ///< if not, `snapshot` only shows which entries are committed
 };
 
 /// Protocol lane only.

@@ -297,6 +297,26 @@ TEST_CASE("a damaged placeholder is repaired") {
   CHECK(mentions(world.stored_snapshot(follower), "no state here"));
 }
 
+TEST_CASE("a node under repair offers no placeholder, so two repairs do not wait for each other") {
+  ListWorld world(5, Kind::files);
+  world[1].options.preferred_leader = NodeId{1};
+  Member& first = world.start();
+  REQUIRE(first.id == NodeId{1});  // its answers arrive first
+  world.write({"a"});
+  world.take_snapshots();
+  for (std::uint64_t id = 2; id <= 5; ++id) world[id].crash();
+  first.propose("stranded");
+  world.pass(500ms);
+  first.crash();
+  // Node 2 stays down, so node 1 needs a leader to drop its entry. A leader needs node 5, which needs a state.
+  world.flip(first, ".wal", "stranded");
+  world.of(world[5]).files.erase_all();
+  for (const std::uint64_t id : {1U, 3U, 4U, 5U}) world.create_and_start(world[id]);
+  CHECK(world.catches_up(world[5]));
+  CHECK(world.catches_up(first));
+  CHECK(first.node->metrics().repairs == 1);
+}
+
 TEST_CASE("a backup has the state, outlives its node, and founds a cluster") {
   const Kind kind = GENERATE(Kind::streamed, Kind::files);
   ListWorld world(1, kind);
