@@ -31,6 +31,19 @@ TEST_CASE("the preferred leader wins the first election as soon as all voters ar
   }
 }
 
+TEST_CASE("a preferred leader that starts first waits for the others before it campaigns") {
+  NodeWorld world(3, prefer(3));
+  world.create_and_start_all();
+  REQUIRE(leads_within(world, 3, 200ms));
+  world.pass(1s);
+  for (std::uint64_t id = 1; id <= 3; ++id) world[id].crash();
+  world.create_and_start(world[3]);
+  world.pass(300ms);
+  CHECK(world[3].status().role == Role::follower);
+  for (std::uint64_t id = 1; id <= 2; ++id) world.create_and_start(world[id]);
+  CHECK(leads_within(world, 3, 200ms));
+}
+
 TEST_CASE("a preferred leader that returns does not disturb the leader, and gets leadership a little later") {
   NodeWorld world(3, prefer(2, GENERATE(Duration(0s), Duration(60s))));
   world.create_and_start_all();
@@ -74,6 +87,7 @@ TEST_CASE("a preferred leader that is impaired or no voter gets no leadership") 
   world.pass(60s);
   CHECK_FALSE(world[1].leads());
   CHECK(world.elect().status().term == term);
+  CHECK(world.elect().logger->count("the preferred leader") == 0);  // even a transfer that fails refuses proposals
 }
 
 }  // namespace libraft::test::preferring

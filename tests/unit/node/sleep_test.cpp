@@ -231,6 +231,19 @@ TEST_CASE("of two followers whose pre-votes cross after the loss of their leader
   CHECK(grants());
 }
 
+TEST_CASE("a pre-candidate does not ignore a rival with a newer log") {
+  Puppet puppet;
+  REQUIRE(puppet.sleeps_after_heartbeats());
+  puppet.wire.sink->peer_changed(NodeId{1}, PeerEvent::unreachable);
+  REQUIRE(puppet.world.run_until([&] { return puppet.node.status().role == Role::pre_candidate; }, 100ms));
+  puppet.wire.sent.clear();
+  puppet.receive(NodeId{3}, PreVote{Term{puppet.last.term.value + 1}, {next(puppet.last.index), puppet.last.term}});
+  CHECK(std::any_of(puppet.wire.sent.begin(), puppet.wire.sent.end(), [](const Message& message) {
+    const auto* const reply = std::get_if<PreVoteReply>(&message.body);
+    return reply != nullptr && reply->granted;
+  }));
+}
+
 TEST_CASE("a leader that sleeps notices within two election timeouts that a follower is gone") {
   Sleepers group;
   Member& gone = group.follower();
