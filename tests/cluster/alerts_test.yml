@@ -127,3 +127,37 @@ tests:
           - {labels: '{alertname="LibraftOutOfSpace", instance="n2"}', value: 1}
           - {labels: '{alertname="LibraftSpaceLow", instance="n2"}', value: 1}
           - {labels: '{alertname="LibraftCertificateExpires", instance="n3"}', value: 1}
+
+  - name: no alert for a host whose groups elect once after a restart of another
+    interval: 30s
+    input_series:
+      - {series: 'up{job="shards", instance="h1"}', values: 1x60}
+      - {series: 'libraft_groups{job="shards", instance="h1"}', values: 1000x60}
+      - {series: 'libraft_groups_without_leader{job="shards", instance="h1"}', values: 0x49 333 0x10}
+      - {series: 'libraft_groups_unhealthy{job="shards", instance="h1"}', values: 0x44 333x10 0x5}
+      - {series: 'libraft_groups_by_state{job="shards", instance="h1", state="running"}', values: 1000x60}
+      - {series: 'libraft_groups_by_state{job="shards", instance="h1", state="failed"}', values: 0x60}
+      - {series: 'libraft_leader_changes_total{job="shards", instance="h1"}', values: 1000x44 1666x15}
+    promql_expr_test:
+      - {eval_time: 25m, expr: 'ALERTS{alertstate="firing"}'}
+
+  - name: h1 has a failed group, h2 misses a follower and changes its leaders often, and h3 is lost
+    interval: 30s
+    input_series:
+      - {series: 'libraft_groups_without_leader{job="shards", instance="h1"}', values: 0x44 1x15}
+      - {series: 'libraft_groups_unhealthy{job="shards", instance="h1"}', values: 0x44 1x15}
+      - {series: 'libraft_groups_by_state{job="shards", instance="h1", state="failed"}', values: 0x44 1x15}
+      - {series: 'libraft_groups{job="shards", instance="h2"}', values: 1000x60}
+      - {series: 'libraft_groups_unhealthy{job="shards", instance="h2"}', values: 0x20 500x40}
+      - {series: 'libraft_leader_changes_total{job="shards", instance="h2"}', values: 0+200x60}
+      - {series: 'up{job="shards", instance="h3"}', values: 1x20 0x40}
+      - {series: 'libraft_groups{job="shards", instance="h3"}', values: 1000x20 stale}
+    promql_expr_test:
+      - eval_time: 25m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="LibraftGroupsWithoutLeader", instance="h1"}', value: 1}
+          - {labels: '{alertname="LibraftGroupsFailed", instance="h1"}', value: 1}
+          - {labels: '{alertname="LibraftGroupsUnhealthy", instance="h2"}', value: 1}
+          - {labels: '{alertname="LibraftLeaderUnstable"}', value: 1}
+          - {labels: '{alertname="LibraftNodeUnreachable", instance="h3"}', value: 1}

@@ -23,7 +23,10 @@ def test_the_metrics_are_valid_and_include_all_that_alerts_and_dashboard_use(clu
     used = {name for file in FOLDER.rglob("*") if file.is_file()
             for name in re.findall("libraft_[a-z_]+", file.read_text())}
     offered = set(re.findall(r"\w+", cluster.leader().admin("GET", "/metrics").text))
-    assert used and used - offered <= {"libraft_certificate_expiry_timestamp_seconds"}  # only with TLS; see unit/admin
+    # Only hosts and nodes with TLS have these; see unit/admin.
+    others = {"libraft_groups", "libraft_groups_by_state", "libraft_groups_unhealthy", "libraft_groups_without_leader",
+              "libraft_certificate_expiry_timestamp_seconds"}
+    assert used and used - offered <= others
 
 
 @pytest.mark.label("docs")

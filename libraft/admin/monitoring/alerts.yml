@@ -23,7 +23,8 @@ groups:
       - alert: LibraftNodeUnreachable
         expr: >-
           up == 0 and on (job, instance)
-          (last_over_time(libraft_running[1d]) or last_over_time(ALERTS{alertname="LibraftNodeUnreachable"}[1d]))
+          (last_over_time(libraft_running[1d]) or last_over_time(libraft_groups[1d])
+          or last_over_time(ALERTS{alertname="LibraftNodeUnreachable"}[1d]))
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -122,7 +123,10 @@ groups:
           description: "Reads on this node wait or are outdated. libraft_apply_seconds shows how long each batch takes."
 
       - alert: LibraftLeaderUnstable
-        expr: max by (job) (increase(libraft_leader_changes_total[15m])) > 3
+        # A host adds up the changes of its groups, so its count is divided by their number.
+        expr: >-
+          max by (job) (increase(libraft_leader_changes_total[15m]) / (max_over_time(libraft_groups[15m]) > 0)
+          or increase(libraft_leader_changes_total[15m]) unless libraft_groups) > 3
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} has changed its leader several times in 15 minutes."
@@ -135,3 +139,28 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} needs {{ $value | humanizeDuration }} for some writes."
           description: "Commands wait for the disks of a majority. Check the disk, and which other programs use it."
+
+      # The rest is for hosts of many groups. The counts do not say whether the same groups are affected all the time.
+      - alert: LibraftGroupsWithoutLeader
+        expr: libraft_groups_without_leader > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} groups on {{ $labels.instance }} of {{ $labels.job }} know no leader, and accept no writes there."
+          description: "Start the hosts that are down, and create each group on all of its members. 'raftctl groups' names the groups."
+
+      - alert: LibraftGroupsFailed
+        expr: libraft_groups_by_state{state="failed"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} groups on {{ $labels.instance }} of {{ $labels.job }} have failed."
+          description: "The page /raft/groups of the host gives the reasons. Repair the cause, and create the groups again or restart the process."
+
+      - alert: LibraftGroupsUnhealthy
+        expr: libraft_groups_unhealthy > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} groups on {{ $labels.instance }} of {{ $labels.job }} have a problem."
+          description: "They may tolerate fewer failures. The page /raft/groups of the host names each group and its problem."
