@@ -51,6 +51,15 @@ struct HostBudget {
   ///
   /// Two cores complete 1024 elections well within that time.
   std::size_t elections_max = 1024;
+  /// The maximum size in bytes of the commands and queries that have not completed, in all groups together. Further
+  /// ones end with `errc::overloaded`. The groups own equal shares of one half, and borrow from the other half.
+  ///
+  /// With 512 MiB, a single busy group gets the 64 MiB of NodeOptions::inbox_bytes_max.
+  std::size_t request_bytes = 512u << 20;
+  /// The maximum number of snapshots that the leaders on this host send at the same time. Other followers wait.
+  ///
+  /// With 8, at most 128 MiB of chunks are in flight, and small snapshots keep the disk of a receiver busy.
+  std::size_t transfers_max = 8;
 };
 
 /// Describes a host for start_host(). Set the first four fields.

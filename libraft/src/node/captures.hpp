@@ -61,6 +61,7 @@ class Captures {
   /// True if the core takes the stored snapshot for a copy of the state. The next one is a small placeholder.
   [[nodiscard]] bool is_oversized() const { return oversized_ == parts_.status.snapshot; }
 
+  [[nodiscard]] bool is_capturing() const { return is_capturing_; }
   /// True if on_time() has nothing to end.
   [[nodiscard]] bool is_idle() const { return !is_capturing_ && !newest_ && recipients_.empty(); }
 

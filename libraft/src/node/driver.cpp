@@ -87,6 +87,8 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
         Captures::Parts{core_, status_, clock_, applier_, storage_reader_, *this, reporter_, runtime_, first_members_},
         parts.is_state_stored);
   }
+  if (parts.places != nullptr)
+    turns_.emplace(TransferTurns::Parts{core_, status_, clock_, *this, runtime_, *parts.places});
   parts.machine.settle_for(parts.origin);
   update_members();
   // The first reply to a leader must show a lack of space. The events wait for the first round.
@@ -137,6 +139,7 @@ Term Driver::settled_leadership() const {
 void Driver::read_progress(std::vector<PeerProgress>& followers) const {
   core_.read_progress(followers);
   for (PeerProgress& follower : followers) follower.round_trip = round_trips_.of(follower.id);
+  if (turns_) turns_->excuse(followers);
 }
 
 void Driver::try_other_addresses() {
@@ -316,6 +319,7 @@ void Driver::carry_out(Effects& effects) {
     sender_.submit(std::move(outgoing));
   }
   for (const ReadLog& read : effects.log_reads) storage_reader_.read(read);
+  if (turns_) turns_->on_step(effects.snapshot_sends, captures_ && captures_->is_capturing());
   for (const SendSnapshotChunk& chunk : effects.snapshot_sends) {
     captures_ ? captures_->send(chunk) : storage_reader_.send(chunk);
   }
@@ -412,6 +416,7 @@ void Driver::close() {
   upkeep_.close();
   supplies_.close();
   if (captures_) captures_->close();
+  if (turns_) turns_->close();
 }
 
 void Driver::end_requests(std::error_code harmless) {

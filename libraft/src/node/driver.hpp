@@ -38,6 +38,7 @@
 #include "node/storage_reader.hpp"
 #include "node/submitter.hpp"
 #include "node/supplier.hpp"
+#include "node/transfer_turns.hpp"
 #include "node/upkeep.hpp"
 #include "node/version_watch.hpp"
 
@@ -91,6 +92,8 @@ class Driver final : private EventSink {
     std::optional<TimePoint> patient_until = {};
     StorageLane* lane = nullptr;   ///< `runtime`, if writes may end without a thread that waits
     bool is_state_stored = false;  ///< see Recovered
+    /// Of the host, if there is one.
+    base::TransferPlaces* places = nullptr;
   };
 
   /// `options` respect the limits of the transport. `applied` is the last entry that the state machine holds.
@@ -223,7 +226,8 @@ class Driver final : private EventSink {
   Comparer comparer_;
   Sleep sleep_;
   Preference preference_;
-  std::optional<Captures> captures_;  // for a DurableState
+  std::optional<Captures> captures_;    // for a DurableState
+  std::optional<TransferTurns> turns_;  // in a host
 };
 
 }  // namespace libraft::node

@@ -64,7 +64,7 @@ void Inbox::put(Request&& request) {
   IncomingRequest incoming{std::move(request), {}};
   if (must_not_be_refused(incoming.request)) {
     requests_.put_always(std::move(incoming));
-  } else if (!requests_.put(incoming, bytes)) {
+  } else if ((share_ != nullptr && !share_->charge(incoming.request)) || !requests_.put(incoming, bytes)) {
     // Its completion must not run inside this call, so the protocol lane ends it.
     incoming.refused = errc::overloaded;
     drop_payload(incoming.request);

@@ -4,6 +4,7 @@
 #include "base/mailbox.hpp"
 #include "node/inspection.hpp"
 #include "node/request.hpp"
+#include "node/request_share.hpp"
 
 #include <libraft/logger.hpp>
 #include <libraft/message.hpp>
@@ -54,6 +55,8 @@ class Inbox final : public MessageSink {
 
   /// If the inbox is full, the request comes out as refused with errc::overloaded.
   void put(Request&& request);
+  /// Also refuses the requests that do not fit into `share`. Call it before other threads use the inbox.
+  void charge_to(RequestShare& share) { share_ = &share; }
 
   /// Posts the drain job, unless it is posted.
   void wake();
@@ -82,6 +85,7 @@ class Inbox final : public MessageSink {
   base::Mailbox<IncomingRequest> requests_;
   Runtime& runtime_;
   Job& drain_;
+  RequestShare* share_ = nullptr;
   const std::shared_ptr<Logger> logger_;
   std::atomic<bool> is_posted_{false};
   std::atomic<std::uint64_t> dropped_{0};

@@ -107,7 +107,8 @@ void Node::begin_to_run(const Recovered& recovered, std::optional<TimePoint> pat
   driver_ = std::make_unique<Driver>(
       options_,
       Driver::Parts{*components_.storage, *components_.transport, machine_, runtime_, reporter_, *this, core_listener_,
-                    versions_, recovered.free_bytes, origin, patient_until, &runtime_, recovered.is_state_stored},
+                    versions_, recovered.free_bytes, origin, patient_until, &runtime_, recovered.is_state_stored,
+                    budget_ ? &budget_->transfers : nullptr},
       start, recovered.applied, recovered.memo);
   if (!recovered.repair.empty()) reporter_.log(LogLevel::warning, "{}", recovered.repair);
   reporter_.on_recovered(driver_->status(), identity_);

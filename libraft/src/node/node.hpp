@@ -96,6 +96,11 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   /// Call it before start(). On the protocol lane, `watcher` gets each change of Driver::settled_leadership(), and zero
   /// when the node no longer runs.
   void watch_leadership(std::function<void(Term)> watcher) { leadership_watcher_ = std::move(watcher); }
+  /// Call it before the node first runs. Its requests and the snapshots that it sends then count against `budget`.
+  void share_budget(std::shared_ptr<base::SharedBudget> budget) {
+    budget_ = std::move(budget);
+    inbox_.charge_to(request_share_.emplace(*budget_));
+  }
 
   // After stop() has timed out, and the protocol lane has ended for good.
 
@@ -209,6 +214,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   [[nodiscard]] std::uint64_t draw();
 
   NodeOptions options_;
+  std::shared_ptr<base::SharedBudget> budget_;  // null outside a host
+  std::optional<RequestShare> request_share_;   // outlives all requests
   Components components_;
   SessionMachine machine_;
   StorageLane runtime_;

@@ -2,6 +2,7 @@
 #include "node/node.hpp"
 #include "runtime/asio_runtime.hpp"
 #include "runtime/leadership_board.hpp"
+#include "threads/attachment.hpp"
 
 #include <libraft/raft_node.hpp>
 
@@ -102,6 +103,9 @@ class RaftNode::Impl {
  public:
   Impl(NodeOptions options, Components components, const Executors& executors)
       : runtime(executors, components.logger), node(options, std::move(components), runtime, draw(options)) {
+    if (auto budget = threads::Attachment<base::SharedBudget>::find(executors.background)) {
+      node.share_budget(std::move(budget));
+    }
     node.watch_leadership([board = leadership](Term term) { board->show(term); });
     leadership->attach([this](std::string reason) { node.abort({errc::state_machine_failed, std::move(reason)}); });
   }

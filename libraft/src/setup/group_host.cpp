@@ -2,6 +2,7 @@
 #include <libraft/group_host.hpp>
 
 #include "base/peer_address.hpp"
+#include "base/shared_budget.hpp"
 #include "setup/disk_workers.hpp"
 #include "setup/founded_groups.hpp"
 #include "setup/group_log.hpp"
@@ -9,6 +10,7 @@
 #include "setup/group_table.hpp"
 #include "setup/host_summary.hpp"
 #include "setup/start_window.hpp"
+#include "threads/attachment.hpp"
 #include "threads/thread_pool.hpp"
 
 #include <libraft/start_node.hpp>
@@ -132,6 +134,11 @@ class GroupHost::Impl {
   Impl& operator=(const Impl&) = delete;
 
   Outcome open() {
+    // Each node whose background lane runs on the workers finds the budget there.
+    const base::SharedBudget::Limits limits{.groups_max = setup.budget.groups_max,
+                                            .request_bytes = setup.budget.request_bytes,
+                                            .transfers_max = setup.budget.transfers_max};
+    threads::Attachment<base::SharedBudget>::attach(disk_, std::make_shared<base::SharedBudget>(limits));
     if (Outcome failure = open_log()) return failure;
     if (Outcome failure = listen()) return failure;
     const std::vector<GroupId> groups = log_->groups();

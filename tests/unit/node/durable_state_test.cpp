@@ -317,6 +317,30 @@ TEST_CASE("a node under repair offers no placeholder, so two repairs do not wait
   CHECK(first.node->metrics().repairs == 1);
 }
 
+TEST_CASE("a leader captures its state only when it has a place, and keeps the place meanwhile") {
+  const auto budget = std::make_shared<base::SharedBudget>(base::SharedBudget::Limits{1, 1u << 20, 1});
+  std::optional<base::TransferPlaces::Ticket> other(std::in_place, budget->transfers, NodeId{9}, [] {});
+  ListWorld world(3, Kind::files);
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    world.create_and_start(world[id]);
+    world[id].node->share_budget(budget);
+  }
+  Member& leader = world.elect();
+  world.pass(1s);
+  Member& follower = world.leave_behind();
+  world.create_and_start(follower);
+  world.pass(5s);
+  CHECK(world.of(leader).counts->captures == 0);
+  leader.runtime->block(Lane::background);
+  other.emplace(budget->transfers, NodeId{9}, [] {});
+  world.pass(5s);
+  CHECK_FALSE(other->is_granted());
+  leader.runtime->block(Lane::background, false);
+  CHECK(world.catches_up(follower));
+  CHECK(world.of(leader).counts->captures == 1);
+  CHECK(other->is_granted());
+}
+
 TEST_CASE("a backup has the state, outlives its node, and founds a cluster") {
   const Kind kind = GENERATE(Kind::streamed, Kind::files);
   ListWorld world(1, kind);

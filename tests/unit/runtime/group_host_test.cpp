@@ -244,6 +244,8 @@ TEST_CASE_METHOD(HostCluster, "a host says what is wrong with its setup") {
   CHECK_THAT(reason_of([](HostSetup& it) { it.folder = ""; }), contains_text("`folder` is empty"));
   CHECK_THAT(reason_of([](HostSetup& it) { it.make_state_machine = {}; }), contains_text("`make_state_machine`"));
   CHECK_THAT(reason_of([](HostSetup& it) { it.budget.groups_max = 0; }), contains_text("must be positive"));
+  CHECK_THAT(reason_of([](HostSetup& it) { it.budget.request_bytes = 0; }), contains_text("must be positive"));
+  CHECK_THAT(reason_of([](HostSetup& it) { it.budget.transfers_max = 0; }), contains_text("must be positive"));
   CHECK_THAT(reason_of([](HostSetup& it) { it.budget.snapshots_max = 0; }), contains_text("from 1 to 1024"));
   CHECK_THAT(reason_of([](HostSetup& it) { it.budget.cache_bytes = 1; }), contains_text("at least 4 KiB"));
   CHECK_THAT(reason_of([](HostSetup& it) { it.listen = "nonsense"; }), contains_text("transport"));
@@ -335,6 +337,49 @@ TEST_CASE_METHOD(TroubledHost, "stuck state machines hold up no other group") {
   barrier->open();
   CHECK_FALSE(host.remove({{1}}));
   CHECK(host.groups() == range(2, 9));
+}
+
+TEST_CASE_METHOD(TroubledHost, "the requests of a stuck group leave room for the others") {
+  HostSetup setup = troubled_setup();
+  setup.budget.request_bytes = 1u << 20;
+  GroupHost& host = start(setup);
+  REQUIRE_FALSE(host.create(range(1, 2)));
+  const Bytes large(std::string(200'000, 'x'));
+  const std::shared_ptr<RaftNode> stuck = host.group({1});
+  SubmitOptions patient;
+  patient.timeout = 60s;
+  stuck->async_submit(Bytes("hang"), patient, [](auto, const auto&) {});
+  stuck->async_submit(large, patient, [](auto, const auto&) {});
+  CHECK(stuck->submit(large).error() == errc::overloaded);
+  CHECK(host.group({2})->submit(large, patient));
+  barrier->open();
+  CHECK(comes_true([&] { return static_cast<bool>(stuck->submit(large)); }));
+}
+
+TEST_CASE_METHOD(HostCluster, "a host that has missed the logs of many groups gets their snapshots through one place") {
+  const auto start_host_of = [this](std::size_t id) {
+    HostSetup setup = setup_of(id);
+    setup.budget.transfers_max = 1;
+    setup.adjust = [usual = setup.adjust](NodeOptions& options) {
+      usual(options);
+      options.preferred_leader = NodeId{1};
+      options.core.trailing_entries = options.core.trailing_entries_for_followers_max = 0;
+    };
+    start(setup);
+  };
+  for (std::size_t id = 1; id <= 3; ++id) start_host_of(id);
+  create_on_all(range(1, 12));
+  for (std::uint64_t group = 1; group <= 12; ++group) CHECK(count_up(*running[3], group) == "1");
+  running[3].reset();
+  for (std::size_t id = 1; id <= 2; ++id) {
+    for (std::uint64_t group = 1; group <= 12; ++group) {
+      CHECK(count_up(*running[id], group) == std::to_string(1 + id));
+      REQUIRE(running[id]->group({group})->snapshot(60s));
+    }
+  }
+  start_host_of(3);
+  CHECK(comes_true([&] { return running[3]->summary().metrics.snapshots_installed == 12; }));
+  for (std::uint64_t group = 1; group <= 12; ++group) CHECK(count_up(*running[3], group) == "4");
 }
 
 TEST_CASE_METHOD(TroubledHost, "only two groups write a snapshot at a time and hold up no removal") {
