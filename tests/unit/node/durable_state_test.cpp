@@ -297,6 +297,50 @@ TEST_CASE("a damaged placeholder is repaired") {
   CHECK(mentions(world.stored_snapshot(follower), "no state here"));
 }
 
+TEST_CASE("a node under repair offers no placeholder, so two repairs do not wait for each other") {
+  ListWorld world(5, Kind::files);
+  world[1].options.preferred_leader = NodeId{1};
+  Member& first = world.start();
+  REQUIRE(first.id == NodeId{1});  // its answers arrive first
+  world.write({"a"});
+  world.take_snapshots();
+  for (std::uint64_t id = 2; id <= 5; ++id) world[id].crash();
+  first.propose("stranded");
+  world.pass(500ms);
+  first.crash();
+  // Node 2 stays down, so node 1 needs a leader to drop its entry. A leader needs node 5, which needs a state.
+  world.flip(first, ".wal", "stranded");
+  world.of(world[5]).files.erase_all();
+  for (const std::uint64_t id : {1U, 3U, 4U, 5U}) world.create_and_start(world[id]);
+  CHECK(world.catches_up(world[5]));
+  CHECK(world.catches_up(first));
+  CHECK(first.node->metrics().repairs == 1);
+}
+
+TEST_CASE("a leader captures its state only when it has a place, and keeps the place meanwhile") {
+  const auto budget = std::make_shared<base::SharedBudget>(base::SharedBudget::Limits{1, 1u << 20, 1});
+  std::optional<base::TransferPlaces::Ticket> other(std::in_place, budget->transfers, NodeId{9}, [] {});
+  ListWorld world(3, Kind::files);
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    world.create_and_start(world[id]);
+    world[id].node->share_budget(budget);
+  }
+  Member& leader = world.elect();
+  world.pass(1s);
+  Member& follower = world.leave_behind();
+  world.create_and_start(follower);
+  world.pass(5s);
+  CHECK(world.of(leader).counts->captures == 0);
+  leader.runtime->block(Lane::background);
+  other.emplace(budget->transfers, NodeId{9}, [] {});
+  world.pass(5s);
+  CHECK_FALSE(other->is_granted());
+  leader.runtime->block(Lane::background, false);
+  CHECK(world.catches_up(follower));
+  CHECK(world.of(leader).counts->captures == 1);
+  CHECK(other->is_granted());
+}
+
 TEST_CASE("a backup has the state, outlives its node, and founds a cluster") {
   const Kind kind = GENERATE(Kind::streamed, Kind::files);
   ListWorld world(1, kind);
