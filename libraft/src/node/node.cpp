@@ -1,6 +1,9 @@
 // The way from the inbox to the driver. lifecycle.cpp and restart.cpp have the rest of the class.
 #include "node/node.hpp"
 
+#include "base/prefetch.hpp"
+#include "core/state.hpp"
+
 #include <libraft/error.hpp>
 
 #include <algorithm>
@@ -137,6 +140,13 @@ std::optional<NodeId> Node::leader() const {
 }
 
 // On the protocol lane: from the inbox to the driver.
+
+void Node::prefetch() const {
+  base::prefetch(*this);
+  if (!driver_) return;
+  base::prefetch(*driver_);
+  base::prefetch(core::state_of(driver_->core()));
+}
 
 void Node::on_inbox() noexcept {
   inbox_.begin_drain();

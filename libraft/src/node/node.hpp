@@ -102,6 +102,9 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
     inbox_.charge_to(request_share_.emplace(*budget_));
   }
 
+  /// On the protocol lane. Begins to load the data of a round into the cache.
+  void prefetch() const;
+
   // After stop() has timed out, and the protocol lane has ended for good.
 
   /// Stops and destroys the transport, which may depend on other objects of the user.

@@ -35,6 +35,8 @@ class AsioRuntime final : public Runtime, public detail::HandlerQueue {
   [[nodiscard]] const asio::any_io_executor& executor() const override { return protocol_->executor(); }
   [[nodiscard]] bool needs_work() const override { return is_protocol_given_; }
 
+  /// See LaneQueue::on_cold().
+  void on_cold(std::function<void()> prefetch) { protocol_->on_cold(std::move(prefetch)); }
   /// Returns executor(), on which the user may then run functions, timers and sockets.
   [[nodiscard]] const asio::any_io_executor& executor_for_user();
   /// True if the calling thread must not wait for the node, because the node may need it: it runs one of the lanes at

@@ -88,8 +88,10 @@ void LaneQueue::enqueue() {
 
 // The protocol lane. Each call runs one batch, so that others can use the executor in between.
 void LaneQueue::run_batch() {
-  if (pool_ != nullptr && pool_->activity().functions_run - scheduled_at_ > kFunctionsUntilCold)
+  if (pool_ != nullptr && pool_->activity().functions_run - scheduled_at_ > kFunctionsUntilCold) {
+    if (prefetch_) prefetch_();
     threads::FollowUp::allow();
+  }
   begin_batch();
   try {
     while (batch_next_ < batch_.size()) call(batch_[batch_next_++]);

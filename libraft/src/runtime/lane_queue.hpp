@@ -17,9 +17,11 @@
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <utility>
 #include <vector>
 
 namespace libraft::runtime {
@@ -43,6 +45,8 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
   /// protocol lane.
   LaneQueue(const asio::any_io_executor& given, threads::ThreadPool* pool, std::shared_ptr<LaneQueue> protocol);
 
+  /// For the protocol lane, before any work. `prefetch` runs before a batch whose data have probably left the cache.
+  void on_cold(std::function<void()> prefetch) { prefetch_ = std::move(prefetch); }
   /// Any thread.
   void push(Work work) { add(work, false); }
   /// The lane ignores all work after this one, so it never uses its executor again.
@@ -80,6 +84,7 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
   // By the batch that runs.
   std::vector<Work> batch_;
   std::size_t batch_next_ = 0;
+  std::function<void()> prefetch_;
 
   // By the thread that has set `is_scheduled_`, then by the batch.
   threads::ReliefPolicy relief_;
