@@ -21,16 +21,18 @@ class Destination;
 /// Invariant: after close(), no call reaches the sink. So a group stops without waiting for the strand.
 class GroupGate {
  public:
-  GroupGate(GroupId group, MessageSink& sink) : group_(group), sink_(&sink) {}
+  GroupGate(GroupId group, MessageSink& sink) : group_(group), sink_address_(&sink), sink_(&sink) {}
 
   [[nodiscard]] GroupId group() const { return group_; }
   void receive(std::span<Message> messages);
   void report(NodeId peer, PeerEvent event);
+  void prefetch_sink() const;
   /// Waits for a call of the sink that has begun.
   void close();
 
  private:
   const GroupId group_;
+  const void* const sink_address_;  // never dereferenced, so it needs no lock
   std::mutex mutex_;
   MessageSink* sink_;  // by mutex_
 };
@@ -58,6 +60,8 @@ class GroupTable final : public MessageSink {
   void log(LogLevel level, std::string_view line) override;
 
  private:
+  void prefetch(std::span<const Message> messages);
+
   const std::shared_ptr<Logger> logger_;
   std::unordered_map<GroupId, Group> groups_;
 };
