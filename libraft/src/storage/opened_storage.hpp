@@ -60,6 +60,12 @@ class OpenedStorage final : public Storage {
   Result<Salvage*> salvage() override { return storage_->salvage(); }
   Result<std::uint64_t> free_bytes() override { return storage_->free_bytes(); }
   Result<bool> reclaim() override { return storage_->reclaim(); }
+  bool begin_write(const WriteBatch& batch, WriteListener& listener) override {
+    return storage_->begin_write(batch, listener);
+  }
+  bool begin_write_memo(std::string_view memo, WriteListener& listener) override {
+    return storage_->begin_write_memo(memo, listener);
+  }
 
  private:
   const std::unique_ptr<Storage> storage_;

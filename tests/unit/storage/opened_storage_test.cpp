@@ -73,3 +73,17 @@ TEST_CASE_METHOD(OpenFixture, "an opened storage lets the one below continue a s
   REQUIRE(storage.open());
   CHECK(storage.receive_snapshot({}).error() == libraft::errc::cancelled);
 }
+
+TEST_CASE_METHOD(OpenFixture, "an opened storage lets the one below write without blocking") {
+  struct Below final : libraft::test::ForwardingStorage {
+    using ForwardingStorage::ForwardingStorage;
+    bool begin_write(const libraft::WriteBatch&, libraft::WriteListener&) override { return true; }
+    bool begin_write_memo(std::string_view, libraft::WriteListener&) override { return true; }
+  };
+  struct Unused final : libraft::WriteListener {
+    void on_written(std::error_code) noexcept override {}
+  } listener;
+  OpenedStorage storage(std::make_unique<Below>(libraft::memory_storage(disk)), std::nullopt);
+  CHECK(storage.begin_write({}, listener));
+  CHECK(storage.begin_write_memo("", listener));
+}
