@@ -1,7 +1,9 @@
 #include <libraft/start_node.hpp>
 
+#include "base/host_folder.hpp"
 #include "base/peer_address.hpp"
 
+#include <libraft/storage/posix_file_system.hpp>
 #include <libraft/storage/wal_storage.hpp>
 #include <libraft/transport/tcp_transport.hpp>
 
@@ -32,6 +34,9 @@ StartedNode start_node(NodeSetup setup, std::unique_ptr<StateMachine> state_mach
   }
   if (setup.folder.empty() && !setup.make_storage) {
     return refuse("`folder` is empty. Give each node a folder of its own");
+  }
+  if (!setup.make_storage && base::is_folder_of_host(*posix_file_system(), setup.folder)) {
+    return refuse(setup.folder + " has the data of a host, which a single node cannot open. Choose another `folder`");
   }
 
   NodeOptions options;

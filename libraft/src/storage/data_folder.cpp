@@ -1,5 +1,6 @@
 #include <libraft/storage/data_folder.hpp>
 
+#include "base/host_folder.hpp"
 #include "storage/opened_storage.hpp"
 #include "storage/replacement.hpp"
 
@@ -77,6 +78,11 @@ Result<std::filesystem::path> DataFolder::prepare() {
   if (::access(path_.c_str(), R_OK | W_OK | X_OK) != 0 && errno != ENOENT) {
     const std::error_code error(errno, std::generic_category());
     return fail(error, explain_folder_error(error));
+  }
+  if (base::is_folder_of_host(*posix_file_system(), path_)) {
+    return fail(errc::invalid_argument,
+                {FolderProblem::Cause::folder,
+                 path_.string() + " has the data of a host, which a single node cannot open. Choose another folder."});
   }
   auto kept = storage::finish_replacement(*posix_file_system(), path_);
   if (!kept) return fail_replacement(kept.error());

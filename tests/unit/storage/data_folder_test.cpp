@@ -62,6 +62,15 @@ TEST_CASE_METHOD(FolderOfNode, "a data folder keeps the log of another kind of s
   CHECK(std::filesystem::file_size(directory / "raft_log.jsonl") == 2);
 }
 
+TEST_CASE_METHOD(FolderOfNode, "a data folder refuses the data of a host, but no other subfolder with its name") {
+  std::filesystem::create_directory(directory / "log");
+  std::ofstream(directory / "log/service.log") << "started";
+  REQUIRE_FALSE(data.open());
+  std::ofstream(directory / "log/0000000000000001.wal") << "records";
+  CHECK(data.open() == errc::invalid_argument);
+  CHECK_THAT(data.problem().sentence, contains_text("has the data of a host"));
+}
+
 TEST_CASE_METHOD(FolderOfNode, "a data folder with a log refuses to be formatted or restored") {
   fill();
   REQUIRE_FALSE(data.open());
