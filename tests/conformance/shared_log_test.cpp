@@ -31,6 +31,8 @@ class GroupWithLog final : public Storage {
     const std::error_code error = log_->open();
     group_ = log_->storage(kTested);
     if (error) return error;
+    // A salvage would hide that a crash has left a broken log.
+    if (log_->error_detail().find("The log keeps what is intact") != std::string::npos) return errc::corrupt_data;
     if (const auto wrong = open_neighbour()) return wrong;
     return group_->open();
   }

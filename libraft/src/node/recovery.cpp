@@ -235,6 +235,8 @@ void Recovery::note_start() {
   }
   memo.add_start(plan_.random);
   memo.suspects_loss = recovered_.state.loss.is_suspected;
+  // If this memo finds no space, a later one may end the suspicion of the storage, and must then have it.
+  recovered_.memo.suspects_loss |= memo.suspects_loss;
   const std::error_code error = storage_.write_memo(encode_memo(memo));
   if (!error) {
     recovered_.memo = std::move(memo);

@@ -226,6 +226,7 @@ class GroupHost::Impl {
 
   Outcome open_log() {
     SharedLogOptions options;
+    options.memo_keeps_suspicion = true;
     if (setup.adjust_log) setup.adjust_log(options);
     options.on_snapshot_wanted = [groups = table, also = std::move(options.on_snapshot_wanted)](GroupId group) {
       groups->request_snapshot(group);

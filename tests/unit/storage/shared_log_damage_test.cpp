@@ -1,6 +1,7 @@
 // The shared log tells a torn write from damage, and never loses acknowledged data without saying so.
 #include "shared_log_fixture.hpp"
 
+#include <libraft/salvage.hpp>
 #include <libraft/storage/wal_storage.hpp>
 
 #include "support/slow_build.hpp"
@@ -78,12 +79,18 @@ TEST_CASE("each group of the shared log suspects a loss after a torn write until
   }
 }
 
-TEST_CASE("the shared log refuses a damaged record that a later write follows") {
+TEST_CASE("a memo ends the suspicion of a group only if the shared log may rely on it") {
   Groups groups;
+  groups.options.memo_keeps_suspicion = GENERATE(false, true);
   begin_with_two_groups(groups);
+  REQUIRE(!groups[2].write(command(2, "torn").batch()));
   groups.crash(1);
-  const std::string path = groups.damage("first of 1");
-  require_refusal(groups, errc::corrupt_data, path + ": byte ");
+  groups.damage("torn");
+  groups.open();
+  groups.run(1, Do().memo("has the suspicion"));
+  groups.verify_after_crash();
+  CHECK(suspects(groups, 1) == !groups.options.memo_keeps_suspicion);
+  CHECK(suspects(groups, 2));
 }
 
 TEST_CASE("the shared log notices that its end was cut off") {
@@ -110,22 +117,21 @@ TEST_CASE("the shared log notices that its end was cut off") {
   }
   groups.crash(0);
   groups.disk.put(path, shorter);
-  require_refusal(groups, errc::corrupt_data, "records are damaged or missing");
+  groups.may_be_damaged = true;
+  groups.open();
+  CHECK(mentions(groups.log->error_detail(), "records are damaged or missing"));
+  CHECK(mentions(groups.log->error_detail(), "The log keeps what is intact"));
+  const RecoveredState state = groups[1].salvage().value()->damage().state;
+  CHECK(state.hard_state == groups.models[1].hard_state());
+  CHECK(state.last == groups.models[1].last());
+  CHECK(groups.log->groups().size() == groups.models.size());
 }
 
-TEST_CASE("the shared log notices each missing file") {
+TEST_CASE("the shared log refuses to open without its marks") {
   Groups groups;
   begin_with_two_groups(groups);
-  for (std::uint64_t index = 2; index <= 10; ++index) groups.run(2, command(index, std::string(1000, 'e')));
   groups.run(2, Do().snapshot(1, 1, "at 1"));
   groups.crash(1);
-  const testkit::DiskImage whole = groups.disk.image();
-  REQUIRE(groups.segments().size() >= 3);
-  for (const std::string& path : groups.segments()) {
-    groups.disk.erase(path);
-    require_refusal(groups, errc::corrupt_data, path + ": the file is missing");
-    groups.disk.restore(whole);
-  }
   for (const char* const path : {"data/mark.1", "data/mark.2"}) groups.disk.erase(path);
   require_refusal(groups, errc::corrupt_data, "both copies are damaged or missing");
   for (const std::string& path : groups.segments()) groups.disk.erase(path);
@@ -155,14 +161,16 @@ TEST_CASE("no damaged byte of a stopped shared log changes a group without an er
   groups.outlive_files(2);
   groups.close();
   const testkit::DiskImage whole = groups.disk.image();
+  groups.may_be_damaged = true;
   int refusals = 0;
   for (const std::string& path : groups.disk.paths()) {
     const std::string bytes = *groups.disk.contents(path);
     for (std::size_t at = 0; at < bytes.size(); at += kIsSlowBuild ? 67u : 7u) {
       INFO(path << " at " << at);
       groups.disk.overwrite(path, at, std::string(1, static_cast<char>(bytes[at] ^ 0x10)));
-      std::error_code error = groups.try_open();
-      if (!error) error = groups.observe(1).error();
+      groups.open();
+      std::error_code error = groups.observe(1).error();
+      if (!error) error = groups.observe(2).error();
       if (error) {
         ++refusals;
         REQUIRE(error == errc::corrupt_data);

@@ -36,6 +36,8 @@ struct Groups {
     const std::error_code error = try_open();
     INFO(log->error_detail());
     REQUIRE(!error);
+    // A salvage would hide that a crash or a rewrite has left a broken log.
+    if (!may_be_damaged) REQUIRE(log->error_detail().find("The log keeps what is intact") == std::string::npos);
   }
   void close() {
     storages.clear();
@@ -124,6 +126,7 @@ struct Groups {
 
   testkit::FaultFileSystem disk;
   SharedLogOptions options;
+  bool may_be_damaged = false;
   std::unique_ptr<SharedLog> log;
   std::map<std::uint64_t, std::unique_ptr<Storage>> storages;
   std::map<std::uint64_t, testkit::StorageModel> models;

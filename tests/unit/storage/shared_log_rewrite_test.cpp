@@ -1,5 +1,5 @@
 // The shared log copies the records of groups forward and deletes old files, and no crash meanwhile changes a group.
-#include "shared_log_fixture.hpp"
+#include "shared_log_survivors.hpp"
 
 #include <optional>
 #include <random>
@@ -300,6 +300,40 @@ TEST_CASE("groups that write and vanish at random keep their data through crashe
       groups.verify();
     }
     CHECK(!groups.disk.contents("data/0000000000000001.wal"));
+  }
+}
+
+TEST_CASE("groups that write and vanish at random keep what is intact through damage") {
+  for (std::uint64_t seed = 0; seed < (kIsSlowBuild ? 2 : 12); ++seed) {
+    INFO("seed " << seed);
+    std::mt19937_64 random(seed);
+    Survivors groups;
+    groups.run(kBusy, Do().format());
+    if (seed % 2 == 0) groups.run(kBusy, Do().memo(std::string(3500, 'm')));  // the roster needs files
+    for (int round = 0; round < 8; ++round) {
+      for (int i = 0; i < 60; ++i) REQUIRE(!take(groups, random_step(groups, random)));
+      groups.open();  // the mark has all memos and compactions
+      for (int i = 0; i < 6; ++i) {
+        const auto& [group, model] =
+            *std::next(groups.models.begin(), static_cast<int>(random() % groups.models.size()));
+        groups.append(group, std::max<std::uint64_t>(model.last().term.value + random() % 2, 1));
+      }
+      for (int start = 0; start < 2; ++start) {
+        groups.crash(random());
+        const std::vector<std::string> paths = groups.segments();
+        const std::string& path = paths[random() % paths.size()];
+        if (random() % 4 == 0) {
+          groups.disk.erase(path);
+        } else {
+          groups.disk.overwrite(path, random() % groups.disk.contents(path)->size(),
+                                std::string(1 + random() % 900, '#'));
+        }
+        groups.open();
+        groups.examine();
+        if (groups[kBusy].open()) groups.run(kBusy, Do().idle());  // moves the intact records
+      }
+      groups.repair();
+    }
   }
 }
 

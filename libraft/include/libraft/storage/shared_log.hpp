@@ -37,12 +37,15 @@ struct SharedLogOptions {
   /// If false, the log starts no thread. The blocking calls then write themselves, and Storage::begin_write returns
   /// false. The same calls give the same files, as a deterministic simulation needs.
   bool has_thread = true;
+  /// If true, Storage::write_memo ends LogLoss::is_suspected, as a new entry does. Set it if only RaftNodes use the
+  /// log, because they keep the suspicion in their memo. Otherwise, an idle group suspects a torn write again at each
+  /// start.
+  bool memo_keeps_suspicion = false;
 };
 
 /// A write-ahead log that hands out a Storage for each group. All writes that wait share one sync.
 ///
-/// Nodes repair damaged snapshots from their peers, and entries whose damage is found while the log is open. A log file
-/// that is damaged when the log is opened cannot be repaired. The guide is docs/shared_log.md.
+/// Nodes repair damaged entries and snapshots from their peers. The guide is docs/shared_log.md.
 ///
 /// **Thread safety.** Any thread may call it. **Ownership.** Its storages keep the log open.
 struct SharedLog {
@@ -50,7 +53,8 @@ struct SharedLog {
 
   /// Locks the folder and reads the log. Call it once, before the other functions.
   ///
-  /// It removes a write that a crash has interrupted. After other damage, it returns `errc::corrupt_data` and changes
+  /// It removes a write that a crash has interrupted. After other damage, it keeps what is intact, and the storages of
+  /// the groups report what they have lost. If it cannot tell their votes, it returns `errc::corrupt_data` and changes
   /// nothing.
   [[nodiscard]] virtual std::error_code open() = 0;
   /// Returns the groups that have data, in ascending order.
@@ -61,12 +65,33 @@ struct SharedLog {
   [[nodiscard]] virtual std::error_code remove(GroupId group) = 0;
   /// Returns a sentence about the last error of `open` or `remove`. Empty if there was none.
   ///
-  /// After `open` has removed an incomplete write or restored a mark, the sentence says so.
+  /// After `open` has removed an incomplete write, restored a mark or found damage, the sentence says so.
   [[nodiscard]] virtual std::string error_detail() const = 0;
 };
 
 /// Returns a log that keeps everything in `folder`, which it creates.
 [[nodiscard]] LIBRAFT_EXPORT std::unique_ptr<SharedLog> shared_log(std::string folder, SharedLogOptions options = {});
+
+/// One group of a shared log, as inspect_shared_log() reports it.
+struct InspectedGroup {
+  GroupId id;            ///< the group
+  RecoveredState state;  ///< what its storage has; see Damage::state if `damage` is not empty
+  std::string damage;    ///< a sentence about the entries or the snapshot that its node must repair; mostly empty
+};
+
+/// The result of inspect_shared_log().
+struct InspectedLog {
+  std::vector<InspectedGroup> groups;  ///< in ascending order
+  bool is_damaged = false;             ///< true if a log file has damage that a crash cannot cause
+  std::string remarks;                 ///< what SharedLog::error_detail would return after `open`
+};
+
+/// Verifies the records and the snapshots in the folder of a shared_log(), and returns its groups. It changes nothing.
+///
+/// If SharedLog::open would refuse the files, returns its error, and `reason` names the file. Do not call it while the
+/// log is open.
+[[nodiscard]] LIBRAFT_EXPORT Result<InspectedLog> inspect_shared_log(FileSystem& files, const std::string& folder,
+                                                                     std::string& reason);
 
 /// @}
 

@@ -18,6 +18,10 @@ Result<std::span<const EntryView>> ExtentReader::read(GroupId group, const Exten
                       error == errc::corrupt_data ? "is damaged" : "cannot be read: " + error.message());
     return wal::as_damage(error);
   };
+  if (extent.is_lost()) {
+    why = journal_.folder() + ": " + describe_lost(group, extent);
+    return errc::corrupt_data;
+  }
   if (!file_ || segment_ != extent.segment) {
     file_.reset();
     auto file = journal_.files().open(journal_.path(extent.segment), OpenMode::read);

@@ -98,7 +98,7 @@ Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_
   if (must_mark_ || should_mark_) {
     fault = journal_.write_mark();
     is_mark_stuck_ = static_cast<bool>(fault);
-    // Once a vote is in the log, it is too late for errc::no_space.
+    // Once a vote or a truncation is in the log, it is too late for errc::no_space.
     if (fault && (must_mark_ || fault.error != errc::no_space)) return {wal::final_error(fault.error), fault.detail};
   }
   cleaner_.ask_for_snapshots();
@@ -134,6 +134,7 @@ void GroupCommit::add(Request& request) {
   if (request.kind == Request::Kind::format) {
     if (group != nullptr) request.result = {errc::already_formatted, "the log already contains this group"};
     if (group == nullptr) draft_.add_state({request.group, journal_.take_generation()}, *request.state);
+    has_new_state_ = true;
   } else if (group == nullptr) {
     request.result = {errc::not_formatted, "the log does not contain this group"};
   } else if (request.kind == Request::Kind::write) {
@@ -143,7 +144,7 @@ void GroupCommit::add(Request& request) {
     const Owner owner{request.group, group->generation};
     for (const Entry& entry : request.batch.entries) draft_.add_copy(owner, {entry.id, entry.kind, entry.data.view()});
     draft_.add_state(owner, *request.state);
-    should_mark_ = true;
+    must_mark_ = true;
   } else if (request.kind == Request::Kind::removal) {
     draft_.add_removal({request.group, group->generation});
     should_mark_ = true;
@@ -152,7 +153,9 @@ void GroupCommit::add(Request& request) {
   } else {
     GroupState state = group->state;
     state.memo = request.memo;
+    if (memo_keeps_suspicion_) state.loss.is_suspected = false;
     draft_.add_state({request.group, group->generation}, state);
+    has_new_state_ = true;
   }
 }
 
@@ -171,7 +174,8 @@ void GroupCommit::add_write(Request& request, const Group& group) {
   if (batch.truncate_from == next(last)) batch.truncate_from.reset();
   if (batch.new_start == state.start) batch.new_start.reset();
   must_mark_ |= batch.hard_state.has_value();
-  should_mark_ |= batch.truncate_from || (batch.new_start && batch.new_start->index > last);
+  must_mark_ |= batch.truncate_from.has_value();
+  should_mark_ |= batch.new_start && batch.new_start->index > last;
   draft_.add_change({request.group, group.generation}, batch);
 }
 
@@ -180,7 +184,8 @@ Fault GroupCommit::tend() {
   is_mark_stuck_ = false;
   const wal::Place end = journal_.index().end();
   const bool is_idle = std::exchange(tended_, end) == end;
-  should_mark_ = (is_idle && journal_.mark_is_behind()) || journal_.marks().needs_repair();
+  should_mark_ = (is_idle && journal_.mark_is_behind()) || journal_.mark_needs_repair();
+  should_mark_ |= std::exchange(has_new_state_, false) && journal_.mark_is_behind();
   return journal_.check_files();
 }
 

@@ -36,8 +36,8 @@ struct Request {
 /// Threads: one at a time.
 class GroupCommit {
  public:
-  GroupCommit(Journal& journal, Cleaner& cleaner, Faults& faults)
-      : journal_(journal), cleaner_(cleaner), faults_(faults) {}
+  GroupCommit(Journal& journal, Cleaner& cleaner, Faults& faults, const SharedLogOptions& options)
+      : journal_(journal), cleaner_(cleaner), faults_(faults), memo_keeps_suspicion_(options.memo_keeps_suspicion) {}
 
   /// Carries out the first request of `waiting` and those that fit beside it, and moves them to the empty `done`. Also
   /// does a step of the chores.
@@ -59,10 +59,12 @@ class GroupCommit {
   Journal& journal_;
   Cleaner& cleaner_;
   Faults& faults_;
+  const bool memo_keeps_suspicion_;
   Draft draft_;
-  bool must_mark_ = false;      // the draft contains a vote, which counts only with its mark
+  bool must_mark_ = false;      // the draft contains a vote or removes entries, which counts only with its mark
   bool should_mark_ = false;    // the mark may wait for free space
   bool is_mark_stuck_ = false;  // it has found no space; tend() tries again
+  bool has_new_state_ = false;  // a format or a memo since the last tend(); a busy log must mark those too
   wal::Place tended_;           // the end of the log at the last tend()
 };
 

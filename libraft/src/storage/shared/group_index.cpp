@@ -1,13 +1,13 @@
 #include "storage/shared/group_index.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <string>
 #include <utility>
 
 namespace libraft::shared {
 namespace {
-
-constexpr std::string_view kInvalidRecord = "the data of the record is invalid";
 
 std::vector<Extent>::iterator extent_at(Group& group, LogIndex index) {
   return group.extents.begin() + static_cast<std::ptrdiff_t>(extent_from(group, index));
@@ -67,9 +67,13 @@ std::string_view GroupIndex::apply_change(Group& group, const Extent& record) {
     if (is_known && (*from <= state.start.index || *from > next(state.last().index))) {
       return "a truncation is outside of the log of its group";
     }
-    truncate(group, *from);
+    drop_from(group, *from);
+    state.truncate(*from);
   }
-  if (change_.new_start) start_after(group, *change_.new_start);
+  if (change_.new_start) {
+    drop_before(group, next(change_.new_start->index));
+    state.start_after(*change_.new_start);
+  }
   if (record.count == 0) return {};
 
   const bool continues = is_known ? record.first == next(state.last().index)
@@ -132,25 +136,6 @@ void GroupIndex::trim_all() {
   for (auto& [id, group] : groups_) trim(group);
 }
 
-void GroupIndex::truncate(Group& group, LogIndex from) {
-  drop_from(group, from);
-  GroupState& state = group.state;
-  std::vector<LogId>& runs = state.term_runs;
-  const auto first_of_last_run = [&] { return next(runs.size() == 1 ? state.start.index : runs.end()[-2].index); };
-  while (!runs.empty() && first_of_last_run() >= from) runs.pop_back();
-  if (!runs.empty()) runs.back().index = std::min(runs.back().index, previous(from));
-  std::erase_if(state.configurations, [from](const StoredConfiguration& each) { return each.at.index >= from; });
-}
-
-void GroupIndex::start_after(Group& group, const LogId& start) {
-  const LogIndex first = next(start.index);
-  drop_before(group, first);
-  GroupState& state = group.state;
-  state.start = start;
-  std::erase_if(state.term_runs, [first](const LogId& run) { return run.index < first; });
-  std::erase_if(state.configurations, [first](const StoredConfiguration& each) { return each.at.index < first; });
-}
-
 void GroupIndex::release_state(const Group& group) {
   if (group.state_segment != 0) live(group.state_segment) -= group.state_bytes;
 }
@@ -163,6 +148,61 @@ void GroupIndex::erase(Group& group, std::vector<Extent>::iterator from, std::ve
 void GroupIndex::suspect_all() {
   for (auto& [id, group] : groups_) group.state.loss.is_suspected = true;
 }
+
+// --- After damage --------------------------------------------------------------------------------------------------
+
+void GroupIndex::restore(const Owner& owner, GroupState state) {
+  groups_[owner.group] = {owner.generation, segments_.back().number, wal::kHeaderBytes, std::move(state), {}};
+  segments_.back().live += wal::kHeaderBytes;
+}
+
+void GroupIndex::locate(const wal::Place& place, const wal::Record& record) {
+  const Owner owner = owner_of(record);
+  const auto found = groups_.find(owner.group);
+  if (found == groups_.end() || found->second.generation != owner.generation) return;
+  if (place.offset + record.bytes > UINT32_MAX || !decode_change(record.data, change_)) return;
+  Group& group = found->second;
+  // A node that leaves a second cluster gets other entries with the same ids.
+  if (change_.truncate_from) drop_from(group, *change_.truncate_from);
+  const auto is_in_log = [&group](const EntryView& entry) { return group.state.has_entry(entry.id); };
+  const auto from = std::find_if(change_.entries.begin(), change_.entries.end(), is_in_log);
+  const auto to = std::find_if_not(from, change_.entries.end(), is_in_log);
+  if (from == to) return;
+  static_cast<void>(
+      apply_copy(group, {from->id.index, place.segment, static_cast<std::uint32_t>(place.offset),
+                         static_cast<std::uint32_t>(record.bytes), static_cast<std::uint32_t>(to - from)}));
+}
+
+std::vector<Owner> GroupIndex::fill_holes() {
+  std::vector<Owner> damaged;
+  SegmentUse& segment = segments_.back();
+  for (auto& [id, group] : groups_) {
+    std::vector<Extent> extents;
+    LogIndex expected = next(group.state.start.index);
+    const auto fill_up_to = [&](LogIndex end) {
+      while (expected < end) {
+        const auto count = static_cast<std::uint32_t>(std::min<std::uint64_t>(end.value - expected.value, UINT32_MAX));
+        expected = extents.emplace_back(Extent{expected, segment.number, 0, wal::kHeaderBytes, count}).end();
+        segment.live += wal::kHeaderBytes;
+      }
+    };
+    for (const Extent& extent : group.extents) {
+      fill_up_to(extent.first);
+      expected = extents.emplace_back(extent).end();
+    }
+    fill_up_to(next(group.state.last().index));
+    if (extents.size() != group.extents.size()) damaged.push_back({id, group.generation});
+    group.extents = std::move(extents);
+  }
+  return damaged;
+}
+
+std::string describe_lost(GroupId group, const Extent& extent) {
+  return fmt::format("entry {} of group {} was in a part of the log that is damaged or missing", extent.first.value,
+                     group.value);
+}
+
+// --- Finding -------------------------------------------------------------------------------------------------------
 
 const Group* GroupIndex::find(GroupId group) const {
   const auto found = groups_.find(group);

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <string>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
@@ -25,6 +26,8 @@ struct Extent {
 
   [[nodiscard]] LogIndex end() const { return {first.value + count}; }
   [[nodiscard]] wal::Place place() const { return {segment, offset}; }
+  /// Returns true if a start has found no intact record of the entries. They keep `segment` alive until their repair.
+  [[nodiscard]] bool is_lost() const { return offset == 0; }
 };
 
 struct Group {
@@ -57,6 +60,15 @@ class GroupIndex {
   /// Forgets the entries before the start of each group. A repair that a crash has interrupted leaves such copies.
   void trim_all();
 
+  // After damage, these three build the index in this order, once it has all segments.
+
+  /// Adds a group without extents. Its state counts as a record of the last segment.
+  void restore(const Owner& owner, GroupState state);
+  /// Takes the next intact change or copy as the place of those entries that the state of its group names.
+  void locate(const wal::Place& place, const wal::Record& record);
+  /// Gives all other entries a lost extent, and returns their groups.
+  [[nodiscard]] std::vector<Owner> fill_holes();
+
   /// Null if the group has no data.
   [[nodiscard]] const Group* find(GroupId group) const;
   [[nodiscard]] const std::unordered_map<GroupId, Group>& groups() const { return groups_; }
@@ -66,8 +78,6 @@ class GroupIndex {
  private:
   [[nodiscard]] std::string_view apply_change(Group& group, const Extent& record);
   [[nodiscard]] std::string_view apply_copy(Group& group, const Extent& record);
-  void truncate(Group& group, LogIndex from);
-  void start_after(Group& group, const LogId& start);
   void release_state(const Group& group);
   /// Lets no extent contain both `at` and the entry before it.
   void split(Group& group, LogIndex at);
@@ -87,6 +97,8 @@ class GroupIndex {
 
 /// Returns the first extent that ends after `index`.
 [[nodiscard]] std::size_t extent_from(const Group& group, LogIndex index);
+/// Returns a sentence about a lost extent.
+[[nodiscard]] std::string describe_lost(GroupId group, const Extent& extent);
 /// Returns about how many bytes the entries of the group take in the log.
 [[nodiscard]] std::uint64_t entry_bytes(const Group& group);
 

@@ -41,7 +41,6 @@ class GroupSalvage final : public Salvage {
   void describe(const std::string& finding);
   [[nodiscard]] std::vector<IndexRange>::const_iterator hole_from(LogIndex index) const;
   std::error_code collect(const Rebuild& contents, GroupState& state, std::vector<Entry>& copies) const;
-  [[nodiscard]] bool has_entry(const LogId& id) const;
   std::error_code install_snapshot(SnapshotWriter* snapshot);
 
   OpenLog& log_;
@@ -88,7 +87,7 @@ std::error_code GroupSalvage::examine_entries() {
       if (holes.empty()) describe(why);
       if (holes.empty() || next(holes.back().last) != index) holes.push_back({index, index});
       holes.back().last = previous(extent.end());
-      log_.cleaner().evacuate(extent.segment);  // the next start would refuse the file
+      log_.cleaner().evacuate(extent.segment);
     }
     index = extent.end();
   }
@@ -164,7 +163,7 @@ std::error_code GroupSalvage::collect(const Rebuild& contents, GroupState& state
     for (Entry& entry : *entries) {
       const bool was_compacted = entry.id.index <= group_.state.start.index;
       if (entry.id.index != next(state.last().index) || entry.id.term < state.last().term ||
-          !(was_compacted || has_entry(entry.id)) ||
+          !(was_compacted || group_.state.has_entry(entry.id)) ||
           (entry.kind == EntryKind::configuration && !decode_configuration(entry.data))) {
         return explain_({errc::invalid_argument, fmt::format("entry {} does not belong to the log of group {}",
                                                              entry.id.index.value, group_.owner.group.value)});
@@ -179,13 +178,6 @@ std::error_code GroupSalvage::collect(const Rebuild& contents, GroupState& state
   state.loss = contents.loss;
   if (state.last() >= state.loss.last) state.loss.last = {};
   return {};
-}
-
-bool GroupSalvage::has_entry(const LogId& id) const {
-  const std::vector<LogId>& runs = group_.state.term_runs;
-  const auto run =
-      std::partition_point(runs.begin(), runs.end(), [&id](const LogId& end) { return end.index < id.index; });
-  return run != runs.end() && run->term == id.term;
 }
 
 std::error_code GroupSalvage::install_snapshot(SnapshotWriter* snapshot) {

@@ -6,11 +6,16 @@
 
 #include <utility>
 
+#include "storage/shared/log_salvage.hpp"
+#include "storage/wal/file_errors.hpp"
+
 namespace libraft::shared {
 namespace {
 
 /// Removing a large file takes time, so a write never removes many.
 constexpr std::size_t kDroppedSegmentsMax = 4;
+/// The size of all copies of damaged files, as by default in a wal_storage.
+constexpr std::uint64_t kKeptDamageBytesMax = 64u << 20;
 
 void add_records(wal::WriteEncoder& encoder, const Draft& draft) {
   for (const Draft::Record& record : draft.records()) {
@@ -26,6 +31,7 @@ Journal::Journal(const std::shared_ptr<FileSystem>& files, std::string folder, s
       segment_bytes_(segment_bytes),
       retired_(files, folder_),
       marks_(files_, folder_),
+      roster_(files_, folder_),
       writer_(files_, retired_, folder_, segment_bytes) {}
 
 // --- Opening -------------------------------------------------------------------------------------------------------
@@ -43,23 +49,32 @@ Result<Replayed> Journal::replay(std::string& why) {
     return lock.error();
   }
   lock_ = *std::move(lock);
-  return replay_log(files_, folder_, marks_, why);
+  auto log = replay_log(files_, folder_, marks_, why);
+  if (log.error() != errc::corrupt_data) return log;
+  return salvage_log(files_, folder_, marks_, why);
 }
 
 Fault Journal::resume(Replayed log) {
   index_ = std::move(log.index);
   bounds_ = log.bounds;
   next_generation_ = log.next_generation;
-  const bool is_new = index_.segments().empty();
-  if (!is_new) {
+  const bool has_last_file = bounds_.end.offset != 0;
+  if (has_last_file) {
     if (const auto error = writer_.resume(bounds_.end, log.file_size, log.last_write)) {
       return explained(error, path(bounds_.end.segment));
     }
   }
-  // The mark must record a torn write, and which segments are leftovers, before the evidence is removed.
+  if (log.is_salvaged) {
+    // After a crash of the process, its last write may be only in the cache. The nodes tell their peers what they find.
+    const std::string last = path(index_.end().segment);
+    const auto file = files_.open(last, OpenMode::write);
+    if (const auto error = file ? (*file)->sync() : std::error_code{}) return explained(wal::final_error(error), last);
+  }
+  if (const auto error = roster_.survey()) return explained(error, folder_);
+  // The mark must record a torn write, and which segments are leftovers, before the evidence is removed. After a
+  // salvage, it must have the states of the groups before a new write hides where the log ended.
   marks_.resume();
-  if (const auto error = marks_.write(mark_of(bounds_))) return explained(error, folder_ + "/mark.*");
-  marked_ = bounds_;
+  if (Fault fault = store_mark(bounds_, log.is_salvaged)) return fault;
   if (log.tail.bytes != 0) {
     if (const auto error = writer_.remove_tail(bounds_.end.offset)) return explained(error, path(bounds_.end.segment));
   }
@@ -69,8 +84,9 @@ Fault Journal::resume(Replayed log) {
   if (!log.leftovers.empty()) {
     if (const auto error = files_.sync_directory(folder_)) return explained(error, folder_);
   }
-  if (!is_new) return {};
+  if (has_last_file) return {};
   if (Fault fault = begin_segment({})) return fault;
+  if (log.is_salvaged) wal::keep_aside(files_, folder_, log.damaged_files, kKeptDamageBytesMax);
   return write_mark();
 }
 
@@ -86,8 +102,8 @@ Fault Journal::append(const Draft& draft) {
 }
 
 Fault Journal::begin_segment(const Draft& draft) {
-  const std::uint64_t number = bounds_.end.segment + 1;
-  if (Fault fault = number > 1 ? check_files() : Fault{}) return fault;
+  const std::uint64_t number = index_.segments().empty() ? 1 : index_.end().segment + 1;
+  if (Fault fault = bounds_.end.offset != 0 ? check_files() : Fault{}) return fault;
   wal::WriteEncoder encoder({number, 0}, bounds_.checksum, writer_.buffer());
   encoder.add(wal::RecordType::segment, {LogIndex{number}, {}}, encode_segment_head(next_generation_));
   const std::uint64_t head_bytes = writer_.buffer().size();
@@ -104,6 +120,7 @@ Fault Journal::commit(const Draft& draft, std::uint64_t checksum) {
     if (!problem.empty()) {
       return {errc::invariant_violated, fmt::format("a write of group {}: {}", record.owner.group.value, problem)};
     }
+    if (record.type != kCopyRecord) roster_.note(record.owner.group);
   }
   bounds_.end = index_.end();
   bounds_.checksum = checksum;
@@ -119,8 +136,7 @@ Fault Journal::write_mark() {
   while (unused < kDroppedSegmentsMax && unused + 1 < segments.size() && segments[unused].live == 0) ++unused;
   Bounds wanted = bounds_;
   wanted.first += unused;
-  if (const auto error = marks_.write(mark_of(wanted))) return explained(error, folder_ + "/mark.*");
-  marked_ = wanted;
+  if (Fault fault = store_mark(wanted, false)) return fault;
   for (; bounds_.first < wanted.first; ++bounds_.first) {
     {
       const std::lock_guard lock(mutex_);
@@ -129,6 +145,23 @@ Fault Journal::write_mark() {
     retired_.add_segment(path(bounds_.first));
   }
   return {};
+}
+
+/// A full disk must not stop the votes. An outdated roster would hide them, so the mark then has none. The files of the
+/// old roster mostly make room for a new one.
+Fault Journal::store_mark(const Bounds& bounds, bool needs_roster) {
+  auto appendix = roster_.prepare(index_, next_generation_);
+  if (!appendix && (needs_roster || appendix.error() != errc::no_space)) {
+    return explained(appendix.error(), folder_ + "/roster.*");
+  }
+  if (const auto error = marks_.write(mark_of(bounds, appendix ? *appendix : std::string()))) {
+    return explained(error, folder_ + "/mark.*");
+  }
+  marked_ = bounds;
+  const bool has_freed = !marks_.needs_repair() && roster_.remove_replaced();
+  if (appendix || !has_freed) return {};
+  Fault fault = store_mark(bounds, true);
+  return fault.error == errc::no_space ? Fault{} : fault;
 }
 
 Fault Journal::check_files() {

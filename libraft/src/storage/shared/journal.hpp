@@ -13,6 +13,7 @@
 #include "storage/shared/group_index.hpp"
 #include "storage/shared/log_replay.hpp"
 #include "storage/shared/records.hpp"
+#include "storage/shared/roster.hpp"
 #include "storage/wal/log_scan.hpp"
 #include "storage/wal/mark_files.hpp"
 #include "storage/wal/retired_files.hpp"
@@ -28,7 +29,7 @@ class Journal {
  public:
   Journal(const std::shared_ptr<FileSystem>& files, std::string folder, std::uint64_t segment_bytes);
 
-  /// Locks the folder and reads the log. Changes nothing in a folder that has a log.
+  /// Locks the folder and reads the log, or salvages a damaged one. Changes nothing in a folder that has a log.
   [[nodiscard]] Result<Replayed> replay(std::string& why);
   /// Makes the replayed log durable, or creates a new one. Removes what a crash has left behind.
   [[nodiscard]] Fault resume(Replayed log);
@@ -44,6 +45,8 @@ class Journal {
   /// Records the end of the log in the mark. Then deletes a few of the oldest segments, if no group needs them.
   [[nodiscard]] Fault write_mark();
   [[nodiscard]] bool mark_is_behind() const { return marked_ != bounds_; }
+  /// Returns true if a copy of the mark or of the roster is damaged or missing. write_mark() restores it.
+  [[nodiscard]] bool mark_needs_repair() const { return marks_.needs_repair() || roster_.needs_repair(); }
   [[nodiscard]] bool has_unused_segment() const {
     return index_.segments().size() > 1 && index_.segments().front().live == 0;
   }
@@ -61,10 +64,12 @@ class Journal {
   [[nodiscard]] std::string path(std::uint64_t segment) const { return folder_ + "/" + wal::segment_name(segment); }
   [[nodiscard]] std::uint64_t segment_bytes() const { return segment_bytes_; }
   [[nodiscard]] wal::RetiredFiles& retired() { return retired_; }
-  [[nodiscard]] wal::MarkFiles& marks() { return marks_; }
+  /// Verifies the copies of the mark and of the roster. Returns the number of bytes read.
+  std::uint64_t verify_mark() { return marks_.verify() + roster_.verify(); }
 
  private:
   [[nodiscard]] Fault commit(const Draft& draft, std::uint64_t checksum);
+  [[nodiscard]] Fault store_mark(const Bounds& bounds, bool needs_roster);
   [[nodiscard]] Fault explained(std::error_code error, const std::string& file);
 
   FileSystem& files_;
@@ -73,6 +78,7 @@ class Journal {
   std::unique_ptr<FileLock> lock_;
   wal::RetiredFiles retired_;
   wal::MarkFiles marks_;
+  Roster roster_;
 
   // Used by the thread that writes.
   wal::SegmentWriter writer_;

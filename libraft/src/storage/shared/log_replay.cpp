@@ -39,7 +39,6 @@ class Replay {
     std::uint64_t next_generation = 0;
   };
 
-  std::error_code find_leftovers();
   std::error_code read_mark(wal::MarkFiles& marks, const std::vector<std::uint64_t>& segments);
   Result<OpenSegment> open(std::uint64_t number);
   std::error_code replay_segments(std::uint64_t last);
@@ -72,10 +71,9 @@ Result<Replayed> Replay::run(wal::MarkFiles& marks) {
   const auto segments = wal::list_segments(files_, folder_);
   if (!segments) return fail(folder_, segments.error());
   if (const auto error = read_mark(marks, *segments)) return error;
-  if (const auto error = find_leftovers()) return error;
-  for (const std::uint64_t number : *segments) {
-    if (number < marked_.first) log_.leftovers.push_back(wal::segment_name(number));
-  }
+  auto leftovers = find_leftovers(files_, folder_, marked_.first);
+  if (!leftovers) return fail(folder_, leftovers.error());
+  log_.leftovers = *std::move(leftovers);
   log_.bounds = marked_;
   const std::uint64_t last = std::max(segments->empty() ? 0 : segments->back(), marked_.end.segment);
   if (last == 0) return std::move(log_);
@@ -90,26 +88,13 @@ Result<Replayed> Replay::run(wal::MarkFiles& marks) {
   return std::move(log_);
 }
 
-std::error_code Replay::find_leftovers() {
-  const auto names = files_.list(folder_);
-  if (!names) return fail(folder_, names.error());
-  for (const std::string& name : *names) {
-    if (!name.ends_with(wal::kTemporarySuffix)) continue;
-    const std::string_view target(name.data(), name.size() - wal::kTemporarySuffix.size());
-    if (target.ends_with(wal::kSegmentSuffix) || target.starts_with(wal::kMarkPrefix)) log_.leftovers.push_back(name);
-  }
-  return {};
-}
-
 /// A new log gets its mark before its first segment. So segments without a mark have lost it.
 std::error_code Replay::read_mark(wal::MarkFiles& marks, const std::vector<std::uint64_t>& segments) {
   const auto found = marks.read(why_);
   if (!found) return found.error();
   const std::optional<wal::Mark>& mark = found->mark;
-  if (mark && mark->head.identity == Identity{} && mark->side.memo.size() == kPairBytes && mark->begin.segment != 0) {
-    const std::string& torn_at = mark->side.memo;
-    marked_ = {
-        mark->begin.segment, mark->end, mark->checksum, {base::get_number(torn_at, 0), base::get_number(torn_at, 8)}};
+  if (const std::optional<Bounds> bounds = mark ? bounds_of(*mark) : std::nullopt) {
+    marked_ = *bounds;
     if (!found->problem.empty()) log_.remarks = found->problem + ". It was restored from the other copy.";
     return {};
   }
@@ -134,12 +119,8 @@ Result<Replay::OpenSegment> Replay::open(std::uint64_t number) {
   if (!*head || (*head)->type != wal::RecordType::segment || (*head)->data.size() < kPairBytes) {
     return fail({number, 0}, errc::corrupt_data, "the first record is damaged");
   }
-  const std::uint64_t version = base::get_number((*head)->data, 0);
-  if (version != kSharedLogVersion) {
-    return fail({number, 0}, errc::unsupported_version,
-                version > kSharedLogVersion
-                    ? wal::explain_version(version)
-                    : "the file belongs to a wal_storage. Choose another folder for the shared log");
+  if (const std::string problem = version_problem({number, 0}, **head); !problem.empty()) {
+    return fail({number, 0}, errc::unsupported_version, problem);
   }
   return OpenSegment{*std::move(file), *size, (*head)->previous, base::get_number((*head)->data, 8)};
 }
@@ -186,12 +167,10 @@ std::error_code Replay::apply(const wal::Place& place, const wal::Record& record
     log_.index.add_segment(place.segment, record.bytes);
     return {};
   }
-  if (record.type < kStateRecord || record.type > kRemovalRecord) {
-    return fail(place, errc::unsupported_version,
-                fmt::format("the record has the unknown type {}. A newer release of libraft wrote this file",
-                            static_cast<int>(record.type)));
+  if (const std::string unknown = version_problem(place, record); !unknown.empty()) {
+    return fail(place, errc::unsupported_version, unknown);
   }
-  const Owner owner{GroupId{record.id.index.value}, record.id.term.value};
+  const Owner owner = owner_of(record);
   log_.next_generation = std::max(log_.next_generation, owner.generation + 1);
   const std::string_view problem = log_.index.apply(record.type, owner, record.data);
   return problem.empty() ? std::error_code{} : fail(place, errc::corrupt_data, problem);
@@ -238,17 +217,53 @@ std::error_code Replay::check_groups() {
 }  // namespace
 
 /// The mark has the format of wal_storage, without a state of its own.
-wal::Mark mark_of(const Bounds& bounds) {
+wal::Mark mark_of(const Bounds& bounds, std::string appendix) {
   wal::Mark mark;
   mark.begin = {bounds.first, 0};
   mark.end = bounds.end;
   mark.checksum = bounds.checksum;
   mark.side.memo = encode_pair(bounds.torn_at.segment, bounds.torn_at.offset);
+  mark.appendix = std::move(appendix);
   return mark;
+}
+
+std::optional<Bounds> bounds_of(const wal::Mark& mark) {
+  const std::string& torn_at = mark.side.memo;
+  if (mark.head.identity != Identity{} || torn_at.size() != kPairBytes || mark.begin.segment == 0) return std::nullopt;
+  return Bounds{
+      mark.begin.segment, mark.end, mark.checksum, {base::get_number(torn_at, 0), base::get_number(torn_at, 8)}};
 }
 
 std::string encode_segment_head(std::uint64_t next_generation) {
   return encode_pair(kSharedLogVersion, next_generation);
+}
+
+std::string version_problem(const wal::Place& place, const wal::Record& record) {
+  if (place.offset == 0 && record.type == wal::RecordType::segment && record.data.size() >= kPairBytes) {
+    const std::uint64_t version = base::get_number(record.data, 0);
+    if (version == kSharedLogVersion) return {};
+    return version > kSharedLogVersion ? wal::explain_version(version)
+                                       : "the file belongs to a wal_storage. Choose another folder for the shared log";
+  }
+  if (place.offset != 0 && record.type >= kStateRecord && record.type <= kRemovalRecord) return {};
+  return fmt::format("the record has the unknown type {}. A newer release of libraft wrote this file",
+                     static_cast<int>(record.type));
+}
+
+Result<std::vector<std::string>> find_leftovers(FileSystem& files, const std::string& folder, std::uint64_t first) {
+  auto names = files.list(folder);
+  if (!names) return names;
+  std::erase_if(*names, [](const std::string& name) {
+    if (!name.ends_with(wal::kTemporarySuffix)) return true;
+    const std::string_view target(name.data(), name.size() - wal::kTemporarySuffix.size());
+    return !target.ends_with(wal::kSegmentSuffix) && !target.starts_with(wal::kMarkPrefix);
+  });
+  const auto segments = wal::list_segments(files, folder);
+  if (!segments) return segments.error();
+  for (const std::uint64_t number : *segments) {
+    if (number < first) names->push_back(wal::segment_name(number));
+  }
+  return names;
 }
 
 Result<Replayed> replay_log(FileSystem& files, const std::string& folder, wal::MarkFiles& marks, std::string& why) {

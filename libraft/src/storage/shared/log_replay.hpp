@@ -5,10 +5,12 @@
 #include <libraft/result.hpp>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "storage/shared/group_index.hpp"
+#include "storage/wal/damaged_files.hpp"
 #include "storage/wal/mark_files.hpp"
 #include "storage/wal/segment_reader.hpp"
 
@@ -24,9 +26,16 @@ struct Bounds {
   friend bool operator==(const Bounds&, const Bounds&) = default;
 };
 
-[[nodiscard]] wal::Mark mark_of(const Bounds& bounds);
+[[nodiscard]] wal::Mark mark_of(const Bounds& bounds, std::string appendix);
+/// Returns nullopt for the mark of another storage.
+[[nodiscard]] std::optional<Bounds> bounds_of(const wal::Mark& mark);
 /// Returns the data of the first record of a segment.
 [[nodiscard]] std::string encode_segment_head(std::uint64_t next_generation);
+/// Returns a sentence if an intact record is not one of this version of the shared log.
+[[nodiscard]] std::string version_problem(const wal::Place& place, const wal::Record& record);
+/// Returns the names of the temporary files, and of the segments before `first`.
+[[nodiscard]] Result<std::vector<std::string>> find_leftovers(FileSystem& files, const std::string& folder,
+                                                              std::uint64_t first);
 
 struct Replayed {
   GroupIndex index;  ///< has no segments if the log is new
@@ -37,6 +46,11 @@ struct Replayed {
   wal::Tail tail;                      ///< behind the last record; never damaged
   std::vector<std::string> leftovers;  ///< the names of temporary files and of segments before the first one
   std::string remarks;                 ///< sentences about a torn write and about the marks; mostly empty
+
+  /// True for a result of salvage_log(). `bounds` then ends at the beginning of a segment that does not exist yet.
+  bool is_salvaged = false;
+  std::vector<Owner> damaged_groups;  ///< those with a lost extent
+  std::vector<wal::DamagedFile> damaged_files;
 };
 
 /// After an error, `why` names the file and the position.

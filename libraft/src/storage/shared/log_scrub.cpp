@@ -34,7 +34,7 @@ Result<Scrubbed> LogScrub::step(std::size_t bytes, std::string& why) {
     } else {
       next_ = end_ = {};
       owner_ = {};
-      return Scrubbed{used_ + journal_.marks().verify(), true};
+      return Scrubbed{used_ + journal_.verify_mark(), true};
     }
     if (wal::is_too_many_files(error)) break;
     if (error) return error == errc::corrupt_data ? std::make_error_code(std::errc::bad_message) : error;

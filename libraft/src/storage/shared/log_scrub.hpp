@@ -1,4 +1,4 @@
-// LogScrub: verifies the segments, the snapshots and the marks of an open shared log, in small steps.
+// LogScrub: verifies the segments, the snapshots, the marks and the roster of an open shared log, in steps.
 #pragma once
 
 #include <libraft/file_system.hpp>

@@ -20,7 +20,7 @@ OpenLog::OpenLog(const std::string& folder, const SharedLogOptions& options)
       journal_(files_, folder, std::clamp(options.segment_bytes, kFileBytesMin, kFileBytesMax)),
       snapshots_(files_, folder + "/snapshots"),
       cleaner_(journal_, faults_, options),
-      commit_(journal_, cleaner_, faults_),
+      commit_(journal_, cleaner_, faults_, options),
       queue_(commit_, options.has_thread),
       scrub_(journal_, snapshots_, cleaner_, faults_) {}
 
@@ -34,6 +34,9 @@ Fault OpenLog::open() {
   if (!log) return {log.error(), why};
   if (Fault fault = snapshots_.survey(*log)) return fault;
   std::string remarks = log->remarks;
+  // The log can be replayed again only when all groups have left the old segments.
+  if (log->is_salvaged) cleaner_.evacuate(log->index.end().segment);
+  for (const Owner& owner : log->damaged_groups) faults_.report_damage(owner, why);
   // A tombstone must be durable before the files of its group are removed.
   if (Fault fault = journal_.resume(*std::move(log))) return fault;
   if (Fault fault = snapshots_.resume()) return fault;

@@ -1,5 +1,6 @@
 #include "storage/shared/records.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace libraft::shared {
@@ -31,6 +32,27 @@ void put(std::string& out, const HardState& state) {
   put(out, state.term.value);
   put(out, std::uint64_t{state.vote ? 1u : 0u});
   if (state.vote) put(out, state.vote->value);
+}
+
+void put(std::string& out, const GroupState& state) {
+  const Identity& identity = state.identity;
+  for (const std::uint64_t number :
+       {identity.cluster.value, identity.group.value, identity.node.value, identity.incarnation.value}) {
+    put(out, number);
+  }
+  put(out, state.hard_state);
+  put(out, state.start);
+  put(out, state.loss.last);
+  put(out, std::uint64_t{state.loss.is_suspected ? 1u : 0u});
+  put(out, state.genesis);
+  put(out, state.memo);
+  put(out, std::uint64_t{state.term_runs.size()});
+  for (const LogId& run : state.term_runs) put(out, run);
+  put(out, std::uint64_t{state.configurations.size()});
+  for (const StoredConfiguration& configuration : state.configurations) {
+    put(out, configuration.at);
+    put(out, configuration.encoded);
+  }
 }
 
 /// Invariant: after the first error, is_valid() stays false and nothing is left to read.
@@ -77,6 +99,54 @@ class FieldReader {
 
 }  // namespace
 
+void GroupState::truncate(LogIndex from) {
+  std::vector<LogId>& runs = term_runs;
+  const auto first_of_last_run = [&] { return next(runs.size() == 1 ? start.index : runs.end()[-2].index); };
+  while (!runs.empty() && first_of_last_run() >= from) runs.pop_back();
+  if (!runs.empty()) runs.back().index = std::min(runs.back().index, previous(from));
+  std::erase_if(configurations, [from](const StoredConfiguration& each) { return each.at.index >= from; });
+}
+
+void GroupState::start_after(const LogId& new_start) {
+  start = new_start;
+  std::erase_if(term_runs, [this](const LogId& run) { return run.index <= start.index; });
+  std::erase_if(configurations, [this](const StoredConfiguration& each) { return each.at.index <= start.index; });
+}
+
+bool GroupState::has_entry(const LogId& id) const {
+  const auto run = std::partition_point(term_runs.begin(), term_runs.end(),
+                                        [&id](const LogId& end) { return end.index < id.index; });
+  return id.index > start.index && run != term_runs.end() && run->term == id.term;
+}
+
+void list_group(const Owner& owner, const GroupState& state, std::string& items) {
+  std::string data;
+  put(data, state);
+  put(items, owner.group.value);
+  put(items, owner.generation);
+  put(items, data);
+}
+
+void list_removal(GroupId group, std::string& items) {
+  put(items, group.value);
+  put(items, std::uint64_t{0});
+}
+
+bool decode_listed(std::string_view items, ListedGroups& groups) {
+  FieldReader in(items);
+  while (!in.is_at_end()) {
+    const GroupId id{in.number()};
+    ListedGroup& group = groups[id];
+    group.generation = in.number();
+    if (group.generation == 0) {
+      groups.erase(id);
+    } else if (!decode_state(in.text(), group.state)) {
+      return false;
+    }
+  }
+  return in.is_valid();
+}
+
 bool decode_state(std::string_view data, GroupState& state) {
   FieldReader in(data);
   state = {};
@@ -121,24 +191,7 @@ bool decode_change(std::string_view data, Change& change) {
 
 void Draft::add_state(const Owner& owner, const GroupState& state) {
   begin(kStateRecord, owner);
-  const Identity& identity = state.identity;
-  for (const std::uint64_t number :
-       {identity.cluster.value, identity.group.value, identity.node.value, identity.incarnation.value}) {
-    put(data_, number);
-  }
-  put(data_, state.hard_state);
-  put(data_, state.start);
-  put(data_, state.loss.last);
-  put(data_, std::uint64_t{state.loss.is_suspected ? 1u : 0u});
-  put(data_, state.genesis);
-  put(data_, state.memo);
-  put(data_, std::uint64_t{state.term_runs.size()});
-  for (const LogId& run : state.term_runs) put(data_, run);
-  put(data_, std::uint64_t{state.configurations.size()});
-  for (const StoredConfiguration& configuration : state.configurations) {
-    put(data_, configuration.at);
-    put(data_, configuration.encoded);
-  }
+  put(data_, state);
   records_.back().end = data_.size();
 }
 

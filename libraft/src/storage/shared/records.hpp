@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,6 +29,8 @@ inline constexpr wal::RecordType kRemovalRecord{83};  ///< the tombstone of a gr
 /// A record takes no further entry beyond this size, because a read verifies whole records.
 inline constexpr std::size_t kRecordBytesGoal = 64u << 10;
 
+inline constexpr std::string_view kInvalidRecord = "the data of the record is invalid";
+
 /// One life of a group, from its format to its removal. A log never uses a generation twice.
 struct Owner {
   GroupId group;
@@ -35,6 +38,10 @@ struct Owner {
 
   friend auto operator<=>(const Owner&, const Owner&) = default;
 };
+
+[[nodiscard]] inline Owner owner_of(const wal::Record& record) {
+  return {GroupId{record.id.index.value}, record.id.term.value};
+}
 
 struct EntryView {
   LogId id;
@@ -65,7 +72,23 @@ struct GroupState {
     term_runs.back() = entry.id;
     if (entry.kind == EntryKind::configuration) configurations.push_back({entry.id, std::string(entry.data)});
   }
+  void truncate(LogIndex from);
+  void start_after(const LogId& new_start);
+  [[nodiscard]] bool has_entry(const LogId& id) const;
 };
+
+/// A group in the roster.
+struct ListedGroup {
+  std::uint64_t generation = 0;
+  GroupState state;
+};
+using ListedGroups = std::map<GroupId, ListedGroup>;
+
+/// Each adds an item of the roster to `items`.
+void list_group(const Owner& owner, const GroupState& state, std::string& items);
+void list_removal(GroupId group, std::string& items);
+/// Applies the items to `groups`.
+[[nodiscard]] bool decode_listed(std::string_view items, ListedGroups& groups);
 
 /// The data of a change or a copy. It points into the record.
 struct Change {

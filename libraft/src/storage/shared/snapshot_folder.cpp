@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 #include <string_view>
 #include <utility>
@@ -24,7 +25,7 @@ bool take_field(std::string_view& name, std::uint64_t& number) {
 
 }  // namespace
 
-Fault SnapshotFolder::survey(const Replayed& log) {
+Fault SnapshotFolder::survey(Replayed& log) {
   const auto names = files_->list(path_);
   if (names.error() == std::errc::no_such_file_or_directory) return {};
   if (!names) return {names.error(), path_ + ": " + names.error().message()};
@@ -38,6 +39,7 @@ Fault SnapshotFolder::survey(const Replayed& log) {
     if (!name.starts_with(wal::kSnapshotName) || !(is_snapshot || is_part || name.ends_with(wal::kTemporarySuffix))) {
       continue;
     }
+    if (log.is_salvaged) log.next_generation = std::max(log.next_generation, owner.generation + 1);
     if (owner.generation >= log.next_generation) {
       return {errc::corrupt_data,
               fmt::format("{}/{}: the log has never had this group, so log files are missing or old", path_, whole)};

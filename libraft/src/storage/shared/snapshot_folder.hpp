@@ -31,8 +31,8 @@ class SnapshotFolder {
   SnapshotFolder(std::shared_ptr<FileSystem> files, std::string path)
       : files_(std::move(files)), path_(std::move(path)) {}
 
-  /// Finds the files of the groups in `log`. Changes nothing.
-  [[nodiscard]] Fault survey(const Replayed& log);
+  /// Finds the files of the groups in `log`, and changes none. A salvaged log learns the generations that it has lost.
+  [[nodiscard]] Fault survey(Replayed& log);
   /// Creates the folder, makes its names durable, and removes the files that belong to no group.
   [[nodiscard]] Fault resume();
 

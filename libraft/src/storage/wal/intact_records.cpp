@@ -43,19 +43,8 @@ class RecordFinder {
     const auto size = file ? (*file)->size() : file.error();
     if (!size) return size.error();
     if (const auto error = check_renamed(**file, *size, number)) return error;
-    SegmentReader reader(**file, *size, {number, 0});
-    for (bool has_more = true; has_more;) {
-      const Place place = reader.place();
-      const auto record = reader.next();
-      if (!record) return record.error();
-      if (*record) {
-        if (const auto error = add(place, **record)) return error;
-        continue;
-      }
-      const auto skipped = reader.skip_damage();
-      if (!skipped) return skipped.error();
-      has_more = *skipped;
-    }
+    const auto visit = [this](const Place& place, const Record& record) { return add(place, record); };
+    if (const auto error = visit_intact_records(**file, *size, number, visit)) return error;
     if (found_.records.empty() || found_.records.back().place.segment != number) return {};
     std::string after(kHeaderBytes, '\0');
     const auto got = (*file)->read_at(found_.records.back().end().offset, after);
@@ -131,6 +120,24 @@ class RecordFinder {
 };
 
 }  // namespace
+
+std::error_code visit_intact_records(File& file, std::uint64_t size, std::uint64_t segment,
+                                     const IntactVisitor& visit) {
+  SegmentReader reader(file, size, {segment, 0});
+  for (bool has_more = true; has_more;) {
+    const Place place = reader.place();
+    const auto record = reader.next();
+    if (!record) return record.error();
+    if (*record) {
+      if (const auto error = visit(place, **record)) return error;
+      continue;
+    }
+    const auto skipped = reader.skip_damage();
+    if (!skipped) return skipped.error();
+    has_more = *skipped;
+  }
+  return {};
+}
 
 Result<IntactRecords> find_intact_records(FileSystem& files, const std::string& folder, std::string& why) {
   return RecordFinder(files, folder).find(why);

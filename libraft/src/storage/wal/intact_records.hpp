@@ -6,6 +6,7 @@
 #include <libraft/storage.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -38,6 +39,12 @@ struct IntactRecords {
   /// True if the last record is followed by zeros, as each write is, and by no further segment.
   bool ends_cleanly = false;
 };
+
+using IntactVisitor = std::function<std::error_code(const Place&, const Record&)>;
+
+/// Tries each position of a segment, and passes the intact records to `visit`. Ends with its first error.
+[[nodiscard]] std::error_code visit_intact_records(File& file, std::uint64_t size, std::uint64_t segment,
+                                                   const IntactVisitor& visit);
 
 /// Refuses files of different nodes and of unknown versions. After an error, `why` names the file.
 [[nodiscard]] Result<IntactRecords> find_intact_records(FileSystem& files, const std::string& folder, std::string& why);

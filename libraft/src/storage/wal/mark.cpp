@@ -64,6 +64,7 @@ class MarkDecoder {
   explicit MarkDecoder(std::string_view bytes) : rest_(bytes) {}
 
   [[nodiscard]] bool is_valid() const { return is_valid_; }
+  [[nodiscard]] std::string_view rest() const { return rest_; }
 
   std::uint64_t number() {
     const std::string_view bytes = take(kNumberBytes);
@@ -132,6 +133,7 @@ std::string encode_mark_file(const MarkFile& file) {
   encoder.number(file.sequence);
   encoder.mark(file.current);
   encoder.mark(file.rebuilt);
+  if (file.current) encoder.out += file.current->appendix;
   base::put_number(encoder.out.data(), encoder.out.size() + kNumberBytes);
   // The checksum comes last, so that a write that finds no space for all bytes leaves no valid mark.
   encoder.number(base::digest64(encoder.out));
@@ -150,6 +152,7 @@ Result<MarkFile> decode_mark_file(std::string_view bytes) {
   if (decoder.number() != kMarkVersion) return errc::unsupported_version;
   MarkFile file{decoder.number(), decoder.mark(), decoder.mark()};
   if (!decoder.is_valid()) return errc::corrupt_data;
+  if (file.current) file.current->appendix = decoder.rest();
   return file;
 }
 
