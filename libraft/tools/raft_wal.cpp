@@ -1,9 +1,10 @@
-// raft_wal: prints or verifies the log of a wal_storage().
+// raft_wal: prints or verifies the log of a wal_storage(), or the groups of a shared_log().
 #include "command_line.hpp"
 
 #include <libraft/codec.hpp>
 #include <libraft/error.hpp>
 #include <libraft/storage/posix_file_system.hpp>
+#include <libraft/storage/shared_log.hpp>
 #include <libraft/storage/wal_storage.hpp>
 
 #include <fmt/format.h>
@@ -83,11 +84,46 @@ std::string description_of(const WalRecord& record) {
   return "unknown";
 }
 
-int run(bool prints, const std::string& folder) {
+std::string description_of(const libraft::RecoveredState& state) {
+  const auto& [term, vote] = state.hard_state;
+  const std::uint64_t start = state.start.index.value;
+  const std::uint64_t last = state.last.index.value;
+  return fmt::format(
+      "term {}, {}, {}, {}{}", term.value, vote ? fmt::format("vote for node {}", vote->value) : "no vote",
+      last > start ? fmt::format("entries {} to {}", start + 1, last) : "no entries",
+      state.snapshot ? fmt::format("snapshot of entry {}", state.snapshot->last.index.value) : "no snapshot",
+      state.loss == libraft::LogLoss{} ? "" : ", later entries may be lost");
+}
+
+int run_on_shared_log(bool prints, libraft::FileSystem& files, const std::string& folder) {
+  std::string reason;
+  const auto log = libraft::inspect_shared_log(files, folder, reason);
+  if (!log) {
+    fmt::print("{}\n", reason);
+    return kDamaged;
+  }
+  bool is_damaged = log->is_damaged;
+  for (const libraft::InspectedGroup& group : log->groups) {
+    if (prints) fmt::print("group {}: {}\n", group.id.value, description_of(group.state));
+    if (!group.damage.empty()) fmt::print("group {}: {}\n", group.id.value, group.damage);
+    is_damaged = is_damaged || !group.damage.empty();
+  }
+  if (!log->remarks.empty()) fmt::print("{}\n", log->remarks);
+  if (is_damaged) return kDamaged;
+  fmt::print("{} groups, no {}damage\n", log->groups.size(), log->remarks.empty() ? "" : "other ");
+  return kIntact;
+}
+
+int run(bool prints, std::string folder) {
   const auto files = libraft::posix_file_system();
+  const auto has = [&](const char* name) {
+    const auto exists = files->exists(folder + "/" + name);
+    return exists && *exists;
+  };
+  const bool is_of_host = !has("lock") && has("log/lock");
+  if (is_of_host) folder += "/log";
   const std::string lock_path = folder + "/lock";
-  const auto is_used = files->exists(lock_path);
-  if (!is_used || !*is_used) {
+  if (!has("lock")) {
     fmt::print(stderr, "raft_wal: {}: this is not the folder of a node\n", folder);
     return kUsage;
   }
@@ -98,6 +134,7 @@ int run(bool prints, const std::string& folder) {
                is_locked ? "a node uses this folder. Stop it first." : lock.error().message());
     return kUsage;
   }
+  if (is_of_host) return run_on_shared_log(prints, *files, folder);
   std::uint64_t records = 0;
   std::uint64_t writes = 0;
   const auto visit = [&](const WalRecord& record) {
@@ -110,6 +147,10 @@ int run(bool prints, const std::string& folder) {
   };
   std::string reason;
   const auto end = libraft::inspect_wal(*files, folder, visit, reason);
+  // The files say which storage has written them.
+  if (std::string other; !end && records == 0 && libraft::inspect_shared_log(*files, folder, other)) {
+    return run_on_shared_log(prints, *files, folder);
+  }
   if (!end) {
     fmt::print("{}\n", reason);
     return kDamaged;
@@ -130,10 +171,12 @@ int main(int argc, char** argv) {
       "  raft_wal dump FOLDER     prints one line for each record; a + continues the write of the line before\n"
       "  raft_wal verify FOLDER   only verifies all records, the snapshot and the marks\n"
       "\n"
+      "For the folder of a host or of a shared_log, dump prints one line for each group.\n"
+      "\n"
       "Exit status: 0 no damage that a crash cannot cause, 1 the log is damaged, 2 wrong options,\n"
       "or a node uses the folder.");
   command_line.argument("command", command, "dump or verify");
-  command_line.argument("folder", folder, "the folder of the node");
+  command_line.argument("folder", folder, "the folder of the node or the host");
   if (const auto end = command_line.parse(argc, argv)) return *end;
   if (command != "dump" && command != "verify") {
     fmt::print(stderr, "raft_wal: unknown command '{}'. Use dump or verify.\n", command);

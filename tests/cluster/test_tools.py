@@ -3,6 +3,8 @@
 import base64
 import json
 import re
+import shutil
+from pathlib import Path
 
 import pytest
 
@@ -121,6 +123,24 @@ def test_raft_wal_prints_the_records_and_names_damage(shell):
         "So nothing confirms where the log ended, and it may lack entries.\n")
     wal.overwrite(segment, 20, b"?")
     assert shell.run("raft_wal", "verify", folder, status=1) == f"{segment}: byte 0: the record is damaged\n"
+
+
+def test_raft_wal_lists_the_groups_of_a_host_and_names_damage(shell):
+    shell.need("raft_wal")
+    folder = shell.cwd / "host"
+    shutil.copytree(Path(__file__).resolve().parents[1] / "data/c671052/host", folder)
+    assert shell.run("raft_wal", "dump", folder).splitlines() == [
+        "group 1: term 2, vote for node 3, entries 1 to 3, no snapshot",
+        "group 2: term 1, no vote, entries 3 to 6, snapshot of entry 4",
+        "2 groups, no damage"]
+    assert shell.run("raft_wal", "verify", folder / "log") == "2 groups, no damage\n"
+
+    snapshot = folder / "log/snapshots/2.2.snapshot"
+    wal.overwrite(snapshot, 0, b"?")
+    assert shell.run("raft_wal", "verify", folder, status=1).startswith(f"group 2: {snapshot}: ")
+    segment = folder / "log/0000000000000001.wal"
+    wal.overwrite(segment, 20, b"?")
+    assert shell.run("raft_wal", "verify", folder, status=1).startswith(f"{segment}: byte 0: the first record")
 
 
 def bench(shell, options):
