@@ -54,6 +54,7 @@ void Node::recover() {
   plan.revelation = revelation_;
   plan.is_suspicion_refuted = repair_ && repair_->is_suspicion_refuted();
   plan.may_salvage = repairs_in_a_row_ < kRepairsInARowMax;
+  if (options_.sleep_interval != Duration::zero()) plan.lane = &runtime_;  // such nodes start in thousands
   is_recovering_ = true;
   recovery_ = std::make_unique<Recovery>(*components_.storage, machine_, runtime_, std::move(plan), *this);
   recovery_->start();

@@ -24,6 +24,8 @@ void Recovery::run() noexcept {
   try {
     if (step_ == Step::storage) {
       open_storage();
+    } else if (step_ == Step::memo) {
+      end(storage_.write_memo(next_memo_bytes_));
     } else if (step_ == Step::state_machine) {
       restore_state_machine();
     } else {
@@ -36,6 +38,28 @@ void Recovery::run() noexcept {
   } catch (...) {
     fail_by_exception("it is not derived from std::exception");
   }
+}
+
+bool Recovery::begin(WriteListener& listener) noexcept {
+  try {
+    return storage_.begin_write_memo(next_memo_bytes_, listener);
+  } catch (...) {
+    return false;  // the blocking call reports a storage that is broken
+  }
+}
+
+void Recovery::end(std::error_code error) noexcept {
+  const bool is_old_copy = plan_.revelation && plan_.revelation->kind == Revelation::Kind::old_copy;
+  try {
+    if (!error) {
+      recovered_.memo = *std::move(next_memo_);
+    } else if (is_old_copy || (error != std::errc::not_supported && error != errc::no_space)) {
+      fail(error, "the storage could not write");
+    }
+  } catch (...) {
+    failure_ = Failure{error, {}};
+  }
+  next_memo_.reset();
 }
 
 void Recovery::fail_by_exception(std::string_view what) {
@@ -52,7 +76,10 @@ void Recovery::done() noexcept {
     listener_.on_not_recovered(*std::move(failure_));
   } else if (salvage_ != nullptr) {
     listener_.on_salvaged(*salvage_, recovered_);
-  } else if (step_ == Step::storage) {
+  } else if (next_memo_) {
+    step_ = Step::memo;
+    plan_.lane->write(*this);
+  } else if (step_ == Step::storage || step_ == Step::memo) {
     step_ = Step::state_machine;
     runtime_.submit(Lane::apply, *this);
   } else if (is_snapshot_damaged_) {
@@ -237,12 +264,9 @@ void Recovery::note_start() {
   memo.suspects_loss = recovered_.state.loss.is_suspected;
   // If this memo finds no space, a later one may end the suspicion of the storage, and must then have it.
   recovered_.memo.suspects_loss |= memo.suspects_loss;
-  const std::error_code error = storage_.write_memo(encode_memo(memo));
-  if (!error) {
-    recovered_.memo = std::move(memo);
-  } else if (is_old_copy || (error != std::errc::not_supported && error != errc::no_space)) {
-    fail(error, "the storage could not write");
-  }
+  next_memo_bytes_ = encode_memo(memo);
+  next_memo_ = std::move(memo);
+  if (plan_.lane == nullptr) end(storage_.write_memo(next_memo_bytes_));
 }
 
 void Recovery::restore_state_machine() {

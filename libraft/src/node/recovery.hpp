@@ -10,6 +10,7 @@
 #include "node/memo.hpp"
 #include "node/saved_state.hpp"
 #include "node/session_machine.hpp"
+#include "node/storage_lane.hpp"
 #include "node/version_watch.hpp"
 
 #include <libraft/configuration.hpp>
@@ -39,7 +40,7 @@ struct Recovered {
 };
 
 /// Runs once.
-class Recovery final : private Job {
+class Recovery final : private WriteJob {
  public:
   /// Exactly one of these calls comes, on the protocol lane.
   struct Listener {
@@ -62,6 +63,8 @@ class Recovery final : private Job {
     std::optional<Revelation> revelation = {};
     bool may_salvage = true;
     bool is_suspicion_refuted = false;  ///< see Repair::is_suspicion_refuted()
+    /// If set, the memo is a write of its own, for which no thread waits. Many nodes then share its sync.
+    StorageLane* lane = nullptr;
   };
 
   Recovery(Storage& storage, SessionMachine& machine, Runtime& runtime, Plan plan, Listener& listener)
@@ -72,9 +75,11 @@ class Recovery final : private Job {
   void cancel() { stop_.request(); }
 
  private:
-  enum class Step { storage, state_machine, late_salvage };
+  enum class Step { storage, memo, state_machine, late_salvage };
 
   void run() noexcept override;
+  [[nodiscard]] bool begin(WriteListener& listener) noexcept override;
+  void end(std::error_code error) noexcept override;
   void done() noexcept override;
   void open_storage();
   void salvage_storage();
@@ -106,6 +111,8 @@ class Recovery final : private Job {
   // Used by the lane that runs the current step.
   Step step_ = Step::storage;
   Recovered recovered_;
+  std::optional<Memo> next_memo_;  // until it is written
+  std::string next_memo_bytes_;
   std::shared_ptr<SnapshotReader> snapshot_;
   Salvage* salvage_ = nullptr;
   bool is_snapshot_damaged_ = false;  // since the storage was opened
