@@ -1,9 +1,5 @@
 #include "run/trial.hpp"
 
-#include "checks/text.hpp"
-#include "run/diverging.hpp"
-#include "run/refounding.hpp"
-#include "run/relocation.hpp"
 #include "run/trace.hpp"
 
 #include <libraft/error.hpp>
@@ -11,13 +7,11 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace libraft::testkit {
 namespace {
-
-using std::chrono::milliseconds;
 
 std::unique_ptr<Model> make_model(const Service& service, FileSystem& files) {
   if (service.key_value) return std::make_unique<KeyValueModel>(*service.key_value);
@@ -88,31 +82,6 @@ TrialResult Trial::run() {
   return result;
 }
 
-void Trial::go_through_phases() {
-  begin();
-  be_faulty();
-  if (!finding_) recover_core();
-  if (!finding_) heal_all();
-  if (!finding_) relocate();
-  if (!finding_) audit();
-  if (finding_) return;
-  checks_.finish();
-  take_verdict();
-  if (!finding_) refound();
-  if (!finding_ && !has_refounded_) diverge();
-}
-
-void Trial::begin() {
-  for (const NodeId id : cluster_.ids()) cluster_.start(id);
-  clients_.begin();
-  caretaker_.begin();
-  nemesis_.begin(plan_);
-}
-
-void Trial::be_faulty() {
-  run_to(TimePoint(settings_.under_faults));
-}
-
 void Trial::run_to(TimePoint end) {
   while (!finding_ && agenda_.now() < end) {
     agenda_.run_to(end);
@@ -131,7 +100,7 @@ void Trial::take_verdict() {
 bool Trial::await(const std::function<bool()>& judge) {
   while (!finding_ && !judge()) {
     take_verdict();
-    run_to(agenda_.now() + milliseconds(10));
+    run_to(agenda_.now() + std::chrono::milliseconds(10));
   }
   return !finding_;
 }
@@ -213,259 +182,6 @@ void Trial::on_fault(const FaultNote& note) {
   if (note.kind == "disk.damage_overlooked") {
     find("iD8", fmt::format("node {} runs with damaged files and did not notice it", note.node.value));
   }
-}
-
-std::set<NodeId> Trial::draw_core() {
-  Random random = stream(settings_.seed, Purpose::plan, 50);
-  std::vector<NodeId> left = cluster_.ids();
-  std::set<NodeId> core;
-  const auto add_one = [&] {
-    const auto at = left.begin() + static_cast<std::ptrdiff_t>(random.below(left.size()));
-    core.insert(*at);
-    left.erase(at);
-  };
-  // Damaged nodes may need all others for their repair. A node that suspects a loss needs them to show their logs.
-  const std::set<NodeId> sound = limits_.sound_of(left);
-  const bool has_repairs = sound.size() < left.size();
-  // After a torn write, a node also waits for each voter that repairs a newer log.
-  std::set<NodeId> able = sound;
-  if (has_repairs) std::erase_if(able, [this](NodeId id) { return limits_.suspects_loss(id); });
-  const auto is_enough = [&] {
-    std::set<NodeId> helpers = core;
-    std::erase_if(helpers, [&](NodeId id) { return !able.contains(id); });
-    return limits_.can_decide(helpers) && !(settings_.is_patient && has_repairs);
-  };
-  // A leader that stays outside the core can be impaired for good, and must give way.
-  const NodeId leader = cluster_.simulation().leader();
-  const bool spares_leader = random.chance(400000) && std::erase(left, leader) != 0;
-  while (!left.empty() && !is_enough()) add_one();
-  if (spares_leader && !is_enough()) core.insert(leader);
-  for (std::uint64_t more = random.below(left.size() + 1); more > 0; --more) add_one();
-  return core;
-}
-
-void Trial::recover_core() {
-  const std::set<NodeId> core = draw_core();
-  nemesis_.settle(core, settings_.seed);
-  clients_.prefer({core.begin(), core.end()});
-  run_to(nemesis_.healed_at());
-  if (!await_repairs(core)) return;
-  const Duration timeout = timeout_max();
-  LivenessCheck& liveness = checks_.liveness();
-  const TimePoint begun = agenda_.now();
-  liveness.begin({core.begin(), core.end()}, timeout);
-  if (!await([&] { return liveness.judge_leader(); })) return;
-  // Requests from before the recovery may still have to time out.
-  const Duration patience = std::max(settings_.clients.patience, settings_.clients.timeout);
-  clients_.forget_progress();
-  const TimePoint progress_end = agenda_.now() + 20 * timeout + 2 * patience + transfer_time(core);
-  if (!await([&] { return liveness.judge_operations(clients_.oldest_at(core), patience); })) return;
-  const auto judge_progress = [&] {
-    if (clients_.have_all_progressed()) return true;
-    if (agenda_.now() >= progress_end) find("iL8", "a client makes no progress: " + situation());
-    return false;
-  };
-  if (!await(judge_progress)) return;
-  if (!await([&] { return liveness.judge_steadiness(); })) return;
-  replace_broken(core);
-  if (finding_) return;
-  clients_.stop();
-  caretaker_.stop();
-  await_even(core, agenda_.now() - begun + patience);
-  if (!finding_) liveness.judge_elections();
-  take_verdict();
-}
-
-bool Trial::await_repairs(const std::set<NodeId>& nodes) {
-  // A scrub may just have passed the damage. It takes small steps, at least one for each file.
-  Duration scrub{};
-  for (const NodeId id : nodes) {
-    const FaultFileSystem* const disk = cluster_.simulation().disk(id);
-    if (disk == nullptr || settings_.scrub_bytes_per_second == 0) continue;
-    const auto steps =
-        static_cast<Duration::rep>(disk->paths().size() + 5 * disk->bytes_used() / settings_.scrub_bytes_per_second);
-    scrub = std::max<Duration>(scrub, settings_.scrub_pause + steps * milliseconds(400));
-  }
-  const Duration own_clock = 2 * scrub + settings_.simulation.core.torn_write_patience;
-  const TimePoint end = agenda_.now() + own_clock * 5 / 4 + 40 * timeout_max() + 2 * transfer_time(nodes);
-  const auto is_unfit = [this](NodeId id) {
-    return checks_.ledger().is_member(id) && (checks_.liveness().is_absent(id) || limits_.is_impaired(id));
-  };
-  // A look at a damaged disk is expensive, so this does not use await().
-  for (auto unfit = std::find_if(nodes.begin(), nodes.end(), is_unfit); !finding_ && unfit != nodes.end();
-       unfit = std::find_if(nodes.begin(), nodes.end(), is_unfit)) {
-    if (agenda_.now() >= end) {
-      find("iL11",
-           fmt::format("node {} did not repair its data and vote again in time: {}", unfit->value, situation()));
-    }
-    run_to(agenda_.now() + milliseconds(200));
-  }
-  return !finding_;
-}
-
-void Trial::replace_broken(const std::set<NodeId>& core) {
-  Random random = stream(settings_.seed, Purpose::plan, 51);
-  if (!settings_.faults.contains(Fault::membership) || random.chance(500000)) return;
-  const auto is_impaired = [this](NodeId id) { return limits_.is_impaired(id); };
-  if (std::any_of(core.begin(), core.end(), is_impaired)) return;  // a stranger, which nobody had to repair
-  Membership goal;
-  for (const NodeId id : core) {
-    const bool votes = goal.voters.empty() || !random.chance(250000);
-    (votes ? goal.voters : goal.learners).push_back({id, "node-" + std::to_string(id.value)});
-  }
-  LivenessCheck& liveness = checks_.liveness();
-  liveness.begin({core.begin(), core.end()}, timeout_max());
-  const Duration transfer = 2 * transfer_time(core);
-  await([&] {
-    if (liveness.judge_members(goal, transfer)) return true;
-    caretaker_.insist_on(goal, 5 * timeout_max());
-    return false;
-  });
-}
-
-void Trial::heal_all() {
-  nemesis_.heal_all();
-  const std::vector<NodeId>& ids = cluster_.ids();
-  run_to(nemesis_.healed_at() + timeout_max());  // a returning node may campaign first
-  const std::set<NodeId> all(ids.begin(), ids.end());
-  if (!await_repairs(all)) return;
-  LivenessCheck& liveness = checks_.liveness();
-  liveness.begin(ids, timeout_max());
-  // A change sends the whole log to the new members, and the state machines may be slow.
-  const Duration transfer = 2 * transfer_time(all);
-  if (!await([&] { return liveness.judge_members(transfer); })) return;
-  if (!await([&] { return liveness.judge_removed(); })) return;
-  // A storage of the user may hold the versions back.
-  const bool is_held = !cluster_.simulation().status(ids.front()).version_hold.empty();
-  if (!is_held && !await([&] { return liveness.judge_versions(releases_.newest(), transfer); })) return;
-  if (!liveness.judge_elections()) return take_verdict();
-  liveness.begin(ids, timeout_max());
-  await_even(all, {});
-  // A node retries a failed snapshot after ten election timeouts.
-  const TimePoint late = agenda_.now() + 20 * timeout_max();
-  await([&] { return checks_.bounds().judge_snapshots_taken(agenda_.now() >= late); });
-  // All requests must complete, even if the clocks of the nodes are 20 % too slow.
-  run_to(std::max(agenda_.now() + settings_.clients.timeout * 5 / 4, caretaker_.due()) + timeout_max());
-}
-
-void Trial::relocate() {
-  const Configuration& members = checks_.ledger().history.committed_configuration().value;
-  if (!settings_.faults.contains(Fault::address) || members.versions.cluster < kNotesClusterVersion) return;
-  const std::set<NodeId> all(cluster_.ids().begin(), cluster_.ids().end());
-  const Duration patience = std::max(settings_.clients.patience, settings_.clients.timeout);
-  Relocation::Host host;
-  host.await = [&](std::string_view invariant, std::string_view complaint, const std::function<bool()>& condition) {
-    const TimePoint end = agenda_.now() + 40 * timeout_max() + 2 * patience + 2 * transfer_time(all);
-    return await([&] {
-      if (condition()) return true;
-      if (agenda_.now() >= end) find(std::string(invariant), fmt::format("{}: {}", complaint, situation()));
-      return false;
-    });
-  };
-  host.find = [this](std::string invariant, std::string sentence) { find(std::move(invariant), std::move(sentence)); };
-  host.on_strike = [this](const FaultNote& note) {
-    ++relocations_;
-    on_fault(note);
-    if (watcher_ != nullptr) watcher_->on_fault(note);
-  };
-  clients_.begin();
-  Relocation(cluster_, clients_, checks_.ledger(), settings_, std::move(host)).run();
-  clients_.stop();
-  run_to(agenda_.now() + patience * 5 / 4 + timeout_max());
-  checks_.liveness().begin(cluster_.ids(), timeout_max());
-  await_even(all, {});
-}
-
-void Trial::await_even(const std::set<NodeId>& nodes, Duration allowance) {
-  const Duration transfer = transfer_time(nodes);
-  await([&] { return checks_.liveness().judge_even(allowance + transfer); });
-}
-
-void Trial::audit() {
-  if (clients_.requests_open() > 0) {
-    find("iL2", fmt::format("{} requests never completed; the oldest is {}", clients_.requests_open(),
-                            clients_.oldest_request()));
-  }
-  if (caretaker_.requests_open() > 0) {
-    find("iL2", fmt::format("{} administrative requests never completed; the oldest is {}", caretaker_.requests_open(),
-                            caretaker_.oldest_request()));
-  }
-  const Configuration& members = checks_.ledger().history.committed_configuration().value;
-  std::optional<NodeId> first;
-  for (const auto* group : {&members.voters, &members.learners}) {
-    for (const Peer& peer : *group) {
-      const auto state = cluster_.state_of(peer.id);
-      if (!first) {
-        first = peer.id;
-        if (state) state_ = *state;
-      }
-      if (state && *state == state_) continue;
-      find("iS7", fmt::format("the states of nodes {} and {} differ after the same commands{}", first->value,
-                              peer.id.value, service_.describe_state ? "" : kDescribeStateAdvice));
-    }
-  }
-}
-
-void Trial::refound() {
-  if (!settings_.faults.contains(Fault::wiped_founders) || !cluster_.can_salvage()) return;
-  if (relocations_ != 0) return;  // the founders may no longer have their original options
-  const Ledger& ledger = checks_.ledger();
-  if (ledger.history.committed_configuration().value.versions.cluster != kNewestClusterVersion) return;
-  // A new disk gets the whole log, one message at a time at worst.
-  const auto entries = static_cast<Duration::rep>(ledger.history.committed().value);
-  const Duration transfer =
-      transfer_time({cluster_.ids().begin(), cluster_.ids().end()}) + entries * latency_of(settings_);
-  Refounding refounding(service_, cluster_, ledger, settings_, {timeout_max(), transfer});
-  if (!refounding.is_possible()) return;
-  has_refounded_ = true;
-  run_unchecked([&refounding] { return refounding.run(); });
-}
-
-void Trial::diverge() {
-  const Configuration& members = checks_.ledger().history.committed_configuration().value;
-  if (!settings_.faults.contains(Fault::divergence) || members.versions.cluster < kComparisonsClusterVersion) return;
-  const Duration transfer = transfer_time({cluster_.ids().begin(), cluster_.ids().end()});
-  Diverging diverging(service_, cluster_, members, settings_, {timeout_max(), transfer});
-  if (!diverging.is_possible()) return;
-  has_diverged_ = true;
-  run_unchecked([&diverging] { return diverging.run(); });
-}
-
-void Trial::run_unchecked(const std::function<std::optional<BrokenRule>()>& phase) {
-  for (Watcher* const watcher : std::initializer_list<Watcher*>{&checks_, this, &limits_, &nemesis_})
-    unwatch(cluster_.simulation(), *watcher);
-  watch(cluster_.simulation(), checks_.mark_counter());
-  if (const auto broken = phase()) {
-    finding_ =
-        Finding{broken->invariant, fmt::format("node {}: {}", broken->node.value, broken->sentence), broken->time};
-  }
-}
-
-Duration Trial::timeout_max() const {
-  // A timeout is at most twice the minimum. A clock may be 20 % too slow, and old messages may still be in flight.
-  return settings_.simulation.core.election_timeout * 2 * 10 / 8 + 2 * latency_of(settings_);
-}
-
-Duration Trial::transfer_time(const std::set<NodeId>& nodes) const {
-  const Simulation& simulation = cluster_.simulation();
-  std::uint64_t last = 0;
-  std::uint64_t least = ~std::uint64_t{0};
-  std::uint64_t unapplied = 0;
-  for (const NodeId id : nodes) {
-    const Status status = simulation.status(id);
-    last = std::max(last, status.log_last.index.value);
-    least = std::min(least, status.log_last.index.value);
-    unapplied = std::max(unapplied, status.log_last.index.value - status.applied.value);
-  }
-  // At worst, the leader sends one message at a time.
-  const CoreOptions& core = settings_.simulation.core;
-  const std::uint64_t messages = (last - std::min(last, least)) / core.append_entries_max + 1;
-  constexpr std::size_t kStateBytes = 64u << 10;
-  const std::uint64_t chunks = kStateBytes / core.snapshot_chunk_bytes + 1;
-  const auto trips = static_cast<Duration::rep>(messages + chunks);
-  const auto batches = static_cast<Duration::rep>(unapplied / core.apply_entries_max + 1);
-  constexpr Duration kSlowestState = std::chrono::seconds(kStateBytes / kSnapshotBytesPerSecondMin);
-  return kSlowestState + trips * latency_of(settings_) + batches * 4 * settings_.simulation.work_delay_max;
 }
 
 std::string Trial::situation() const {

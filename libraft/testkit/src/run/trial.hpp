@@ -54,6 +54,7 @@ class Trial final : private Watcher {
   [[nodiscard]] TrialResult run();
 
  private:
+  // trial_phases.cpp
   void go_through_phases();
   void begin();
   void be_faulty();
