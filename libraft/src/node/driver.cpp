@@ -375,6 +375,7 @@ void Driver::read(Gauges& gauges) const {
   gauges.requests_waiting = requests_.size();
   gauges.queries = pending_.queries();
   gauges.held_messages = sender_.held();
+  gauges.is_asleep = is_asleep();
   log_writer_.read(gauges);
   storage_reader_.read(gauges);
   applier_.read(gauges);

@@ -78,6 +78,8 @@ struct Gauges {
   Fill chunks_to_store;            ///< that wait for the background lane
   std::size_t saves = 0;           ///< of the node's own snapshots, that wait for the background lane
 
+  bool is_asleep = false;  ///< see Status::is_asleep
+
   Marks marks;  ///< since the node was created
 };
 

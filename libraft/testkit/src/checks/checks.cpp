@@ -20,6 +20,7 @@ Checks::Checks(const CheckOptions& options)
       sessions_(ledger_),
       leaderships_(ledger_),
       states_(ledger_, options.describe_state),
+      sleep_(ledger_),
       has_specification_(options.specification) {
   if (options.describe_state) ledger_.history.accept_any_snapshot_bytes();
 }
@@ -87,6 +88,7 @@ void Checks::on_started(NodeId node, std::uint64_t life) {
   bounds_.on_started(node, life);
   liveness_.on_started(node, life);
   leaderships_.on_started(node, life);
+  sleep_.on_started(node, life);
 }
 
 void Checks::on_recovered(NodeId node, const std::optional<RecoveredState>& state) {
@@ -135,6 +137,7 @@ void Checks::on_stepped(NodeId node, const Core& core) {
 
 void Checks::on_gauges(NodeId node, const NodeOptions& options, const node::Gauges& gauges) {
   bounds_.on_gauges(node, options, gauges);
+  if (!liveness_.has_failed(node)) sleep_.on_gauges(node, options, gauges);
   node_marks_[node] = gauges.marks;
 }
 

@@ -16,6 +16,7 @@
 #include "checks/repair_check.hpp"
 #include "checks/safety_check.hpp"
 #include "checks/session_check.hpp"
+#include "checks/sleep_check.hpp"
 #include "checks/state_check.hpp"
 #include "checks/version_check.hpp"
 #include "core/marks.hpp"
@@ -56,6 +57,7 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   [[nodiscard]] Verdicts& verdicts() { return ledger_.verdicts; }
   [[nodiscard]] LivenessCheck& liveness() { return liveness_; }
   [[nodiscard]] BoundsCheck& bounds() { return bounds_; }
+  [[nodiscard]] SleepCheck& sleep() { return sleep_; }
   [[nodiscard]] ClientCheck& clients() { return clients_; }
   [[nodiscard]] PromiseCheck& promises() { return promises_; }
   [[nodiscard]] const Ledger& ledger() const { return ledger_; }
@@ -134,6 +136,7 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   SessionCheck sessions_;
   LeadershipCheck leaderships_;
   StateCheck states_;
+  SleepCheck sleep_;
   const bool has_specification_;
   // The marks of running nodes, and the sums of ended ones.
   std::map<NodeId, core::Marks> marks_;

@@ -38,6 +38,7 @@ class LivenessCheck final : public Watcher {
   [[nodiscard]] bool is_even() const;
   /// Returns whether the node has no core yet, or withholds its vote after a torn write.
   [[nodiscard]] bool is_absent(NodeId node) const;
+  [[nodiscard]] bool has_failed(NodeId node) const { return failed_.contains(node); }
   [[nodiscard]] std::size_t elections() const { return elected_.size(); }
 
   // Each function returns whether its rule holds. It reports a violation if the rule does not hold in time.

@@ -172,8 +172,10 @@ void Trial::heal_all() {
   // A node retries a failed snapshot after ten election timeouts.
   const TimePoint late = agenda_.now() + 20 * timeout_max();
   await([&] { return checks_.bounds().judge_snapshots_taken(agenda_.now() >= late); });
+  checks_.sleep().begin(timeout_max());
   // All requests must complete, even if the clocks of the nodes are 20 % too slow.
   run_to(std::max(agenda_.now() + settings_.clients.timeout * 5 / 4, caretaker_.due()) + timeout_max());
+  if (settings_.faults.contains(Fault::sleep)) await([&] { return checks_.sleep().judge_rest(); });
 }
 
 void Trial::relocate() {

@@ -1,0 +1,56 @@
+#include "checks/sleep_check.hpp"
+
+#include "checks/text.hpp"
+#include "node/inspection.hpp"
+
+#include <algorithm>
+
+namespace libraft::testkit {
+
+void SleepCheck::on_gauges(NodeId node, const NodeOptions&, const node::Gauges& gauges) {
+  if (!gauges.is_asleep) {
+    sleepers_.erase(node);
+    return;
+  }
+  judge_sleeper(node, gauges);
+  if (!sleepers_.insert(node).second) return;
+  if (ledger_.memories[node].is_leader) ++sleeps_;
+  if (deadline_ != kNever && do_all_sleep()) have_all_slept_ = true;
+}
+
+/// The timers of such a node stand still, so nothing would notice that the rest of its work is stuck.
+void SleepCheck::judge_sleeper(NodeId node, const node::Gauges& gauges) {
+  const MemoryShadow& memory = ledger_.memories[node];
+  const LogIndex last = memory.log.last().index;
+  const std::size_t unwritten = gauges.write.count + gauges.unwritten.count;
+  const std::size_t unapplied = gauges.apply.count + gauges.unapplied.count;
+  const bool has_work = unwritten != 0 || unapplied != 0 || gauges.held_messages != 0;
+  if (!has_work && !memory.is_candidate && memory.commit == last && memory.applied == last) return;
+  ledger_.verdicts.report(
+      "iZ1", node,
+      fmt::format("a {} sleeps with entries up to {}, of which {} are committed and {} applied; {} entries wait for "
+                  "the disk, {} for the state machine, and {} messages for a write",
+                  memory.is_candidate ? "candidate" : "node", last.value, memory.commit.value, memory.applied.value,
+                  unwritten, unapplied, gauges.held_messages));
+}
+
+void SleepCheck::begin(Duration timeout_max) {
+  constexpr int kRestTimeouts = 20;
+  deadline_ = ledger_.verdicts.now() + kRestTimeouts * timeout_max;
+  have_all_slept_ = do_all_sleep();
+}
+
+bool SleepCheck::judge_rest() {
+  if (!have_all_slept_ && ledger_.verdicts.now() > deadline_) {
+    ledger_.verdicts.report("iZ2", {}, "the members are healthy and idle, but did not fall asleep in time");
+  }
+  return have_all_slept_;
+}
+
+bool SleepCheck::do_all_sleep() const {
+  return std::all_of(ledger_.memories.begin(), ledger_.memories.end(), [this](const auto& memory) {
+    return sleepers_.contains(memory.first) || !ledger_.is_member(memory.first);
+  });
+}
+
+}  // namespace libraft::testkit
