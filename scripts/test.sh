@@ -238,8 +238,8 @@ stage_process_sanitized() {
 
 # Simulated clusters with faults: first the seeds that once failed, then a range of seeds.
 stage_simulate() {
-  local sim=build/release/bin/raft_sim seed seeds first=1 count=200 failed=0
-  [ "$mode" != full ] || first=$((SEED * 10000 + 1)) count=4000
+  local sim=build/release/bin/raft_sim seed seeds first=1 count=200 hosts=400 failed=0
+  [ "$mode" != full ] || first=$((SEED * 10000 + 1)) count=4000 hosts=10000
   mapfile -t seeds < <(awk 'NF > 0 && $1 !~ /^#/ && !seen[$1]++ { print $1 }' tests/simulation/seeds.txt)
   # shellcheck disable=SC2016  # the inner shell expands these
   printf '%s\n' "${seeds[@]}" | xargs -P "$jobs" -n 1 bash -c \
@@ -255,6 +255,8 @@ stage_simulate() {
   echo "addresses that change"
   "$sim" --faults members.address,request.membership,process.crash --seconds 5 --seeds $((count / 4)) --first "$first" \
     --jobs "$jobs" || failed=1
+  echo "hosts of several groups"
+  "$sim" --hosts --seeds "$hosts" --first "$first" --jobs "$jobs" || failed=1
   return "$failed"
 }
 

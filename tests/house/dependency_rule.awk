@@ -37,7 +37,7 @@ BEGIN {
   allow("src:transport", "data interface codec transport src:transport src:base fmt posix")
   allow("src:tcp", "data interface codec transport src:transport src:tls src:threads src:codec src:base fmt posix asio openssl")
   allow("src:tls", "data interface src:tls src:threads fmt asio openssl")
-  allow("src:testkit", "data interface protocol codec completion storage testkit src:testkit src:node src:core src:codec src:base fmt")
+  allow("src:testkit", "data interface protocol codec completion storage testkit src:testkit src:node src:storage src:core src:codec src:base fmt")
   allow("src:http", "data interface http src:http src:base src:threads src:tls fmt posix asio openssl rapidjson")
   allow("src:readable", "data interface codec storage http readable src:readable src:http src:base src:storage fmt posix httplib xxhash")
   allow("src:admin", "data interface node host http admin src:admin src:http fmt")

@@ -10,6 +10,7 @@
 #include <thread>
 #include <utility>
 
+#include "storage/shared/driven_log.hpp"
 #include "storage/shared/group_storage.hpp"
 #include "storage/shared/open_log.hpp"
 
@@ -39,7 +40,7 @@ class WriterThread {
 };
 
 /// Invariant: `log_` exists after a successful open(). Until then, `refusal_` says why it does not.
-class SharedLogOnFiles final : public SharedLog {
+class SharedLogOnFiles final : public DrivenLog {
  public:
   SharedLogOnFiles(std::string folder, SharedLogOptions options)
       : folder_(std::move(folder)), options_(std::move(options)) {
@@ -49,6 +50,7 @@ class SharedLogOnFiles final : public SharedLog {
   std::error_code open() override {
     if (opened()) return report({errc::invalid_argument, folder_ + ": the shared log is already open"});
     auto log = std::make_shared<OpenLog>(folder_, options_);
+    if (is_driven_) log->queue().expect_turns();
     const Fault result = log->open();
     if (!result && options_.has_thread) log = std::shared_ptr<OpenLog>(std::make_shared<WriterThread>(log), log.get());
     const std::lock_guard lock(mutex_);
@@ -93,6 +95,13 @@ class SharedLogOnFiles final : public SharedLog {
     return detail_;
   }
 
+  [[nodiscard]] bool has_work() const override { return log_ && log_->queue().has_work(); }
+  [[nodiscard]] std::size_t waiting() const override { return log_ ? log_->queue().waiting() : 0; }
+  void take_turn() override {
+    if (log_) log_->queue().take_turn();
+  }
+  void expect_turns() { is_driven_ = true; }
+
  private:
   [[nodiscard]] std::shared_ptr<OpenLog> opened() const {
     const std::lock_guard lock(mutex_);
@@ -110,6 +119,7 @@ class SharedLogOnFiles final : public SharedLog {
 
   std::string folder_;
   const SharedLogOptions options_;
+  bool is_driven_ = false;
 
   mutable std::mutex mutex_;  // guards the members below
   std::shared_ptr<OpenLog> log_;
@@ -118,6 +128,14 @@ class SharedLogOnFiles final : public SharedLog {
 };
 
 }  // namespace
+
+std::unique_ptr<DrivenLog> driven_log(std::string folder, SharedLogOptions options) {
+  options.has_thread = false;
+  auto log = std::make_unique<SharedLogOnFiles>(std::move(folder), std::move(options));
+  log->expect_turns();
+  return log;
+}
+
 }  // namespace shared
 
 std::unique_ptr<SharedLog> shared_log(std::string folder, SharedLogOptions options) {

@@ -28,7 +28,7 @@ Fault WriteQueue::run(Request request) {
 }
 
 bool WriteQueue::begin(Request& request) {
-  if (!has_thread_) return false;
+  if (!has_thread_ && !is_driven_) return false;
   const std::lock_guard lock(mutex_);
   add(request);
   return true;
@@ -52,7 +52,7 @@ void WriteQueue::serve() {
   std::unique_lock lock(mutex_);
   const auto is_woken = [this] { return !is_asleep_; };
   while (!is_stopping_ || !arrivals_.empty() || !waiting_.empty()) {
-    if (!arrivals_.empty() || !waiting_.empty() || commit_.has_chores()) {
+    if (has_work()) {
       const auto begun = std::chrono::steady_clock::now();
       turn(lock);
       // Threads that start many groups would otherwise form two halves, which take turns and need twice the syncs.
@@ -77,6 +77,11 @@ void WriteQueue::stop() {
   is_stopping_ = true;
   is_asleep_ = false;
   arrived_.notify_one();
+}
+
+void WriteQueue::take_turn() {
+  std::unique_lock lock(mutex_);
+  turn(lock);
 }
 
 void WriteQueue::turn(std::unique_lock<std::mutex>& lock) {

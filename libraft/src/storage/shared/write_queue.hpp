@@ -29,12 +29,20 @@ class WriteQueue {
   void serve();
   void stop();
 
+  // Instead of a thread, see DrivenLog.
+  /// Lets begin() queue requests for take_turn(). Call it before the first request.
+  void expect_turns() { is_driven_ = true; }
+  [[nodiscard]] std::size_t waiting() const { return arrivals_.size() + waiting_.size(); }
+  [[nodiscard]] bool has_work() const { return waiting() != 0 || commit_.has_chores(); }
+  void take_turn();
+
  private:
   void turn(std::unique_lock<std::mutex>& lock);
   void add(Request& request);
 
   GroupCommit& commit_;
   const bool has_thread_;
+  bool is_driven_ = false;
 
   // Used by the thread that is in a turn.
   std::vector<Request*> waiting_;

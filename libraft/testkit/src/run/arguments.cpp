@@ -100,6 +100,7 @@ std::vector<Flag> flags_into(Arguments& arguments) {
       {"--trace", "", take_switch(arguments.trace), "with --seed: print everything that happens, line by line"},
       {"--html", "TEXT", take_text(arguments.html), "with --seed: write a timeline of the run to this file"},
       {"--nodes", "N", take_whole_number(options.nodes, 1), "size of the cluster, 1 to 9 (default: the seed decides)"},
+      {"--hosts", "", take_switch(options.hosts), "run several groups on each machine, with one shared log"},
       {"--profile", "swarm|fixed", take_profile(options.fixed_profile),
        "swarm: the seed decides all options and faults; fixed: always the same moderate ones"},
       {"--faults", "TEXT", take_text(arguments.faults),

@@ -54,7 +54,7 @@ void Clients::invoke(std::size_t index) {
   if (client.random.chance(settings_.wrong_node_ppm)) client.target = anybody(client.random);
   if (!cluster_.is_up(client.target)) {  // connection refused
     client.target = anybody(client.random);
-    agenda_.in(client.random.between(milliseconds(5), milliseconds(50)), [this, index] { invoke(index); });
+    agenda_.in(client.random.between(milliseconds(5), settings_.retry_max), [this, index] { invoke(index); });
     return;
   }
   const Operation operation = draw(client);
@@ -238,7 +238,7 @@ void Clients::go_on(std::size_t index, const Operation& operation, std::error_co
   } else {
     if (operation.kind == Operation::Kind::write) client.again = operation.command;
     if (operation.at == client.target) follow_hint(client, error);
-    client.not_before = agenda_.now() + client.random.between(milliseconds(5), milliseconds(50));
+    client.not_before = agenda_.now() + client.random.between(milliseconds(5), settings_.retry_max);
     if (!settings_.keeps_pace) client.due = std::max(client.due, client.not_before);
   }
   next(index);

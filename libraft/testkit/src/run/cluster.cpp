@@ -1,8 +1,11 @@
 #include "run/cluster.hpp"
 
+#include "run/trace.hpp"
 #include "simulation/simulated_network.hpp"
 
 #include <libraft/status.hpp>
+
+#include <fmt/format.h>
 
 #include <utility>
 
@@ -37,7 +40,27 @@ Result<std::string> state_of(StateMachine& machine) {
   return std::move(sink.text);
 }
 
-Cluster::Cluster(const Service& service, const Settings& settings)
+std::unique_ptr<Model> make_model(const Service& service, FileSystem& files) {
+  if (service.key_value) return std::make_unique<KeyValueModel>(*service.key_value);
+  if (service.model) return std::make_unique<ReplayModel>(service.model());
+  return std::make_unique<ReplayModel>(service.durable_machine ? service.durable_machine(files) : service.machine());
+}
+
+// A snapshot also holds the replies of sessions, which a durable state machine loses in a restart. With a DurableState,
+// a stored snapshot holds nothing else.
+DescribeState state_describer(const Service& service, Cluster* cluster) {
+  FaultFileSystem files;
+  const bool differ =
+      service.durable_machine && (service.uses_submit || service.durable_machine(files)->durable_state() != nullptr);
+  if (!service.describe_state && !differ) return {};
+  return [&service, cluster](NodeId id) -> std::optional<std::string> {
+    auto state = cluster->state_of(id);
+    if (!state || (service.durable_machine && cluster->simulation().state_machine_disk(id).power_is_off())) return {};
+    return *std::move(state);
+  };
+}
+
+Cluster::Cluster(const Service& service, const Settings& settings, Cluster* first, GroupId group)
     : service_(service),
       loses_writes_(settings.faults.contains(Fault::lost_writes)),
       has_disks_(!service.memory),
@@ -51,6 +74,11 @@ Cluster::Cluster(const Service& service, const Settings& settings)
     ids_.push_back({id});
     lives_[{id}] = 0;
   }
+  if (first != nullptr) {
+    add_group(first->simulation_, simulation_, group);
+    return;
+  }
+  if (settings.hosts) make_hosts(simulation_, *settings.hosts);
   simulation_.set_network(settings.links);
   for (const NodeId id : ids_) {
     const MachineSettings& machine = settings.machines.at(id.value - 1);
@@ -92,6 +120,21 @@ void Cluster::start(NodeId id) {
 
 bool Cluster::is_running(NodeId id) const {
   return simulation_.is_up(id) && simulation_.status(id).state != NodeState::failed;
+}
+
+std::string Cluster::situation(const ConfigurationAt& members) const {
+  std::string text;
+  for (const NodeId id : ids_) {
+    const Status status = simulation_.status(id);
+    text += fmt::format("{}node {} {} {} in term {}, applied {} of {}", text.empty() ? "" : "; ", id.value,
+                        to_string(status.state), to_string(status.role), status.term.value, status.applied.value,
+                        status.log_last.index.value);
+    if (status.is_asleep) text += ", asleep";
+    for (const std::string& reason : {status.repair, status.abstention}) {
+      if (!reason.empty()) text += " (" + reason + ")";
+    }
+  }
+  return text + "; " + to_string(members);
 }
 
 Result<std::string> Cluster::state_of(NodeId id) {

@@ -1,6 +1,8 @@
 // Cluster: the simulated nodes of one run and their state machines.
 #pragma once
 
+#include "checks/model.hpp"
+#include "checks/state_check.hpp"
 #include "run/quirk.hpp"
 #include "run/settings.hpp"
 
@@ -19,7 +21,8 @@ namespace libraft::testkit {
 
 class Cluster {
  public:
-  Cluster(const Service& service, const Settings& settings);
+  /// With `first`, the nodes are the further group `group` on its hosts.
+  Cluster(const Service& service, const Settings& settings, Cluster* first = nullptr, GroupId group = {});
 
   [[nodiscard]] Simulation& simulation() { return simulation_; }
   [[nodiscard]] const Simulation& simulation() const { return simulation_; }
@@ -45,6 +48,8 @@ class Cluster {
   [[nodiscard]] bool has_durable_machines() const { return bool(service_.durable_machine); }
   /// Returns the current state as a snapshot, or as Service::describe_state gives it. The node must be up.
   [[nodiscard]] Result<std::string> state_of(NodeId id);
+  /// Describes all nodes in one line.
+  [[nodiscard]] std::string situation(const ConfigurationAt& members) const;
   /// Of the present state machine of the node, which has run.
   [[nodiscard]] Quirk& quirk(NodeId id) { return quirks_.at(id); }
   [[nodiscard]] bool offers_digest(NodeId id) { return machines_.at(id)->replica_digest().has_value(); }
@@ -68,5 +73,9 @@ class Cluster {
 
 /// Returns the current state as a snapshot.
 [[nodiscard]] Result<std::string> state_of(StateMachine& machine);
+/// `files` is for a model that is a durable state machine.
+[[nodiscard]] std::unique_ptr<Model> make_model(const Service& service, FileSystem& files);
+/// Returns an empty function if the bytes of the snapshots can be compared. Does not use `cluster` yet.
+[[nodiscard]] DescribeState state_describer(const Service& service, Cluster* cluster);
 
 }  // namespace libraft::testkit

@@ -1,5 +1,7 @@
 #include "run/nemesis.hpp"
 
+#include "simulation/simulated_log.hpp"
+
 #include <libraft/error.hpp>
 #include <libraft/status.hpp>
 
@@ -84,7 +86,9 @@ NodeId Nemesis::node_or_leader(NodeId wanted, std::uint64_t draw) const {
 void Nemesis::strike(const FaultEvent& event) {
   const Target target = target_of(event, cluster_.ids().size());
   const NodeId node = node_or_leader(target.node, event.draw);
-  if (event.fault < Fault::crash) {
+  if (needs_hosts(event.fault)) {
+    if (strike_group(event)) count(event.fault);
+  } else if (event.fault < Fault::crash) {
     strike_links(event, target, node);
   } else if (event.fault < Fault::sync_error || event.fault == Fault::stop || event.fault == Fault::membership ||
              event.fault == Fault::upgrade) {
@@ -199,7 +203,9 @@ void Nemesis::strike_process(const FaultEvent& event, const Target& target, Node
         count(event.fault);
         return crash_for(node, event.lasts);
       }
-      if (target.is_after_rename) {
+      if (Random random(event.draw, 3); settings_.hosts && random.chance(700000)) {
+        log_of(simulation, node).power_off_in_large_turn(random.chance(600000) ? 1 : random.between(2, 12));
+      } else if (target.is_after_rename) {
         simulation.crash_after_file_call(node, FileCall::rename, target.count);
       } else {
         simulation.crash_at_file_call(node, target.count);

@@ -54,6 +54,8 @@ class Nemesis final : public Watcher {
   [[nodiscard]] const std::map<Fault, std::uint64_t>& strikes() const { return strikes_; }
   /// Called for faults that the simulation does not report to its watchers.
   std::function<void(const FaultNote&)> on_strike;
+  /// Causes a fault that needs hosts. Returns false if it did not strike.
+  std::function<bool(const FaultEvent&)> strike_group;
 
   // Watcher: restarts nodes that crashed in a write or failed.
   void on_crashed(NodeId id) override;

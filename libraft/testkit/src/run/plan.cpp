@@ -53,6 +53,11 @@ Rhythm rhythm_of(Fault fault, bool fixed_profile) {
     case Fault::snapshot_rot:
     case Fault::old_copy:
       return {seconds(5), seconds(40), milliseconds(200), seconds(5)};
+    case Fault::group_restart:
+    case Fault::group_discard:
+      return {seconds(3), seconds(15), milliseconds(1), seconds(5)};
+    case Fault::group_turnover:
+      return {seconds(8), seconds(30), milliseconds(1), seconds(5)};
     case Fault::large_loss:
     case Fault::hung_machine:
     case Fault::small_volume:
@@ -111,6 +116,7 @@ std::string target_text(const FaultEvent& event, std::size_t nodes) {
                               : fmt::format("{} to node {}", node, target.other.value);
     case Fault::ring:
     case Fault::power_cut:
+    case Fault::group_turnover:
       return "all";
     case Fault::crash_after_vote:
       return fmt::format("{} voters", target.count);
@@ -133,8 +139,10 @@ std::string target_text(const FaultEvent& event, std::size_t nodes) {
 Plan plan_of(const Settings& settings, const SimulateOptions& options) {
   Plan plan;
   for (std::size_t i = kFaultsOfTheWholeRun; i < kFaults; ++i) {
-    if (static_cast<Fault>(i) == Fault::wiped_founders || static_cast<Fault>(i) >= Fault::address) continue;
-    add_events(plan, settings.seed, static_cast<Fault>(i), options.fixed_profile);
+    const auto fault = static_cast<Fault>(i);
+    const bool is_planned =
+        needs_hosts(fault) ? options.hosts : fault != Fault::wiped_founders && fault < Fault::address;
+    if (is_planned) add_events(plan, settings.seed, fault, options.fixed_profile);
   }
   std::sort(plan.begin(), plan.end(),
             [](const auto& a, const auto& b) { return std::tie(a.at, a.fault) < std::tie(b.at, b.fault); });

@@ -50,6 +50,7 @@ class Both final : public Watcher {
     forward(&Watcher::on_ended, operation, outcome);
   }
   void on_fault(const FaultNote& note) override { forward(&Watcher::on_fault, note); }
+  Watcher* of_group(GroupId group) override { return all_.front()->of_group(group); }
 
  private:
   template <class... Parameters, class... Arguments>

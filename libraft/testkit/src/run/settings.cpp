@@ -1,6 +1,8 @@
 // Draws swarm configurations: each fault is on or off, and each option has any value that `validate` allows.
 #include "run/settings.hpp"
 
+#include "run/host_settings.hpp"
+
 #include <libraft/error.hpp>
 
 #include <fmt/format.h>
@@ -83,6 +85,9 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
     {"options.sleep", "the nodes sleep whenever they are idle", 250000, false},
     {"options.preferred_leader", "one node is the preferred leader", 200000, false},
     {"disk.async_writes", "the storages write without blocking a lane", 300000, false},
+    {"group.restart", "on hosts: the node of one group stops and restarts, while its host goes on", 700000, false},
+    {"group.discard", "on hosts: one host removes a group and creates it again", 700000, false},
+    {"group.turnover", "on hosts: all hosts remove a group for good, and create a new one", 700000, false},
 }};
 
 constexpr const KindOfFault& kind_of(Fault fault) {
@@ -243,6 +248,7 @@ void draw_upkeep(Settings& settings) {
   Duration& patience = settings.simulation.core.torn_write_patience;
   patience = random.chance(100000) ? Duration::zero() : random.log_between(milliseconds(100), seconds(30));
   const bool tears = settings.faults.contains(Fault::garbled_sector) || settings.faults.contains(Fault::rot);
+  if (settings.hosts) patience = std::min<Duration>(patience, seconds(3));  // all groups stay awake meanwhile
   settings.is_patient = tears && random.chance(400000);
   // Clocks drift and jump, so it is far longer than the faults of any run.
   if (settings.is_patient) patience = std::chrono::minutes(10);
@@ -309,12 +315,14 @@ void draw_group_options(Settings& settings) {
   };
 }
 
-std::set<Fault> draw_faults(std::uint64_t seed, bool fixed_profile) {
+std::set<Fault> draw_faults(std::uint64_t seed, const SimulateOptions& options) {
   std::set<Fault> faults;
   for (std::size_t i = 0; i < kFaults; ++i) {
     const auto fault = static_cast<Fault>(i);
     Random random = stream(seed, Purpose::faults, i << 8);
-    if (fixed_profile ? kind_of(fault).is_in_fixed : random.chance(kind_of(fault).on_ppm)) faults.insert(fault);
+    if (!conflict_of(fault, options).empty()) continue;
+    if (options.hosts && (fault == Fault::lost_writes || fault == Fault::crash_in_write)) faults.insert(fault);
+    if (options.fixed_profile ? kind_of(fault).is_in_fixed : random.chance(kind_of(fault).on_ppm)) faults.insert(fault);
   }
   return faults;
 }
@@ -386,7 +394,9 @@ std::string validate(const Service& service, const SimulateOptions& options) {
     if (!fault_named(name))
       return fmt::format("There is no fault named \"{}\". See fault_kinds(), or {} --faults list.", name,
                          options.replay_command.empty() ? "raft_sim" : options.replay_command);
+    if (std::string conflict = conflict_of(*fault_named(name), options); !conflict.empty()) return conflict;
   }
+  if (options.hosts && options.fixed_profile) return "The fixed profile has no hosts.";
   return {};
 }
 
@@ -394,7 +404,7 @@ Settings settings_of(std::uint64_t seed, const SimulateOptions& options) {
   Settings settings;
   settings.seed = seed;
   settings.specification = options.specification;
-  settings.faults = options.faults ? faults_named(*options.faults) : draw_faults(seed, options.fixed_profile);
+  settings.faults = options.faults ? faults_named(*options.faults) : draw_faults(seed, options);
   settings.simulation.seed = seed;
   Random knobs = stream(seed, Purpose::knobs);
   if (options.fixed_profile) {
@@ -417,8 +427,9 @@ Settings settings_of(std::uint64_t seed, const SimulateOptions& options) {
   }
   constexpr std::uint32_t kAlonePpm = 30000;
   if (!options.fixed_profile && stream(seed, Purpose::alone).chance(kAlonePpm)) settings.simulation.nodes = 1;
+  if (options.hosts) draw_hosts(settings);
   if (options.nodes) settings.simulation.nodes = *options.nodes;
-  draw_spares(settings, options.nodes.has_value());
+  draw_spares(settings, options.nodes || options.hosts);
   draw_machines(settings);
   if (!options.fixed_profile) {
     draw_upkeep(settings);
@@ -466,6 +477,7 @@ std::string to_string(const Settings& settings) {
       core.snapshot_after_entries, core.trailing_entries, core.snapshot_chunk_bytes);
   text += fmt::format("upkeep: scrub {} bytes a second after {:.1f} ms, patience after a torn write {:.1f} ms\n",
                       settings.scrub_bytes_per_second, ms(settings.scrub_pause), ms(core.torn_write_patience));
+  if (settings.hosts) text += to_string(*settings.hosts);
   return text;
 }
 

@@ -1,6 +1,8 @@
 // Settings: everything about a run that its seed decides before the run begins.
 #pragma once
 
+#include "simulation/hosts.hpp"
+
 #include <libraft/testkit/simulate.hpp>
 #include <libraft/testkit/simulation.hpp>
 
@@ -74,14 +76,20 @@ enum class Fault : std::uint8_t {
   small_volume,
   address,  // from here on, each has a phase of its own
   divergence,
-  sleep,  // from here on, they last for the whole run
+  sleep,  // from here to async_writes, they last for the whole run
   preferred_leader,
   async_writes,
+  group_restart,  // from here on, they strike the further groups of hosts
+  group_discard,
+  group_turnover,
 };
-inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::async_writes) + 1;
+inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::group_turnover) + 1;
 inline constexpr std::size_t kFaultsOfTheWholeRun = static_cast<std::size_t>(Fault::partition);
+[[nodiscard]] constexpr bool needs_hosts(Fault fault) {
+  return fault >= Fault::group_restart;
+}
 [[nodiscard]] constexpr bool is_of_the_whole_run(Fault fault) {
-  return static_cast<std::size_t>(fault) < kFaultsOfTheWholeRun || fault >= Fault::sleep;
+  return static_cast<std::size_t>(fault) < kFaultsOfTheWholeRun || (fault >= Fault::sleep && !needs_hosts(fault));
 }
 
 [[nodiscard]] std::string_view name_of(Fault fault);
@@ -104,12 +112,14 @@ enum class Purpose : std::uint64_t {
   comparisons,
   diverging,
   groups,
+  hosts,
   plan = 100,
   client = 1000,
   machine = 2000,
   core_of_node = 3000,
   caretaker = 4000,
-  release = 5000
+  release = 5000,
+  guest = 6000
 };
 [[nodiscard]] inline Random stream(std::uint64_t seed, Purpose purpose, std::uint64_t part = 0) {
   return Random(seed, static_cast<std::uint64_t>(purpose) + part);
@@ -120,17 +130,18 @@ struct ClientSettings {
   std::uint64_t count = 4;
   Duration interval = std::chrono::milliseconds(200);  ///< between two operations of one client
   std::uint32_t reads_ppm = 300000;
-  std::uint32_t local_ppm = 200000;             ///< the share of reads that only need the local state
-  Duration timeout = std::chrono::seconds(3);   ///< the timeout that the node gets with each request
-  Duration patience = std::chrono::seconds(4);  ///< the client stops waiting after this time
-  std::uint32_t wrong_node_ppm = 50000;         ///< how often a client sends an operation to a random node
-  std::uint32_t spread_ppm = 0;                 ///< the share of linearizable reads that go to a random node
-  std::uint32_t index_ppm = 0;                  ///< the share of read_index among the operations that are not queries
-  std::uint32_t again_ppm = 0;                  ///< how often a client repeats a write that was not acknowledged
-  bool keeps_pace = false;                      ///< after errors, clients catch up with their schedule
-  std::uint32_t submit_ppm = 0;                 ///< the share of writes that use submit(), if the service allows it
-  std::uint32_t session_ppm = 0;                ///< the share of those that name their client
-  bool has_few_sessions = false;                ///< sessions and replies expire all the time
+  std::uint32_t local_ppm = 200000;                    ///< the share of reads that only need the local state
+  Duration timeout = std::chrono::seconds(3);          ///< the timeout that the node gets with each request
+  Duration patience = std::chrono::seconds(4);         ///< the client stops waiting after this time
+  Duration retry_max = std::chrono::milliseconds(50);  ///< the longest pause after an error
+  std::uint32_t wrong_node_ppm = 50000;                ///< how often a client sends an operation to a random node
+  std::uint32_t spread_ppm = 0;                        ///< the share of linearizable reads that go to a random node
+  std::uint32_t index_ppm = 0;    ///< the share of read_index among the operations that are not queries
+  std::uint32_t again_ppm = 0;    ///< how often a client repeats a write that was not acknowledged
+  bool keeps_pace = false;        ///< after errors, clients catch up with their schedule
+  std::uint32_t submit_ppm = 0;   ///< the share of writes that use submit(), if the service allows it
+  std::uint32_t session_ppm = 0;  ///< the share of those that name their client
+  bool has_few_sessions = false;  ///< sessions and replies expire all the time
 };
 
 /// The clock of one machine, for the whole run.
@@ -151,9 +162,10 @@ struct Settings {
   std::uint64_t scrub_bytes_per_second = NodeOptions{}.scrub_bytes_per_second;
   Duration scrub_pause = NodeOptions{}.scrub_pause;
   Duration apply_stall_max = NodeOptions{}.apply_stall_max;
-  bool waits_for_space = true;  ///< NodeOptions::no_space_max has its default
-  bool is_patient = false;      ///< CoreOptions::torn_write_patience outlasts the faults
-  bool specification = true;    ///< compare each step of a core with the specification
+  bool waits_for_space = true;       ///< NodeOptions::no_space_max has its default
+  bool is_patient = false;           ///< CoreOptions::torn_write_patience outlasts the faults
+  bool specification = true;         ///< compare each step of a core with the specification
+  std::optional<HostOptions> hosts;  ///< nullopt: each machine runs one node
 };
 
 /// The longest time that a write needs if no message is lost.

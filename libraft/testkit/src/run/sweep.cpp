@@ -113,12 +113,18 @@ void drop_impossible_marks(SimulateReport& report, const Service& service) {
   }
 }
 
+/// A run of hosts is short and destroys no data, so only the situations of hosts must occur.
+void drop_marks_of_one_group(SimulateReport& report) {
+  std::erase_if(report.marks, [](const auto& mark) { return mark.second == 0 && !mark.first.starts_with("host_"); });
+}
+
 }  // namespace
 
 SimulateReport simulate(const Service& service, const SimulateOptions& options) {
   if (const std::string reason = validate(service, options); !reason.empty()) throw std::invalid_argument(reason);
   SimulateReport report = Sweep(service, options).run();
   drop_impossible_marks(report, service);
+  if (options.hosts) drop_marks_of_one_group(report);
   return report;
 }
 

@@ -128,7 +128,15 @@ std::string printable(std::string_view bytes, std::size_t bytes_max) {
   return text;
 }
 
+Watcher* Trace::of_group(GroupId group) {
+  const std::unique_ptr<Trace>& guest = guests_[group] = std::make_unique<Trace>();
+  guest->first_ = this;
+  guest->group_ = group;
+  return guest.get();
+}
+
 void Trace::write(NodeId id, std::string_view line) {
+  if (first_ != nullptr) return first_->write(id, fmt::format("group {}: {}", group_.value, line));
   if (text_.size() > bytes_max_) text_.erase(0, text_.size() / 2);
   const double seconds = static_cast<double>(now_.time_since_epoch().count()) / 1e9;
   text_ += id == NodeId{} ? fmt::format("{:>13.6f}      {}\n", seconds, line)

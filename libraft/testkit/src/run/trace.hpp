@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <map>
+#include <memory>
 #include <string>
 
 namespace libraft::testkit {
@@ -36,6 +37,8 @@ class Trace final : public Watcher {
   void on_given_up(const Operation& operation) override;
   void on_ended(const Operation& operation, const Outcome& outcome) override;
   void on_fault(const FaultNote& note) override;
+  /// The lines of that watcher go into this text, and begin with the group.
+  [[nodiscard]] Watcher* of_group(GroupId group) override;
   /// Adds a line.
   void note(std::string_view line);
 
@@ -45,6 +48,9 @@ class Trace final : public Watcher {
   std::size_t bytes_max_;
   TimePoint now_{};
   std::string text_;
+  Trace* first_ = nullptr;  // takes the lines of a further group
+  GroupId group_;
+  std::map<GroupId, std::unique_ptr<Trace>> guests_;
   std::map<NodeId, CoreStatus> before_;  // at the previous on_stepped()
   std::map<NodeId, LogId> members_at_;   // the configuration at the previous on_stepped()
 };

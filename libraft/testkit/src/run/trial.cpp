@@ -1,6 +1,6 @@
 #include "run/trial.hpp"
 
-#include "run/trace.hpp"
+#include "run/host_settings.hpp"
 
 #include <libraft/error.hpp>
 #include <libraft/status.hpp>
@@ -11,15 +11,6 @@
 #include <utility>
 
 namespace libraft::testkit {
-namespace {
-
-std::unique_ptr<Model> make_model(const Service& service, FileSystem& files) {
-  if (service.key_value) return std::make_unique<KeyValueModel>(*service.key_value);
-  if (service.model) return std::make_unique<ReplayModel>(service.model());
-  return std::make_unique<ReplayModel>(service.durable_machine ? service.durable_machine(files) : service.machine());
-}
-
-}  // namespace
 
 Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watcher)
     : service_(service),
@@ -36,7 +27,7 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
                .disks = service.memory ? nullptr : &disks_,
                .specification = settings_.specification,
                .is_patient = settings_.is_patient,
-               .describe_state = state_describer()}),
+               .describe_state = state_describer(service, &cluster_)}),
       watcher_(watcher),
       cluster_(service_, settings_),
       agenda_(cluster_.simulation()),
@@ -60,6 +51,14 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
   clients_.on_broken = [this](std::string sentence) { find("iX1", std::move(sentence)); };
   clients_.on_wrong_result = [this](std::string sentence) { find("iR4", std::move(sentence)); };
   caretaker_.on_broken = [this](std::string sentence) { find("iX1", std::move(sentence)); };
+  if (!settings_.hosts) return;
+  GuestGroup::Hosts hosts{cluster_, watcher, {}, {}, {}};
+  hosts.is_serving = [this](NodeId id) { return cluster_.is_up(id) && !nemesis_.is_stopping(id); };
+  hosts.may_fail = [this](NodeId id) { return nemesis_.may_fail(id) || awaits_disk_error_.contains(id); };
+  hosts.find = [this](std::string invariant, std::string sentence) { find(std::move(invariant), std::move(sentence)); };
+  guests_.emplace(service_, settings_, std::move(hosts));
+  nemesis_.strike_group = [this](const FaultEvent& event) { return guests_->strike(event); };
+  agenda_.is_over = [this] { return checks_.verdicts().has_violation() || guests_->violator() != nullptr; };
 }
 
 TrialResult Trial::run() {
@@ -79,6 +78,7 @@ TrialResult Trial::run() {
   result.faults = faults();
   result.effects.insert(effects_.begin(), effects_.end());
   for (const auto& [mark, count] : checks_.marks()) result.marks[std::string(mark)] += count;
+  if (guests_) guests_->count(result.requests, result.marks);
   return result;
 }
 
@@ -90,11 +90,15 @@ void Trial::run_to(TimePoint end) {
 }
 
 void Trial::take_verdict() {
-  const auto& verdict = checks_.verdicts().first();
+  const GuestGroup* const guest = guests_ && !checks_.verdicts().has_violation() ? guests_->violator() : nullptr;
+  const auto& verdict = guest != nullptr ? guest->verdicts().first() : checks_.verdicts().first();
   if (finding_ || !verdict) return;
-  const std::string where = verdict->node == NodeId{} ? "" : fmt::format("node {}: ", verdict->node.value);
+  std::string where = guest != nullptr ? fmt::format("group {}: ", guest->id().value) : "";
+  if (verdict->node != NodeId{}) where += fmt::format("node {}: ", verdict->node.value);
   finding_ = Finding{verdict->invariant, where + verdict->sentence, verdict->time};
-  if (verdict->invariant.starts_with("iL")) finding_->sentence += ": " + situation();
+  if (verdict->invariant.starts_with("iL") || verdict->invariant == "iZ2") {
+    finding_->sentence += ": " + (guest != nullptr ? guest->situation() : situation());
+  }
 }
 
 bool Trial::await(const std::function<bool()>& judge) {
@@ -141,20 +145,6 @@ void Trial::on_failed(NodeId id, const Failure& failure) {
                           failure.error.message()));
 }
 
-// A snapshot also holds the replies of sessions, which a durable state machine loses in a restart. With a DurableState,
-// a stored snapshot holds nothing else.
-DescribeState Trial::state_describer() {
-  FaultFileSystem files;
-  const bool differ =
-      service_.durable_machine && (service_.uses_submit || service_.durable_machine(files)->durable_state() != nullptr);
-  if (!service_.describe_state && !differ) return {};
-  return [this](NodeId id) -> std::optional<std::string> {
-    auto state = cluster_.state_of(id);
-    if (!state || (service_.durable_machine && cluster_.simulation().state_machine_disk(id).power_is_off())) return {};
-    return *std::move(state);
-  };
-}
-
 std::map<std::string, std::uint64_t> Trial::faults() const {
   std::map<std::string, std::uint64_t> counts;
   for (const Fault fault : settings_.faults) {
@@ -185,17 +175,7 @@ void Trial::on_fault(const FaultNote& note) {
 }
 
 std::string Trial::situation() const {
-  std::string text;
-  for (const NodeId id : cluster_.ids()) {
-    const Status status = cluster_.simulation().status(id);
-    text += fmt::format("{}node {} {} {} in term {}, applied {} of {}", text.empty() ? "" : "; ", id.value,
-                        to_string(status.state), to_string(status.role), status.term.value, status.applied.value,
-                        status.log_last.index.value);
-    for (const std::string& reason : {status.repair, status.abstention}) {
-      if (!reason.empty()) text += " (" + reason + ")";
-    }
-  }
-  return text + "; " + to_string(checks_.ledger().history.committed_configuration());
+  return cluster_.situation(checks_.ledger().history.committed_configuration());
 }
 
 Finding thrown(const std::exception_ptr& exception, TimePoint at) {
@@ -210,6 +190,7 @@ Finding thrown(const std::exception_ptr& exception, TimePoint at) {
 
 TrialResult run_trial(const Service& service, const Settings& settings, const Plan& plan, Watcher* watcher) {
   try {
+    if (settings.hosts) return Trial(hosted(service, kFirstGroup), settings, plan, watcher).run();
     return Trial(service, settings, plan, watcher).run();
   } catch (...) {  // thrown by the constructor
     TrialResult result;

@@ -1,5 +1,5 @@
 // Trial: one run of one seed. Faults strike first. Then a quorum is healed and must make progress. Finally all nodes
-// are healed, and their states are compared.
+// are healed, and their states are compared. On hosts, these nodes are the first group, and HostGroups has the others.
 #pragma once
 
 #include "checks/checks.hpp"
@@ -9,6 +9,7 @@
 #include "run/clients.hpp"
 #include "run/cluster.hpp"
 #include "run/fault_limits.hpp"
+#include "run/host_groups.hpp"
 #include "run/nemesis.hpp"
 #include "run/plan.hpp"
 #include "run/settings.hpp"
@@ -64,6 +65,11 @@ class Trial final : private Watcher {
   /// An administrator removes the broken nodes, which then return as strangers. Only in some runs.
   void replace_broken(const std::set<NodeId>& core);
   void heal_all();
+  /// Has one host rewrite its whole log (iG2), and then crashes it, so that all groups depend on the copies.
+  void renew_log();
+  /// Lets the further groups of hosts recover on these nodes, beside the first group.
+  void demand_of_guests(const std::set<NodeId>& nodes, GuestGroup::Goal goal);
+  void await_guests();
   /// See Relocation. Only in some runs.
   void relocate();
   void audit();
@@ -92,8 +98,6 @@ class Trial final : private Watcher {
   /// Turns a violation that the checks have noticed into the finding.
   void take_verdict();
 
-  /// Returns an empty function if the bytes of the snapshots can be compared.
-  [[nodiscard]] DescribeState state_describer();
   [[nodiscard]] std::map<std::string, std::uint64_t> faults() const;
   /// Chooses the quorum for recover_core(), and sometimes more nodes.
   [[nodiscard]] std::set<NodeId> draw_core();
@@ -118,6 +122,7 @@ class Trial final : private Watcher {
   FaultLimits limits_;
   Nemesis nemesis_;
   Clients clients_;
+  std::optional<HostGroups> guests_;  // only on hosts
   std::optional<Finding> finding_;
   std::string state_;
   bool has_refounded_ = false;

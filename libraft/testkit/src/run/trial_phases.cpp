@@ -27,6 +27,7 @@ void Trial::go_through_phases() {
   if (!finding_) audit();
   if (finding_) return;
   checks_.finish();
+  if (guests_) guests_->finish();
   take_verdict();
   if (!finding_) refound();
   if (!finding_ && !has_refounded_) diverge();
@@ -34,6 +35,7 @@ void Trial::go_through_phases() {
 
 void Trial::begin() {
   for (const NodeId id : cluster_.ids()) cluster_.start(id);
+  if (guests_) guests_->begin();
   clients_.begin();
   caretaker_.begin();
   nemesis_.begin(plan_);
@@ -77,6 +79,7 @@ void Trial::recover_core() {
   nemesis_.settle(core, settings_.seed);
   clients_.prefer({core.begin(), core.end()});
   run_to(nemesis_.healed_at());
+  demand_of_guests(core, GuestGroup::Goal::progress);
   if (!await_repairs(core)) return;
   const Duration timeout = timeout_max();
   LivenessCheck& liveness = checks_.liveness();
@@ -102,6 +105,7 @@ void Trial::recover_core() {
   await_even(core, agenda_.now() - begun + patience);
   if (!finding_) liveness.judge_elections();
   take_verdict();
+  await_guests();
 }
 
 bool Trial::await_repairs(const std::set<NodeId>& nodes) {
@@ -156,6 +160,8 @@ void Trial::heal_all() {
   const std::vector<NodeId>& ids = cluster_.ids();
   run_to(nemesis_.healed_at() + timeout_max());  // a returning node may campaign first
   const std::set<NodeId> all(ids.begin(), ids.end());
+  if (guests_) renew_log();
+  demand_of_guests(all, GuestGroup::Goal::rest);
   if (!await_repairs(all)) return;
   LivenessCheck& liveness = checks_.liveness();
   liveness.begin(ids, timeout_max());
@@ -176,6 +182,24 @@ void Trial::heal_all() {
   // All requests must complete, even if the clocks of the nodes are 20 % too slow.
   run_to(std::max(agenda_.now() + settings_.clients.timeout * 5 / 4, caretaker_.due()) + timeout_max());
   if (settings_.faults.contains(Fault::sleep)) await([&] { return checks_.sleep().judge_rest(); });
+  await_guests();
+}
+
+void Trial::renew_log() {
+  const NodeId host = cluster_.ids()[stream(settings_.seed, Purpose::plan, 52).below(cluster_.ids().size())];
+  const TimePoint end = agenda_.now() + 20 * timeout_max();
+  if (!await([&] { return guests_->judge_renewal(host, agenda_.now() >= end); })) return;
+  cluster_.crash(host);
+  cluster_.start(host);
+  run_to(agenda_.now() + timeout_max());
+}
+
+void Trial::demand_of_guests(const std::set<NodeId>& nodes, GuestGroup::Goal goal) {
+  if (guests_) guests_->demand({nodes, goal, timeout_max(), 2 * transfer_time(nodes)});
+}
+
+void Trial::await_guests() {
+  if (guests_) await([this] { return guests_->have_recovered(); });
 }
 
 void Trial::relocate() {

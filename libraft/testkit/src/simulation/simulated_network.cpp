@@ -105,7 +105,7 @@ void SimulatedNetwork::connect(NodeId from, NodeId to) {
 // Frames.
 
 void SimulatedNetwork::send(NodeId from, const Message& message) {
-  watchers_.on_sent(message);
+  watchers_of(message).on_sent(message);
   const NodeId to = message.route.to;
   if (!is_member(to)) return;
   if (is_request(message.body) && !is_at(to, link(from, to).address)) return note("network.wrong_address", from, to);
@@ -222,7 +222,7 @@ void SimulatedNetwork::on_event(std::uint64_t what) {
   if (!is_readable_by(releases_[frame.to.value - 1], frame.bytes, *message)) {
     return note("network.refused_by_old_release", frame.from, frame.to);
   }
-  watchers_.on_delivered(*message);
+  watchers_of(*message).on_delivered(*message);
   sink->receive(std::span(&*message, 1));
 }
 
@@ -250,6 +250,11 @@ SimulatedNetwork::Frame SimulatedNetwork::take(std::size_t slot) {
 
 void SimulatedNetwork::note(std::string_view kind, NodeId from, NodeId to) const {
   if (!watchers_.empty()) watchers_.on_fault({kind, from, to, {}});
+}
+
+const Watchers& SimulatedNetwork::watchers_of(const Message& message) const {
+  const auto found = group_watchers_.find(message.route.group);
+  return found == group_watchers_.end() ? watchers_ : *found->second;
 }
 
 // Faults.

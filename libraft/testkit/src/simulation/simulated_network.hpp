@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -38,6 +39,12 @@ class SimulatedNetwork final : private EventTarget {
   void close_connections(NodeId node);
   /// Sends a message from the node `from`.
   void send(NodeId from, const Message& message);
+  /// Reports the messages of `group` to these watchers instead.
+  void watch_group(GroupId group, const Watchers& watchers) { group_watchers_[group] = &watchers; }
+  /// Returns whether the link is neither down nor clogged.
+  [[nodiscard]] bool is_passable(NodeId from, NodeId to) {
+    return !is_down(link(from, to)) && !link(from, to).is_clogged;
+  }
 
   // Addresses. A node without a place is reached at any address. Replies need no address, because they return on the
   // connection of their request.
@@ -106,9 +113,11 @@ class SimulatedNetwork final : private EventTarget {
   [[nodiscard]] std::size_t keep(Frame frame);
   [[nodiscard]] Frame take(std::size_t slot);
   void note(std::string_view kind, NodeId from, NodeId to) const;
+  [[nodiscard]] const Watchers& watchers_of(const Message& message) const;
 
   EventHeap& heap_;
   const Watchers& watchers_;
+  std::map<GroupId, const Watchers*> group_watchers_;
   std::vector<MessageSink*> sinks_;  // by node
   std::vector<Link> links_;          // by sender and receiver
   std::vector<Frame> frames_;        // in flight; slots are reused

@@ -31,6 +31,12 @@ SimulatedRuntime::SimulatedRuntime(EventHeap& heap, Host& host, NodeId node, std
       slow_(seed, kSlow, node.value),
       late_(seed, kLate, node.value) {}
 
+SimulatedRuntime::SimulatedRuntime(SimulatedRuntime& machine, Host& host, std::uint64_t seed, Duration work_delay_max)
+    : SimulatedRuntime(machine.heap_, host, machine.node_, seed, work_delay_max) {
+  machine_ = &machine;
+  machine.guests_.push_back(this);
+}
+
 void SimulatedRuntime::begin_life() {
   end_life();
 }
@@ -52,11 +58,13 @@ void SimulatedRuntime::finish_posts() {
 void SimulatedRuntime::set_drift(std::int32_t ppm) {
   clock_.set_drift(heap_.now(), ppm);
   schedule_timer();
+  for (SimulatedRuntime* const guest : guests_) guest->schedule_timer();
 }
 
 void SimulatedRuntime::jump(Duration by) {
   clock_.jump(heap_.now(), by);
   schedule_timer();
+  for (SimulatedRuntime* const guest : guests_) guest->schedule_timer();
 }
 
 // Runtime.
@@ -69,8 +77,8 @@ void SimulatedRuntime::post(Job& job) {
 void SimulatedRuntime::submit(Lane lane, Job& job) {
   const auto index = static_cast<std::size_t>(lane);
   LaneQueue& queue = lanes_[index];
-  std::uint32_t factor = slowness_;
-  if (lane != Lane::apply) factor *= disk_slowness_;
+  std::uint32_t factor = machine_->slowness_;
+  if (lane != Lane::apply) factor *= machine_->disk_slowness_;
   queue.free = std::max(queue.free, heap_.now()) + work_.between(Duration(1), work_delay_max_) * factor;
   queue.waiting.push_back(&job);
   schedule(queue.free, Kind::run, index, life_);
@@ -91,21 +99,24 @@ void SimulatedRuntime::schedule(TimePoint time, Kind kind, std::size_t lane, std
 void SimulatedRuntime::schedule_timer() {
   ++armed_;  // cancels the previous timer
   if (deadline_ == kNever) return;
-  const Duration late =
-      timer_delay_max_ > Duration::zero() ? late_.between(Duration(0), timer_delay_max_) : Duration(0);
-  schedule(std::max(clock_.when(deadline_), protocol_time()) + late, Kind::timer, 0, armed_);
+  const Duration late = machine_->timer_delay_max_ > Duration::zero()
+                            ? late_.between(Duration(0), machine_->timer_delay_max_)
+                            : Duration(0);
+  schedule(std::max(machine_->clock_.when(deadline_), protocol_time()) + late, Kind::timer, 0, armed_);
 }
 
 /// Returns when the protocol lane can run a job that arrives now.
 TimePoint SimulatedRuntime::protocol_time() {
-  if (slowness_ <= 1) return heap_.now();
-  protocol_free_ = std::max(protocol_free_, heap_.now()) + slow_.between(Duration(1), kProtocolWork * slowness_);
+  if (machine_->slowness_ <= 1) return heap_.now();
+  protocol_free_ =
+      std::max(protocol_free_, heap_.now()) + slow_.between(Duration(1), kProtocolWork * machine_->slowness_);
   return protocol_free_;
 }
 
 TimePoint SimulatedRuntime::ready_at(Kind kind, std::size_t lane) const {
-  if (kind != Kind::run) return paused_until_;
-  return std::max(paused_until_, lane == static_cast<std::size_t>(Lane::apply) ? hung_until_ : stalled_until_);
+  if (kind != Kind::run) return machine_->paused_until_;
+  return std::max(machine_->paused_until_,
+                  lane == static_cast<std::size_t>(Lane::apply) ? hung_until_ : machine_->stalled_until_);
 }
 
 void SimulatedRuntime::on_event(std::uint64_t what) {
@@ -146,7 +157,7 @@ void SimulatedRuntime::run_on(std::size_t lane) {
   is_inside_ = true;
   job->run();
   is_inside_ = false;
-  const Duration on_its_way = news_.between(Duration(1), work_delay_max_) * slowness_;
+  const Duration on_its_way = news_.between(Duration(1), work_delay_max_) * machine_->slowness_;
   queue.done_free = std::max(queue.done_free, heap_.now() + on_its_way);
   queue.done.push_back(job);
   schedule(queue.done_free, Kind::done, lane, life_);

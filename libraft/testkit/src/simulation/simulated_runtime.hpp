@@ -15,6 +15,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <vector>
 
 namespace libraft::testkit {
 
@@ -32,7 +33,12 @@ class SimulatedRuntime final : public Runtime, private EventTarget {
   };
 
   SimulatedRuntime(EventHeap& heap, Host& host, NodeId node, std::uint64_t seed, Duration work_delay_max);
-  ~SimulatedRuntime() override = default;
+  /// Creates further lanes and a further timer on the machine of `machine`, which must outlive them. The clock and all
+  /// faults are those of `machine`, except for hang_until().
+  SimulatedRuntime(SimulatedRuntime& machine, Host& host, std::uint64_t seed, Duration work_delay_max);
+  SimulatedRuntime(const SimulatedRuntime&) = delete;
+  SimulatedRuntime& operator=(const SimulatedRuntime&) = delete;
+  ~SimulatedRuntime() override { std::erase(machine_->guests_, this); }
 
   void begin_life();
   void end_life();
@@ -43,6 +49,7 @@ class SimulatedRuntime final : public Runtime, private EventTarget {
 
   /// The end of a life also ends the pause.
   void pause_until(TimePoint time) { paused_until_ = time > paused_until_ ? time : paused_until_; }
+  [[nodiscard]] bool is_paused() const { return machine_->paused_until_ > heap_.now(); }
 
   // Faults that stay when a life ends.
 
@@ -58,7 +65,7 @@ class SimulatedRuntime final : public Runtime, private EventTarget {
   void jump(Duration by);
 
   // Runtime
-  [[nodiscard]] TimePoint now() const noexcept override { return clock_.local(heap_.now()); }
+  [[nodiscard]] TimePoint now() const noexcept override { return machine_->clock_.local(heap_.now()); }
   void post(Job& job) override;
   void submit(Lane lane, Job& job) override;
   void arm(TimePoint deadline, Job& job) override;
@@ -85,6 +92,8 @@ class SimulatedRuntime final : public Runtime, private EventTarget {
   Host& host_;
   const NodeId node_;
   const Duration work_delay_max_;
+  SimulatedRuntime* machine_ = this;       // has the clock and the faults
+  std::vector<SimulatedRuntime*> guests_;  // whose machine_ this is
 
   // State of the current life.
   std::uint64_t life_ = 0;

@@ -27,7 +27,28 @@ struct SimulationAccess {
   static void watch(Simulation& simulation, Watcher& watcher) { simulation.world_->watchers().add(watcher); }
   static void unwatch(Simulation& simulation, Watcher& watcher) { simulation.world_->watchers().remove(watcher); }
   static SimulatedNetwork& network(Simulation& simulation) { return simulation.world_->network(); }
+  static Simulation::World& world(Simulation& simulation) { return *simulation.world_; }
+  static void add_group(Simulation& first, Simulation& guest, GroupId group) {
+    guest.world_ = std::make_unique<Simulation::World>(*guest.world_, *first.world_, group);
+  }
 };
+
+void make_hosts(Simulation& first, const HostOptions& options) {
+  SimulationAccess::world(first).make_hosts(options);
+}
+
+void add_group(Simulation& first, Simulation& guest, GroupId group) {
+  SimulationAccess::add_group(first, guest, group);
+}
+
+void forget_replica(Simulation& guest, NodeId host) {
+  auto& world = SimulationAccess::world(guest);
+  world.forget_replica(world.member(host));
+}
+
+SimulatedLog& log_of(Simulation& first, NodeId host) {
+  return *SimulationAccess::world(first).member(host).log;
+}
 
 SimulatedNetwork& network_of(Simulation& simulation) {
   return SimulationAccess::network(simulation);
@@ -176,6 +197,7 @@ void Simulation::forget_disk_faults(NodeId id) {
   auto& member = world_->member(id);
   if (member.disk) member.disk->forget_faults();
   if (member.state_disk) member.state_disk->forget_faults();
+  if (member.log) member.log->power_off_in_large_turn(0);
 }
 void Simulation::fill_disk(NodeId id, std::uint64_t bytes_left) {
   auto& member = world_->member(id);

@@ -75,7 +75,7 @@ class WatchedSalvage final : public Salvage {
   SimulatedDisk* disk_;
 };
 
-class WatchedStorage final : public Storage {
+class WatchedStorage : public Storage {
  public:
   WatchedStorage(std::unique_ptr<Storage> storage, NodeId node, const Watchers& watchers, SimulatedDisk* disk)
       : storage_(std::move(storage)), node_(node), watchers_(watchers), disk_(disk) {}
@@ -90,12 +90,7 @@ class WatchedStorage final : public Storage {
   std::error_code format(const Identity& identity, const Configuration& genesis) override {
     return storage_->format(identity, genesis);
   }
-  std::error_code write(const WriteBatch& batch) override {
-    const std::error_code error = storage_->write(batch);
-    note_change(error);
-    watchers_.on_written(node_, batch, error);
-    return error;
-  }
+  std::error_code write(const WriteBatch& batch) override { return note_write(batch, storage_->write(batch)); }
   Result<std::vector<Entry>> read(LogIndex first, LogIndex last, std::size_t bytes_max) override {
     return storage_->read(first, last, bytes_max);
   }
@@ -120,11 +115,7 @@ class WatchedStorage final : public Storage {
   [[nodiscard]] std::string error_detail() const override { return storage_->error_detail(); }
   [[nodiscard]] std::uint32_t newest_cluster_version() const override { return storage_->newest_cluster_version(); }
 
-  std::error_code write_memo(std::string_view memo) override {
-    const std::error_code error = storage_->write_memo(memo);
-    if (!error) watchers_.on_memo_written(node_, memo);
-    return error;
-  }
+  std::error_code write_memo(std::string_view memo) override { return note_memo(memo, storage_->write_memo(memo)); }
   std::error_code tend() override {
     const std::error_code error = storage_->tend();
     if (error) note_change(error);
@@ -148,6 +139,18 @@ class WatchedStorage final : public Storage {
     return static_cast<Salvage*>(&salvage_.emplace(**salvage, node_, watchers_, disk_));
   }
 
+ protected:
+  [[nodiscard]] Storage& wrapped() { return *storage_; }
+  std::error_code note_write(const WriteBatch& batch, std::error_code error) {
+    note_change(error);
+    watchers_.on_written(node_, batch, error);
+    return error;
+  }
+  std::error_code note_memo(std::string_view memo, std::error_code error) {
+    if (!error) watchers_.on_memo_written(node_, memo);
+    return error;
+  }
+
  private:
   void note_change(std::error_code error) {
     idle_tends_ = 0;
@@ -162,6 +165,32 @@ class WatchedStorage final : public Storage {
   std::optional<WatchedSalvage> salvage_;
   bool is_sound_ = false;         // it is open, and no call has failed for good
   std::uint64_t idle_tends_ = 0;  // since the last change
+};
+
+class WatchedBegunWrites final : public WatchedStorage, private WriteListener {
+ public:
+  using WatchedStorage::WatchedStorage;
+
+  bool begin_write(const WriteBatch& batch, WriteListener& listener) override {
+    batch_ = batch;
+    listener_ = &listener;
+    return wrapped().begin_write(batch, *this);
+  }
+  bool begin_write_memo(std::string_view memo, WriteListener& listener) override {
+    batch_.reset();
+    memo_ = memo;
+    listener_ = &listener;
+    return wrapped().begin_write_memo(memo, *this);
+  }
+
+ private:
+  void on_written(std::error_code error) noexcept override {
+    listener_->on_written(batch_ ? note_write(*batch_, error) : note_memo(memo_, error));
+  }
+
+  std::optional<WriteBatch> batch_;  // nullopt: the write is that of memo_
+  std::string_view memo_;
+  WriteListener* listener_ = nullptr;
 };
 
 class WatchedMachine final : public StateMachine, private DurableState {
@@ -235,6 +264,11 @@ class WatchedMachine final : public StateMachine, private DurableState {
 std::unique_ptr<Storage> watched(std::unique_ptr<Storage> storage, NodeId node, const Watchers& watchers,
                                  SimulatedDisk* disk) {
   return std::make_unique<WatchedStorage>(std::move(storage), node, watchers, disk);
+}
+
+std::unique_ptr<Storage> watched_with_begun_writes(std::unique_ptr<Storage> storage, NodeId node,
+                                                   const Watchers& watchers, SimulatedDisk* disk) {
+  return std::make_unique<WatchedBegunWrites>(std::move(storage), node, watchers, disk);
 }
 
 std::unique_ptr<StateMachine> watched(std::unique_ptr<StateMachine> machine, NodeId node, const Watchers& watchers,

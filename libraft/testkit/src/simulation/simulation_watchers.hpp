@@ -129,6 +129,9 @@ class Watchers {
 /// Wraps `storage` and reports its successful and failed writes. `disk` is null if the storage has none.
 [[nodiscard]] std::unique_ptr<Storage> watched(std::unique_ptr<Storage> storage, NodeId node, const Watchers& watchers,
                                                SimulatedDisk* disk);
+/// Also passes Storage::begin_write on. `storage` must call its listeners in virtual time.
+[[nodiscard]] std::unique_ptr<Storage> watched_with_begun_writes(std::unique_ptr<Storage> storage, NodeId node,
+                                                                 const Watchers& watchers, SimulatedDisk* disk);
 /// Wraps `machine` and reports what is applied and restored. `disk` is null if the state machine has none.
 [[nodiscard]] std::unique_ptr<StateMachine> watched(std::unique_ptr<StateMachine> machine, NodeId node,
                                                     const Watchers& watchers, const SimulatedDisk* disk);

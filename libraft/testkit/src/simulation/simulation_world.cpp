@@ -48,7 +48,10 @@ Simulation::World::World(const SimulationOptions& options, StateMachineFactory s
       state_machine_(std::move(state_machine)),
       storage_(std::move(storage)),
       disk_storage_(std::move(disk_storage)),
-      network_(heap_, watchers_, options.seed, options.nodes, {}),
+      first_(*this),
+      heap_(own_heap_),
+      own_network_(std::in_place, heap_, watchers_, options.seed, options.nodes, LinkFaults{}),
+      network_(*own_network_),
       agenda_(heap_) {
   LinkFaults links;
   links.loss_ppm = options.loss_ppm;
@@ -56,16 +59,27 @@ Simulation::World::World(const SimulationOptions& options, StateMachineFactory s
   links.delay_min = options.message_delay_min;
   links.delay_max = options.message_delay_max;
   network_.set_all(links);
+  add_members();
+}
+
+void Simulation::World::add_members() {
   SimulatedRuntime::Host& host = *this;
-  for (std::uint64_t value = 1; value <= options.nodes; ++value) {
+  for (std::uint64_t value = 1; value <= options_.nodes; ++value) {
     const NodeId id{value};
     Member member;
     member.id = id;
-    member.runtime = std::make_unique<SimulatedRuntime>(heap_, host, id, options.seed, options.work_delay_max);
+    if (is_guest()) {
+      const Member& machine = first_.member(id);
+      member.runtime =
+          std::make_unique<SimulatedRuntime>(*machine.runtime, host, options_.seed, options_.work_delay_max);
+      member.disk = machine.disk;
+    } else {
+      member.runtime = std::make_unique<SimulatedRuntime>(heap_, host, id, options_.seed, options_.work_delay_max);
+      if (disk_storage_.make) member.disk = std::make_unique<SimulatedDisk>(options_.seed, id);
+    }
     member.steps = std::make_unique<Steps>(watchers_, id);
-    if (disk_storage_.make) member.disk = std::make_unique<SimulatedDisk>(options.seed, id);
     members_.push_back(std::move(member));
-    const bool is_first = options.first_voters == 0 || value <= options.first_voters;
+    const bool is_first = options_.first_voters == 0 || value <= options_.first_voters;
     if (is_first) genesis_.voters.push_back({id, "node-" + std::to_string(value)});
   }
 }
@@ -73,17 +87,19 @@ Simulation::World::World(const SimulationOptions& options, StateMachineFactory s
 Simulation::World::~World() {
   watchers_.clear();  // they may be destroyed already
   for (Member& member : members_) {
-    if (member.node) bury(member, Unsynced::lost);
+    if (member.node) is_guest() ? end_guest(member, Unsynced::lost) : bury(member, Unsynced::lost);
   }
+  std::erase(first_.guests_, this);
 }
 
 void Simulation::World::start(Member& member) {
   if (member.node && member.has_failed && !member.runtime->is_inside()) bury(member, Unsynced::kept);
-  if (member.node) return;
+  if (member.node || (is_guest() && !is_up(first_.member(member.id)))) return;
   ++member.lives;
   member.has_failed = false;
   member.runtime->begin_life();
   if (member.disk) member.disk->begin_life();
+  if (member.log) member.log->open();
   watchers_.on_started(member.id, member.lives);
   const std::uint64_t seed = options_.seed * 1000003 + member.id.value * 1009 + member.lives;
   member.node = std::make_unique<node::Node>(options_of(member), components_of(member), *member.runtime,
@@ -100,6 +116,7 @@ NodeOptions Simulation::World::options_of(const Member& member) const {
   NodeOptions options;
   options.cluster = {1};
   options.id = member.id;
+  if (is_on_hosts()) options.group = group_;
   const auto is_self = [&](const Peer& peer) { return peer.id == member.id; };
   if (std::any_of(genesis_.voters.begin(), genesis_.voters.end(), is_self)) options.bootstrap = genesis_;
   options.core = options_.core;
@@ -111,11 +128,15 @@ NodeOptions Simulation::World::options_of(const Member& member) const {
 
 Components Simulation::World::components_of(Member& member) {
   Components components;
-  components.transport = std::make_unique<SimulatedCard>(network_, member.id);
+  components.transport = is_on_hosts() ? first_.endpoints_->transport(member.id, group_)
+                                       : std::make_unique<SimulatedCard>(network_, member.id);
   components.storage = storage_of(member);
   components.state_machine = state_machine_(member.id);
   components.observer = std::make_shared<Listener>(*this, member.id);
-  if (!watchers_.empty() || member.disk) {
+  if (is_on_hosts()) {
+    components.storage =
+        watched_with_begun_writes(std::move(components.storage), member.id, watchers_, member.disk.get());
+  } else if (!watchers_.empty() || member.disk) {
     components.storage = watched(std::move(components.storage), member.id, watchers_, member.disk.get());
   }
   if (options_.begins_writes) components.storage = with_async_writes(std::move(components.storage), *member.runtime);
@@ -127,6 +148,7 @@ Components Simulation::World::components_of(Member& member) {
 }
 
 std::unique_ptr<Storage> Simulation::World::storage_of(Member& member) const {
+  if (is_on_hosts()) return first_.member(member.id).log->log().storage(group_);
   return member.disk ? disk_storage_.make(member.disk->files(), member.id) : storage_(member.id);
 }
 
@@ -140,13 +162,18 @@ void Simulation::World::crash(Member& member, Unsynced unsynced) {
 }
 
 void Simulation::World::bury(Member& member, Unsynced unsynced) {
+  if (is_guest()) return first_.bury(first_.member(member.id), unsynced);
   member.doom.reset();
   member.runtime->end_life();  // first, so that none of its jobs run
-  network_.detach(member.id);
-  network_.close_connections(member.id);
+  if (!is_on_hosts()) {
+    network_.detach(member.id);
+    network_.close_connections(member.id);
+  }
   if (member.disk) member.disk->files().power_off();  // the destructors below must not change files
   if (member.state_disk) member.state_disk->files().power_off();
+  for (World* const guest : guests_) guest->end_guest(guest->member(member.id), unsynced);
   member.node.reset();
+  if (member.log) member.log->close();
   SimulatedDisk::Loss loss;
   if (member.disk) loss = member.disk->crash(unsynced);
   note("process.crash", member.id,
@@ -184,11 +211,15 @@ void Simulation::World::stop(Member& member) {
 void Simulation::World::begin_stop(Member& member) {
   if (!is_up(member)) return;
   note("process.stop", member.id);
-  const auto go = [this, &member, life = member.lives] {
-    if (member.node && member.lives == life) leave(member);
+  for (World* const guest : guests_) guest->begin_stop(guest->member(member.id));
+  const auto on_stopped = [this, &member, life = member.lives](std::error_code error) {
+    agenda_.at(heap_.now(), [this, &member, life, error] {
+      if (!member.node || member.lives != life) return;
+      // The log of a host goes on, and may still have a write of a node whose stop has timed out.
+      error&& is_guest() ? begin_stop(member) : leave(member);
+    });
   };
-  member.node->stop(
-      {}, detail::make_completion<std::error_code>([this, go](std::error_code) { agenda_.at(heap_.now(), go); }));
+  member.node->stop({}, detail::make_completion<std::error_code>(on_stopped));
 }
 
 // Requests that arrived last are completed too.
@@ -196,8 +227,10 @@ void Simulation::World::leave(Member& member) {
   member.runtime->finish_posts();
   if (!member.node) return;
   member.runtime->end_life();
-  network_.detach(member.id);
+  if (!is_on_hosts()) network_.detach(member.id);
+  for (World* const guest : guests_) guest->end_guest(guest->member(member.id), Unsynced::kept);
   member.node.reset();
+  if (member.log) member.log->close();
   notice_deleted_folder(member);
 }
 
@@ -317,6 +350,8 @@ void Simulation::World::bury_the_doomed(Member& member) {
   } else if ((member.disk && member.disk->has_lost_power()) ||
              (member.state_disk && member.state_disk->files().power_is_off())) {
     bury(member, Unsynced::drawn);
+  } else if (is_on_hosts()) {
+    first_.member(member.id).log->poll();
   }
 }
 
@@ -345,6 +380,7 @@ void Simulation::World::move_to(TimePoint time) {
   if (time == told_ || watchers_.empty()) return;
   told_ = time;
   watchers_.on_time(time);
+  for (const World* const guest : guests_) guest->watchers_.on_time(time);
 }
 
 bool Simulation::World::run_until(const std::function<bool()>& condition, Duration limit) {

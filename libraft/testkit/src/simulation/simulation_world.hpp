@@ -2,8 +2,11 @@
 #pragma once
 
 #include "node/node.hpp"
+#include "simulation/hosts.hpp"
 #include "simulation/simulated_disk.hpp"
+#include "simulation/simulated_endpoints.hpp"
 #include "simulation/simulated_events.hpp"
+#include "simulation/simulated_log.hpp"
 #include "simulation/simulated_network.hpp"
 #include "simulation/simulated_runtime.hpp"
 #include "simulation/simulation_watchers.hpp"
@@ -40,6 +43,8 @@ class Simulation::World final : private SimulatedRuntime::Host {
  public:
   World(const SimulationOptions& options, StateMachineFactory state_machine, StorageFactory storage,
         DiskStorage disk_storage);
+  /// Creates the nodes of `model` as a further group on the hosts of `first`. See hosts.hpp.
+  World(const World& model, World& first, GroupId group);
   ~World();
   World(const World&) = delete;
   World& operator=(const World&) = delete;
@@ -60,10 +65,11 @@ class Simulation::World final : private SimulatedRuntime::Host {
   struct Member {
     NodeId id;
     std::unique_ptr<SimulatedRuntime> runtime;
-    std::unique_ptr<SimulatedDisk> disk;        // nullptr: the storage is not on files
-    std::unique_ptr<SimulatedDisk> spare_disk;  // nullptr: it is empty
+    std::shared_ptr<SimulatedDisk> disk;        // nullptr: the storage is not on files
+    std::shared_ptr<SimulatedDisk> spare_disk;  // nullptr: it is empty
     std::unique_ptr<SimulatedDisk> state_disk;  // of the state machine; nullptr: nobody has asked for it
     std::optional<DiskImage> spare_state;       // belongs to spare_disk; nullopt: it is empty
+    std::unique_ptr<SimulatedLog> log;          // only in the first group of hosts
     std::unique_ptr<Steps> steps;
     std::unique_ptr<node::Node> node;
     std::uint64_t lives = 0;
@@ -89,6 +95,8 @@ class Simulation::World final : private SimulatedRuntime::Host {
   [[nodiscard]] FaultFileSystem& state_machine_disk(Member& member) const;
   bool run_until(const std::function<bool()>& condition, Duration limit);
   void note(std::string_view kind, NodeId node, std::string detail = {}) const;
+  void make_hosts(const HostOptions& options);
+  void forget_replica(Member& member);
 
   [[nodiscard]] EventHeap& heap() { return heap_; }
   [[nodiscard]] SimulatedNetwork& network() { return network_; }
@@ -98,6 +106,7 @@ class Simulation::World final : private SimulatedRuntime::Host {
  private:
   class Listener;
 
+  void add_members();
   void on_protocol_ran(NodeId node) override;
   void on_lane_ran(NodeId node) override;
   void on_state(NodeId node, NodeState state);
@@ -112,14 +121,27 @@ class Simulation::World final : private SimulatedRuntime::Host {
   [[nodiscard]] bool is_on_quorum_without(const Member& member, LogId last) const;
   void move_to(TimePoint time);
 
+  // simulation_hosts.cpp
+  [[nodiscard]] bool is_on_hosts() const { return group_ != GroupId{}; }
+  [[nodiscard]] bool is_guest() const { return &first_ != this; }
+  /// Ends the node of a further group, whose process ends.
+  void end_guest(Member& member, Unsynced unsynced);
+  void ask_for_snapshot(NodeId host, GroupId group);
+
   const SimulationOptions options_;
   const StateMachineFactory state_machine_;
   const StorageFactory storage_;    // either this one
   const DiskStorage disk_storage_;  // or this one is set
   Watchers watchers_;
-  EventHeap heap_;
+  World& first_;   // owns the time, the network and the machines; this one, unless it is a further group of hosts
+  GroupId group_;  // zero unless the machines are hosts
+  EventHeap own_heap_;
+  EventHeap& heap_;
   TimePoint told_ = TimePoint::min();  // the last time that was reported to the watchers
-  SimulatedNetwork network_;
+  std::optional<SimulatedNetwork> own_network_;
+  SimulatedNetwork& network_;
+  std::optional<SimulatedEndpoints> endpoints_;  // only in the first group of hosts
+  std::vector<World*> guests_;                   // likewise: the further groups
   SimulatedAgenda agenda_;
   Configuration genesis_;
   std::vector<Member> members_;

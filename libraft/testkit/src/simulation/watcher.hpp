@@ -136,6 +136,9 @@ struct Watcher {
   virtual void on_ended(const Operation&, const Outcome&) {}
 
   virtual void on_fault(const FaultNote&) {}
+
+  /// Returns the watcher of a further group on the same hosts, or null. It lives as long as this one.
+  [[nodiscard]] virtual Watcher* of_group(GroupId) { return nullptr; }
 };
 
 /// Reports everything from now on to `watcher`, which must outlive the simulation. Call it before the first start.

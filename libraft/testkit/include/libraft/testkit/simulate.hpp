@@ -185,6 +185,9 @@ struct SimulateOptions {
   ///
   /// Use it to learn the seed if your service ends the process.
   std::function<void(std::uint64_t seed)> on_run;
+  /// Makes each machine a host of several groups on one shared_log, which replaces the storage of the Service. See
+  /// docs/simulation.md.
+  bool hosts = false;
 };
 
 /// A run in which a rule was violated.

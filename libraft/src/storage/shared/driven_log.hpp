@@ -1,0 +1,26 @@
+// DrivenLog: a shared log whose owner takes the turns of the writer thread, as the simulator does in virtual time.
+#pragma once
+
+#include <libraft/export.hpp>
+#include <libraft/storage/shared_log.hpp>
+
+#include <cstddef>
+#include <memory>
+#include <string>
+
+namespace libraft::shared {
+
+/// Storage::begin_write queues a write until the next turn. A blocking call takes a turn itself. Use it from one
+/// thread.
+struct DrivenLog : SharedLog {
+  /// Returns true if the writer thread would take a turn now.
+  [[nodiscard]] virtual bool has_work() const = 0;
+  /// Returns how many writes wait for that turn. Without one, the turn copies records or deletes files.
+  [[nodiscard]] virtual std::size_t waiting() const = 0;
+  virtual void take_turn() = 0;
+};
+
+/// Ignores SharedLogOptions::has_thread. Exported for the testkit.
+[[nodiscard]] LIBRAFT_EXPORT std::unique_ptr<DrivenLog> driven_log(std::string folder, SharedLogOptions options);
+
+}  // namespace libraft::shared
