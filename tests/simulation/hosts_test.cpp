@@ -81,13 +81,15 @@ TEST_CASE("a violation in a further group names the group, and how to repeat the
   CHECK(report.violations[0].replay == "sim --seed 1 --hosts --nodes 3 --seconds 5 --faults none");
 }
 
-TEST_CASE("a fault that a run cannot have is refused") {
+TEST_CASE("hosts refuse the faults that they cannot have, and a single group ignores those of hosts") {
   testkit::SimulateOptions options = host_options(1, 1);
   options.faults = {"disk.rot"};
   CHECK(validate(counting_service(), options) == "Hosts do not have the fault disk.rot.");
   options.hosts = false;
   options.faults = {"group.discard"};
-  CHECK(validate(counting_service(), options) == "The fault group.discard needs hosts.");
+  const testkit::SimulateReport report = simulate(counting_service(), options);
+  CHECK(report.violations.empty());
+  CHECK(report.faults.empty());
 }
 
 }  // namespace libraft::test::hosts

@@ -4,6 +4,7 @@
 #include "node/inspection.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace libraft::testkit {
 
@@ -34,8 +35,9 @@ void SleepCheck::judge_sleeper(NodeId node, const node::Gauges& gauges) {
                   unwritten, unapplied, gauges.held_messages));
 }
 
-void SleepCheck::begin(Duration timeout_max) {
+void SleepCheck::begin(std::set<NodeId> healed, Duration timeout_max) {
   constexpr int kRestTimeouts = 20;
+  healed_ = std::move(healed);
   deadline_ = ledger_.verdicts.now() + kRestTimeouts * timeout_max;
   have_all_slept_ = do_all_sleep();
 }
@@ -48,9 +50,8 @@ bool SleepCheck::judge_rest() {
 }
 
 bool SleepCheck::do_all_sleep() const {
-  return std::all_of(ledger_.memories.begin(), ledger_.memories.end(), [this](const auto& memory) {
-    return sleepers_.contains(memory.first) || !ledger_.is_member(memory.first);
-  });
+  return std::all_of(healed_.begin(), healed_.end(),
+                     [this](NodeId id) { return sleepers_.contains(id) || !ledger_.is_member(id); });
 }
 
 }  // namespace libraft::testkit

@@ -1,7 +1,7 @@
 // SleepCheck: checks when nodes with a NodeOptions::sleep_interval sleep.
 //
 //   iZ1  a node that sleeps has written, committed and applied its whole log, and holds no message back
-//   iZ2  all members of a healthy cluster without requests sleep at the same time within 20 timeouts
+//   iZ2  without requests, all healed members sleep at the same time within 20 timeouts
 #pragma once
 
 #include "checks/ledger.hpp"
@@ -19,9 +19,9 @@ class SleepCheck final : public Watcher {
   void on_gauges(NodeId node, const NodeOptions& options, const node::Gauges& gauges) override;
   void on_started(NodeId node, std::uint64_t) override { sleepers_.erase(node); }
 
-  /// Call it when all nodes are healed and the last request was made. `timeout_max` is the longest election timeout.
-  void begin(Duration timeout_max);
-  /// Returns whether all members have slept at the same time since begin(). Reports iZ2 if that takes too long.
+  /// Call it after the last request. `timeout_max` is the longest election timeout.
+  void begin(std::set<NodeId> healed, Duration timeout_max);
+  /// Returns whether all healed members have slept at the same time since begin(). Reports iZ2 if that takes too long.
   bool judge_rest();
   /// How often a leader has fallen asleep.
   [[nodiscard]] std::uint64_t sleeps() const { return sleeps_; }
@@ -32,6 +32,7 @@ class SleepCheck final : public Watcher {
 
   Ledger& ledger_;
   std::set<NodeId> sleepers_;
+  std::set<NodeId> healed_;
   TimePoint deadline_ = kNever;
   bool have_all_slept_ = false;
   std::uint64_t sleeps_ = 0;

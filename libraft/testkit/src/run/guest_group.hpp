@@ -30,6 +30,7 @@ class GuestGroup final : private Watcher {
   enum class Goal {
     progress,  ///< a leader, and an acknowledged write, if the nodes are a quorum
     rest,      ///< then also equal states and sleep
+    failover,  ///< without any request, a leader among the nodes, and sleep again
   };
   struct Demand {
     std::set<NodeId> nodes;  ///< the healed ones
@@ -75,7 +76,7 @@ class GuestGroup final : private Watcher {
     std::uint64_t removing_in = 0;  ///< the life of the host in which a removal waits
     bool was_discarded = false;     ///< and has not started since
   };
-  enum class Stage { done, fitness, leader, progress, members, evenness, sleep, removal };
+  enum class Stage { done, fitness, leader, progress, members, evenness, sleep, removal, succession };
 
   void tend(NodeId host, Replica& replica);
   void stop(NodeId host, Replica& replica);

@@ -16,6 +16,7 @@ void GuestGroup::demand(const Demand& demand) {
     if (replica.data == Data::to_discard) replica.data = Data::kept;
   }
   if (is_removed_) return enter(demand.goal == Goal::rest ? Stage::removal : Stage::done);
+  if (demand.goal == Goal::failover) return enter(Stage::succession);
   // A discarded replica does not count until a leader has filled it.
   const bool is_quorum = demand.goal == Goal::rest || checks_.ledger().can_decide(demand.nodes);
   enter(is_quorum ? Stage::fitness : Stage::done);
@@ -26,6 +27,7 @@ void GuestGroup::recover() {
 }
 
 GuestGroup::Stage GuestGroup::next_stage() const {
+  if (stage_ == Stage::succession) return Stage::sleep;
   const bool is_last = stage_ >= Stage::sleep || (stage_ == Stage::progress && demand_.goal == Goal::progress);
   return is_last ? Stage::done : static_cast<Stage>(static_cast<int>(stage_) + 1);
 }
@@ -40,7 +42,7 @@ void GuestGroup::enter(Stage stage) {
   } else if (stage == Stage::members) {
     clients_.stop();
   } else if (stage == Stage::sleep) {
-    checks_.sleep().begin(demand_.timeout_max);
+    checks_.sleep().begin(demand_.nodes, demand_.timeout_max);
   } else if (stage == Stage::done) {
     // More requests would only cost time, until the next demand.
     settings_.clients.interval = std::max<Duration>(settings_.clients.interval, std::chrono::seconds(5));
@@ -77,6 +79,9 @@ bool GuestGroup::judge_stage() {
     case Stage::removal:
       return judge(all([this](NodeId host) { return is_absent(host); }), limit, "iG1",
                    "the group was not removed in time");
+    case Stage::succession:
+      return judge(demand_.nodes.contains(leader()), 10 * demand_.timeout_max, "iL1",
+                   "the group was asleep when it lost its leader, and did not elect another one in time");
     case Stage::done:
       break;
   }

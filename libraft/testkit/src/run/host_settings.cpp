@@ -7,18 +7,20 @@
 #include <utility>
 
 namespace libraft::testkit {
+namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-std::string conflict_of(Fault fault, const SimulateOptions& options) {
-  if (!options.hosts) return needs_hosts(fault) ? fmt::format("The fault {} needs hosts.", name_of(fault)) : "";
+}  // namespace
+
+bool can_strike_hosts(Fault fault) {
   // FaultLimits judges a loss of data for one group only. A shared log always writes without blocking.
   const bool destroys_data = fault == Fault::flip || fault == Fault::lost_entries || fault == Fault::lost_disk ||
                              (fault >= Fault::rot && fault <= Fault::wiped_founders);
   const bool is_for_one_group =
       fault == Fault::upgrade || fault == Fault::address || fault == Fault::divergence || fault == Fault::async_writes;
-  return destroys_data || is_for_one_group ? fmt::format("Hosts do not have the fault {}.", name_of(fault)) : "";
+  return !destroys_data && !is_for_one_group;
 }
 
 void draw_hosts(Settings& settings) {

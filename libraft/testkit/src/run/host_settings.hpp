@@ -7,8 +7,8 @@
 
 namespace libraft::testkit {
 
-/// Returns a sentence that says why such a run cannot have this fault, or an empty string.
-[[nodiscard]] std::string conflict_of(Fault fault, const SimulateOptions& options);
+/// Returns false for the faults that only runs of one group have.
+[[nodiscard]] bool can_strike_hosts(Fault fault);
 /// Makes the machines hosts. Slows timers and clients down, so that all groups together cost about as much as one.
 void draw_hosts(Settings& settings);
 /// Returns the settings of a further group, which is busy or idle, and sleeps.

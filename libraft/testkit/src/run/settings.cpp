@@ -320,7 +320,7 @@ std::set<Fault> draw_faults(std::uint64_t seed, const SimulateOptions& options) 
   for (std::size_t i = 0; i < kFaults; ++i) {
     const auto fault = static_cast<Fault>(i);
     Random random = stream(seed, Purpose::faults, i << 8);
-    if (!conflict_of(fault, options).empty()) continue;
+    if (options.hosts ? !can_strike_hosts(fault) : needs_hosts(fault)) continue;
     if (options.hosts && (fault == Fault::lost_writes || fault == Fault::crash_in_write)) faults.insert(fault);
     if (options.fixed_profile ? kind_of(fault).is_in_fixed : random.chance(kind_of(fault).on_ppm)) faults.insert(fault);
   }
@@ -394,7 +394,7 @@ std::string validate(const Service& service, const SimulateOptions& options) {
     if (!fault_named(name))
       return fmt::format("There is no fault named \"{}\". See fault_kinds(), or {} --faults list.", name,
                          options.replay_command.empty() ? "raft_sim" : options.replay_command);
-    if (std::string conflict = conflict_of(*fault_named(name), options); !conflict.empty()) return conflict;
+    if (options.hosts && !can_strike_hosts(*fault_named(name))) return "Hosts do not have the fault " + name + ".";
   }
   if (options.hosts && options.fixed_profile) return "The fixed profile has no hosts.";
   return {};

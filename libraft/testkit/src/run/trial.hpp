@@ -67,6 +67,8 @@ class Trial final : private Watcher {
   void heal_all();
   /// Has one host rewrite its whole log (iG2), and then crashes it, so that all groups depend on the copies.
   void renew_log();
+  /// Crashes a host or cuts it off, for good, while its further groups sleep.
+  void lose_host();
   /// Lets the further groups of hosts recover on these nodes, beside the first group.
   void demand_of_guests(const std::set<NodeId>& nodes, GuestGroup::Goal goal);
   void await_guests();

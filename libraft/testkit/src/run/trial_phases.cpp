@@ -29,6 +29,7 @@ void Trial::go_through_phases() {
   checks_.finish();
   if (guests_) guests_->finish();
   take_verdict();
+  if (!finding_ && guests_) lose_host();
   if (!finding_) refound();
   if (!finding_ && !has_refounded_) diverge();
 }
@@ -178,7 +179,7 @@ void Trial::heal_all() {
   // A node retries a failed snapshot after ten election timeouts.
   const TimePoint late = agenda_.now() + 20 * timeout_max();
   await([&] { return checks_.bounds().judge_snapshots_taken(agenda_.now() >= late); });
-  checks_.sleep().begin(timeout_max());
+  checks_.sleep().begin(all, timeout_max());
   // All requests must complete, even if the clocks of the nodes are 20 % too slow.
   run_to(std::max(agenda_.now() + settings_.clients.timeout * 5 / 4, caretaker_.due()) + timeout_max());
   if (settings_.faults.contains(Fault::sleep)) await([&] { return checks_.sleep().judge_rest(); });
@@ -192,6 +193,18 @@ void Trial::renew_log() {
   cluster_.crash(host);
   cluster_.start(host);
   run_to(agenda_.now() + timeout_max());
+}
+
+void Trial::lose_host() {
+  std::set<NodeId> others(cluster_.ids().begin(), cluster_.ids().end());
+  if (others.size() < 3) return;
+  Random random = stream(settings_.seed, Purpose::plan, 53);
+  const NodeId host = cluster_.ids()[random.below(others.size())];
+  others.erase(host);
+  random.chance(500000) ? cluster_.crash(host) : cluster_.simulation().partition({host});
+  demand_of_guests(others, GuestGroup::Goal::failover);
+  await_guests();
+  take_verdict();
 }
 
 void Trial::demand_of_guests(const std::set<NodeId>& nodes, GuestGroup::Goal goal) {
