@@ -75,7 +75,11 @@ class GroupWithLog final : public Storage {
 
  private:
   /// Mostly zeros, because a sector that does not change adds no crash state.
-  static Entry only_entry() { return {{{1}, {1}}, EntryKind::command, Bytes(std::string(2500, '\0') + "end")}; }
+  static Entry only_entry() {
+    std::string command(2500, '\0');
+    command += "end";
+    return {{{1}, {1}}, EntryKind::command, Bytes(std::move(command))};
+  }
 
   std::error_code open_neighbour() {
     if (company_ == Company::alone) return {};

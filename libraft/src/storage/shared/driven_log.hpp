@@ -18,6 +18,8 @@ struct DrivenLog : SharedLog {
   /// Returns how many writes wait for that turn. Without one, the turn copies records or deletes files.
   [[nodiscard]] virtual std::size_t waiting() const = 0;
   virtual void take_turn() = 0;
+  /// Returns true if open() has found damage that a crash cannot cause.
+  [[nodiscard]] virtual bool was_salvaged() const = 0;
 };
 
 /// Ignores SharedLogOptions::has_thread. Exported for the testkit.

@@ -34,6 +34,7 @@ Fault OpenLog::open() {
   if (!log) return {log.error(), why};
   if (Fault fault = snapshots_.survey(*log)) return fault;
   std::string remarks = log->remarks;
+  was_salvaged_ = log->is_salvaged;
   // The log can be replayed again only when all groups have left the old segments.
   if (log->is_salvaged) cleaner_.evacuate(log->index.end().segment);
   for (const Owner& owner : log->damaged_groups) faults_.report_damage(owner, why);

@@ -56,6 +56,7 @@ class OpenLog {
 
   /// Without an error, the detail says what was repaired.
   [[nodiscard]] Fault open();
+  [[nodiscard]] bool was_salvaged() const { return was_salvaged_; }
 
   /// Reserves a group for one storage, or for its removal. Returns false if it is in use.
   [[nodiscard]] bool claim(GroupId group);
@@ -87,6 +88,7 @@ class OpenLog {
   GroupCommit commit_;
   WriteQueue queue_;
   bool is_open_ = false;
+  bool was_salvaged_ = false;
 
   Rounds tend_rounds_;
   Rounds scrub_rounds_;

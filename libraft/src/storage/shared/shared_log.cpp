@@ -100,6 +100,7 @@ class SharedLogOnFiles final : public DrivenLog {
   void take_turn() override {
     if (log_) log_->queue().take_turn();
   }
+  [[nodiscard]] bool was_salvaged() const override { return log_ && log_->was_salvaged(); }
   void expect_turns() { is_driven_ = true; }
 
  private:

@@ -84,6 +84,10 @@ bool HostGroups::strike(const FaultEvent& event) {
 // Checks.
 
 void HostGroups::judge_groups(NodeId host) {
+  // The repair after a salvage would hide a write in the wrong order.
+  if (const std::string& salvage = log_of(hosts_.first.simulation(), host).salvage(); !salvage.empty()) {
+    hosts_.find("iG3", fmt::format("a crash has damaged the log of node {}: {}", host.value, salvage));
+  }
   for (const GroupId id : log_of(hosts_.first.simulation(), host).log().groups()) {
     if (id == kFirstGroup || (id == kGarbageGroup && renewal_ && !renewal_->is_written)) continue;
     const std::uint64_t place = id.value - kFirstGroup.value - 1;

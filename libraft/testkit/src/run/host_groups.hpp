@@ -2,6 +2,7 @@
 //
 //   iG1  a log has no data of a group that was removed from it, or never created there
 //   iG2  garbage that outweighs all live records makes a log delete all older files
+//   iG3  no crash leaves a log that must be salvaged
 #pragma once
 
 #include "run/agenda.hpp"

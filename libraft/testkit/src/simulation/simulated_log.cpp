@@ -44,8 +44,10 @@ void SimulatedLog::open() {
   log_ = shared::driven_log(std::string(kLogFolder), {.files = &files_,
                                                       .segment_bytes = kSegmentBytes,
                                                       .on_snapshot_wanted = on_snapshot_wanted,
-                                                      .log_bytes_goal = log_bytes_goal_});
+                                                      .log_bytes_goal = log_bytes_goal_,
+                                                      .memo_keeps_suspicion = true});
   static_cast<void>(log_->open());
+  if (log_->was_salvaged()) salvage_ = log_->error_detail();
 }
 
 void SimulatedLog::close() {

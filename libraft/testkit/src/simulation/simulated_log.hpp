@@ -12,6 +12,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <string>
 #include <vector>
 
 namespace libraft::testkit {
@@ -54,6 +55,8 @@ class SimulatedLog final : private SimulatedRuntime::Host {
   [[nodiscard]] std::vector<std::uint64_t> segments() const;
   [[nodiscard]] std::uint64_t segment_bytes_used() const;
   [[nodiscard]] bool has_snapshot_files(GroupId group) const;
+  /// Returns the report of the last start that found damage, or an empty string.
+  [[nodiscard]] const std::string& salvage() const { return salvage_; }
   [[nodiscard]] const Counts& counts() const { return counts_; }
 
  private:
@@ -75,6 +78,7 @@ class SimulatedLog final : private SimulatedRuntime::Host {
   const Callbacks callbacks_;
   SimulatedRuntime runtime_;
   Counts counts_;
+  std::string salvage_;
   LogJob<&SimulatedLog::take_turn> turn_job_{*this};
   LogJob<&SimulatedLog::run_call> call_job_{*this};
 
