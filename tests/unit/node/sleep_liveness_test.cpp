@@ -14,7 +14,7 @@ struct LongSleep {
   LongSleep() {
     world.create_and_start_all();
     leader = &world.elect();
-    world.pass(2s);
+    world.pass(4s);  // beyond the first comparison
     REQUIRE(leader->status().is_asleep);
     term = leader->status().term;
   }

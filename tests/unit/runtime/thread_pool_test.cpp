@@ -53,11 +53,12 @@ TEST_CASE("follow-ups pass the queue only when they are allowed, and only a few 
   std::string order;
   std::promise<void> ended;
   std::function<void()> again;
-  ThreadPool pool({});
-  // Both threads of a new pool are active. A strand would hide the order, so one of them is kept away.
   std::latch is_away(1);
   std::latch is_over(1);
+  ThreadPool pool({});
+  // Both threads of a new pool are active. One of them blocks, so that the order is certain.
   pool.schedule(pool.executor(), [&] {
+    const ThreadPool::Blocking blocking;
     is_away.count_down();
     is_over.wait();
   });
