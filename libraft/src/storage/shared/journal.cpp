@@ -12,6 +12,10 @@
 namespace libraft::shared {
 namespace {
 
+/// The log keeps one to two such steps of the newest file in the cache of the system. The next writes reuse the memory
+/// of the rest, which is faster than fresh memory.
+constexpr std::uint64_t kCacheStepBytes = 4u << 20;
+
 /// Removing a large file takes time, so a write never removes many.
 constexpr std::size_t kDroppedSegmentsMax = 4;
 /// The size of all copies of damaged files, as by default in a wal_storage.
@@ -96,7 +100,9 @@ Fault Journal::append(const Draft& draft) {
   if (!fits(draft.bytes())) return begin_segment(draft);
   wal::WriteEncoder encoder(bounds_.end, bounds_.checksum, writer_.buffer());
   add_records(encoder, draft);
+  const std::uint64_t steps = (bounds_.end.offset + draft.bytes()) / kCacheStepBytes;
   if (const auto error = writer_.append(bounds_.end.offset)) return explained(error, path(bounds_.end.segment));
+  if (steps > 1 && steps != bounds_.end.offset / kCacheStepBytes) writer_.forget_cache((steps - 1) * kCacheStepBytes);
   const std::lock_guard lock(mutex_);
   return commit(draft, encoder.checksum());
 }

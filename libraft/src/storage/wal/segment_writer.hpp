@@ -39,6 +39,8 @@ class SegmentWriter {
   /// Makes the buffer durable as the beginning of a new file.
   [[nodiscard]] std::error_code create(std::uint64_t segment);
   [[nodiscard]] bool is_removed() { return file_->is_removed(); }
+  /// Lets the system drop the beginning of the file from its cache.
+  void forget_cache(std::uint64_t bytes) { file_->forget_cache(0, bytes); }
 
  private:
   struct NewFile {
