@@ -54,7 +54,10 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
   if (!settings_.hosts) return;
   GuestGroup::Hosts hosts{cluster_, watcher, {}, {}, {}};
   hosts.is_serving = [this](NodeId id) { return cluster_.is_up(id) && !nemesis_.is_stopping(id); };
-  hosts.may_fail = [this](NodeId id) { return nemesis_.may_fail(id) || awaits_disk_error_.contains(id); };
+  hosts.may_fail = [this](NodeId id) {
+    return nemesis_.may_fail(id) || awaits_disk_error_.contains(id) ||
+           late_disk_errors_.contains({id, cluster_.lives(id)});
+  };
   hosts.find = [this](std::string invariant, std::string sentence) { find(std::move(invariant), std::move(sentence)); };
   guests_.emplace(service_, settings_, std::move(hosts));
   nemesis_.strike_group = [this](const FaultEvent& event) { return guests_->strike(event); };
@@ -131,6 +134,7 @@ void Trial::on_failed(NodeId id, const Failure& failure) {
   if (failure.error == errc::invariant_violated || failure.error == errc::state_machine_failed) return;
   if (failure.error == errc::diverged) return find("iY1", fmt::format("node {}: {}", id.value, failure.reason));
   const bool was_awaited = awaits_disk_error_.erase(id) != 0 && failure.error == errc::io_error;
+  if (was_awaited) late_disk_errors_.emplace(id, cluster_.lives(id));
   if (was_awaited || nemesis_.may_fail(id) || cluster_.simulation().is_damaged(id)) return;
   const auto disk = checks_.ledger().disks.find(id);
   const bool is_known = disk != checks_.ledger().disks.end();

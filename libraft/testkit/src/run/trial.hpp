@@ -132,6 +132,8 @@ class Trial final : private Watcher {
   std::uint64_t relocations_ = 0;  // the strikes of Fault::address
   std::map<std::string, std::uint64_t, std::less<>> effects_;
   std::set<NodeId> awaits_disk_error_;  // a clean stop may come first, so that the error strikes the next start
+  // The lives that such an error has struck. It is final for all groups of a host.
+  std::set<std::pair<NodeId, std::uint64_t>> late_disk_errors_;
 };
 
 /// Makes the finding for an exception that the service threw outside of a node.
