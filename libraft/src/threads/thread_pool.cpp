@@ -119,6 +119,8 @@ void ThreadPool::run(std::size_t number) noexcept {
 void ThreadPool::work() {
   if (!follow_up) follow_ups_left = 0;
   if (const std::unique_ptr<FollowUp> next = std::move(follow_up)) {
+    // Asio has woken no idle thread for those functions, because it expects this one to come back for them.
+    if (active_ > 1) asio::post(context_, [] {});
     next->run();
   } else if (active_ <= options_.active_max) {
     context_.run_one();

@@ -81,7 +81,7 @@ TEST_CASE("follow-ups pass the queue only when they are allowed, and only a few 
 TEST_CASE("a follow-up that blocks does not hold back the functions that were deferred before it") {
   std::latch deferred_ran(1);
   std::promise<void> ended;
-  ThreadPool pool({});
+  ThreadPool pool({.active_max = GENERATE(1u, 2u)});
   pool.schedule(pool.executor(), [&] {
     FollowUp::allow();
     pool.schedule(pool.executor(), [&] { deferred_ran.count_down(); });
