@@ -148,8 +148,10 @@ int run(bool prints, std::string folder) {
   std::string reason;
   const auto end = libraft::inspect_wal(*files, folder, visit, reason);
   // The files say which storage has written them.
-  if (std::string other; !end && records == 0 && libraft::inspect_shared_log(*files, folder, other)) {
-    return run_on_shared_log(prints, *files, folder);
+  if (std::string other; !end && records == 0) {
+    const std::error_code error = libraft::inspect_shared_log(*files, folder, other).error();
+    const bool is_damaged = end.error() == libraft::errc::unsupported_version && error == libraft::errc::corrupt_data;
+    if (!error || is_damaged) return run_on_shared_log(prints, *files, folder);
   }
   if (!end) {
     fmt::print("{}\n", reason);

@@ -135,6 +135,9 @@ def test_raft_wal_lists_the_groups_of_a_host_and_names_damage(shell):
         "2 groups, no damage"]
     assert shell.run("raft_wal", "verify", folder / "log") == "2 groups, no damage\n"
 
+    unmarked = shutil.copytree(folder / "log", shell.cwd / "unmarked", ignore=shutil.ignore_patterns("mark.*"))
+    assert "both copies are damaged or missing" in shell.run("raft_wal", "verify", unmarked, status=1)
+
     snapshot = folder / "log/snapshots/2.2.snapshot"
     wal.overwrite(snapshot, 0, b"?")
     assert shell.run("raft_wal", "verify", folder, status=1).startswith(f"group 2: {snapshot}: ")

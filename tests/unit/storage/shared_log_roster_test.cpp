@@ -77,6 +77,22 @@ TEST_CASE("the scrub of the shared log replaces a damaged roster") {
   groups.require_refusal("data/roster.2.*: both copies are damaged or missing");
 }
 
+TEST_CASE("an inspection names a damaged roster, and a roster alone is no new log") {
+  Survivors groups;
+  groups.begin_with_votes();
+  groups.run(1, Do().memo(std::string(4000, 'm')));
+  groups.close();
+  std::string reason;
+  CHECK(inspect_shared_log(groups.disk, "data", reason).value().remarks.empty());
+  groups.disk.overwrite("data/roster.1.2", 100, "damage");
+  CHECK(inspect_shared_log(groups.disk, "data", reason).value().remarks ==
+        "data/roster.1.2: the file is damaged or missing. A start replaces it.");
+
+  for (const std::string& path : groups.segments()) groups.disk.erase(path);
+  for (const std::string& path : kMarkPaths) groups.disk.erase(path);
+  groups.require_refusal("both copies are damaged or missing");
+}
+
 TEST_CASE("a shared log without room for its roster votes, and trusts no outdated roster") {
   Survivors groups;
   groups.options.segment_bytes = 64u << 10;

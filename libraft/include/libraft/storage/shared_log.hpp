@@ -83,7 +83,7 @@ struct InspectedGroup {
 struct InspectedLog {
   std::vector<InspectedGroup> groups;  ///< in ascending order
   bool is_damaged = false;             ///< true if a log file has damage that a crash cannot cause
-  std::string remarks;                 ///< what SharedLog::error_detail would return after `open`
+  std::string remarks;                 ///< sentences about everything that `open` would repair
 };
 
 /// Verifies the records and the snapshots in the folder of a shared_log(), and returns its groups. It changes nothing.

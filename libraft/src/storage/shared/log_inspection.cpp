@@ -11,6 +11,7 @@
 #include "storage/shared/group_snapshots.hpp"
 #include "storage/shared/log_replay.hpp"
 #include "storage/shared/log_salvage.hpp"
+#include "storage/shared/roster.hpp"
 #include "storage/shared/stored_group.hpp"
 
 namespace libraft {
@@ -49,6 +50,10 @@ Result<InspectedLog> inspect_shared_log(FileSystem& files, const std::string& fo
     return errc::not_formatted;
   }
   InspectedLog found{{}, log->is_salvaged, log->remarks};
+  if (const auto marked = marks.read(reason); marked && marked->mark) {
+    const std::string problems = shared::roster_problems(files, folder, marked->mark->appendix);
+    found.remarks += (found.remarks.empty() || problems.empty() ? "" : " ") + problems;
+  }
   for (const auto& [id, group] : log->index.groups())
     found.groups.push_back(shared::inspect_group(snapshots, id, group));
   std::sort(found.groups.begin(), found.groups.end(), [](const auto& a, const auto& b) { return a.id < b.id; });

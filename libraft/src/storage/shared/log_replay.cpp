@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/little_endian.hpp"
+#include "storage/shared/roster.hpp"
 #include "storage/wal/file_errors.hpp"
 #include "storage/wal/log_scan.hpp"
 
@@ -95,10 +96,14 @@ std::error_code Replay::read_mark(wal::MarkFiles& marks, const std::vector<std::
   const std::optional<wal::Mark>& mark = found->mark;
   if (const std::optional<Bounds> bounds = mark ? bounds_of(*mark) : std::nullopt) {
     marked_ = *bounds;
-    if (!found->problem.empty()) log_.remarks = found->problem + ". It was restored from the other copy.";
+    if (!found->problem.empty()) log_.remarks = found->problem + ". A start restores it from the other copy.";
     return {};
   }
-  if (!mark && !found->is_lost && segments.empty()) return {};
+  if (!mark && !found->is_lost && segments.empty()) {
+    const auto had_groups = has_roster_files(files_, folder_);
+    if (!had_groups) return fail(folder_, had_groups.error());
+    if (!*had_groups) return {};
+  }
   if (!segments.empty()) {
     // The version tells whether the files are those of another storage.
     if (const auto error = open(segments.back()).error(); error && error != errc::corrupt_data) return error;

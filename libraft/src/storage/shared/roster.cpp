@@ -34,6 +34,11 @@ std::string encode_appendix(std::uint64_t next_generation, const RosterPart& par
   return appendix;
 }
 
+RosterPart part_in(std::string_view appendix) {
+  const auto field = [appendix](std::size_t number) { return base::get_number(appendix, 8 * number); };
+  return {field(1), field(2), {field(3), field(4)}};
+}
+
 /// Reads from the device, past the cache. Returns errc::corrupt_data for any damage.
 Result<std::string> load_part(FileSystem& files, const std::string& path, const RosterPart& part) {
   const auto file = files.open(path, OpenMode::read);
@@ -195,14 +200,13 @@ Result<RosterContents> read_roster(FileSystem& files, const std::string& folder,
     why = "The mark has no roster, because an older release wrote it or the disk was full";
     return errc::corrupt_data;
   }
-  const auto field = [appendix](std::size_t number) { return base::get_number(appendix, 8 * number); };
-  const RosterPart part{field(1), field(2), {field(3), field(4)}};
+  const RosterPart part = part_in(appendix);
   Result<std::string> items = std::string();
   for (const int copy : kRosterCopies) {
     if (part.number != 0) items = load_part(files, roster_path(folder, part.number, copy), part);
     if (items.error() != errc::corrupt_data) break;
   }
-  RosterContents contents{field(0), {}};
+  RosterContents contents{base::get_number(appendix, 0), {}};
   if (items && decode_listed(*items, contents.groups) &&
       decode_listed(appendix.substr(kAppendixHeadBytes), contents.groups)) {
     return contents;
@@ -211,6 +215,25 @@ Result<RosterContents> read_roster(FileSystem& files, const std::string& folder,
   why = fmt::format("{}/{}{}.*: {}", folder, kRosterPrefix, part.number,
                     error == errc::corrupt_data ? "both copies are damaged or missing" : error.message());
   return error;
+}
+
+std::string roster_problems(FileSystem& files, const std::string& folder, std::string_view appendix) {
+  const RosterPart part = appendix.size() < kAppendixHeadBytes ? RosterPart{} : part_in(appendix);
+  std::string problems;
+  for (const int copy : kRosterCopies) {
+    const std::string path = roster_path(folder, part.number, copy);
+    if (part.number == 0 || load_part(files, path, part)) continue;
+    problems +=
+        fmt::format("{}{}: the file is damaged or missing. A start replaces it.", problems.empty() ? "" : " ", path);
+  }
+  return problems;
+}
+
+Result<bool> has_roster_files(FileSystem& files, const std::string& folder) {
+  const auto names = files.list(folder);
+  if (!names) return names.error();
+  return std::any_of(names->begin(), names->end(),
+                     [](const std::string& name) { return name.starts_with(kRosterPrefix); });
 }
 
 }  // namespace libraft::shared

@@ -80,5 +80,8 @@ struct RosterContents {
 /// Reads the roster of a mark with this appendix. After an error, `why` is a sentence about it.
 [[nodiscard]] Result<RosterContents> read_roster(FileSystem& files, const std::string& folder,
                                                  std::string_view appendix, std::string& why);
+/// Returns a sentence for each damaged copy of that roster.
+[[nodiscard]] std::string roster_problems(FileSystem& files, const std::string& folder, std::string_view appendix);
+[[nodiscard]] Result<bool> has_roster_files(FileSystem& files, const std::string& folder);
 
 }  // namespace libraft::shared
