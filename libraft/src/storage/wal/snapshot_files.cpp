@@ -21,9 +21,12 @@ namespace {
 
 constexpr std::size_t kFlushBytes = 256u << 10;
 /// A sync of the log waits for the sync of a snapshot, about 2 ms for each MiB.
-constexpr std::uint64_t kUnsyncedBytesMax = 1u << 20;
+constexpr std::uint64_t kUnsyncedBytesMax = 256u << 10;
 /// The log is idle while a snapshot of a leader arrives, and each sync holds up the transfer.
 constexpr std::uint64_t kUnsyncedReceivedBytesMax = 16u << 20;
+/// The rest of a node's own snapshot leaves the cache of the system. It is rarely read, and the next writes reuse its
+/// memory, which is faster than fresh memory.
+constexpr std::uint64_t kCachedBytesMax = 16u << 20;
 constexpr std::size_t kNumbers = 4;  // before the encoded description: version, cluster, group, size of the description
 constexpr std::size_t kDescriptionBytesMax = 16u << 20;
 
@@ -161,8 +164,11 @@ class SnapshotFiles::Writer final : public SnapshotWriter {
     size_ += buffer_.size();
     buffer_.clear();
     if (size_ - synced_ < (is_lasting_ ? kUnsyncedReceivedBytesMax : kUnsyncedBytesMax)) return {};
-    synced_ = size_;
-    return checked(file_->sync());
+    if (const auto error = checked(file_->sync())) return error;
+    const std::uint64_t from = std::exchange(synced_, size_);
+    if (!is_lasting_ && from >= kCachedBytesMax)
+      file_->forget_cache(from - kUnsyncedBytesMax, size_ - from + kUnsyncedBytesMax);
+    return {};
   }
 
   /// After an error, the contents of the file are unknown, so no other writer may continue it.
