@@ -10,6 +10,11 @@ namespace libraft::node {
 
 void Sleep::on_message(const Message& message) {
   if (!is_enabled()) return;
+  // The report that a peer is reachable again may get lost. A reply that is too recent to be a late one says the same.
+  if (const auto lost = unreachable_.find(message.route.from);
+      lost != unreachable_.end() && !is_request(message.body)) {
+    if (parts_.runtime.now() - lost->second > options_.core.election_timeout) unreachable_.erase(lost);
+  }
   const auto* const reply = std::get_if<AppendEntriesReply>(&message.body);
   // A leader waits for these before it sleeps, and a late one tells it nothing new.
   if (reply != nullptr && reply->accepted && reply->term <= parts_.status.term) return;
@@ -117,7 +122,7 @@ void Sleep::wake_followers() {
 bool Sleep::take(const PeerChanged& change) {
   if (change.event == PeerEvent::reachable) unreachable_.erase(change.peer);
   if (change.event == PeerEvent::unreachable && core::is_member(parts_.core.configuration().value, change.peer)) {
-    unreachable_.insert(change.peer);
+    unreachable_[change.peer] = parts_.runtime.now();
   }
   if (parts_.status.role == Role::follower) return parts_.status.leader == change.peer;
   if (!parts_.clock.is_stopped() || change.event != PeerEvent::unreachable || unreachable_.size() > 1) return true;

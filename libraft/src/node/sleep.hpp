@@ -14,8 +14,8 @@
 #include <libraft/options.hpp>
 #include <libraft/runtime.hpp>
 
+#include <map>
 #include <optional>
-#include <set>
 
 namespace libraft::node {
 
@@ -65,9 +65,9 @@ class Sleep {
 
   const NodeOptions& options_;
   const Parts parts_;
-  std::optional<Heartbeat> heartbeat_;  // the last one, unless something has happened since
-  TimePoint heartbeat_due_ = kNever;    // before the current step
-  std::set<NodeId> unreachable_;        // a late heartbeat of one of these does not count
+  std::optional<Heartbeat> heartbeat_;       // the last one, unless something has happened since
+  TimePoint heartbeat_due_ = kNever;         // before the current step
+  std::map<NodeId, TimePoint> unreachable_;  // since when; a late heartbeat of one of these does not count
   TimePoint probed_at_ = TimePoint::min();
   TimePoint wake_at_ = kNever;  // on the clock of the runtime
 };

@@ -211,6 +211,18 @@ TEST_CASE("a late heartbeat of a leader that is gone does not send its followers
   CHECK(puppet.sleeps_after_heartbeats());
 }
 
+TEST_CASE("a follower sleeps again when its leader answers, although no report says that it is reachable") {
+  Puppet puppet;
+  puppet.wire.sink->peer_changed(NodeId{1}, PeerEvent::unreachable);
+  const PreVoteReply answer{puppet.last.term, Term{}};
+  puppet.receive(NodeId{1}, answer);
+  CHECK_FALSE(puppet.sleeps_after_heartbeats());
+  puppet.world.pass(2 * puppet.node.options.core.election_timeout);
+  CHECK_FALSE(puppet.sleeps_after_heartbeats());
+  puppet.receive(NodeId{1}, answer);
+  CHECK(puppet.sleeps_after_heartbeats());
+}
+
 TEST_CASE("of two followers whose pre-votes cross after the loss of their leader, only the second grants one") {
   const bool is_first = GENERATE(true, false);
   Puppet puppet(is_first ? 2 : 3);
