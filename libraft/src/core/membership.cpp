@@ -135,6 +135,11 @@ std::optional<Configuration> take_disks(Context& context) {
     if (voter.incarnation != Incarnation{}) next->outgoing_voters = now.voters;
   }
   if (next && !next->outgoing_voters.empty()) context.mark(Mark::lost_disk_replaced);
+  // Joint consensus names only disks that have caught up (§4.2.1), so a follower's first one waits for a later entry.
+  for (std::size_t i = 0; next && i < next->outgoing_voters.size(); ++i) {
+    const Peer& before = now.voters[i];
+    if (before.incarnation == Incarnation{} && before.id != context.state.self) next->voters[i] = before;
+  }
   return next;
 }
 

@@ -217,11 +217,6 @@ void Specification::judge_caught_up(const std::vector<Peer>& before, const std::
       must(counts_for(voter, self()), "a leader names another disk than its own as its own");
       continue;
     }
-    // The first disk of an old voter replaces none, also if the same entry replaces that of another voter.
-    if (old != nullptr && old->incarnation == Incarnation{}) {
-      judge_disks(before, {voter});
-      continue;
-    }
     const auto follower = leadership_.followers.find(voter.id);
     const bool has_caught_up =
         follower != leadership_.followers.end() &&
