@@ -147,6 +147,31 @@ TEST_CASE("a new disk takes the place of the lost one by joint consensus when it
   CHECK(test.node(1).core->status().commit == test.node(1).core->status().log_last.index);
 }
 
+TEST_CASE("joint consensus for a new disk does not name the first disk of a follower") {
+  CoreCluster cluster(5, {}, 1);
+  for (CoreNode* node : cluster.nodes()) cluster.replace_disk(*node);
+  connect(cluster, {1, 2, 3, 4});
+  CoreNode& leader = cluster.node(1);
+  REQUIRE(campaign(cluster, leader));
+  cluster.run_for(milliseconds(200));
+  cluster.replace_disk(cluster.node(2));
+  // The next configuration waits for the disk of the leader. Meanwhile, node 2 catches up and node 5 answers.
+  leader.holds_writes = true;
+  Membership goal = members({1, 2, 3, 4, 5});
+  goal.voters[2].address = "elsewhere";
+  REQUIRE_FALSE(change(cluster, leader, goal));
+  connect_all(cluster);
+  cluster.run_for(seconds(3));
+  leader.holds_writes = false;
+  cluster.run_for(seconds(1));
+  std::vector<std::pair<Incarnation, Incarnation>> joint;
+  for (const Configuration& each : configurations_of(leader)) {
+    if (!each.outgoing_voters.empty()) joint.emplace_back(each.voters[1].incarnation, each.voters[4].incarnation);
+  }
+  CHECK(joint == decltype(joint){{cluster.node(2).incarnation, Incarnation{}}});
+  CHECK(leader.core->configuration().value.voters[4].incarnation == cluster.node(5).incarnation);
+}
+
 // The configuration would need the lost disk for each decision, and the cluster would never decide again.
 TEST_CASE("a change waits while a majority of the new voters would depend on a lost disk") {
   WithDisks test;
