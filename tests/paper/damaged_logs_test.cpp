@@ -149,6 +149,36 @@ TEST_CASE("after a torn write, a node votes again when its patience is over") {
   CHECK(cluster.elect());
 }
 
+TEST_CASE("after a torn write, the end of the patience does not give up a newer log of a voter that is present") {
+  for (const bool stays : {true, false}) {
+    for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+      CAPTURE(stays, seed);
+      CoreCluster cluster(5, {}, seed);
+      establish(cluster);
+      const LogId before = cluster.node(1).core->status().log_last;
+      stays ? connect(cluster, {1, 2, 3}) : connect(cluster, {1, 2});  // the others cannot tell these apart
+      const LogId x = replicate(cluster, cluster.node(1), "x");
+      REQUIRE((cluster.node(1).core->status().commit == x.index) == stays);
+      cluster.crash(cluster.node(1));
+      cluster.crash(cluster.node(5));
+      cluster.restart(cluster.node(1));
+      for (const std::uint64_t id : {2u, 3u}) cluster.damage(cluster.node(id), before.index, Evidence::suspected);
+      connect_all(cluster);
+      const Duration patience = CoreOptions{}.torn_write_patience;
+      cluster.run_for(patience - seconds(1));
+      REQUIRE(cluster.leader() == nullptr);
+      if (!stays) {
+        cluster.crash(cluster.node(1));
+        cluster.run_for(patience - seconds(5));
+        CHECK(cluster.leader() == nullptr);
+      }
+      cluster.run_for(seconds(15));
+      REQUIRE(cluster.leader() != nullptr);
+      CHECK(cluster.node(4).disk.has_committed(x) == stays);
+    }
+  }
+}
+
 TEST_CASE("after a torn write, only logs that recorded voters show in a later term count") {
   CommittedOnTwo test(patient());
   test.lose_both_copies(Evidence::suspected);

@@ -166,6 +166,10 @@ void add_doubts(Hasher& hasher, const Named& named) {
     hasher.add(entry.first);
     hasher.add(entry.second->second);
   }
+  for (const auto& entry : named.by_name(state.suspicion->newer, [](const auto& newer) { return newer.first.id; })) {
+    hasher.add(entry.first);
+    hasher.add(entry.second->second.last);
+  }
 }
 
 void add_log(Hasher& hasher, const Log& log) {

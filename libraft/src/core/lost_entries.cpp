@@ -63,6 +63,8 @@ LogId pre_vote_floor(const State& state) {
 void on_log_shown(Context& context, const Disk& voter, Term term, LogId last) {
   std::optional<Suspicion>& suspicion = context.state.suspicion;
   if (!suspicion || !is_voter(context.state.configuration(), voter)) return;
+  const TimePoint away_at = end_of_patience(context.state.options, context.now);
+  if (last > context.state.log.last() && away_at != kNever) suspicion->newer[voter] = {last, away_at};
   // Within the term of the suspicion, the voter may have taken more entries since it sent the message.
   if (term <= suspicion->term) return;
   suspicion->shown.emplace(voter, last);
@@ -92,7 +94,18 @@ void lose_patience(Context& context) {
   std::optional<Suspicion>& suspicion = context.state.suspicion;
   if (!suspicion || suspicion->until > context.now) return;
   context.mark(Mark::suspicion_timed_out);
-  suspicion.reset();
+  std::erase_if(suspicion->newer, [&](const auto& each) {
+    return each.second.until <= context.now || each.second.last <= context.state.log.last();
+  });
+  if (suspicion->newer.empty()) return suspicion.reset();
+  // One of these logs may have the only copy of a lost entry.
+  LogId newest;
+  suspicion->until = kNever;
+  for (const auto& [voter, log] : suspicion->newer) {
+    newest = std::max(newest, log.last);
+    suspicion->until = std::min(suspicion->until, log.until);
+  }
+  suspicion->needed = std::min(suspicion->needed, newest);
 }
 
 // A node that the others elect gets here with the first entry of its term. It may forget its loss: their quorum shares

@@ -24,7 +24,8 @@ void on_log_shown(Context& context, const Disk& voter, Term term, LogId last);
 void on_log_named(Context& context, const AppendEntries& request);
 /// Notes that `voter` repairs a log that reaches `entry`. It is not away, so the patience begins again.
 void on_log_under_repair(State& state, TimePoint now, const Disk& voter, LogId entry);
-/// Ends a suspicion that has lasted for CoreOptions::torn_write_patience.
+/// Stops waiting for the voters that have been away for CoreOptions::torn_write_patience. The suspicion ends unless one
+/// of the others has shown a newer log.
 void lose_patience(Context& context);
 /// Ends the loss and the suspicion if the log has caught up.
 void settle_loss(Context& context);

@@ -199,12 +199,20 @@ struct Applying {
   friend bool operator==(const Applying&, const Applying&) = default;
 };
 
+/// A voter has shown a log that is newer than the own one, so it is not away.
+struct NewerLog {
+  LogId last;
+  TimePoint until;  ///< when the voter counts as away again
+  friend bool operator==(const NewerLog&, const NewerLog&) = default;
+};
+
 /// A torn write may have destroyed acknowledged entries, and the node does not know up to which one.
 struct Suspicion {
   Term term;        ///< at the start; the node has acknowledged nothing in a later one
   LogId needed;     ///< a log that is at least as new has each of those entries that is committed; only falls
   TimePoint until;  ///< when the node stops waiting
   std::map<Disk, LogId> shown;           ///< the ends of the logs of other voters, in a later term
+  std::map<Disk, NewerLog> newer;        ///< the end of the patience does not give these logs up
   LogId named;                           ///< the newest entry that the leader of `term` has named
   std::optional<TimePoint> named_since;  ///< when it named the first one
   friend bool operator==(const Suspicion&, const Suspicion&) = default;

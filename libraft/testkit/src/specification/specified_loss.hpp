@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 
 namespace libraft::testkit {
 
@@ -16,7 +17,8 @@ namespace libraft::testkit {
 /// FAST 2018). After a torn write, it does not know them. Then each of these logs is good enough:
 /// - one with an entry of a later term than that of the start;
 /// - one that is as new as those that all other voters had in such a term;
-/// - one with all that the leader of the term of the start counts on. The node chooses how long it listens for that.
+/// - one with all that the leader of the term of the start counts on. The node chooses how long it listens for that;
+/// - at the end of its patience, one that is as new as those of the voters that are not away.
 class SpecifiedLoss {
  public:
   SpecifiedLoss(const RecoveredState& recovered, const Configuration& members)
@@ -33,12 +35,14 @@ class SpecifiedLoss {
     return !loss_.is_suspected || last.term > term_ || (of_voters_ && last >= *of_voters_);
   }
   [[nodiscard]] bool may_end_suspicion(LogId last) const {
-    return must_end_suspicion(last) || (of_leader_ && last >= *of_leader_);
+    return must_end_suspicion(last) || (of_leader_ && last >= *of_leader_) || (of_present_ && last >= *of_present_);
   }
 
   /// The log of `voter` was not newer than `last` in `term`.
   void show(const Configuration& members, const NodeDisk& voter, Term term, LogId last) {
-    if (!loss_.is_suspected || term <= term_ || !has_voter(members, voter)) return;
+    if (!loss_.is_suspected || !has_voter(members, voter)) return;
+    ever_shown_.insert(last);
+    if (term <= term_) return;
     logs_.emplace(voter, last);
     compare(members);
   }
@@ -46,6 +50,11 @@ class SpecifiedLoss {
   void hear(const AppendEntries& append) {
     if (of_leader_ || append.term != term_ || append.previous == LogId{}) return;
     of_leader_ = append.entries.empty() ? append.previous : append.entries.back().id;
+  }
+  /// The patience may be over. The own log ends with `last`. The specification has no clock to tell who is away.
+  void lose_patience(LogId last) {
+    const auto newer = ever_shown_.upper_bound(last);
+    if (newer != ever_shown_.end()) of_present_ = std::min(of_present_.value_or(*newer), *newer);
   }
   void end_suspicion() { loss_.is_suspected = false; }
   /// The own log ends with `last`.
@@ -74,8 +83,10 @@ class SpecifiedLoss {
   Term term_;  ///< at the start
   LogLoss loss_;
   std::map<NodeDisk, LogId> logs_;
+  std::set<LogId> ever_shown_;
   std::optional<LogId> of_voters_;
-  std::optional<LogId> of_leader_;  ///< the least that the leader counts on
+  std::optional<LogId> of_present_;  ///< the least that the node may ask for after its patience
+  std::optional<LogId> of_leader_;   ///< the least that the leader counts on
 };
 
 }  // namespace libraft::testkit
