@@ -11,6 +11,7 @@ void Driver::receive(Message&& message) {
   if (is_closed_) return;
   sleep_.on_message(message);
   greeter_.on_received(message);
+  if (preference_.awaits_voters()) greeter_.ask_latecomer(message);
   address_trial_.on_received(message);
   if (!message.note.empty() && supports_notes_) {
     take_note(message);

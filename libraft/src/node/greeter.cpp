@@ -97,6 +97,19 @@ bool Greeter::have_all_answered() const {
   });
 }
 
+void Greeter::ask_latecomer(const Message& message) {
+  const NodeId peer = message.route.from;
+  if (!is_request(message.body) || probed_.contains(peer) || greeted_.contains(peer)) return;
+  if (core::find(parts_.core.configuration().value.voters, peer) == nullptr) return;
+  if (std::find(latecomers_.begin(), latecomers_.end(), peer) != latecomers_.end()) return;
+  latecomers_.push_back(peer);
+  if (could_found()) {
+    parts_.sender.submit(probe_of(peer));
+  } else if (has_notes()) {
+    greet(peer);
+  }
+}
+
 void Greeter::hurry(TimePoint now) {
   pause_ = options_.heartbeat_interval;
   next_round_at_ = std::min(next_round_at_, now + pause_);

@@ -16,6 +16,7 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <vector>
 
 namespace libraft::node {
 
@@ -54,6 +55,8 @@ class Greeter {
   void on_received(const Message& message);
   /// Returns true if all other voters have answered since the start.
   [[nodiscard]] bool have_all_answered() const;
+  /// Asks the sender of a request at once if it has not answered, because it has probably started after this node.
+  void ask_latecomer(const Message& message);
   /// Makes the next round due, because the members have changed or one can be reached again.
   void hurry(TimePoint now);
   void on_time(TimePoint now, std::span<const PeerProgress> followers);
@@ -71,8 +74,9 @@ class Greeter {
   const Identity self_;
   const bool supports_notes_;
   const Parts parts_;
-  std::set<NodeId> probed_;   // have answered a probe
-  std::set<NodeId> greeted_;  // have answered a greeting
+  std::set<NodeId> probed_;         // have answered a probe
+  std::set<NodeId> greeted_;        // have answered a greeting
+  std::vector<NodeId> latecomers_;  // each is asked once, so that two nodes do not ask each other for ever
   TimePoint next_round_at_;
   Duration pause_;
   TimePoint greet_silent_at_;

@@ -31,6 +31,8 @@ class Preference {
   /// On the preferred node, once after its start: makes the election timer expire when all voters are up and none
   /// leads. Returns true if it did.
   [[nodiscard]] bool hurry_election(const Greeter& greeter);
+  /// Returns true while hurry_election() waits for answers.
+  [[nodiscard]] bool awaits_voters() const { return first_term_.has_value(); }
   /// On another leader: returns a transfer once the preferred node has been fit for a while.
   [[nodiscard]] std::optional<TransferRequest> on_time(std::span<const PeerProgress> followers);
   /// Returns true if a transfer will follow soon.

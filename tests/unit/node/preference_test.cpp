@@ -44,6 +44,22 @@ TEST_CASE("a preferred leader that starts first waits for the others before it c
   CHECK(leads_within(world, 3, 200ms));
 }
 
+TEST_CASE("a preferred leader asks voters that start later at once, not with its next round") {
+  NodeWorld world(3, [](NodeOptions& options) {
+    prefer(3)(options);
+    options.core.heartbeat_interval = 1s;
+    options.core.election_timeout = 4s;
+  });
+  for (int start = 0; start < 2; ++start) {
+    world.create_and_start(world[3]);
+    world.pass(100ms);
+    for (std::uint64_t id = 1; id <= 2; ++id) world.create_and_start(world[id]);
+    CHECK(leads_within(world, 3, 200ms));
+    world.pass(3s);
+    for (std::uint64_t id = 1; id <= 3; ++id) world[id].crash();
+  }
+}
+
 TEST_CASE("a preferred leader that returns does not disturb the leader, and gets leadership a little later") {
   NodeWorld world(3, prefer(2, GENERATE(Duration(0s), Duration(60s))));
   world.create_and_start_all();
