@@ -105,6 +105,8 @@ class Driver final : private EventSink {
   /// Between begin_round and end_round, events and requests gather. end_round() handles them together.
   void begin_round() { is_gathering_ = true; }
   void end_round();
+  /// See Requests::on_backlog().
+  void on_backlog(Duration waited) { requests_.on_backlog(waited, runtime_.now()); }
   void deliver(Event event) override;
   /// Takes the note of a message, and delivers the rest.
   void receive(Message&& message);

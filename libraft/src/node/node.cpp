@@ -141,11 +141,12 @@ std::optional<NodeId> Node::leader() const {
 
 // On the protocol lane: from the inbox to the driver.
 
-void Node::prefetch() const {
+void Node::on_backlog(Duration waited) {
   base::prefetch(*this);
   if (!driver_) return;
   base::prefetch(*driver_);
   base::prefetch(core::state_of(driver_->core()));
+  driver_->on_backlog(waited);
 }
 
 void Node::on_inbox() noexcept {

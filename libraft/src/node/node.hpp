@@ -102,8 +102,9 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
     inbox_.charge_to(request_share_.emplace(*budget_));
   }
 
-  /// On the protocol lane. Begins to load the data of a round into the cache.
-  void prefetch() const;
+  /// On the protocol lane, which has `waited` behind many other functions. Begins to load the data of a round into the
+  /// cache, and lets proposals gather longer.
+  void on_backlog(Duration waited);
 
   // After stop() has timed out, and the protocol lane has ended for good.
 

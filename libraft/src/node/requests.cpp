@@ -15,6 +15,8 @@ namespace {
 
 /// Long enough for a write to an ordinary SSD, and too short to matter in a slow network.
 constexpr Duration kHoldMax = std::chrono::milliseconds(1);
+/// A command waits for a thread about this often until it is answered.
+constexpr int kWaitsOfCommand = 4;
 /// Proposals of this size go out at once. To share a write with later ones would save less time than it takes to wait
 /// for them.
 constexpr std::size_t kHeldBytesMax = 128u << 10;
@@ -53,7 +55,11 @@ void Requests::take(ProposeRequest&& request) {
     }
     paused_until_ = std::min(*paused_until_, request.deadline);
   }
-  group_for(request.only_in_term, bytes).requests.push_back(std::move(request));
+  ProposalGroup& group = group_for(request.only_in_term, bytes);
+  if (request.deadline != kNever) {
+    group.half_time = std::min(group.half_time, request.begun_at + (request.deadline - request.begun_at) / 2);
+  }
+  group.requests.push_back(std::move(request));
   ++gathered_size_;
 }
 
@@ -154,12 +160,16 @@ void Requests::take(StopRequest request) {
 void Requests::begin_turn(TimePoint now) {
   if (gathered_.empty() || !pending_.has_proposals()) {
     is_holding_ = false;
-  } else if (!is_holding_) {
-    is_holding_ = true;
-    hold_until_ = now + kHoldMax;
-  } else if (now >= hold_until_) {
-    is_holding_ = false;
+    return;
   }
+  if (!std::exchange(is_holding_, true)) hold_until_ = std::max(now + kHoldMax, backlog_until_);
+  hold_until_ = std::min(hold_until_, gathered_.front().half_time);
+  if (now >= hold_until_) is_holding_ = false;
+}
+
+/// The limit is for a process that was suspended.
+void Requests::on_backlog(Duration waited, TimePoint now) {
+  backlog_until_ = now + std::min(kWaitsOfCommand * waited, options_.core.heartbeat_interval / 4);
 }
 
 void Requests::pause(TimePoint end) {

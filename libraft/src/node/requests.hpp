@@ -33,7 +33,8 @@ struct SubmittedBatch {
 ///
 /// While proposals are in flight, new ones gather for a moment. When those in flight are answered, their callers often
 /// propose again, and all of them share the next write. Otherwise, two halves would take turns at the disk. Larger
-/// groups do not wait. Proposals also wait while a snapshot may free the space for them.
+/// groups do not wait. The moment is longer while the process is too busy to gain anything from two batches in flight.
+/// Proposals also wait while a snapshot may free the space for them.
 class Requests {
  public:
   struct Parts {
@@ -54,6 +55,8 @@ class Requests {
   [[nodiscard]] bool has_event() const;
   /// A turn begins: all requests that wait in the inbox were taken.
   void begin_turn(TimePoint now);
+  /// The node has `waited` for a thread until `now`.
+  void on_backlog(Duration waited, TimePoint now);
   /// Holds proposals back until resume(), but at most until `end` or the deadline of one of them.
   void pause(TimePoint end);
   void resume() { paused_until_.reset(); }
@@ -83,6 +86,7 @@ class Requests {
     std::size_t bytes = 0;
     std::vector<ProposeRequest> requests;
     std::vector<SubmittedBatch> batches = {};  ///< they follow the requests in the log
+    TimePoint half_time = kNever;              ///< when the first of the requests has used half of its timeout
   };
 
   void take(ProposeRequest&& request);
@@ -115,9 +119,10 @@ class Requests {
   const CoreStatus& status_;
 
   std::list<ProposalGroup> gathered_;
-  std::size_t gathered_size_ = 0;  // proposals in gathered_
-  bool is_holding_ = false;        // gathered_ waits for the proposals in flight,
-  TimePoint hold_until_;           // but not longer than this
+  std::size_t gathered_size_ = 0;               // proposals in gathered_
+  bool is_holding_ = false;                     // gathered_ waits for the proposals in flight,
+  TimePoint hold_until_;                        // but not longer than this
+  TimePoint backlog_until_ = TimePoint::min();  // proposals in flight probably take until then
   std::optional<TimePoint> paused_until_;
   std::vector<ProposeRequest> proposed_;   // given to the core, which answers in the same step
   std::vector<SubmittedBatch> submitted_;  // likewise

@@ -74,6 +74,7 @@ void LaneQueue::schedule() {
     const ThreadPool::Activity activity = pool_->activity();
     relief_.on_scheduled(activity);
     scheduled_at_ = activity.functions_run;
+    if (!protocol_) queued_since_ = threads::Backlog::Clock::now();
   }
   enqueue();
 }
@@ -89,7 +90,9 @@ void LaneQueue::enqueue() {
 // The protocol lane. Each call runs one batch, so that others can use the executor in between.
 void LaneQueue::run_batch() {
   if (pool_ != nullptr && pool_->activity().functions_run - scheduled_at_ > kFunctionsUntilCold) {
-    if (prefetch_) prefetch_();
+    const auto now = threads::Backlog::Clock::now();
+    pool_->backlog()->note(queued_since_, now);
+    if (prepare_) prepare_(now - queued_since_);
     threads::FollowUp::allow();
   }
   begin_batch();

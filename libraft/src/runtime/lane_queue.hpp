@@ -45,8 +45,9 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
   /// protocol lane.
   LaneQueue(const asio::any_io_executor& given, threads::ThreadPool* pool, std::shared_ptr<LaneQueue> protocol);
 
-  /// For the protocol lane, before any work. `prefetch` runs before a batch whose data have probably left the cache.
-  void on_cold(std::function<void()> prefetch) { prefetch_ = std::move(prefetch); }
+  /// For the protocol lane, before any work. `prepare` runs before a batch that has waited behind many functions, so
+  /// that its data have probably left the cache. It gets the length of that wait.
+  void on_cold(std::function<void(Duration)> prepare) { prepare_ = std::move(prepare); }
   /// Any thread.
   void push(Work work) { add(work, false); }
   /// The lane ignores all work after this one, so it never uses its executor again.
@@ -84,11 +85,12 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
   // By the batch that runs.
   std::vector<Work> batch_;
   std::size_t batch_next_ = 0;
-  std::function<void()> prefetch_;
+  std::function<void(Duration)> prepare_;
 
   // By the thread that has set `is_scheduled_`, then by the batch.
   threads::ReliefPolicy relief_;
-  std::uint64_t scheduled_at_ = 0;  // see ThreadPool::Activity::functions_run
+  std::uint64_t scheduled_at_ = 0;                    // see ThreadPool::Activity::functions_run
+  threads::Backlog::Clock::time_point queued_since_;  // only for the protocol lane
 };
 
 }  // namespace libraft::runtime

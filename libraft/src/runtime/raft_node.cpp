@@ -106,7 +106,7 @@ class RaftNode::Impl {
     if (auto budget = threads::Attachment<base::SharedBudget>::find(executors.background)) {
       node.share_budget(std::move(budget));
     }
-    runtime.on_cold([this] { node.prefetch(); });
+    runtime.on_cold([this](Duration waited) { node.on_backlog(waited); });
     node.watch_leadership([board = leadership](Term term) { board->show(term); });
     leadership->attach([this](std::string reason) { node.abort({errc::state_machine_failed, std::move(reason)}); });
   }

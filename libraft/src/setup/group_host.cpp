@@ -34,6 +34,10 @@ namespace {
 /// The first failure of a call, or nullopt.
 using Outcome = std::optional<Failure>;
 
+/// A sync costs as much processor time as many commands. So a busy host lets its writes wait for a third of the time
+/// that they wait for a thread anyway, up to this limit.
+constexpr std::chrono::milliseconds kCollectingMax{10};
+
 /// Takes the place of a state machine that could not be made, so that its node fails and the host shows why.
 class MissingMachine final : public StateMachine {
  public:
@@ -234,6 +238,9 @@ class GroupHost::Impl {
   Outcome open_log() {
     SharedLogOptions options;
     options.memo_keeps_suspicion = true;
+    options.collect_for = [backlog = pool_->backlog()] {
+      return std::min<Duration>(backlog->at(threads::Backlog::Clock::now()) / 3, hosting::kCollectingMax);
+    };
     if (setup.adjust_log) setup.adjust_log(options);
     options.on_snapshot_wanted = [groups = table, also = std::move(options.on_snapshot_wanted)](GroupId group) {
       groups->request_snapshot(group);
@@ -351,6 +358,7 @@ class GroupHost::Impl {
     return {};
   }
 
+  const std::shared_ptr<threads::ThreadPool> pool_ = threads::ThreadPool::shared();
   const std::shared_ptr<hosting::DiskWorkers> workers_;
   const asio::any_io_executor disk_ = hosting::DiskWorkers::executor_of(workers_->client());
   const std::shared_ptr<hosting::GroupLog> lines_ = std::make_shared<hosting::GroupLog>(setup.logger);

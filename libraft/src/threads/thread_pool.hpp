@@ -6,6 +6,7 @@
 #pragma once
 
 #include "threads/alarm.hpp"
+#include "threads/backlog.hpp"
 
 #include <libraft/export.hpp>
 #include <libraft/logger.hpp>
@@ -66,6 +67,8 @@ class LIBRAFT_EXPORT ThreadPool {
 
   [[nodiscard]] Executor executor() { return context_.get_executor(); }
   [[nodiscard]] Activity activity() const { return {active_, functions_run_.load(std::memory_order_relaxed)}; }
+  /// It may outlive the pool.
+  [[nodiscard]] const std::shared_ptr<Backlog>& backlog() const { return backlog_; }
 
   /// Runs `function` on `target`, which is executor() or a strand on it, but never inside this call. If an active
   /// thread of the pool calls this, no other thread wakes.
@@ -128,6 +131,7 @@ class LIBRAFT_EXPORT ThreadPool {
   void report(const std::string& line);
 
   const Options options_;
+  const std::shared_ptr<Backlog> backlog_ = std::make_shared<Backlog>();
   std::atomic<std::size_t> unwatched_{0};  // Unwatched objects, and functions from other threads that have not begun
   Alarm alarm_;
   asio::io_context context_;

@@ -167,6 +167,40 @@ TEST_CASE_METHOD(GatheringFixture, "proposals wait only for a moment, and not at
   CHECK(events({{}, {{7}, {2}}, 0}) == Events{"p2"});
 }
 
+TEST_CASE_METHOD(GatheringFixture, "proposals wait longer for those in flight while the node waits long for a thread") {
+  constexpr TimePoint kNow{1s};
+  const auto [waited, held] = GENERATE(table<Duration, Duration>({{10us, 1ms}, {5ms, 20ms}, {10s, 25ms}}));
+  requests.on_backlog(waited, kNow);
+  propose(1);
+  requests.begin_turn(kNow);
+  CHECK(events() == Events{"p1"});
+  propose(1);
+  requests.begin_turn(kNow);
+  CHECK(events().empty());
+  CHECK(requests.next_deadline() == kNow + held);
+  requests.begin_turn(kNow + held);
+  CHECK(events({{}, {{6}, {2}}, 0}) == Events{"p1"});
+
+  propose(1);
+  requests.begin_turn(kNow + held);
+  CHECK(requests.next_deadline() == kNow + held + 1ms);
+}
+
+TEST_CASE_METHOD(GatheringFixture, "a proposal waits for those in flight for at most half of its timeout") {
+  constexpr TimePoint kNow{1s};
+  propose(1);
+  CHECK(events() == Events{"p1"});
+  requests.on_backlog(5ms, kNow);
+  propose(1);
+  requests.begin_turn(kNow);
+  auto [done, outcome] = make_request<Applied>();
+  requests.take(node::Request(node::ProposeRequest{Bytes("x"), {}, kNow + 8ms, std::move(done), kNow}));
+  requests.begin_turn(kNow);
+  CHECK(requests.next_deadline() == kNow + 4ms);
+  requests.begin_turn(kNow + 4ms);
+  CHECK(events({{}, {{6}, {2}}, 0}) == Events{"p2"});
+}
+
 TEST_CASE_METHOD(GatheringFixture, "end_all ends proposals as certainly not done if the core has not seen them") {
   const auto proposal = propose(1);
   const auto waiting = read();

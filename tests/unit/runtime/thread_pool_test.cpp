@@ -107,6 +107,16 @@ TEST_CASE("all parts of a process share one pool, which ends with the last of th
   CHECK_FALSE(ThreadPool::must_not_block());
 }
 
+TEST_CASE("a backlog counts for as long as the last function has waited") {
+  using std::chrono::milliseconds;
+  constexpr Backlog::Clock::time_point kNow{milliseconds(100)};
+  Backlog backlog;
+  CHECK(backlog.at(kNow) == milliseconds(0));
+  backlog.note(kNow - milliseconds(6), kNow);
+  CHECK(backlog.at(kNow + milliseconds(5)) == milliseconds(6));
+  CHECK(backlog.at(kNow + milliseconds(6)) == milliseconds(0));
+}
+
 struct Lines final : Logger {
   [[nodiscard]] bool is_enabled(LogLevel) const noexcept override { return true; }
   void log(LogLevel, std::string_view line) noexcept override { lines.emplace_back(line); }

@@ -2,9 +2,11 @@
 #include "shared_log_fixture.hpp"
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <deque>
 #include <functional>
+#include <future>
 #include <mutex>
 #include <stdexcept>
 #include <thread>
@@ -298,6 +300,30 @@ TEST_CASE("a change in the shared log has the documented bytes") {
   groups.run(7, Do().hard_state(2, NodeId{1}).entry(testkit::sample_entry(5, 2, "add 5")));
   const std::string group_and_data("\1\0\0\0\0\0\0\0\7\0\0\0\0\0\0\0\1\2\1\1\5\2\2\5add 5", 29);
   CHECK(mentions(*groups.disk.contents(groups.segments().back()), group_and_data));
+}
+
+TEST_CASE("the shared log collects writes as long as it is told, unless a thread waits for one") {
+  constexpr std::chrono::milliseconds kTime{30};
+  struct Listener final : WriteListener {
+    void on_written(std::error_code error) noexcept override { result.set_value(error); }
+    std::promise<std::error_code> result;
+  } listener;
+  std::atomic<int> questions{0};
+  Groups groups;
+  groups.options.has_thread = true;
+  groups.options.collect_for = [&questions, kTime] {
+    ++questions;
+    return kTime;
+  };
+  groups.open();
+  groups.run(1, Do().format());
+  const auto before_last_write = std::chrono::steady_clock::now();
+  groups.run(1, Do().entries(1, 1, 1));
+  CHECK(questions == 0);
+  REQUIRE(groups[1].begin_write_memo("memo", listener));
+  CHECK(!listener.result.get_future().get());
+  CHECK(questions == 1);
+  CHECK(std::chrono::steady_clock::now() - before_last_write >= kTime);
 }
 
 TEST_CASE("a storage keeps its shared log open") {

@@ -41,6 +41,10 @@ struct SharedLogOptions {
   /// log, because they keep the suspicion in their memo. Otherwise, an idle group suspects a torn write again at each
   /// start.
   bool memo_keeps_suspicion = false;
+  /// Returns how long the log may collect writes before its next sync, counted from the beginning of the last one; at
+  /// most 400 ms count. It runs on the thread of the log and must neither block nor throw. A GroupHost collects while
+  /// its process is busy.
+  std::function<Duration()> collect_for = {};
 };
 
 /// A write-ahead log that hands out a Storage for each group. All writes that wait share one sync.

@@ -21,7 +21,7 @@ OpenLog::OpenLog(const std::string& folder, const SharedLogOptions& options)
       snapshots_(files_, folder + "/snapshots"),
       cleaner_(journal_, faults_, options),
       commit_(journal_, cleaner_, faults_, options),
-      queue_(commit_, options.has_thread),
+      queue_(commit_, options),
       scrub_(journal_, snapshots_, cleaner_, faults_) {}
 
 OpenLog::~OpenLog() {

@@ -16,7 +16,8 @@ constexpr std::chrono::milliseconds kGatheringMax(2);
 Fault WriteQueue::run(Request request) {
   std::unique_lock lock(mutex_);
   add(request);
-  if (returning_ != 0 && --returning_ == 0) arrived_.notify_one();
+  const bool is_first = !std::exchange(is_awaited_, true);
+  if ((returning_ != 0 && --returning_ == 0) || (is_first && returning_ == 0)) arrived_.notify_one();
   while (!request.is_done) {
     if (has_thread_ || is_in_turn_) {
       turned_.wait(lock);
@@ -51,9 +52,11 @@ void WriteQueue::add(Request& request) {
 void WriteQueue::serve() {
   std::unique_lock lock(mutex_);
   const auto is_woken = [this] { return !is_asleep_; };
+  std::chrono::steady_clock::time_point begun;
   while (!is_stopping_ || !arrivals_.empty() || !waiting_.empty()) {
     if (has_work()) {
-      const auto begun = std::chrono::steady_clock::now();
+      collect(lock, begun);
+      begun = std::chrono::steady_clock::now();
       turn(lock);
       // Threads that start many groups would otherwise form two halves, which take turns and need twice the syncs.
       const auto patience = std::min<Duration>((std::chrono::steady_clock::now() - begun) / 4, kGatheringMax);
@@ -72,6 +75,13 @@ void WriteQueue::serve() {
   }
 }
 
+void WriteQueue::collect(std::unique_lock<std::mutex>& lock, std::chrono::steady_clock::time_point last_turn) {
+  if (!collect_for_ || is_awaited_ || !waiting_.empty() || commit_.has_chores()) return;
+  const Duration time = std::min<Duration>(collect_for_(), kIdleAfter);
+  if (time > Duration::zero())
+    arrived_.wait_until(lock, last_turn + time, [this] { return is_awaited_ || is_stopping_; });
+}
+
 void WriteQueue::stop() {
   const std::lock_guard lock(mutex_);
   is_stopping_ = true;
@@ -88,6 +98,7 @@ void WriteQueue::turn(std::unique_lock<std::mutex>& lock) {
   is_in_turn_ = true;
   waiting_.insert(waiting_.end(), arrivals_.begin(), arrivals_.end());
   arrivals_.clear();
+  is_awaited_ = false;
   lock.unlock();
 
   done_.clear();

@@ -1,8 +1,10 @@
 // WriteQueue: collects the requests of all threads, and lets one thread at a time carry them out.
 #pragma once
 
+#include <chrono>
 #include <condition_variable>
 #include <cstddef>
+#include <functional>
 #include <mutex>
 #include <vector>
 
@@ -15,8 +17,9 @@ namespace libraft::shared {
 /// Thread-safe.
 class WriteQueue {
  public:
-  /// With `has_thread`, a thread must call serve(). Without it, the callers of run() take the turns.
-  WriteQueue(GroupCommit& commit, bool has_thread) : commit_(commit), has_thread_(has_thread) {}
+  /// With SharedLogOptions::has_thread, a thread must call serve(). Without it, the callers of run() take the turns.
+  WriteQueue(GroupCommit& commit, const SharedLogOptions& options)
+      : commit_(commit), has_thread_(options.has_thread), collect_for_(options.collect_for) {}
 
   /// Carries out a request that has no listener, and returns its result.
   [[nodiscard]] Fault run(Request request);
@@ -39,9 +42,12 @@ class WriteQueue {
  private:
   void turn(std::unique_lock<std::mutex>& lock);
   void add(Request& request);
+  /// Waits for further requests, unless a thread waits for one of those that are there, or the last turn was full.
+  void collect(std::unique_lock<std::mutex>& lock, std::chrono::steady_clock::time_point last_turn);
 
   GroupCommit& commit_;
   const bool has_thread_;
+  const std::function<Duration()> collect_for_;
   bool is_driven_ = false;
 
   // Used by the thread that is in a turn.
@@ -54,6 +60,7 @@ class WriteQueue {
   std::vector<Request*> arrivals_;
   Request tend_{.is_done = true};
   std::size_t returning_ = 0;  // the threads of the last turn that probably have another group to start or remove
+  bool is_awaited_ = false;    // a thread waits for one of `arrivals_`
   bool is_in_turn_ = false;
   bool is_asleep_ = false;  // the thread waits for arrived_
   bool is_stopping_ = false;
