@@ -46,20 +46,29 @@ struct HostBudget {
   ///
   /// With 32, the threads above always have work, and their writes share a sync.
   std::size_t starts_max = 32;
-  /// The maximum number of groups that have been started and wait for their first leader. Further groups start later,
-  /// unless a group finds no leader within half of its election timeout.
+  /// The maximum number of groups that campaign at the same time. The others wait, but still vote and follow a leader.
+  /// A campaign counts for at most an eighth of an election timeout. Transfers of leadership do not count.
   ///
-  /// Two cores complete 1024 elections well within that time.
+  /// Groups also start later while this many wait for their first leader, unless one finds none within half of its
+  /// election timeout.
+  ///
+  /// With 1024, elections keep two cores busy, and each one ends well within its time.
   std::size_t elections_max = 1024;
   /// The maximum size in bytes of the commands and queries that have not completed, in all groups together. Further
   /// ones end with `errc::overloaded`. The groups own equal shares of one half, and borrow from the other half.
   ///
   /// With 512 MiB, a single busy group gets the 64 MiB of NodeOptions::inbox_bytes_max.
   std::size_t request_bytes = 512u << 20;
-  /// The maximum number of snapshots that the leaders on this host send at the same time. Other followers wait.
+  /// The maximum number of snapshots that this host sends at the same time, to followers and to peers that repair their
+  /// data. The others wait. A snapshot that a group needs in order to commit goes first.
   ///
   /// With 8, at most 128 MiB of chunks are in flight, and small snapshots keep the disk of a receiver busy.
   std::size_t transfers_max = 8;
+  /// The maximum number of running groups that restore a snapshot at the same time, after a transfer or a repair. Each
+  /// needs a thread, and may need memory for a second state. The others wait, and apply nothing meanwhile.
+  ///
+  /// With 4, a few slow restores do not hold up the others.
+  std::size_t restores_max = 4;
 };
 
 /// Describes a host for start_host(). Set the first four fields.
@@ -108,6 +117,9 @@ struct HostSummary {
   Metrics metrics;                          ///< the sums over all groups, including those that were removed
   /// See Transport::certificate_expiry.
   std::optional<std::chrono::system_clock::time_point> certificate_expiry;
+  std::size_t elections_waiting = 0;  ///< groups that wait because of HostBudget::elections_max
+  std::size_t transfers_waiting = 0;  ///< snapshots that wait because of HostBudget::transfers_max
+  std::size_t restores_waiting = 0;   ///< groups that wait because of HostBudget::restores_max
 };
 
 /// A group that may need an operator.

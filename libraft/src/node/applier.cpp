@@ -7,6 +7,7 @@
 #include <libraft/codec.hpp>
 #include <libraft/error.hpp>
 
+#include <algorithm>
 #include <exception>
 #include <optional>
 #include <utility>
@@ -84,6 +85,7 @@ void Applier::query(RequestId id, std::string request) {
 void Applier::close() {
   is_closed_ = true;
   queue_.clear();
+  if (restore_turn_.is_waiting()) restore_turn_.end();
 }
 
 void Applier::read(Gauges& gauges) const {
@@ -106,13 +108,17 @@ void Applier::add(Task task) {
 
 void Applier::start() {
   gather();
+  if (restore_turn_.is_waiting()) {
+    busy_since_ = std::min(busy_since_, runtime_.now());
+    return;
+  }
   is_running_ = true;
   busy_since_ = runtime_.now();
   runtime_.submit(Lane::apply, *this);
 }
 
 /// Moves tasks to the lane until they hold one full batch of entries. A larger job would delay the answers to the first
-/// entries.
+/// entries. A restore that needs a place is a job of its own, so that it has the place no longer than necessary.
 void Applier::gather() {
   constexpr std::size_t kTasksMax = 1024;
   tasks_.clear();
@@ -132,8 +138,11 @@ void Applier::gather() {
         continue;
       }
     }
+    const bool needs_place = restore_turn_.is_limited() && std::holds_alternative<Restore>(queue_.front());
+    if (needs_place && (!tasks_.empty() || !restore_turn_.begin())) return;
     tasks_.push_back(std::move(queue_.front()));
     queue_.pop_front();
+    if (needs_place) return;
   }
 }
 
@@ -271,6 +280,7 @@ void Applier::carry_out(Examine& task) {
 void Applier::done() noexcept {
   is_running_ = bool(error_);  // after an error nothing more starts
   busy_since_ = kNever;
+  restore_turn_.end();
   if (is_closed_) return;
   std::vector<Task> tasks;
   tasks.swap(tasks_);

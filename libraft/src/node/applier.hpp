@@ -6,6 +6,7 @@
 #include "node/inspection.hpp"
 #include "node/pending_requests.hpp"
 #include "node/reporter.hpp"
+#include "node/restore_turn.hpp"
 #include "node/session_machine.hpp"
 #include "node/submitter.hpp"
 #include "node/version_watch.hpp"
@@ -44,6 +45,7 @@ class Applier final : private Job {
     std::function<void(const TakeSnapshot&, std::unique_ptr<SnapshotTask>)> save;
     OwnVersions versions = {};
     Submitter* submitter = nullptr;
+    BudgetLink* budget = nullptr;  ///< null outside a host
   };
   struct CheckpointOrder {
     LogIndex at;
@@ -65,6 +67,7 @@ class Applier final : private Job {
         storage_(storage),
         runtime_(runtime),
         parts_(std::move(parts)),
+        restore_turn_(parts_.budget),
         handed_in_(applied.index),
         lane_applied_(applied),
         lane_version_(state_machine_version) {
@@ -87,7 +90,15 @@ class Applier final : private Job {
   /// Answers the proposals whose entries are applied. Call it at the end of each round.
   void answer_proposals();
 
-  /// When the current job was submitted; kNever if there is none.
+  /// Begins a restore that has got its place. Call it when the BudgetLink reports a change.
+  void resume() {
+    if (restore_turn_.is_waiting()) start();
+  }
+  void hurry_restore() { restore_turn_.hurry(); }
+  [[nodiscard]] const RestoreTurn& restore_turn() const { return restore_turn_; }
+
+  /// When the current job was submitted, or a restore began to wait; kNever if there is neither. The wait counts, so
+  /// that the node gets no leadership while it cannot apply.
   [[nodiscard]] TimePoint busy_since() const { return busy_since_; }
   /// Entries at the state machine, and those that wait for it.
   void read(Gauges& gauges) const;
@@ -170,6 +181,7 @@ class Applier final : private Job {
   Runtime& runtime_;
   const Parts parts_;
 
+  RestoreTurn restore_turn_;
   std::list<Task> queue_;
   LogIndex handed_in_;                    // the last entry that a task covers
   std::optional<CheckpointOrder> order_;  // for a later entry

@@ -55,7 +55,7 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
                 [this](const TakeSnapshot& what, std::unique_ptr<SnapshotTask> task) {
                   snapshots_.save(what, std::move(task));
                 },
-                parts.versions, &submitter_},
+                parts.versions, &submitter_, parts.budget},
                first_members_.value.versions.state_machine),
       upkeep_(options, parts.storage, runtime_, std::move(memo),
               {*this, reporter_, [this](std::optional<std::uint64_t> free) { on_measured(free); }, parts.lane}),
@@ -67,7 +67,7 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
                  },
                  [this] { return captures_ ? captures_->newest() : storage_.newest_snapshot(); },
                  [this](const Routing& request, const Note& note) { answer(request, note); },
-                 [this](const char* what) { fail(errc::corrupt_data, what); }}),
+                 [this](const char* what) { fail(errc::corrupt_data, what); }, parts.budget}),
       health_watch_(options, reporter_),
       address_trial_(options.core, identity_.node,
                      {core_, addresses_, sender_, [this] { use_members(); },
@@ -80,22 +80,26 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
                  [this](std::string reason) { fail(errc::diverged, std::move(reason)); },
                  transport_.limits().message_bytes_max}),
       sleep_(options, {core_, status_, clock_, sender_, runtime_}),
-      preference_(options, {core_, status_, clock_, reporter_, runtime_}) {
+      preference_(options, {core_, status_, clock_, reporter_, runtime_}),
+      election_(core_, parts.budget) {
+  begin(parts, start);
+}
+
+void Driver::begin(const Parts& parts, const CoreStart& start) {
   if (parts.machine.area() != nullptr) {
     captures_.emplace(
-        options.core,
+        options_.core,
         Captures::Parts{core_, status_, clock_, applier_, storage_reader_, *this, reporter_, runtime_, first_members_},
         parts.is_state_stored);
   }
-  if (parts.places != nullptr)
-    turns_.emplace(TransferTurns::Parts{core_, status_, clock_, *this, runtime_, *parts.places});
+  if (parts.budget != nullptr) turns_.emplace(TransferTurns::Parts{core_, status_, clock_, *this, *parts.budget});
   parts.machine.settle_for(parts.origin);
   update_members();
   // The first reply to a leader must show a lack of space. The events wait for the first round.
   is_gathering_ = true;
   on_measured(parts.free_bytes);
   is_gathering_ = false;
-  if (core_listener_ != nullptr) core_listener_->on_core_started(options.core, start, status_);
+  if (core_listener_ != nullptr) core_listener_->on_core_started(options_.core, start, status_);
 }
 
 // Members.
@@ -174,7 +178,7 @@ void Driver::on_measured(std::optional<std::uint64_t> free_bytes) {
 
 void Driver::update_health() {
   const LaneActivity lanes{log_writer_.busy_since(), storage_reader_.busy_since(), applier_.busy_since(),
-                           log_writer_.is_waiting_for_space()};
+                           log_writer_.is_waiting_for_space(), applier_.restore_turn().is_waiting()};
   if (!health_watch_.update(lanes, runtime_.now())) return;
   core_.set_health(health_watch_.health());
   deliver(TimeAdvanced{});
@@ -266,10 +270,13 @@ std::optional<Event> Driver::next_event() {
 
 void Driver::step(const Event& event) {
   if (const auto* got = std::get_if<MessageReceived>(&event); got != nullptr && sleep_.is_rival(got->message)) return;
-  const CoreStatus before = status_;
   sleep_.before_step(event);
-  core_.step(clock_.now(), event, effects_);
+  const TimePoint core_now = clock_.now();
+  if (election_.holds_back(event, core_now)) return;
+  const CoreStatus before = status_;
+  core_.step(core_now, event, effects_);
   status_ = core_.status();
+  election_.after_step();
   sleep_.after_step(before);
   if (core_listener_ != nullptr) core_listener_->on_core_step({event, effects_, before, status_});
   reporter_.on_step(event, effects_, before, status_);
@@ -335,6 +342,7 @@ void Driver::on_time(TimePoint now) {
   if (is_closed_) return;
   begin_round();
   sleep_.on_time(now);
+  follow_budget(now);
   requests_.on_time(now);
   submitter_.on_time(now);
   joiner_.on_time(now);
@@ -360,18 +368,19 @@ void Driver::on_time(TimePoint now) {
 
 TimePoint Driver::next_deadline() {
   if (is_closed_) return kNever;
-  const TimePoint urgent =
-      std::min({requests_.next_deadline(), log_writer_.next_deadline(), storage_reader_.next_deadline(),
-                address_trial_.next_deadline(), submitter_.next_deadline(), joiner_.next_deadline(),
-                comparer_.next_deadline(), sleep_.next_deadline(), fail_at_});
+  const TimePoint urgent = std::min(
+      {requests_.next_deadline(), log_writer_.next_deadline(), storage_reader_.next_deadline(),
+       address_trial_.next_deadline(), submitter_.next_deadline(), joiner_.next_deadline(), comparer_.next_deadline(),
+       sleep_.next_deadline(), election_.next_deadline(), supplier_.next_deadline(), fail_at_});
   if (is_asleep()) return std::min(urgent, upkeep_.next_deadline_in_sleep());
-  return std::min({urgent, clock_.when(core_.next_deadline()), upkeep_.next_deadline(), greeter_.next_deadline()});
+  const TimePoint of_core = election_.is_waiting() ? kNever : clock_.when(core_.next_deadline());
+  return std::min({urgent, of_core, upkeep_.next_deadline(), greeter_.next_deadline()});
 }
 
 /// Returns true if no part beside the core waits for a peer or for the core's timers.
 bool Driver::is_idle() const {
   return submitter_.size() == 0 && !comparer_.is_polling() && !preference_.is_waiting() && !machine_failure_ &&
-         address_trial_.next_deadline() == kNever && joiner_.next_deadline() == kNever &&
+         address_trial_.next_deadline() == kNever && joiner_.next_deadline() == kNever && !election_.is_waiting() &&
          (!captures_ || captures_->is_idle());
 }
 
@@ -416,6 +425,8 @@ void Driver::close() {
   snapshots_.close();
   upkeep_.close();
   supplies_.close();
+  supplier_.end_turns();
+  election_.end();
   if (captures_) captures_->close();
   if (turns_) turns_->close();
 }

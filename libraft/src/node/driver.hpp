@@ -18,6 +18,7 @@
 #include "node/captures.hpp"
 #include "node/comparer.hpp"
 #include "node/core_clock.hpp"
+#include "node/election_turn.hpp"
 #include "node/event_sink.hpp"
 #include "node/greeter.hpp"
 #include "node/health_watch.hpp"
@@ -92,8 +93,7 @@ class Driver final : private EventSink {
     std::optional<TimePoint> patient_until = {};
     StorageLane* lane = nullptr;   ///< `runtime`, if writes may end without a thread that waits
     bool is_state_stored = false;  ///< see Recovered
-    /// Of the host, if there is one.
-    base::TransferPlaces* places = nullptr;
+    BudgetLink* budget = nullptr;  ///< null outside a host
   };
 
   /// `options` respect the limits of the transport. `applied` is the last entry that the state machine holds.
@@ -113,6 +113,8 @@ class Driver final : private EventSink {
   void take(Request&& request);
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline();
+  /// Call it when the BudgetLink reports a change.
+  void on_places_changed();
   /// Frees the buffers that rounds reuse. Call it between rounds.
   void shrink() {
     effects_ = {};
@@ -139,6 +141,7 @@ class Driver final : private EventSink {
   [[nodiscard]] Term settled_leadership() const;
   /// Fills in all gauges except those of the inbox.
   void read(Gauges& gauges) const;
+  [[nodiscard]] PlacesUsed places_used() const;
 
   // The end.
 
@@ -161,6 +164,7 @@ class Driver final : private EventSink {
   void fail(std::error_code error, std::string reason) override;
   void fail_now(Failure failure);
 
+  void begin(const Parts& parts, const CoreStart& start);
   [[nodiscard]] bool is_busy() const { return is_running_ || is_gathering_; }
   [[nodiscard]] bool is_idle() const;
   void run_round() noexcept;
@@ -175,6 +179,7 @@ class Driver final : private EventSink {
   void open_backup(BackupRequest request);
   void on_measured(std::optional<std::uint64_t> free_bytes);
   void update_health();
+  void follow_budget(TimePoint now);
 
   const NodeOptions& options_;
   Storage& storage_;
@@ -228,6 +233,7 @@ class Driver final : private EventSink {
   Comparer comparer_;
   Sleep sleep_;
   Preference preference_;
+  ElectionTurn election_;
   std::optional<Captures> captures_;    // for a DurableState
   std::optional<TransferTurns> turns_;  // in a host
 };

@@ -45,6 +45,7 @@ bool HealthWatch::update(const LaneActivity& lanes, TimePoint now) {
   }
   if (health == health_) return false;
   const Impairment was_reported = reported();
+  is_restore_waiting_ = lanes.is_restore_waiting;
   report(std::exchange(health_, health), was_reported);
   return true;
 }
@@ -61,6 +62,12 @@ void HealthWatch::report(const Health& before, Impairment was_reported) {
       return reporter_.log(LogLevel::warning, "a call of the storage has not returned for {} s. Check the disk",
                            seconds(options_.disk_stall_max / 2));
     case Impairment::stalled_state_machine:
+      if (is_restore_waiting_) {
+        return reporter_.log(LogLevel::warning,
+                             "a snapshot has waited for {} s to be restored, because other groups use all of "
+                             "restores_max. The node resumes by itself",
+                             seconds(options_.apply_stall_max / 2));
+      }
       return reporter_.log(LogLevel::warning,
                            "a call of the state machine has not returned for {} s. If it needs this long, raise "
                            "apply_stall_max. If it hangs, restart the node",

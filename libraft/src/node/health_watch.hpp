@@ -16,7 +16,8 @@ struct LaneActivity {
   TimePoint write = kNever;
   TimePoint read = kNever;
   TimePoint apply = kNever;
-  bool is_disk_full = false;  ///< a write waits for space
+  bool is_disk_full = false;        ///< a write waits for space
+  bool is_restore_waiting = false;  ///< `apply` is when it began to wait for a place
 };
 
 /// Protocol lane only.
@@ -43,6 +44,7 @@ class HealthWatch {
   SpaceWatch space_;
   std::optional<TimePoint> full_since_;
   Health health_;
+  bool is_restore_waiting_ = false;
 };
 
 /// Returns the usage of the storage of `core`, except SpaceUsage::unwritten.

@@ -83,6 +83,13 @@ struct Gauges {
   Marks marks;  ///< since the node was created
 };
 
+/// The work of a node that counts against the places of its host.
+struct PlacesUsed {
+  std::size_t elections = 0;
+  std::size_t transfers = 0;
+  std::size_t restores = 0;
+};
+
 /// One step of a core. The references are valid during the call only.
 struct CoreStep {
   const Event& event;

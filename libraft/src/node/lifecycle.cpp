@@ -55,6 +55,7 @@ void Node::recover() {
   plan.is_suspicion_refuted = repair_ && repair_->is_suspicion_refuted();
   plan.may_salvage = repairs_in_a_row_ < kRepairsInARowMax;
   if (options_.sleep_interval != Duration::zero()) plan.lane = &runtime_;  // such nodes start in thousands
+  if (state_ != NodeState::starting) plan.budget = budget_link_.get();     // the host limits the starts itself
   is_recovering_ = true;
   recovery_ = std::make_unique<Recovery>(*components_.storage, machine_, runtime_, std::move(plan), *this);
   recovery_->start();
@@ -105,12 +106,12 @@ void Node::begin_to_run(const Recovered& recovered, std::optional<TimePoint> pat
   revelation_.reset();
   const bool is_repaired = std::exchange(repairs_in_a_row_, 0) != 0;
   const std::uint64_t origin = draw();
-  driver_ = std::make_unique<Driver>(
-      options_,
-      Driver::Parts{*components_.storage, *components_.transport, machine_, runtime_, reporter_, *this, core_listener_,
-                    versions_, recovered.free_bytes, origin, patient_until, &runtime_, recovered.is_state_stored,
-                    budget_ ? &budget_->transfers : nullptr},
-      start, recovered.applied, recovered.memo);
+  driver_ =
+      std::make_unique<Driver>(options_,
+                               Driver::Parts{*components_.storage, *components_.transport, machine_, runtime_,
+                                             reporter_, *this, core_listener_, versions_, recovered.free_bytes, origin,
+                                             patient_until, &runtime_, recovered.is_state_stored, budget_link_.get()},
+                               start, recovered.applied, recovered.memo);
   if (!recovered.repair.empty()) reporter_.log(LogLevel::warning, "{}", recovered.repair);
   reporter_.on_recovered(driver_->status(), identity_);
   if (!versions_.hold.empty()) {

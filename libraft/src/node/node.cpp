@@ -45,6 +45,12 @@ Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomn
 
 Node::~Node() = default;
 
+void Node::share_budget(std::shared_ptr<base::SharedBudget> budget) {
+  budget_ = std::move(budget);
+  inbox_.charge_to(request_share_.emplace(*budget_));
+  budget_link_ = std::make_unique<BudgetLink>(*budget_, runtime_, [this] { on_places_changed(); });
+}
+
 // Calls from any thread.
 
 void Node::start(Completion<> done) {
@@ -167,6 +173,13 @@ void Node::on_timer() noexcept {
   arm();
 }
 
+void Node::on_places_changed() noexcept {
+  take_inbox();  // a message of another candidate may make the campaign needless
+  if (driver_) driver_->on_places_changed();
+  if (repair_) repair_->on_places_changed();
+  if (recovery_) recovery_->on_places_changed();
+}
+
 void Node::take_inbox() noexcept {
   if (driver_) driver_->begin_round();
   try {
@@ -279,6 +292,13 @@ void Node::publish_life() {
 void Node::publish_leadership() {
   const Term term = driver_ && state_ == NodeState::running ? driver_->settled_leadership() : Term{};
   if (std::exchange(leadership_, term) != term && leadership_watcher_) leadership_watcher_(term);
+}
+
+PlacesUsed Node::places_used() const {
+  if (driver_) return driver_->places_used();
+  if (retired_) return retired_->places_used();
+  if (is_recovering_ && recovery_) return recovery_->places_used();
+  return repair_ ? repair_->places_used() : PlacesUsed{};
 }
 
 Gauges Node::gauges() const {

@@ -14,6 +14,7 @@
 //         '-----> Repair ---------------^
 #pragma once
 
+#include "node/budget_link.hpp"
 #include "node/driver.hpp"
 #include "node/inbox.hpp"
 #include "node/inspection.hpp"
@@ -96,11 +97,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   /// Call it before start(). On the protocol lane, `watcher` gets each change of Driver::settled_leadership(), and zero
   /// when the node no longer runs.
   void watch_leadership(std::function<void(Term)> watcher) { leadership_watcher_ = std::move(watcher); }
-  /// Call it before the node first runs. Its requests and the snapshots that it sends then count against `budget`.
-  void share_budget(std::shared_ptr<base::SharedBudget> budget) {
-    budget_ = std::move(budget);
-    inbox_.charge_to(request_share_.emplace(*budget_));
-  }
+  /// Call it before the node first runs. Its requests, elections, transfers and restores then count against `budget`.
+  void share_budget(std::shared_ptr<base::SharedBudget> budget);
 
   /// On the protocol lane, which has `waited` behind many other functions. Begins to load the data of a round into the
   /// cache, and lets proposals gather longer.
@@ -130,6 +128,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   /// Null until the storage is read, and while it is repaired.
   [[nodiscard]] const Core* core() const { return driver_ ? &driver_->core() : nullptr; }
   [[nodiscard]] Gauges gauges() const;
+  [[nodiscard]] PlacesUsed places_used() const;
   /// The options, reduced to the limits of the transport.
   [[nodiscard]] const NodeOptions& options() const { return options_; }
 
@@ -166,6 +165,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   // node.cpp: the way from the inbox to the driver.
   void on_inbox() noexcept;
   void on_timer() noexcept;
+  void on_places_changed() noexcept;
   void take_inbox() noexcept;
   void shrink_if_asleep();
   void take_deliveries();
@@ -223,6 +223,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   Components components_;
   SessionMachine machine_;
   StorageLane runtime_;
+  std::unique_ptr<BudgetLink> budget_link_;  // null outside a host
   const Randomness randomness_;
   Identity identity_;
   OwnVersions versions_;

@@ -70,7 +70,7 @@ struct SnapshotWanted {
   friend bool operator==(const SnapshotWanted&, const SnapshotWanted&) = default;
 };
 
-/// Answers SnapshotWanted.
+/// Answers SnapshotWanted. A part without data before the end says that the transfer waits for a place.
 struct SnapshotPart {
   SnapshotWanted wanted;
   Bytes data;

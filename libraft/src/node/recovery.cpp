@@ -20,6 +20,15 @@ void Recovery::start() {
   runtime_.submit(Lane::storage, *this);
 }
 
+void Recovery::cancel() {
+  stop_.request();
+  on_places_changed();
+}
+
+void Recovery::on_places_changed() {
+  if (restore_turn_.is_waiting()) turn_to_state_machine();
+}
+
 void Recovery::run() noexcept {
   try {
     if (step_ == Step::storage) {
@@ -28,6 +37,8 @@ void Recovery::run() noexcept {
       end(storage_.write_memo(next_memo_bytes_));
     } else if (step_ == Step::state_machine) {
       restore_state_machine();
+    } else if (step_ == Step::cancelled) {
+      failure_ = Failure{errc::cancelled, "the node was stopped while it waited to restore a snapshot"};
     } else {
       snapshot_.reset();
       storage_.close();
@@ -71,6 +82,7 @@ void Recovery::fail_by_exception(std::string_view what) {
 }
 
 void Recovery::done() noexcept {
+  restore_turn_.end();
   if (failure_) {
     snapshot_.reset();
     listener_.on_not_recovered(*std::move(failure_));
@@ -80,14 +92,26 @@ void Recovery::done() noexcept {
     step_ = Step::memo;
     plan_.lane->write(*this);
   } else if (step_ == Step::storage || step_ == Step::memo) {
-    step_ = Step::state_machine;
-    runtime_.submit(Lane::apply, *this);
+    turn_to_state_machine();
   } else if (is_snapshot_damaged_) {
     step_ = Step::late_salvage;
     runtime_.submit(Lane::storage, *this);
   } else {
     listener_.on_recovered(std::move(recovered_));
   }
+}
+
+void Recovery::turn_to_state_machine() {
+  const auto& snapshot = recovered_.state.snapshot;
+  const bool may_restore = snapshot && (plan_.held == nullptr || plan_.held->meta.last.index < snapshot->last.index);
+  step_ = Step::state_machine;
+  if (may_restore && !restore_turn_.begin()) {
+    // The node does not vote meanwhile, so it goes before the followers that wait.
+    if (!stop_.requested()) return restore_turn_.hurry();
+    restore_turn_.end();
+    step_ = Step::cancelled;
+  }
+  runtime_.submit(Lane::apply, *this);
 }
 
 void Recovery::open_storage() {

@@ -7,7 +7,9 @@
 #pragma once
 
 #include "node/greeter.hpp"
+#include "node/inspection.hpp"
 #include "node/memo.hpp"
+#include "node/restore_turn.hpp"
 #include "node/saved_state.hpp"
 #include "node/session_machine.hpp"
 #include "node/storage_lane.hpp"
@@ -65,22 +67,32 @@ class Recovery final : private WriteJob {
     bool is_suspicion_refuted = false;  ///< see Repair::is_suspicion_refuted()
     /// If set, the memo is a write of its own, for which no thread waits. Many nodes then share its sync.
     StorageLane* lane = nullptr;
+    BudgetLink* budget = nullptr;  ///< if set, a restore waits for a place
   };
 
   Recovery(Storage& storage, SessionMachine& machine, Runtime& runtime, Plan plan, Listener& listener)
-      : storage_(storage), machine_(machine), runtime_(runtime), plan_(std::move(plan)), listener_(listener) {}
+      : storage_(storage),
+        machine_(machine),
+        runtime_(runtime),
+        plan_(std::move(plan)),
+        listener_(listener),
+        restore_turn_(plan_.budget) {}
 
   void start();
   /// Asks a long step to end early. The listener is still called.
-  void cancel() { stop_.request(); }
+  void cancel();
+  /// Call it when the BudgetLink reports a change.
+  void on_places_changed();
+  [[nodiscard]] PlacesUsed places_used() const { return {.restores = restore_turn_.is_restoring() ? 1U : 0U}; }
 
  private:
-  enum class Step { storage, memo, state_machine, late_salvage };
+  enum class Step { storage, memo, state_machine, late_salvage, cancelled };
 
   void run() noexcept override;
   [[nodiscard]] bool begin(WriteListener& listener) noexcept override;
   void end(std::error_code error) noexcept override;
   void done() noexcept override;
+  void turn_to_state_machine();
   void open_storage();
   void salvage_storage();
   void check_identity();
@@ -107,6 +119,7 @@ class Recovery final : private WriteJob {
   Runtime& runtime_;
   const Plan plan_;
   Listener& listener_;
+  RestoreTurn restore_turn_;  // protocol lane only
 
   // Used by the lane that runs the current step.
   Step step_ = Step::storage;

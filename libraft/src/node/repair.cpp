@@ -45,7 +45,7 @@ Repair::Repair(const NodeOptions& options, const Self& self, const Parts& parts)
           {[this](LogIndex first, LogIndex last, std::size_t bytes) { return parts_.salvage.read(first, last, bytes); },
            [this] { return parts_.salvage.snapshot(); },
            [this](const Routing& request, const Note& note) { send(answer_to(request, founder_of_log(), note)); },
-           [](const char*) {}}),
+           [](const char*) {}, parts.budget}),
       begun_at_(parts.runtime.now()),
       round_(self.random),
       pause_(options.core.heartbeat_interval) {}
@@ -299,6 +299,7 @@ void Repair::take(const Routing& route, const SnapshotPart& part) {
   if (is_first && part.wanted.meta.last.index > transfer_->wanted.meta.last.index) transfer_->wanted = part.wanted;
   if (part.wanted != transfer_->wanted) return;
   const std::uint64_t left = part.wanted.meta.size - part.wanted.offset;
+  if (part.data.empty()) transfer_->advanced_at = parts_.runtime.now();  // the peer waits for a place
   if (part.data.size() > left || (part.data.empty() && left != 0)) return;
   transfer_->is_storing = true;
   transfer_->digest.update(part.data.view());
@@ -348,6 +349,7 @@ void Repair::on_stored(std::error_code error, std::size_t bytes, bool is_last) {
 void Repair::rebuild(LogLoss loss) {
   is_busy_ = true;
   next_round_at_ = kNever;
+  supplier_.end_turns();
   errands_.add(
       [this, loss] {
         supplier_.release();
@@ -393,6 +395,7 @@ void Repair::close() {
   next_round_at_ = kNever;
   stop_.request();
   errands_.close();
+  supplier_.end_turns();
 }
 
 void Repair::release() noexcept {

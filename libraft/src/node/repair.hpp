@@ -47,7 +47,8 @@ class Repair {
     Runtime& runtime;
     Reporter& reporter;
     Host& host;
-    HeldState* held;  ///< null if the state machine is not started yet
+    HeldState* held;               ///< null if the state machine is not started yet
+    BudgetLink* budget = nullptr;  ///< null outside a host
   };
   struct Self {
     Identity identity;
@@ -63,6 +64,9 @@ class Repair {
   void receive(const Message& message);
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline() const { return next_round_at_; }
+  /// Call it when the BudgetLink reports a change.
+  void on_places_changed() { supplier_.resume(); }
+  [[nodiscard]] PlacesUsed places_used() const { return {.transfers = supplier_.sending()}; }
 
   [[nodiscard]] const RepairPlan& plan() const { return plan_; }
   /// If the node suspects a torn write: until when it tells its peers that it may have had the entries that they ask

@@ -75,7 +75,7 @@ void Node::begin_to_repair(Salvage& salvage, const Memo& memo) {
   reporter_.marks().hit(Mark::repair_begun);
   repair_ = std::make_unique<Repair>(options_, Repair::Self{identity_, memo, versions_.announced, draw()},
                                      Repair::Parts{salvage, *components_.storage, *components_.transport, runtime_,
-                                                   reporter_, *this, held_ ? &*held_ : nullptr});
+                                                   reporter_, *this, held_ ? &*held_ : nullptr, budget_link_.get()});
   reporter_.log(LogLevel::warning, "{}", repair_->situation());
   on_repair_step();
   if (!start_transport()) return;

@@ -57,12 +57,22 @@ void Supplier::serve(const Routing& route, const EntriesWanted& wanted, const St
 void Supplier::serve(const Routing& route, const SnapshotWanted& wanted) {
   if (is_busy()) return parts_.answer(route, Declined{});
   was_asked_ = true;
+  const SupplyTurns::Verdict verdict = turns_.admit({route, wanted});
+  if (verdict == SupplyTurns::Verdict::announce_wait) return parts_.answer(route, SnapshotPart{wanted, {}});
+  if (verdict == SupplyTurns::Verdict::decline) return parts_.answer(route, Declined{});
   errands_.add([this, wanted] { return read_part(wanted); },
                [this, route](const Result<SnapshotPart>& part) {
+                 if (!part || part->wanted.offset + part->data.size() == part->wanted.meta.size) turns_.end(route.from);
                  if (part) return parts_.answer(route, *part);
                  parts_.answer(route, Declined{});
                  if (part.error() == errc::corrupt_data) parts_.on_damage("the snapshot does not match its digest");
                });
+}
+
+void Supplier::resume() {
+  for (auto granted = turns_.granted(); granted && !is_busy(); granted = turns_.granted()) {
+    serve(granted->route, granted->wanted);
+  }
 }
 
 /// A busy node replaces its snapshot between the offer and the request. So a transfer may begin with a newer one, and
@@ -85,6 +95,7 @@ Result<SnapshotPart> Supplier::read_part(SnapshotWanted wanted) {
 }
 
 void Supplier::on_time(TimePoint now) {
+  turns_.on_time(now);
   if (std::exchange(was_asked_, false)) close_at_ = now + kSuppliedSnapshotIdleMax;
   if (now < close_at_) return;
   close_at_ = kNever;

@@ -5,6 +5,7 @@
 #include "node/log_terms.hpp"
 #include "node/notes.hpp"
 #include "node/outgoing_snapshot.hpp"
+#include "node/supply_turns.hpp"
 
 #include <libraft/options.hpp>
 #include <libraft/storage.hpp>
@@ -37,15 +38,26 @@ class Supplier {
     std::function<void(const Routing& request, const Note& answer)> answer;
     /// Stored data turned out to be damaged; `what` names them.
     std::function<void(const char* what)> on_damage;
+    BudgetLink* budget = nullptr;  ///< null outside a host
   };
 
   Supplier(const CoreOptions& options, Errands& errands, Parts parts)
-      : options_(options), errands_(errands), parts_(std::move(parts)) {}
+      : options_(options),
+        errands_(errands),
+        parts_(std::move(parts)),
+        turns_(parts_.budget, options.election_timeout) {}
 
   void serve(const Routing& route, const EntriesWanted& wanted, const Stock& stock);
   void serve(const Routing& route, const SnapshotWanted& wanted);
   /// Closes a snapshot that no peer has asked for lately.
   void on_time(TimePoint now);
+  [[nodiscard]] TimePoint next_deadline() const { return turns_.next_deadline(); }
+  /// Serves the peers that have got a place. Call it when the BudgetLink reports a change.
+  void resume();
+  /// Gives all places up. Call it when no further request will come.
+  void end_turns() { turns_.clear(); }
+  /// Returns the number of places that are in use.
+  [[nodiscard]] std::size_t sending() const { return turns_.sending(); }
   /// Closes the snapshot. Call it when the errands are closed and their lane is idle.
   void release() noexcept { snapshot_.reset(); }
 
@@ -56,6 +68,7 @@ class Supplier {
   const CoreOptions& options_;
   Errands& errands_;
   const Parts parts_;
+  SupplyTurns turns_;
   bool was_asked_ = false;       // for a snapshot, since the last on_time()
   TimePoint close_at_ = kNever;  // the snapshot
 

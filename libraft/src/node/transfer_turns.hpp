@@ -3,36 +3,37 @@
 // The core takes the chunks that are held back for lost. The follower still gets heartbeats, so it starts no election.
 #pragma once
 
-#include "base/transfer_places.hpp"
+#include "node/budget_link.hpp"
 #include "node/core_clock.hpp"
 #include "node/event_sink.hpp"
 
 #include <libraft/core.hpp>
 #include <libraft/effects.hpp>
-#include <libraft/runtime.hpp>
 
-#include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <vector>
 
 namespace libraft::core {
-struct SendingSnapshot;
+class Progress;
 }
 
 namespace libraft::node {
 
+/// If others wait, a receiver that stores nothing new for this many election timeouts loses its place. A lost chunk has
+/// been repeated by then.
+inline constexpr int kTurnStallTimeouts = 3;
+
 /// Protocol lane only. Invariant: after each step, there is a turn for each follower that answers and needs a snapshot.
-class TransferTurns final : private Job {
+class TransferTurns {
  public:
   struct Parts {
     Core& core;
     const CoreStatus& status;  ///< after the last step
     const CoreClock& clock;
     EventSink& events;
-    Runtime& runtime;
-    base::TransferPlaces& places;
+    BudgetLink& link;  ///< a step must follow each change that it reports
   };
 
   explicit TransferTurns(const Parts& parts) : parts_(parts) {}
@@ -41,27 +42,32 @@ class TransferTurns final : private Job {
   void on_step(std::vector<SendSnapshotChunk>& chunks, bool is_capturing);
   /// Clears Impairment::stalled_replication for the followers that only wait for their turn.
   void excuse(std::vector<PeerProgress>& followers) const;
-  /// Gives all places up, and posts no further job.
+  /// Returns the number of followers that get chunks.
+  [[nodiscard]] std::size_t sending() const;
+  /// Gives all places up.
   void close();
 
  private:
   struct Turn {
-    std::optional<base::TransferPlaces::Ticket> ticket;
+    BudgetLink::Ticket ticket;
     bool is_sending = false;
-    std::uint64_t stored = 0;  ///< the most that the follower has acknowledged in this turn
+    bool is_awaited = false;   ///< the commit has stalled, and only this transfer may have ended that
+    std::uint64_t stored = 0;  ///< the most that the follower has acknowledged since it got the place
     TimePoint advanced_at;
+    int stalls = 0;                            ///< how often the follower has lost its place
+    TimePoint urgent_from = TimePoint::min();  ///< after a stall, the others go first for a while
   };
 
-  /// Returns true if the turn is over.
-  [[nodiscard]] bool follow(NodeId follower, Turn& turn, bool is_capturing) const;
-  void wait_or_begin(NodeId follower, const core::SendingSnapshot& sending);
-  /// A place was granted.
-  void run() noexcept override;
+  void keep_positions();
+  /// Gives the place up if another transfer should have it.
+  void follow(NodeId follower, Turn& turn, const core::Progress& progress, bool is_capturing);
+  void wait_or_begin(NodeId follower, const core::Progress& progress);
+  [[nodiscard]] bool is_urgent(NodeId follower, const Turn& turn, const core::Progress& progress) const;
 
   const Parts parts_;
   bool is_closed_ = false;
-  std::atomic<bool> is_posted_ = false;  // set by the thread that frees a place
   std::map<NodeId, Turn> turns_;
+  std::map<NodeId, std::uint64_t> positions_;  // the numbers of earlier tickets, which the next ones take
 };
 
 }  // namespace libraft::node

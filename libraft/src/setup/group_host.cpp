@@ -61,6 +61,14 @@ std::unique_ptr<StateMachine> machine_of(GroupId group, const HostSetup& setup, 
   }
 }
 
+std::shared_ptr<base::SharedBudget> shared_budget_of(const HostBudget& budget) {
+  return std::make_shared<base::SharedBudget>(base::SharedBudget::Limits{.groups_max = budget.groups_max,
+                                                                         .request_bytes = budget.request_bytes,
+                                                                         .transfers_max = budget.transfers_max,
+                                                                         .elections_max = budget.elections_max,
+                                                                         .restores_max = budget.restores_max});
+}
+
 void keep_first(Outcome& first, Outcome later) {
   if (!first) first = std::move(later);
 }
@@ -139,10 +147,7 @@ class GroupHost::Impl {
 
   Outcome open() {
     // Each node whose background lane runs on the workers finds the budget there.
-    const base::SharedBudget::Limits limits{.groups_max = setup.budget.groups_max,
-                                            .request_bytes = setup.budget.request_bytes,
-                                            .transfers_max = setup.budget.transfers_max};
-    threads::Attachment<base::SharedBudget>::attach(disk_, std::make_shared<base::SharedBudget>(limits));
+    threads::Attachment<base::SharedBudget>::attach(disk_, budget);
     if (Outcome failure = open_log()) return failure;
     if (Outcome failure = listen()) return failure;
     const std::vector<GroupId> groups = log_->groups();
@@ -229,6 +234,7 @@ class GroupHost::Impl {
 
   const HostSetup setup;
   const std::shared_ptr<hosting::GroupTable> table = std::make_shared<hosting::GroupTable>(setup.budget);
+  const std::shared_ptr<base::SharedBudget> budget = hosting::shared_budget_of(setup.budget);
 
  private:
   void log(LogLevel level, std::string_view line) const {
@@ -425,6 +431,9 @@ HostSummary GroupHost::summary() const {
   const hosting::GroupTable::Contents contents = impl_->table->contents();
   HostSummary summary;
   summary.metrics = contents.erased;
+  summary.elections_waiting = impl_->budget->elections.counts().waiting;
+  summary.transfers_waiting = impl_->budget->transfers.counts().waiting;
+  summary.restores_waiting = impl_->budget->restores.counts().waiting;
   for (const hosting::Replica& replica : contents.replicas) {
     hosting::add_status(replica.node->status(), summary);
     hosting::add_metrics(replica.node->metrics(), summary.metrics);

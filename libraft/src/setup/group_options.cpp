@@ -53,8 +53,8 @@ std::string problem_of(const HostSetup& setup) {
   if (budget.groups_max == 0 || budget.starts_max == 0 || budget.elections_max == 0) {
     return "`groups_max`, `starts_max` and `elections_max` of the budget must be positive";
   }
-  if (budget.request_bytes == 0 || budget.transfers_max == 0) {
-    return "`request_bytes` and `transfers_max` of the budget must be positive";
+  if (budget.request_bytes == 0 || budget.transfers_max == 0 || budget.restores_max == 0) {
+    return "`request_bytes`, `transfers_max` and `restores_max` of the budget must be positive";
   }
   for (const std::size_t threads : {budget.snapshots_max, budget.disk_threads}) {
     if (threads == 0 || threads > kHostThreadsMax) {

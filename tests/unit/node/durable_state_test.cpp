@@ -318,8 +318,9 @@ TEST_CASE("a node under repair offers no placeholder, so two repairs do not wait
 }
 
 TEST_CASE("a leader captures its state only when it has a place, and keeps the place meanwhile") {
-  const auto budget = std::make_shared<base::SharedBudget>(base::SharedBudget::Limits{1, 1u << 20, 1});
-  std::optional<base::TransferPlaces::Ticket> other(std::in_place, budget->transfers, NodeId{9}, [] {});
+  const auto budget = std::make_shared<base::SharedBudget>(base::SharedBudget::Limits{1, 1u << 20, 1, 3, 1});
+  const base::Places::Wish wish{.peer = NodeId{9}};
+  std::optional<base::Places::Ticket> other(std::in_place, budget->transfers, wish, [] {});
   ListWorld world(3, Kind::files);
   for (std::uint64_t id = 1; id <= 3; ++id) {
     world.create_and_start(world[id]);
@@ -332,7 +333,7 @@ TEST_CASE("a leader captures its state only when it has a place, and keeps the p
   world.pass(5s);
   CHECK(world.of(leader).counts->captures == 0);
   leader.runtime->block(Lane::background);
-  other.emplace(budget->transfers, NodeId{9}, [] {});
+  other.emplace(budget->transfers, wish, [] {});
   world.pass(5s);
   CHECK_FALSE(other->is_granted());
   leader.runtime->block(Lane::background, false);

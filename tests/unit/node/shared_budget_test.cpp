@@ -12,11 +12,14 @@
 namespace libraft::test::sharing {
 namespace {
 
-using Ticket = base::TransferPlaces::Ticket;
+using Ticket = base::Places::Ticket;
+using Wish = base::Places::Wish;
+
+constexpr Wish kUsual{.peer = NodeId{3}};
 
 /// Each of 40 groups has 1000 bytes of its own, and the pool has 40 000.
 std::shared_ptr<base::SharedBudget> small_budget() {
-  return std::make_shared<base::SharedBudget>(base::SharedBudget::Limits{40, 80'000, 1});
+  return std::make_shared<base::SharedBudget>(base::SharedBudget::Limits{40, 80'000, 1, 8, 1});
 }
 
 std::string payload_charged_as(std::size_t bytes) {
@@ -50,8 +53,9 @@ struct StuckGroup {
 struct LaggingGroup {
   explicit LaggingGroup(const std::shared_ptr<base::SharedBudget>& budget) {
     filter(leader, [this](const Message& message) {
-      if (std::holds_alternative<InstallSnapshot>(message.body)) ++chunks;
-      return true;
+      if (!std::holds_alternative<InstallSnapshot>(message.body)) return true;
+      ++chunks;
+      return !loses_chunks;
     });
     for (std::uint64_t id = 1; id <= 3; ++id) world.create_and_start(world[id]);
     leader.node->share_budget(budget);
@@ -67,7 +71,18 @@ struct LaggingGroup {
 
   [[nodiscard]] bool has_caught_up() const { return follower.machine->commands == leader.machine->commands; }
 
+  /// Returns a command that commits only when node 3 has the snapshot.
+  Future<Applied> need_follower() {
+    world.create_and_start(follower);
+    world.pass(500ms);
+    world[2].crash();
+    ProposeOptions patient;
+    patient.timeout = 100s;
+    return leader.propose("a", patient);
+  }
+
   int chunks = 0;
+  bool loses_chunks = false;
   NodeWorld world{3, [](NodeOptions& options) {
                     options.preferred_leader = NodeId{1};
                     options.sleep_interval = 60s;
@@ -137,17 +152,40 @@ TEST_CASE("a node refuses commands and queries beyond its share, until earlier o
   CHECK(later->is_done());
 }
 
-TEST_CASE("a free place goes to the receiver that has the fewest, and then to the oldest ticket") {
-  base::TransferPlaces places(2);
+TEST_CASE("a free place goes to the peer that has the fewest, and then to the oldest ticket") {
+  base::Places places(2);
   std::string granted;
   std::map<char, Ticket> tickets;
   for (const char name : std::string("abcdXY")) {
-    tickets.try_emplace(name, places, NodeId{name >= 'a' ? 1U : 2U}, [&granted, name] { granted += name; });
+    const Wish wish{.peer = NodeId{name >= 'a' ? 1U : 2U}};
+    tickets.try_emplace(name, places, wish, [&granted, name] { granted += name; });
   }
-  CHECK(granted == "ab");
+  CHECK((tickets.at('a').is_granted() && tickets.at('b').is_granted()));
+  CHECK(granted.empty());
   for (const char name : std::string("caXb")) tickets.erase(name);
-  CHECK(granted == "abXYd");
+  CHECK(granted == "XYd");
   CHECK_FALSE(places.is_contended());
+}
+
+TEST_CASE("each urgent ticket displaces the youngest one that gives way, and gets its place") {
+  base::Places places(4);
+  std::string changed;
+  std::map<char, Ticket> tickets;
+  const auto add = [&](char name, const Wish& wish) {
+    tickets.try_emplace(name, places, wish, [&changed, name] { changed += name; });
+  };
+  for (const char name : std::string("abc")) add(name, {.gives_way = true});
+  add('d', {});
+  add('e', {});
+  tickets.at('c').set_urgent(true);
+  add('X', {.is_urgent = true});
+  CHECK(changed == "b");
+  for (const char name : std::string("YZ")) add(name, {.is_urgent = true});
+  CHECK(changed == "ba");
+  CHECK((tickets.at('a').is_displaced() && !tickets.at('X').is_granted()));
+  for (const char name : std::string("abdc")) tickets.erase(name);
+  CHECK(changed == "baXYZe");
+  CHECK(places.counts().granted == 4);
 }
 
 TEST_CASE("groups send their snapshots in turn, and the wait causes no election") {
@@ -178,7 +216,7 @@ TEST_CASE("a follower that is down or stores nothing gives its place up, and get
   LaggingGroup group(budget);
   group.world.create_and_start(group.follower);
   REQUIRE(group.world.run_until([&] { return group.chunks == 10; }));
-  std::optional<Ticket> other(std::in_place, budget->transfers, NodeId{3}, [] {});
+  std::optional<Ticket> other(std::in_place, budget->transfers, kUsual, [] {});
   group.world.pass(4s);
   CHECK_FALSE(other->is_granted());
   const bool is_down = GENERATE(true, false);
@@ -198,7 +236,7 @@ TEST_CASE("a leader that ends gives its place up") {
   LaggingGroup group(budget);
   group.world.create_and_start(group.follower);
   REQUIRE(group.world.run_until([&] { return group.chunks > 0; }));
-  const Ticket other(budget->transfers, NodeId{3}, [] {});
+  const Ticket other(budget->transfers, kUsual, [] {});
   SECTION("by a transfer") {
     group.leader.transfer(NodeId{2}, 1s);
   }
@@ -209,19 +247,65 @@ TEST_CASE("a leader that ends gives its place up") {
   CHECK(other.is_granted());
 }
 
-TEST_CASE("a group that cannot commit without a snapshot sends it without a place") {
+TEST_CASE("a group that cannot commit without a snapshot displaces another transfer, which continues later") {
+  const auto budget = small_budget();
+  LaggingGroup usual(budget);
+  LaggingGroup needy(budget);
+  usual.world.create_and_start(usual.follower);
+  REQUIRE(usual.world.run_until([&] { return usual.chunks == 10; }));
+  const Ticket earlier(budget->transfers, kUsual, [] {});
+  const auto done = needy.need_follower();
+  needy.world.pass(3s);
+  CHECK(needy.chunks == 0);
+  usual.world.run();
+  CHECK(usual.leader.node->places_used().transfers == 0);
+  CHECK(needy.world.run_until([&] { return done->is_done(); }, 30s));
+  CHECK_FALSE(earlier.is_granted());
+  CHECK(usual.world.run_until([&] { return usual.has_caught_up(); }, 15s));
+}
+
+TEST_CASE("groups that cannot commit without their snapshots send them one after the other") {
+  const auto budget = small_budget();
+  LaggingGroup first(budget);
+  LaggingGroup second(budget);
+  const auto first_done = first.need_follower();
+  first.world.pass(3s);
+  const auto second_done = second.need_follower();
+  second.world.pass(20s);
+  CHECK(first.world.run_until([&] { return first_done->is_done(); }, 30s));
+  CHECK(second.chunks == 0);
+  CHECK(second.world.run_until([&] { return second_done->is_done(); }, 30s));
+}
+
+TEST_CASE("a leader that needs a snapshot to commit keeps its position when it is elected again") {
   const auto budget = small_budget();
   LaggingGroup group(budget);
-  const Ticket other(budget->transfers, NodeId{3}, [] {});
-  group.world.create_and_start(group.follower);
+  std::optional<Ticket> holder(std::in_place, budget->transfers, kUsual, [] {});
+  group.need_follower();
+  group.world.pass(3s);
+  const Ticket later(budget->transfers, {.peer = NodeId{3}, .is_urgent = true}, [] {});
+  group.world.network.disconnect(group.leader.id);
+  REQUIRE(group.world.run_until([&] { return !group.leader.leads(); }));
+  group.world.network.reconnect(group.leader.id);
+  REQUIRE(group.world.run_until([&] { return budget->transfers.counts().waiting == 2; }));
+  group.world.pass(3s);
+  holder.reset();
+  CHECK_FALSE(later.is_granted());
+  CHECK(group.world.run_until([&] { return group.chunks > 0; }, 100ms));
+}
+
+TEST_CASE("a needed transfer that is stuck does not starve the others") {
+  const auto budget = small_budget();
+  LaggingGroup group(budget);
+  group.loses_chunks = true;
+  group.need_follower();
+  REQUIRE(group.world.run_until([&] { return group.chunks > 0; }));
   group.world.pass(2s);
-  group.world[2].crash();
-  ProposeOptions patient;
-  patient.timeout = 60s;
-  const auto done = group.leader.propose("a", patient);
-  group.world.pass(4s);
-  CHECK(group.chunks == 0);
-  CHECK(group.world.run_until([&] { return done->is_done(); }, 30s));
+  const Ticket other(budget->transfers, {.peer = NodeId{3}, .gives_way = true}, [] {});
+  REQUIRE(group.world.run_until([&] { return other.is_granted(); }));
+  group.world.pass(2s);
+  CHECK_FALSE(other.is_displaced());
+  CHECK(group.world.run_until([&] { return other.is_displaced(); }, 2s));
 }
 
 }  // namespace libraft::test::sharing

@@ -217,6 +217,21 @@ TEST_CASE_METHOD(HostCluster, "a host without its peers starts more groups than 
   CHECK(running[1]->summary().without_leader == 100);
 }
 
+TEST_CASE_METHOD(HostCluster, "the groups of a dead host elect through few places, beside groups that cannot win") {
+  for (std::size_t id = 1; id <= 3; ++id) {
+    HostSetup setup = setup_of(id);
+    setup.budget.elections_max = 2;
+    start(setup);
+  }
+  create_on_all(range(1, 30));
+  for (std::uint64_t group = 1; group <= 30; ++group) CHECK(count_up(*running[1], group) == "1");
+  REQUIRE_FALSE(running[1]->create(range(31, 50)));
+  REQUIRE_FALSE(running[2]->create(range(51, 70)));
+  CHECK(comes_true([&] { return running[1]->summary().elections_waiting > 0; }));
+  running[3].reset();
+  for (std::uint64_t group = 1; group <= 30; ++group) CHECK(count_up(*running[1], group) == "2");
+}
+
 TEST_CASE_METHOD(HostCluster, "a host takes the snapshots that its log wants") {
   HostSetup setup = setup_alone();
   setup.adjust_log = [](SharedLogOptions& log) {
@@ -246,6 +261,7 @@ TEST_CASE_METHOD(HostCluster, "a host says what is wrong with its setup") {
   CHECK_THAT(reason_of([](HostSetup& it) { it.budget.groups_max = 0; }), contains_text("must be positive"));
   CHECK_THAT(reason_of([](HostSetup& it) { it.budget.request_bytes = 0; }), contains_text("must be positive"));
   CHECK_THAT(reason_of([](HostSetup& it) { it.budget.transfers_max = 0; }), contains_text("must be positive"));
+  CHECK_THAT(reason_of([](HostSetup& it) { it.budget.restores_max = 0; }), contains_text("must be positive"));
   CHECK_THAT(reason_of([](HostSetup& it) { it.budget.snapshots_max = 0; }), contains_text("from 1 to 1024"));
   CHECK_THAT(reason_of([](HostSetup& it) { it.budget.cache_bytes = 1; }), contains_text("at least 4 KiB"));
   CHECK_THAT(reason_of([](HostSetup& it) { it.listen = "nonsense"; }), contains_text("transport"));
@@ -359,7 +375,7 @@ TEST_CASE_METHOD(TroubledHost, "the requests of a stuck group leave room for the
 TEST_CASE_METHOD(HostCluster, "a host that has missed the logs of many groups gets their snapshots through one place") {
   const auto start_host_of = [this](std::size_t id) {
     HostSetup setup = setup_of(id);
-    setup.budget.transfers_max = 1;
+    setup.budget.transfers_max = setup.budget.restores_max = 1;
     setup.adjust = [usual = setup.adjust](NodeOptions& options) {
       usual(options);
       options.preferred_leader = NodeId{1};

@@ -193,6 +193,10 @@ std::string metrics_text(const HostSummary& summary, const Labels& labels) {
   for (const auto& [node, groups] : summary.leaders) {
     out.labelled("groups_by_leader", "leader", labels.text(node), groups);
   }
+  out.begin("budget_waiting", "The work of each kind that waits for a place in the budget of the host.", "gauge");
+  out.labelled("budget_waiting", "kind", "election", summary.elections_waiting);
+  out.labelled("budget_waiting", "kind", "transfer", summary.transfers_waiting);
+  out.labelled("budget_waiting", "kind", "restore", summary.restores_waiting);
   if (summary.certificate_expiry) write_expiry(out, *summary.certificate_expiry);
   write_counters(out, summary.metrics);
   return out.take();
