@@ -47,9 +47,10 @@ TEST_CASE("groups survive torn writes of their shared log while it is cleaned, a
   INFO(to_text(report) << counts_of(report));
   CHECK(report.violations.empty());
   CHECK(report.effects.contains("disk.torn_write"));
-  for (const char* mark : {"host_log_file_deleted", "host_cleaning_interrupted", "host_shared_write",
-                           "host_shared_write_interrupted", "host_torn_write_suspected", "host_snapshot_wanted",
-                           "host_group_slept", "host_group_removed", "host_replica_discarded"}) {
+  for (const char* mark :
+       {"host_log_file_deleted", "host_cleaning_interrupted", "host_shared_write", "host_shared_write_interrupted",
+        "host_torn_write_suspected", "host_snapshot_wanted", "host_group_slept", "host_group_removed",
+        "host_replica_discarded", "host_election_waited", "host_transfer_waited", "host_restore_waited"}) {
     CAPTURE(mark);
     CHECK(report.marks.at(mark) > 0);
   }

@@ -43,6 +43,7 @@ HostGroups::HostGroups(const Service& service, const Settings& settings, GuestGr
 
 void HostGroups::begin() {
   for (std::uint64_t count = stream(settings_.seed, Purpose::guest).between(2, 4); count > 0; --count) create();
+  budgets_.begin();
   tend_regularly();
 }
 
@@ -52,6 +53,7 @@ void HostGroups::create() {
 }
 
 void HostGroups::tend_regularly() {
+  budgets_.judge_limits();
   for (const auto& group : groups_) group->tend();
   agenda_.in(std::chrono::milliseconds(200), [this] { tend_regularly(); });
 }
@@ -158,6 +160,7 @@ void HostGroups::count(std::uint64_t& requests, std::map<std::string, std::uint6
     marks.try_emplace(mark, 0);
   }
   for (const auto& group : groups_) group->count(requests, marks);
+  budgets_.count(marks);
   marks["host_log_file_deleted"] += files_deleted_;
   for (const NodeId host : hosts_.first.ids()) {
     const SimulatedLog::Counts& counts = log_of(hosts_.first.simulation(), host).counts();

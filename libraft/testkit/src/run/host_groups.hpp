@@ -7,6 +7,7 @@
 
 #include "run/agenda.hpp"
 #include "run/guest_group.hpp"
+#include "run/host_budgets.hpp"
 #include "run/plan.hpp"
 
 #include <cstdint>
@@ -31,6 +32,7 @@ class HostGroups final : private Watcher {
   bool judge_renewal(NodeId host, bool is_late);
   void demand(const GuestGroup::Demand& demand);
   [[nodiscard]] bool have_recovered() const;
+  [[nodiscard]] HostBudgets& budgets() { return budgets_; }
   /// Call it at the end of a run.
   void finish();
 
@@ -55,6 +57,7 @@ class HostGroups final : private Watcher {
   const Settings& settings_;
   const GuestGroup::Hosts hosts_;
   Agenda agenda_;
+  HostBudgets budgets_{hosts_.first, settings_, hosts_.find};
   std::vector<std::unique_ptr<GuestGroup>> groups_;  // by id, from 2 on; removed ones stay
   std::optional<Renewal> renewal_;
   std::uint64_t files_deleted_ = 0;  // before the renewal

@@ -184,6 +184,7 @@ void Trial::heal_all() {
   run_to(std::max(agenda_.now() + settings_.clients.timeout * 5 / 4, caretaker_.due()) + timeout_max());
   if (settings_.faults.contains(Fault::sleep)) await([&] { return checks_.sleep().judge_rest(); });
   await_guests();
+  if (guests_) await([this] { return guests_->budgets().judge_release(timeout_max()); });
 }
 
 void Trial::renew_log() {

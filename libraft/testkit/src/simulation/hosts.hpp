@@ -12,6 +12,7 @@
 
 namespace libraft::testkit {
 
+class SimulatedBudget;
 class SimulatedLog;
 
 inline constexpr GroupId kFirstGroup{1};
@@ -30,6 +31,7 @@ void add_group(Simulation& first, Simulation& guest, GroupId group);
 /// Tells the watchers of `guest` that its node, which is not up, has lost all data. Deletes those of its state machine.
 void forget_replica(Simulation& guest, NodeId host);
 [[nodiscard]] SimulatedLog& log_of(Simulation& first, NodeId host);
+[[nodiscard]] const SimulatedBudget& budget_of(Simulation& first, NodeId host);
 
 /// Returns storages of `group` that open the log of a host by themselves, for looking at a copy of its disk.
 [[nodiscard]] DiskStorage shared_log_storages(GroupId group);

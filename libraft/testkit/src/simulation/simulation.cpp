@@ -50,6 +50,10 @@ SimulatedLog& log_of(Simulation& first, NodeId host) {
   return *SimulationAccess::world(first).member(host).log;
 }
 
+const SimulatedBudget& budget_of(Simulation& first, NodeId host) {
+  return *SimulationAccess::world(first).member(host).budget;
+}
+
 SimulatedNetwork& network_of(Simulation& simulation) {
   return SimulationAccess::network(simulation);
 }

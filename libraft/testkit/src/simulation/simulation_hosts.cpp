@@ -23,6 +23,7 @@ void Simulation::World::make_hosts(const HostOptions& options) {
   std::vector<const SimulatedRuntime*> machines;
   for (Member& member : members_) {
     machines.push_back(member.runtime.get());
+    member.budget = std::make_unique<SimulatedBudget>(options_.seed, member.id);
     SimulatedLog::Callbacks callbacks;
     callbacks.on_snapshot_wanted = [this, id = member.id](GroupId group) { ask_for_snapshot(id, group); };
     callbacks.after_job = [this, &member] { bury_the_doomed(member); };
@@ -44,6 +45,7 @@ void Simulation::World::end_guest(Member& member, Unsynced unsynced) {
   member.doom.reset();
   member.runtime->end_life();
   const bool was_up = std::exchange(member.node, nullptr) != nullptr;
+  member.runtime->end_life();  // again, because the end of one ticket of the node may have granted another
   if (member.state_disk) member.state_disk->crash(unsynced);
   if (was_up) watchers_.on_crashed(member.id);
 }

@@ -104,6 +104,8 @@ void Simulation::World::start(Member& member) {
   const std::uint64_t seed = options_.seed * 1000003 + member.id.value * 1009 + member.lives;
   member.node = std::make_unique<node::Node>(options_of(member), components_of(member), *member.runtime,
                                              node::Randomness{seed, {seed}});
+  if (member.budget) member.budget->forget_nodes();
+  if (is_on_hosts()) member.node->share_budget(first_.member(member.id).budget->shared());
   if (!watchers_.empty()) member.node->listen(*member.steps);
   member.node->watch_leadership([this, id = member.id](Term term) { watchers_.on_settled_leadership(id, term); });
   member.node->act_as_release(member.release.cluster_version);
@@ -173,6 +175,7 @@ void Simulation::World::bury(Member& member, Unsynced unsynced) {
   if (member.state_disk) member.state_disk->files().power_off();
   for (World* const guest : guests_) guest->end_guest(guest->member(member.id), unsynced);
   member.node.reset();
+  if (member.budget) member.runtime->end_life();  // again, because the node may have been granted a place meanwhile
   if (member.log) member.log->close();
   SimulatedDisk::Loss loss;
   if (member.disk) loss = member.disk->crash(unsynced);
@@ -230,6 +233,7 @@ void Simulation::World::leave(Member& member) {
   if (!is_on_hosts()) network_.detach(member.id);
   for (World* const guest : guests_) guest->end_guest(guest->member(member.id), Unsynced::kept);
   member.node.reset();
+  if (member.budget) member.runtime->end_life();  // as in bury()
   if (member.log) member.log->close();
   notice_deleted_folder(member);
 }
@@ -331,6 +335,7 @@ FaultFileSystem& Simulation::World::state_machine_disk(Member& member) const {
 
 void Simulation::World::on_protocol_ran(NodeId id) {
   Member& member = this->member(id);
+  if (is_on_hosts()) first_.member(id).budget->note(group_, member.node->places_used());
   if (!watchers_.empty()) {
     if (const Core* core = member.node->core()) {
       if (!member.has_failed) watchers_.on_stepped(id, *core);

@@ -3,6 +3,7 @@
 
 #include "node/node.hpp"
 #include "simulation/hosts.hpp"
+#include "simulation/simulated_budget.hpp"
 #include "simulation/simulated_disk.hpp"
 #include "simulation/simulated_endpoints.hpp"
 #include "simulation/simulated_events.hpp"
@@ -70,6 +71,7 @@ class Simulation::World final : private SimulatedRuntime::Host {
     std::unique_ptr<SimulatedDisk> state_disk;  // of the state machine; nullptr: nobody has asked for it
     std::optional<DiskImage> spare_state;       // belongs to spare_disk; nullopt: it is empty
     std::unique_ptr<SimulatedLog> log;          // only in the first group of hosts
+    std::unique_ptr<SimulatedBudget> budget;    // likewise
     std::unique_ptr<Steps> steps;
     std::unique_ptr<node::Node> node;
     std::uint64_t lives = 0;

@@ -1,0 +1,65 @@
+#include "simulation/simulated_budget.hpp"
+
+#include "simulation/simulated_events.hpp"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <cstddef>
+#include <string_view>
+
+namespace libraft::testkit {
+namespace {
+
+/// The purpose of the random stream. Others are in simulated_runtime.cpp.
+constexpr std::uint64_t kBudgetLimits = 50;
+
+struct KindOfPlace {
+  std::string_view name;
+  base::Places base::SharedBudget::*places;
+  std::size_t node::PlacesUsed::*used;
+};
+constexpr std::array<KindOfPlace, 3> kKindsOfPlaces{{
+    {"elections", &base::SharedBudget::elections, &node::PlacesUsed::elections},
+    {"transfers", &base::SharedBudget::transfers, &node::PlacesUsed::transfers},
+    {"restores", &base::SharedBudget::restores, &node::PlacesUsed::restores},
+}};
+
+base::SharedBudget::Limits draw_budget_limits(RandomStream random) {
+  const auto places = [&random]() -> std::size_t { return random.chance(700000) ? 1 : 2 + random.below(2); };
+  return {.groups_max = 8,
+          .request_bytes = std::size_t{16u << 10} << random.below(8),
+          .transfers_max = places(),
+          .elections_max = places(),
+          .restores_max = places()};
+}
+
+}  // namespace
+
+SimulatedBudget::SimulatedBudget(std::uint64_t seed, NodeId host)
+    : shared_(std::make_shared<base::SharedBudget>(draw_budget_limits({seed, kBudgetLimits, host.value}))) {}
+
+void SimulatedBudget::note(GroupId group, const node::PlacesUsed& used) {
+  used_[group] = used;
+  for (const KindOfPlace& kind : kKindsOfPlaces) {
+    if (used.*kind.used == 0 || !excess_.empty()) continue;
+    std::size_t sum = 0;
+    for (const auto& [id, each] : used_) sum += each.*kind.used;
+    const base::Places& places = (*shared_).*kind.places;
+    const std::size_t granted = places.counts().granted;
+    if (sum <= granted && granted <= places.limit()) continue;
+    excess_ = fmt::format("{} {} run at the same time, with {} of {} places", sum, kind.name, granted, places.limit());
+  }
+}
+
+std::string SimulatedBudget::in_use() const {
+  for (const KindOfPlace& kind : kKindsOfPlaces) {
+    const base::Places::Counts counts = ((*shared_).*kind.places).counts();
+    if (counts.granted + counts.waiting == 0) continue;
+    return fmt::format("{} places for {} are taken, and {} tickets wait", counts.granted, kind.name, counts.waiting);
+  }
+  const std::int64_t borrowed = shared_->borrowed_bytes;
+  return borrowed == 0 ? std::string() : fmt::format("{} bytes for requests are borrowed", borrowed);
+}
+
+}  // namespace libraft::testkit

@@ -1,0 +1,38 @@
+// SimulatedBudget: the real budget of one host, with limits so small that its few groups often wait.
+#pragma once
+
+#include "base/shared_budget.hpp"
+#include "node/inspection.hpp"
+
+#include <libraft/types.hpp>
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+namespace libraft::testkit {
+
+/// Exists as long as the simulation, so it also shows the places that a process had when it ended.
+class SimulatedBudget {
+ public:
+  SimulatedBudget(std::uint64_t seed, NodeId host);
+
+  [[nodiscard]] const std::shared_ptr<base::SharedBudget>& shared() const { return shared_; }
+
+  /// Notes what the node of `group` does after a job. The nodes report that apart from their tickets.
+  void note(GroupId group, const node::PlacesUsed& used);
+  /// A new process begins.
+  void forget_nodes() { used_.clear(); }
+  /// Describes the first time that the nodes did more than a limit allows. Empty if they never did.
+  [[nodiscard]] const std::string& excess() const { return excess_; }
+  /// Describes a part of the budget that is taken or waited for. Empty if there is none.
+  [[nodiscard]] std::string in_use() const;
+
+ private:
+  const std::shared_ptr<base::SharedBudget> shared_;
+  std::map<GroupId, node::PlacesUsed> used_;
+  std::string excess_;
+};
+
+}  // namespace libraft::testkit
