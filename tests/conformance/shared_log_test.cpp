@@ -5,6 +5,7 @@
 
 #include "support/catch.hpp"
 #include "support/effort.hpp"
+#include "support/lazy_storage.hpp"
 
 #include <memory>
 #include <string>
@@ -26,15 +27,12 @@ class GroupWithLog final : public Storage {
   GroupWithLog(SharedLogOptions options, Company company) : options_(std::move(options)), company_(company) {}
 
   Result<std::optional<RecoveredState>> open() override {
-    close();
-    log_ = shared_log("data", options_);
-    const std::error_code error = log_->open();
-    group_ = log_->storage(kTested);
-    if (error) return error;
-    // A salvage would hide that a crash has left a broken log.
-    if (log_->error_detail().find("The log keeps what is intact") != std::string::npos) return errc::corrupt_data;
-    if (const auto wrong = open_neighbour()) return wrong;
+    if (const auto error = open_log()) return error;
     return group_->open();
+  }
+  Result<std::optional<RecoveredState>> open_lazily() override {
+    if (const auto error = open_log()) return error;
+    return group_->open_lazily();
   }
   void close() noexcept override {
     neighbour_.reset();
@@ -81,6 +79,17 @@ class GroupWithLog final : public Storage {
     return {{{1}, {1}}, EntryKind::command, Bytes(std::move(command))};
   }
 
+  std::error_code open_log() {
+    close();
+    log_ = shared_log("data", options_);
+    const std::error_code error = log_->open();
+    group_ = log_->storage(kTested);
+    if (error) return error;
+    // A salvage would hide that a crash has left a broken log.
+    if (log_->error_detail().find("The log keeps what is intact") != std::string::npos) return errc::corrupt_data;
+    return open_neighbour();
+  }
+
   std::error_code open_neighbour() {
     if (company_ == Company::alone) return {};
     neighbour_ = log_->storage(kNeighbour);
@@ -113,6 +122,22 @@ testkit::FileStorageFactory small_log(Company company) {
     return std::make_unique<GroupWithLog>(SharedLogOptions{.files = &files, .segment_bytes = 4096, .has_thread = false},
                                           company);
   };
+}
+
+/// The neighbour makes the log begin files, which then get summaries.
+std::unique_ptr<Storage> lazy_log(FileSystem& files) {
+  return std::make_unique<LazyStorage>(small_log(Company::with_neighbour)(files));
+}
+
+testkit::CrashStateBounds bounds_with_neighbour() {
+  testkit::CrashStateBounds bounds = slow_build_bounds();
+  if (!is_full_run() || kIsSlowBuild) {
+    bounds.operations_max = kIsSlowBuild ? 1 : 2;
+    bounds.pending_max = 5;
+    bounds.drawn = 5;
+    bounds.second_crash_operations_max = 0;
+  }
+  return bounds;
 }
 
 void require_passed(const testkit::ConformanceCheck& check) {
@@ -152,14 +177,22 @@ TEST_CASE("a group of the shared log recovers from every state that a crash can 
 }
 
 TEST_CASE("a group of the shared log recovers from crashes while another group writes") {
-  testkit::CrashStateBounds bounds = slow_build_bounds();
-  if (!is_full_run() || kIsSlowBuild) {
-    bounds.operations_max = kIsSlowBuild ? 1 : 2;
-    bounds.pending_max = 5;
-    bounds.drawn = 5;
-    bounds.second_crash_operations_max = 0;
-  }
-  testkit::run_crash_state_conformance(small_log(Company::with_neighbour), bounds, require_passed);
+  testkit::run_crash_state_conformance(small_log(Company::with_neighbour), bounds_with_neighbour(), require_passed);
+}
+
+TEST_CASE("a lazily opened group of the shared log follows the rules on a disk that fails") {
+  const auto alone = [](FileSystem& files) { return std::make_unique<LazyStorage>(small_log(Company::alone)(files)); };
+  testkit::run_file_storage_conformance(is_sampled() ? testkit::FileStorageFactory(alone) : lazy_log, require_passed);
+}
+
+TEST_CASE("a lazily opened group of the shared log recovers from crashes while another group writes") {
+  // A summary is never synced, so it multiplies the states of each later crash.
+  const bool is_thorough = is_full_run() && !kIsSlowBuild;
+  testkit::CrashStateBounds bounds = bounds_with_neighbour();
+  bounds.operations_max = is_thorough ? 2 : 1;
+  bounds.pending_max = bounds.drawn = kIsSlowBuild ? 1 : 5;
+  bounds.second_crash_operations_max = 0;
+  testkit::run_crash_state_conformance(lazy_log, bounds, require_passed);
 }
 
 }  // namespace libraft::test::shared_conformance

@@ -4,6 +4,7 @@
 
 #include "support/catch.hpp"
 #include "support/effort.hpp"
+#include "support/lazy_storage.hpp"
 
 namespace libraft::test {
 namespace {
@@ -18,6 +19,10 @@ std::unique_ptr<Storage> small_wal(FileSystem& files) {
   return wal_storage("data", {.files = &files, .segment_bytes = 4096});
 }
 
+std::unique_ptr<Storage> lazy_wal(FileSystem& files) {
+  return std::make_unique<LazyStorage>(small_wal(files));
+}
+
 }  // namespace
 
 TEST_CASE("the durable storage follows the rules on a disk that fails") {
@@ -26,6 +31,16 @@ TEST_CASE("the durable storage follows the rules on a disk that fails") {
 
 TEST_CASE("the durable storage recovers from every state that a crash can leave") {
   testkit::run_crash_state_conformance(small_wal, kIsSlowBuild ? slow_build_bounds() : testkit::CrashStateBounds{},
+                                       require_passed);
+}
+
+TEST_CASE("the lazily opened durable storage follows the rules on a disk that fails") {
+  testkit::run_file_storage_conformance(lazy_wal, require_passed);
+}
+
+TEST_CASE("the lazily opened durable storage recovers from every state that a crash can leave") {
+  const bool is_thorough = is_full_run() && !kIsSlowBuild;
+  testkit::run_crash_state_conformance(lazy_wal, is_thorough ? testkit::CrashStateBounds{} : slow_build_bounds(),
                                        require_passed);
 }
 

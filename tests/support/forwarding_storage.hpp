@@ -38,6 +38,9 @@ class ForwardingStorage : public Storage {
   void close() noexcept override { below_->close(); }
   [[nodiscard]] std::string error_detail() const override { return below_->error_detail(); }
 
+ protected:
+  [[nodiscard]] Storage& wrapped() const { return *below_; }
+
  private:
   const std::unique_ptr<Storage> below_;
 };

@@ -309,6 +309,13 @@ struct Storage {
     static_cast<void>(listener);
     return false;
   }
+
+  /// Does the same as `open`, but need not verify the older entries and the data of the snapshot. By default, it calls
+  /// `open`. A node calls it if its state machine has a durable index, and if it scrubs and can salvage the storage.
+  ///
+  /// The result must be that of `open` on intact data, and a log that has lost its end must be noticed as well. `read`
+  /// and the next pass of `scrub` must find all other damage.
+  [[nodiscard]] virtual Result<std::optional<RecoveredState>> open_lazily() { return open(); }
 };
 
 /// @}

@@ -99,6 +99,8 @@ class Driver final : private EventSink {
   /// `options` respect the limits of the transport. `applied` is the last entry that the state machine holds.
   Driver(const NodeOptions& options, const Parts& parts, const CoreStart& start, LogId applied, Memo memo = {});
 
+  /// See Upkeep::scrub_at_once().
+  void scrub_at_once() { upkeep_.scrub_at_once(); }
   /// Gives the transport its peers, now and after each change.
   void on_transport_started();
 

@@ -54,6 +54,7 @@ void Node::recover() {
   plan.revelation = revelation_;
   plan.is_suspicion_refuted = repair_ && repair_->is_suspicion_refuted();
   plan.may_salvage = repairs_in_a_row_ < kRepairsInARowMax;
+  plan.has_scrub = options_.scrub_bytes_per_second != 0;
   if (options_.sleep_interval != Duration::zero()) plan.lane = &runtime_;  // such nodes start in thousands
   if (state_ != NodeState::starting) plan.budget = budget_link_.get();     // the host limits the starts itself
   is_recovering_ = true;
@@ -112,6 +113,7 @@ void Node::begin_to_run(const Recovered& recovered, std::optional<TimePoint> pat
                                              reporter_, *this, core_listener_, versions_, recovered.free_bytes, origin,
                                              patient_until, &runtime_, recovered.is_state_stored, budget_link_.get()},
                                start, recovered.applied, recovered.memo);
+  if (recovered.is_unverified) driver_->scrub_at_once();
   if (!recovered.repair.empty()) reporter_.log(LogLevel::warning, "{}", recovered.repair);
   reporter_.on_recovered(driver_->status(), identity_);
   if (!versions_.hold.empty()) {

@@ -16,8 +16,10 @@
 namespace libraft::node {
 
 void Recovery::start() {
-  step_ = Step::storage;
-  runtime_.submit(Lane::storage, *this);
+  // A node that has a revelation reads or replaces its whole log.
+  const bool may_be_lazy = plan_.has_scrub && can_salvage() && !plan_.is_damaged && !plan_.revelation;
+  step_ = may_be_lazy ? Step::durability : Step::storage;
+  runtime_.submit(may_be_lazy ? Lane::apply : Lane::storage, *this);
 }
 
 void Recovery::cancel() {
@@ -31,7 +33,9 @@ void Recovery::on_places_changed() {
 
 void Recovery::run() noexcept {
   try {
-    if (step_ == Step::storage) {
+    if (step_ == Step::durability) {
+      ask_for_durability();
+    } else if (step_ == Step::storage) {
       open_storage();
     } else if (step_ == Step::memo) {
       end(storage_.write_memo(next_memo_bytes_));
@@ -74,7 +78,7 @@ void Recovery::end(std::error_code error) noexcept {
 }
 
 void Recovery::fail_by_exception(std::string_view what) {
-  const bool is_storage = step_ != Step::state_machine;
+  const bool is_storage = step_ != Step::state_machine && step_ != Step::durability;
   if (!is_storage && stop_.requested()) return fail(errc::cancelled, what);  // a read of the snapshot has failed
   failure_ = Failure{is_storage ? errc::io_error : errc::state_machine_failed,
                      fmt::format("the {} threw an exception while the node started: {}",
@@ -86,6 +90,9 @@ void Recovery::done() noexcept {
   if (failure_) {
     snapshot_.reset();
     listener_.on_not_recovered(*std::move(failure_));
+  } else if (step_ == Step::durability) {
+    step_ = Step::storage;
+    runtime_.submit(Lane::storage, *this);
   } else if (salvage_ != nullptr) {
     listener_.on_salvaged(*salvage_, recovered_);
   } else if (next_memo_) {
@@ -114,16 +121,22 @@ void Recovery::turn_to_state_machine() {
   runtime_.submit(Lane::apply, *this);
 }
 
+void Recovery::ask_for_durability() {
+  recovered_.is_unverified = machine_.durable_index().has_value();
+  if (recovered_.is_unverified) machine_.always_write_trailer();  // see has_damaged_ends()
+}
+
 void Recovery::open_storage() {
   if (plan_.is_damaged) return salvage_storage();
-  auto opened = storage_.open();
+  const auto open = [this] { return recovered_.is_unverified ? storage_.open_lazily() : storage_.open(); };
+  auto opened = open();
   if (opened.error() == errc::corrupt_data && plan_.may_salvage && storage_.can_salvage()) return salvage_storage();
   if (opened && !*opened) {
     if (plan_.held != nullptr || plan_.revelation) return fail(errc::io_error, "the stored data are gone");
     if (const auto error = storage_.format(plan_.identity, plan_.genesis)) {
       return fail(error, "the storage could not be formatted");
     }
-    opened = storage_.open();
+    opened = open();
     if (opened && !*opened) return fail(errc::not_formatted, "the storage is still empty after it was formatted");
   }
   if (!opened) return fail(opened.error(), "the storage could not be opened");
@@ -349,6 +362,8 @@ void Recovery::restore_state_machine() {
 
 void Recovery::examine_snapshot() {
   if (!snapshot_) return;
+  is_snapshot_damaged_ = recovered_.is_unverified && has_damaged_ends();
+  if (is_snapshot_damaged_) return;
   const Result<bool> lacks_state = is_placeholder(*snapshot_);
   is_snapshot_damaged_ = lacks_state.error() == errc::corrupt_data && can_salvage();
   if (is_snapshot_damaged_) return;
@@ -363,6 +378,15 @@ void Recovery::examine_snapshot() {
   if (!is_placeholder_ || snapshot_->meta().last != LogId{}) return;
   snapshot_.reset();  // see LostState::rebuild()
   recovered_.state.snapshot.reset();
+}
+
+/// Damage could make a snapshot seem to have no sessions, or a placeholder seem to have a state. Only the checksum of a
+/// trailer or the digest rules that out.
+bool Recovery::has_damaged_ends() {
+  const auto trailer = read_trailer(*snapshot_);
+  const bool has_state_and_trailer =
+      trailer && !trailer->is_of_placeholder && trailer->state_size < snapshot_->meta().size;
+  return !has_state_and_trailer && is_damaged(*snapshot_, stop_);
 }
 
 void Recovery::reach_snapshot(std::optional<LogIndex> durable) {

@@ -1,5 +1,6 @@
 // Recovery: reads the storage and prepares the state from which a Core starts.
 //
+//     apply lane     if the storage may be opened lazily, ask the state machine whether it is durable
 //     storage lane   open; if the storage is empty, format it and open it again; check its identity; find the
 //                    snapshot; note this start in the memo. If the storage is damaged, salvage it for a Repair instead
 //     apply lane     ask the state machine what it holds; if the snapshot covers more, apply the log up to it, or
@@ -39,6 +40,7 @@ struct Recovered {
   std::string repair;  ///< what the storage removed when it was opened; mostly empty
   std::optional<std::uint64_t> free_bytes;
   bool is_state_stored = false;  ///< the state machine is durable, and there is a snapshot that is no placeholder
+  bool is_unverified = false;    ///< the storage was opened lazily
 };
 
 /// Runs once.
@@ -64,6 +66,7 @@ class Recovery final : private WriteJob {
     bool is_damaged = false;    ///< the storage has reported damage
     std::optional<Revelation> revelation = {};
     bool may_salvage = true;
+    bool has_scrub = false;             ///< a scrub finds the damage that a lazy start leaves unnoticed
     bool is_suspicion_refuted = false;  ///< see Repair::is_suspicion_refuted()
     /// If set, the memo is a write of its own, for which no thread waits. Many nodes then share its sync.
     StorageLane* lane = nullptr;
@@ -86,13 +89,14 @@ class Recovery final : private WriteJob {
   [[nodiscard]] PlacesUsed places_used() const { return {.restores = restore_turn_.is_restoring() ? 1U : 0U}; }
 
  private:
-  enum class Step { storage, memo, state_machine, late_salvage, cancelled };
+  enum class Step { durability, storage, memo, state_machine, late_salvage, cancelled };
 
   void run() noexcept override;
   [[nodiscard]] bool begin(WriteListener& listener) noexcept override;
   void end(std::error_code error) noexcept override;
   void done() noexcept override;
   void turn_to_state_machine();
+  void ask_for_durability();
   void open_storage();
   void salvage_storage();
   void check_identity();
@@ -106,6 +110,7 @@ class Recovery final : private WriteJob {
   void note_start();
   void restore_state_machine();
   void examine_snapshot();
+  [[nodiscard]] bool has_damaged_ends();
   void reach_snapshot(std::optional<LogIndex> durable);
   [[nodiscard]] bool has_received_snapshot();
   void discard_restored_snapshot(LogIndex applied);

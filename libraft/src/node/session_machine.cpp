@@ -116,7 +116,7 @@ std::unique_ptr<SnapshotTask> SessionMachine::begin_snapshot() {
 
 std::unique_ptr<SnapshotTask> SessionMachine::with_sessions(std::unique_ptr<SnapshotTask> state) const {
   if (!state || !envelopes_after_) return state;
-  return with_trailer(std::move(state), encoded_sessions());
+  return with_trailer(std::move(state), encoded_sessions(), empty_trailer_);
 }
 
 std::string SessionMachine::encoded_sessions() const {

@@ -23,7 +23,7 @@ Upkeep::Upkeep(const NodeOptions& options, Storage& storage, Runtime& runtime, M
                 [this](Failure thrown) { parts_.events.fail(thrown.error, std::move(thrown.reason)); }),
       memo_(std::move(memo)),
       next_at_(runtime.now() + interval()),
-      scrub_at_(deadline_after(runtime.now(), options.scrub_pause)) {}  // opening the storage has verified it
+      scrub_at_(deadline_after(runtime.now(), options.scrub_pause)) {}  // a whole start has verified it
 
 void Upkeep::set_founder(Incarnation founder) {
   if (founder == Incarnation{} || std::exchange(memo_.founder, founder) == founder) return;
@@ -71,7 +71,7 @@ void Upkeep::on_time(TimePoint now) {
 
 /// A leader wakes earlier, and needs no timer for this.
 TimePoint Upkeep::next_deadline_in_sleep() const {
-  if (tends_due_ > 0 || !is_memo_stored_) return next_at_;
+  if (tends_due_ > 0 || !is_memo_stored_ || is_unverified_) return next_at_;
   return deadline_after(deadline_after(next_at_, options_.sleep_interval), options_.sleep_interval);
 }
 
@@ -154,9 +154,16 @@ void Upkeep::reclaim() {
       });
 }
 
+void Upkeep::scrub_at_once() {
+  is_unverified_ = true;
+  scrub_at_ = runtime_.now();
+}
+
 void Upkeep::scrub() {
   constexpr auto kStepsPerSecond = static_cast<std::uint64_t>(std::chrono::seconds(1) / kInterval);
-  const std::size_t bytes = std::max<std::uint64_t>(options_.scrub_bytes_per_second / kStepsPerSecond, 1);
+  const std::uint64_t share = std::max<std::uint64_t>(options_.scrub_bytes_per_second / kStepsPerSecond, 1);
+  const std::uint64_t shares = is_unverified_ ? static_cast<std::uint64_t>(interval() / kInterval) : 1;
+  const std::size_t bytes = std::min<std::uint64_t>(share, SIZE_MAX / shares) * shares;
   reads_.add(
       [this, bytes] {
         const auto scrubbed = storage_.scrub(bytes);
@@ -170,7 +177,12 @@ void Upkeep::on_scrubbed(const Attempt& result) {
     return parts_.events.fail(result.error, "the scrub found damage: " + result.detail);
   if (result.error) parts_.reporter.log(LogLevel::warning, "the scrub could not read the storage: {}", result.detail);
   parts_.reporter.metrics().bytes_scrubbed += result.scrubbed.bytes;
-  if (result.scrubbed.is_complete) {
+  if (result.error && is_unverified_) {
+    // A shared log reports the damage of other groups like this, and its pass goes on.
+    constexpr Duration kRetryPause = std::chrono::seconds(10);
+    scrub_at_ = runtime_.now() + std::min(options_.scrub_pause, kRetryPause);
+  } else if (result.scrubbed.is_complete) {
+    is_unverified_ = false;
     scrub_at_ = deadline_after(runtime_.now(), options_.scrub_pause);
   } else {
     // A step verifies whole records, so it may have read more than its share.

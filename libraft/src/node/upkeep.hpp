@@ -46,6 +46,8 @@ class Upkeep {
   void see(NodeId node, Incarnation incarnation, std::span<const Start> starts);
   /// Measures the free space before the regular time.
   void measure();
+  /// Begins the first pass without a pause, and keeps its speed in sleep, because the start has not verified the data.
+  void scrub_at_once();
 
   /// The storage takes two calls of `tend` to see that its log is idle.
   void on_written() {
@@ -89,6 +91,7 @@ class Upkeep {
   bool is_memo_stored_ = true;            // or on its way
   unsigned tends_due_ = 0;
   bool may_have_retired_ = true;  // the storage may have files to free
+  bool is_unverified_ = false;    // until the pass of scrub_at_once() is complete
   TimePoint next_at_;
   TimePoint scrub_at_;
 };

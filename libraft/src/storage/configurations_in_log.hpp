@@ -21,6 +21,7 @@ class ConfigurationsInLog {
     all_.push_back({entry, *std::move(configuration)});
     return {};
   }
+  void add(ConfigurationAt configuration) { all_.push_back(std::move(configuration)); }
   /// The log lost this entry and all later ones.
   void truncate(LogIndex from) {
     while (!all_.empty() && all_.back().at.index >= from) all_.pop_back();

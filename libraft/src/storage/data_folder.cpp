@@ -90,15 +90,23 @@ Result<std::filesystem::path> DataFolder::prepare() {
 }
 
 std::error_code DataFolder::open() {
+  return open_storage(false);
+}
+
+std::error_code DataFolder::open_lazily() {
+  return open_storage(true);
+}
+
+std::error_code DataFolder::open_storage(bool is_lazy) {
   if (const std::error_code error = prepare().error()) return error;
   auto stored = make_storage_(path_);
-  storage::Opened opened = stored->open();
+  storage::Opened opened = is_lazy ? stored->open_lazily() : stored->open();
   storage::Opened found =
       opened.error() == errc::corrupt_data && stored->can_salvage() ? salvaged_state(*stored) : opened;
   if (!found) return fail(found.error(), explain_storage_error(found.error(), stored->error_detail()));
   state_ = *std::move(found);
   has_looked_ = true;
-  storage_ = std::make_unique<storage::OpenedStorage>(std::move(stored), std::move(opened));
+  storage_ = std::make_unique<storage::OpenedStorage>(std::move(stored), std::move(opened), is_lazy);
   return {};
 }
 

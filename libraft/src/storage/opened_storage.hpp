@@ -22,12 +22,18 @@ using Opened = Result<std::optional<RecoveredState>>;
 /// only once, and no other process can lock the folder in between.
 class OpenedStorage final : public Storage {
  public:
-  OpenedStorage(std::unique_ptr<Storage> storage, Opened opened)
-      : storage_(std::move(storage)), opened_(std::move(opened)) {}
+  /// `is_lazy`: `opened` is a result of Storage::open_lazily.
+  OpenedStorage(std::unique_ptr<Storage> storage, Opened opened, bool is_lazy = false)
+      : storage_(std::move(storage)), opened_(std::move(opened)), is_lazy_(is_lazy) {}
 
   [[nodiscard]] Opened open() override {
     auto opened = std::exchange(opened_, std::nullopt);
-    return opened ? *std::move(opened) : storage_->open();
+    if (opened && is_lazy_) storage_->close();
+    return opened && !is_lazy_ ? *std::move(opened) : storage_->open();
+  }
+  [[nodiscard]] Opened open_lazily() override {
+    auto opened = std::exchange(opened_, std::nullopt);
+    return opened ? *std::move(opened) : storage_->open_lazily();
   }
   void close() noexcept override {
     opened_.reset();
@@ -70,6 +76,7 @@ class OpenedStorage final : public Storage {
  private:
   const std::unique_ptr<Storage> storage_;
   std::optional<Opened> opened_;
+  const bool is_lazy_;
 };
 
 }  // namespace libraft::storage

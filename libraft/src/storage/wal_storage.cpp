@@ -61,7 +61,8 @@ class WalStorage final : public Storage {
   WalStorage& operator=(const WalStorage&) = delete;
   ~WalStorage() override { close(); }
 
-  Result<std::optional<RecoveredState>> open() override;
+  Result<std::optional<RecoveredState>> open() override { return open_as(wal::Opening::whole); }
+  Result<std::optional<RecoveredState>> open_lazily() override { return open_as(wal::Opening::lazy); }
   std::error_code format(const Identity& identity, const Configuration& genesis) override;
   std::error_code write(const WriteBatch& batch) override;
   Result<std::vector<Entry>> read(LogIndex first, LogIndex last, std::size_t bytes_max) override;
@@ -88,6 +89,7 @@ class WalStorage final : public Storage {
   [[nodiscard]] std::string path(std::string_view name) const { return folder_ + "/" + std::string(name); }
   [[nodiscard]] wal::Folder parts() { return {*files_, folder_, marks_, snapshots_}; }
 
+  Result<std::optional<RecoveredState>> open_as(wal::Opening opening);
   std::error_code take_lock();
   Result<std::optional<RecoveredState>> load();
   void adopt(std::unique_ptr<wal::Log> log);
@@ -97,7 +99,6 @@ class WalStorage final : public Storage {
 
   std::error_code check(const WriteBatch& batch, LogIndex snapshot);
   std::error_code append(const WriteBatch& batch);
-  [[nodiscard]] wal::Mark mark_of(const wal::Log& log) const;
   std::error_code write_mark(const wal::Log& log);
   [[nodiscard]] bool mark_is_behind() const { return marked_ != log_->end() || marks_.needs_repair(); }
 
@@ -121,6 +122,7 @@ class WalStorage final : public Storage {
   std::unique_ptr<Salvage> salvage_;       // never exists with log_
 
   // Used by the thread that writes.
+  wal::Opening opening_ = wal::Opening::whole;
   wal::SideState side_;
   wal::Place marked_;  // the end of the log according to the mark
   wal::Place tended_;  // the end of the log at the last tend()
@@ -180,8 +182,9 @@ std::string WalStorage::error_detail() const {
 
 // --- Opening -------------------------------------------------------------------------------------------------------
 
-Result<std::optional<RecoveredState>> WalStorage::open() {
+Result<std::optional<RecoveredState>> WalStorage::open_as(wal::Opening opening) {
   close();
+  opening_ = opening;
   auto opened = load();
   if (!opened) {
     const std::string detail = error_detail();
@@ -207,7 +210,7 @@ Result<std::optional<RecoveredState>> WalStorage::load() {
   if (const auto error = files_->create_directories(folder_)) return fail(error, folder_ + ": " + error.message());
   if (const auto error = take_lock()) return error;
   std::string why;
-  auto scanned = wal::scan_folder(parts(), {}, why);
+  auto scanned = wal::scan_folder(parts(), opening_, {}, why);
   if (!scanned) return fail(scanned.error(), why);
   if (!*scanned) return std::optional<RecoveredState>{};
   wal::FolderScan& scan = **scanned;
@@ -337,7 +340,7 @@ std::error_code WalStorage::append(const WriteBatch& batch) {
   const std::uint64_t segment = log_->end().segment;
   if (votes) {
     // Once the batch is in the log, it is too late for errc::no_space.
-    if (const auto error = marks_.reserve(mark_of(*log_), mark_growth(batch))) return fail_for_mark(error);
+    if (const auto error = marks_.reserve(log_->mark(side_), mark_growth(batch))) return fail_for_mark(error);
   }
   if (const auto error = log_->write(batch)) {
     if (error == errc::corrupt_data) return fail_for_deleted_segment();
@@ -419,12 +422,13 @@ Result<bool> WalStorage::reclaim() {
 
 // --- The mark and the scrub ----------------------------------------------------------------------------------------
 
-wal::Mark WalStorage::mark_of(const wal::Log& log) const {
-  return wal::mark_of(log.state(), log.end(), log.checksum(), side_);
-}
-
+/// No space is reserved for the outline, so a mark does without it if either copy has no room.
 std::error_code WalStorage::write_mark(const wal::Log& log) {
-  const auto error = marks_.write(mark_of(log));
+  const bool has_outline = opening_ == wal::Opening::lazy;
+  wal::Mark mark = log.mark(side_);
+  if (has_outline) mark.appendix = wal::encode_outline(log.outline());
+  auto error = marks_.write(std::move(mark));
+  if (has_outline && (error ? error == errc::no_space : marks_.needs_repair())) error = marks_.write(log.mark(side_));
   marked_ = error ? wal::Place{} : log.end();
   return error;
 }
@@ -476,7 +480,7 @@ Result<std::string> inspect_wal(FileSystem& files, const std::string& folder,
   };
   wal::SnapshotFiles snapshots(std::shared_ptr<FileSystem>(std::shared_ptr<void>(), &files), folder);
   wal::MarkFiles marks(files, folder);
-  const auto scan = wal::scan_folder({files, folder, marks, snapshots}, report, reason);
+  const auto scan = wal::scan_folder({files, folder, marks, snapshots}, wal::Opening::whole, report, reason);
   if (!scan) return scan.error();
   if (!*scan) {
     reason = folder + ": there is no log";

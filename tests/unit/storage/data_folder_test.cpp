@@ -40,6 +40,22 @@ TEST_CASE_METHOD(FolderOfNode, "an open data folder is locked, also after the no
   CHECK(data.format(kCluster, {1}) == errc::invalid_argument);
 }
 
+TEST_CASE_METHOD(FolderOfNode, "a lazily opened data folder is verified for a node that asks for that") {
+  fill();
+  REQUIRE_FALSE(data.open_lazily());
+  REQUIRE_FALSE(data.take_storage()->write({HardState{{2}, {}}, {}, {}, {}}));
+  {
+    std::fstream file(directory / "0000000000000001.wal", std::ios::in | std::ios::out | std::ios::binary);
+    std::string beginning(4096, '\0');
+    file.read(beginning.data(), std::ssize(beginning));
+    file.seekp(static_cast<std::streamoff>(beginning.find("command"))) << '#';
+  }
+  REQUIRE_FALSE(data.open_lazily());
+  CHECK(data.take_storage()->open_lazily().value() == data.state());
+  REQUIRE_FALSE(data.open_lazily());
+  CHECK(data.take_storage()->open().error() == errc::corrupt_data);
+}
+
 TEST_CASE_METHOD(FolderOfNode, "an empty data folder can move to another cluster, and keeps foreign files") {
   std::ofstream(directory / "settings.json") << "{}";
   for (const std::uint64_t cluster : {3u, 4u}) {

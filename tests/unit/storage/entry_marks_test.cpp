@@ -21,6 +21,18 @@ TEST_CASE("marks lead to each entry, with one mark for many entries") {
   CHECK(offsets(marks, 67, 67) == std::vector<std::uint64_t>{67'000});
 }
 
+TEST_CASE("an outline of marks keeps those at new files and after truncations, and reads refine it") {
+  EntryMarks marks;
+  for (std::uint64_t index = 1; index <= 500; ++index) marks.add({{index}, 1, index * 1000});
+  marks.truncate({400});
+  marks.add({{400}, 1, 501'000});
+  marks.add({{401}, 2, 200});
+  EntryMarks coarse(EntryMarks(marks.outline(100'000)).outline(250'000));
+  CHECK(offsets(coarse, 1, 401) == std::vector<std::uint64_t>{1000, 265'000, 501'000, 200});
+  for (std::uint64_t index = 1; index <= 150; ++index) coarse.refine({{index}, 1, index * 1000});
+  CHECK(offsets(coarse, 1, 300) == std::vector<std::uint64_t>{1000, 67'000, 133'000, 265'000});
+}
+
 TEST_CASE("an entry after a truncation gets a mark, because it does not follow the entry before it") {
   EntryMarks marks;
   for (std::uint64_t index = 1; index <= 10; ++index) marks.add({{index}, 1, index * 10});

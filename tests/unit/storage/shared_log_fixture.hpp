@@ -7,6 +7,7 @@
 
 #include "conformance/storage_model.hpp"
 #include "support/catch.hpp"
+#include "support/lazy_storage.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -55,6 +56,7 @@ struct Groups {
     std::unique_ptr<Storage>& storage = storages[group];
     if (!storage) {
       storage = log->storage(GroupId{group});
+      if (are_lazy) storage = std::make_unique<LazyStorage>(std::move(storage));
       static_cast<void>(storage->open());  // after an error, the next call fails
     }
     return *storage;
@@ -127,6 +129,7 @@ struct Groups {
   testkit::FaultFileSystem disk;
   SharedLogOptions options;
   bool may_be_damaged = false;
+  bool are_lazy = false;  ///< the storages call Storage::open_lazily
   std::unique_ptr<SharedLog> log;
   std::map<std::uint64_t, std::unique_ptr<Storage>> storages;
   std::map<std::uint64_t, testkit::StorageModel> models;

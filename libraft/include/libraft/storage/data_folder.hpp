@@ -59,6 +59,9 @@ class LIBRAFT_EXPORT DataFolder {
   [[nodiscard]] Result<std::filesystem::path> prepare();
   /// Opens and locks the storage. Accepts damage that the node can repair.
   [[nodiscard]] std::error_code open();
+  /// Does the same with Storage::open_lazily. Use it if the state machine has a durable index. Any other node reads the
+  /// data again.
+  [[nodiscard]] std::error_code open_lazily();
   /// Returns the data that open() has found, or nullopt before the first start. Of damaged data, it is the known part.
   [[nodiscard]] const std::optional<RecoveredState>& state() const { return state_; }
   /// Returns true if open() has found that the node never had a log entry, so that it loses nothing in another cluster.
@@ -92,6 +95,7 @@ class LIBRAFT_EXPORT DataFolder {
  private:
   enum class Content { empty, data };
 
+  std::error_code open_storage(bool is_lazy);
   /// Closes the storage if it is open and has this content, and otherwise refuses.
   std::error_code close_with(Content content);
   [[nodiscard]] std::unique_ptr<Storage> make_draft() const;

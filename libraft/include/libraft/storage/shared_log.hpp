@@ -45,6 +45,9 @@ struct SharedLogOptions {
   /// most 400 ms count. It runs on the thread of the log and must neither block nor throw. A GroupHost collects while
   /// its process is busy.
   std::function<Duration()> collect_for = {};
+  /// If true, the log writes a summary of each full file once a group has called Storage::open_lazily, as a node with a
+  /// durable state does. `open` reads the summary instead of the file. If false, each start verifies all data.
+  bool may_open_lazily = true;
 };
 
 /// A write-ahead log that hands out a Storage for each group. All writes that wait share one sync.
@@ -55,7 +58,7 @@ struct SharedLogOptions {
 struct SharedLog {
   virtual ~SharedLog() = default;
 
-  /// Locks the folder and reads the log. Call it once, before the other functions.
+  /// Locks the folder and reads the log, or its summaries. Call it once, before the other functions.
   ///
   /// It removes a write that a crash has interrupted. After other damage, it keeps what is intact, and the storages of
   /// the groups report what they have lost. If it cannot tell their votes, it returns `errc::corrupt_data` and changes

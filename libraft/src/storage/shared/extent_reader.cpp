@@ -40,7 +40,22 @@ Result<std::span<const EntryView>> ExtentReader::read(GroupId group, const Exten
   if (all.empty() || all.front().id.index > extent.first || next(all.back().id.index) < extent.end()) {
     return fail(errc::corrupt_data);
   }
-  return all.subspan(extent.first.value - all.front().id.index.value, extent.count);
+  const auto entries = all.subspan(extent.first.value - all.front().id.index.value, extent.count);
+  if (journal_.may_be_unverified(extent.segment) && is_outdated(group, extent, entries.back().id)) {
+    return fail(errc::corrupt_data);
+  }
+  return entries;
+}
+
+/// A write that the disk has lost can leave an intact older record. The index has the ids of the right entries, unless
+/// they have left this place meanwhile.
+bool ExtentReader::is_outdated(GroupId group, const Extent& extent, const LogId& last) const {
+  return journal_.inspect([&](const GroupIndex& index) {
+    const Group* const found = index.find(group);
+    if (found == nullptr || found->state.has_entry(last)) return false;
+    const std::size_t now = extent_from(*found, last.index);
+    return now < found->extents.size() && found->extents[now].place() == extent.place();
+  });
 }
 
 Result<std::vector<Entry>> ExtentReader::read(GroupId group, LogIndex first, LogIndex last, std::size_t bytes_max,

@@ -28,6 +28,7 @@ class ExtentReader {
                                                 std::string& why);
 
  private:
+  [[nodiscard]] bool is_outdated(GroupId group, const Extent& extent, const LogId& last) const;
   [[nodiscard]] Result<std::vector<Extent>> locate(GroupId group, LogIndex first, LogIndex last,
                                                    std::size_t bytes_max) const;
 

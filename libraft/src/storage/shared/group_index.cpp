@@ -21,10 +21,32 @@ void release_memory(std::vector<Extent>& extents) {
 
 }  // namespace
 
-std::string_view GroupIndex::apply(wal::RecordType type, const Owner& owner, std::string_view data) {
+std::string_view GroupIndex::apply(wal::RecordType type, const Owner& owner, std::string_view data,
+                                   std::string* summary) {
+  RecordFacts facts{type, owner, data.size(), data};
+  if (facts.has_change()) {
+    if (!decode_change(data, change_)) return kInvalidRecord;
+    if (!change_.entries.empty()) facts.first = change_.entries.front().id.index;
+    facts.count = change_.entries.size();
+  }
+  if (summary != nullptr) summarize(facts, change_, *summary);
+  return apply_decoded(facts);
+}
+
+std::string_view GroupIndex::apply_summarized(std::string_view& summary, Owner& owner) {
+  RecordFacts facts;
+  if (!take_summarized(summary, facts, change_)) return kInvalidRecord;
+  owner = facts.owner;
+  return apply_decoded(facts);
+}
+
+std::string_view GroupIndex::apply_decoded(const RecordFacts& facts) {
+  const wal::RecordType type = facts.type;
+  const Owner& owner = facts.owner;
   SegmentUse& segment = segments_.back();
-  const std::uint64_t bytes = wal::record_bytes(data.size());
-  Extent record{{}, segment.number, static_cast<std::uint32_t>(segment.end), static_cast<std::uint32_t>(bytes), 0};
+  const std::uint64_t bytes = wal::record_bytes(facts.data_bytes);
+  const Extent record{facts.first, segment.number, static_cast<std::uint32_t>(segment.end),
+                      static_cast<std::uint32_t>(bytes), static_cast<std::uint32_t>(facts.count)};
   segment.end += bytes;
   if (segment.end > UINT32_MAX) return "the file is too long";
 
@@ -41,7 +63,7 @@ std::string_view GroupIndex::apply(wal::RecordType type, const Owner& owner, std
     return {};
   }
   if (type == kStateRecord) {
-    if (!decode_state(data, group.state)) return kInvalidRecord;
+    if (!decode_state(facts.state, group.state)) return kInvalidRecord;
     release_state(group);
     group.state_segment = segment.number;
     group.state_bytes = bytes;
@@ -49,9 +71,6 @@ std::string_view GroupIndex::apply(wal::RecordType type, const Owner& owner, std
     trim(group);
     return {};
   }
-  if (!decode_change(data, change_)) return kInvalidRecord;
-  if (!change_.entries.empty()) record.first = change_.entries.front().id.index;
-  record.count = static_cast<std::uint32_t>(change_.entries.size());
   if (type == kCopyRecord) return apply_copy(group, record);
   const std::string_view problem = apply_change(group, record);
   if (group.state.last() >= group.state.loss.last) group.state.loss.last = {};

@@ -53,8 +53,12 @@ class GroupIndex {
   void add_segment(std::uint64_t number, std::uint64_t end) { segments_.push_back({number, end, 0}); }
   /// The oldest segment must have no live records.
   void drop_oldest_segment() { segments_.pop_front(); }
-  /// Applies the next record of the last segment. Returns what is wrong with it, or an empty string.
-  [[nodiscard]] std::string_view apply(wal::RecordType type, const Owner& owner, std::string_view data);
+  /// Applies the next record of the last segment. Returns what is wrong with it, or an empty string. If `summary` is
+  /// not null, it gets an item for the record.
+  [[nodiscard]] std::string_view apply(wal::RecordType type, const Owner& owner, std::string_view data,
+                                       std::string* summary);
+  /// Does the same with the first item of `summary`, and removes the item. `owner` gets that of the record.
+  [[nodiscard]] std::string_view apply_summarized(std::string_view& summary, Owner& owner);
   /// Notes that each group may have lost entries.
   void suspect_all();
   /// Forgets the entries before the start of each group. A repair that a crash has interrupted leaves such copies.
@@ -76,6 +80,7 @@ class GroupIndex {
   [[nodiscard]] wal::Place end() const { return {segments_.back().number, segments_.back().end}; }
 
  private:
+  [[nodiscard]] std::string_view apply_decoded(const RecordFacts& facts);
   [[nodiscard]] std::string_view apply_change(Group& group, const Extent& record);
   [[nodiscard]] std::string_view apply_copy(Group& group, const Extent& record);
   void release_state(const Group& group);

@@ -131,14 +131,14 @@ class GroupSnapshots::Reader final : public SnapshotReader {
   std::error_code lost_;
 };
 
-Result<std::optional<SnapshotMeta>> GroupSnapshots::open(const Owner& owner, const Identity& identity,
-                                                         std::string& why) {
+Result<std::optional<SnapshotMeta>> GroupSnapshots::open(const Owner& owner, const Identity& identity, std::string& why,
+                                                         wal::Opening opening) {
   owner_ = owner;
   identity_ = identity;
   newest_.reset();
   if (folder_.files_of(owner).version == 0) return std::optional<SnapshotMeta>{};
   Session session(folder_, owner);
-  if (const auto error = session.files.open(identity, why)) {
+  if (const auto error = session.files.open(identity, why, opening)) {
     if (why.starts_with(session.view->prefix() + "/")) why[session.view->prefix().size()] = '.';
     return error;
   }

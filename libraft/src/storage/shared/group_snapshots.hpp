@@ -23,9 +23,9 @@ class GroupSnapshots {
  public:
   GroupSnapshots(SnapshotFolder& folder, Faults& faults) : folder_(folder), faults_(faults) {}
 
-  /// Returns the description of the newest snapshot, if there is one. Verifies its data.
-  [[nodiscard]] Result<std::optional<SnapshotMeta>> open(const Owner& owner, const Identity& identity,
-                                                         std::string& why);
+  /// Returns the description of the newest snapshot, if there is one. Verifies its data, unless `opening` is lazy.
+  [[nodiscard]] Result<std::optional<SnapshotMeta>> open(const Owner& owner, const Identity& identity, std::string& why,
+                                                         wal::Opening opening = wal::Opening::whole);
   /// Gives up the snapshot that is being written. Readers stay valid.
   void close();
 

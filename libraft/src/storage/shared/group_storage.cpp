@@ -29,7 +29,8 @@ class GroupStorage final : public Storage, private WriteListener {
   GroupStorage& operator=(const GroupStorage&) = delete;
   ~GroupStorage() override { close(); }
 
-  Result<std::optional<RecoveredState>> open() override;
+  Result<std::optional<RecoveredState>> open() override { return open_as(wal::Opening::whole); }
+  Result<std::optional<RecoveredState>> open_lazily() override { return open_as(log_->ask_for_lazy_opening()); }
   std::error_code format(const Identity& identity, const Configuration& genesis) override;
   void close() noexcept override;
   [[nodiscard]] std::string error_detail() const override;
@@ -58,7 +59,8 @@ class GroupStorage final : public Storage, private WriteListener {
   Result<bool> reclaim() override;
 
  private:
-  [[nodiscard]] Result<std::optional<RecoveredState>> load();
+  [[nodiscard]] Result<std::optional<RecoveredState>> open_as(wal::Opening opening);
+  [[nodiscard]] Result<std::optional<RecoveredState>> load(wal::Opening opening);
   [[nodiscard]] std::error_code claim();
 
   [[nodiscard]] Request write_request(const WriteBatch& batch) const {
@@ -130,21 +132,21 @@ std::error_code GroupStorage::claim() {
                fmt::format("another storage of group {} is open, or the group is being removed", owner_.group.value)});
 }
 
-Result<std::optional<RecoveredState>> GroupStorage::open() {
+Result<std::optional<RecoveredState>> GroupStorage::open_as(wal::Opening opening) {
   if (const auto error = claim()) return error;
-  auto loaded = load();
+  auto loaded = load(opening);
   if (loaded) return loaded;
   std::string detail = error_detail();
   close();
   return fail({loaded.error(), std::move(detail)});
 }
 
-Result<std::optional<RecoveredState>> GroupStorage::load() {
+Result<std::optional<RecoveredState>> GroupStorage::load(wal::Opening opening) {
   const StoredGroup group = stored_group(log_->journal(), owner_.group);
   if (Fault fault = log_->faults().of(group.owner)) return fail(std::move(fault));
   if (group.owner.generation == 0) return std::optional<RecoveredState>{};
   std::string why;
-  const auto snapshot = snapshots_.open(group.owner, group.state.identity, why);
+  const auto snapshot = snapshots_.open(group.owner, group.state.identity, why, opening);
   if (!snapshot) return fail({snapshot.error(), why});
   why = snapshot_problem(log_->snapshots(), group, *snapshot);
   if (!why.empty()) return fail({errc::corrupt_data, why});
@@ -172,7 +174,7 @@ std::error_code GroupStorage::format(const Identity& identity, const Configurati
   if (Fault fault = log_->queue().run({.kind = Request::Kind::format, .group = owner_.group, .state = &first})) {
     return fail(std::move(fault));
   }
-  return load().error();
+  return load(wal::Opening::whole).error();
 }
 
 void GroupStorage::close() noexcept {

@@ -29,13 +29,15 @@ void add_records(wal::WriteEncoder& encoder, const Draft& draft) {
 
 }  // namespace
 
-Journal::Journal(const std::shared_ptr<FileSystem>& files, std::string folder, std::uint64_t segment_bytes)
+Journal::Journal(const std::shared_ptr<FileSystem>& files, std::string folder, std::uint64_t segment_bytes,
+                 bool may_open_lazily)
     : files_(*files),
       folder_(std::move(folder)),
       segment_bytes_(segment_bytes),
       retired_(files, folder_),
       marks_(files_, folder_),
       roster_(files_, folder_),
+      summaries_(files_, folder_, may_open_lazily),
       writer_(files_, retired_, folder_, segment_bytes) {}
 
 // --- Opening -------------------------------------------------------------------------------------------------------
@@ -53,7 +55,8 @@ Result<Replayed> Journal::replay(std::string& why) {
     return lock.error();
   }
   lock_ = *std::move(lock);
-  auto log = replay_log(files_, folder_, marks_, why);
+  summaries_.survey();
+  auto log = replay_log(files_, folder_, marks_, why, &summaries_);
   if (log.error() != errc::corrupt_data) return log;
   return salvage_log(files_, folder_, marks_, why);
 }
@@ -62,6 +65,8 @@ Fault Journal::resume(Replayed log) {
   index_ = std::move(log.index);
   bounds_ = log.bounds;
   next_generation_ = log.next_generation;
+  summary_ = std::move(log.summary);
+  last_skipped_ = log.last_skipped;
   const bool has_last_file = bounds_.end.offset != 0;
   if (has_last_file) {
     if (const auto error = writer_.resume(bounds_.end, log.file_size, log.last_write)) {
@@ -88,6 +93,8 @@ Fault Journal::resume(Replayed log) {
   if (!log.leftovers.empty()) {
     if (const auto error = files_.sync_directory(folder_)) return explained(error, folder_);
   }
+  summaries_.keep_only(bounds_.first, bounds_.end.segment);
+  for (const Summary& summary : log.missing_summaries) summaries_.write(summary);
   if (has_last_file) return {};
   if (Fault fault = begin_segment({})) return fault;
   if (log.is_salvaged) wal::keep_aside(files_, folder_, log.damaged_files, kKeptDamageBytesMax);
@@ -115,14 +122,26 @@ Fault Journal::begin_segment(const Draft& draft) {
   const std::uint64_t head_bytes = writer_.buffer().size();
   add_records(encoder, draft);
   if (const auto error = writer_.create(number)) return explained(error, path(number));
+  begin_summary(number);
   const std::lock_guard lock(mutex_);
   index_.add_segment(number, head_bytes);
   return commit(draft, encoder.checksum());
 }
 
+/// The groups open after the log, so a new log begins a summary before anybody wants it. commit() may give it up.
+void Journal::begin_summary(std::uint64_t segment) {
+  if (summary_ && summaries_.are_wanted()) summaries_.write(*summary_);
+  summary_.reset();
+  if (bounds_.end.offset == 0 || summaries_.are_wanted()) summary_ = Summary{segment};
+}
+
 Fault Journal::commit(const Draft& draft, std::uint64_t checksum) {
+  if (!draft.records().empty() && !summaries_.are_wanted() && !summaries_.are_in_use()) summary_.reset();
+  if (summary_) summary_->checksum = checksum;
   for (const Draft::Record& record : draft.records()) {
-    const std::string_view problem = index_.apply(record.type, record.owner, draft.data(record));
+    if (summary_) summary_->last_record = index_.end().offset;
+    const std::string_view problem =
+        index_.apply(record.type, record.owner, draft.data(record), summary_ ? &summary_->items : nullptr);
     if (!problem.empty()) {
       return {errc::invariant_violated, fmt::format("a write of group {}: {}", record.owner.group.value, problem)};
     }
@@ -150,6 +169,7 @@ Fault Journal::write_mark() {
     }
     retired_.add_segment(path(bounds_.first));
   }
+  if (unused != 0) summaries_.keep_only(bounds_.first, bounds_.end.segment);
   return {};
 }
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <system_error>
 
@@ -14,6 +15,7 @@
 #include "storage/shared/log_replay.hpp"
 #include "storage/shared/records.hpp"
 #include "storage/shared/roster.hpp"
+#include "storage/shared/summaries.hpp"
 #include "storage/wal/log_scan.hpp"
 #include "storage/wal/mark_files.hpp"
 #include "storage/wal/retired_files.hpp"
@@ -27,7 +29,8 @@ namespace libraft::shared {
 /// Threads: one at a time writes, and only that one may use index(). The last group of functions is for all threads.
 class Journal {
  public:
-  Journal(const std::shared_ptr<FileSystem>& files, std::string folder, std::uint64_t segment_bytes);
+  Journal(const std::shared_ptr<FileSystem>& files, std::string folder, std::uint64_t segment_bytes,
+          bool may_open_lazily);
 
   /// Locks the folder and reads the log, or salvages a damaged one. Changes nothing in a folder that has a log.
   [[nodiscard]] Result<Replayed> replay(std::string& why);
@@ -64,10 +67,15 @@ class Journal {
   [[nodiscard]] std::string path(std::uint64_t segment) const { return folder_ + "/" + wal::segment_name(segment); }
   [[nodiscard]] std::uint64_t segment_bytes() const { return segment_bytes_; }
   [[nodiscard]] wal::RetiredFiles& retired() { return retired_; }
+  /// See Summaries::want().
+  bool want_summaries() { return summaries_.want(); }
+  /// Returns false if the start has verified the records of the segment, or if the log has written them since.
+  [[nodiscard]] bool may_be_unverified(std::uint64_t segment) const { return segment <= last_skipped_; }
   /// Verifies the copies of the mark and of the roster. Returns the number of bytes read.
   std::uint64_t verify_mark() { return marks_.verify() + roster_.verify(); }
 
  private:
+  void begin_summary(std::uint64_t segment);
   [[nodiscard]] Fault commit(const Draft& draft, std::uint64_t checksum);
   [[nodiscard]] Fault store_mark(const Bounds& bounds, bool needs_roster);
   [[nodiscard]] Fault explained(std::error_code error, const std::string& file);
@@ -79,12 +87,15 @@ class Journal {
   wal::RetiredFiles retired_;
   wal::MarkFiles marks_;
   Roster roster_;
+  Summaries summaries_;
+  std::uint64_t last_skipped_ = 0;
 
   // Used by the thread that writes.
   wal::SegmentWriter writer_;
   Bounds bounds_;
   Bounds marked_;
   std::uint64_t next_generation_ = 1;
+  std::optional<Summary> summary_;  // of the last segment, if it has all records so far
 
   mutable std::mutex mutex_;  // guards changes of index_
   GroupIndex index_;

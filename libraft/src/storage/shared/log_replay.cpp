@@ -28,9 +28,14 @@ std::string encode_pair(std::uint64_t first, std::uint64_t second) {
 
 class Replay {
  public:
-  Replay(FileSystem& files, const std::string& folder, std::string& why) : files_(files), folder_(folder), why_(why) {}
+  Replay(FileSystem& files, const std::string& folder, std::string& why, const Summaries* summaries)
+      : files_(files),
+        folder_(folder),
+        why_(why),
+        summaries_(summaries != nullptr && summaries->are_in_use() ? summaries : nullptr) {}
 
   Result<Replayed> run(wal::MarkFiles& marks);
+  [[nodiscard]] bool has_skipped() const { return log_.last_skipped != 0; }
 
  private:
   struct OpenSegment {
@@ -38,11 +43,14 @@ class Replay {
     std::uint64_t size = 0;
     std::uint64_t previous = 0;  ///< the checksum of the last record in the segment before
     std::uint64_t next_generation = 0;
+    std::uint64_t head_bytes = 0;
   };
 
   std::error_code read_mark(wal::MarkFiles& marks, const std::vector<std::uint64_t>& segments);
   Result<OpenSegment> open(std::uint64_t number);
   std::error_code replay_segments(std::uint64_t last);
+  std::error_code replay_full_segment(std::uint64_t number, OpenSegment& from, std::uint64_t end_checksum);
+  std::error_code replay_summary(const Summary& summary, const OpenSegment& from, const wal::Place& end);
   std::error_code replay_segment(std::uint64_t number, OpenSegment& from, std::optional<std::uint64_t> end_checksum);
   std::error_code apply(const wal::Place& place, const wal::Record& record);
   std::error_code end_log(OpenSegment& from, const wal::Place& at);
@@ -62,6 +70,7 @@ class Replay {
   FileSystem& files_;
   const std::string& folder_;
   std::string& why_;
+  const Summaries* const summaries_;
   Replayed log_;
   Bounds marked_;
   bool has_met_mark_ = false;
@@ -118,7 +127,7 @@ Result<Replay::OpenSegment> Replay::open(std::uint64_t number) {
   auto file = files_.open(path(number), OpenMode::read);
   const auto size = file ? (*file)->size() : file.error();
   if (!size) return fail(path(number), size.error());
-  wal::SegmentReader reader(**file, *size, {number, 0});
+  wal::SegmentReader reader(**file, *size, {number, 0}, 0);
   const auto head = reader.next();
   if (!head) return fail(path(number), head.error());
   if (!*head || (*head)->type != wal::RecordType::segment || (*head)->data.size() < kPairBytes) {
@@ -127,7 +136,7 @@ Result<Replay::OpenSegment> Replay::open(std::uint64_t number) {
   if (const std::string problem = version_problem({number, 0}, **head); !problem.empty()) {
     return fail({number, 0}, errc::unsupported_version, problem);
   }
-  return OpenSegment{*std::move(file), *size, (*head)->previous, base::get_number((*head)->data, 8)};
+  return OpenSegment{*std::move(file), *size, (*head)->previous, base::get_number((*head)->data, 8), (*head)->bytes};
 }
 
 /// The first record of a segment has the checksum of the last record in the segment before, which ends exactly there.
@@ -138,10 +147,45 @@ std::error_code Replay::replay_segments(std::uint64_t last) {
   for (std::uint64_t number = marked_.first; number < last; ++number) {
     auto following = open(number + 1);
     if (!following) return following.error();
-    if (const auto error = replay_segment(number, *current, following->previous)) return error;
+    if (const auto error = replay_full_segment(number, *current, following->previous)) return error;
     *current = *std::move(following);
   }
-  return replay_segment(std::max(last, marked_.first), *current, std::nullopt);
+  last = std::max(last, marked_.first);
+  if (summaries_ != nullptr) log_.summary = Summary{last};
+  return replay_segment(last, *current, std::nullopt);
+}
+
+/// A summary counts if the next segment continues after its last record, and the file has that record. The records from
+/// the segment of the mark on are always read, because only they can show that the log has lost its end.
+std::error_code Replay::replay_full_segment(std::uint64_t number, OpenSegment& from, std::uint64_t end_checksum) {
+  if (summaries_ == nullptr) return replay_segment(number, from, end_checksum);
+  const auto summary = number < marked_.end.segment ? summaries_->read(number) : std::nullopt;
+  if (summary && summary->checksum == end_checksum) {
+    wal::SegmentReader reader(*from.file, from.size, {number, summary->last_record}, 0);
+    const auto last = reader.next();
+    if (last && *last && (*last)->checksum == end_checksum) return replay_summary(*summary, from, reader.place());
+  }
+  log_.summary = Summary{number};
+  if (const auto error = replay_segment(number, from, end_checksum)) return error;
+  log_.missing_summaries.push_back(*std::exchange(log_.summary, std::nullopt));
+  return {};
+}
+
+std::error_code Replay::replay_summary(const Summary& summary, const OpenSegment& from, const wal::Place& end) {
+  log_.last_skipped = summary.segment;
+  log_.next_generation = std::max(log_.next_generation, from.next_generation);
+  pass({summary.segment, 0});
+  log_.index.add_segment(summary.segment, from.head_bytes);
+  for (std::string_view items = summary.items; !items.empty();) {
+    pass(log_.index.end());
+    Owner owner;
+    if (!log_.index.apply_summarized(items, owner).empty()) return errc::corrupt_data;
+    log_.next_generation = std::max(log_.next_generation, owner.generation + 1);
+  }
+  if (log_.index.end() != end) return errc::corrupt_data;
+  log_.bounds.end = end;
+  log_.bounds.checksum = summary.checksum;
+  return {};
 }
 
 std::error_code Replay::replay_segment(std::uint64_t number, OpenSegment& from,
@@ -161,6 +205,10 @@ std::error_code Replay::replay_segment(std::uint64_t number, OpenSegment& from,
     if (const auto error = apply(place, **record)) return error;
     log_.bounds.end = reader.place();
     log_.bounds.checksum = (*record)->checksum;
+    if (log_.summary) {
+      log_.summary->last_record = place.offset;
+      log_.summary->checksum = (*record)->checksum;
+    }
     if (reader.place() == marked_.end) has_met_mark_ = (*record)->checksum == marked_.checksum;
     if ((*record)->begins_write) log_.last_write = place.offset;
   }
@@ -177,7 +225,8 @@ std::error_code Replay::apply(const wal::Place& place, const wal::Record& record
   }
   const Owner owner = owner_of(record);
   log_.next_generation = std::max(log_.next_generation, owner.generation + 1);
-  const std::string_view problem = log_.index.apply(record.type, owner, record.data);
+  const std::string_view problem =
+      log_.index.apply(record.type, owner, record.data, log_.summary ? &log_.summary->items : nullptr);
   return problem.empty() ? std::error_code{} : fail(place, errc::corrupt_data, problem);
 }
 
@@ -271,8 +320,13 @@ Result<std::vector<std::string>> find_leftovers(FileSystem& files, const std::st
   return names;
 }
 
-Result<Replayed> replay_log(FileSystem& files, const std::string& folder, wal::MarkFiles& marks, std::string& why) {
-  return Replay(files, folder, why).run(marks);
+Result<Replayed> replay_log(FileSystem& files, const std::string& folder, wal::MarkFiles& marks, std::string& why,
+                            const Summaries* summaries) {
+  Replay replay(files, folder, why, summaries);
+  auto log = replay.run(marks);
+  // Only the records themselves prove damage, and name its first place.
+  if (log.error() != errc::corrupt_data || !replay.has_skipped()) return log;
+  return Replay(files, folder, why, nullptr).run(marks);
 }
 
 }  // namespace libraft::shared

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "storage/shared/group_index.hpp"
+#include "storage/shared/summaries.hpp"
 #include "storage/wal/damaged_files.hpp"
 #include "storage/wal/mark_files.hpp"
 #include "storage/wal/segment_reader.hpp"
@@ -47,14 +48,20 @@ struct Replayed {
   std::vector<std::string> leftovers;  ///< the names of temporary files and of segments before the first one
   std::string remarks;                 ///< sentences about a torn write and about the marks; mostly empty
 
+  // These are set only if Summaries are in use.
+  std::optional<Summary> summary;          ///< of the last segment so far
+  std::vector<Summary> missing_summaries;  ///< of the full segments that were read
+  std::uint64_t last_skipped = 0;          ///< the newest segment that was not read; zero if there is none
+
   /// True for a result of salvage_log(). `bounds` then ends at the beginning of a segment that does not exist yet.
   bool is_salvaged = false;
   std::vector<Owner> damaged_groups;  ///< those with a lost extent
   std::vector<wal::DamagedFile> damaged_files;
 };
 
-/// After an error, `why` names the file and the position.
+/// Skips the segments that have a summary, unless `summaries` is null. After an error, `why` names the file and the
+/// position.
 [[nodiscard]] Result<Replayed> replay_log(FileSystem& files, const std::string& folder, wal::MarkFiles& marks,
-                                          std::string& why);
+                                          std::string& why, const Summaries* summaries = nullptr);
 
 }  // namespace libraft::shared

@@ -81,7 +81,8 @@ std::error_code LogScrub::read_records(std::uint64_t end) {
   while (next_.offset < end && used_ < limit_) {
     const auto record = reader.next();
     if (!record) return record.error();
-    if (!*record) return errc::corrupt_data;
+    if (!*record || (next_.offset != 0 && (*record)->previous != checksum_)) return errc::corrupt_data;
+    checksum_ = (*record)->checksum;
     next_ = reader.place();
     used_ += (*record)->bytes;
   }

@@ -58,9 +58,10 @@ class LogScrub {
 
   std::uint64_t limit_ = 0;  // the bytes of this step
   std::uint64_t used_ = 0;
-  wal::Place next_;  // the next record
-  wal::Place end_;   // zero between two passes
-  Owner owner_;      // of the current or the last snapshot
+  wal::Place next_;             // the next record
+  std::uint64_t checksum_ = 0;  // of the record before it, within a segment
+  wal::Place end_;              // zero between two passes
+  Owner owner_;                 // of the current or the last snapshot
   std::optional<SnapshotPass> snapshot_;
 };
 

@@ -17,7 +17,8 @@ constexpr std::uint64_t kFileBytesMax = 1u << 30;
 OpenLog::OpenLog(const std::string& folder, const SharedLogOptions& options)
     : files_(options.files == nullptr ? posix_file_system()
                                       : std::shared_ptr<FileSystem>(std::shared_ptr<void>(), options.files)),
-      journal_(files_, folder, std::clamp(options.segment_bytes, kFileBytesMin, kFileBytesMax)),
+      journal_(files_, folder, std::clamp(options.segment_bytes, kFileBytesMin, kFileBytesMax),
+               options.may_open_lazily),
       snapshots_(files_, folder + "/snapshots"),
       cleaner_(journal_, faults_, options),
       commit_(journal_, cleaner_, faults_, options),
@@ -77,9 +78,10 @@ Fault OpenLog::tend(Seen& seen) {
 
 /// The storages that do not scrub report a complete pass, so that their nodes pause.
 Result<Scrubbed> OpenLog::scrub(Seen& seen, std::size_t bytes, std::string& why) {
+  // A storage whose turn it is not must not take the lock, or the one in the middle of a pass would pause too.
+  if (!is_due(scrub_rounds_, seen.scrub)) return Scrubbed{};
   const std::unique_lock lock(scrub_mutex_, std::try_to_lock);
-  if (!lock || !is_due(scrub_rounds_, seen.scrub)) return Scrubbed{};
-  return scrub_.step(bytes, why);
+  return lock ? scrub_.step(bytes, why) : Scrubbed{};
 }
 
 Result<std::uint64_t> OpenLog::free_bytes(Seen& seen) {

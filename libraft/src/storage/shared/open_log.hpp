@@ -58,6 +58,10 @@ class OpenLog {
   [[nodiscard]] Fault open();
   [[nodiscard]] bool was_salvaged() const { return was_salvaged_; }
 
+  /// Says that a group is opened lazily. Returns how much of its snapshot the group must verify.
+  [[nodiscard]] wal::Opening ask_for_lazy_opening() {
+    return journal_.want_summaries() ? wal::Opening::lazy : wal::Opening::whole;
+  }
   /// Reserves a group for one storage, or for its removal. Returns false if it is in use.
   [[nodiscard]] bool claim(GroupId group);
   void release(GroupId group);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/varint.hpp"
+
 namespace libraft::shared {
 namespace {
 
@@ -14,8 +16,7 @@ constexpr std::uint64_t kHasStart = 4;
 constexpr std::size_t kDraftBytesKept = 8u << 20;
 
 void put(std::string& out, std::uint64_t number) {
-  for (; number >= 0x80; number >>= 7) out.push_back(static_cast<char>(number | 0x80));
-  out.push_back(static_cast<char>(number));
+  storage::put_varint(out, number);
 }
 
 void put(std::string& out, std::string_view text) {
@@ -55,6 +56,16 @@ void put(std::string& out, const GroupState& state) {
   }
 }
 
+/// `Batch` is a WriteBatch or a Change.
+template <class Batch>
+void put_parts(std::string& out, const Batch& batch) {
+  put(out, (batch.hard_state ? kHasHardState : 0) | (batch.truncate_from ? kHasTruncation : 0) |
+               (batch.new_start ? kHasStart : 0));
+  if (batch.hard_state) put(out, *batch.hard_state);
+  if (batch.truncate_from) put(out, batch.truncate_from->value);
+  if (batch.new_start) put(out, *batch.new_start);
+}
+
 /// Invariant: after the first error, is_valid() stays false and nothing is left to read.
 class FieldReader {
  public:
@@ -62,15 +73,11 @@ class FieldReader {
 
   [[nodiscard]] bool is_valid() const { return is_valid_; }
   [[nodiscard]] bool is_at_end() const { return rest_.empty(); }
+  [[nodiscard]] std::string_view rest() const { return rest_; }
 
   std::uint64_t number() {
     std::uint64_t value = 0;
-    for (unsigned shift = 0; shift < 64 && !rest_.empty(); shift += 7) {
-      const auto byte = static_cast<unsigned char>(rest_.front());
-      rest_.remove_prefix(1);
-      value |= std::uint64_t{byte & 0x7fu} << shift;
-      if (byte < 0x80) return value;
-    }
+    if (storage::take_varint(rest_, value)) return value;
     fail();
     return 0;
   }
@@ -85,6 +92,18 @@ class FieldReader {
     HardState state{Term{number()}, std::nullopt};
     if (number() != 0) state.vote = NodeId{number()};
     return state;
+  }
+  /// Reads everything of a change except its entries.
+  void parts(Change& change) {
+    const std::uint64_t parts = number();
+    if (parts > (kHasHardState | kHasTruncation | kHasStart)) fail();
+    change.hard_state.reset();
+    change.truncate_from.reset();
+    change.new_start.reset();
+    change.entries.clear();
+    if ((parts & kHasHardState) != 0) change.hard_state = hard_state();
+    if ((parts & kHasTruncation) != 0) change.truncate_from = LogIndex{number()};
+    if ((parts & kHasStart) != 0) change.new_start = id();
   }
 
  private:
@@ -170,15 +189,7 @@ bool decode_state(std::string_view data, GroupState& state) {
 
 bool decode_change(std::string_view data, Change& change) {
   FieldReader in(data);
-  const std::uint64_t parts = in.number();
-  if (parts > (kHasHardState | kHasTruncation | kHasStart)) return false;
-  change.hard_state.reset();
-  change.truncate_from.reset();
-  change.new_start.reset();
-  change.entries.clear();
-  if ((parts & kHasHardState) != 0) change.hard_state = in.hard_state();
-  if ((parts & kHasTruncation) != 0) change.truncate_from = LogIndex{in.number()};
-  if ((parts & kHasStart) != 0) change.new_start = in.id();
+  in.parts(change);
   if (in.is_at_end()) return in.is_valid();
   for (LogIndex index{in.number()}; !in.is_at_end(); index = next(index)) {
     const std::uint64_t kind = in.number();
@@ -189,6 +200,49 @@ bool decode_change(std::string_view data, Change& change) {
   return in.is_valid();
 }
 
+void summarize(const RecordFacts& facts, const Change& change, std::string& items) {
+  put(items, static_cast<std::uint64_t>(facts.type));
+  put(items, facts.owner.group.value);
+  put(items, facts.owner.generation);
+  put(items, facts.data_bytes);
+  if (facts.type == kStateRecord) put(items, facts.state);
+  if (!facts.has_change()) return;
+  put_parts(items, change);
+  put(items, facts.count);
+  if (facts.count == 0) return;
+  put(items, facts.first.value);
+  for (auto entry = change.entries.begin(); entry != change.entries.end(); ++entry) {
+    const bool is_configuration = entry->kind == EntryKind::configuration;
+    if (!is_configuration && entry + 1 != change.entries.end() && entry[1].id.term == entry->id.term) continue;
+    put(items, entry->id.index.value - facts.first.value);
+    put(items, entry->id.term.value);
+    put(items, is_configuration ? entry->data : std::string_view{});
+  }
+}
+
+bool take_summarized(std::string_view& items, RecordFacts& facts, Change& change) {
+  FieldReader in(items);
+  facts = {static_cast<wal::RecordType>(in.number()), {GroupId{in.number()}, in.number()}, in.number()};
+  if (facts.type < kStateRecord || facts.type > kRemovalRecord || facts.data_bytes > UINT32_MAX) return false;
+  if (facts.type == kStateRecord) facts.state = in.text();
+  if (facts.has_change()) {
+    in.parts(change);
+    facts.count = in.number();
+    if (facts.count != 0) facts.first = LogIndex{in.number()};
+  }
+  for (std::uint64_t passed = 0; passed < facts.count;) {
+    const std::uint64_t position = in.number();
+    const LogId id{LogIndex{facts.first.value + position}, Term{in.number()}};
+    const std::string_view configuration = in.text();
+    if (!in.is_valid() || position < passed || position >= facts.count) return false;
+    change.entries.push_back(
+        {id, configuration.empty() ? EntryKind::command : EntryKind::configuration, configuration});
+    passed = position + 1;
+  }
+  items = in.rest();
+  return in.is_valid() && facts.count <= facts.data_bytes;
+}
+
 void Draft::add_state(const Owner& owner, const GroupState& state) {
   begin(kStateRecord, owner);
   put(data_, state);
@@ -196,14 +250,9 @@ void Draft::add_state(const Owner& owner, const GroupState& state) {
 }
 
 void Draft::add_change(const Owner& owner, const WriteBatch& batch) {
-  const std::uint64_t parts = (batch.hard_state ? kHasHardState : 0) | (batch.truncate_from ? kHasTruncation : 0) |
-                              (batch.new_start ? kHasStart : 0);
-  if (parts == 0 && batch.entries.empty()) return;
+  if (!batch.hard_state && !batch.truncate_from && !batch.new_start && batch.entries.empty()) return;
   begin(kChangeRecord, owner);
-  put(data_, parts);
-  if (batch.hard_state) put(data_, *batch.hard_state);
-  if (batch.truncate_from) put(data_, batch.truncate_from->value);
-  if (batch.new_start) put(data_, *batch.new_start);
+  put_parts(data_, batch);
   records_.back().end = data_.size();
   for (const Entry& entry : batch.entries) {
     add_entry(kChangeRecord, owner, {entry.id, entry.kind, entry.data.view()}, true);

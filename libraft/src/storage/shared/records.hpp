@@ -101,6 +101,23 @@ struct Change {
 [[nodiscard]] bool decode_state(std::string_view data, GroupState& state);
 [[nodiscard]] bool decode_change(std::string_view data, Change& change);
 
+/// What the index needs of a record, beside the Change of a change or a copy.
+struct RecordFacts {
+  wal::RecordType type{};
+  Owner owner;
+  std::uint64_t data_bytes = 0;
+  std::string_view state = {};  ///< the data of a state record
+  LogIndex first = {};          ///< the first entry of a change or a copy
+  std::uint64_t count = 0;      ///< of its entries
+
+  [[nodiscard]] bool has_change() const { return type == kChangeRecord || type == kCopyRecord; }
+};
+
+/// Adds an item of a summary to `items`. It keeps only the entries that leave a trace in a GroupState.
+void summarize(const RecordFacts& facts, const Change& change, std::string& items);
+/// Decodes and removes the first item. The results point into `items`.
+[[nodiscard]] bool take_summarized(std::string_view& items, RecordFacts& facts, Change& change);
+
 /// The records of one write, before their place in the log is known.
 class Draft {
  public:

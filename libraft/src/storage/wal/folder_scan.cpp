@@ -58,7 +58,8 @@ std::string remarks_on(const LogScan& log, const FoundMark& found) {
 
 }  // namespace
 
-Result<std::optional<FolderScan>> scan_folder(const Folder& folder, const RecordVisitor& visit, std::string& why) {
+Result<std::optional<FolderScan>> scan_folder(const Folder& folder, Opening opening, const RecordVisitor& visit,
+                                              std::string& why) {
   auto found = folder.marks.read(why);
   if (!found) return found.error();
   const std::optional<Mark>& mark = found->mark;
@@ -69,7 +70,13 @@ Result<std::optional<FolderScan>> scan_folder(const Folder& folder, const Record
     if (mark) evidence.add(*mark, place, record);
     if (visit) visit(place, record);
   };
-  auto scanned = scan_log(folder.files, folder.path, watch, why);
+  Result<std::optional<LogScan>> scanned = std::optional<LogScan>{};
+  if (opening == Opening::lazy && mark) {
+    const auto watch_behind = [&](const Place& place, const Record& record) { evidence.add(*mark, place, record); };
+    *scanned = scan_behind_mark(folder.files, folder.path, *mark, watch_behind);
+    evidence = *scanned ? MarkEvidence{true, evidence.appended} : MarkEvidence{};
+  }
+  if (!*scanned) scanned = scan_log(folder.files, folder.path, watch, why);
   if (!scanned) return scanned.error();
   if (!*scanned) return without_segments(folder, *found, why);
   LogScan& log = **scanned;
@@ -78,7 +85,7 @@ Result<std::optional<FolderScan>> scan_folder(const Folder& folder, const Record
   if (const auto error = match_identity(folder, head.identity, *found, why)) return error;
   why = mark ? mark_problem(folder.path, *mark, log, evidence.is_met) : "";
   if (!why.empty()) return errc::corrupt_data;
-  if (const auto error = folder.snapshots.open(head.identity, why)) return error;
+  if (const auto error = folder.snapshots.open(head.identity, why, opening)) return error;
   why = snapshot_problem(folder, head.start);
   if (!why.empty()) return errc::corrupt_data;
 

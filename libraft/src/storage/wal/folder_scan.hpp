@@ -29,8 +29,8 @@ struct FolderScan {
 };
 
 /// Returns nullopt if the folder was never formatted. After an error, `why` names the file and the position.
-[[nodiscard]] Result<std::optional<FolderScan>> scan_folder(const Folder& folder, const RecordVisitor& visit,
-                                                            std::string& why);
+[[nodiscard]] Result<std::optional<FolderScan>> scan_folder(const Folder& folder, Opening opening,
+                                                            const RecordVisitor& visit, std::string& why);
 
 /// Returns a sentence if the snapshot does not cover everything up to `start`, the start of the log.
 [[nodiscard]] std::string snapshot_problem(const Folder& folder, const LogId& start);

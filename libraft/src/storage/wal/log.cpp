@@ -15,6 +15,14 @@ namespace {
 constexpr std::uint64_t kWriteBytesMax = 2u << 30;
 /// Removing a large file takes time, so a write never removes many.
 constexpr int kRemovalsMax = 4;
+/// An outline has a place for each such part of the log, or for each block of a reader if that is more.
+constexpr std::uint64_t kOutlineParts = 256;
+
+/// `term_runs` must reach the entry.
+Term term_in(const std::vector<LogId>& term_runs, LogIndex index) {
+  const auto is_before = [index](const LogId& run) { return run.index < index; };
+  return std::partition_point(term_runs.begin(), term_runs.end(), is_before)->term;
+}
 
 }  // namespace
 
@@ -30,6 +38,7 @@ std::error_code Log::resume(LogScan& scan) {
   state_ = std::move(scan.state);
   segments_ = std::move(scan.segments);
   checksum_ = scan.checksum;
+  last_record_ = scan.last_record;
   return writer_.resume(end(), scan.file_size, scan.last_write);
 }
 
@@ -109,6 +118,7 @@ Result<std::uint64_t> Log::free_bytes(std::uint64_t snapshot_bytes) {
 /// Applies a durable batch, whose first record is at `at`, to the state.
 void Log::commit(const WriteBatch& batch, Place at, std::uint64_t checksum) {
   checksum_ = checksum;
+  last_record_ = 0;  // unless the segment has more than its first record
   Segment& segment = segments_.back();
   const std::lock_guard lock(mutex_);
   for_each_record(batch, [&](RecordType type, const LogId& id, std::string_view data) {
@@ -120,9 +130,11 @@ void Log::commit(const WriteBatch& batch, Place at, std::uint64_t checksum) {
         break;
       case RecordType::truncation:
         state_.truncate(id.index);
+        ++removals_;
         break;
       case RecordType::start:
         state_.start_after(id);
+        ++removals_;
         break;
       case RecordType::configuration:
         static_cast<void>(state_.configurations.add(id, Bytes(data)));  // valid, see broken_rule()
@@ -133,6 +145,7 @@ void Log::commit(const WriteBatch& batch, Place at, std::uint64_t checksum) {
         segment.last_entry = std::max(segment.last_entry, id.index);
         break;
     }
+    last_record_ = at.offset;
     at.offset += record_bytes(data.size());
   });
   segment.end = at.offset;
@@ -153,7 +166,19 @@ void Log::remove_compacted_segments(int count_max) {
 
 // --- Reading -------------------------------------------------------------------------------------------------------
 
+Mark Log::mark(const SideState& side) const {
+  const std::lock_guard lock(mutex_);
+  return mark_of(state_, end(), checksum_, side);
+}
+
+LogOutline Log::outline() const {
+  const std::uint64_t distance = std::max(bytes() / kOutlineParts, kBlockBytes);
+  const std::lock_guard lock(mutex_);
+  return {segments_, last_record_, state_.marks.outline(distance)};
+}
+
 std::uint64_t Log::bytes() const {
+  const std::lock_guard lock(mutex_);
   const auto marks = state_.marks.between(next(state_.head.start.index), next(state_.head.start.index));
   if (marks.empty()) return 0;
   std::uint64_t bytes = 0;
@@ -168,16 +193,26 @@ std::deque<Segment> Log::segments() {
   return segments_;
 }
 
-Result<std::vector<Entry>> Log::read(LogIndex first, LogIndex last, std::size_t bytes_max, std::string& why) {
-  std::vector<storage::EntryMarks::Mark> marks;
-  const auto locate = [&]() -> std::error_code {
-    const std::lock_guard lock(mutex_);
-    if (first <= state_.head.start.index) return errc::compacted;
-    if (last > state_.head.last.index || first > last) return errc::unavailable;
-    marks = state_.marks.between(first, last);
-    return {};
+Result<Log::Located> Log::locate(LogIndex first, LogIndex last) const {
+  const std::lock_guard lock(mutex_);
+  if (first <= state_.head.start.index) return errc::compacted;
+  if (last > state_.head.last.index || first > last) return errc::unavailable;
+  const auto run_of = [&runs = state_.term_runs](LogIndex index) {
+    return std::partition_point(runs.begin(), runs.end(), [index](const LogId& run) { return run.index < index; });
   };
-  if (const auto error = locate()) return error;
+  return Located{state_.marks.between(first, last), {run_of(first), run_of(last) + 1}, removals_};
+}
+
+/// After a removal, the place may be that of an entry which is no longer in the log.
+void Log::refine(const Located& located, const storage::EntryMarks::Mark& entry) {
+  const std::lock_guard lock(mutex_);
+  if (located.removals == removals_) state_.marks.refine(entry);
+}
+
+Result<std::vector<Entry>> Log::read(LogIndex first, LogIndex last, std::size_t bytes_max, std::string& why) {
+  const auto located = locate(first, last);
+  if (!located) return located.error();
+  const std::vector<storage::EntryMarks::Mark>& marks = located->marks;
 
   std::vector<Entry> entries;
   std::size_t bytes = 0;
@@ -193,7 +228,7 @@ Result<std::vector<Entry>> Log::read(LogIndex first, LogIndex last, std::size_t 
       const auto size = opened ? (*opened)->size() : opened.error();
       if (!size) {
         // A compaction may have removed the file since we looked.
-        if (const auto gone = locate()) return gone;
+        if (const auto gone = locate(first, last).error()) return gone;
         why = path(from.segment) + ": " + size.error().message();
         return as_damage(size.error());
       }
@@ -201,22 +236,30 @@ Result<std::vector<Entry>> Log::read(LogIndex first, LogIndex last, std::size_t 
       reader.emplace(*file, *size, from);
     }
     const LogIndex end = i + 1 < marks.size() ? marks[i + 1].index : next(last);
-    while (index < end) {
+    for (std::uint64_t marked = from.offset; index < end;) {
       const Place place = reader->place();
       const auto record = reader->next();
       if (!record || !*record) {
         // A compaction may have removed the segment, and the file may be in use again.
-        if (const auto gone = locate()) return gone;
+        if (const auto gone = locate(first, last).error()) return gone;
       }
       if (!record) {
         why = path(place.segment) + ": " + record.error().message();
         return as_damage(record.error());
       }
-      if (!*record || ((*record)->is_entry() && (*record)->id.index != index)) {
+      // A start may have skipped the record, and a write that the disk has lost can leave an intact older one.
+      const auto is_expected = [&](const LogId& id) {
+        return id.index == index && (index < first || id.term == term_in(located->term_runs, index));
+      };
+      if (!*record || ((*record)->is_entry() && !is_expected((*record)->id))) {
         why = fmt::format("{}: byte {}: entry {} is damaged", path(place.segment), place.offset, index.value);
         return errc::corrupt_data;
       }
       if (!(*record)->is_entry()) continue;
+      if (place.offset - marked >= storage::EntryMarks::kBytesMax) {
+        refine(*located, {index, place.segment, place.offset});
+        marked = place.offset;
+      }
       if (index >= first) {
         Entry entry{(*record)->id, static_cast<EntryKind>((*record)->type), Bytes((*record)->data)};
         bytes += charged_bytes(entry);

@@ -14,6 +14,7 @@
 #include <system_error>
 #include <vector>
 
+#include "storage/wal/log_outline.hpp"
 #include "storage/wal/log_scan.hpp"
 #include "storage/wal/log_state.hpp"
 #include "storage/wal/retired_files.hpp"
@@ -50,15 +51,26 @@ class Log {
   /// Returns the segments that the log needs now. Their bytes up to Segment::end never change.
   [[nodiscard]] std::deque<Segment> segments();
 
-  /// Call these only from the thread that writes.
+  /// Call these only from the thread that writes. A read changes LogState::marks, so state() must not be asked for
+  /// them.
   [[nodiscard]] const LogState& state() const { return state_; }
+  [[nodiscard]] Mark mark(const SideState& side) const;
+  [[nodiscard]] LogOutline outline() const;
   [[nodiscard]] std::uint64_t bytes() const;  ///< about the size of the entries
   [[nodiscard]] std::string last_path() const { return path(segments_.back().number); }
   [[nodiscard]] Place end() const { return {segments_.back().number, segments_.back().end}; }
-  [[nodiscard]] std::uint64_t checksum() const { return checksum_; }  ///< of the last record
   [[nodiscard]] bool last_file_is_removed() { return writer_.is_removed(); }
 
  private:
+  /// Where the entries of a read are, and what they must be.
+  struct Located {
+    std::vector<storage::EntryMarks::Mark> marks;
+    std::vector<LogId> term_runs;
+    std::uint64_t removals = 0;
+  };
+
+  [[nodiscard]] Result<Located> locate(LogIndex first, LogIndex last) const;
+  void refine(const Located& located, const storage::EntryMarks::Mark& entry);
   template <class Visit>
   void for_each_record(const WriteBatch& batch, Visit visit) const;
   [[nodiscard]] std::error_code append(const WriteBatch& batch);
@@ -75,10 +87,12 @@ class Log {
   // Used by the thread that writes.
   SegmentWriter writer_{files_, retired_, folder_, segment_bytes_};
   std::uint64_t checksum_ = 0;
+  std::uint64_t last_record_ = 0;  // its position in the last segment
 
-  std::mutex mutex_;  // guards changes of the members below, which readers use
+  mutable std::mutex mutex_;  // guards changes of the members below, which readers use
   LogState state_;
   std::deque<Segment> segments_;
+  std::uint64_t removals_ = 0;  // counts the records that have removed entries
 };
 
 }  // namespace libraft::wal

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "storage/wal/file_errors.hpp"
+#include "storage/wal/log_outline.hpp"
 
 namespace libraft::wal {
 namespace {
@@ -30,6 +31,7 @@ class Scanner {
       : files_(files), folder_(std::move(folder)), visit_(visit), why_(why) {}
 
   Result<std::optional<LogScan>> scan();
+  std::optional<LogScan> scan_behind(const Mark& mark);
 
  private:
   struct OpenFile {
@@ -40,7 +42,10 @@ class Scanner {
   Result<std::vector<std::uint64_t>> segment_numbers();
   Result<OpenFile> open(std::uint64_t number);
   Result<std::uint64_t> previous_checksum_of(std::uint64_t number);
-  std::error_code scan_segment(std::uint64_t number, std::optional<std::uint64_t> end_checksum);
+  bool take_segments(const LogOutline& outline, const Mark& mark, std::uint64_t oldest);
+  bool matches(const Segment& segment, const Mark& mark, std::uint64_t last_record);
+  std::error_code scan_segments(Place from, std::uint64_t last);
+  std::error_code scan_segment(const Place& begin, std::optional<std::uint64_t> end_checksum);
   std::error_code end_log(OpenFile& from, const Place& at);
 
   std::error_code apply(const Place& place, const Record& record);
@@ -94,7 +99,7 @@ Result<Scanner::OpenFile> Scanner::open(std::uint64_t number) {
 Result<std::uint64_t> Scanner::previous_checksum_of(std::uint64_t number) {
   auto from = open(number);
   if (!from) return from.error();
-  const auto first = SegmentReader(*from->file, from->size, {number, 0}).next();
+  const auto first = SegmentReader(*from->file, from->size, {number, 0}, 0).next();
   if (!first) return fail(first.error(), folder_ + "/" + segment_name(number));
   if (!*first) return fail({number, 0}, errc::corrupt_data, "the first record is damaged");
   return (*first)->previous;
@@ -167,10 +172,11 @@ std::error_code Scanner::apply(const Place& place, const Record& record) {
 }
 
 /// Reads a segment up to the record with `end_checksum`, or up to the end of the log.
-std::error_code Scanner::scan_segment(std::uint64_t number, std::optional<std::uint64_t> end_checksum) {
+std::error_code Scanner::scan_segment(const Place& begin, std::optional<std::uint64_t> end_checksum) {
+  const std::uint64_t number = begin.segment;
   auto from = open(number);
   if (!from) return from.error();
-  SegmentReader reader(*from->file, from->size, {number, 0});
+  SegmentReader reader(*from->file, from->size, begin);
   while (reader.place().offset == 0 || scan_.checksum != end_checksum) {
     const Place place = reader.place();
     const auto record = reader.next();
@@ -184,6 +190,7 @@ std::error_code Scanner::scan_segment(std::uint64_t number, std::optional<std::u
     if (visit_) visit_(place, **record);
     scan_.checksum = (*record)->checksum;
     scan_.segments.back().end = reader.place().offset;
+    scan_.last_record = place.offset;
     if ((*record)->begins_write) scan_.last_write = place.offset;
   }
   return {};
@@ -212,21 +219,74 @@ std::error_code Scanner::check_complete() {
   return errc::corrupt_data;
 }
 
+std::error_code Scanner::scan_segments(Place from, std::uint64_t last) {
+  for (; from.segment < last; from = {from.segment + 1, 0}) {
+    const auto end_checksum = previous_checksum_of(from.segment + 1);
+    if (!end_checksum) return end_checksum.error();
+    if (const auto error = scan_segment(from, *end_checksum)) return error;
+  }
+  if (const auto error = scan_segment(from, std::nullopt)) return error;
+  return check_complete();
+}
+
 Result<std::optional<LogScan>> Scanner::scan() {
   auto numbers = segment_numbers();
   if (!numbers) return numbers.error();
   if (numbers->empty()) return std::optional<LogScan>{};
-  for (const std::uint64_t number : *numbers) {
-    std::optional<std::uint64_t> end_checksum;
-    if (number != numbers->back()) {
-      const auto next = previous_checksum_of(number + 1);
-      if (!next) return next.error();
-      end_checksum = *next;
-    }
-    if (const auto error = scan_segment(number, end_checksum)) return error;
-  }
-  if (const auto error = check_complete()) return error;
+  if (const auto error = scan_segments({numbers->front(), 0}, numbers->back())) return error;
   return std::optional(std::move(scan_));
+}
+
+std::optional<LogScan> Scanner::scan_behind(const Mark& mark) {
+  auto outline = decode_outline(mark.appendix);
+  if (!outline || Place{outline->segments.back().number, outline->segments.back().end} != mark.end) return std::nullopt;
+  const auto& places = outline->entries.marks;
+  if (!mark.term_runs.empty() && (places.empty() || places.front().index > next(mark.head.start.index))) {
+    return std::nullopt;
+  }
+  const auto numbers = segment_numbers();
+  if (!numbers || numbers->empty() || numbers->front() > mark.end.segment || numbers->back() < mark.end.segment ||
+      !take_segments(*outline, mark, numbers->front())) {
+    return std::nullopt;
+  }
+  scan_.state = {mark.head, mark.term_runs, storage::EntryMarks(std::move(outline->entries)), {}};
+  for (const ConfigurationAt& configuration : mark.configurations) scan_.state.configurations.add(configuration);
+  scan_.checksum = mark.checksum;
+  scan_.last_write = scan_.last_record = outline->last_record;
+  if (scan_segments(mark.end, numbers->back())) return std::nullopt;
+  return std::move(scan_);
+}
+
+/// The files before `oldest` are gone. A compaction behind the mark explains that, as check_complete() verifies.
+bool Scanner::take_segments(const LogOutline& outline, const Mark& mark, std::uint64_t oldest) {
+  for (std::uint64_t number = oldest; number < outline.segments.front().number; ++number) {
+    scan_.leftovers.push_back(segment_name(number));
+  }
+  for (const Segment& segment : outline.segments) {
+    if (segment.number < oldest) {
+      missing_ = std::max(missing_, segment.last_entry);
+    } else if (matches(segment, mark, outline.last_record)) {
+      scan_.segments.push_back(segment);
+    } else {
+      return false;
+    }
+  }
+  return true;
+}
+
+/// A record of another node is valid at the same place, so each file must show whose it is.
+bool Scanner::matches(const Segment& segment, const Mark& mark, std::uint64_t last_record) {
+  const auto from = open(segment.number);
+  if (!from || from->size < segment.end) return false;
+  SegmentReader reader(*from->file, from->size, {segment.number, 0}, 0);
+  const auto first = reader.next();
+  if (!first || !*first || (*first)->type != RecordType::segment) return false;
+  const auto head = decode_head((*first)->data, why_);
+  if (!head || head->identity != mark.head.identity) return false;
+  if (segment.number != mark.end.segment) return true;
+  SegmentReader at_mark(*from->file, from->size, {segment.number, last_record}, 0);
+  const auto last = at_mark.next();
+  return last && *last && (*last)->checksum == mark.checksum && at_mark.place() == mark.end;
 }
 
 }  // namespace
@@ -249,6 +309,12 @@ Result<std::vector<std::uint64_t>> list_segments(FileSystem& files, const std::s
 Result<std::optional<LogScan>> scan_log(FileSystem& files, const std::string& folder, const RecordVisitor& visit,
                                         std::string& why) {
   return Scanner(files, folder, visit, why).scan();
+}
+
+std::optional<LogScan> scan_behind_mark(FileSystem& files, const std::string& folder, const Mark& mark,
+                                        const RecordVisitor& visit) {
+  std::string ignored;  // scan_log() finds the same
+  return Scanner(files, folder, visit, ignored).scan_behind(mark);
 }
 
 }  // namespace libraft::wal

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "storage/wal/log_state.hpp"
+#include "storage/wal/mark.hpp"
 #include "storage/wal/record.hpp"
 #include "storage/wal/segment_reader.hpp"
 
@@ -36,11 +37,12 @@ struct Segment {
 
 struct LogScan {
   LogState state;
-  std::deque<Segment> segments;  ///< ascending, without gaps; at least one
-  std::uint64_t file_size = 0;   ///< of the last segment
-  std::uint64_t last_write = 0;  ///< where the last write begins in the last segment
-  std::uint64_t checksum = 0;    ///< of the last record
-  Tail tail;                     ///< behind the last record; never damaged
+  std::deque<Segment> segments;   ///< ascending, without gaps; at least one
+  std::uint64_t file_size = 0;    ///< of the last segment
+  std::uint64_t last_write = 0;   ///< where the last write begins in the last segment, or any later durable record
+  std::uint64_t last_record = 0;  ///< its position in the last segment
+  std::uint64_t checksum = 0;     ///< of the last record
+  Tail tail;                      ///< behind the last record; never damaged
   /// Segments that a compaction or a repair removed, but that a crash brought back.
   std::vector<std::string> leftovers;
   std::string torn_write;  ///< a sentence about the write that was cut short; mostly empty
@@ -51,5 +53,10 @@ using RecordVisitor = std::function<void(const Place&, const Record&)>;
 /// Returns nullopt if the folder was never formatted. After an error, `why` names the file and the position.
 [[nodiscard]] Result<std::optional<LogScan>> scan_log(FileSystem& files, const std::string& folder,
                                                       const RecordVisitor& visit, std::string& why);
+
+/// Gives the same result from the outline in `mark`, and visits only the records behind the mark. Of the others, it
+/// verifies the first one of each segment and the last one. Returns nullopt if anything is missing or does not match.
+[[nodiscard]] std::optional<LogScan> scan_behind_mark(FileSystem& files, const std::string& folder, const Mark& mark,
+                                                      const RecordVisitor& visit);
 
 }  // namespace libraft::wal

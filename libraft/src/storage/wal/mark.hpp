@@ -32,7 +32,7 @@ struct Mark {
   Place end;                                    ///< behind the last record
   std::uint64_t checksum = 0;                   ///< of the last record
   SideState side;
-  std::string appendix = {};  ///< of the current mark of a shared log; older releases ignore it
+  std::string appendix = {};  ///< of the current mark: a roster or a LogOutline; older releases ignore it
 };
 
 [[nodiscard]] Mark mark_of(const LogState& log, const Place& end, std::uint64_t checksum, const SideState& side);

@@ -16,7 +16,7 @@ Result<std::string_view> SegmentReader::peek(std::uint64_t bytes) {
     buffer_.erase(0, std::min<std::uint64_t>(skip, buffer_.size()));
     buffer_at_ = place_.offset;
     const std::size_t had = buffer_.size();
-    buffer_.resize(std::min(std::max(bytes, kBlockBytes), size_ - place_.offset));
+    buffer_.resize(std::min(std::max(bytes, block_bytes_), size_ - place_.offset));
     const auto got = file_->read_at(buffer_at_ + had, std::span<char>(buffer_).subspan(had));
     if (!got) return got.error();
     buffer_.resize(had + *got);

@@ -14,14 +14,18 @@
 
 namespace libraft::wal {
 
-/// A reader fetches at least this many bytes at once.
+/// By default, a reader fetches at least this many bytes at once.
 inline constexpr std::uint64_t kBlockBytes = 256u << 10;
+
+/// How much of the stored data a start verifies; see Storage::open_lazily.
+enum class Opening { whole, lazy };
 
 class SegmentReader {
  public:
-  /// Reads the records from `from` on. The file has `size` bytes and must outlive this object.
-  SegmentReader(File& file, std::uint64_t size, const Place& from)
-      : file_(&file), size_(size), place_(from), buffer_at_(from.offset) {}
+  /// Reads the records from `from` on. The file has `size` bytes and must outlive this object. To read a single
+  /// record, pass 0 for `block_bytes`.
+  SegmentReader(File& file, std::uint64_t size, const Place& from, std::uint64_t block_bytes = kBlockBytes)
+      : file_(&file), size_(size), block_bytes_(block_bytes), place_(from), buffer_at_(from.offset) {}
 
   /// Returns the next record, or nullopt if there is no intact record at place(). The record is valid until the next
   /// call.
@@ -38,6 +42,7 @@ class SegmentReader {
 
   File* file_;
   std::uint64_t size_;
+  std::uint64_t block_bytes_;
   Place place_;
   std::string buffer_;
   std::uint64_t buffer_at_;  // the position of the buffer in the file

@@ -245,7 +245,7 @@ std::error_code verify_data(File& file, const SnapshotMeta& meta, std::string& w
 
 }  // namespace
 
-std::error_code SnapshotFiles::open(const Identity& identity, std::string& why) {
+std::error_code SnapshotFiles::open(const Identity& identity, std::string& why, Opening opening) {
   const std::string path = shared_->folder + "/" + std::string(kSnapshotName);
   const auto fail = [&](std::error_code error) {
     const bool is_explained =
@@ -260,7 +260,9 @@ std::error_code SnapshotFiles::open(const Identity& identity, std::string& why) 
   if (!file) return fail(file.error());
   auto meta = read_trailer(**file, identity, why);
   if (!meta) return fail(meta.error());
-  if (const auto error = verify_data(**file, *meta, why)) return fail(error);
+  if (opening == Opening::whole) {
+    if (const auto error = verify_data(**file, *meta, why)) return fail(error);
+  }
   const std::lock_guard lock(mutex_);
   newest_ = std::make_shared<Reader>(*std::move(meta), *std::move(file), Reader::Origin::found);
   why.clear();

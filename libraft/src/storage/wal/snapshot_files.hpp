@@ -35,8 +35,9 @@ class SnapshotFiles {
   /// `retired` gets each replaced snapshot when its last reader ends.
   SnapshotFiles(std::shared_ptr<FileSystem> files, const std::string& folder, std::weak_ptr<RetiredFiles> retired = {});
 
-  /// Opens the newest snapshot, if there is one, and verifies all of it. After an error, `why` names the file.
-  [[nodiscard]] std::error_code open(const Identity& identity, std::string& why);
+  /// Opens the newest snapshot, if there is one, and verifies all of it or only its description. After an error, `why`
+  /// names the file.
+  [[nodiscard]] std::error_code open(const Identity& identity, std::string& why, Opening opening = Opening::whole);
   /// Gives up the snapshot that is being written. Readers stay valid.
   void close();
 
