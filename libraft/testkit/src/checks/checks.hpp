@@ -99,6 +99,8 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   void on_batch(NodeId node, const ApplyBatch& batch) override;
   void on_applied(NodeId node, LogId id, const Bytes& command, const Bytes& reply) override;
   void on_batch_interrupted(NodeId node, const ApplyBatch& batch) override;
+  void on_opened_lazily(NodeId node) override { disks_.on_opened_lazily(node); }
+  void on_verified(NodeId node) override { disks_.on_verified(node); }
   void on_state_found(NodeId node, LogIndex durable) override {
     safety_.on_state_found(node, durable);
     sessions_.on_state_found(node, durable);

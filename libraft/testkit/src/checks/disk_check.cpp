@@ -183,6 +183,16 @@ void DiskCheck::on_recovered(NodeId node, const std::optional<RecoveredState>& s
   now.snapshot = found.snapshot ? found.snapshot->last : LogId{};
 }
 
+void DiskCheck::on_opened_lazily(NodeId node) {
+  DiskShadow& disk = ledger_.disks[node];
+  if (disk.harm == DiskShadow::Harm::opened) disk.harm = DiskShadow::Harm::unverified;
+}
+
+void DiskCheck::on_verified(NodeId node) {
+  DiskShadow& disk = ledger_.disks[node];
+  if (disk.harm == DiskShadow::Harm::unverified) disk.harm = DiskShadow::Harm::none;
+}
+
 void DiskCheck::judge_hard_state(NodeId node, const DiskShadow& disk, const HardState& found) {
   const HardState& promised = disk.hard_state;
   const bool is_lost =

@@ -19,6 +19,8 @@ class DiskCheck final : public Watcher {
   explicit DiskCheck(Ledger& ledger) : ledger_(ledger) {}
 
   void on_recovered(NodeId node, const std::optional<RecoveredState>& state) override;
+  void on_opened_lazily(NodeId node) override;
+  void on_verified(NodeId node) override;
   void on_written(NodeId node, const WriteBatch& batch, std::error_code error) override;
   void on_published(NodeId node, const SnapshotMeta& meta, const WriteBatch& batch, std::error_code error) override;
   void on_entries_lost(NodeId node, LogIndex first) override { ledger_.disks[node].log.truncate_from(first); }

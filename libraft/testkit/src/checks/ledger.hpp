@@ -25,7 +25,7 @@ namespace libraft::testkit {
 /// too.
 struct DiskShadow {
   /// How far the node has come with damage of its files.
-  enum class Harm { none, struck, opened };
+  enum class Harm { none, struck, opened, unverified };
 
   Incarnation incarnation;   ///< names the disk
   Incarnation formatted_as;  ///< differs from `incarnation` once the node has taken a new one
@@ -37,6 +37,7 @@ struct DiskShadow {
   LogIndex kept_upto{~std::uint64_t{0}};
 
   /// Damage counts until a core starts from a later opening of the storage, because only then all files were read.
+  /// After a lazy opening, it counts until the scrub has read them.
   Harm harm = Harm::none;
   bool is_sealed = false;  ///< the storage has had the time to record the present end of its log
   /// Damage struck before this end of the log was recorded. The storage may lose the entries up to it unnoticed.

@@ -63,6 +63,7 @@ DescribeState state_describer(const Service& service, Cluster* cluster) {
 Cluster::Cluster(const Service& service, const Settings& settings, Cluster* first, GroupId group)
     : service_(service),
       loses_writes_(settings.faults.contains(Fault::lost_writes)),
+      starts_lazily_(settings.starts_lazily),
       has_disks_(!service.memory),
       can_salvage_(has_disks_ && is_salvageable(service.storage)),
       simulation_(has_disks_
@@ -94,7 +95,7 @@ std::unique_ptr<StateMachine> Cluster::make_machine(NodeId id) {
   auto machine =
       has_durable_machines() ? service_.durable_machine(simulation_.state_machine_disk(id)) : service_.machine();
   machines_[id] = machine.get();
-  return with_quirk(std::move(machine), id, quirks_[id] = {});
+  return with_quirk(std::move(machine), id, quirks_[id] = {}, starts_lazily_);
 }
 
 SimulationOptions Cluster::options_of(const Settings& settings) const {

@@ -60,6 +60,7 @@ class Cluster {
 
   const Service& service_;
   const bool loses_writes_;
+  const bool starts_lazily_;
   const bool has_disks_;
   const bool can_salvage_;
   std::set<NodeId> told_;

@@ -8,8 +8,8 @@ namespace {
 
 class QuirkyMachine final : public StateMachine {
  public:
-  QuirkyMachine(std::unique_ptr<StateMachine> machine, NodeId id, Quirk& quirk)
-      : machine_(std::move(machine)), id_(id), quirk_(quirk) {}
+  QuirkyMachine(std::unique_ptr<StateMachine> machine, NodeId id, Quirk& quirk, bool seems_durable)
+      : machine_(std::move(machine)), id_(id), quirk_(quirk), seems_durable_(seems_durable) {}
 
   void apply(ApplyBatch& batch) override {
     machine_->apply(batch);
@@ -29,19 +29,24 @@ class QuirkyMachine final : public StateMachine {
   }
   std::unique_ptr<SnapshotTask> begin_snapshot() override { return machine_->begin_snapshot(); }
   Result<Bytes> query(std::string_view request) override { return machine_->query(request); }
-  [[nodiscard]] std::optional<LogIndex> durable_index() const override { return machine_->durable_index(); }
+  [[nodiscard]] std::optional<LogIndex> durable_index() const override {
+    const std::optional<LogIndex> durable = machine_->durable_index();
+    return !durable && seems_durable_ ? LogIndex{} : durable;
+  }
   DurableState* durable_state() override { return machine_->durable_state(); }
 
  private:
   const std::unique_ptr<StateMachine> machine_;
   const NodeId id_;
   Quirk& quirk_;
+  const bool seems_durable_;
 };
 
 }  // namespace
 
-std::unique_ptr<StateMachine> with_quirk(std::unique_ptr<StateMachine> machine, NodeId id, Quirk& quirk) {
-  return std::make_unique<QuirkyMachine>(std::move(machine), id, quirk);
+std::unique_ptr<StateMachine> with_quirk(std::unique_ptr<StateMachine> machine, NodeId id, Quirk& quirk,
+                                         bool seems_durable) {
+  return std::make_unique<QuirkyMachine>(std::move(machine), id, quirk, seems_durable);
 }
 
 }  // namespace libraft::testkit

@@ -18,6 +18,8 @@ struct Quirk {
 };
 
 /// Wraps the state machine of the node `id`. Quirks of different nodes have different effects. `quirk` outlives it.
-[[nodiscard]] std::unique_ptr<StateMachine> with_quirk(std::unique_ptr<StateMachine> machine, NodeId id, Quirk& quirk);
+/// With `seems_durable`, a state in memory has the durable index 0, so that its node opens the storage lazily.
+[[nodiscard]] std::unique_ptr<StateMachine> with_quirk(std::unique_ptr<StateMachine> machine, NodeId id, Quirk& quirk,
+                                                       bool seems_durable);
 
 }  // namespace libraft::testkit

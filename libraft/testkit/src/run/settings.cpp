@@ -250,6 +250,7 @@ void draw_upkeep(Settings& settings) {
   const bool tears = settings.faults.contains(Fault::garbled_sector) || settings.faults.contains(Fault::rot);
   if (settings.hosts) patience = std::min<Duration>(patience, seconds(3));  // all groups stay awake meanwhile
   settings.is_patient = tears && random.chance(400000);
+  settings.starts_lazily = stream(~settings.seed, Purpose::upkeep).chance(200000) && !settings.hosts;
   // Clocks drift and jump, so it is far longer than the faults of any run.
   if (settings.is_patient) patience = std::chrono::minutes(10);
 }
@@ -477,6 +478,7 @@ std::string to_string(const Settings& settings) {
       core.snapshot_after_entries, core.trailing_entries, core.snapshot_chunk_bytes);
   text += fmt::format("upkeep: scrub {} bytes a second after {:.1f} ms, patience after a torn write {:.1f} ms\n",
                       settings.scrub_bytes_per_second, ms(settings.scrub_pause), ms(core.torn_write_patience));
+  if (settings.starts_lazily) text += "each state machine has a durable index, so nodes with a scrub start lazily\n";
   if (settings.hosts) text += to_string(*settings.hosts);
   return text;
 }

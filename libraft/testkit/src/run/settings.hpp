@@ -161,6 +161,7 @@ struct Settings {
   ClientSettings clients;
   std::uint64_t scrub_bytes_per_second = NodeOptions{}.scrub_bytes_per_second;
   Duration scrub_pause = NodeOptions{}.scrub_pause;
+  bool starts_lazily = false;  ///< each state machine has a durable index
   Duration apply_stall_max = NodeOptions{}.apply_stall_max;
   bool waits_for_space = true;       ///< NodeOptions::no_space_max has its default
   bool is_patient = false;           ///< CoreOptions::torn_write_patience outlasts the faults

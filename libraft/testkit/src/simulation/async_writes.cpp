@@ -20,6 +20,7 @@ class AsyncWrites final : public Storage, private Job {
 
   // The node calls these one at a time.
   Result<std::optional<RecoveredState>> open() override { return idle().open(); }
+  Result<std::optional<RecoveredState>> open_lazily() override { return idle().open_lazily(); }
   std::error_code format(const Identity& identity, const Configuration& genesis) override {
     return idle().format(identity, genesis);
   }

@@ -80,11 +80,11 @@ class WatchedStorage : public Storage {
   WatchedStorage(std::unique_ptr<Storage> storage, NodeId node, const Watchers& watchers, SimulatedDisk* disk)
       : storage_(std::move(storage)), node_(node), watchers_(watchers), disk_(disk) {}
 
-  Result<std::optional<RecoveredState>> open() override {
-    auto opened = storage_->open();
-    is_sound_ = opened && *opened;
-    idle_tends_ = 0;
-    if (opened) watchers_.on_recovered(node_, *opened);
+  Result<std::optional<RecoveredState>> open() override { return note_opened(storage_->open()); }
+  Result<std::optional<RecoveredState>> open_lazily() override {
+    auto opened = note_opened(storage_->open_lazily());
+    is_unverified_ = is_sound_;
+    if (is_unverified_) watchers_.on_opened_lazily(node_);
     return opened;
   }
   std::error_code format(const Identity& identity, const Configuration& genesis) override {
@@ -123,7 +123,13 @@ class WatchedStorage : public Storage {
     if (!error && ++idle_tends_ == 2 && is_sound_ && can_seal()) watchers_.on_sealed(node_);
     return error;
   }
-  Result<Scrubbed> scrub(std::size_t bytes) override { return storage_->scrub(bytes); }
+  Result<Scrubbed> scrub(std::size_t bytes) override {
+    const Result<Scrubbed> step = storage_->scrub(bytes);
+    if (step && !step->is_complete) return step;
+    // A group of a shared log reports an empty pass while another one scrubs.
+    if (std::exchange(is_unverified_, false) && step && step->bytes != 0) watchers_.on_verified(node_);
+    return step;
+  }
   Result<std::uint64_t> free_bytes() override { return storage_->free_bytes(); }
   Result<bool> reclaim() override {
     const Result<bool> has_freed = storage_->reclaim();
@@ -152,6 +158,13 @@ class WatchedStorage : public Storage {
   }
 
  private:
+  Result<std::optional<RecoveredState>> note_opened(Result<std::optional<RecoveredState>> opened) {
+    is_sound_ = opened && *opened;
+    is_unverified_ = false;
+    idle_tends_ = 0;
+    if (opened) watchers_.on_recovered(node_, *opened);
+    return opened;
+  }
   void note_change(std::error_code error) {
     idle_tends_ = 0;
     if (error && error != errc::no_space && error != errc::snapshot_stale) is_sound_ = false;
@@ -164,6 +177,7 @@ class WatchedStorage : public Storage {
   SimulatedDisk* disk_;
   std::optional<WatchedSalvage> salvage_;
   bool is_sound_ = false;         // it is open, and no call has failed for good
+  bool is_unverified_ = false;    // it was opened lazily, and the first pass of the scrub goes on
   std::uint64_t idle_tends_ = 0;  // since the last change
 };
 

@@ -94,6 +94,12 @@ class Watchers {
   void on_folder_deleted(NodeId node) const {
     for (Watcher* watcher : list_) watcher->on_folder_deleted(node);
   }
+  void on_opened_lazily(NodeId node) const {
+    for (Watcher* watcher : list_) watcher->on_opened_lazily(node);
+  }
+  void on_verified(NodeId node) const {
+    for (Watcher* watcher : list_) watcher->on_verified(node);
+  }
   void on_state_found(NodeId node, LogIndex durable) const {
     for (Watcher* watcher : list_) watcher->on_state_found(node, durable);
   }

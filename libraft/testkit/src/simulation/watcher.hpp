@@ -79,6 +79,8 @@ struct Watcher {
   virtual void on_started(NodeId, [[maybe_unused]] std::uint64_t life) {}
   /// Storage::open succeeded. nullopt: the storage was not formatted yet.
   virtual void on_recovered(NodeId, const std::optional<RecoveredState>&) {}
+  virtual void on_opened_lazily(NodeId) {}  ///< after on_recovered(); the storage may still have damage
+  virtual void on_verified(NodeId) {}       ///< the first pass of the scrub after that has found none
   /// The node created its core. After on_core_ended, it does so again in the same life.
   virtual void on_core_started(NodeId, const CoreOptions&, const CoreStart&, const CoreStatus&) {}
   /// The node ended its core, to open or salvage its storage. The state machine stays.
