@@ -282,6 +282,34 @@ TEST_CASE("the shared log asks only the groups with many entries in its oldest f
   CHECK(asked == std::set{GroupId{2}});
 }
 
+TEST_CASE("after a salvage, the shared log asks a group for a snapshot once its node runs") {
+  Groups groups;
+  groups.may_be_damaged = true;
+  groups.options.log_bytes_goal = 4000;
+  groups.open();
+  for (const std::uint64_t group : {1u, 2u, 3u}) groups.run(group, Do().format());
+  groups.run(1, Do().memo("to be damaged"));
+  for (std::uint64_t index = 1; index <= 6; ++index) {
+    for (const std::uint64_t group : {2u, 3u}) {
+      groups.run(group, Do().entry(testkit::sample_entry(index, 1, std::string(1000, 'e'))));
+    }
+  }
+  groups.close();
+  const std::string oldest = groups.segments().front();
+  groups.disk.overwrite(oldest, groups.disk.contents(oldest)->find("to be damaged"), "#");
+
+  std::vector<GroupId> asked;
+  groups.options.on_snapshot_wanted = [&asked](GroupId group) { asked.push_back(group); };
+  groups.open();
+  REQUIRE(mentions(groups.log->error_detail(), "The log keeps what is intact"));
+  for (int turns = 0; turns < 5; ++turns) REQUIRE(!groups[1].tend());
+  REQUIRE(groups.segments().front() != oldest);
+  asked.clear();  // the other groups have no nodes yet
+
+  for (int turns = 0; turns < 5; ++turns) REQUIRE(!groups[3].tend());
+  CHECK(asked == std::vector{GroupId{3}});
+}
+
 TEST_CASE("groups that write and vanish at random keep their data through crashes") {
   for (std::uint64_t seed = 0; seed < (kIsSlowBuild ? 3 : 20); ++seed) {
     INFO("seed " << seed);

@@ -82,22 +82,29 @@ std::vector<GroupId> Cleaner::groups_in(std::uint64_t segment) const {
 }
 
 void Cleaner::ask_for_snapshots() {
+  std::unique_lock lock(mutex_);
+  const std::set<GroupId> newcomers = std::exchange(newcomers_, {});
+  lock.unlock();
   const std::deque<SegmentUse>& segments = journal_.index().segments();
   const std::uint64_t oldest = segments.front().number;
   const std::uint64_t ends = oldest + segments.back().number;
-  if (!on_snapshot_wanted_ || segments.size() == 1 || asked_for_ == ends) return;
+  if (!on_snapshot_wanted_ || segments.size() == 1 || (asked_for_ == ends && newcomers.empty())) return;
   std::uint64_t bytes = 0;
   for (const SegmentUse& segment : segments) bytes += segment.end;
   if (bytes <= log_bytes_goal_ && !has_work()) return;
-  asked_for_ = ends;
+  const bool asks_all = std::exchange(asked_for_, ends) != ends;
   const std::uint64_t small = std::max(journal_.segment_bytes() / kSmallPartOfSegment, kSmallBytesMin);
   const auto is_there = [oldest](const Extent& extent) { return extent.segment == oldest; };
-  for (const GroupId id : groups_in(oldest)) {
-    const Group& group = *journal_.index().find(id);
-    if (entry_bytes(group) >= small && std::any_of(group.extents.begin(), group.extents.end(), is_there)) {
-      on_snapshot_wanted_(id);
-    }
+  for (const GroupId id : asks_all ? groups_in(oldest) : std::vector(newcomers.begin(), newcomers.end())) {
+    const Group* const group = journal_.index().find(id);
+    if (group == nullptr || entry_bytes(*group) < small) continue;
+    if (std::any_of(group->extents.begin(), group->extents.end(), is_there)) on_snapshot_wanted_(id);
   }
+}
+
+void Cleaner::ask_again(GroupId group) {
+  const std::lock_guard lock(mutex_);
+  newcomers_.insert(group);
 }
 
 void Cleaner::pause() {

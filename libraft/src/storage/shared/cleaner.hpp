@@ -10,6 +10,8 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <mutex>
+#include <set>
 #include <vector>
 
 #include "storage/shared/extent_reader.hpp"
@@ -21,7 +23,7 @@ namespace libraft::shared {
 /// Invariant: the cleaner works only while the old segments contain more garbage than live records. So on average, it
 /// copies at most one byte for each byte that it frees. Damage and a shortage of space are exceptions.
 ///
-/// Threads: the one that writes the log, except for the last two functions.
+/// Threads: the one that writes the log, except for the last three functions.
 class Cleaner {
  public:
   Cleaner(const Journal& journal, Faults& faults, const SharedLogOptions& options)
@@ -46,6 +48,8 @@ class Cleaner {
   /// Has all segments up to this one emptied, whatever it costs.
   void evacuate(std::uint64_t segment);
   void set_short_of_space(bool is_short) { is_short_of_space_ = is_short; }
+  /// Has the next ask_for_snapshots() consider this group again, because its node may have missed the last request.
+  void ask_again(GroupId group);
 
  private:
   [[nodiscard]] bool has_work() const;
@@ -66,6 +70,8 @@ class Cleaner {
 
   std::atomic<std::uint64_t> damaged_{0};
   std::atomic<bool> is_short_of_space_{false};
+  std::mutex mutex_;  // guards newcomers_
+  std::set<GroupId> newcomers_;
 };
 
 }  // namespace libraft::shared

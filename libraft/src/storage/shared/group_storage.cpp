@@ -83,7 +83,8 @@ class GroupStorage final : public Storage, private WriteListener {
   OpenLog::Seen seen_;
 
   // Used by the one call that writes.
-  LogIndex covered_;  // the last entry of the newest snapshot
+  LogIndex covered_;         // the last entry of the newest snapshot
+  bool was_tended_ = false;  // since it was opened
   Request begun_;
   WriteListener* listener_ = nullptr;
 
@@ -151,6 +152,7 @@ Result<std::optional<RecoveredState>> GroupStorage::load() {
   auto found = recovered_state(group, *snapshot, why);
   if (!found) return fail({found.error(), why});
   owner_ = group.owner;
+  was_tended_ = false;
   covered_ = *snapshot ? (*snapshot)->last.index : LogIndex{};
   return std::optional(*std::move(found));
 }
@@ -258,6 +260,8 @@ Result<std::shared_ptr<SnapshotReader>> GroupStorage::newest_snapshot() {
 
 std::error_code GroupStorage::tend() {
   if (const auto error = usable()) return error;
+  // The log writes before its nodes run, above all after a salvage. A node that tends can take a snapshot.
+  if (!std::exchange(was_tended_, true)) log_->cleaner().ask_again(owner_.group);
   if (const auto error = end_write(log_->tend(seen_))) return error;
   return usable();
 }
