@@ -55,6 +55,35 @@ TEST_CASE("groups survive torn writes of their shared log while it is cleaned, a
   }
 }
 
+TEST_CASE("groups repair the damaged files of their shared log, also if the power fails during its salvage") {
+  testkit::SimulateOptions options = host_options(10, 30);
+  options.faults = {"disk.rot", "disk.flip", "disk.lost_writes", "process.crash_in_write"};
+  const testkit::SimulateReport report = simulate(counting_service(), options);
+  INFO(to_text(report) << counts_of(report));
+  CHECK(report.violations.empty());
+  for (const char* effect : {"disk.overwritten", "disk.bad_sector", "disk.file_shortened", "disk.file_removed"}) {
+    CAPTURE(effect);
+    CHECK(report.effects.contains(effect));
+  }
+  for (const char* mark :
+       {"host_salvage_at_open", "host_salvage_while_open", "host_salvage_interrupted", "host_opening_interrupted",
+        "host_group_repaired", "host_snapshot_salvaged", "host_mark_damaged", "host_roster_damaged"}) {
+    CAPTURE(mark);
+    CHECK(report.marks.at(mark) > 0);
+  }
+}
+
+TEST_CASE("all groups of a host recover from a lost disk, a deleted folder and an old copy") {
+  for (const std::string fault : {"disk.wiped", "disk.deleted_folder", "disk.old_copy"}) {
+    testkit::SimulateOptions options = host_options(2, 30);
+    options.faults = {fault};
+    const testkit::SimulateReport report = simulate(counting_service(), options);
+    INFO(fault << ": " << to_text(report));
+    CHECK(report.violations.empty());
+    CHECK(report.faults.contains(fault));
+  }
+}
+
 TEST_CASE("a seed of hosts gives the same run twice, and its trace shows all groups") {
   const testkit::SimulateOptions options = host_options(1, 5);
   const testkit::RunRecord first = record(counting_service(), options);
@@ -83,8 +112,8 @@ TEST_CASE("a violation in a further group names the group, and how to repeat the
 
 TEST_CASE("hosts refuse the faults that they cannot have, and a single group ignores those of hosts") {
   testkit::SimulateOptions options = host_options(1, 1);
-  options.faults = {"disk.rot"};
-  CHECK(validate(counting_service(), options) == "Hosts do not have the fault disk.rot.");
+  options.faults = {"disk.swapped"};
+  CHECK(validate(counting_service(), options) == "Hosts do not have the fault disk.swapped.");
   options.hosts = false;
   options.faults = {"group.discard"};
   const testkit::SimulateReport report = simulate(counting_service(), options);

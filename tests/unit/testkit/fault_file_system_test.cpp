@@ -290,6 +290,35 @@ TEST_CASE("bytes can be damaged, and an image can be restored") {
   CHECK(disk.contents("./d//f") == "good");
 }
 
+TEST_CASE("a shortened file stays short, whatever was pending") {
+  FaultFileSystem disk;
+  disk.put("f", "durable");
+  const auto file = opened(disk, "f");
+  CHECK_FALSE(file->write_at(2, "PENDING"));
+  CHECK_FALSE(file->write_at(20, "later"));
+  CHECK(disk.shorten("f", 4));
+  CHECK_FALSE(disk.shorten("g", 4));
+  CHECK(disk.contents("f") == "duPE");
+  CHECK(outcomes(disk, "f") == std::set<std::string>{"dura", "duPE"});
+}
+
+TEST_CASE("a spoiled sector cannot be read until it is written") {
+  FaultFileSystem disk;
+  disk.put("f", std::string(1536, '.'));
+  CHECK(disk.spoil_sector("f", 600));
+  CHECK_FALSE(disk.spoil_sector("f", 1536));
+  disk.crash(0);
+  const auto file = opened(disk, "f");
+  std::string bytes(2, ' ');
+  CHECK(file->read_at(510, bytes));
+  CHECK(file->read_at(511, bytes).error() == std::errc::io_error);
+  CHECK(file->read_at(1023, bytes).error() == std::errc::io_error);
+  CHECK(file->read_at(1024, bytes));
+  CHECK_FALSE(file->write_at(512, "w"));
+  CHECK(file->read_at(512, bytes));
+  CHECK(bytes == "w\xa5");
+}
+
 TEST_CASE("pending() has the same order as crash_keeping()") {
   using Kind = PendingChange::Kind;
   FaultFileSystem disk;

@@ -20,6 +20,10 @@ struct DrivenLog : SharedLog {
   virtual void take_turn() = 0;
   /// Returns true if open() has found damage that a crash cannot cause.
   [[nodiscard]] virtual bool was_salvaged() const = 0;
+  /// Returns true if the log is open and has no final error.
+  [[nodiscard]] virtual bool is_usable() const = 0;
+  /// Returns true if the log is usable, and has written its end to both copies of the mark, with a roster.
+  [[nodiscard]] virtual bool is_marked() const = 0;
 };
 
 /// Ignores SharedLogOptions::has_thread. Exported for the testkit.

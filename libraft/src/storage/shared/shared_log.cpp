@@ -101,6 +101,10 @@ class SharedLogOnFiles final : public DrivenLog {
     if (log_) log_->queue().take_turn();
   }
   [[nodiscard]] bool was_salvaged() const override { return log_ && log_->was_salvaged(); }
+  [[nodiscard]] bool is_usable() const override { return log_ && !log_->faults().of_log(); }
+  [[nodiscard]] bool is_marked() const override {
+    return is_usable() && !log_->journal().mark_is_behind() && !log_->journal().mark_needs_repair();
+  }
   void expect_turns() { is_driven_ = true; }
 
  private:

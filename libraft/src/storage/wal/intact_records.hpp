@@ -1,6 +1,7 @@
 // Finds all intact records in damaged log files. Changes nothing.
 #pragma once
 
+#include <libraft/export.hpp>
 #include <libraft/file_system.hpp>
 #include <libraft/result.hpp>
 #include <libraft/storage.hpp>
@@ -43,8 +44,8 @@ struct IntactRecords {
 using IntactVisitor = std::function<std::error_code(const Place&, const Record&)>;
 
 /// Tries each position of a segment, and passes the intact records to `visit`. Ends with its first error.
-[[nodiscard]] std::error_code visit_intact_records(File& file, std::uint64_t size, std::uint64_t segment,
-                                                   const IntactVisitor& visit);
+[[nodiscard]] LIBRAFT_EXPORT std::error_code visit_intact_records(File& file, std::uint64_t size, std::uint64_t segment,
+                                                                  const IntactVisitor& visit);
 
 /// Refuses files of different nodes and of unknown versions. After an error, `why` names the file.
 [[nodiscard]] Result<IntactRecords> find_intact_records(FileSystem& files, const std::string& folder, std::string& why);

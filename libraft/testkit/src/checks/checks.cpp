@@ -22,6 +22,7 @@ Checks::Checks(const CheckOptions& options)
       states_(ledger_, options.describe_state),
       sleep_(ledger_),
       has_specification_(options.specification) {
+  ledger_.has_unread_damage = options.has_unread_damage;
   if (options.describe_state) ledger_.history.accept_any_snapshot_bytes();
 }
 

@@ -26,6 +26,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string_view>
 #include <utility>
@@ -40,9 +41,10 @@ struct CheckOptions {
   std::uint64_t disk_sample_every = 4096;
   /// The bound for steps and messages of the cluster in a second of virtual time.
   std::uint64_t events_per_second_max = 1000000;
-  bool specification = true;          ///< compare each step with the specification
-  bool is_patient = false;            ///< CoreOptions::torn_write_patience does not run out
-  DescribeState describe_state = {};  ///< empty: compare the bytes of the snapshots instead
+  bool specification = true;                           ///< compare each step with the specification
+  bool is_patient = false;                             ///< CoreOptions::torn_write_patience does not run out
+  DescribeState describe_state = {};                   ///< empty: compare the bytes of the snapshots instead
+  std::function<bool(NodeId)> has_unread_damage = {};  ///< see Ledger
 };
 
 /// The name of a mark, and how often it was hit.

@@ -144,7 +144,8 @@ void DiskCheck::on_disk_restored(NodeId node) {
 
 void DiskCheck::on_core_started(NodeId node, const CoreOptions&, const CoreStart& start, const CoreStatus&) {
   DiskShadow& disk = ledger_.disks[node];
-  if (disk.harm == DiskShadow::Harm::opened) disk.harm = DiskShadow::Harm::none;
+  const bool is_unread = ledger_.has_unread_damage && ledger_.has_unread_damage(node);
+  if (disk.harm == DiskShadow::Harm::opened && !is_unread) disk.harm = DiskShadow::Harm::none;
   if (disk.incarnation == start.recovered.identity.incarnation) return;
   ledger_.lost_disks.emplace(node, disk);
   disk.incarnation = start.recovered.identity.incarnation;

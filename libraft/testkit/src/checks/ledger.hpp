@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -83,6 +84,8 @@ struct Ledger {
   std::map<NodeId, DiskShadow> spare_disks;      ///< see Simulation::swap_disk
   std::map<NodeId, MemoryShadow> memories;
   std::map<Term, Leadership> leaderships;
+  /// Returns whether the node shares files with damage that opening its storage does not read. May be empty.
+  std::function<bool(NodeId)> has_unread_damage;
 
   /// Returns whether `has(peer)` is true for a majority of the voters and, in joint consensus, of the outgoing voters.
   template <class Has>

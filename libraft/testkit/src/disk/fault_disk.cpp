@@ -137,12 +137,15 @@ void DiskModel::write(FileNumber file, std::uint64_t offset, std::string_view by
   FileState& state = files_.at(file);
   place(state.current, offset, bytes);
   state.pending.push_back({false, offset, std::string(bytes)});
+  std::erase_if(state.bad_sectors,
+                [&](std::uint64_t sector) { return sector < offset + bytes.size() && offset < sector + kSectorBytes; });
 }
 
 void DiskModel::truncate(FileNumber file, std::uint64_t size) {
   FileState& state = files_.at(file);
   state.current.resize(size, '\0');
   state.pending.push_back({true, size, {}});
+  state.bad_sectors.erase(state.bad_sectors.lower_bound(size), state.bad_sectors.end());
 }
 
 void DiskModel::sync(FileNumber file) {
@@ -177,6 +180,30 @@ void DiskModel::overwrite(FileNumber file, std::uint64_t offset, std::string_vie
     const std::uint64_t to = std::min<std::uint64_t>(offset + bytes.size(), change.offset + change.bytes.size());
     if (from < to) place(change.bytes, from - change.offset, bytes.substr(from - offset, to - from));
   }
+}
+
+void DiskModel::shorten(FileNumber file, std::uint64_t size) {
+  FileState& state = files_.at(file);
+  state.current.resize(std::min<std::uint64_t>(state.current.size(), size));
+  state.durable.resize(std::min<std::uint64_t>(state.durable.size(), size));
+  state.bad_sectors.erase(state.bad_sectors.lower_bound(size), state.bad_sectors.end());
+  // A later sync must not undo the damage.
+  std::erase_if(state.pending, [size](const DataChange& change) { return change.offset >= size; });
+  for (DataChange& change : state.pending) {
+    change.bytes.resize(std::min<std::uint64_t>(change.bytes.size(), size - change.offset));
+  }
+}
+
+void DiskModel::spoil_sector(FileNumber file, std::uint64_t offset) {
+  const std::uint64_t sector = offset - offset % kSectorBytes;
+  overwrite(file, sector, std::string(std::min<std::uint64_t>(kSectorBytes, contents(file).size() - sector), '\xa5'));
+  files_.at(file).bad_sectors.insert(sector);
+}
+
+bool DiskModel::is_readable(FileNumber file, std::uint64_t offset, std::uint64_t bytes) const {
+  const std::set<std::uint64_t>& bad = files_.at(file).bad_sectors;
+  const auto sector = bad.lower_bound(offset - offset % kSectorBytes);
+  return sector == bad.end() || *sector >= offset + bytes;
 }
 
 void DiskModel::erase(const std::string& path) {

@@ -64,6 +64,10 @@ class DiskModel {
   void sync_directory(const std::string& path);
 
   void overwrite(FileNumber file, std::uint64_t offset, std::string_view bytes);
+  void shorten(FileNumber file, std::uint64_t size);
+  /// `offset` must lie within the file.
+  void spoil_sector(FileNumber file, std::uint64_t offset);
+  [[nodiscard]] bool is_readable(FileNumber file, std::uint64_t offset, std::uint64_t bytes) const;
   /// Removes the name durably. The file stays usable until a crash.
   void erase(const std::string& path);
   /// Does the same for all files and directories.
@@ -90,6 +94,7 @@ class DiskModel {
     std::string durable;
     std::string current;
     std::vector<DataChange> pending;
+    std::set<std::uint64_t> bad_sectors;  ///< their offsets
   };
   using Names = std::map<std::string, FileNumber>;
   struct NameChange {

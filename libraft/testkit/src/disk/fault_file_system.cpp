@@ -63,6 +63,7 @@ class FaultFile final : public File {
     const std::string& contents = impl_->disk.contents(file_);
     if (offset >= contents.size()) return std::size_t{0};
     const std::size_t count = std::min<std::size_t>(into.size(), contents.size() - offset);
+    if (!impl_->disk.is_readable(file_, offset, count)) return system_error(EIO);
     std::copy_n(contents.data() + offset, count, into.begin());
     auto& watched = impl_->watched;
     if (watched && watched->file == file_ && watched->offset >= offset && watched->offset - offset < count) {
@@ -285,6 +286,21 @@ bool FaultFileSystem::overwrite(const std::string& path, std::uint64_t offset, s
   const auto file = impl_->disk.find(normal(path));
   if (file) impl_->disk.overwrite(*file, offset, bytes);
   return file.has_value();
+}
+
+bool FaultFileSystem::shorten(const std::string& path, std::uint64_t size) {
+  const std::lock_guard lock(impl_->mutex);
+  const auto file = impl_->disk.find(normal(path));
+  if (file) impl_->disk.shorten(*file, size);
+  return file.has_value();
+}
+
+bool FaultFileSystem::spoil_sector(const std::string& path, std::uint64_t offset) {
+  const std::lock_guard lock(impl_->mutex);
+  const auto file = impl_->disk.find(normal(path));
+  if (!file || offset >= impl_->disk.contents(*file).size()) return false;
+  impl_->disk.spoil_sector(*file, offset);
+  return true;
 }
 
 bool FaultFileSystem::watch(const std::string& path, std::uint64_t offset) {

@@ -1,6 +1,7 @@
 #include "run/cluster.hpp"
 
 #include "run/trace.hpp"
+#include "simulation/simulated_log.hpp"
 #include "simulation/simulated_network.hpp"
 
 #include <libraft/status.hpp>
@@ -105,6 +106,11 @@ SimulationOptions Cluster::options_of(const Settings& settings) const {
     if (const auto given = given_.find(id); given != given_.end()) node.bootstrap = given->second;
   };
   return options;
+}
+
+bool Cluster::has_unread_damage(NodeId id) const {
+  const SimulatedLog* const log = find_log(simulation_, id);
+  return log != nullptr && log->has_unread_damage();
 }
 
 void Cluster::tell(NodeId id, bool cluster_exists) {

@@ -40,6 +40,8 @@ class Cluster {
   [[nodiscard]] bool has_disks() const { return has_disks_; }
   /// Returns whether the nodes can repair their storages. Otherwise, the faults that need this do nothing.
   [[nodiscard]] bool can_salvage() const { return can_salvage_; }
+  /// See SimulatedLog::has_unread_damage. False unless the machines are hosts.
+  [[nodiscard]] bool has_unread_damage(NodeId id) const;
   /// From its next start on, the node has NodeOptions::cluster_exists, or has it no longer.
   void tell(NodeId id, bool cluster_exists);
   [[nodiscard]] const std::set<NodeId>& told() const { return told_; }

@@ -12,6 +12,7 @@ namespace {
 bool passes_scrub(Storage& storage) {
   for (;;) {
     const auto step = storage.scrub(std::size_t{1} << 24);
+    if (step.error() == std::errc::bad_message) continue;  // in a shared log: the group does not need these bytes
     if (!step || step->is_complete) return static_cast<bool>(step);
   }
 }
@@ -39,9 +40,7 @@ DiskSurvey survey_of(const FaultFileSystem& disk, const DiskStorage& storages, N
                      std::span<const Corruption> corruptions) {
   FaultFileSystem copy;
   copy.restore(disk.image());
-  for (const Corruption& each : corruptions) {
-    each.bytes ? copy.overwrite(each.path, each.offset, *each.bytes) : copy.erase(each.path);
-  }
+  for (const Corruption& each : corruptions) each.apply_to(copy);
   copy.crash(1);
   const std::unique_ptr<Storage> storage = storages.make(copy, id);
   if (const auto opened = storage->open(); opened && (!*opened || passes_scrub(*storage))) {

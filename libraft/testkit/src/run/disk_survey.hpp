@@ -2,26 +2,18 @@
 #pragma once
 
 #include "checks/term_log.hpp"
+#include "simulation/corruption.hpp"
 
 #include <libraft/salvage.hpp>
 #include <libraft/storage.hpp>
 #include <libraft/testkit/simulation.hpp>
 
 #include <algorithm>
-#include <cstdint>
-#include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
 namespace libraft::testkit {
-
-/// Damage to one place of a file.
-struct Corruption {
-  std::string path;
-  std::uint64_t offset = 0;
-  std::optional<std::string> bytes;  ///< nullopt removes the file
-};
 
 struct DiskSurvey {
   bool is_damaged = false;  ///< the storage needs a repair

@@ -1,6 +1,7 @@
 #include "run/fault_limits.hpp"
 
 #include "node/memo.hpp"
+#include "simulation/simulated_log.hpp"
 
 #include <algorithm>
 #include <vector>
@@ -47,8 +48,19 @@ std::set<NodeId> FaultLimits::sound_of(std::span<const NodeId> nodes) const {
   return sound;
 }
 
+/// After a torn write, a node waits for each voter that repairs a newer log.
+std::set<NodeId> FaultLimits::able_of(std::span<const NodeId> nodes) const {
+  std::set<NodeId> able = sound_of(nodes);
+  if (able.size() < nodes.size()) std::erase_if(able, [this](NodeId id) { return suspects_loss(id); });
+  return able;
+}
+
+std::vector<Membership> FaultLimits::open_goals() const {
+  return caretaker_ != nullptr ? caretaker_->open_goals() : std::vector<Membership>{};
+}
+
 bool FaultLimits::can_decide(const std::set<NodeId>& nodes) const {
-  const std::vector<Membership> goals = caretaker_.open_goals();
+  const std::vector<Membership> goals = open_goals();
   const auto can_reach = [&](const Membership& goal) { return ledger_.can_reach(nodes, goal.voters); };
   return ledger_.can_decide(nodes) && std::all_of(goals.begin(), goals.end(), can_reach);
 }
@@ -61,7 +73,7 @@ bool FaultLimits::has_old_copy() const {
 bool FaultLimits::are_members_settled() const {
   const Configuration& members = ledger_.history.committed_configuration().value;
   return ledger_.history.possible_configurations().size() == 1 && !members.goal && members.outgoing_voters.empty() &&
-         caretaker_.open_goals().empty();
+         open_goals().empty();
 }
 
 /// The sound nodes are a quorum, so one of them took part in each commit.
@@ -91,6 +103,9 @@ bool FaultLimits::can_corrupt(NodeId id, std::span<const Corruption> corruptions
   if (after.is_lost && memo_of(id).empty() && cluster_.can_salvage()) return false;
   // A crash may have torn one mark, which leaves the other as the last copy.
   if (!cluster_.is_up(id) && (!disk.is_sealed || torn_.contains(id)) && after.memo != memo_of(id)) return false;
+  // A shared log needs a mark with a roster, and a memo reaches the mark only later.
+  const SimulatedLog* const log = find_log(cluster_.simulation(), id);
+  if (log != nullptr && !log->is_marked() && (after.is_lost || after.memo != memo_of(id))) return false;
   // If the end of the log is not recorded yet, a loss there may look like a torn write, or like nothing at all.
   if (std::max(after.last(), after.loss.last) < disk.log.last()) {
     if (disk.is_sealed && is_further) return false;

@@ -1,6 +1,6 @@
 // FaultLimits: decides whether a fault that destroys data stays within what libraft promises (docs/guarantees.md).
 //
-// It knows the whole cluster, and tries damage on a copy of the disk first. docs/testing.md lists what it refuses.
+// It knows one whole group, and tries damage on a copy of the disk first. docs/testing.md lists what it refuses.
 #pragma once
 
 #include "checks/ledger.hpp"
@@ -14,6 +14,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <vector>
 
 namespace libraft::testkit {
 
@@ -28,7 +29,8 @@ struct Backup {
 
 class FaultLimits final : public Watcher {
  public:
-  FaultLimits(const Ledger& ledger, const Cluster& cluster, const Caretaker& caretaker, const DiskStorage& storages,
+  /// `caretaker` is null if the members never change.
+  FaultLimits(const Ledger& ledger, const Cluster& cluster, const Caretaker* caretaker, const DiskStorage& storages,
               bool is_patient)
       : ledger_(ledger), cluster_(cluster), caretaker_(caretaker), storages_(storages), is_patient_(is_patient) {}
 
@@ -38,6 +40,8 @@ class FaultLimits final : public Watcher {
   [[nodiscard]] bool suspects_loss(NodeId id) const { return cluster_.can_salvage() && survey(id).loss.is_suspected; }
   /// Returns those of `nodes` that are not impaired.
   [[nodiscard]] std::set<NodeId> sound_of(std::span<const NodeId> nodes) const;
+  /// Returns those of `nodes` that can vote while the others repair their data.
+  [[nodiscard]] std::set<NodeId> able_of(std::span<const NodeId> nodes) const;
   /// Returns whether these nodes can make progress in whichever configuration is in force, and complete each change
   /// that has been asked for.
   [[nodiscard]] bool can_decide(const std::set<NodeId>& nodes) const;
@@ -70,6 +74,7 @@ class FaultLimits final : public Watcher {
   [[nodiscard]] const DiskShadow& shadow_of(NodeId id) const;
   [[nodiscard]] std::string memo_of(NodeId id) const;
   [[nodiscard]] DiskSurvey survey(NodeId id, std::span<const Corruption> corruptions = {}) const;
+  [[nodiscard]] std::vector<Membership> open_goals() const;
   [[nodiscard]] bool has_old_copy() const;
   /// Returns whether no change of members is in progress or asked for.
   [[nodiscard]] bool are_members_settled() const;
@@ -83,7 +88,7 @@ class FaultLimits final : public Watcher {
 
   const Ledger& ledger_;
   const Cluster& cluster_;
-  const Caretaker& caretaker_;
+  const Caretaker* const caretaker_;
   const DiskStorage& storages_;
   const bool is_patient_;
   std::map<NodeId, std::string> memos_;

@@ -24,15 +24,19 @@ GuestGroup::GuestGroup(const Service& service, const Settings& first, const Host
       checks_({.model = model_.get(),
                .disks = &disks_,
                .specification = settings_.specification,
-               .describe_state = state_describer(service_, &cluster_)}),
+               .is_patient = settings_.is_patient,
+               .describe_state = state_describer(service_, &cluster_),
+               .has_unread_damage = [this](NodeId host) { return cluster_.has_unread_damage(host); }}),
       trace_(hosts.watcher != nullptr ? hosts.watcher->of_group(id) : nullptr),
       cluster_(service_, settings_, &hosts.first, id),
+      limits_(checks_.ledger(), cluster_, nullptr, service_.storage, settings_.is_patient),
       agenda_(cluster_.simulation()),
       clients_(service_, cluster_, agenda_, settings_,
                trace_ != nullptr ? std::vector<Watcher*>{&checks_, trace_} : std::vector<Watcher*>{&checks_}) {
   Simulation& simulation = cluster_.simulation();
   watch(simulation, checks_);
   watch(simulation, *this);
+  watch(simulation, limits_);
   if (trace_ != nullptr) watch(simulation, *trace_);
   checks_.on_time(agenda_.now());
   clients_.on_broken = [this](std::string sentence) { checks_.verdicts().report("iX1", {}, std::move(sentence)); };
@@ -66,9 +70,7 @@ void GuestGroup::tend(NodeId host, Replica& replica) {
   }
   if (is_removed_ && replica.data != Data::none) replica.data = Data::to_remove;
   if (replica.data == Data::to_discard) {
-    std::set<NodeId> told = cluster_.told();
-    told.insert(host);
-    replica.data = checks_.ledger().can_lose_disk(host, told) ? Data::to_remove : Data::kept;
+    replica.data = limits_.can_lose_disk(host, true) ? Data::to_remove : Data::kept;
     if (replica.data == Data::to_remove) {
       cluster_.tell(host, true);
       forget_replica(cluster_.simulation(), host);
@@ -78,6 +80,7 @@ void GuestGroup::tend(NodeId host, Replica& replica) {
   if (replica.data == Data::to_remove) return remove(host, replica);
   if (is_removed_) return;
   replica.data = Data::kept;
+  if (std::exchange(replica.is_state_ahead, false)) cluster_.simulation().state_machine_disk(host).erase_all();
   cluster_.start(host);
 }
 
@@ -125,13 +128,32 @@ void GuestGroup::remove_everywhere(Duration within) {
   for (auto& [host, replica] : replicas_) replica.due = agenda_.now() + random_.between(Duration::zero(), within);
 }
 
+std::optional<Tenant> GuestGroup::tenant_of(NodeId host) {
+  const Data data = replicas_.at(host).data;
+  if (is_removed_ && data == Data::none) return std::nullopt;
+  return Tenant{id_, &cluster_, &limits_, is_removed_ || data == Data::none || data == Data::to_remove};
+}
+
 // Reports of the nodes.
 
 void GuestGroup::on_recovered(NodeId host, const std::optional<RecoveredState>& state) {
   if (std::exchange(replicas_.at(host).was_discarded, false) && state) {
     checks_.verdicts().report("iG1", host, "the group was removed and created again, but has its old data");
   }
+  replicas_.at(host).opened_in = hosts_.first.lives(host);
   if (state && state->loss.is_suspected) ++marks_["host_torn_write_suspected"];
+}
+
+void GuestGroup::on_salvaged(NodeId host, const Damage& damage) {
+  if (damage.unreadable.empty()) {
+    if (!damage.state.snapshot) ++marks_["host_snapshot_salvaged"];
+  } else if (replicas_.at(host).opened_in == hosts_.first.lives(host)) {
+    ++marks_["host_salvage_while_open"];
+  }
+}
+
+void GuestGroup::on_rebuilt(NodeId, const Rebuilt&, std::error_code error) {
+  ++marks_[error ? "host_rebuild_interrupted" : "host_group_repaired"];
 }
 
 void GuestGroup::on_crashed(NodeId host) {
@@ -140,8 +162,17 @@ void GuestGroup::on_crashed(NodeId host) {
 
 void GuestGroup::on_failed(NodeId host, const Failure& failure) {
   ++marks_["host_group_failed"];
-  replicas_.at(host).due = agenda_.now() + std::chrono::seconds(1);
+  Replica& replica = replicas_.at(host);
+  replica.due = agenda_.now() + std::chrono::seconds(1);
+  replica.is_state_ahead = failure.error == errc::state_machine_ahead;
   if (hosts_.may_fail(host)) return;
+  if (const auto disk = checks_.ledger().disks.find(host); disk != checks_.ledger().disks.end()) {
+    const bool is_harmed = disk->second.harm != DiskShadow::Harm::none;
+    // A node that is stopping begins no repair. It does so at its next start.
+    const bool is_stopping = replica.stopped == cluster_.lives(host) || !hosts_.is_serving(host);
+    if (failure.error == errc::corrupt_data && is_stopping && is_harmed) return;
+    if (replica.is_state_ahead && (is_harmed || disk->second.has_forgotten())) return;
+  }
   checks_.verdicts().report(
       "iD7", host,
       fmt::format("the node failed without a fault of its disk: {} ({})", failure.reason, failure.error.message()));

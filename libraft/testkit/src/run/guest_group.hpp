@@ -7,11 +7,13 @@
 #include "run/agenda.hpp"
 #include "run/clients.hpp"
 #include "run/cluster.hpp"
+#include "run/machine_limits.hpp"
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -28,7 +30,8 @@ class GuestGroup final : private Watcher {
     std::function<void(std::string invariant, std::string sentence)> find;
   };
   enum class Goal {
-    progress,  ///< a leader, and an acknowledged write, if the nodes are a quorum
+    repair,    ///< all nodes have intact data, and vote
+    progress,  ///< then a leader and an acknowledged write, if the sound nodes are a quorum
     rest,      ///< then also equal states and sleep
     failover,  ///< without any request, a leader among the nodes, and sleep again
   };
@@ -37,6 +40,7 @@ class GuestGroup final : private Watcher {
     Goal goal = Goal::progress;
     Duration timeout_max{};
     Duration transfer{};  ///< the time that a node may need to catch up
+    Duration finding{};   ///< the time that a host may need to find damage, and a node to end a suspicion
   };
 
   GuestGroup(const Service& service, const Settings& first, const Hosts& hosts, GroupId id);
@@ -62,6 +66,8 @@ class GuestGroup final : private Watcher {
   [[nodiscard]] bool is_removed() const { return is_removed_; }
   /// Returns whether the log of the host must have no data of the group.
   [[nodiscard]] bool is_absent(NodeId host) const { return replicas_.at(host).data == Data::none; }
+  /// Returns nullopt if the group has left the host for good.
+  [[nodiscard]] std::optional<Tenant> tenant_of(NodeId host);
   [[nodiscard]] const Verdicts& verdicts() const { return checks_.verdicts(); }
   [[nodiscard]] std::string situation() const;
   /// Adds the completed requests and the marks.
@@ -74,9 +80,11 @@ class GuestGroup final : private Watcher {
     TimePoint due{};                ///< the administrator does nothing before
     std::uint64_t stopped = 0;      ///< the life of the node that was asked to stop
     std::uint64_t removing_in = 0;  ///< the life of the host in which a removal waits
+    std::uint64_t opened_in = 0;    ///< the life of the host in which the storage was last opened
     bool was_discarded = false;     ///< and has not started since
+    bool is_state_ahead = false;    ///< its state machine has applied entries that its log has lost
   };
-  enum class Stage { done, fitness, leader, progress, members, evenness, sleep, removal, succession };
+  enum class Stage { done, repair, fitness, leader, progress, members, evenness, sleep, removal, succession };
 
   void tend(NodeId host, Replica& replica);
   void stop(NodeId host, Replica& replica);
@@ -94,6 +102,8 @@ class GuestGroup final : private Watcher {
 
   // Watcher.
   void on_recovered(NodeId host, const std::optional<RecoveredState>& state) override;
+  void on_salvaged(NodeId host, const Damage& damage) override;
+  void on_rebuilt(NodeId host, const Rebuilt& contents, std::error_code error) override;
   void on_crashed(NodeId host) override;
   void on_failed(NodeId host, const Failure& failure) override;
 
@@ -108,6 +118,7 @@ class GuestGroup final : private Watcher {
   Checks checks_;
   Watcher* const trace_;  // may be null
   Cluster cluster_;
+  FaultLimits limits_;
   Agenda agenda_;
   Clients clients_;
 
@@ -119,6 +130,7 @@ class GuestGroup final : private Watcher {
   Demand demand_;
   Stage stage_ = Stage::done;
   TimePoint stage_begun_{};
+  TimePoint surveyed_at_{};
 };
 
 }  // namespace libraft::testkit

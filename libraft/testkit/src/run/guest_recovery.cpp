@@ -15,11 +15,13 @@ void GuestGroup::demand(const Demand& demand) {
     replica.due = {};
     if (replica.data == Data::to_discard) replica.data = Data::kept;
   }
-  if (is_removed_) return enter(demand.goal == Goal::rest ? Stage::removal : Stage::done);
+  const bool has_all = demand.goal == Goal::repair || demand.goal == Goal::rest;
+  if (is_removed_) return enter(has_all ? Stage::removal : Stage::done);
   if (demand.goal == Goal::failover) return enter(Stage::succession);
   // A discarded replica does not count until a leader has filled it.
-  const bool is_quorum = demand.goal == Goal::rest || checks_.ledger().can_decide(demand.nodes);
-  enter(is_quorum ? Stage::fitness : Stage::done);
+  std::set<NodeId> able = limits_.able_of(cluster_.ids());
+  std::erase_if(able, [&](NodeId host) { return !demand.nodes.contains(host); });
+  enter(has_all || limits_.can_decide(able) ? Stage::repair : Stage::done);
 }
 
 void GuestGroup::recover() {
@@ -28,13 +30,15 @@ void GuestGroup::recover() {
 
 GuestGroup::Stage GuestGroup::next_stage() const {
   if (stage_ == Stage::succession) return Stage::sleep;
-  const bool is_last = stage_ >= Stage::sleep || (stage_ == Stage::progress && demand_.goal == Goal::progress);
+  const bool is_last = stage_ >= Stage::sleep || (stage_ == Stage::fitness && demand_.goal == Goal::repair) ||
+                       (stage_ == Stage::progress && demand_.goal == Goal::progress);
   return is_last ? Stage::done : static_cast<Stage>(static_cast<int>(stage_) + 1);
 }
 
 void GuestGroup::enter(Stage stage) {
   stage_ = stage;
   stage_begun_ = agenda_.now();
+  surveyed_at_ = {};
   checks_.liveness().begin({demand_.nodes.begin(), demand_.nodes.end()}, demand_.timeout_max);
   if (stage == Stage::progress) {
     start_clients();
@@ -56,6 +60,14 @@ bool GuestGroup::judge_stage() {
   const Duration limit = 20 * demand_.timeout_max + demand_.transfer;
   const auto all = [this](auto holds) { return std::all_of(demand_.nodes.begin(), demand_.nodes.end(), holds); };
   switch (stage_) {
+    case Stage::repair:
+      // A look at a damaged disk is expensive.
+      if (agenda_.now() < surveyed_at_ + std::chrono::seconds(1)) return false;
+      surveyed_at_ = agenda_.now();
+      // A follower that sleeps hears of the damage within two intervals, and its clock may be slow.
+      return judge(all([this](NodeId host) { return !limits_.is_impaired(host); }),
+                   demand_.finding + settings_.guest_sleep * 5 / 2 + 2 * limit, "iL11",
+                   "a node did not repair its data in time");
     case Stage::fitness: {
       const auto is_fit = [&](NodeId host) {
         const bool runs = cluster_.is_up(host) && replicas_.at(host).stopped != cluster_.lives(host);

@@ -14,17 +14,30 @@ namespace {
 
 /// Has no node. It only writes garbage.
 constexpr GroupId kGarbageGroup{1000000};
+/// Has no node either. Its memo does not fit into the mark, so the log needs roster files, as with many groups.
+constexpr GroupId kBallastGroup{1000001};
+
+std::error_code format_without_node(Storage& storage, GroupId group) {
+  const auto opened = storage.open();
+  if (!opened || *opened) return opened.error();
+  Identity identity;
+  identity.group = group;
+  return storage.format(identity, {});
+}
+
+void write_ballast(SharedLog& log) {
+  const std::unique_ptr<Storage> storage = log.storage(kBallastGroup);
+  // The nodes report the errors of the log.
+  if (!format_without_node(*storage, kBallastGroup)) static_cast<void>(storage->write_memo(std::string(3600, 'b')));
+}
 
 /// Writes `bytes` that no group needs. The last file does not count for the cleaner, so a further one follows them.
 std::error_code write_garbage(SharedLog& log, std::uint64_t bytes) {
   if (const auto error = log.remove(kGarbageGroup)) return error;
   std::unique_ptr<Storage> storage = log.storage(kGarbageGroup);
-  if (const auto opened = storage->open(); !opened) return opened.error();
-  Identity identity;
-  identity.group = kGarbageGroup;
-  if (const auto error = storage->format(identity, {})) return error;
+  if (const auto error = format_without_node(*storage, kGarbageGroup)) return error;
   std::uint64_t index = 0;
-  for (const std::uint64_t size : {bytes, SimulatedLog::kSegmentBytes}) {
+  for (const std::uint64_t size : {bytes, kLogSegmentBytes}) {
     const std::vector<Entry> entries{{{{++index}, {1}}, EntryKind::command, Bytes(std::string(size, 'g'))}};
     WriteBatch batch;
     batch.entries = entries;
@@ -44,6 +57,15 @@ HostGroups::HostGroups(const Service& service, const Settings& settings, GuestGr
 void HostGroups::begin() {
   for (std::uint64_t count = stream(settings_.seed, Purpose::guest).between(2, 4); count > 0; --count) create();
   tend_regularly();
+  if (settings_.hosts->has_roster_files) add_ballast();
+}
+
+/// Each write makes the roster files longer, or replaces them.
+void HostGroups::add_ballast() {
+  for (const NodeId host : hosts_.first.ids()) {
+    if (hosts_.is_serving(host)) log_of(hosts_.first.simulation(), host).call(write_ballast);
+  }
+  if (agenda_.now() < TimePoint(settings_.under_faults)) agenda_.in(std::chrono::seconds(2), [this] { add_ballast(); });
 }
 
 void HostGroups::create() {
@@ -81,15 +103,24 @@ bool HostGroups::strike(const FaultEvent& event) {
   return event.fault == Fault::group_restart ? group.restart(host, event.lasts) : group.discard(host, event.lasts);
 }
 
+std::vector<Tenant> HostGroups::tenants_of(NodeId host) const {
+  std::vector<Tenant> tenants;
+  for (const auto& group : groups_) {
+    if (const auto tenant = group->tenant_of(host)) tenants.push_back(*tenant);
+  }
+  return tenants;
+}
+
 // Checks.
 
 void HostGroups::judge_groups(NodeId host) {
   // The repair after a salvage would hide a write in the wrong order.
-  if (const std::string& salvage = log_of(hosts_.first.simulation(), host).salvage(); !salvage.empty()) {
+  if (const std::string& salvage = log_of(hosts_.first.simulation(), host).false_salvage(); !salvage.empty()) {
     hosts_.find("iG3", fmt::format("a crash has damaged the log of node {}: {}", host.value, salvage));
   }
   for (const GroupId id : log_of(hosts_.first.simulation(), host).log().groups()) {
-    if (id == kFirstGroup || (id == kGarbageGroup && renewal_ && !renewal_->is_written)) continue;
+    if (id == kFirstGroup || id == kBallastGroup || (id == kGarbageGroup && renewal_ && !renewal_->is_written))
+      continue;
     const std::uint64_t place = id.value - kFirstGroup.value - 1;
     if (place < groups_.size() && !groups_[place]->is_absent(host)) continue;
     hosts_.find("iG1", fmt::format("the log of node {} has group {}, which was removed or never created", host.value,
@@ -120,7 +151,7 @@ bool HostGroups::judge_renewal(NodeId host, bool is_late) {
     return false;
   log.call([this, &log](SharedLog& opened) {
     // Copies are larger than their originals, and the groups go on writing.
-    renewal_->is_written = !write_garbage(opened, 3 * log.segment_bytes_used() + 4 * SimulatedLog::kSegmentBytes);
+    renewal_->is_written = !write_garbage(opened, 3 * log.segment_bytes_used() + 4 * kLogSegmentBytes);
   });
   return false;
 }
@@ -154,7 +185,8 @@ const GuestGroup* HostGroups::violator() const {
 
 void HostGroups::count(std::uint64_t& requests, std::map<std::string, std::uint64_t>& marks) {
   for (const char* mark : {"host_group_removed", "host_replica_discarded", "host_removal_failed", "host_group_failed",
-                           "host_torn_write_suspected"}) {
+                           "host_torn_write_suspected", "host_salvage_while_open", "host_snapshot_salvaged",
+                           "host_group_repaired", "host_rebuild_interrupted"}) {
     marks.try_emplace(mark, 0);
   }
   for (const auto& group : groups_) group->count(requests, marks);
@@ -165,6 +197,11 @@ void HostGroups::count(std::uint64_t& requests, std::map<std::string, std::uint6
     marks["host_shared_write_interrupted"] += counts.shared_writes_interrupted;
     marks["host_cleaning_interrupted"] += counts.cleanings_interrupted;
     marks["host_snapshot_wanted"] += counts.snapshots_wanted;
+    marks["host_salvage_at_open"] += counts.salvages;
+    marks["host_salvage_interrupted"] += counts.salvages_interrupted;
+    marks["host_opening_interrupted"] += counts.openings_interrupted;
+    marks["host_mark_damaged"] += counts.marks_damaged;
+    marks["host_roster_damaged"] += counts.rosters_damaged;
   }
 }
 

@@ -2,7 +2,7 @@
 //
 //   iG1  a log has no data of a group that was removed from it, or never created there
 //   iG2  garbage that outweighs all live records makes a log delete all older files
-//   iG3  no crash leaves a log that must be salvaged
+//   iG3  a log is salvaged only after damage to a segment, never because of a crash
 #pragma once
 
 #include "run/agenda.hpp"
@@ -27,6 +27,9 @@ class HostGroups final : private Watcher {
   /// Causes a fault that needs hosts. Returns false if it did not strike.
   bool strike(const FaultEvent& event);
 
+  /// Returns the groups that a fault of the disk of `host` strikes.
+  [[nodiscard]] std::vector<Tenant> tenants_of(NodeId host) const;
+
   /// Adds garbage to the log of `host`, and returns true once all files from before the first call are deleted (iG2).
   bool judge_renewal(NodeId host, bool is_late);
   void demand(const GuestGroup::Demand& demand);
@@ -48,6 +51,7 @@ class HostGroups final : private Watcher {
 
   void create();
   void tend_regularly();
+  void add_ballast();
   void judge_groups(NodeId host);
   void on_started(NodeId host, std::uint64_t life) override;
 

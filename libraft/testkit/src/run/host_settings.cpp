@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <utility>
 
@@ -15,12 +16,10 @@ using std::chrono::seconds;
 }  // namespace
 
 bool can_strike_hosts(Fault fault) {
-  // FaultLimits judges a loss of data for one group only. A shared log always writes without blocking.
-  const bool destroys_data = fault == Fault::flip || fault == Fault::lost_entries || fault == Fault::lost_disk ||
-                             (fault >= Fault::rot && fault <= Fault::wiped_founders);
-  const bool is_for_one_group =
-      fault == Fault::upgrade || fault == Fault::address || fault == Fault::divergence || fault == Fault::async_writes;
-  return !destroys_data && !is_for_one_group;
+  // The simulator arranges these for one group only. A shared log always writes without blocking.
+  constexpr std::array kOthers{Fault::lost_entries, Fault::swapped_disk, Fault::wiped_founders, Fault::upgrade,
+                               Fault::address,      Fault::divergence,   Fault::async_writes};
+  return std::find(kOthers.begin(), kOthers.end(), fault) == kOthers.end();
 }
 
 void draw_hosts(Settings& settings) {
@@ -44,6 +43,7 @@ void draw_hosts(Settings& settings) {
   hosts.log_bytes_goal = random.log_between(16u << 10, 256u << 10);
   hosts.turn_delay_max = random.log_between(milliseconds(1), milliseconds(20));
   hosts.beat = random.between(core.election_timeout / 4, core.election_timeout);
+  hosts.has_roster_files = random.chance(400000);
 }
 
 Settings guest_settings(const Settings& first, GroupId group) {
@@ -60,6 +60,7 @@ Settings guest_settings(const Settings& first, GroupId group) {
 
   // A sleep may outlast the limits of LivenessCheck, so the group must be woken.
   const Duration sleep = random.log_between(simulation.core.election_timeout, 100 * simulation.core.election_timeout);
+  settings.guest_sleep = sleep;
   std::optional<NodeId> preferred;
   if (first.faults.contains(Fault::preferred_leader)) preferred = NodeId{(group.value - 1) % simulation.nodes + 1};
   simulation.adjust = [adjust = first.simulation.adjust, sleep, preferred](NodeId id, NodeOptions& node) {
@@ -79,8 +80,9 @@ Service hosted(Service service, GroupId group) {
 
 std::string to_string(const HostOptions& hosts) {
   const auto ms = [](Duration duration) { return static_cast<double>(duration.count()) / 1e6; };
-  return fmt::format("hosts: a turn of the log within {:.1f} ms, snapshots above {} bytes, a beat every {:.1f} ms\n",
-                     ms(hosts.turn_delay_max), hosts.log_bytes_goal, ms(hosts.beat));
+  return fmt::format("hosts: a turn of the log within {:.1f} ms, snapshots above {} bytes, a beat every {:.1f} ms{}\n",
+                     ms(hosts.turn_delay_max), hosts.log_bytes_goal, ms(hosts.beat),
+                     hosts.has_roster_files ? ", roster files" : "");
 }
 
 }  // namespace libraft::testkit

@@ -253,7 +253,23 @@ void Nemesis::crash_for(NodeId id, Duration duration) {
   if (!cluster_.is_up(id)) return;
   in_write_.erase(id);
   cluster_.crash(id);
-  later(duration, [this, id] { cluster_.start(id); });
+  later(duration, [this, id] { restart(id); });
+}
+
+// The log opens within the start, so no event could strike it.
+void Nemesis::restart(NodeId id) {
+  const SimulatedLog* const log = find_log(cluster_.simulation(), id);
+  const bool may_strike = log != nullptr && era_ == 0 && settings_.faults.contains(Fault::crash_in_write);
+  Random random = stream(settings_.seed, Purpose::opening, id.value << 32 | cluster_.lives(id));
+  if (!may_strike || cluster_.is_up(id) || !random.chance(log->has_damaged_segment() ? 500000 : 150000)) {
+    return cluster_.start(id);
+  }
+  // The larger numbers reach the nodes while they open and rebuild their storages.
+  const std::uint64_t calls = random.between(1, log->has_damaged_segment() ? 60 : 20);
+  cluster_.simulation().crash_after_file_call(id, FileCall::write_at, calls);
+  cluster_.start(id);
+  in_write_[id] = random.log_between(milliseconds(1), milliseconds(500));
+  doom(id);
 }
 
 // Kills a node that takes too long to stop, like a supervisor.
@@ -264,7 +280,7 @@ void Nemesis::stop_for(NodeId id, Duration duration) {
   later(duration, [this, id, life] {
     if (cluster_.lives(id) != life) return;
     if (cluster_.is_up(id)) cluster_.crash(id);
-    cluster_.start(id);
+    restart(id);
   });
 }
 
@@ -297,7 +313,7 @@ void Nemesis::on_crashed(NodeId id) {
   const Duration down = in_write->second;
   in_write_.erase(in_write);
   report(Fault::crash_in_write, id);
-  later(down, [this, id] { cluster_.start(id); });
+  later(down, [this, id] { restart(id); });
 }
 
 // The voter returns at once, so that copies of the request can still reach it.

@@ -4,7 +4,7 @@
 #include "run/agenda.hpp"
 #include "run/caretaker.hpp"
 #include "run/cluster.hpp"
-#include "run/fault_limits.hpp"
+#include "run/machine_limits.hpp"
 #include "run/plan.hpp"
 #include "run/releases.hpp"
 #include "simulation/watcher.hpp"
@@ -23,7 +23,7 @@ namespace libraft::testkit {
 
 class Nemesis final : public Watcher {
  public:
-  Nemesis(Cluster& cluster, Agenda& agenda, Caretaker& caretaker, Releases& releases, const FaultLimits& limits,
+  Nemesis(Cluster& cluster, Agenda& agenda, Caretaker& caretaker, Releases& releases, const MachineLimits& limits,
           const DiskStorage& storages, const Settings& settings)
       : cluster_(cluster),
         agenda_(agenda),
@@ -73,6 +73,8 @@ class Nemesis final : public Watcher {
   void clog_for(const FaultEvent& event, const Target& target, NodeId node);
   void change_members(const FaultEvent& event, NodeId node);
   void crash_for(NodeId id, Duration duration);
+  /// Starts a node that a fault has ended. On hosts, the power sometimes fails again while the log opens.
+  void restart(NodeId id);
   void stop_for(NodeId id, Duration duration);
   void crash_again(NodeId id, std::uint64_t times, std::uint64_t draw);
   void make_room(NodeId id);
@@ -106,7 +108,7 @@ class Nemesis final : public Watcher {
   void lose_tail(NodeId id, const FaultEvent& event);
   void garble(NodeId id);
   void rot_snapshot(NodeId follower, const FaultEvent& event);
-  void restore_later(NodeId id, const FaultEvent& event, const Backup& backup, int attempts);
+  void restore_later(NodeId id, const FaultEvent& event, const MachineLimits::Backups& backups, int attempts);
   void swap_disk(NodeId id, const FaultEvent& event, std::uint64_t times);
   /// Often crashes the leader just before a node returns that was struck by `event`.
   void ambush(const FaultEvent& event);
@@ -118,7 +120,7 @@ class Nemesis final : public Watcher {
   Agenda& agenda_;
   Caretaker& caretaker_;
   Releases& releases_;
-  const FaultLimits& limits_;
+  const MachineLimits& limits_;
   const DiskStorage& storages_;
   const Settings& settings_;
   std::uint64_t era_ = 0;  // actions from an older era are cancelled

@@ -1,6 +1,8 @@
 // The faults of Nemesis that destroy stored data. Nothing here repairs them: the nodes must do that.
 #include "run/nemesis.hpp"
 
+#include "simulation/simulated_log.hpp"
+
 #include <libraft/status.hpp>
 
 #include <algorithm>
@@ -12,11 +14,12 @@ namespace {
 
 Corruption flipped_bit(const std::string& path, std::string_view contents, std::uint64_t at, Random& random) {
   const auto byte = static_cast<unsigned char>(contents[at]) ^ (1u << random.below(8));
-  return {path, at, std::string(1, static_cast<char>(byte))};
+  return {Corruption::Kind::overwrite, path, at, std::string(1, static_cast<char>(byte))};
 }
 
 Corruption zeros_at(const std::string& path, std::string_view contents, std::uint64_t at, std::uint64_t bytes) {
-  return {path, at, std::string(std::min<std::uint64_t>(bytes, contents.size() - at), '\0')};
+  return {Corruption::Kind::overwrite, path, at,
+          std::string(std::min<std::uint64_t>(bytes, contents.size() - at), '\0')};
 }
 
 /// Returns the extension of the file, or its name if it has none.
@@ -24,8 +27,9 @@ std::string kind_of_file(const std::string& path) {
   return path.substr(path.find_last_of("./") + 1);
 }
 
-/// Damages up to three places of one file. Each kind of file is equally likely, however many segments a log has.
-std::vector<Corruption> draw_rot(const FaultFileSystem& disk, Random& random) {
+/// Damages up to three places of one file. Each kind of file is equally likely, however many segments a log has. A
+/// host can also lose a sector, the end of the file, or all of it.
+std::vector<Corruption> draw_rot(const FaultFileSystem& disk, bool is_host, Random& random) {
   std::map<std::string, std::vector<std::string>> kinds;
   for (const std::string& path : disk.paths()) {
     if (!disk.contents(path)->empty()) kinds[kind_of_file(path)].push_back(path);
@@ -39,6 +43,11 @@ std::vector<Corruption> draw_rot(const FaultFileSystem& disk, Random& random) {
   const std::string& path = random.chance(400000) ? paths.back() : paths[random.below(paths.size())];
   const std::string contents = *disk.contents(path);
   const std::uint64_t used = contents.find_last_not_of('\0') + 1;
+  if (is_host && random.chance(450000)) {
+    constexpr std::array kLosses{Corruption::Kind::bad_sector, Corruption::Kind::cut, Corruption::Kind::removal};
+    const Corruption::Kind loss = kLosses[random.below(kLosses.size())];
+    return {{loss, path, random.below(used != 0 ? used : contents.size())}};
+  }
   std::vector<Corruption> corruptions;
   for (std::uint64_t places = random.between(1, 3); places > 0; --places) {
     const std::uint64_t at = random.below(used != 0 && random.chance(800000) ? used : contents.size());
@@ -65,7 +74,7 @@ Corruption draw_lost_tail(const FaultFileSystem& disk, const DiskRange& before, 
     const bool is_sibling = path.size() == newest.size() && kind_of_file(path) == kind_of_file(newest);
     if (is_sibling) newest = std::max(newest, path);
   }
-  return {newest, 0, std::nullopt};
+  return {Corruption::Kind::removal, newest};
 }
 
 }  // namespace
@@ -90,10 +99,7 @@ void Nemesis::strike_data(const FaultEvent& event, const Target& target, NodeId 
         crash_for(node, event.lasts / 4);
       }
       return later(event.lasts / 5, [this, node, event] {
-        auto backup = limits_.back_up(node);
-        if (!backup) return;
-        if (cluster_.has_durable_machines()) backup->state = cluster_.simulation().state_machine_disk(node).image();
-        restore_later(node, event, *backup, 5);
+        if (const auto backups = limits_.back_up(node)) restore_later(node, event, *backups, 5);
       });
     case Fault::deleted_folder:
       // A node that is still starting would just format the empty folder.
@@ -110,14 +116,12 @@ void Nemesis::strike_data(const FaultEvent& event, const Target& target, NodeId 
 bool Nemesis::corrupt(NodeId id, Fault fault, const std::vector<Corruption>& corruptions) {
   if (!limits_.can_corrupt(id, corruptions)) return false;
   count(fault);
-  Simulation& simulation = cluster_.simulation();
   for (const Corruption& each : corruptions) {
-    if (each.bytes) {
-      simulation.overwrite_file(id, each.path, each.offset, *each.bytes);
-    } else {
-      if (cluster_.is_up(id)) doom(id);  // it may notice the removal before the damage
-      simulation.remove_file(id, each.path);
-    }
+    // The node may notice the removal before the damage. A host needs only its newest segment.
+    const SimulatedLog* const log = find_log(cluster_.simulation(), id);
+    const bool is_needed = log == nullptr || log->is_newest_segment(each.path);
+    if (each.kind == Corruption::Kind::removal && is_needed && cluster_.is_up(id)) doom(id);
+    corrupt_file(cluster_.simulation(), id, each);
   }
   return true;
 }
@@ -145,6 +149,11 @@ void Nemesis::flip(NodeId id, const FaultEvent& event) {
   const DiskPart part = kParts[(event.draw >> 40) % kParts.size()];
   if (cluster_.can_salvage()) {
     Random random(event.draw, 0);
+    if (settings_.hosts && random.chance(500000)) {
+      // The scrub or the cleaner finds these while the log is open. Many records are garbage, so one is not enough.
+      for (int flips = 0; flips < 3; ++flips) flip_in(id, event.fault, DiskPart::log_middle, random);
+      return;
+    }
     if (!flip_in(id, event.fault, part, random)) return;
   } else {
     if (!cluster_.simulation().damage(id, part)) return;
@@ -170,7 +179,7 @@ void Nemesis::rot(const FaultEvent& event, const Target& target, NodeId node) {
     for (const NodeId id : victims) {
       Random random(draw, id.value);
       do {
-        corrupt(id, Fault::rot, draw_rot(*cluster_.simulation().disk(id), random));
+        corrupt(id, Fault::rot, draw_rot(*cluster_.simulation().disk(id), settings_.hosts.has_value(), random));
       } while (random.chance(300000));
     }
   });
@@ -210,7 +219,7 @@ void Nemesis::garble(NodeId id) {
   if (!contents || sector.offset >= contents->size()) return;
   Corruption garbled = zeros_at(sector.path, *contents, sector.offset, sector.size);
   if (random.chance(800000)) {
-    for (char& byte : *garbled.bytes) byte = static_cast<char>(random.draw());
+    for (char& byte : garbled.bytes) byte = static_cast<char>(random.draw());
   }
   corrupt(id, Fault::garbled_sector, {garbled});
 }
@@ -237,21 +246,26 @@ void Nemesis::lose_disk(NodeId id, const FaultEvent& event) {
   if (!limits_.can_lose_disk(id, is_told)) return;
   crash_for(id, event.lasts);
   if (!cluster_.simulation().replace_disk(id)) return;
-  if (is_told) cluster_.tell(id, true);
+  for (const Tenant& tenant : limits_.tenants_of(id)) {
+    if (is_told) tenant.cluster->tell(id, true);
+  }
   count(Fault::lost_disk);
   ambush(event);
 }
 
 // The other members need some time to see the later start.
-void Nemesis::restore_later(NodeId id, const FaultEvent& event, const Backup& backup, int attempts) {
+void Nemesis::restore_later(NodeId id, const FaultEvent& event, const MachineLimits::Backups& backups, int attempts) {
   later(event.lasts / 2, [=, this] {
-    if (!cluster_.is_up(id) || !limits_.can_restore(id, backup)) {
-      if (attempts > 1) restore_later(id, event, backup, attempts - 1);
+    if (!cluster_.is_up(id) || !limits_.can_restore(id, backups)) {
+      if (attempts > 1) restore_later(id, event, backups, attempts - 1);
       return;
     }
     crash_for(id, event.lasts);
-    if (cluster_.simulation().restore_disk(id, backup.image)) {
-      if (backup.state) cluster_.simulation().state_machine_disk(id).restore(*backup.state);
+    if (cluster_.simulation().restore_disk(id, backups.at(kFirstGroup).image)) {
+      for (const Tenant& tenant : limits_.tenants_of(id)) {
+        const std::optional<DiskImage>& state = backups.at(tenant.group).state;
+        if (state) tenant.cluster->simulation().state_machine_disk(id).restore(*state);
+      }
       count(Fault::old_copy);
     }
     ambush(event);

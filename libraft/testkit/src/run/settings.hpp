@@ -119,7 +119,8 @@ enum class Purpose : std::uint64_t {
   core_of_node = 3000,
   caretaker = 4000,
   release = 5000,
-  guest = 6000
+  guest = 6000,
+  opening = 7000
 };
 [[nodiscard]] inline Random stream(std::uint64_t seed, Purpose purpose, std::uint64_t part = 0) {
   return Random(seed, static_cast<std::uint64_t>(purpose) + part);
@@ -165,6 +166,7 @@ struct Settings {
   bool waits_for_space = true;       ///< NodeOptions::no_space_max has its default
   bool is_patient = false;           ///< CoreOptions::torn_write_patience outlasts the faults
   bool specification = true;         ///< compare each step of a core with the specification
+  Duration guest_sleep{};            ///< NodeOptions::sleep_interval of a further group on hosts
   std::optional<HostOptions> hosts;  ///< nullopt: each machine runs one node
 };
 

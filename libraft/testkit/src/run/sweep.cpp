@@ -113,7 +113,7 @@ void drop_impossible_marks(SimulateReport& report, const Service& service) {
   }
 }
 
-/// A run of hosts is short and destroys no data, so only the situations of hosts must occur.
+/// A run of hosts is short and lacks some faults, so only the situations of hosts must occur.
 void drop_marks_of_one_group(SimulateReport& report) {
   std::erase_if(report.marks, [](const auto& mark) { return mark.second == 0 && !mark.first.starts_with("host_"); });
 }

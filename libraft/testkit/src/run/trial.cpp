@@ -27,14 +27,16 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
                .disks = service.memory ? nullptr : &disks_,
                .specification = settings_.specification,
                .is_patient = settings_.is_patient,
-               .describe_state = state_describer(service, &cluster_)}),
+               .describe_state = state_describer(service, &cluster_),
+               .has_unread_damage = [this](NodeId id) { return cluster_.has_unread_damage(id); }}),
       watcher_(watcher),
       cluster_(service_, settings_),
       agenda_(cluster_.simulation()),
       caretaker_(cluster_, agenda_, settings_),
       releases_(cluster_, settings_, service.state_machine_version),
-      limits_(checks_.ledger(), cluster_, caretaker_, service.storage, settings_.is_patient),
-      nemesis_(cluster_, agenda_, caretaker_, releases_, limits_, service.storage, settings_),
+      limits_(checks_.ledger(), cluster_, &caretaker_, service.storage, settings_.is_patient),
+      machine_limits_(cluster_, limits_),
+      nemesis_(cluster_, agenda_, caretaker_, releases_, machine_limits_, service.storage, settings_),
       clients_(service_, cluster_, agenda_, settings_,
                watcher != nullptr ? std::vector<Watcher*>{&checks_, watcher} : std::vector<Watcher*>{&checks_}) {
   Simulation& simulation = cluster_.simulation();
@@ -60,6 +62,7 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
   };
   hosts.find = [this](std::string invariant, std::string sentence) { find(std::move(invariant), std::move(sentence)); };
   guests_.emplace(service_, settings_, std::move(hosts));
+  machine_limits_.guests_of = [this](NodeId id) { return guests_->tenants_of(id); };
   nemesis_.strike_group = [this](const FaultEvent& event) { return guests_->strike(event); };
   agenda_.is_over = [this] { return checks_.verdicts().has_violation() || guests_->violator() != nullptr; };
 }

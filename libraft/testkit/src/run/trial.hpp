@@ -10,6 +10,7 @@
 #include "run/cluster.hpp"
 #include "run/fault_limits.hpp"
 #include "run/host_groups.hpp"
+#include "run/machine_limits.hpp"
 #include "run/nemesis.hpp"
 #include "run/plan.hpp"
 #include "run/settings.hpp"
@@ -105,6 +106,8 @@ class Trial final : private Watcher {
   [[nodiscard]] std::set<NodeId> draw_core();
   /// The longest election timeout, including delays of messages and work. All time limits are multiples of it.
   [[nodiscard]] Duration timeout_max() const;
+  /// The time that the nodes may need to find all damage, and to end a suspicion.
+  [[nodiscard]] Duration finding_time(const std::set<NodeId>& nodes) const;
   /// The time that the slowest node may need to catch up.
   [[nodiscard]] Duration transfer_time(const std::set<NodeId>& nodes) const;
   [[nodiscard]] std::string situation() const;
@@ -122,6 +125,7 @@ class Trial final : private Watcher {
   Caretaker caretaker_;
   Releases releases_;
   FaultLimits limits_;
+  MachineLimits machine_limits_;
   Nemesis nemesis_;
   Clients clients_;
   std::optional<HostGroups> guests_;  // only on hosts

@@ -56,15 +56,13 @@ std::set<NodeId> Trial::draw_core() {
     left.erase(at);
   };
   // Damaged nodes may need all others for their repair. A node that suspects a loss needs them to show their logs.
-  const std::set<NodeId> sound = limits_.sound_of(left);
-  const bool has_repairs = sound.size() < left.size();
-  // After a torn write, a node also waits for each voter that repairs a newer log.
-  std::set<NodeId> able = sound;
-  if (has_repairs) std::erase_if(able, [this](NodeId id) { return limits_.suspects_loss(id); });
+  // On hosts, one torn write would keep all groups awake for the whole patience.
+  const bool needs_all = settings_.is_patient && (guests_ || limits_.sound_of(left).size() < left.size());
+  const std::set<NodeId> able = limits_.able_of(left);
   const auto is_enough = [&] {
     std::set<NodeId> helpers = core;
     std::erase_if(helpers, [&](NodeId id) { return !able.contains(id); });
-    return limits_.can_decide(helpers) && !(settings_.is_patient && has_repairs);
+    return limits_.can_decide(helpers) && !needs_all;
   };
   // A leader that stays outside the core can be impaired for good, and must give way.
   const NodeId leader = cluster_.simulation().leader();
@@ -109,7 +107,7 @@ void Trial::recover_core() {
   await_guests();
 }
 
-bool Trial::await_repairs(const std::set<NodeId>& nodes) {
+Duration Trial::finding_time(const std::set<NodeId>& nodes) const {
   // A scrub may just have passed the damage. It takes small steps, at least one for each file.
   Duration scrub{};
   for (const NodeId id : nodes) {
@@ -120,7 +118,11 @@ bool Trial::await_repairs(const std::set<NodeId>& nodes) {
     scrub = std::max<Duration>(scrub, settings_.scrub_pause + steps * milliseconds(400));
   }
   const Duration own_clock = 2 * scrub + settings_.simulation.core.torn_write_patience;
-  const TimePoint end = agenda_.now() + own_clock * 5 / 4 + 40 * timeout_max() + 2 * transfer_time(nodes);
+  return own_clock * 5 / 4;
+}
+
+bool Trial::await_repairs(const std::set<NodeId>& nodes) {
+  const TimePoint end = agenda_.now() + finding_time(nodes) + 40 * timeout_max() + 2 * transfer_time(nodes);
   const auto is_unfit = [this](NodeId id) {
     return checks_.ledger().is_member(id) && (checks_.liveness().is_absent(id) || limits_.is_impaired(id));
   };
@@ -187,7 +189,13 @@ void Trial::heal_all() {
 }
 
 void Trial::renew_log() {
+  // A group keeps a damaged file until it has repaired its entries, which a stranger may never do.
+  const std::set<NodeId> all(cluster_.ids().begin(), cluster_.ids().end());
+  demand_of_guests(all, GuestGroup::Goal::repair);
+  if (!await_repairs(all)) return;
+  await_guests();
   const NodeId host = cluster_.ids()[stream(settings_.seed, Purpose::plan, 52).below(cluster_.ids().size())];
+  if (finding_ || limits_.is_impaired(host)) return;
   const TimePoint end = agenda_.now() + 20 * timeout_max();
   if (!await([&] { return guests_->judge_renewal(host, agenda_.now() >= end); })) return;
   cluster_.crash(host);
@@ -208,7 +216,7 @@ void Trial::lose_host() {
 }
 
 void Trial::demand_of_guests(const std::set<NodeId>& nodes, GuestGroup::Goal goal) {
-  if (guests_) guests_->demand({nodes, goal, timeout_max(), 2 * transfer_time(nodes)});
+  if (guests_) guests_->demand({nodes, goal, timeout_max(), 2 * transfer_time(nodes), finding_time(nodes)});
 }
 
 void Trial::await_guests() {

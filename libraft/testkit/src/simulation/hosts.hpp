@@ -2,8 +2,11 @@
 //
 // Each group is a Simulation with its own nodes and watchers. The first one owns the time, the links and the machines,
 // and takes all faults. The life of its node is that of the process: the log opens when this node starts, and the nodes
-// of all groups end when it crashes or has stopped. The nodes of further groups also start and stop by themselves.
+// of all groups end when it crashes or has stopped. The nodes of further groups also start and stop by themselves. The
+// watchers of all groups hear what happens to the disk.
 #pragma once
+
+#include "simulation/log_folder.hpp"
 
 #include <libraft/testkit/simulation.hpp>
 #include <libraft/types.hpp>
@@ -20,6 +23,7 @@ struct HostOptions {
   std::uint64_t log_bytes_goal = 0;  ///< see SharedLogOptions
   Duration turn_delay_max{};         ///< how long writes may wait for the next turn of the log
   Duration beat{};                   ///< see SimulatedEndpoints
+  bool has_roster_files = false;     ///< the states of the groups outgrow the mark
 };
 
 /// Makes the nodes of `first` those of kFirstGroup. It must have disks, and no node may have started.
@@ -30,8 +34,7 @@ void add_group(Simulation& first, Simulation& guest, GroupId group);
 /// Tells the watchers of `guest` that its node, which is not up, has lost all data. Deletes those of its state machine.
 void forget_replica(Simulation& guest, NodeId host);
 [[nodiscard]] SimulatedLog& log_of(Simulation& first, NodeId host);
-
-/// Returns storages of `group` that open the log of a host by themselves, for looking at a copy of its disk.
-[[nodiscard]] DiskStorage shared_log_storages(GroupId group);
+/// Returns the log that the node of any group uses, or null if the machines are no hosts.
+[[nodiscard]] const SimulatedLog* find_log(const Simulation& simulation, NodeId host);
 
 }  // namespace libraft::testkit

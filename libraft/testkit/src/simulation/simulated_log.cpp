@@ -2,30 +2,17 @@
 
 #include <algorithm>
 #include <string>
-#include <string_view>
 #include <utility>
 
 namespace libraft::testkit {
 namespace {
 
-constexpr std::string_view kLogFolder = "/data/log";
-
-bool is_segment(std::string_view path) {
-  return path.starts_with(kLogFolder) && path.ends_with(".wal");
+std::string other_mark(std::string path) {
+  path.back() = path.back() == '1' ? '2' : '1';
+  return path;
 }
 
 }  // namespace
-
-DiskStorage shared_log_storages(GroupId group) {
-  DiskStorage storage;
-  storage.make = [group](FileSystem& files, NodeId) {
-    const auto log = shared_log(std::string(kLogFolder),
-                                {.files = &files, .segment_bytes = SimulatedLog::kSegmentBytes, .has_thread = false});
-    static_cast<void>(log->open());  // the storage reports the error
-    return log->storage(group);
-  };
-  return storage;
-}
 
 SimulatedLog::SimulatedLog(SimulatedRuntime& machine, SimulatedDisk& disk, const HostOptions& options,
                            std::uint64_t seed, Callbacks callbacks)
@@ -42,23 +29,45 @@ void SimulatedLog::open() {
     callbacks_.on_snapshot_wanted(group);
   };
   log_ = shared::driven_log(std::string(kLogFolder), {.files = &files_,
-                                                      .segment_bytes = kSegmentBytes,
+                                                      .segment_bytes = kLogSegmentBytes,
                                                       .on_snapshot_wanted = on_snapshot_wanted,
                                                       .log_bytes_goal = log_bytes_goal_,
                                                       .memo_keeps_suspicion = true});
-  static_cast<void>(log_->open());
-  if (log_->was_salvaged()) salvage_ = log_->error_detail();
+  keep_one_mark();
+  const std::error_code error = log_->open();
+  is_marked_ = false;
+  if (files_.power_is_off()) {
+    ++counts_.openings_interrupted;
+    if (const auto left = inspect(); left && left->is_damaged) ++counts_.salvages_interrupted;
+  }
+  if (error) return;
+  if (log_->was_salvaged()) ++counts_.salvages;
+  if (log_->was_salvaged() && !has_damaged_segment_) false_salvage_ = log_->error_detail();
+  has_damaged_segment_ = log_->was_salvaged();
+  has_unread_damage_ = false;
 }
 
 void SimulatedLog::close() {
   runtime_.end_life();
+  const bool must_mark = log_ && log_->is_usable() && !disk_.may_refuse_writes();
+  const std::uint64_t writes = files_.calls(FileCall::write_at);
+  is_marked_ = log_ && log_->is_marked();
   log_.reset();
+  // A clean stop writes a mark that is behind, but does not restore a copy that an earlier write has left out.
+  if (must_mark && !files_.power_is_off()) {
+    is_marked_ = is_marked_ || files_.calls(FileCall::write_at) != writes;
+    callbacks_.on_marked();
+  }
   calls_.clear();
   doomed_calls_ = 0;
   is_turn_due_ = false;
 }
 
 void SimulatedLog::poll() {
+  if (log_ && std::exchange(polled_at_, files_.calls()) != files_.calls()) {
+    is_marked_ = log_->is_marked();
+    if (is_marked_) callbacks_.on_marked();
+  }
   if (is_turn_due_ || !log_ || !log_->has_work()) return;
   is_turn_due_ = true;
   runtime_.submit(Lane::storage, turn_job_);
@@ -85,26 +94,74 @@ void SimulatedLog::run_call() {
   calls(*log_);
 }
 
+// Damage.
+
+bool SimulatedLog::corrupt(const Corruption& corruption) {
+  const std::string& path = corruption.path;
+  const std::optional<std::string> before = files_.contents(path);
+  if (!corruption.apply_to(files_)) return false;
+  const LogFile kind = kind_of_log_file(path);
+  has_unread_damage_ = has_unread_damage_ || (kind != LogFile::snapshot && kind != LogFile::other);
+  has_damaged_segment_ = has_damaged_segment_ || kind == LogFile::segment || kind == LogFile::spare;
+  if (kind == LogFile::roster) ++counts_.rosters_damaged;
+  if (kind != LogFile::mark) return true;
+  ++counts_.marks_damaged;
+  // Damage behind the used bytes of one copy must not hide that of the other copy.
+  DamagedMark& mark = damaged_marks_[path];
+  if (mark.after != before) mark = {*before, {}, files_.contents(other_mark(path))};
+  mark.after = files_.contents(path);
+  return true;
+}
+
+void SimulatedLog::forget_damage() {
+  has_unread_damage_ = has_damaged_segment_ = is_marked_ = false;
+  damaged_marks_.clear();
+}
+
+/// libraft assumes that one mark stays intact. If a write has torn one copy before the log could restore the damaged
+/// other one, that damage is taken back.
+void SimulatedLog::keep_one_mark() {
+  for (const auto& [path, mark] : damaged_marks_) {
+    const bool is_only_copy = files_.contents(path) == mark.after && files_.contents(other_mark(path)) != mark.other;
+    if (is_only_copy && !inspect()) files_.put(path, mark.before);
+  }
+}
+
+Result<InspectedLog> SimulatedLog::inspect() const {
+  FaultFileSystem copy;
+  copy.restore(files_.image());
+  std::string reason;
+  return inspect_shared_log(copy, std::string(kLogFolder), reason);
+}
+
+// Files.
+
 std::vector<std::uint64_t> SimulatedLog::segments() const {
   std::vector<std::uint64_t> numbers;
   for (const std::string& path : files_.paths()) {
-    if (is_segment(path)) numbers.push_back(std::stoull(path.substr(kLogFolder.size() + 1)));
+    if (kind_of_log_file(path) == LogFile::segment) numbers.push_back(number_of_segment(path));
   }
   return numbers;
+}
+
+bool SimulatedLog::is_newest_segment(const std::string& path) const {
+  const std::vector<std::uint64_t> numbers = segments();
+  return kind_of_log_file(path) == LogFile::segment && !numbers.empty() && number_of_segment(path) == numbers.back();
 }
 
 std::uint64_t SimulatedLog::segment_bytes_used() const {
   std::uint64_t bytes = 0;
   for (const std::string& path : files_.paths()) {
-    if (is_segment(path)) bytes += files_.contents(path)->size();
+    if (kind_of_log_file(path) == LogFile::segment) bytes += files_.contents(path)->size();
   }
   return bytes;
 }
 
 bool SimulatedLog::has_snapshot_files(GroupId group) const {
-  const std::string prefix = std::string(kLogFolder) + "/snapshots/" + std::to_string(group.value) + ".";
   const std::vector<std::string> paths = files_.paths();
-  return std::any_of(paths.begin(), paths.end(), [&](const std::string& path) { return path.starts_with(prefix); });
+  return std::any_of(paths.begin(), paths.end(), [group](const std::string& path) {
+    return kind_of_log_file(path) == LogFile::snapshot && is_used_by(path, group);
+  });
 }
 
 }  // namespace libraft::testkit

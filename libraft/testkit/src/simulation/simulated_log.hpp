@@ -1,6 +1,7 @@
 // SimulatedLog: the real shared log of one host, with its writer thread in virtual time.
 #pragma once
 
+#include "simulation/corruption.hpp"
 #include "simulation/hosts.hpp"
 #include "simulation/simulated_disk.hpp"
 #include "simulation/simulated_runtime.hpp"
@@ -11,7 +12,9 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,18 +23,21 @@ namespace libraft::testkit {
 /// Exists as long as the simulation. The log is open for one life of the process.
 class SimulatedLog final : private SimulatedRuntime::Host {
  public:
-  /// The smallest size, so that the cleaner copies and deletes all the time.
-  static constexpr std::uint64_t kSegmentBytes = 4096;
-
   struct Callbacks {
     std::function<void(GroupId)> on_snapshot_wanted;
     std::function<void()> after_job;  ///< may close the log
+    std::function<void()> on_marked;  ///< the mark covers all writes so far
   };
   struct Counts {
     std::uint64_t shared_writes = 0;  ///< turns with the requests of several groups
     std::uint64_t shared_writes_interrupted = 0;
     std::uint64_t cleanings_interrupted = 0;
     std::uint64_t snapshots_wanted = 0;
+    std::uint64_t salvages = 0;  ///< at a start
+    std::uint64_t salvages_interrupted = 0;
+    std::uint64_t openings_interrupted = 0;
+    std::uint64_t marks_damaged = 0;
+    std::uint64_t rosters_damaged = 0;
   };
 
   SimulatedLog(SimulatedRuntime& machine, SimulatedDisk& disk, const HostOptions& options, std::uint64_t seed,
@@ -51,12 +57,24 @@ class SimulatedLog final : private SimulatedRuntime::Host {
   /// groups. Other writes rarely span two sectors. Zero cancels that, and so does close().
   void power_off_in_large_turn(std::uint64_t calls) { doomed_calls_ = calls; }
 
+  /// Damages a file of the log. Returns false if it does not exist.
+  bool corrupt(const Corruption& corruption);
+  /// Call it when the closed log has lost all its files, or got other ones.
+  void forget_damage();
+  /// Returns whether a file of all groups was damaged since the last start that succeeded. Only a start reads them all.
+  [[nodiscard]] bool has_unread_damage() const { return has_unread_damage_; }
+  /// Returns whether the next start may have to salvage the log.
+  [[nodiscard]] bool has_damaged_segment() const { return has_damaged_segment_; }
+  /// Returns whether both copies of the mark were written whole, with a roster, and cover all writes so far.
+  [[nodiscard]] bool is_marked() const { return is_marked_; }
+
   /// Returns the numbers of the log files, in ascending order.
   [[nodiscard]] std::vector<std::uint64_t> segments() const;
+  [[nodiscard]] bool is_newest_segment(const std::string& path) const;
   [[nodiscard]] std::uint64_t segment_bytes_used() const;
   [[nodiscard]] bool has_snapshot_files(GroupId group) const;
-  /// Returns the report of the last start that found damage, or an empty string.
-  [[nodiscard]] const std::string& salvage() const { return salvage_; }
+  /// Returns the report of a start that found damage although no segment had any, or an empty string.
+  [[nodiscard]] const std::string& false_salvage() const { return false_salvage_; }
   [[nodiscard]] const Counts& counts() const { return counts_; }
 
  private:
@@ -67,6 +85,15 @@ class SimulatedLog final : private SimulatedRuntime::Host {
     SimulatedLog& log;
   };
 
+  /// A copy of the mark before and after its damage, and the other copy at that time.
+  struct DamagedMark {
+    std::string before;
+    std::optional<std::string> after;
+    std::optional<std::string> other;
+  };
+
+  void keep_one_mark();
+  [[nodiscard]] Result<InspectedLog> inspect() const;
   void take_turn();
   void run_call();
   void on_protocol_ran(NodeId) override {}
@@ -78,7 +105,12 @@ class SimulatedLog final : private SimulatedRuntime::Host {
   const Callbacks callbacks_;
   SimulatedRuntime runtime_;
   Counts counts_;
-  std::string salvage_;
+  std::string false_salvage_;
+  bool has_unread_damage_ = false;
+  bool has_damaged_segment_ = false;  // until a start needs no salvage
+  bool is_marked_ = false;
+  std::uint64_t polled_at_ = 0;                       // the number of file calls at that time
+  std::map<std::string, DamagedMark> damaged_marks_;  // by path
   LogJob<&SimulatedLog::take_turn> turn_job_{*this};
   LogJob<&SimulatedLog::run_call> call_job_{*this};
 

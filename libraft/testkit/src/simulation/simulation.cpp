@@ -27,7 +27,7 @@ struct SimulationAccess {
   static void watch(Simulation& simulation, Watcher& watcher) { simulation.world_->watchers().add(watcher); }
   static void unwatch(Simulation& simulation, Watcher& watcher) { simulation.world_->watchers().remove(watcher); }
   static SimulatedNetwork& network(Simulation& simulation) { return simulation.world_->network(); }
-  static Simulation::World& world(Simulation& simulation) { return *simulation.world_; }
+  static Simulation::World& world(const Simulation& simulation) { return *simulation.world_; }
   static void add_group(Simulation& first, Simulation& guest, GroupId group) {
     guest.world_ = std::make_unique<Simulation::World>(*guest.world_, *first.world_, group);
   }
@@ -48,6 +48,15 @@ void forget_replica(Simulation& guest, NodeId host) {
 
 SimulatedLog& log_of(Simulation& first, NodeId host) {
   return *SimulationAccess::world(first).member(host).log;
+}
+
+const SimulatedLog* find_log(const Simulation& simulation, NodeId host) {
+  return SimulationAccess::world(simulation).find_log(host);
+}
+
+bool corrupt_file(Simulation& simulation, NodeId id, const Corruption& corruption) {
+  auto& world = SimulationAccess::world(simulation);
+  return world.corrupt(world.member(id), corruption);
 }
 
 SimulatedNetwork& network_of(Simulation& simulation) {
@@ -234,38 +243,16 @@ bool Simulation::swap_disk(NodeId id) {
   return world_->swap_disk(world_->member(id));
 }
 bool Simulation::restore_disk(NodeId id, const DiskImage& copy) {
-  auto& member = world_->member(id);
-  if (member.node || !member.disk) return false;
-  member.disk->files().restore(copy);
-  member.disk->forget_flip();
-  world_->note("disk.restored", id);
-  world_->watchers().on_disk_restored(id);
-  return true;
+  return world_->restore_disk(world_->member(id), copy);
 }
 bool Simulation::overwrite_file(NodeId id, const std::string& path, std::uint64_t offset, std::string_view bytes) {
-  auto& member = world_->member(id);
-  if (!member.disk || !member.disk->files().overwrite(path, offset, bytes)) return false;
-  world_->note("disk.overwritten", id,
-               path + ", " + std::to_string(bytes.size()) + " bytes at " + std::to_string(offset));
-  world_->watchers().on_damaged(id);
-  return true;
+  return corrupt_file(*this, id, {Corruption::Kind::overwrite, path, offset, std::string(bytes)});
 }
 bool Simulation::remove_file(NodeId id, const std::string& path) {
-  auto& member = world_->member(id);
-  if (!member.disk || !member.disk->files().erase(path)) return false;
-  world_->note("disk.file_removed", id, path);
-  world_->watchers().on_damaged(id);
-  return true;
+  return corrupt_file(*this, id, {Corruption::Kind::removal, path});
 }
 bool Simulation::delete_folder(NodeId id) {
-  auto& member = world_->member(id);
-  if (!member.disk || !World::is_up(member)) return false;
-  member.disk->files().erase_all();
-  member.disk->forget_flip();
-  member.is_folder_deleted = true;
-  world_->note("disk.folder_deleted", id);
-  world_->watchers().on_folder_deleted(id);
-  return true;
+  return world_->delete_folder(world_->member(id));
 }
 std::vector<DiskRange> Simulation::interrupted_sectors(NodeId id) const {
   const auto& member = world_->member(id);

@@ -26,10 +26,19 @@ void Simulation::World::make_hosts(const HostOptions& options) {
     SimulatedLog::Callbacks callbacks;
     callbacks.on_snapshot_wanted = [this, id = member.id](GroupId group) { ask_for_snapshot(id, group); };
     callbacks.after_job = [this, &member] { bury_the_doomed(member); };
+    callbacks.on_marked = [this, id = member.id] {
+      for (const World* const group : groups()) group->watchers_.on_sealed(id);
+    };
     member.log =
         std::make_unique<SimulatedLog>(*member.runtime, *member.disk, options, options_.seed, std::move(callbacks));
   }
   endpoints_.emplace(heap_, network_, machines, options.beat);
+}
+
+std::vector<Simulation::World*> Simulation::World::groups() {
+  std::vector<World*> all{this};
+  all.insert(all.end(), guests_.begin(), guests_.end());
+  return all;
 }
 
 void Simulation::World::ask_for_snapshot(NodeId host, GroupId group) {

@@ -267,8 +267,8 @@ std::unique_ptr<Storage> watched(std::unique_ptr<Storage> storage, NodeId node, 
 }
 
 std::unique_ptr<Storage> watched_with_begun_writes(std::unique_ptr<Storage> storage, NodeId node,
-                                                   const Watchers& watchers, SimulatedDisk* disk) {
-  return std::make_unique<WatchedBegunWrites>(std::move(storage), node, watchers, disk);
+                                                   const Watchers& watchers) {
+  return std::make_unique<WatchedBegunWrites>(std::move(storage), node, watchers, nullptr);
 }
 
 std::unique_ptr<StateMachine> watched(std::unique_ptr<StateMachine> machine, NodeId node, const Watchers& watchers,

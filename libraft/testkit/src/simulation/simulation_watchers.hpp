@@ -129,9 +129,10 @@ class Watchers {
 /// Wraps `storage` and reports its successful and failed writes. `disk` is null if the storage has none.
 [[nodiscard]] std::unique_ptr<Storage> watched(std::unique_ptr<Storage> storage, NodeId node, const Watchers& watchers,
                                                SimulatedDisk* disk);
-/// Also passes Storage::begin_write on. `storage` must call its listeners in virtual time.
+/// Also passes Storage::begin_write on. `storage` must call its listeners in virtual time. It never reports
+/// Watcher::on_sealed, because only the shared log knows that.
 [[nodiscard]] std::unique_ptr<Storage> watched_with_begun_writes(std::unique_ptr<Storage> storage, NodeId node,
-                                                                 const Watchers& watchers, SimulatedDisk* disk);
+                                                                 const Watchers& watchers);
 /// Wraps `machine` and reports what is applied and restored. `disk` is null if the state machine has none.
 [[nodiscard]] std::unique_ptr<StateMachine> watched(std::unique_ptr<StateMachine> machine, NodeId node,
                                                     const Watchers& watchers, const SimulatedDisk* disk);

@@ -134,8 +134,7 @@ Components Simulation::World::components_of(Member& member) {
   components.state_machine = state_machine_(member.id);
   components.observer = std::make_shared<Listener>(*this, member.id);
   if (is_on_hosts()) {
-    components.storage =
-        watched_with_begun_writes(std::move(components.storage), member.id, watchers_, member.disk.get());
+    components.storage = watched_with_begun_writes(std::move(components.storage), member.id, watchers_);
   } else if (!watchers_.empty() || member.disk) {
     components.storage = watched(std::move(components.storage), member.id, watchers_, member.disk.get());
   }
@@ -189,8 +188,8 @@ void Simulation::World::bury(Member& member, Unsynced unsynced) {
 void Simulation::World::notice_deleted_folder(Member& member) {
   if (!std::exchange(member.is_folder_deleted, false)) return;
   // Only now, because a state machine need not survive the loss of its files while it runs.
-  if (member.state_disk) member.state_disk->files().erase_all();
-  watchers_.on_disk_lost(member.id);
+  for (World* const group : groups()) group->forget_replica(group->member(member.id));
+  if (member.log) member.log->forget_damage();
 }
 
 void Simulation::World::stop(Member& member) {
@@ -253,6 +252,32 @@ bool Simulation::World::damage(Member& member, DiskPart part) {
   return true;
 }
 
+bool Simulation::World::corrupt(Member& member, const Corruption& corruption) {
+  if (!member.disk) return false;
+  if (!(member.log ? member.log->corrupt(corruption) : corruption.apply_to(member.disk->files()))) return false;
+  const std::string& path = corruption.path;
+  const std::string offset = std::to_string(corruption.offset);
+  switch (corruption.kind) {
+    case Corruption::Kind::overwrite:
+      note("disk.overwritten", member.id,
+           path + ", " + std::to_string(corruption.bytes.size()) + " bytes at " + offset);
+      break;
+    case Corruption::Kind::removal:
+      note("disk.file_removed", member.id, path);
+      break;
+    case Corruption::Kind::cut:
+      note("disk.file_shortened", member.id, path + " to " + offset + " bytes");
+      break;
+    case Corruption::Kind::bad_sector:
+      note("disk.bad_sector", member.id, path + " at byte " + offset);
+      break;
+  }
+  for (const World* const group : groups()) {
+    if (!is_on_hosts() || is_used_by(path, group->group_)) group->watchers_.on_damaged(member.id);
+  }
+  return true;
+}
+
 const Configuration& Simulation::World::configuration() const {
   const Configuration* newest = &genesis_;
   LogId at;
@@ -299,10 +324,34 @@ bool Simulation::World::lose_entries(Member& member) {
 
 bool Simulation::World::replace_disk(Member& member) {
   if (member.node || !member.disk) return false;
-  member.disk = std::make_unique<SimulatedDisk>(options_.seed + member.lives, member.id);
-  if (member.state_disk) member.state_disk->files().erase_all();
+  if (member.log) {  // it refers to the disk, as all groups do
+    member.disk->files().erase_all();
+    member.log->forget_damage();
+  } else {
+    member.disk = std::make_unique<SimulatedDisk>(options_.seed + member.lives, member.id);
+  }
   note("disk.replaced", member.id);
-  watchers_.on_disk_lost(member.id);
+  for (World* const group : groups()) group->forget_replica(group->member(member.id));
+  return true;
+}
+
+bool Simulation::World::restore_disk(Member& member, const DiskImage& copy) {
+  if (member.node || !member.disk) return false;
+  member.disk->files().restore(copy);
+  member.disk->forget_flip();
+  if (member.log) member.log->forget_damage();
+  note("disk.restored", member.id);
+  for (const World* const group : groups()) group->watchers_.on_disk_restored(member.id);
+  return true;
+}
+
+bool Simulation::World::delete_folder(Member& member) {
+  if (!member.disk || !is_up(member)) return false;
+  member.disk->files().erase_all();
+  member.disk->forget_flip();
+  member.is_folder_deleted = true;
+  note("disk.folder_deleted", member.id);
+  for (const World* const group : groups()) group->watchers_.on_folder_deleted(member.id);
   return true;
 }
 

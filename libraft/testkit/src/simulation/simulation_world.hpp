@@ -2,6 +2,7 @@
 #pragma once
 
 #include "node/node.hpp"
+#include "simulation/corruption.hpp"
 #include "simulation/hosts.hpp"
 #include "simulation/simulated_disk.hpp"
 #include "simulation/simulated_endpoints.hpp"
@@ -89,7 +90,10 @@ class Simulation::World final : private SimulatedRuntime::Host {
   /// Removes a node that stopped cleanly.
   void leave(Member& member);
   bool damage(Member& member, DiskPart part);
+  bool corrupt(Member& member, const Corruption& corruption);
   bool lose_entries(Member& member);
+  bool restore_disk(Member& member, const DiskImage& copy);
+  bool delete_folder(Member& member);
   bool replace_disk(Member& member);
   bool swap_disk(Member& member);
   [[nodiscard]] FaultFileSystem& state_machine_disk(Member& member) const;
@@ -97,6 +101,7 @@ class Simulation::World final : private SimulatedRuntime::Host {
   void note(std::string_view kind, NodeId node, std::string detail = {}) const;
   void make_hosts(const HostOptions& options);
   void forget_replica(Member& member);
+  [[nodiscard]] const SimulatedLog* find_log(NodeId host) const { return first_.member(host).log.get(); }
 
   [[nodiscard]] EventHeap& heap() { return heap_; }
   [[nodiscard]] SimulatedNetwork& network() { return network_; }
@@ -124,6 +129,8 @@ class Simulation::World final : private SimulatedRuntime::Host {
   // simulation_hosts.cpp
   [[nodiscard]] bool is_on_hosts() const { return group_ != GroupId{}; }
   [[nodiscard]] bool is_guest() const { return &first_ != this; }
+  /// Returns this group and the further ones on its machines.
+  [[nodiscard]] std::vector<World*> groups();
   /// Ends the node of a further group, whose process ends.
   void end_guest(Member& member, Unsynced unsynced);
   void ask_for_snapshot(NodeId host, GroupId group);

@@ -174,6 +174,13 @@ class LIBRAFT_EXPORT FaultFileSystem final : public FileSystem {
   [[nodiscard]] std::optional<std::string> durable_contents(const std::string& path) const;
   /// Damages a file by replacing some of its bytes durably. Returns false if the file does not exist.
   bool overwrite(const std::string& path, std::uint64_t offset, std::string_view bytes);
+  /// Damages a file by cutting it durably to at most `size` bytes. Returns false if the file does not exist.
+  bool shorten(const std::string& path, std::uint64_t size);
+  /// Destroys the 512-byte sector of a file that contains `offset`. Returns false if the file has no such byte.
+  ///
+  /// Each read_at that includes a part of the sector fails with `std::errc::io_error`, until a write touches it. The
+  /// bytes that this write leaves out are garbage.
+  bool spoil_sector(const std::string& path, std::uint64_t offset);
   /// Watches one byte of a file, even if the file is renamed. Returns false if the file does not exist.
   ///
   /// Only one byte is watched at a time, and restore() ends it.

@@ -1,0 +1,41 @@
+// Corruption: damage to one place of a file on a simulated disk.
+#pragma once
+
+#include <libraft/testkit/fault_file_system.hpp>
+#include <libraft/types.hpp>
+
+#include <cstdint>
+#include <string>
+
+namespace libraft::testkit {
+
+class Simulation;
+
+struct Corruption {
+  enum class Kind { overwrite, removal, cut, bad_sector };
+
+  Kind kind = Kind::overwrite;
+  std::string path;
+  std::uint64_t offset = 0;  ///< for a cut: the new size
+  std::string bytes = {};    ///< only for an overwrite
+
+  /// Returns false if the file or the place does not exist.
+  bool apply_to(FaultFileSystem& files) const {
+    switch (kind) {
+      case Kind::overwrite:
+        return files.overwrite(path, offset, bytes);
+      case Kind::removal:
+        return files.erase(path);
+      case Kind::cut:
+        return files.shorten(path, offset);
+      case Kind::bad_sector:
+        return files.spoil_sector(path, offset);
+    }
+    return false;
+  }
+};
+
+/// Damages the disk of a machine, and tells the watchers of each group that uses the file.
+bool corrupt_file(Simulation& simulation, NodeId id, const Corruption& corruption);
+
+}  // namespace libraft::testkit
