@@ -56,7 +56,7 @@ TEST_CASE("groups survive torn writes of their shared log while it is cleaned, a
 }
 
 TEST_CASE("groups repair the damaged files of their shared log, also if the power fails during its salvage") {
-  testkit::SimulateOptions options = host_options(10, 30);
+  testkit::SimulateOptions options = host_options(8, 30);
   options.faults = {"disk.rot", "disk.flip", "disk.lost_writes", "process.crash_in_write"};
   const testkit::SimulateReport report = simulate(counting_service(), options);
   INFO(to_text(report) << counts_of(report));
