@@ -77,6 +77,23 @@ TEST_CASE("the scrub of the shared log replaces a damaged roster") {
   groups.require_refusal("data/roster.2.*: both copies are damaged or missing");
 }
 
+TEST_CASE("a salvaged shared log makes a write durable whose sync had failed") {
+  Survivors groups;
+  groups.begin_with_votes();
+  groups.damage(text_of(2, 1));
+  groups.disk.fail_next(testkit::FileCall::sync, errc::io_error);
+  REQUIRE(groups.attempt(1, Do().entry(testkit::sample_entry(2, 2, "only in the cache"))) == errc::io_error);
+  groups.close();
+
+  groups.open();
+  REQUIRE(groups[1].read(LogIndex{2}, LogIndex{2}, 1000));
+  groups.crash(0);
+  groups.open();
+  const auto entries = groups[1].read(LogIndex{2}, LogIndex{2}, 1000);
+  REQUIRE(entries);
+  CHECK(entries->at(0).data.view() == "only in the cache");
+}
+
 TEST_CASE("an inspection names a damaged roster, and a roster alone is no new log") {
   Survivors groups;
   groups.begin_with_votes();

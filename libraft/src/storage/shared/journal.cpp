@@ -68,11 +68,9 @@ Fault Journal::resume(Replayed log) {
       return explained(error, path(bounds_.end.segment));
     }
   }
-  if (log.is_salvaged) {
-    // After a crash of the process, its last write may be only in the cache. The nodes tell their peers what they find.
-    const std::string last = path(index_.end().segment);
-    const auto file = files_.open(last, OpenMode::write);
-    if (const auto error = file ? (*file)->sync() : std::error_code{}) return explained(wal::final_error(error), last);
+  if (const wal::Place& end = log.last_write_end; end != wal::Place{}) {
+    // After a crash or a failed sync, the last write may be only in the cache. The nodes promise what they find.
+    if (const auto error = writer_.resume(end, end.offset, log.last_write)) return explained(error, path(end.segment));
   }
   if (const auto error = roster_.survey()) return explained(error, folder_);
   // The mark must record a torn write, and which segments are leftovers, before the evidence is removed. After a

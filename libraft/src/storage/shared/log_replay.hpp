@@ -49,6 +49,7 @@ struct Replayed {
 
   /// True for a result of salvage_log(). `bounds` then ends at the beginning of a segment that does not exist yet.
   bool is_salvaged = false;
+  wal::Place last_write_end;          ///< behind the intact records that begin at `last_write`; zero if there are none
   std::vector<Owner> damaged_groups;  ///< those with a lost extent
   std::vector<wal::DamagedFile> damaged_files;
 };

@@ -134,6 +134,8 @@ std::error_code LogSalvage::examine(const wal::Place& place, const wal::Record& 
   } else if (!follows && !torn_from_ && place > marked_.end) {
     torn_from_ = place;
   }
+  if (record.begins_write) log_.last_write = place.offset;
+  if (record.begins_write || place == log_.last_write_end) log_.last_write_end = end;
   end_ = end;
   checksum_ = record.checksum;
   return {};
