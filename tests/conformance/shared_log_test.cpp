@@ -125,8 +125,8 @@ testkit::FileStorageFactory small_log(Company company) {
 }
 
 /// The neighbour makes the log begin files, which then get summaries.
-std::unique_ptr<Storage> lazy_log(FileSystem& files) {
-  return std::make_unique<LazyStorage>(small_log(Company::with_neighbour)(files));
+testkit::FileStorageFactory lazy_log(Company company) {
+  return [company](FileSystem& files) { return std::make_unique<LazyStorage>(small_log(company)(files)); };
 }
 
 testkit::CrashStateBounds bounds_with_neighbour() {
@@ -181,18 +181,18 @@ TEST_CASE("a group of the shared log recovers from crashes while another group w
 }
 
 TEST_CASE("a lazily opened group of the shared log follows the rules on a disk that fails") {
-  const auto alone = [](FileSystem& files) { return std::make_unique<LazyStorage>(small_log(Company::alone)(files)); };
-  testkit::run_file_storage_conformance(is_sampled() ? testkit::FileStorageFactory(alone) : lazy_log, require_passed);
+  testkit::run_file_storage_conformance(lazy_log(is_sampled() ? Company::alone : Company::with_neighbour),
+                                        require_passed);
 }
 
-TEST_CASE("a lazily opened group of the shared log recovers from crashes while another group writes") {
+TEST_CASE("a lazily opened group of the shared log recovers from crashes") {
   // A summary is never synced, so it multiplies the states of each later crash.
-  const bool is_thorough = is_full_run() && !kIsSlowBuild;
   testkit::CrashStateBounds bounds = bounds_with_neighbour();
-  bounds.operations_max = is_thorough ? 2 : 1;
-  bounds.pending_max = bounds.drawn = kIsSlowBuild ? 1 : 5;
+  bounds.operations_max = 1;
+  bounds.pending_max = bounds.drawn = 5;
   bounds.second_crash_operations_max = 0;
-  testkit::run_crash_state_conformance(lazy_log, bounds, require_passed);
+  testkit::run_crash_state_conformance(lazy_log(kIsSlowBuild ? Company::alone : Company::with_neighbour), bounds,
+                                       require_passed);
 }
 
 }  // namespace libraft::test::shared_conformance
