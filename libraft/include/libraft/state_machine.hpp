@@ -192,7 +192,7 @@ struct StateMachine {
 
   /// Returns the last log index whose effect survives a crash, if the state machine keeps its state on disk itself.
   ///
-  /// After a restart, the node continues with the entry after this index.
+  /// After a restart, the node continues with the entry after this index. It may call this function more than once.
   ///
   /// The default, nullopt, is for a state in memory. After a restart, the node rebuilds it from the newest snapshot and
   /// the log.

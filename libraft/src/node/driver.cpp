@@ -283,6 +283,9 @@ void Driver::step(const Event& event) {
   if (captures_) captures_->on_step(event, effects_);
   carry_out(effects_);
   if (const auto* persisted = std::get_if<Persisted>(&event)) snapshots_.on_persisted(persisted->upto);
+  if (const auto* saved = std::get_if<SnapshotSaved>(&event); saved != nullptr && lazy_machine_ != nullptr) {
+    if (!saved->error && lazy_machine_->are_snapshots_plain()) upkeep_.set_plain_snapshot(saved->meta.digest[0]);
+  }
   if (const auto* received = std::get_if<MessageReceived>(&event)) {
     const TimePoint now = runtime_.now();
     peer_watch_.on_message(received->message.route.from, clock_.at(now));

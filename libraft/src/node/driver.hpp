@@ -99,8 +99,12 @@ class Driver final : private EventSink {
   /// `options` respect the limits of the transport. `applied` is the last entry that the state machine holds.
   Driver(const NodeOptions& options, const Parts& parts, const CoreStart& start, LogId applied, Memo memo = {});
 
-  /// See Upkeep::scrub_at_once().
-  void scrub_at_once() { upkeep_.scrub_at_once(); }
+  /// Lets the scrub verify what the start has skipped, and keeps Memo::plain_snapshot for the next start.
+  void on_lazy_start(const SessionMachine& machine, std::uint64_t verified_plain) {
+    lazy_machine_ = &machine;
+    upkeep_.scrub_at_once();
+    upkeep_.set_plain_snapshot(verified_plain);
+  }
   /// Gives the transport its peers, now and after each change.
   void on_transport_started();
 
@@ -192,6 +196,7 @@ class Driver final : private EventSink {
   CoreListener* const core_listener_;
   const Identity identity_;
   const bool supports_notes_;
+  const SessionMachine* lazy_machine_ = nullptr;  // null unless the start was lazy
 
   CoreClock clock_;
   Core core_;

@@ -113,7 +113,7 @@ void Node::begin_to_run(const Recovered& recovered, std::optional<TimePoint> pat
                                              reporter_, *this, core_listener_, versions_, recovered.free_bytes, origin,
                                              patient_until, &runtime_, recovered.is_state_stored, budget_link_.get()},
                                start, recovered.applied, recovered.memo);
-  if (recovered.is_unverified) driver_->scrub_at_once();
+  if (recovered.is_unverified) driver_->on_lazy_start(machine_, recovered.verified_plain);
   if (!recovered.repair.empty()) reporter_.log(LogLevel::warning, "{}", recovered.repair);
   reporter_.on_recovered(driver_->status(), identity_);
   if (!versions_.hold.empty()) {

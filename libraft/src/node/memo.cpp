@@ -54,7 +54,10 @@ std::string encode_memo(const Memo& memo) {
     out.varint(memo.members.at.index.value);
     out.varint(memo.members.at.term.value);
   }
-  if (memo.suspects_loss) out.boolean(true);
+  if (memo.suspects_loss || memo.plain_snapshot != 0) out.boolean(memo.suspects_loss);
+  if (memo.plain_snapshot == 0) return bytes;
+  out.boolean(true);
+  out.fixed(memo.plain_snapshot);
   return bytes;
 }
 
@@ -80,6 +83,8 @@ Result<Memo> decode_memo(std::string_view bytes) {
     memo.members.at.term.value = in.varint("the term of the members");
   }
   memo.suspects_loss = in.at() < input.size() && in.byte("the suspicion") == 1;
+  if (in.at() < input.size() && in.byte("the plain snapshot") == 1)
+    memo.plain_snapshot = in.fixed("the plain snapshot");
   // A later release may append fields, and a node can return from it while the cluster version is held.
   if (in.failed()) return in.error();
   return memo;

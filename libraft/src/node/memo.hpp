@@ -48,6 +48,8 @@ struct Memo {
   ConfigurationAt members = {};
   /// Keeps LogLoss::is_suspected until the log has caught up. A storage forgets it with the first new entry.
   bool suspects_loss = false;
+  /// The first half of the digest of a snapshot with a state and no sessions, or zero. A lazy start skips that one.
+  std::uint64_t plain_snapshot = 0;
 
   void add_start(std::uint64_t nonce);
   /// Remembers the latest of the starts of a peer, unless they lack the one seen before. Returns true for a change.

@@ -34,7 +34,7 @@ void Recovery::on_places_changed() {
 void Recovery::run() noexcept {
   try {
     if (step_ == Step::durability) {
-      ask_for_durability();
+      recovered_.is_unverified = machine_.durable_index().has_value();
     } else if (step_ == Step::storage) {
       open_storage();
     } else if (step_ == Step::memo) {
@@ -119,11 +119,6 @@ void Recovery::turn_to_state_machine() {
     step_ = Step::cancelled;
   }
   runtime_.submit(Lane::apply, *this);
-}
-
-void Recovery::ask_for_durability() {
-  recovered_.is_unverified = machine_.durable_index().has_value();
-  if (recovered_.is_unverified) machine_.always_write_trailer();  // see has_damaged_ends()
 }
 
 void Recovery::open_storage() {
@@ -380,13 +375,17 @@ void Recovery::examine_snapshot() {
   recovered_.state.snapshot.reset();
 }
 
-/// Damage could make a snapshot seem to have no sessions, or a placeholder seem to have a state. Only the checksum of a
-/// trailer or the digest rules that out.
+/// Damage could make a snapshot seem to have no sessions, or a placeholder seem to have a state. Only the memo, the
+/// checksum of a trailer or the digest rules that out.
 bool Recovery::has_damaged_ends() {
+  const SnapshotMeta& meta = snapshot_->meta();
+  if (meta.digest[0] != 0 && meta.digest[0] == recovered_.memo.plain_snapshot) return false;
   const auto trailer = read_trailer(*snapshot_);
-  const bool has_state_and_trailer =
-      trailer && !trailer->is_of_placeholder && trailer->state_size < snapshot_->meta().size;
-  return !has_state_and_trailer && is_damaged(*snapshot_, stop_);
+  const bool has_state = trailer && !trailer->is_of_placeholder;
+  if (has_state && trailer->state_size < meta.size) return false;
+  if (is_damaged(*snapshot_, stop_)) return true;
+  if (has_state && !stop_.requested()) recovered_.verified_plain = meta.digest[0];
+  return false;
 }
 
 void Recovery::reach_snapshot(std::optional<LogIndex> durable) {

@@ -39,8 +39,9 @@ struct Recovered {
   bool apply_durable_only = false;
   std::string repair;  ///< what the storage removed when it was opened; mostly empty
   std::optional<std::uint64_t> free_bytes;
-  bool is_state_stored = false;  ///< the state machine is durable, and there is a snapshot that is no placeholder
-  bool is_unverified = false;    ///< the storage was opened lazily
+  bool is_state_stored = false;      ///< the state machine is durable, and there is a snapshot that is no placeholder
+  bool is_unverified = false;        ///< the storage was opened lazily
+  std::uint64_t verified_plain = 0;  ///< a new value for Memo::plain_snapshot, or zero
 };
 
 /// Runs once.
@@ -96,7 +97,6 @@ class Recovery final : private WriteJob {
   void end(std::error_code error) noexcept override;
   void done() noexcept override;
   void turn_to_state_machine();
-  void ask_for_durability();
   void open_storage();
   void salvage_storage();
   void check_identity();

@@ -110,13 +110,14 @@ void SessionMachine::on_members(const ConfigurationAt& members) {
 }
 
 std::unique_ptr<SnapshotTask> SessionMachine::begin_snapshot() {
+  if (area_ || !table_.empty()) are_snapshots_plain_ = false;
   if (area_) return std::make_unique<PlaceholderTask>(*area_, encoded_sessions());
   return with_sessions(machine_.begin_snapshot());
 }
 
 std::unique_ptr<SnapshotTask> SessionMachine::with_sessions(std::unique_ptr<SnapshotTask> state) const {
   if (!state || !envelopes_after_) return state;
-  return with_trailer(std::move(state), encoded_sessions(), empty_trailer_);
+  return with_trailer(std::move(state), encoded_sessions());
 }
 
 std::string SessionMachine::encoded_sessions() const {

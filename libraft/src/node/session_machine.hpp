@@ -4,13 +4,13 @@
 #include "node/reply_cache.hpp"
 #include "node/reply_history.hpp"
 #include "node/session_table.hpp"
-#include "node/snapshot_trailer.hpp"
 #include "node/transfer_area.hpp"
 
 #include <libraft/components.hpp>
 #include <libraft/entry.hpp>
 #include <libraft/state_machine.hpp>
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -60,10 +60,11 @@ class SessionMachine final : public StateMachine {
   /// See ReplyHistory::sums(). It covers only executions, because the replies to repeats may differ between nodes.
   [[nodiscard]] std::vector<std::uint64_t> reply_sums() const;
 
+  /// Any thread. Returns true if all snapshots that begin_snapshot() has returned have a state and no sessions.
+  [[nodiscard]] bool are_snapshots_plain() const { return are_snapshots_plain_; }
+
   // A durable state machine is ahead of its snapshot after a restart. These bring the sessions to the same entry.
 
-  /// Lets each later snapshot show by a checksum that it has no sessions, so that a start need not read its state.
-  void always_write_trailer() { empty_trailer_ = EmptyTrailer::written; }
   void clear();
   /// Reads only the sessions. Returns the size of the state before them.
   [[nodiscard]] Result<std::uint64_t> load(SnapshotReader& snapshot);
@@ -105,7 +106,7 @@ class SessionMachine final : public StateMachine {
   std::optional<ReplyHistory> history_;
   std::uint64_t origin_ = 0;
   std::vector<Settled> settled_;
-  EmptyTrailer empty_trailer_ = EmptyTrailer::omitted;
+  std::atomic<bool> are_snapshots_plain_ = true;
   bool has_asked_for_area_ = false;
   bool has_loaded_placeholder_ = false;
   std::unique_ptr<TransferArea> area_;

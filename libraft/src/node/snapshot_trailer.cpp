@@ -28,13 +28,13 @@ std::string foot_of(std::string_view trailer) {
 
 class TrailerTask final : public SnapshotTask {
  public:
-  TrailerTask(std::unique_ptr<SnapshotTask> state, std::string trailer, EmptyTrailer if_empty)
-      : state_(std::move(state)), trailer_(std::move(trailer)), if_empty_(if_empty) {}
+  TrailerTask(std::unique_ptr<SnapshotTask> state, std::string trailer)
+      : state_(std::move(state)), trailer_(std::move(trailer)) {}
 
   std::error_code save(SnapshotSink& sink, const StopFlag& stop) override {
     EndKeeper keeper(sink);
     if (const auto error = state_->save(keeper, stop)) return error;
-    if (trailer_.empty() && if_empty_ == EmptyTrailer::omitted && keeper.end != kTrailerMagic) return {};
+    if (trailer_.empty() && keeper.end != kTrailerMagic) return {};
     if (const auto error = sink.write(trailer_)) return error;
     return sink.write(foot_of(trailer_));
   }
@@ -53,7 +53,6 @@ class TrailerTask final : public SnapshotTask {
 
   const std::unique_ptr<SnapshotTask> state_;
   const std::string trailer_;
-  const EmptyTrailer if_empty_;
 };
 
 Result<std::string> read_exactly(SnapshotReader& snapshot, std::uint64_t offset, std::uint64_t count) {
@@ -66,9 +65,8 @@ Result<std::string> read_exactly(SnapshotReader& snapshot, std::uint64_t offset,
 
 }  // namespace
 
-std::unique_ptr<SnapshotTask> with_trailer(std::unique_ptr<SnapshotTask> state, std::string trailer,
-                                           EmptyTrailer if_empty) {
-  return std::make_unique<TrailerTask>(std::move(state), std::move(trailer), if_empty);
+std::unique_ptr<SnapshotTask> with_trailer(std::unique_ptr<SnapshotTask> state, std::string trailer) {
+  return std::make_unique<TrailerTask>(std::move(state), std::move(trailer));
 }
 
 std::string placeholder_with(std::string_view sessions) {

@@ -13,12 +13,9 @@
 
 namespace libraft::node {
 
-enum class EmptyTrailer { omitted, written };
-
-/// Returns a task that writes `state` and then `trailer`. By default, an empty trailer is left out, unless the state
-/// ends like one. So the snapshots of a service without sessions contain only its own bytes.
-[[nodiscard]] std::unique_ptr<SnapshotTask> with_trailer(std::unique_ptr<SnapshotTask> state, std::string trailer,
-                                                         EmptyTrailer if_empty = EmptyTrailer::omitted);
+/// Returns a task that writes `state` and then `trailer`. An empty trailer is left out, unless the state ends like one.
+/// So the snapshots of a service without sessions contain only its own bytes.
+[[nodiscard]] std::unique_ptr<SnapshotTask> with_trailer(std::unique_ptr<SnapshotTask> state, std::string trailer);
 
 /// A placeholder is a stored snapshot without a state, because a DurableState has it. It begins with these bytes. The
 /// first part takes the place of the state. The second begins the trailer, and no sessions begin like that.

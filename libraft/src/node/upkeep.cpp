@@ -49,6 +49,12 @@ void Upkeep::set_members(const ConfigurationAt& committed) {
   store_memo();
 }
 
+void Upkeep::set_plain_snapshot(std::uint64_t digest) {
+  if (digest == 0 || std::exchange(memo_.plain_snapshot, digest) == digest) return;
+  is_memo_stored_ = false;
+  store_memo();
+}
+
 void Upkeep::see(NodeId node, Incarnation incarnation, std::span<const Start> starts) {
   if (!memo_.see(node, incarnation, starts)) return;
   is_memo_stored_ = false;

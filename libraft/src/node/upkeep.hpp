@@ -44,6 +44,8 @@ class Upkeep {
   void set_members(const ConfigurationAt& committed);
   /// See Memo::see().
   void see(NodeId node, Incarnation incarnation, std::span<const Start> starts);
+  /// See Memo::plain_snapshot. Ignores zero.
+  void set_plain_snapshot(std::uint64_t digest);
   /// Measures the free space before the regular time.
   void measure();
   /// Begins the first pass without a pause, and keeps its speed in sleep, because the start has not verified the data.

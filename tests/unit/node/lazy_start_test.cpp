@@ -8,6 +8,8 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace libraft::test::lazy_start {
 namespace {
@@ -189,6 +191,29 @@ TEST_CASE("a lazy start does not read the state in a snapshot without sessions")
   CHECK(node.node->metrics().damage_found == 0);
   CHECK(world.run_until([&] { return node.node->metrics().repairs == 1; }));
   CHECK(world.is_level(node));
+}
+
+TEST_CASE("a durable index adds no byte to a snapshot, and a lazy start verifies an unknown one only once") {
+  LazyWorld world(1, LogKind::wal, ListKind::copied);
+  Member& node = world.start();
+  const std::uint64_t speed = std::exchange(node.options.scrub_bytes_per_second, 0);
+  world.restart(node);  // not lazily, so the memo does not name the next snapshot
+  world.fill(100);
+  world.settle();
+  node.options.scrub_bytes_per_second = speed;
+  std::vector<std::uint64_t> bytes_read;
+  for (int start = 0; start < 2; ++start) {
+    world.stop_all();
+    world.of(node).reads->take();
+    world.restart(node);
+    bytes_read.push_back(world.of(node).reads->take());
+    world.pass(1s);
+  }
+  CHECK(bytes_read[0] > 200'000);
+  CHECK(bytes_read[1] < 80'000);
+  world.fill(1);
+  world.settle();
+  CHECK(world.disk(node).contents("/data/snapshot")->find("raft-s1") == std::string::npos);
 }
 
 }  // namespace libraft::test::lazy_start

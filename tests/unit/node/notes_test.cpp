@@ -78,6 +78,8 @@ TEST_CASE("a memo survives its encoding, and stays within the bound of Storage::
   CHECK(decode_memo(bytes).value() == memo);
   CHECK(decode_memo(bytes + "later fields").value() == memo);
   CHECK(decode_memo("\x05" + bytes.substr(1)).error() == errc::unsupported_version);
+  memo.plain_snapshot = 7;
+  CHECK(decode_memo(encode_memo(memo) + "later fields").value() == memo);
 }
 
 TEST_CASE("the starts of an old copy do not replace the start that shows it") {
