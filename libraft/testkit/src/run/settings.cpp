@@ -250,7 +250,7 @@ void draw_upkeep(Settings& settings) {
   const bool tears = settings.faults.contains(Fault::garbled_sector) || settings.faults.contains(Fault::rot);
   if (settings.hosts) patience = std::min<Duration>(patience, seconds(3));  // all groups stay awake meanwhile
   settings.is_patient = tears && random.chance(400000);
-  settings.starts_lazily = stream(~settings.seed, Purpose::upkeep).chance(200000) && !settings.hosts;
+  settings.starts_lazily = stream(~settings.seed, Purpose::upkeep).chance(200000);
   // Clocks drift and jump, so it is far longer than the faults of any run.
   if (settings.is_patient) patience = std::chrono::minutes(10);
 }

@@ -76,7 +76,8 @@ DiskStorage shared_log_storages(GroupId group) {
   DiskStorage storage;
   storage.make = [group](FileSystem& files, NodeId) {
     const auto log =
-        shared_log(std::string(kLogFolder), {.files = &files, .segment_bytes = kLogSegmentBytes, .has_thread = false});
+        shared_log(std::string(kLogFolder),
+                   {.files = &files, .segment_bytes = kLogSegmentBytes, .has_thread = false, .may_open_lazily = false});
     static_cast<void>(log->open());  // the storage reports the error
     return log->storage(group);
   };
