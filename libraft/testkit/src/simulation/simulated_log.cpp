@@ -43,8 +43,10 @@ void SimulatedLog::open() {
   if (error) return;
   if (log_->was_salvaged()) ++counts_.salvages;
   if (log_->was_salvaged() && !has_damaged_segment_) false_salvage_ = log_->error_detail();
-  has_damaged_segment_ = log_->was_salvaged();
-  has_unread_damage_ = false;
+  // A lazy start has read only the summaries of the older segments.
+  const auto left = has_damaged_segment_ && !log_->was_salvaged() ? inspect() : InspectedLog{};
+  has_unread_damage_ = left && left->is_damaged;
+  has_damaged_segment_ = log_->was_salvaged() || has_unread_damage_;
 }
 
 void SimulatedLog::close() {

@@ -61,7 +61,7 @@ class SimulatedLog final : private SimulatedRuntime::Host {
   bool corrupt(const Corruption& corruption);
   /// Call it when the closed log has lost all its files, or got other ones.
   void forget_damage();
-  /// Returns whether a file of all groups was damaged since the last start that succeeded. Only a start reads them all.
+  /// Returns whether a file of all groups has damage that no start has read yet.
   [[nodiscard]] bool has_unread_damage() const { return has_unread_damage_; }
   /// Returns whether the next start may have to salvage the log.
   [[nodiscard]] bool has_damaged_segment() const { return has_damaged_segment_; }
@@ -107,7 +107,7 @@ class SimulatedLog final : private SimulatedRuntime::Host {
   Counts counts_;
   std::string false_salvage_;
   bool has_unread_damage_ = false;
-  bool has_damaged_segment_ = false;  // until a start needs no salvage
+  bool has_damaged_segment_ = false;  // until a start finds the log intact
   bool is_marked_ = false;
   std::uint64_t polled_at_ = 0;                       // the number of file calls at that time
   std::map<std::string, DamagedMark> damaged_marks_;  // by path
