@@ -36,6 +36,7 @@ bool Preference::hurry_election(const Greeter& greeter) {
 
 std::optional<TransferRequest> Preference::on_time(std::span<const PeerProgress> followers) {
   if (!options_.preferred_leader) return std::nullopt;
+  watch_preferred_leader();
   const PeerProgress* const preferred = find_fit(followers);
   if (preferred == nullptr || term_ != parts_.status.term) transfer_at_ = kNever;
   if (preferred == nullptr) return std::nullopt;
@@ -44,7 +45,7 @@ std::optional<TransferRequest> Preference::on_time(std::span<const PeerProgress>
   if (transfer_at_ == kNever) {
     if (now >= forgiven_at_) patience_timeouts_ = kPatienceTimeoutsMin;
     term_ = parts_.status.term;
-    transfer_at_ = now + patience_timeouts_ * timeout;
+    transfer_at_ = std::max(now + patience_timeouts_ * timeout, distrusted_until_);
   }
   // A transfer to a node that has just gone would refuse commands for an election timeout.
   if (now < transfer_at_ || preferred->silent_for > 2 * options_.core.heartbeat_interval) return std::nullopt;
@@ -54,6 +55,22 @@ std::optional<TransferRequest> Preference::on_time(std::span<const PeerProgress>
   parts_.reporter.log(LogLevel::info, "handing over to node {}, the preferred leader", preferred->id.value);
   return TransferRequest{preferred->id, timeout, now + timeout,
                          detail::make_completion<std::error_code>([](std::error_code) {})};
+}
+
+/// A node whose large messages are lost is a fit follower. Without this rule, each other voter would try it in turn.
+void Preference::watch_preferred_leader() {
+  const CoreStatus& status = parts_.status;
+  const bool follows = status.leader == options_.preferred_leader;
+  const bool has_entry = status.log_last.term == status.term;
+  if (follows && has_entry) distrusted_until_ = TimePoint::min();
+  if (!follows || has_entry) {
+    without_entry_since_ = kNever;
+    return;
+  }
+  const TimePoint now = parts_.runtime.now();
+  const Duration timeout = options_.core.election_timeout;
+  without_entry_since_ = std::min(without_entry_since_, now);
+  if (now - without_entry_since_ >= timeout) distrusted_until_ = now + kPatienceTimeoutsMax * timeout;
 }
 
 bool Preference::is_waiting() const {

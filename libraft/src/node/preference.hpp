@@ -40,13 +40,16 @@ class Preference {
 
  private:
   [[nodiscard]] const PeerProgress* find_fit(std::span<const PeerProgress> followers) const;
+  void watch_preferred_leader();
 
   const NodeOptions& options_;
   const Parts parts_;
-  std::optional<Term> first_term_;  // while the node may still hurry
-  Term term_;                       // of `transfer_at_`
-  TimePoint transfer_at_ = kNever;  // on the clock of the runtime, as is the next
-  TimePoint forgiven_at_;           // when the earlier transfers no longer count
+  std::optional<Term> first_term_;                 // while the node may still hurry
+  Term term_;                                      // of `transfer_at_`
+  TimePoint transfer_at_ = kNever;                 // on the clock of the runtime, as are the next ones
+  TimePoint forgiven_at_;                          // when the earlier transfers no longer count
+  TimePoint without_entry_since_ = kNever;         // the preferred node leads, but no entry of its term has arrived
+  TimePoint distrusted_until_ = TimePoint::min();  // because it has led like that
   int patience_timeouts_;
 };
 

@@ -1,4 +1,5 @@
 // NodeOptions::preferred_leader.
+#include "filtered_transport.hpp"
 #include "node_world.hpp"
 #include "support/catch.hpp"
 
@@ -89,6 +90,28 @@ TEST_CASE("a preferred leader that cannot keep leadership gets it ever more rare
     REQUIRE(world.run_until([&] { return transfer->is_done(); }));
   }
   CHECK(waits_s == std::vector{0, 3, 6, 12});
+}
+
+TEST_CASE("a preferred leader whose entries do not arrive is not tried by each other voter in turn") {
+  bool loses_entries = false;
+  NodeWorld world(3, prefer(1));
+  world[1].wrap_transport = [&](std::unique_ptr<Transport> below) {
+    return std::make_unique<FilteredTransport>(std::move(below), [&](const Message& message, const std::string&) {
+      const auto* const append = std::get_if<AppendEntries>(&message.body);
+      return !loses_entries || append == nullptr || append->entries.empty();
+    });
+  };
+  world.create_and_start_all();
+  REQUIRE(leads_within(world, 1, 1s));
+  world.pass(1s);
+  loses_entries = true;
+  const auto transfer = world[1].transfer(NodeId{2}, 1s);
+  REQUIRE(world.run_until([&] { return transfer->is_done(); }));
+  REQUIRE(leads_within(world, 1, 10s));
+  REQUIRE(world.run_until([&] { return world[2].leads() || world[3].leads(); }));
+  CHECK_FALSE(leads_within(world, 1, 180s));
+  loses_entries = false;
+  CHECK(leads_within(world, 1, 20s));
 }
 
 TEST_CASE("a preferred leader that is impaired or no voter gets no leadership") {
