@@ -184,9 +184,10 @@ void Upkeep::on_scrubbed(const Attempt& result) {
   if (result.error) parts_.reporter.log(LogLevel::warning, "the scrub could not read the storage: {}", result.detail);
   parts_.reporter.metrics().bytes_scrubbed += result.scrubbed.bytes;
   if (result.error && is_unverified_) {
-    // A shared log reports the damage of other groups like this, and its pass goes on.
     constexpr Duration kRetryPause = std::chrono::seconds(10);
-    scrub_at_ = runtime_.now() + std::min(options_.scrub_pause, kRetryPause);
+    // A shared log reports the damage of other groups like this, and its pass has moved on.
+    if (result.error != std::errc::bad_message)
+      scrub_at_ = runtime_.now() + std::min(options_.scrub_pause, kRetryPause);
   } else if (result.scrubbed.is_complete) {
     is_unverified_ = false;
     scrub_at_ = deadline_after(runtime_.now(), options_.scrub_pause);

@@ -100,7 +100,7 @@ TEST_CASE("a restart with a durable state reads little more than the log that it
 }
 
 TEST_CASE("a node without a scrub or without a durable index verifies its log at the start") {
-  LazyWorld world(3, LogKind::wal, ListKind::streamed);
+  LazyWorld world(3, GENERATE(LogKind::wal, LogKind::shared), ListKind::streamed);
   Member& node = world.follower_of(world.start());
   world.fill(30);
   world.settle();

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <utility>
 
 #include "storage/wal/file_errors.hpp"
@@ -86,6 +87,23 @@ Result<std::vector<Entry>> ExtentReader::read(GroupId group, LogIndex first, Log
     }
   }
   return entries;
+}
+
+std::error_code ExtentReader::verify_skipped(GroupId group, std::string& why) {
+  std::vector<std::pair<LogIndex, LogIndex>> skipped;
+  journal_.inspect([&](const GroupIndex& index) {
+    const Group* const found = index.find(group);
+    if (found == nullptr) return;
+    for (const Extent& extent : found->extents) {
+      const LogIndex first = std::max(extent.first, next(found->state.start.index));
+      if (journal_.may_be_unverified(extent.segment) && first < extent.end())
+        skipped.emplace_back(first, previous(extent.end()));
+    }
+  });
+  for (const auto& [first, last] : skipped) {
+    if (const auto entries = read(group, first, last, SIZE_MAX, why); !entries) return entries.error();
+  }
+  return {};
 }
 
 Result<std::vector<Extent>> ExtentReader::locate(GroupId group, LogIndex first, LogIndex last,

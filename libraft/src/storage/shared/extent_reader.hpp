@@ -26,6 +26,8 @@ class ExtentReader {
   /// See Storage::read(). It may run beside the writes of the log.
   [[nodiscard]] Result<std::vector<Entry>> read(GroupId group, LogIndex first, LogIndex last, std::size_t bytes_max,
                                                 std::string& why);
+  /// Verifies the entries of a claimed group in the segments of which the start has read only the summaries.
+  [[nodiscard]] std::error_code verify_skipped(GroupId group, std::string& why);
 
  private:
   [[nodiscard]] bool is_outdated(GroupId group, const Extent& extent, const LogId& last) const;

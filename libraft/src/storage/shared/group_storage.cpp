@@ -147,6 +147,9 @@ Result<std::optional<RecoveredState>> GroupStorage::load(wal::Opening opening) {
   if (Fault fault = log_->faults().of(group.owner)) return fail(std::move(fault));
   if (group.owner.generation == 0) return std::optional<RecoveredState>{};
   std::string why;
+  if (opening == wal::Opening::whole) {
+    if (const auto error = ExtentReader(log_->journal()).verify_skipped(owner_.group, why)) return fail({error, why});
+  }
   const auto snapshot = snapshots_.open(group.owner, group.state.identity, why, opening);
   if (!snapshot) return fail({snapshot.error(), why});
   why = snapshot_problem(log_->snapshots(), group, *snapshot);
