@@ -60,7 +60,7 @@ struct HostBudget {
   /// With 512 MiB, a single busy group gets the 64 MiB of NodeOptions::inbox_bytes_max.
   std::size_t request_bytes = 512u << 20;
   /// The maximum number of snapshots that this host sends at the same time, to followers and to peers that repair their
-  /// data. The others wait. A snapshot that a group needs in order to commit goes first.
+  /// data. The others wait. A follower that its group needs in order to commit goes first.
   ///
   /// With 8, at most 128 MiB of chunks are in flight, and small snapshots keep the disk of a receiver busy.
   std::size_t transfers_max = 8;

@@ -269,7 +269,8 @@ std::optional<Event> Driver::next_event() {
 }
 
 void Driver::step(const Event& event) {
-  if (const auto* got = std::get_if<MessageReceived>(&event); got != nullptr && sleep_.is_rival(got->message)) return;
+  const auto* const received = std::get_if<MessageReceived>(&event);
+  if (received != nullptr && sleep_.is_rival(received->message, election_)) return;
   sleep_.before_step(event);
   const TimePoint core_now = clock_.now();
   if (election_.holds_back(event, core_now)) return;
@@ -286,7 +287,7 @@ void Driver::step(const Event& event) {
   if (const auto* saved = std::get_if<SnapshotSaved>(&event); saved != nullptr && lazy_machine_ != nullptr) {
     if (!saved->error && lazy_machine_->are_snapshots_plain()) upkeep_.set_plain_snapshot(saved->meta.digest[0]);
   }
-  if (const auto* received = std::get_if<MessageReceived>(&event)) {
+  if (received != nullptr) {
     const TimePoint now = runtime_.now();
     peer_watch_.on_message(received->message.route.from, clock_.at(now));
     round_trips_.on_received(received->message, now);

@@ -26,14 +26,17 @@ void Sleep::on_message(const Message& message) {
 
 /// When a process dies, thousands of groups wake at once, and their messages take longer than the turns in which the
 /// voters campaign. Two of them would then grant each other's pre-vote, split the vote, and wait for a timeout.
-bool Sleep::is_rival(const Message& message) const {
+/// A wait for a place in the budget upsets those turns too.
+bool Sleep::is_rival(const Message& message, const ElectionTurn& turn) const {
   const auto* const request = std::get_if<PreVote>(&message.body);
   const CoreStatus& status = parts_.status;
-  if (!is_enabled() || request == nullptr || status.role != Role::pre_candidate) return false;
+  if (request == nullptr || status.role != Role::pre_candidate) return false;
+  if (!is_enabled() && !turn.is_campaigning()) return false;
   const core::Timers& timers = core::state_of(parts_.core).timers;
   const bool is_hurried =
       timers.lost_term == status.term && parts_.clock.now() - timers.leader_lost < options_.core.election_timeout / 2;
-  return is_hurried && message.route.from > options_.id && request->term.value == status.term.value + 1 &&
+  if (!is_hurried && !turn.is_campaigning()) return false;
+  return message.route.from > options_.id && request->term.value == status.term.value + 1 &&
          request->last <= status.log_last && status.loss == LogLoss{};
 }
 

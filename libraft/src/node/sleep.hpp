@@ -7,6 +7,7 @@
 #pragma once
 
 #include "node/core_clock.hpp"
+#include "node/election_turn.hpp"
 #include "node/sender.hpp"
 
 #include <libraft/core.hpp>
@@ -37,7 +38,7 @@ class Sleep {
   /// Call it for each message, before anything else sees it.
   void on_message(const Message& message);
   /// Returns true for a pre-vote that this node should ignore, because its own one comes first.
-  [[nodiscard]] bool is_rival(const Message& message) const;
+  [[nodiscard]] bool is_rival(const Message& message, const ElectionTurn& turn) const;
   void before_step(const Event& event);
   void after_step(const CoreStatus& before);
   /// Returns true if the core has nothing to do. The parts beside it may.

@@ -85,6 +85,29 @@ TEST_CASE_METHOD(HostedGroup, "a node campaigns only with a place, and votes and
   CHECK(host(3).elections.counts().granted == 0);
 }
 
+TEST_CASE_METHOD(HostedGroup, "a pre-candidate with a place ignores a rival, so that the two do not split the vote") {
+  world[2].crash();
+  world[2].wrap_transport = [](std::unique_ptr<Transport> below) {
+    // As if its pre-votes were still under way.
+    return std::make_unique<FilteredTransport>(std::move(below), [](const Message& message, const std::string&) {
+      return !std::holds_alternative<PreVote>(message.body);
+    });
+  };
+  start(2);
+  world.pass(1s);
+  ask_for(host(2).elections, other);
+  ask_for(host(3).elections, another);
+  world[1].crash();
+  world.pass(10s);
+  other.reset();
+  world.run();
+  another.reset();
+  world.run();
+  CHECK(world[2].status().role == Role::pre_candidate);
+  CHECK(world[3].status().role == Role::pre_candidate);
+  CHECK(world.run_until([&] { return world[3].leads(); }));
+}
+
 TEST_CASE_METHOD(HostedGroup, "a campaign that cannot win ends its turn soon, and a first one goes before the next") {
   world[1].crash();
   world[2].crash();
