@@ -152,7 +152,7 @@ void Node::on_backlog(Duration waited) {
   if (!driver_) return;
   base::prefetch(*driver_);
   base::prefetch(core::state_of(driver_->core()));
-  driver_->on_backlog(waited);
+  if (budget_) driver_->on_backlog(waited);
 }
 
 void Node::on_inbox() noexcept {

@@ -101,7 +101,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void share_budget(std::shared_ptr<base::SharedBudget> budget);
 
   /// On the protocol lane, which has `waited` behind many other functions. Begins to load the data of a round into the
-  /// cache, and lets proposals gather longer.
+  /// cache, and lets the proposals of a node in a host gather longer.
   void on_backlog(Duration waited);
 
   // After stop() has timed out, and the protocol lane has ended for good.

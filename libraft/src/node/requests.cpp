@@ -16,7 +16,7 @@ namespace {
 /// Long enough for a write to an ordinary SSD, and too short to matter in a slow network.
 constexpr Duration kHoldMax = std::chrono::milliseconds(1);
 /// A command waits for a thread about this often until it is answered.
-constexpr int kWaitsOfCommand = 4;
+constexpr int kWaitsOfCommand = 8;
 /// Proposals of this size go out at once. To share a write with later ones would save less time than it takes to wait
 /// for them.
 constexpr std::size_t kHeldBytesMax = 128u << 10;

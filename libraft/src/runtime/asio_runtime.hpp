@@ -36,7 +36,9 @@ class AsioRuntime final : public Runtime, public detail::HandlerQueue {
   [[nodiscard]] bool needs_work() const override { return is_protocol_given_; }
 
   /// See LaneQueue::on_cold().
-  void on_cold(std::function<void(Duration)> prepare) { protocol_->on_cold(std::move(prepare)); }
+  void on_cold(std::uint64_t functions, std::function<void(Duration)> prepare) {
+    protocol_->on_cold(functions, std::move(prepare));
+  }
   /// Returns executor(), on which the user may then run functions, timers and sockets.
   [[nodiscard]] const asio::any_io_executor& executor_for_user();
   /// True if the calling thread must not wait for the node, because the node may need it: it runs one of the lanes at

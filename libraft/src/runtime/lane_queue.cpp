@@ -17,9 +17,6 @@ using threads::ThreadPool;
 /// The lane whose job the calling thread runs. The protocol lane does not set it.
 thread_local const LaneQueue* lane_of_job = nullptr;
 
-/// After this many other functions, the data of a node have probably left the cache.
-constexpr std::uint64_t kFunctionsUntilCold = 32;
-
 /// True if `executor` is a strand of the user's executor, and the calling thread runs it. Asio does not check the type.
 bool is_within(const asio::any_io_executor& executor) {
   using Strand = asio::strand<asio::any_io_executor>;
@@ -89,7 +86,7 @@ void LaneQueue::enqueue() {
 
 // The protocol lane. Each call runs one batch, so that others can use the executor in between.
 void LaneQueue::run_batch() {
-  if (pool_ != nullptr && pool_->activity().functions_run - scheduled_at_ > kFunctionsUntilCold) {
+  if (pool_ != nullptr && pool_->activity().functions_run - scheduled_at_ > functions_until_cold_) {
     const auto now = threads::Backlog::Clock::now();
     pool_->backlog()->note(queued_since_, now);
     if (prepare_) prepare_(now - queued_since_);

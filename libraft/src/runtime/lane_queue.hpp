@@ -45,9 +45,12 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
   /// protocol lane.
   LaneQueue(const asio::any_io_executor& given, threads::ThreadPool* pool, std::shared_ptr<LaneQueue> protocol);
 
-  /// For the protocol lane, before any work. `prepare` runs before a batch that has waited behind many functions, so
-  /// that its data have probably left the cache. It gets the length of that wait.
-  void on_cold(std::function<void(Duration)> prepare) { prepare_ = std::move(prepare); }
+  /// For the protocol lane, before any work. `prepare` runs before a batch that has waited behind more than `functions`
+  /// others, so that its data have probably left the cache. It gets the length of that wait.
+  void on_cold(std::uint64_t functions, std::function<void(Duration)> prepare) {
+    functions_until_cold_ = functions;
+    prepare_ = std::move(prepare);
+  }
   /// Any thread.
   void push(Work work) { add(work, false); }
   /// The lane ignores all work after this one, so it never uses its executor again.
@@ -85,6 +88,7 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
   // By the batch that runs.
   std::vector<Work> batch_;
   std::size_t batch_next_ = 0;
+  std::uint64_t functions_until_cold_ = UINT64_MAX;
   std::function<void(Duration)> prepare_;
 
   // By the thread that has set `is_scheduled_`, then by the batch.

@@ -103,10 +103,11 @@ class RaftNode::Impl {
  public:
   Impl(NodeOptions options, Components components, const Executors& executors)
       : runtime(executors, components.logger), node(options, std::move(components), runtime, draw(options)) {
-    if (auto budget = threads::Attachment<base::SharedBudget>::find(executors.background)) {
-      node.share_budget(std::move(budget));
-    }
-    runtime.on_cold([this](Duration waited) { node.on_backlog(waited); });
+    auto budget = threads::Attachment<base::SharedBudget>::find(executors.background);
+    // In a host, the functions ahead belong to other nodes, so fewer of them empty the cache.
+    const std::uint64_t functions_until_cold = budget ? 8 : 32;
+    runtime.on_cold(functions_until_cold, [this](Duration waited) { node.on_backlog(waited); });
+    if (budget) node.share_budget(std::move(budget));
     node.watch_leadership([board = leadership](Term term) { board->show(term); });
     leadership->attach([this](std::string reason) { node.abort({errc::state_machine_failed, std::move(reason)}); });
   }

@@ -34,8 +34,8 @@ namespace {
 /// The first failure of a call, or nullopt.
 using Outcome = std::optional<Failure>;
 
-/// A sync costs as much processor time as many commands. So a busy host lets its writes wait for a third of the time
-/// that they wait for a thread anyway, up to this limit.
+/// A sync costs as much processor time as many commands. So a busy host lets its writes wait as long as they wait for a
+/// thread anyway, up to this limit.
 constexpr std::chrono::milliseconds kCollectingMax{10};
 
 /// Takes the place of a state machine that could not be made, so that its node fails and the host shows why.
@@ -245,7 +245,7 @@ class GroupHost::Impl {
     SharedLogOptions options;
     options.memo_keeps_suspicion = true;
     options.collect_for = [backlog = pool_->backlog()] {
-      return std::min<Duration>(backlog->at(threads::Backlog::Clock::now()) / 3, hosting::kCollectingMax);
+      return std::min<Duration>(backlog->at(threads::Backlog::Clock::now()), hosting::kCollectingMax);
     };
     if (setup.adjust_log) setup.adjust_log(options);
     options.on_snapshot_wanted = [groups = table, also = std::move(options.on_snapshot_wanted)](GroupId group) {

@@ -169,7 +169,7 @@ TEST_CASE_METHOD(GatheringFixture, "proposals wait only for a moment, and not at
 
 TEST_CASE_METHOD(GatheringFixture, "proposals wait longer for those in flight while the node waits long for a thread") {
   constexpr TimePoint kNow{1s};
-  const auto [waited, held] = GENERATE(table<Duration, Duration>({{10us, 1ms}, {5ms, 20ms}, {10s, 25ms}}));
+  const auto [waited, held] = GENERATE(table<Duration, Duration>({{10us, 1ms}, {2ms, 16ms}, {10s, 25ms}}));
   requests.on_backlog(waited, kNow);
   propose(1);
   requests.begin_turn(kNow);
