@@ -15,11 +15,15 @@ void ask_for(base::Places& places, HeldPlace& ticket) {
   ticket.emplace(places, base::Places::Wish{}, [] {});
 }
 
+std::shared_ptr<base::SharedBudget> small_budget() {
+  return std::make_shared<base::SharedBudget>(base::SharedBudget::Limits{1, 1u << 20, 1, 1, 1});
+}
+
 /// Node 1 leads. Each node is on a host of its own, which has one place of each kind.
 struct HostedGroup {
   HostedGroup() {
     for (std::uint64_t id = 1; id <= 3; ++id) {
-      budgets.push_back(std::make_shared<base::SharedBudget>(base::SharedBudget::Limits{1, 1u << 20, 1, 1, 1}));
+      budgets.push_back(small_budget());
       start(id);
     }
     world.pass(1s);
@@ -239,6 +243,28 @@ TEST_CASE_METHOD(HostedGroup, "a peer that repairs loses its place when it is go
   world.pass(2s);
   CHECK_FALSE(other->is_granted());
   CHECK(world.run_until([&] { return other->is_granted(); }, 4s));
+}
+
+// Batches.
+
+TEST_CASE("only a node with the budget of a host holds proposals longer after it has waited for a thread") {
+  const bool is_hosted = GENERATE(true, false);
+  NodeWorld world(3);
+  world.create_and_start_all();
+  Member& leader = world.elect();
+  if (is_hosted) leader.node->share_budget(small_budget());
+  world.pass(1s);
+  for (int i = 0; i < 2; ++i) world.follower_of(leader).crash();
+  leader.propose("stays in flight");
+  world.run();
+  const LogIndex last = leader.status().log_last.index;
+  leader.node->on_backlog(2ms);
+  leader.propose("waits");
+  world.run();
+  world.pass(5ms);
+  CHECK(leader.status().log_last.index == (is_hosted ? last : next(last)));
+  world.pass(20ms);
+  CHECK(leader.status().log_last.index == next(last));
 }
 
 }  // namespace libraft::test::places

@@ -1,5 +1,6 @@
 // Nodes with a durable state open their storage lazily, and find the damage of the rest later.
 #include "support/counted_reads.hpp"
+#include "support/forwarding_storage.hpp"
 #include "support/stored_list.hpp"
 #include "wal_world.hpp"
 
@@ -140,6 +141,37 @@ TEST_CASE("a node repairs the damage that its lazy start has skipped even if it 
   node.options.scrub_bytes_per_second = 0;
   world.restart(node);
   CHECK(node.node->metrics().damage_found == 0);
+}
+
+TEST_CASE("the scrub after a lazy start pauses after a failed read, but not after damage of other groups") {
+  struct FailingScrub final : ForwardingStorage {
+    using ForwardingStorage::ForwardingStorage;
+    [[nodiscard]] bool can_salvage() const override { return true; }
+    Result<Scrubbed> scrub(std::size_t) override {
+      if (++*steps <= 3) return std::make_error_code(error);
+      return Scrubbed{1, true};
+    }
+    std::errc error{};
+    int* steps = nullptr;
+  };
+  const std::errc error = GENERATE(std::errc::bad_message, std::errc::io_error);
+  int steps = 0;
+  LazyWorld world(1, LogKind::wal, ListKind::streamed);
+  Member& node = world.start();
+  world.fill(1);
+  world.settle();
+  node.wrap_storage = [&, plain = node.wrap_storage](std::unique_ptr<Storage> below) {
+    auto storage = std::make_unique<FailingScrub>(plain(std::move(below)));
+    storage->error = error;
+    storage->steps = &steps;
+    return storage;
+  };
+  world.restart(node);
+  world.pass(5s);
+  CHECK(steps == (error == std::errc::bad_message ? 4 : 1));
+  world.pass(1min);
+  CHECK(steps == 4);
+  CHECK(node.status().state == NodeState::running);
 }
 
 TEST_CASE("a leader sends a lagging follower the entries that its lazy start has skipped") {

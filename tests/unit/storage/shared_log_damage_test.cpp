@@ -211,7 +211,11 @@ TEST_CASE("the scrub heals a shared log whose damaged record no group needs") {
   Groups groups;
   begin_with_two_groups(groups);
   groups.run(1, Do().truncate(1));
+  // With this much live data, the file would stay if it were intact.
+  for (std::uint64_t index = 2; index <= 4; ++index) groups.run(2, command(index, std::string(3000, '.')));
   const std::string path = groups.damage("first of 1");
+  for (int i = 0; i < 2; ++i) groups.run(2, Do().idle());
+  REQUIRE(groups.disk.contents(path));
   CHECK(mentions(scrub_pass(groups, 2), path + ": byte "));
   for (int i = 0; i < 2; ++i) groups.run(2, Do().idle());
   CHECK(!groups.disk.contents(path));

@@ -3,6 +3,8 @@
 
 #include "support/slow_build.hpp"
 
+#include <functional>
+
 namespace libraft::test::shared_logs {
 namespace {
 
@@ -12,6 +14,23 @@ bool stop_or_crash(Survivors& groups) {
   if (is_stopped) groups.close();
   groups.crash(0);
   return is_stopped;
+}
+
+/// Cuts the power in each call of a start on `damaged`. Calls `check` after the start that follows.
+void crash_in_each_start(Survivors& groups, const testkit::DiskImage& damaged, const std::function<void()>& check) {
+  for (std::uint64_t call = 1;; ++call) {
+    INFO("call " << call);
+    groups.close();
+    groups.disk.restore(damaged);
+    const std::uint64_t written = groups.disk.bytes_written();
+    groups.disk.power_off_at(groups.disk.calls() + call);
+    static_cast<void>(groups.try_open());
+    if (!groups.disk.power_is_off()) break;
+    if (groups.disk.bytes_written() == written) continue;
+    groups.crash(call % 3 == 2 ? call : call % 3);
+    groups.open();
+    check();
+  }
 }
 
 constexpr LogLoss kSuspected{{}, true};
@@ -154,7 +173,10 @@ TEST_CASE("a salvaged shared log drops the records behind damage in its last wri
   for (const std::string& path : kMarkPaths) groups.disk.put(path, unmarked);
   groups.damage("replaces");
   groups.damage(text_of(2, 1));
-  CHECK(groups.survive(groups.disk.image()).losses.at(1) == kSuspected);
+  const testkit::DiskImage damaged = groups.disk.image();
+  CHECK(groups.survive(damaged).losses.at(1) == kSuspected);
+  // A new segment without a new mark would make the torn write look like an acknowledged one.
+  crash_in_each_start(groups, damaged, [&] { REQUIRE(groups.examine().losses.at(1) == kSuspected); });
 }
 
 TEST_CASE("a salvaged shared log takes no entry that a truncation has removed for a later one with the same id") {
@@ -166,6 +188,19 @@ TEST_CASE("a salvaged shared log takes no entry that a truncation has removed fo
   groups.close();
   groups.damage("of the older cluster");
   CHECK(groups.survive(groups.disk.image()).unreadable.contains(1));
+}
+
+TEST_CASE("a salvaged shared log takes no entry of a removed group for one of its successor with the same id") {
+  Survivors groups;
+  groups.begin_with_votes();
+  REQUIRE(!groups.remove(1));
+  groups.run(1, Do().format());
+  groups.run(1, Do().entry(testkit::sample_entry(1, 1, "of the successor")));
+  groups.append(2, 1);
+  groups.close();
+  groups.damage("of the successor");
+  const Findings findings = groups.survive(groups.disk.image());
+  CHECK(findings.unreadable == decltype(findings.unreadable){{1, {{{1}, {1}}}}});
 }
 
 TEST_CASE("a group whose format was lost behind the mark leaves no snapshot to a later group") {
@@ -217,19 +252,7 @@ TEST_CASE("a crash during the start on a damaged shared log changes nothing that
   const testkit::DiskImage damaged = groups.disk.image();
   const Findings expected = groups.survive(damaged);
   REQUIRE(expected.losses.contains(1));
-  for (std::uint64_t call = 1;; ++call) {
-    INFO("call " << call);
-    groups.close();
-    groups.disk.restore(damaged);
-    const std::uint64_t written = groups.disk.bytes_written();
-    groups.disk.power_off_at(groups.disk.calls() + call);
-    static_cast<void>(groups.try_open());
-    if (!groups.disk.power_is_off()) break;
-    if (groups.disk.bytes_written() == written) continue;
-    groups.crash(call % 3 == 2 ? call : call % 3);
-    groups.open();
-    REQUIRE(groups.examine().unreadable == expected.unreadable);
-  }
+  crash_in_each_start(groups, damaged, [&] { REQUIRE(groups.examine().unreadable == expected.unreadable); });
 }
 
 }  // namespace libraft::test::shared_logs
