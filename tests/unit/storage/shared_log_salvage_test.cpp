@@ -3,6 +3,8 @@
 
 #include <libraft/salvage.hpp>
 
+#include <fmt/format.h>
+
 #include <optional>
 #include <utility>
 
@@ -172,7 +174,7 @@ TEST_CASE("a crash during the rebuild of a group leaves its old log or its new o
 TEST_CASE("a group of the shared log verifies a large snapshot when it opens") {
   Groups groups;
   begin_with_log(groups);
-  groups.run(1, Do().snapshot(5, 1, std::string(1u << 20, '.') + "the end"));
+  groups.run(1, Do().snapshot(5, 1, fmt::format("{:.>{}}", "the end", 1u << 20)));
   const std::string path = groups.damage("the end");
   CHECK(groups[1].open().error() == errc::corrupt_data);
   const Damage& damage = groups[1].salvage().value()->damage();

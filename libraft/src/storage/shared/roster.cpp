@@ -85,9 +85,10 @@ Result<std::string> Roster::prepare(const GroupIndex& index, std::uint64_t next_
   for (const auto& [id, group] : index.groups()) changed_.insert(id);
   std::string items = encode_changes(index);
   if (items.size() > kItemBytesInMarkMax) {
-    if (const auto error = create(std::exchange(items, {}))) {
+    if (const auto error = create(items)) {
       return wal::is_too_many_files(error) ? make_error_code(errc::no_space) : error;
     }
+    items.clear();
   }
   const std::lock_guard lock(mutex_);
   is_whole_ = true;
