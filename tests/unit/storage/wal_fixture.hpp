@@ -112,7 +112,9 @@ struct WalBench {
     const auto opened = storage->open();
     if (!opened || !*opened) return "It does not open. " + storage->error_detail();
     testkit::Observation seen{*opened, {}, {}};
-    seen.entries = testkit::read_entries(*storage, (*opened)->start.index, (*opened)->last.index).value();
+    auto entries = testkit::read_entries(*storage, (*opened)->start.index, (*opened)->last.index);
+    if (!entries) return "Its entries are unreadable. " + storage->error_detail();
+    seen.entries = *std::move(entries);
     if ((*opened)->snapshot) seen.snapshot = testkit::read_snapshot(*storage).value().bytes;
     testkit::Observation expected = model.expected();
     expected.recovered->log_bytes = (*opened)->log_bytes;

@@ -113,7 +113,9 @@ TEST_CASE("a read beside a truncation leaves no place of a removed entry") {
   bench.files.before_open = [&] { bench.run(Do().truncate(10)); };
   REQUIRE(bench.storage->read({1}, {200}, SIZE_MAX).value().size() == 200);
   bench.append(191, 2, 191);
-  CHECK(bench.storage->read({100}, {100}, 1).value() == std::vector{bench.model.entries()[99]});
+  const auto read = bench.storage->read({100}, {100}, 1);
+  REQUIRE(read);
+  CHECK(*read == std::vector{bench.model.entries()[99]});
   CHECK(bench.difference().empty());
 }
 
