@@ -277,7 +277,7 @@ void Driver::step(const Event& event) {
   const CoreStatus before = status_;
   core_.step(core_now, event, effects_);
   status_ = core_.status();
-  election_.after_step();
+  election_.after_step(event, effects_);
   sleep_.after_step(before);
   if (core_listener_ != nullptr) core_listener_->on_core_step({event, effects_, before, status_});
   reporter_.on_step(event, effects_, before, status_);

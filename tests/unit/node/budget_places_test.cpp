@@ -112,6 +112,40 @@ TEST_CASE_METHOD(HostedGroup, "a pre-candidate with a place ignores a rival, so 
   CHECK(world.run_until([&] { return world[3].leads(); }));
 }
 
+TEST_CASE_METHOD(HostedGroup, "a node that has granted a pre-vote lets the other one campaign first, but only once") {
+  int grants = 0;
+  world[2].crash();
+  world[2].wrap_transport = [&grants](std::unique_ptr<Transport> below) {
+    // As if its grants were still under way.
+    return std::make_unique<FilteredTransport>(std::move(below), [&grants](const Message& message, const std::string&) {
+      const auto* const reply = std::get_if<PreVoteReply>(&message.body);
+      if (reply == nullptr || !reply->granted) return true;
+      ++grants;
+      return false;
+    });
+  };
+  start(2);
+  world.pass(1s);
+  ask_for(host(2).elections, other);
+  ask_for(host(3).elections, another);
+  world[1].crash();
+  world.pass(10s);
+  another.reset();
+  const int asked = GENERATE(1, 5);
+  REQUIRE(world.run_until([&] { return grants == asked; }, 20s));
+  other.reset();
+  world.run();
+  if (asked == 1) {
+    world.pass(100ms);
+    CHECK(world[2].status().role == Role::follower);
+    CHECK(host(2).elections.counts().granted == 0);
+    CHECK(world[2].runtime->deadline() > world[2].runtime->now());
+    world.pass(30ms);
+  }
+  CHECK(world[2].leads());
+  world[2].crash();  // its filter refers to `grants`
+}
+
 TEST_CASE_METHOD(HostedGroup, "a campaign that cannot win ends its turn soon, and a first one goes before the next") {
   world[1].crash();
   world[2].crash();
