@@ -89,6 +89,15 @@ TEST_CASE_METHOD(HostedGroup, "a node campaigns only with a place, and votes and
   CHECK(host(3).elections.counts().granted == 0);
 }
 
+TEST_CASE_METHOD(HostedGroup, "a node that hears its leader again leaves the queue for campaigns") {
+  ask_for(host(3).elections, other);
+  world.network.disconnect(NodeId{3});
+  REQUIRE(world.run_until([&] { return host(3).elections.is_contended(); }));
+  world.network.reconnect(NodeId{3});
+  world.pass(1s);
+  CHECK_FALSE(host(3).elections.is_contended());
+}
+
 TEST_CASE_METHOD(HostedGroup, "a pre-candidate with a place ignores a rival, so that the two do not split the vote") {
   world[2].crash();
   world[2].wrap_transport = [](std::unique_ptr<Transport> below) {
