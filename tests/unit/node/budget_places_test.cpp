@@ -3,6 +3,7 @@
 #include "filtered_transport.hpp"
 #include "wal_world.hpp"
 
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -45,6 +46,20 @@ struct HostedGroup {
     ask_for(host(3).restores, other);
     start(3);
     REQUIRE(world.run_until([&] { return host(3).restores.is_contended(); }));
+  }
+  /// Lets nodes 2 and 3 wait for their campaigns. Node 2 sends only the messages that pass the filter.
+  void lose_leader_without_places(const std::function<bool(const Message&)>& passes) {
+    world[2].crash();
+    world[2].wrap_transport = [passes](std::unique_ptr<Transport> below) {
+      return std::make_unique<FilteredTransport>(
+          std::move(below), [passes](const Message& message, const std::string&) { return passes(message); });
+    };
+    start(2);
+    world.pass(1s);
+    ask_for(host(2).elections, other);
+    ask_for(host(3).elections, another);
+    world[1].crash();
+    world.pass(10s);
   }
   /// Restarts node 3 with a damaged snapshot. Only node 1 is up.
   void damage_snapshot() {
@@ -99,19 +114,8 @@ TEST_CASE_METHOD(HostedGroup, "a node that hears its leader again leaves the que
 }
 
 TEST_CASE_METHOD(HostedGroup, "a pre-candidate with a place ignores a rival, so that the two do not split the vote") {
-  world[2].crash();
-  world[2].wrap_transport = [](std::unique_ptr<Transport> below) {
-    // As if its pre-votes were still under way.
-    return std::make_unique<FilteredTransport>(std::move(below), [](const Message& message, const std::string&) {
-      return !std::holds_alternative<PreVote>(message.body);
-    });
-  };
-  start(2);
-  world.pass(1s);
-  ask_for(host(2).elections, other);
-  ask_for(host(3).elections, another);
-  world[1].crash();
-  world.pass(10s);
+  // As if its pre-votes were still under way.
+  lose_leader_without_places([](const Message& message) { return !std::holds_alternative<PreVote>(message.body); });
   other.reset();
   world.run();
   another.reset();
@@ -123,22 +127,13 @@ TEST_CASE_METHOD(HostedGroup, "a pre-candidate with a place ignores a rival, so 
 
 TEST_CASE_METHOD(HostedGroup, "a node that has granted a pre-vote lets the other one campaign first, but only once") {
   int grants = 0;
-  world[2].crash();
-  world[2].wrap_transport = [&grants](std::unique_ptr<Transport> below) {
-    // As if its grants were still under way.
-    return std::make_unique<FilteredTransport>(std::move(below), [&grants](const Message& message, const std::string&) {
-      const auto* const reply = std::get_if<PreVoteReply>(&message.body);
-      if (reply == nullptr || !reply->granted) return true;
-      ++grants;
-      return false;
-    });
-  };
-  start(2);
-  world.pass(1s);
-  ask_for(host(2).elections, other);
-  ask_for(host(3).elections, another);
-  world[1].crash();
-  world.pass(10s);
+  // As if its grants were still under way.
+  lose_leader_without_places([&grants](const Message& message) {
+    const auto* const reply = std::get_if<PreVoteReply>(&message.body);
+    if (reply == nullptr || !reply->granted) return true;
+    ++grants;
+    return false;
+  });
   another.reset();
   const int asked = GENERATE(1, 5);
   REQUIRE(world.run_until([&] { return grants == asked; }, 20s));
