@@ -189,6 +189,8 @@ struct Metrics {
   std::uint64_t repairs = 0;              ///< how often the node has completed a repair of it
   std::uint64_t bytes_scrubbed = 0;       ///< stored bytes verified in the background
   std::uint64_t comparisons = 0;          ///< how often this node has offered its replica for a comparison
+  /// How often the node has gone on without entries that may have been committed. Its log has an error for each time.
+  std::uint64_t possible_losses = 0;
 };
 
 /// @}

@@ -19,8 +19,10 @@ inline constexpr std::uint32_t kNotesClusterVersion = 4;
 inline constexpr std::uint32_t kSessionsClusterVersion = 5;
 /// The cluster version from which on the members compare their replicas.
 inline constexpr std::uint32_t kComparisonsClusterVersion = 6;
+/// The cluster version from which on no write of a log touches a sector that holds an earlier one.
+inline constexpr std::uint32_t kAlignedWritesClusterVersion = 7;
 /// The newest cluster version that this release supports.
-inline constexpr std::uint32_t kNewestClusterVersion = 6;
+inline constexpr std::uint32_t kNewestClusterVersion = 7;
 
 /// The two versions of a cluster. Neither ever falls.
 ///

@@ -43,7 +43,7 @@ void add_metrics(const Metrics& metrics, Metrics& sum) {
                                 &Metrics::entries_written,     &Metrics::entries_truncated, &Metrics::snapshots_taken,
                                 &Metrics::snapshots_installed, &Metrics::snapshots_sent,    &Metrics::requests_waiting,
                                 &Metrics::damage_found,        &Metrics::repairs,           &Metrics::bytes_scrubbed,
-                                &Metrics::comparisons};
+                                &Metrics::comparisons,         &Metrics::possible_losses};
   constexpr std::array kHistograms{&Metrics::commit_times, &Metrics::write_times, &Metrics::apply_times};
   static_assert(sizeof(Metrics) == kNumbers.size() * sizeof(std::uint64_t) + kHistograms.size() * sizeof(Histogram),
                 "add the new field of Metrics above");
