@@ -364,7 +364,7 @@ class Plan final : private Watcher {
     for (std::uint64_t i = 1; i <= kNodes; ++i) start(NodeId{i}, false);
     if (still_until_ > cluster_.now()) pass(still_until_ - cluster_.now());
     const Duration patience = CoreOptions{}.torn_write_patience;
-    await([this] { return cluster_.leader() != NodeId{}; }, patience + seconds(20));
+    await([this] { return cluster_.leader() != NodeId{}; }, 3 * patience + seconds(20));
     if (cluster_.leader() == NodeId{}) violated("iL1: the healed nodes have no leader");
     await([this] { return requests_.empty(); }, seconds(5));
     if (!requests_.empty()) violated("iL2: requests never end");

@@ -136,17 +136,72 @@ TEST_CASE("after torn writes on all nodes, the newest log is elected within four
   }
 }
 
-TEST_CASE("after a torn write, a node votes again when its patience is over") {
+TEST_CASE("after a torn write, a node votes again when a quorum has answered for its patience") {
+  const Duration patience = CoreOptions{}.torn_write_patience;
   CoreCluster cluster(3, {}, 1);
   establish(cluster);
   cluster.crash(cluster.node(1));
+  cluster.crash(cluster.node(3));
   CoreNode& node = cluster.node(2);
   cluster.damage(node, node.disk.last().index, Evidence::suspected);
-  cluster.run_for(CoreOptions{}.torn_write_patience - milliseconds(1));
+  cluster.run_for(10 * patience);
+  cluster.restart(cluster.node(3));
+  cluster.run_for(patience - milliseconds(1));
   CHECK(cluster.leader() == nullptr);
-  cluster.run_for(milliseconds(1));
+  CHECK(node.given_up.empty());
+  cluster.run_for(seconds(5));
   CHECK(node.core->status().loss == LogLoss{});
+  CHECK(node.given_up == std::vector{NodeId{1}});
   CHECK(cluster.elect());
+}
+
+TEST_CASE("after a torn write, a voter that does not campaign shows its log by its pre-votes") {
+  for (const bool is_newer : {true, false}) {
+    CAPTURE(is_newer);
+    CommittedOnTwo test({});
+    test.cluster.damage(test.node(2), (is_newer ? test.before : test.x).index, Evidence::suspected);
+    test.cluster.restart(test.node(1));
+    test.cluster.passes = [](const Message& message) {
+      return message.route.from != NodeId{1} || !std::holds_alternative<PreVote>(message.body);
+    };
+    test.cluster.run_for(is_newer ? seconds(100) : seconds(10));
+    CHECK(test.status(2).loss.is_suspected == is_newer);
+    CHECK(test.node(2).given_up.empty());
+  }
+}
+
+TEST_CASE("after a torn write, a node does not wait for a disk that an empty one has replaced") {
+  for (const bool is_patient : {true, false}) {
+    CAPTURE(is_patient);
+    CoreCluster cluster(3, is_patient ? patient() : CoreOptions{}, 1);
+    for (CoreNode* each : cluster.nodes()) cluster.replace_disk(*each);
+    establish(cluster);
+    cluster.run_for(seconds(3));
+    cluster.crash(cluster.node(1));
+    cluster.node(1).cluster_exists = true;
+    cluster.replace_disk(cluster.node(1));
+    CoreNode& node = cluster.node(2);
+    cluster.damage(node, node.disk.last().index, Evidence::suspected);
+    cluster.run_for(seconds(10));
+    CHECK((cluster.leader() == nullptr) == is_patient);
+    CHECK(node.given_up.size() == (is_patient ? 0 : 1));
+  }
+}
+
+TEST_CASE("after a torn write, a node does not wait for a voter whose log is still empty") {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    CAPTURE(seed);
+    CoreCluster cluster(3, patient(), seed);
+    cluster.node(3).cluster_exists = true;
+    reboot(cluster, cluster.node(3));
+    connect(cluster, {1, 2});
+    REQUIRE(campaign(cluster, cluster.node(1)));
+    const LogId x = replicate(cluster, cluster.node(1), "x");
+    for (const std::uint64_t id : {1u, 2u}) cluster.damage(cluster.node(id), x.index, Evidence::suspected);
+    connect_all(cluster);
+    cluster.run_for(seconds(10));
+    CHECK(cluster.node(3).disk.has_committed(x));
+  }
 }
 
 TEST_CASE("after a torn write, the end of the patience does not give up a newer log of a voter that is present") {

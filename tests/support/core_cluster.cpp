@@ -120,6 +120,7 @@ void CoreCluster::note_outcomes(CoreNode& node, const Effects& effects) {
   for (const TransferOutcome& transfer : effects.transfers) node.transfers.push_back(transfer);
   for (const ChangeOutcome& change : effects.changes) node.changes.push_back(change);
   if (effects.entries_lost) node.losses.push_back(*effects.entries_lost);
+  node.given_up.insert(node.given_up.end(), effects.voters_given_up.begin(), effects.voters_given_up.end());
   if (effects.refused) node.refusals.push_back(*effects.refused);
 }
 

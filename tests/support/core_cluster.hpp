@@ -46,6 +46,7 @@ struct CoreNode {
   std::vector<ChangeOutcome> changes;
   std::vector<PeerRefused> refusals;
   std::vector<EntriesLost> losses;         ///< that this node has noticed, its own or a follower's
+  std::vector<NodeId> given_up;            ///< see Effects::voters_given_up
   std::map<RequestId, LogIndex> asked_at;  ///< what was committed anywhere when a read was asked for
   bool holds_writes = false;               ///< settling leaves its writes where they are
   bool holds_jobs = false;                 ///< and its jobs

@@ -188,6 +188,8 @@ struct Effects {
   std::vector<TransferOutcome> transfers;            ///< the transfers of leadership that completed in this step
   std::optional<EntriesLost> entries_lost;           ///< a loss of entries to warn about
   std::optional<PeerRefused> refused;                ///< a refused node to warn about
+  /// After a torn write, the node no longer waits for these voters. Log an error: a write is lost if only they have it.
+  std::vector<NodeId> voters_given_up = {};
 
   /// Removes all effects and keeps the memory of the vectors.
   void clear() {
@@ -205,6 +207,7 @@ struct Effects {
     transfers.clear();
     entries_lost.reset();
     refused.reset();
+    voters_given_up.clear();
   }
 
   friend bool operator==(const Effects&, const Effects&) = default;

@@ -103,11 +103,12 @@ struct CoreOptions {
   /// Set it if snapshots would take bandwidth or disk time that your service needs.
   std::uint64_t snapshot_bytes_per_second_max = 0;
 
-  /// How long a node withholds its vote after it found a torn write (LogLoss::is_suspected). It votes earlier once a
-  /// leader has checked its log, or all other voters have shown theirs. `Duration::max()` means forever.
+  /// How long a node that found a torn write (LogLoss::is_suspected) withholds its vote for voters that are away. It
+  /// votes earlier once a leader has checked its log, or all other voters have shown theirs. `Duration::max()` means
+  /// forever.
   ///
-  /// With 30 s, the machines that return after a power failure have time to start. If one never does, the others need
-  /// no operator.
+  /// The time runs only while a quorum answers, and never against a newer log of a voter that is present. With 30 s,
+  /// the last machines have time to start. If one never does, the others need no operator, and report a possible loss.
   Duration torn_write_patience = std::chrono::seconds(30);
   /// A leader steps down if its entries come no closer to a majority for this long, although enough other voters
   /// answer to elect a successor. It then does not campaign for the same time. `Duration::max()` disables this.

@@ -15,6 +15,7 @@
 #include "core/leadership_transfer.hpp"
 #include "core/lost_entries.hpp"
 #include "core/membership.hpp"
+#include "core/patience.hpp"
 #include "core/read_index.hpp"
 #include "core/replication.hpp"
 #include "core/role_transition.hpp"
@@ -79,6 +80,7 @@ void follow(Context& context, const Message& message) {
   Follower& role = std::get<Follower>(context.state.role);
   role.leader_incarnation = message.route.from_incarnation;
   role.leader_founder = founder_in(message);
+  renew_patience(context.state);  // the leader has all committed entries (§3.6.3)
 }
 
 /// A message of the current term.
@@ -128,6 +130,7 @@ void on_message(Context& context, const Message& message) {
   if (term_of(message.body).value > kNumberMax) return;  // no term would be left after it
   if (is_refused(context, message)) return;
   learn_of_cluster(context.state, message);
+  on_heard(context, message);
   if (const auto* request = std::get_if<PreVote>(&message.body)) return on_pre_vote(context, message.route, *request);
   if (const auto* answer = std::get_if<PreVoteReply>(&message.body)) {
     return on_pre_vote_reply(context, message.route, *answer);
@@ -308,8 +311,8 @@ void Core::set_health(const Health& health) {
   state_->health = health;
 }
 
-void Core::note_repair(TimePoint now, NodeId node, Incarnation incarnation, LogId entry) {
-  core::on_log_under_repair(*state_, now, {node, incarnation}, entry);
+void Core::note_repair(TimePoint /*now*/, NodeId node, Incarnation incarnation, LogId entry) {
+  core::on_log_under_repair(*state_, {node, incarnation}, entry);
 }
 
 void Core::hurry_commit(NodeId follower, LogIndex index) {

@@ -166,10 +166,13 @@ void add_doubts(Hasher& hasher, const Named& named) {
     hasher.add(entry.first);
     hasher.add(entry.second->second);
   }
-  for (const auto& entry : named.by_name(state.suspicion->newer, [](const auto& newer) { return newer.first.id; })) {
+  for (const auto& entry : named.by_name(state.suspicion->present, [](const auto& log) { return log.first.id; })) {
+    if (entry.second->second.last <= state.log.last()) continue;
     hasher.add(entry.first);
     hasher.add(entry.second->second.last);
   }
+  for (const auto& entry : named.by_name(state.suspicion->replaced, [](NodeId id) { return id; }))
+    hasher.add(entry.first);
 }
 
 void add_log(Hasher& hasher, const Log& log) {

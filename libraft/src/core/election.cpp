@@ -4,6 +4,7 @@
 #include "core/founder.hpp"
 #include "core/impairments.hpp"
 #include "core/lost_entries.hpp"
+#include "core/patience.hpp"
 #include "core/role_transition.hpp"
 #include "core/timers.hpp"
 
@@ -178,6 +179,10 @@ void on_pre_vote_reply(Context& context, const Routing& route, const PreVoteRepl
   }
   if (!is_asking) return;
   if (answer.removed) return stop_campaigning(context);
+  // This is how a voter shows its log that does not campaign, such as an empty one.
+  const Disk voter{route.from, route.from_incarnation};
+  answer.granted ? on_log_shown(context, voter, answer.term, context.state.log.last())
+                 : on_refused_by(context.state, voter);
   count_vote(context, candidate->tally, route, answer.granted);
   mark_if_lost(context, candidate->tally, Mark::pre_vote_lost);
 }

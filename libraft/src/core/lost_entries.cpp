@@ -1,13 +1,16 @@
 #include "core/lost_entries.hpp"
 
+#include "core/patience.hpp"
+
 #include <algorithm>
 
 namespace libraft::core {
 
 namespace {
 
-/// A committed entry is on a majority, so another voter has it too. Returns nullopt while the log of one is unknown.
-std::optional<LogId> newest_of_others(const State& state) {
+/// A committed entry is on a majority, so another voter has it too. Returns nullopt while the log of one is unknown,
+/// unless that one is among `ignored`.
+std::optional<LogId> newest_of_others(const State& state, const std::set<NodeId>& ignored) {
   const Configuration& configuration = state.configuration();
   if (configuration.voters.empty()) return std::nullopt;
   LogId newest;
@@ -18,26 +21,33 @@ std::optional<LogId> newest_of_others(const State& state) {
       for (const auto& [disk, last] : state.suspicion->shown) {
         if (is_same(voter, disk)) known = std::max(known.value_or(last), last);
       }
-      if (!known) return std::nullopt;
-      newest = std::max(newest, *known);
+      if (!known && !ignored.contains(voter.id)) return std::nullopt;
+      newest = std::max(newest, known.value_or(LogId{}));
     }
   }
   return newest;
 }
 
 void compare_with_others(Context& context) {
-  const std::optional<LogId> newest = newest_of_others(context.state);
+  const std::optional<LogId> newest = newest_of_others(context.state, {});
   if (!newest || *newest >= context.state.suspicion->needed) return;
   context.mark(Mark::suspicion_bounded_by_voters);
   context.state.suspicion->needed = *newest;
 }
 
-}  // namespace
-
-TimePoint end_of_patience(const CoreOptions& options, TimePoint now) {
-  const Duration patience = options.torn_write_patience;
-  return patience != Duration::max() && now < kNever - patience ? now + patience : kNever;
+/// Waiting brings no lost disk back. But it may have had the only other copy of an entry, so the node gives it up.
+void give_up_replaced_disks(Context& context) {
+  Suspicion& suspicion = *context.state.suspicion;
+  if (context.state.options.torn_write_patience == Duration::max()) return;
+  std::set<NodeId> lost = suspicion.replaced;
+  std::erase_if(lost, [&](NodeId id) { return suspicion.heard.contains(id); });
+  const std::optional<LogId> newest = newest_of_others(context.state, lost);
+  if (!newest || *newest >= suspicion.needed) return;
+  suspicion.needed = *newest;
+  context.effects.voters_given_up.assign(lost.begin(), lost.end());
 }
+
+}  // namespace
 
 void begin_loss(Context& context, const LogLoss& loss) {
   State& state = context.state;
@@ -47,7 +57,7 @@ void begin_loss(Context& context, const LogLoss& loss) {
   suspicion.term = state.term;
   // A log with an entry of a later term has all that was committed up to this one (§3.6.3).
   suspicion.needed = {LogIndex{}, Term{state.term.value + 1}};
-  suspicion.until = end_of_patience(state.options, context.now);
+  renew_patience(state);
   compare_with_others(context);  // a sole voter has nobody to wait for
   settle_loss(context);
 }
@@ -61,14 +71,20 @@ LogId pre_vote_floor(const State& state) {
 }
 
 void on_log_shown(Context& context, const Disk& voter, Term term, LogId last) {
-  std::optional<Suspicion>& suspicion = context.state.suspicion;
-  if (!suspicion || !is_voter(context.state.configuration(), voter)) return;
-  const TimePoint away_at = end_of_patience(context.state.options, context.now);
-  if (last > context.state.log.last() && away_at != kNever) suspicion->newer[voter] = {last, away_at};
-  // Within the term of the suspicion, the voter may have taken more entries since it sent the message.
-  if (term <= suspicion->term) return;
-  suspicion->shown.emplace(voter, last);
-  compare_with_others(context);
+  State& state = context.state;
+  std::optional<Suspicion>& suspicion = state.suspicion;
+  if (!suspicion) return;
+  on_present(state, voter, last);
+  if (is_voter(state.configuration(), voter)) {
+    // Within the term of the suspicion, the voter may have taken more entries since it sent the message.
+    if (term <= suspicion->term) return;
+    suspicion->shown.emplace(voter, last);
+    compare_with_others(context);
+  } else if (const Peer* const member = find(state.configuration(), voter.id)) {
+    const bool is_listed = is_voter(state.configuration(), {member->id, member->incarnation});
+    if (is_listed && last <= state.log.last()) suspicion->replaced.insert(voter.id);
+  }
+  give_up_replaced_disks(context);
 }
 
 void on_log_named(Context& context, const AppendEntries& request) {
@@ -83,29 +99,6 @@ void on_log_named(Context& context, const AppendEntries& request) {
   if (suspicion->named >= suspicion->needed) return;
   context.mark(Mark::suspicion_bounded_by_leader);
   suspicion->needed = suspicion->named;
-}
-
-void on_log_under_repair(State& state, TimePoint now, const Disk& voter, LogId entry) {
-  if (!state.suspicion || entry <= state.log.last() || !is_voter(state.configuration(), voter)) return;
-  state.suspicion->until = std::max(state.suspicion->until, end_of_patience(state.options, now));
-}
-
-void lose_patience(Context& context) {
-  std::optional<Suspicion>& suspicion = context.state.suspicion;
-  if (!suspicion || suspicion->until > context.now) return;
-  context.mark(Mark::suspicion_timed_out);
-  std::erase_if(suspicion->newer, [&](const auto& each) {
-    return each.second.until <= context.now || each.second.last <= context.state.log.last();
-  });
-  if (suspicion->newer.empty()) return suspicion.reset();
-  // One of these logs may have the only copy of a lost entry.
-  LogId newest;
-  suspicion->until = kNever;
-  for (const auto& [voter, log] : suspicion->newer) {
-    newest = std::max(newest, log.last);
-    suspicion->until = std::min(suspicion->until, log.until);
-  }
-  suspicion->needed = std::min(suspicion->needed, newest);
 }
 
 // A node that the others elect gets here with the first entry of its term. It may forget its loss: their quorum shares

@@ -2,15 +2,13 @@
 //
 // A vote protects committed entries only because the voter compares the candidate's log with all that it has
 // acknowledged (thesis §3.6.1). So a node that lost entries votes as if it still had them (Alagappan et al.,
-// "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018, §3.4).
+// "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018, §3.4). patience.hpp limits the wait.
 #pragma once
 
 #include "core/context.hpp"
 
 namespace libraft::core {
 
-/// Returns when a wait for other voters ends that begins at `now`.
-[[nodiscard]] TimePoint end_of_patience(const CoreOptions& options, TimePoint now);
 /// Takes over the loss that the storage has reported at the start.
 void begin_loss(Context& context, const LogLoss& loss);
 /// Returns the oldest end of a log that gets the vote of this node. That includes its own log.
@@ -22,11 +20,6 @@ void begin_loss(Context& context, const LogLoss& loss);
 void on_log_shown(Context& context, const Disk& voter, Term term, LogId last);
 /// Notes which entries the leader of the current term expects in this log.
 void on_log_named(Context& context, const AppendEntries& request);
-/// Notes that `voter` repairs a log that reaches `entry`. It is not away, so the patience begins again.
-void on_log_under_repair(State& state, TimePoint now, const Disk& voter, LogId entry);
-/// Stops waiting for the voters that have been away for CoreOptions::torn_write_patience. The suspicion ends unless one
-/// of the others has shown a newer log.
-void lose_patience(Context& context);
 /// Ends the loss and the suspicion if the log has caught up.
 void settle_loss(Context& context);
 

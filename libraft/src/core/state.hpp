@@ -17,6 +17,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <variant>
 
 namespace libraft::core {
@@ -199,22 +200,28 @@ struct Applying {
   friend bool operator==(const Applying&, const Applying&) = default;
 };
 
-/// A voter has shown a log that is newer than the own one, so it is not away.
-struct NewerLog {
+/// A node has shown its log, so it is not away.
+struct PresentLog {
   LogId last;
-  TimePoint until;  ///< when the voter counts as away again
-  friend bool operator==(const NewerLog&, const NewerLog&) = default;
+  Duration until{};  ///< when the node counts as away again; see Suspicion::waited
+  friend bool operator==(const PresentLog&, const PresentLog&) = default;
 };
 
 /// A torn write may have destroyed acknowledged entries, and the node does not know up to which one.
 struct Suspicion {
-  Term term;        ///< at the start; the node has acknowledged nothing in a later one
-  LogId needed;     ///< a log that is at least as new has each of those entries that is committed; only falls
-  TimePoint until;  ///< when the node stops waiting
+  Term term;     ///< at the start; the node has acknowledged nothing in a later one
+  LogId needed;  ///< a log that is at least as new has each of those entries that is committed; only falls
   std::map<Disk, LogId> shown;           ///< the ends of the logs of other voters, in a later term
-  std::map<Disk, NewerLog> newer;        ///< the end of the patience does not give these logs up
+  std::set<NodeId> replaced;             ///< voters that answer with another disk, which has no newer log
   LogId named;                           ///< the newest entry that the leader of `term` has named
   std::optional<TimePoint> named_since;  ///< when it named the first one
+
+  // See patience.hpp.
+  Duration waited{};                      ///< how long a quorum has answered
+  Duration until{};                       ///< the node stops waiting when `waited` reaches this
+  TimePoint answered = TimePoint::min();  ///< when a quorum last answered
+  std::map<NodeId, TimePoint> heard;      ///< the last message of each voter
+  std::map<Disk, PresentLog> present;     ///< the end of the patience does not give these logs up
   friend bool operator==(const Suspicion&, const Suspicion&) = default;
 };
 

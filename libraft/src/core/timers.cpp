@@ -1,5 +1,7 @@
 #include "core/timers.hpp"
 
+#include "core/patience.hpp"
+
 #include <algorithm>
 
 namespace libraft::core {
@@ -82,7 +84,7 @@ bool is_leader_recent(const Context& context) {
 TimePoint next_deadline(const State& state) {
   TimePoint deadline =
       std::min({state.timers.election, state.timers.heartbeat, state.timers.quorum, state.timers.news});
-  if (state.suspicion) deadline = std::min(deadline, state.suspicion->until);
+  if (is_patience_over(state)) deadline = std::min(deadline, state.timers.now);
   const auto* leader = std::get_if<Leader>(&state.role);
   if (leader == nullptr) return deadline;
   if (leader->transfer) deadline = std::min(deadline, leader->transfer->deadline);

@@ -22,8 +22,8 @@ std::string abstention_of(const CoreStatus& status, const Configuration& members
   }
   if (status.loss.is_suspected) {
     return "the log of this node ended in a torn write, which may have destroyed acknowledged entries. The node "
-           "withholds its vote until a leader has checked its log, all other voters have answered, or "
-           "torn_write_patience is over. It also waits for a voter that repairs a newer log";
+           "withholds its vote until a leader has checked its log, all other voters have answered, or a "
+           "quorum has answered for torn_write_patience. It also waits for a voter that shows or repairs a newer log";
   }
   if (status.awaits_cluster) {
     return "this node has no data, and its cluster exists already. It founds no other one, and waits for the leader";

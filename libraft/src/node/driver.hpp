@@ -89,11 +89,9 @@ class Driver final : private EventSink {
     OwnVersions versions = {};
     std::optional<std::uint64_t> free_bytes = {};  ///< of the storage, at the start
     std::uint64_t origin = 0;                      ///< see Submitter
-    /// Of the repair before this core. The repairs of peers may wait for its end, so it does not begin again.
-    std::optional<TimePoint> patient_until = {};
-    StorageLane* lane = nullptr;   ///< `runtime`, if writes may end without a thread that waits
-    bool is_state_stored = false;  ///< see Recovered
-    BudgetLink* budget = nullptr;  ///< null outside a host
+    StorageLane* lane = nullptr;                   ///< `runtime`, if writes may end without a thread that waits
+    bool is_state_stored = false;                  ///< see Recovered
+    BudgetLink* budget = nullptr;                  ///< null outside a host
   };
 
   /// `options` respect the limits of the transport. `applied` is the last entry that the state machine holds.
@@ -216,7 +214,6 @@ class Driver final : private EventSink {
   bool is_closed_ = false;
   std::optional<Failure> machine_failure_;  // waits until the held replies have left, or until `fail_at_`
   TimePoint fail_at_ = kNever;
-  const TimePoint patient_until_;
 
   PeerWatch peer_watch_;
   VersionWatch version_watch_;

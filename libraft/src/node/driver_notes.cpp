@@ -65,13 +65,11 @@ void Driver::take_note(const Message& message) {
   const core::State& state = core::state_of(core_);
   const LogTerms terms{status_.log_start, state.log.terms().runs()};
   const bool leads = status_.role == Role::leader;
-  // The peer may have the only copy of entries that this node has lost, so the vote waits for it. The answer must not:
-  // the repair of the peer may depend on it.
+  // The peer may have the only copy of entries that this node has lost, so the vote waits for it.
   core_.note_repair(clock_.now(), route.from, route.from_incarnation, wanted->anchor);
-  LogLoss loss = status_.loss;
-  if (runtime_.now() >= patient_until_) loss.is_suspected = false;
   const auto snapshot = captures_ ? captures_->offer_for(wanted->range.first) : state.snapshots.newest;
-  supplier_.serve(route, *wanted, {terms, status_.durable, loss, status_.term, leads, snapshot});
+  supplier_.serve(route, *wanted, {terms, status_.durable, status_.loss, status_.term, leads, snapshot},
+                  runtime_.now());
 }
 
 void Driver::answer(const Routing& request, const Note& note) {

@@ -63,8 +63,7 @@ void Node::recover() {
 }
 
 void Node::on_recovered(Recovered recovered) {
-  const std::optional<TimePoint> patient_until = repair_ ? repair_->patient_until() : std::nullopt;
-  end_recovery(recovered.state.identity, [&] { begin_to_run(recovered, patient_until); });
+  end_recovery(recovered.state.identity, [&] { begin_to_run(recovered); });
 }
 
 void Node::on_salvaged(Salvage& salvage, const Recovered& recovered) {
@@ -93,7 +92,7 @@ void Node::end_recovery(const Identity& identity, const std::function<void()>& b
   if (is_first) started(failure_ ? failure_->error : std::error_code{});
 }
 
-void Node::begin_to_run(const Recovered& recovered, std::optional<TimePoint> patient_until) {
+void Node::begin_to_run(const Recovered& recovered) {
   CoreStart start;
   start.recovered = recovered.state;
   start.applied = recovered.applied.index;
@@ -107,12 +106,11 @@ void Node::begin_to_run(const Recovered& recovered, std::optional<TimePoint> pat
   revelation_.reset();
   const bool is_repaired = std::exchange(repairs_in_a_row_, 0) != 0;
   const std::uint64_t origin = draw();
-  driver_ =
-      std::make_unique<Driver>(options_,
-                               Driver::Parts{*components_.storage, *components_.transport, machine_, runtime_,
-                                             reporter_, *this, core_listener_, versions_, recovered.free_bytes, origin,
-                                             patient_until, &runtime_, recovered.is_state_stored, budget_link_.get()},
-                               start, recovered.applied, recovered.memo);
+  driver_ = std::make_unique<Driver>(
+      options_,
+      Driver::Parts{*components_.storage, *components_.transport, machine_, runtime_, reporter_, *this, core_listener_,
+                    versions_, recovered.free_bytes, origin, &runtime_, recovered.is_state_stored, budget_link_.get()},
+      start, recovered.applied, recovered.memo);
   if (recovered.is_unverified) driver_->on_lazy_start(machine_, recovered.verified_plain);
   if (!recovered.repair.empty()) reporter_.log(LogLevel::warning, "{}", recovered.repair);
   reporter_.on_recovered(driver_->status(), identity_);

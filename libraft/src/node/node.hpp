@@ -191,7 +191,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void on_not_recovered(Failure failure) override;
   /// Calls `begin` unless the node is stopping, and completes the start.
   void end_recovery(const Identity& identity, const std::function<void()>& begin);
-  void begin_to_run(const Recovered& recovered, std::optional<TimePoint> patient_until);
+  void begin_to_run(const Recovered& recovered);
   [[nodiscard]] bool start_transport();
   void on_driver_failed(Failure failure) override;
   void fail(Failure failure);

@@ -36,6 +36,7 @@ struct Greeting {
 };
 
 /// Asks for entries. Two logs that contain `anchor` are equal up to it (§3.5), so any node can supply them.
+/// With an empty range, it only shows where the log of a node under repair ends.
 struct EntriesWanted {
   std::uint64_t round = 0;  ///< the offer repeats it
   LogId anchor;             ///< the first wanted entry, or a later one

@@ -1,6 +1,7 @@
 #include "node/repair.hpp"
 
 #include "core/announcement.hpp"
+#include "core/context.hpp"
 #include "core/members.hpp"
 #include "node/greeter.hpp"
 #include "node/request.hpp"
@@ -45,8 +46,7 @@ Repair::Repair(const NodeOptions& options, const Self& self, const Parts& parts)
           {[this](LogIndex first, LogIndex last, std::size_t bytes) { return parts_.salvage.read(first, last, bytes); },
            [this] { return parts_.salvage.snapshot(); },
            [this](const Routing& request, const Note& note) { send(answer_to(request, founder_of_log(), note)); },
-           [](const char*) {}, parts.budget}),
-      begun_at_(parts.runtime.now()),
+           [](const char*) {}, parts.reporter, parts.budget}),
       round_(self.random),
       pause_(options.core.heartbeat_interval) {}
 
@@ -54,7 +54,10 @@ void Repair::start() {
   const Configuration& members = peers();
   addresses_.update(members, members.addresses);
   sender_.set_peers(addresses_.in_use());
-  warn_at_ = begun_at_ + kRepairWarningAfter * options_.core.election_timeout;
+  const TimePoint now = parts_.runtime.now();
+  warn_at_ = now + kRepairWarningAfter * options_.core.election_timeout;
+  if (has_notes()) show_at_ = now + options_.core.heartbeat_interval;
+  parts_.host.on_repair_step();
   if (plan_.damage().state.snapshot) examine_snapshot();
   const auto wanted = plan_.missing();
   const HeldState* const held = parts_.held;
@@ -107,11 +110,14 @@ void Repair::advance() {
 
 // Entries.
 
-bool Repair::can_ask() const {
+bool Repair::has_notes() const {
   // If the versions were in a damaged snapshot, an earlier greeting shows that the cluster has notes.
-  const bool has_notes = peers().versions.cluster >= kNotesClusterVersion || !self_.memo.seen.empty();
-  return has_notes && self_.versions.newest.cluster >= kNotesClusterVersion &&
-         plan_.fetched_bytes() < options_.repair_bytes_max;
+  const bool has_cluster = peers().versions.cluster >= kNotesClusterVersion || !self_.memo.seen.empty();
+  return has_cluster && self_.versions.newest.cluster >= kNotesClusterVersion;
+}
+
+bool Repair::can_ask() const {
+  return has_notes() && plan_.fetched_bytes() < options_.repair_bytes_max;
 }
 
 /// If a damaged snapshot had the newest members, the memo knows them. The first members are the last resort.
@@ -138,6 +144,17 @@ void Repair::ask() {
       send(note_to(peer.id, self_.memo.founder, wanted));
     }
   }
+}
+
+/// A voter that suspects a torn write waits for a newer log, however long this node fetches, writes or restores.
+void Repair::show_log(TimePoint now) {
+  show_at_ = now + options_.core.election_timeout;
+  // Older releases answer it. take() ignores that, because no round of this repair has the number.
+  const EntriesWanted shown{self_.random - 1, plan_.damage().state.last, {LogIndex{core::kNumberMax}, LogIndex{}}};
+  for (const NodeId id : core::members(peers())) {
+    if (id != self_.identity.node) sender_.submit(note_to(id, self_.memo.founder, shown));
+  }
+  sender_.flush();
 }
 
 void Repair::receive(const Message& message) {
@@ -168,7 +185,7 @@ void Repair::receive(const Message& message) {
   }
   const auto* entries = is_busy_ ? nullptr : std::get_if<EntriesWanted>(&note);
   const auto* snapshot = is_busy_ ? nullptr : std::get_if<SnapshotWanted>(&note);
-  if (entries != nullptr) return supplier_.serve(route, *entries, stock());
+  if (entries != nullptr) return supplier_.serve(route, *entries, stock(), parts_.runtime.now());
   if (snapshot != nullptr) return supplier_.serve(route, *snapshot);
   send(answer_to(route, self_.memo.founder, Declined{}));
 }
@@ -188,16 +205,9 @@ void Repair::discount_old_copies() {
   }
 }
 
-std::optional<TimePoint> Repair::patient_until() const {
-  if (is_suspicion_refuted_) return std::nullopt;
-  if (!plan_.damage().state.loss.is_suspected && !self_.memo.suspects_loss) return std::nullopt;
-  return deadline_after(begun_at_, options_.core.torn_write_patience);
-}
-
 Stock Repair::stock() const {
   const RecoveredState& state = plan_.damage().state;
-  const std::optional<TimePoint> until = patient_until();
-  const LogLoss loss{state.loss.last, until && parts_.runtime.now() < *until};
+  const LogLoss loss{state.loss.last, (state.loss.is_suspected || self_.memo.suspects_loss) && !is_suspicion_refuted_};
   return {terms_of(state), state.last.index, loss, state.hard_state.term, false, state.snapshot, offers_snapshot_};
 }
 
@@ -241,6 +251,7 @@ void Repair::on_leader(const Routing& route, const AppendEntries& request) {
 
 void Repair::on_time(TimePoint now) {
   supplier_.on_time(now);
+  if (now >= show_at_) show_log(now);
   if (is_busy_ || now < next_round_at_) return;
   // The pause also is the time for an answer, so it must outgrow the round trip of a slow link.
   pause_ = std::min(2 * pause_, 2 * options_.core.election_timeout);
@@ -262,8 +273,10 @@ void Repair::end_round(TimePoint now) {
   const bool is_refuted = plan_.is_refuted_by_leader(answers_);
   if (is_refuted || minority_rounds_ >= kMinorityRounds) {
     parts_.reporter.marks().hit(is_refuted ? Mark::repair_dropped_by_leader : Mark::repair_dropped_minority);
-    parts_.reporter.log(LogLevel::warning, "dropping {} and all later ones, which were never committed",
-                        missing_text());
+    if (!parts_.reporter.on_committed_dropped(plan_.missing()->range.first)) {
+      parts_.reporter.log(LogLevel::warning, "dropping {} and all later ones, which were never committed",
+                          missing_text());
+    }
     // A torn write destroyed successors of this entry, unless entries of a later term had replaced it.
     const RecoveredState& state = plan_.damage().state;
     is_suspicion_refuted_ = plan_.missing()->anchor.term >= state.hard_state.term;
@@ -373,7 +386,9 @@ void Repair::on_rebuilt(std::error_code error) {
   if (error && error != errc::corrupt_data) {
     return fail(error, "the damaged storage could not be rebuilt: " + (detail_.empty() ? error.message() : detail_));
   }
+  const TimePoint show_at = show_at_;
   close();
+  show_at_ = show_at;
   if (error) is_suspicion_refuted_ = false;
   if (!error) {
     ++parts_.reporter.metrics().repairs;
@@ -392,7 +407,7 @@ void Repair::fail(std::error_code error, const std::string& what) {
 
 void Repair::close() {
   is_busy_ = true;
-  next_round_at_ = kNever;
+  next_round_at_ = show_at_ = kNever;
   stop_.request();
   errands_.close();
   supplier_.end_turns();

@@ -17,6 +17,7 @@
 #include <libraft/options.hpp>
 #include <libraft/salvage.hpp>
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -30,7 +31,7 @@ namespace libraft::node {
 class Repair {
  public:
   struct Host {
-    /// The storage is rebuilt, and must be opened again. The repair is closed.
+    /// The storage is rebuilt, and must be opened again. The repair only shows its log until it is closed once more.
     virtual void on_repaired() = 0;
     /// The repair is closed.
     virtual void on_repair_failed(Failure failure) = 0;
@@ -63,15 +64,12 @@ class Repair {
   void start();
   void receive(const Message& message);
   void on_time(TimePoint now);
-  [[nodiscard]] TimePoint next_deadline() const { return next_round_at_; }
+  [[nodiscard]] TimePoint next_deadline() const { return std::min(next_round_at_, show_at_); }
   /// Call it when the BudgetLink reports a change.
   void on_places_changed() { supplier_.resume(); }
   [[nodiscard]] PlacesUsed places_used() const { return {.transfers = supplier_.sending()}; }
 
   [[nodiscard]] const RepairPlan& plan() const { return plan_; }
-  /// If the node suspects a torn write: until when it tells its peers that it may have had the entries that they ask
-  /// for.
-  [[nodiscard]] std::optional<TimePoint> patient_until() const;
   /// True if the repair has shown that no torn write can have destroyed a committed entry.
   [[nodiscard]] bool is_suspicion_refuted() const { return is_suspicion_refuted_; }
   /// A sentence for Status::repair.
@@ -95,6 +93,7 @@ class Repair {
   void advance();
   void save_own_state();
   void ask();
+  void show_log(TimePoint now);
   void end_round(TimePoint now);
   void discount_old_copies();
   [[nodiscard]] Greeting greeting_for(NodeId peer) const;
@@ -109,6 +108,7 @@ class Repair {
   void fail(std::error_code error, const std::string& what);
   void send(Outgoing outgoing);
   [[nodiscard]] Stock stock() const;
+  [[nodiscard]] bool has_notes() const;
   [[nodiscard]] bool can_ask() const;
   [[nodiscard]] const Configuration& peers() const;
   [[nodiscard]] Incarnation founder_of_log() const;
@@ -127,7 +127,7 @@ class Repair {
   bool is_suspicion_refuted_ = false;
   bool offers_snapshot_ = false;  // that of the storage; see examine_snapshot()
 
-  const TimePoint begun_at_;
+  TimePoint show_at_ = kNever;
   std::uint64_t round_;
   TimePoint next_round_at_ = kNever;
   Duration pause_;

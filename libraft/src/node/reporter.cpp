@@ -2,7 +2,9 @@
 
 #include <libraft/error.hpp>
 
+#include <algorithm>
 #include <chrono>
+#include <string>
 
 namespace libraft::node {
 namespace {
@@ -25,6 +27,8 @@ void Reporter::on_state(NodeState state) {
 }
 
 void Reporter::on_recovered(const CoreStatus& status, const Identity& identity) {
+  recovered_ = status.log_last.index;
+  if (status.founder != founder_) commit_ = {};
   log(LogLevel::info,
       "recovered node {} of cluster {} in term {}: the log has entries {} to {}, the newest snapshot covers {}, and "
       "the "
@@ -38,6 +42,8 @@ void Reporter::on_failure(const Failure& failure) {
 }
 
 void Reporter::on_core_ended(const CoreStatus& last) {
+  founder_ = last.founder;
+  commit_ = std::max(commit_, last.commit);
   CoreStatus idle = last;
   idle.role = Role::follower;
   idle.leader.reset();
@@ -88,6 +94,7 @@ void Reporter::on_step(const Event& event, const Effects& effects, const CoreSta
     ++metrics_.repairs;
     log(LogLevel::info, "this node has got its lost entries back, and votes as usual");
   }
+  if (!effects.voters_given_up.empty()) on_given_up(effects.voters_given_up);
   if (before.loss.is_suspected && !after.loss.is_suspected)
     log(LogLevel::info, "this node no longer withholds its vote");
   if (!before.awaits_cluster && after.awaits_cluster && !after.leader) {
@@ -100,6 +107,34 @@ void Reporter::on_step(const Event& event, const Effects& effects, const CoreSta
   }
   on_role(before, after);
   on_leader(before, after);
+}
+
+void Reporter::on_given_up(const std::vector<NodeId>& voters) {
+  std::string names;
+  for (const NodeId id : voters) names += fmt::format("{}node {}", names.empty() ? "" : " and ", id.value);
+  ++metrics_.possible_losses;
+  log(LogLevel::error,
+      "possible data loss: this node has given up waiting for the log of {}. A torn write may have destroyed entries "
+      "here that only such a log still has. Copy the data folder of each such node before you start it again",
+      names);
+}
+
+void Reporter::on_copy_given_up(NodeId peer, LogId entry) {
+  ++metrics_.possible_losses;
+  log(LogLevel::error,
+      "possible data loss: node {} finds no intact copy of entry {} of term {}, and a torn write may have destroyed "
+      "one here. If all voters answer and none has it, that node drops the entry, although it may be committed",
+      peer.value, entry.index.value, entry.term.value);
+}
+
+bool Reporter::on_committed_dropped(LogIndex from) {
+  if (from > commit_) return false;
+  ++metrics_.possible_losses;
+  log(LogLevel::error,
+      "data loss: this node drops entries {} to {}, which were committed, because the others lack them", from.value,
+      commit_.value);
+  commit_ = previous(from);
+  return true;
 }
 
 void Reporter::on_refused(const PeerRefused& refused) {
@@ -151,8 +186,18 @@ void Reporter::on_leader(const CoreStatus& before, const CoreStatus& after) {
 void Reporter::on_truncated(LogIndex from, LogId last) {
   if (from > last.index) return;
   metrics_.entries_truncated += last.index.value - from.value + 1;
-  log(LogLevel::info, "replaced entries {} to {}, which were never committed, by those of the leader", from.value,
-      last.index.value);
+  const bool is_known_lost = on_committed_dropped(from);
+  if (!is_known_lost && from <= recovered_) {
+    // The commit index is not stored.
+    log(LogLevel::warning,
+        "replaced entries {} to {}, from before the start of this node, by those of the leader. They were never "
+        "committed, unless another node has reported a possible data loss",
+        from.value, last.index.value);
+  } else if (!is_known_lost) {
+    log(LogLevel::info, "replaced entries {} to {}, which were never committed, by those of the leader", from.value,
+        last.index.value);
+  }
+  recovered_ = std::min(recovered_, previous(from));
   notify(LogTruncated{from});
 }
 

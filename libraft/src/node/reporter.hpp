@@ -15,6 +15,7 @@
 #include <memory>
 #include <set>
 #include <utility>
+#include <vector>
 
 namespace libraft::node {
 
@@ -35,6 +36,10 @@ class Reporter {
   void on_readmitted();
   /// Compares the core before and after a step. Call it before the effects are carried out.
   void on_step(const Event& event, const Effects& effects, const CoreStatus& before, const CoreStatus& after);
+  /// Entries from `from` on leave the log. Returns false, and says nothing, unless the node knew one to be committed.
+  bool on_committed_dropped(LogIndex from);
+  /// The node no longer tells `peer`, which needs an intact copy of `entry`, that a torn write may have destroyed one.
+  void on_copy_given_up(NodeId peer, LogId entry);
   void on_members(const ConfigurationAt& configuration);
   void on_snapshot_taken(LogId last);
   void on_snapshot_installed(LogId last);
@@ -56,6 +61,7 @@ class Reporter {
   void on_role(const CoreStatus& before, const CoreStatus& after);
   void on_leader(const CoreStatus& before, const CoreStatus& after);
   void on_truncated(LogIndex from, LogId last);
+  void on_given_up(const std::vector<NodeId>& voters);
   void on_refused(const PeerRefused& refused);
 
   const std::shared_ptr<Observer> observer_;
@@ -63,6 +69,9 @@ class Reporter {
   Metrics metrics_;
   Marks marks_;
   bool is_old_copy_ = false;
+  Incarnation founder_;            // of the cluster of commit_
+  LogIndex commit_;                // unlike that of the core, it outlasts a repair
+  LogIndex recovered_;             // the entries up to here were in the log at the start
   std::set<Incarnation> refused_;  // each is logged once
 };
 

@@ -10,6 +10,8 @@ namespace {
 
 /// Peers repeat their requests, so a slow disk need not queue them.
 constexpr std::size_t kSuppliesWaitingMax = 16;
+/// A peer under repair asks at least every two election timeouts. A longer silence counts only as this many.
+constexpr int kSearchPauseTimeoutsMax = 4;
 constexpr Duration kSuppliedSnapshotIdleMax = std::chrono::seconds(60);
 
 /// Lost writes are of no later term than the stored one. They can only have replaced entries of an earlier one.
@@ -33,8 +35,23 @@ bool Supplier::is_busy() const {
   return errands_.size() >= kSuppliesWaitingMax;
 }
 
-void Supplier::serve(const Routing& route, const EntriesWanted& wanted, const Stock& stock) {
-  if (is_busy()) return parts_.answer(route, Declined{});
+/// The peer drops an entry only if all voters answer and none has a copy, so the end of this patience costs no data
+/// that still exist. Without it, that repair and the suspicion of this node would wait for each other for ever.
+void Supplier::count_search(NodeId peer, LogId entry, TimePoint now) {
+  Search& search = searches_[peer];
+  if (search.entry != entry) search = {entry, now, {}};
+  search.length +=
+      std::min(now - std::exchange(search.asked_at, now), kSearchPauseTimeoutsMax * options_.election_timeout);
+  if (search.length < options_.torn_write_patience) return;
+  is_patient_ = false;
+  parts_.reporter.on_copy_given_up(peer, entry);
+}
+
+void Supplier::serve(const Routing& route, const EntriesWanted& wanted, Stock stock, TimePoint now) {
+  if (is_busy() || wanted.range.first > wanted.range.last) return parts_.answer(route, Declined{});
+  const bool is_suspected = stock.loss.last < wanted.anchor && holding_of(wanted, stock) == Holding::damaged;
+  if (is_suspected && is_patient_) count_search(route.from, wanted.anchor, now);
+  stock.loss.is_suspected = stock.loss.is_suspected && is_patient_;
   const std::optional<SnapshotMeta> snapshot = stock.offers_snapshot ? stock.snapshot : std::nullopt;
   const EntriesOffer offer{wanted.round, holding_of(wanted, stock), stock.leads ? stock.term : Term{}, snapshot, {}};
   const LogIndex first = wanted.range.first;

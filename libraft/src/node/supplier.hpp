@@ -5,12 +5,14 @@
 #include "node/log_terms.hpp"
 #include "node/notes.hpp"
 #include "node/outgoing_snapshot.hpp"
+#include "node/reporter.hpp"
 #include "node/supply_turns.hpp"
 
 #include <libraft/options.hpp>
 #include <libraft/storage.hpp>
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -38,6 +40,7 @@ class Supplier {
     std::function<void(const Routing& request, const Note& answer)> answer;
     /// Stored data turned out to be damaged; `what` names them.
     std::function<void(const char* what)> on_damage;
+    Reporter& reporter;
     BudgetLink* budget = nullptr;  ///< null outside a host
   };
 
@@ -47,7 +50,7 @@ class Supplier {
         parts_(std::move(parts)),
         turns_(parts_.budget, options.election_timeout) {}
 
-  void serve(const Routing& route, const EntriesWanted& wanted, const Stock& stock);
+  void serve(const Routing& route, const EntriesWanted& wanted, Stock stock, TimePoint now);
   void serve(const Routing& route, const SnapshotWanted& wanted);
   /// Closes a snapshot that no peer has asked for lately.
   void on_time(TimePoint now);
@@ -62,13 +65,23 @@ class Supplier {
   void release() noexcept { snapshot_.reset(); }
 
  private:
+  /// A peer asks again and again for an entry that a torn write may have destroyed here.
+  struct Search {
+    LogId entry;
+    TimePoint asked_at;
+    Duration length{};
+  };
+
   [[nodiscard]] bool is_busy() const;
+  void count_search(NodeId peer, LogId entry, TimePoint now);
   [[nodiscard]] Result<SnapshotPart> read_part(SnapshotWanted wanted);
 
   const CoreOptions& options_;
   Errands& errands_;
   const Parts parts_;
   SupplyTurns turns_;
+  std::map<NodeId, Search> searches_;
+  bool is_patient_ = true;
   bool was_asked_ = false;       // for a snapshot, since the last on_time()
   TimePoint close_at_ = kNever;  // the snapshot
 

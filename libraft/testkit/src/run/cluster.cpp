@@ -67,6 +67,7 @@ Cluster::Cluster(const Service& service, const Settings& settings, Cluster* firs
       starts_lazily_(settings.starts_lazily),
       has_disks_(!service.memory),
       can_salvage_(has_disks_ && is_salvageable(service.storage)),
+      patience_(settings.simulation.core.torn_write_patience),
       simulation_(has_disks_
                       ? Simulation(
                             options_of(settings), [this](NodeId id) { return make_machine(id); }, service.storage)
@@ -103,6 +104,7 @@ SimulationOptions Cluster::options_of(const Settings& settings) const {
   SimulationOptions options = settings.simulation;
   options.adjust = [this, adjust = settings.simulation.adjust](NodeId id, NodeOptions& node) {
     if (adjust) adjust(id, node);
+    node.core.torn_write_patience = patience_;
     node.cluster_exists = told_.contains(id);
     if (const auto given = given_.find(id); given != given_.end()) node.bootstrap = given->second;
   };

@@ -47,6 +47,9 @@ class Cluster {
   [[nodiscard]] const std::set<NodeId>& told() const { return told_; }
   /// From its next start on, the node has this NodeOptions::bootstrap.
   void give(NodeId id, Configuration bootstrap) { given_[id] = std::move(bootstrap); }
+  /// From their next start on, all nodes have this CoreOptions::torn_write_patience.
+  void set_patience(Duration patience) { patience_ = patience; }
+  [[nodiscard]] Duration patience() const { return patience_; }
   [[nodiscard]] bool has_durable_machines() const { return bool(service_.durable_machine); }
   /// Returns the current state as a snapshot, or as Service::describe_state gives it. The node must be up.
   [[nodiscard]] Result<std::string> state_of(NodeId id);
@@ -65,6 +68,7 @@ class Cluster {
   const bool starts_lazily_;
   const bool has_disks_;
   const bool can_salvage_;
+  Duration patience_;
   std::set<NodeId> told_;
   std::map<NodeId, Configuration> given_;
   std::vector<NodeId> ids_;

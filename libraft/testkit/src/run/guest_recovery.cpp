@@ -73,7 +73,7 @@ bool GuestGroup::judge_stage() {
         const bool runs = cluster_.is_up(host) && replicas_.at(host).stopped != cluster_.lives(host);
         return runs && !liveness.has_failed(host) && !liveness.is_absent(host);
       };
-      return judge(all(is_fit), limit + 2 * settings_.simulation.core.torn_write_patience, "iL11",
+      return judge(all(is_fit), limit + 4 * settings_.simulation.core.torn_write_patience, "iL11",
                    "a node did not start and vote again in time");
     }
     case Stage::leader:

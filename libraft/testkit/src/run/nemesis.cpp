@@ -91,7 +91,7 @@ void Nemesis::strike(const FaultEvent& event) {
   } else if (event.fault < Fault::crash) {
     strike_links(event, target, node);
   } else if (event.fault < Fault::sync_error || event.fault == Fault::stop || event.fault == Fault::membership ||
-             event.fault == Fault::upgrade) {
+             event.fault == Fault::upgrade || event.fault == Fault::late_boots) {
     strike_process(event, target, node);
   } else if (event.fault == Fault::crash_after_vote) {
     voters_to_crash_ = target.count;
@@ -180,10 +180,15 @@ void Nemesis::cut_for(const std::vector<std::pair<NodeId, NodeId>>& links, Durat
 
 void Nemesis::strike_process(const FaultEvent& event, const Target& target, NodeId node) {
   Simulation& simulation = cluster_.simulation();
-  if (event.fault == Fault::power_cut) {
+  if (event.fault == Fault::power_cut || event.fault == Fault::late_boots) {
     report(event.fault);
+    const CoreOptions& core = settings_.simulation.core;
+    const Duration timeouts =
+        10 * core.election_timeout + (settings_.is_patient ? Duration{} : core.torn_write_patience);
+    const Duration gap = event.fault == Fault::late_boots ? timeouts * 5 / 4 : Duration{};
     for (const NodeId id : cluster_.ids()) {
-      crash_for(id, event.lasts / static_cast<int>(1 + (event.draw >> id.value) % 4));
+      const auto waves = static_cast<int>((event.draw >> (16 + 2 * id.value)) % 3);
+      crash_for(id, waves * gap + event.lasts / static_cast<int>(1 + (event.draw >> id.value) % 4));
     }
     return;
   }

@@ -32,6 +32,8 @@ Rhythm rhythm_of(Fault fault, bool fixed_profile) {
     case Fault::crash_loop:
     case Fault::power_cut:
       return {seconds(8), seconds(60), milliseconds(10), seconds(5)};
+    case Fault::late_boots:
+      return {seconds(30), seconds(60), milliseconds(10), seconds(5)};
     case Fault::pause:
       return {seconds(3), seconds(30), milliseconds(10), seconds(8)};
     case Fault::transfer:
@@ -116,6 +118,7 @@ std::string target_text(const FaultEvent& event, std::size_t nodes) {
                               : fmt::format("{} to node {}", node, target.other.value);
     case Fault::ring:
     case Fault::power_cut:
+    case Fault::late_boots:
     case Fault::group_turnover:
       return "all";
     case Fault::crash_after_vote:
@@ -142,7 +145,7 @@ Plan plan_of(const Settings& settings, const SimulateOptions& options) {
     const auto fault = static_cast<Fault>(i);
     const bool is_planned =
         needs_hosts(fault) ? options.hosts : fault != Fault::wiped_founders && fault < Fault::address;
-    if (is_planned) add_events(plan, settings.seed, fault, options.fixed_profile);
+    if (is_planned || fault == Fault::late_boots) add_events(plan, settings.seed, fault, options.fixed_profile);
   }
   std::sort(plan.begin(), plan.end(),
             [](const auto& a, const auto& b) { return std::tie(a.at, a.fault) < std::tie(b.at, b.fault); });

@@ -88,6 +88,8 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
     {"group.restart", "on hosts: the node of one group stops and restarts, while its host goes on", 700000, false},
     {"group.discard", "on hosts: one host removes a group and creates it again", 700000, false},
     {"group.turnover", "on hosts: all hosts remove a group for good, and create a new one", 700000, false},
+    {"process.late_boots", "all nodes lose power, and their boots are further apart than every timeout", 100000, false},
+    {"disk.last_copy", "at the end, one voter keeps the last write, and it boots or repairs slowly", 250000, false},
 }};
 
 constexpr const KindOfFault& kind_of(Fault fault) {

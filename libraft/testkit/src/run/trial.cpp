@@ -160,6 +160,7 @@ std::map<std::string, std::uint64_t> Trial::faults() const {
   }
   if (has_refounded_) ++counts[std::string(name_of(Fault::wiped_founders))];
   if (has_diverged_) ++counts[std::string(name_of(Fault::divergence))];
+  if (has_left_last_copy_) ++counts[std::string(name_of(Fault::last_copy))];
   if (relocations_ != 0) counts[std::string(name_of(Fault::address))] = relocations_;
   for (const auto& [fault, count] : nemesis_.strikes()) counts[std::string(name_of(fault))] += count;
   return counts;

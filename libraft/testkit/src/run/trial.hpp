@@ -75,6 +75,8 @@ class Trial final : private Watcher {
   void await_guests();
   /// See Relocation. Only in some runs.
   void relocate();
+  /// See LastCopy. Only in some runs.
+  void leave_last_copy();
   void audit();
   /// See Refounding. Only in some runs.
   void refound();
@@ -83,6 +85,8 @@ class Trial final : private Watcher {
   void run_unchecked(const std::function<std::optional<BrokenRule>()>& phase);
   /// Runs until the members among `nodes` have repaired their data and vote again (iL11).
   bool await_repairs(const std::set<NodeId>& nodes);
+  /// Stops the nodes outside `nodes` whose newer logs node `id` waits for, as an administrator would.
+  bool stop_awaited_outsiders(NodeId id, const std::set<NodeId>& nodes);
 
   // Watcher.
   void on_crashed(NodeId id) override;
@@ -133,6 +137,7 @@ class Trial final : private Watcher {
   std::string state_;
   bool has_refounded_ = false;
   bool has_diverged_ = false;
+  bool has_left_last_copy_ = false;
   std::uint64_t relocations_ = 0;  // the strikes of Fault::address
   std::map<std::string, std::uint64_t, std::less<>> effects_;
   std::set<NodeId> awaits_disk_error_;  // a clean stop may come first, so that the error strikes the next start

@@ -3,6 +3,7 @@
 
 #include "checks/text.hpp"
 #include "run/diverging.hpp"
+#include "run/last_copy.hpp"
 #include "run/refounding.hpp"
 #include "run/relocation.hpp"
 
@@ -23,6 +24,7 @@ void Trial::go_through_phases() {
   be_faulty();
   if (!finding_) recover_core();
   if (!finding_) heal_all();
+  if (!finding_) leave_last_copy();
   if (!finding_) relocate();
   if (!finding_) audit();
   if (finding_) return;
@@ -117,18 +119,20 @@ Duration Trial::finding_time(const std::set<NodeId>& nodes) const {
         static_cast<Duration::rep>(disk->paths().size() + 5 * disk->bytes_used() / settings_.scrub_bytes_per_second);
     scrub = std::max<Duration>(scrub, settings_.scrub_pause + steps * milliseconds(400));
   }
-  const Duration own_clock = 2 * scrub + settings_.simulation.core.torn_write_patience;
+  const Duration own_clock = 2 * scrub + 3 * cluster_.patience();  // it begins again for a voter that shows a log
   return own_clock * 5 / 4;
 }
 
 bool Trial::await_repairs(const std::set<NodeId>& nodes) {
-  const TimePoint end = agenda_.now() + finding_time(nodes) + 40 * timeout_max() + 2 * transfer_time(nodes);
+  const Duration limit = finding_time(nodes) + 40 * timeout_max() + 2 * transfer_time(nodes);
+  TimePoint end = agenda_.now() + limit;
   const auto is_unfit = [this](NodeId id) {
     return checks_.ledger().is_member(id) && (checks_.liveness().is_absent(id) || limits_.is_impaired(id));
   };
   // A look at a damaged disk is expensive, so this does not use await().
   for (auto unfit = std::find_if(nodes.begin(), nodes.end(), is_unfit); !finding_ && unfit != nodes.end();
        unfit = std::find_if(nodes.begin(), nodes.end(), is_unfit)) {
+    if (agenda_.now() >= end && stop_awaited_outsiders(*unfit, nodes)) end = agenda_.now() + limit;
     if (agenda_.now() >= end) {
       find("iL11",
            fmt::format("node {} did not repair its data and vote again in time: {}", unfit->value, situation()));
@@ -136,6 +140,19 @@ bool Trial::await_repairs(const std::set<NodeId>& nodes) {
     run_to(agenda_.now() + milliseconds(200));
   }
   return !finding_;
+}
+
+// A node that can send but not receive never takes part, and no timer gives up its log.
+bool Trial::stop_awaited_outsiders(NodeId id, const std::set<NodeId>& nodes) {
+  if (!limits_.suspects_loss(id) && !checks_.liveness().is_absent(id)) return false;
+  const std::map<NodeId, DiskShadow>& disks = checks_.ledger().disks;
+  bool has_stopped = false;
+  for (const auto& [other, disk] : disks) {
+    if (nodes.contains(other) || !cluster_.is_up(other) || disk.log.last() <= disks.at(id).log.last()) continue;
+    cluster_.crash(other);
+    has_stopped = true;
+  }
+  return has_stopped;
 }
 
 void Trial::replace_broken(const std::set<NodeId>& core) {
@@ -222,6 +239,25 @@ void Trial::demand_of_guests(const std::set<NodeId>& nodes, GuestGroup::Goal goa
 
 void Trial::await_guests() {
   if (guests_) await([this] { return guests_->have_recovered(); });
+}
+
+void Trial::leave_last_copy() {
+  if (!settings_.faults.contains(Fault::last_copy)) return;
+  LastCopy::Host host{timeout_max(), {}, {}};
+  host.run_until = [this](Duration limit, const std::function<bool()>& condition) {
+    cluster_.simulation().run_until([&] { return agenda_.is_over() || condition(); }, limit);
+    take_verdict();
+    return !finding_;
+  };
+  host.on_strike = nemesis_.on_strike;
+  LastCopy last_copy(cluster_, clients_, checks_.ledger(), service_.storage, settings_, std::move(host));
+  const std::vector<NodeId>& ids = cluster_.ids();
+  if (!last_copy.is_possible() || limits_.sound_of(ids).size() < ids.size()) return;
+  has_left_last_copy_ = true;
+  last_copy.run();
+  if (!finding_) heal_all();
+  if (const auto id = last_copy.has_given_up())
+    find("iS30", fmt::format("node {} gave up a voter that came in time: {}", id->value, situation()));
 }
 
 void Trial::relocate() {

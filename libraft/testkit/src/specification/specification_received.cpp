@@ -80,6 +80,7 @@ void Specification::receive(const CoreStep& step, const Routing& route, const Pr
   const bool is_asking = now_.role == Role::pre_candidate && is_current;
   if (reply.removed && retire(step, is_asking ? Verdict::yes : Verdict::no)) return;
   if (role_ != Role::pre_candidate || !is_current) return;
+  if (reply.granted) loss_.show(members(), {route.from, route.from_incarnation}, reply.term, log_.last());
   candidacy_.pre_votes.add({route.from, route.from_incarnation}, reply.granted && is_vote_of_cluster(route));
   conclude_pre_vote(step);
 }

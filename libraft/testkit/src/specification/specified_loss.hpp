@@ -18,11 +18,15 @@ namespace libraft::testkit {
 /// - one with an entry of a later term than that of the start;
 /// - one that is as new as those that all other voters had in such a term;
 /// - one with all that the leader of the term of the start counts on. The node chooses how long it listens for that;
-/// - at the end of its patience, one that is as new as those of the voters that are not away.
+/// - at the end of its patience, one that is as new as those of the voters that are not away. A disk that has been
+///   replaced is away for good, so a finite patience may end early for it.
 class SpecifiedLoss {
  public:
-  SpecifiedLoss(const RecoveredState& recovered, const Configuration& members)
-      : self_(recovered.identity.node), term_(recovered.hard_state.term), loss_(recovered.loss) {
+  SpecifiedLoss(const RecoveredState& recovered, const Configuration& members, bool is_patience_finite)
+      : self_(recovered.identity.node),
+        term_(recovered.hard_state.term),
+        is_patience_finite_(is_patience_finite),
+        loss_(recovered.loss) {
     compare(members);
   }
 
@@ -40,10 +44,13 @@ class SpecifiedLoss {
 
   /// The log of `voter` was not newer than `last` in `term`.
   void show(const Configuration& members, const NodeDisk& voter, Term term, LogId last) {
-    if (!loss_.is_suspected || !has_voter(members, voter)) return;
+    if (!loss_.is_suspected) return;
     ever_shown_.insert(last);
-    if (term <= term_) return;
-    logs_.emplace(voter, last);
+    if (!has_voter(members, voter)) {
+      if (is_patience_finite_) strangers_.insert(voter.node);
+    } else if (term > term_) {
+      logs_.emplace(voter, last);
+    }
     compare(members);
   }
   /// The leader of the current term has sent `append`.
@@ -66,6 +73,7 @@ class SpecifiedLoss {
  private:
   void compare(const Configuration& members) {
     LogId newest;
+    bool lacks_replaced = false;
     const auto is_unknown = [&](const Peer& voter) {
       bool is_known = voter.id == self_;
       for (const auto& [disk, last] : logs_) {
@@ -73,17 +81,22 @@ class SpecifiedLoss {
         is_known = true;
         newest = std::max(newest, last);
       }
-      return !is_known;
+      const bool is_replaced = !is_known && strangers_.contains(voter.id);
+      lacks_replaced = lacks_replaced || is_replaced;
+      return !is_known && !is_replaced;
     };
     if (members.voters.empty() || any_voter(members, is_unknown)) return;
-    of_voters_ = std::min(of_voters_.value_or(newest), newest);
+    std::optional<LogId>& bound = lacks_replaced ? of_present_ : of_voters_;
+    bound = std::min(bound.value_or(newest), newest);
   }
 
   NodeId self_;
   Term term_;  ///< at the start
+  bool is_patience_finite_;
   LogLoss loss_;
   std::map<NodeDisk, LogId> logs_;
   std::set<LogId> ever_shown_;
+  std::set<NodeId> strangers_;  ///< they have answered with a disk that is not that of a voter
   std::optional<LogId> of_voters_;
   std::optional<LogId> of_present_;  ///< the least that the node may ask for after its patience
   std::optional<LogId> of_leader_;   ///< the least that the leader counts on

@@ -1,0 +1,152 @@
+// Whole nodes after two faults: the power fails, and corruption takes the last write from all disks but one.
+#include "filtered_transport.hpp"
+#include "node/notes.hpp"
+#include "wal_world.hpp"
+
+#include <libraft/storage/shared_log.hpp>
+
+#include <vector>
+
+namespace libraft::test::patience {
+namespace {
+
+constexpr Duration kPatience = 10s;
+
+/// A bare majority has committed "paid", and only `holder` still has it. No node runs.
+struct LastCopy {
+  LastCopy(std::uint64_t voters, bool is_shared)
+      : world(voters, [](NodeOptions& options) {
+          options.core.torn_write_patience = kPatience;
+          options.core.trailing_entries = options.core.trailing_entries_for_followers_max = 0;
+          options.core.snapshot_chunk_bytes = 1;
+        }) {
+    for (std::uint64_t id = 1; is_shared && id <= voters; ++id) use_shared_log(world[id]);
+    holder = &world.start();
+    world.write({"first", "second"});
+    world.take_snapshots();
+    for (std::uint64_t id = 1; id <= voters; ++id) {
+      if (&world[id] != holder) (behind.size() < voters / 2 ? behind : torn).push_back(&world[id]);
+    }
+    for (Member* const member : behind) member->crash();
+    const auto paid = holder->propose("paid");
+    REQUIRE(world.run_until([&] { return paid->is_done(); }));
+    for (Member* const member : torn) {
+      world.disk(*member).power_off();
+      member->crash();
+      world.disk(*member).crash(0);
+      world.flip(*member, ".wal", "paid");
+    }
+    holder->crash();
+  }
+
+  void use_shared_log(Member& member) {
+    member.wrap_storage = [files = &world.disk(member)](const std::unique_ptr<Storage>&) {
+      const auto log = shared_log(
+          "/data", {.files = files, .segment_bytes = 4096, .has_thread = false, .memo_keeps_suspicion = true});
+      static_cast<void>(log->open());  // the storage reports an error
+      return log->storage(GroupId{});
+    };
+  }
+  void boot(const std::vector<Member*>& members) {
+    for (Member* const member : members) world.create_and_start(*member);
+    world.run();
+  }
+  void check_nothing_lost() {
+    CHECK(world.all_reach({"first", "second", "paid"}));
+    for (const Member* const member : torn) CHECK(member->node->metrics().possible_losses == 0);
+  }
+
+  WalWorld world;
+  Member* holder = nullptr;
+  std::vector<Member*> torn;
+  std::vector<Member*> behind;
+};
+
+}  // namespace
+
+TEST_CASE("the patience after a torn write does not run before a quorum has booted") {
+  const std::uint64_t voters = GENERATE(3u, 5u);
+  const bool is_shared = GENERATE(false, true);
+  const bool is_holder_last = GENERATE(false, true);
+  CAPTURE(voters, is_shared, is_holder_last);
+  LastCopy test(voters, is_shared);
+  test.boot(test.torn);
+  REQUIRE(mentions(test.torn.front()->status().abstention, "torn write"));
+  test.world.pass(3 * kPatience);
+  test.boot(is_holder_last ? test.behind : std::vector{test.holder});
+  test.world.pass(is_holder_last ? kPatience / 2 : 3 * kPatience);
+  test.boot(is_holder_last ? std::vector{test.holder} : test.behind);
+  test.check_nothing_lost();
+}
+
+TEST_CASE("the patience after a torn write does not run while the voter with the newer log repairs") {
+  const std::uint64_t voters = GENERATE(3u, 5u);
+  const bool is_shared = GENERATE(false, true);
+  const bool is_disk_slow = GENERATE(false, true);
+  CAPTURE(voters, is_shared, is_disk_slow);
+  LastCopy test(voters, is_shared);
+  test.world.flip(*test.holder, "snapshot", "first");
+  // The link to the holder has room for one chunk of a snapshot now and then.
+  bool has_room = false;
+  bool is_slow = !is_disk_slow;
+  filter(*test.holder, [&](const Message& message) {
+    const Result<node::Note> note = node::decode_note(message.note);
+    const bool wants_chunk = note && std::holds_alternative<node::SnapshotWanted>(*note);
+    return !wants_chunk || !is_slow || std::exchange(has_room, false);
+  });
+  test.boot({test.holder});
+  test.holder->runtime->block(Lane::storage, is_disk_slow);
+  test.boot(test.torn);
+  test.boot(test.behind);
+  for (Duration passed{}; passed < 3 * kPatience; passed += 3s) {
+    has_room = true;
+    test.world.pass(3s);
+  }
+  REQUIRE_FALSE(test.holder->status().repair.empty());
+  CHECK(test.world.leader() == nullptr);
+  is_slow = false;
+  test.holder->runtime->block(Lane::storage, false);
+  test.check_nothing_lost();
+  test.world.stop_all();
+}
+
+TEST_CASE("a node that gives up a voter reports a possible loss, and that voter reports what it drops") {
+  const bool is_shared = GENERATE(false, true);
+  LastCopy test(3, is_shared);
+  Member& torn = *test.torn.front();
+  test.boot(test.torn);
+  test.boot(test.behind);
+  test.world.pass(kPatience - 1s);
+  CHECK(torn.node->metrics().possible_losses == 0);
+  test.world.write({"later"});
+  CHECK(torn.node->metrics().possible_losses == 1);
+  CHECK(torn.logger->count("given up waiting for the log of node " + std::to_string(test.holder->id.value)) == 1);
+  test.boot({test.holder});
+  CHECK(test.world.all_reach({"first", "second", "later"}));
+  CHECK(test.holder->logger->count("from before the start of this node") == 1);
+}
+
+TEST_CASE("a node says so when it drops an entry that it knew to be committed") {
+  WalWorld world(3, [](NodeOptions& options) { options.core.torn_write_patience = kPatience; });
+  Member& holder = world.start();
+  world.write({"first"});
+  Member& behind = world.follower_of(holder);
+  behind.crash();
+  Member& torn = world.follower_of(holder);
+  const auto paid = holder.propose("paid");
+  REQUIRE(world.run_until([&] { return paid->is_done(); }));
+  world.disk(torn).power_off();
+  torn.crash();
+  world.disk(torn).crash(0);
+  world.flip(torn, ".wal", "paid");
+  world.network.disconnect(holder.id);
+  world.create_and_start(torn);
+  world.create_and_start(behind);
+  world.pass(2 * kPatience);
+  world.write({"later"});
+  world.network.reconnect(holder.id);
+  REQUIRE(world.run_until([&] { return holder.status().failure.has_value(); }));
+  CHECK(mentions(holder.status().failure->reason, "committed"));
+}
+
+}  // namespace libraft::test::patience
