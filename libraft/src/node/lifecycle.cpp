@@ -103,6 +103,7 @@ void Node::begin_to_run(const Recovered& recovered) {
   start.cluster_exists = options_.cluster_exists;
   start.founder = recovered.memo.founder;
   held_.reset();
+  announcer_.reset();
   revelation_.reset();
   const bool is_repaired = std::exchange(repairs_in_a_row_, 0) != 0;
   const std::uint64_t origin = draw();
@@ -167,6 +168,7 @@ void Node::fail(Failure failure) {
   reporter_.on_failure(*failure_);
   if (driver_) driver_->close();
   if (repair_) repair_->close();
+  announcer_.reset();
   enter(NodeState::failed);
   if (driver_) driver_->end_requests(errc::node_failed);
   for (Request& request : parked_.release()) end_with(request, errc::node_failed);
@@ -239,6 +241,7 @@ void Node::close() {
     driver_->end_requests(state_ == NodeState::failed ? errc::node_failed : errc::stopped);
   }
   if (repair_) repair_->close();
+  announcer_.reset();
   for (Request& request : parked_.release()) end_with(request, errc::stopped);
   close_job_.start();
 }

@@ -214,6 +214,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void on_repaired() override;
   void on_repair_failed(Failure failure) override { fail(std::move(failure)); }
   void on_repair_step() override;
+  void announce(LogAnnouncer::Log log);
   /// Returns a number other than zero that no other start of this node has drawn.
   [[nodiscard]] std::uint64_t draw();
 
@@ -238,6 +239,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   std::unique_ptr<Recovery> recovery_;
   std::unique_ptr<Driver> driver_;
   std::unique_ptr<Repair> repair_;
+  std::unique_ptr<LogAnnouncer> announcer_;  // from the finding of damage until the next core
   Completion<> started_;
   bool is_recovering_ = false;  // a Recovery or the drain before it runs, and its end continues a stop
   bool has_transport_ = false;  // Transport::start was called

@@ -1,7 +1,6 @@
 #include "node/repair.hpp"
 
 #include "core/announcement.hpp"
-#include "core/context.hpp"
 #include "core/members.hpp"
 #include "node/greeter.hpp"
 #include "node/request.hpp"
@@ -54,10 +53,7 @@ void Repair::start() {
   const Configuration& members = peers();
   addresses_.update(members, members.addresses);
   sender_.set_peers(addresses_.in_use());
-  const TimePoint now = parts_.runtime.now();
-  warn_at_ = now + kRepairWarningAfter * options_.core.election_timeout;
-  if (has_notes()) show_at_ = now + options_.core.heartbeat_interval;
-  parts_.host.on_repair_step();
+  warn_at_ = parts_.runtime.now() + kRepairWarningAfter * options_.core.election_timeout;
   if (plan_.damage().state.snapshot) examine_snapshot();
   const auto wanted = plan_.missing();
   const HeldState* const held = parts_.held;
@@ -146,15 +142,9 @@ void Repair::ask() {
   }
 }
 
-/// A voter that suspects a torn write waits for a newer log, however long this node fetches, writes or restores.
-void Repair::show_log(TimePoint now) {
-  show_at_ = now + options_.core.election_timeout;
-  // Older releases answer it. take() ignores that, because no round of this repair has the number.
-  const EntriesWanted shown{self_.random - 1, plan_.damage().state.last, {LogIndex{core::kNumberMax}, LogIndex{}}};
-  for (const NodeId id : core::members(peers())) {
-    if (id != self_.identity.node) sender_.submit(note_to(id, self_.memo.founder, shown));
-  }
-  sender_.flush();
+LogAnnouncer::Log Repair::log() const {
+  return {self_.identity, self_.memo.founder, plan_.damage().state.last,
+          has_notes() ? core::members(peers()) : std::vector<NodeId>{}};
 }
 
 void Repair::receive(const Message& message) {
@@ -251,7 +241,6 @@ void Repair::on_leader(const Routing& route, const AppendEntries& request) {
 
 void Repair::on_time(TimePoint now) {
   supplier_.on_time(now);
-  if (now >= show_at_) show_log(now);
   if (is_busy_ || now < next_round_at_) return;
   // The pause also is the time for an answer, so it must outgrow the round trip of a slow link.
   pause_ = std::min(2 * pause_, 2 * options_.core.election_timeout);
@@ -386,9 +375,7 @@ void Repair::on_rebuilt(std::error_code error) {
   if (error && error != errc::corrupt_data) {
     return fail(error, "the damaged storage could not be rebuilt: " + (detail_.empty() ? error.message() : detail_));
   }
-  const TimePoint show_at = show_at_;
   close();
-  show_at_ = show_at;
   if (error) is_suspicion_refuted_ = false;
   if (!error) {
     ++parts_.reporter.metrics().repairs;
@@ -407,7 +394,7 @@ void Repair::fail(std::error_code error, const std::string& what) {
 
 void Repair::close() {
   is_busy_ = true;
-  next_round_at_ = show_at_ = kNever;
+  next_round_at_ = kNever;
   stop_.request();
   errands_.close();
   supplier_.end_turns();

@@ -6,6 +6,7 @@
 #include "base/digest.hpp"
 #include "node/address_book.hpp"
 #include "node/errands.hpp"
+#include "node/log_announcer.hpp"
 #include "node/memo.hpp"
 #include "node/notes.hpp"
 #include "node/repair_plan.hpp"
@@ -17,7 +18,6 @@
 #include <libraft/options.hpp>
 #include <libraft/salvage.hpp>
 
-#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -31,7 +31,7 @@ namespace libraft::node {
 class Repair {
  public:
   struct Host {
-    /// The storage is rebuilt, and must be opened again. The repair only shows its log until it is closed once more.
+    /// The storage is rebuilt, and must be opened again. The repair is closed.
     virtual void on_repaired() = 0;
     /// The repair is closed.
     virtual void on_repair_failed(Failure failure) = 0;
@@ -64,12 +64,13 @@ class Repair {
   void start();
   void receive(const Message& message);
   void on_time(TimePoint now);
-  [[nodiscard]] TimePoint next_deadline() const { return std::min(next_round_at_, show_at_); }
+  [[nodiscard]] TimePoint next_deadline() const { return next_round_at_; }
   /// Call it when the BudgetLink reports a change.
   void on_places_changed() { supplier_.resume(); }
   [[nodiscard]] PlacesUsed places_used() const { return {.transfers = supplier_.sending()}; }
 
   [[nodiscard]] const RepairPlan& plan() const { return plan_; }
+  [[nodiscard]] LogAnnouncer::Log log() const;
   /// True if the repair has shown that no torn write can have destroyed a committed entry.
   [[nodiscard]] bool is_suspicion_refuted() const { return is_suspicion_refuted_; }
   /// A sentence for Status::repair.
@@ -93,7 +94,6 @@ class Repair {
   void advance();
   void save_own_state();
   void ask();
-  void show_log(TimePoint now);
   void end_round(TimePoint now);
   void discount_old_copies();
   [[nodiscard]] Greeting greeting_for(NodeId peer) const;
@@ -127,7 +127,6 @@ class Repair {
   bool is_suspicion_refuted_ = false;
   bool offers_snapshot_ = false;  // that of the storage; see examine_snapshot()
 
-  TimePoint show_at_ = kNever;
   std::uint64_t round_;
   TimePoint next_round_at_ = kNever;
   Duration pause_;

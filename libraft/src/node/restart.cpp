@@ -29,7 +29,16 @@ void Node::on_revelation(const Revelation& revelation) {
 void Node::on_damage(const Failure& damage) {
   reporter_.log(LogLevel::warning, "{}", damage.reason);
   damage_ = damage;
+  const Configuration& members = driver_->core().configuration().value;
+  if (members.versions.cluster >= kNotesClusterVersion)
+    announce({identity_, driver_->status().founder, driver_->status().log_last, core::members(members)});
   restart(damage.reason);
+}
+
+void Node::announce(LogAnnouncer::Log log) {
+  announcer_ = std::make_unique<LogAnnouncer>(options_.core, *components_.transport, reporter_.metrics(),
+                                              std::move(log), runtime_.now());
+  arm();
 }
 
 /// The driver may be on the call stack, so it is only destroyed after the drain.
@@ -80,6 +89,7 @@ void Node::begin_to_repair(Salvage& salvage, const Memo& memo) {
   on_repair_step();
   if (!start_transport()) return;
   if (state_ == NodeState::starting) enter(NodeState::running);
+  announce(repair_->log());
   repair_->start();
 }
 
