@@ -51,9 +51,9 @@ struct LastCopy {
     for (Member* const member : members) world.create_and_start(*member);
     world.run();
   }
-  void check_nothing_lost() {
+  void check_nothing_lost(std::uint64_t reports = 0) {
     CHECK(world.all_reach({"first", "second", "paid"}));
-    for (const Member* const member : torn) CHECK(member->node->metrics().possible_losses == 0);
+    for (const Member* const member : torn) CHECK(member->node->metrics().possible_losses == reports);
   }
 
   WalWorld world;
@@ -76,7 +76,7 @@ TEST_CASE("the patience after a torn write does not run before a quorum has boot
   test.boot(is_holder_last ? test.behind : std::vector{test.holder});
   test.world.pass(is_holder_last ? kPatience / 2 : 3 * kPatience);
   test.boot(is_holder_last ? std::vector{test.holder} : test.behind);
-  test.check_nothing_lost();
+  test.check_nothing_lost(is_holder_last ? 0 : 1);  // nobody can tell that the late voters were behind
 }
 
 TEST_CASE("the patience after a torn write does not run while the voter with the newer log repairs") {
