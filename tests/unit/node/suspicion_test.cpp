@@ -73,7 +73,7 @@ TEST_CASE("a repair that drops an entry of the node's own term ends the suspicio
   CHECK(world.all_reach({"a"}));
 }
 
-TEST_CASE("a suspicion outlasts the drop of an older entry, and delays the repairs of peers only once") {
+TEST_CASE("a suspicion outlasts the drop of an older entry, and delays the repair of a peer for the patience") {
   WalWorld world(3);
   const auto strand = [&world](Member& leader, const char* command) {
     world.network.disconnect(leader.id);
@@ -102,13 +102,14 @@ TEST_CASE("a suspicion outlasts the drop of an older entry, and delays the repai
 
   const Duration patience = torn.options.core.torn_write_patience;
   world.create_and_start(torn);
-  world.pass(patience - 10s);
+  world.pass(2 * patience);
   world.create_and_start(newer);
   world.create_and_start(intact);
   REQUIRE(world.run_until([&] { return torn.node->metrics().repairs == 1 && torn.status().repair.empty(); }));
   CHECK_FALSE(torn.status().abstention.empty());
   CHECK_FALSE(newer.status().repair.empty());
-  CHECK(world.run_until([&] { return newer.status().repair.empty(); }, patience - 10s));
+  CHECK(world.run_until([&] { return newer.status().repair.empty(); }, patience + 10s));
+  CHECK(torn.logger->count("finds no intact copy") == 1);
   CHECK(world.all_reach({"a"}));
 }
 

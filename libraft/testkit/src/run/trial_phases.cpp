@@ -168,8 +168,16 @@ void Trial::replace_broken(const std::set<NodeId>& core) {
   LivenessCheck& liveness = checks_.liveness();
   liveness.begin({core.begin(), core.end()}, timeout_max());
   const Duration transfer = 2 * transfer_time(core);
+  const auto installed = [&] {
+    std::uint64_t count = 0;
+    for (const NodeId id : core) count += cluster_.simulation().metrics(id).snapshots_installed;
+    return count;
+  };
+  const std::uint64_t installed_max = installed() + 5 * core.size();
   await([&] {
     if (liveness.judge_members(goal, transfer)) return true;
+    // A leader may keep fewer entries for a follower than the clients write during one transfer of a snapshot.
+    if (installed() > installed_max) clients_.stop();
     caretaker_.insist_on(goal, 5 * timeout_max());
     return false;
   });
