@@ -42,8 +42,16 @@ struct File {
   [[nodiscard]] virtual std::error_code sync() = 0;
   /// Returns true if the file has no name any more, so that its contents end with this object. It must be cheap.
   [[nodiscard]] virtual bool is_removed() { return false; }
-  /// Asks the system to fetch these bytes from the device at the next read, and not from its cache. Best effort.
+  /// Advises the system to drop these bytes from its cache. It may keep any of them.
   virtual void forget_cache(std::uint64_t offset, std::uint64_t bytes) { static_cast<void>(offset + bytes); }
+  /// Reads like read_at(), but from the device and not from a cache, to notice damage that the cache hides.
+  ///
+  /// If possible, the cached bytes stay, because they may be the last intact copy. The default only calls
+  /// forget_cache() and read_at(), so a File that wraps another one must forward this function.
+  [[nodiscard]] virtual Result<std::size_t> read_from_device(std::uint64_t offset, std::span<char> into) {
+    forget_cache(offset, into.size());
+    return read_at(offset, into);
+  }
 };
 
 /// A lock on a path. The destructor releases it.

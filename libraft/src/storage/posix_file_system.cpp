@@ -6,6 +6,8 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -13,6 +15,7 @@
 #include <algorithm>
 #include <chrono>
 #include <limits>
+#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
@@ -99,6 +102,52 @@ bool fits(std::uint64_t offset, std::size_t length) {
   return offset <= kMax && length <= kMax - offset;
 }
 
+std::uint64_t page_bytes() {
+  return static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+}
+
+#if defined(__linux__)
+/// Returns how many bytes this thread has fetched from devices, or 0 if the kernel does not count them.
+std::uint64_t bytes_from_devices() {
+  constexpr std::uint64_t kUnitBytes = 512;
+  struct rusage usage {};
+  return ::getrusage(RUSAGE_THREAD, &usage) == 0 ? static_cast<std::uint64_t>(usage.ru_inblock) * kUnitBytes : 0;
+}
+
+/// Reads with O_DIRECT, which leaves the cache as it is. Returns nullopt unless all bytes came from the device.
+///
+/// Offset, length and address must be multiples of the logical block size, which is rarely more than a page. A file
+/// system that cannot do the read fails with EINVAL, or silently uses the cache, as btrfs does for compressed data.
+Result<std::optional<std::size_t>> read_directly(int descriptor, std::uint64_t offset, std::span<char> into) {
+  constexpr std::optional<std::size_t> kRefused;
+  const std::uint64_t page = page_bytes();
+  const std::size_t before = offset % page;
+  const std::size_t length = (before + into.size() + page - 1) / page * page;
+  // Not from the heap: open(2) forbids a direct read into private memory while another thread forks. Populated,
+  // because btrfs answers from its cache if the pages of the buffer are not present.
+  void* const memory =
+      ::mmap(nullptr, length, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
+  if (memory == MAP_FAILED) return last_error();
+  const auto unmap = [length](char* address) { ::munmap(address, length); };
+  const std::unique_ptr<char, decltype(unmap)> buffer(static_cast<char*>(memory), unmap);
+
+  const int flags = ::fcntl(descriptor, F_GETFL);
+  if (flags == -1 || ::fcntl(descriptor, F_SETFL, flags | O_DIRECT) != 0) return kRefused;
+  const std::uint64_t fetched = bytes_from_devices();
+  const ssize_t count =
+      uninterrupted([&] { return ::pread(descriptor, buffer.get(), length, static_cast<off_t>(offset - before)); });
+  const int error = errno;
+  if (::fcntl(descriptor, F_SETFL, flags) != 0) return last_error();
+  if (count < 0 && error != EINVAL) return posix_error(error);
+  if (count < 0 || bytes_from_devices() - fetched < static_cast<std::uint64_t>(count)) return kRefused;
+
+  const auto got = static_cast<std::size_t>(count);
+  const std::size_t wanted = std::min(got - std::min(got, before), into.size());
+  std::copy_n(buffer.get() + before, wanted, into.data());
+  return std::optional(wanted);
+}
+#endif
+
 class PosixFile final : public File {
  public:
   explicit PosixFile(Descriptor descriptor) : descriptor_(std::move(descriptor)) {}
@@ -170,13 +219,39 @@ class PosixFile final : public File {
     if (bytes == 0 || !fits(offset, bytes)) return;
     // The system keeps a page that the range covers only in part. The last one may be the end of a log, which the next
     // write needs.
-    const std::uint64_t before = offset % static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+    const std::uint64_t before = offset % page_bytes();
     static_cast<void>(::posix_fadvise(descriptor_.get(), static_cast<off_t>(offset - before),
                                       static_cast<off_t>(before + bytes), POSIX_FADV_DONTNEED));
 #endif
   }
 
+  Result<std::size_t> read_from_device(std::uint64_t offset, std::span<char> into) override {
+    constexpr std::size_t kPieceBytes = 1u << 20;  // bounds the second buffer
+    if (!fits(offset, into.size())) return posix_error(EOVERFLOW);
+    std::size_t done = 0;
+    while (done < into.size()) {
+      const auto count = read_piece(offset + done, into.subspan(done, std::min(kPieceBytes, into.size() - done)));
+      if (!count) return count.error();
+      if (*count == 0) break;
+      done += *count;
+    }
+    return done;
+  }
+
  private:
+  Result<std::size_t> read_piece(std::uint64_t offset, std::span<char> into) {
+#if defined(__linux__)
+    const auto direct = read_directly(descriptor_.get(), offset, into);
+    if (!direct) return direct.error();
+    if (*direct) return **direct;
+#endif
+    // Linux keeps a folio that the range covers only in part. The largest one has the size of a huge page.
+    const std::uint64_t folio = page_bytes() * (page_bytes() / sizeof(std::uint64_t));
+    const std::uint64_t before = offset % folio;
+    forget_cache(offset - before, (before + into.size() + folio - 1) / folio * folio);
+    return read_at(offset, into);
+  }
+
   std::error_code resize(std::uint64_t size) {
     const int result = uninterrupted([&] { return ::ftruncate(descriptor_.get(), static_cast<off_t>(size)); });
     return result == 0 ? std::error_code{} : last_error();

@@ -49,6 +49,9 @@ class CountingFiles final : public FileSystem {
     }
     bool is_removed() override { return file_->is_removed(); }
     void forget_cache(std::uint64_t offset, std::uint64_t bytes) override { file_->forget_cache(offset, bytes); }
+    Result<std::size_t> read_from_device(std::uint64_t offset, std::span<char> into) override {
+      return file_->read_from_device(offset, into);
+    }
 
    private:
     std::unique_ptr<File> file_;

@@ -4,7 +4,9 @@
 #include <libraft/storage/posix_file_system.hpp>
 #include <libraft/testkit/fault_file_system.hpp>
 
+#include <algorithm>
 #include <string>
+#include <vector>
 
 #include "support/catch.hpp"
 #include "support/temporary_directory.hpp"
@@ -63,6 +65,27 @@ TEST_CASE("a file is written, grown, cut and read at any offset") {
   CHECK(*(*file)->read_at(4, some) == 2);
   CHECK(*(*file)->read_at(6, some) == 0);
   CHECK(*(*file)->read_at(100, some) == 0);
+}
+
+TEST_CASE("a read from the device has the same bytes as any read, at any offset and length") {
+  const auto place = any_place();
+  if (!place->files) return;
+  auto file = place->files->open(place->folder / "f", OpenMode::create);
+  REQUIRE(file);
+  std::string text;
+  for (int number = 0; text.size() < (2u << 20) + 100; ++number) text += std::to_string(number);
+  REQUIRE_FALSE((*file)->write_at(0, text));
+  for (const std::size_t offset : std::vector<std::size_t>{0, 1, 4095, 4096, text.size() - 1, text.size() + 5000}) {
+    for (const std::size_t length : std::vector<std::size_t>{0, 1, 4096, 4097, 3u << 20}) {
+      CAPTURE(offset, length);
+      std::string seen(length, '?');
+      seen.resize((*file)->read_from_device(offset, seen).value());
+      CHECK((seen == text.substr(std::min(offset, text.size()), length)));
+    }
+  }
+  // Ordinary calls still need no alignment.
+  CHECK_FALSE((*file)->write_at(1, "x"));
+  CHECK(text_of(**file).starts_with("0x23"));
 }
 
 TEST_CASE("each open mode checks whether the file exists") {

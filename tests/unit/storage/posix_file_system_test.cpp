@@ -70,6 +70,7 @@ TEST_CASE("an offset that is too large for a file is an error") {
   CHECK((*file)->write_at(INT64_MAX, "x") == std::errc::file_too_large);
   CHECK((*file)->truncate(UINT64_MAX) == std::errc::file_too_large);
   CHECK((*file)->read_at(UINT64_MAX, {&byte, 1}).error() == std::errc::value_too_large);
+  CHECK((*file)->read_from_device(UINT64_MAX, {&byte, 1}).error() == std::errc::value_too_large);
 }
 
 #if defined(__linux__)
@@ -80,6 +81,14 @@ TEST_CASE("sync calls the operating system and returns its error") {
   REQUIRE(file);
   CHECK((*file)->sync() == std::errc::invalid_argument);
   CHECK(files->sync_directory("/proc/self") == std::errc::invalid_argument);
+}
+
+TEST_CASE("a read from the device works on a file system that refuses O_DIRECT") {
+  auto file = posix_file_system()->open("/proc/version", OpenMode::read);
+  REQUIRE(file);
+  std::string text(5, '?');
+  CHECK((*file)->read_from_device(0, text).value() == 5);
+  CHECK(text == "Linux");
 }
 #endif
 

@@ -20,6 +20,8 @@ namespace libraft {
 /// - If the device or a quota is full, functions return `errc::no_space`. Other errors have the error number of the
 ///   system.
 /// - `lock` uses flock(2). On a network file system, this lock may not work between machines: keep logs on local disks.
+/// - On Linux, `read_from_device` uses O_DIRECT. If the file system refuses or ignores that, it drops the cached bytes
+///   instead. Other systems may still answer from their cache.
 /// - On macOS, `sync` uses F_FULLFSYNC to reach the medium.
 /// @ingroup write_a_storage
 [[nodiscard]] LIBRAFT_EXPORT std::shared_ptr<FileSystem> posix_file_system();

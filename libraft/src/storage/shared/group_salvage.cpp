@@ -57,7 +57,7 @@ std::error_code GroupSalvage::examine() {
   if (Fault fault = log_.faults().of_log()) return explain_(std::move(fault));
   if (group_.owner.generation == 0) return explain_({errc::corrupt_data, "the log does not contain this group"});
   std::string why;
-  const auto opened = snapshots_.open(group_.owner, group_.state.identity, why);
+  const auto opened = snapshots_.open(group_.owner, group_.state.identity, why, wal::Opening::whole_on_device);
   if (!opened && opened.error() != errc::corrupt_data) return explain_({opened.error(), why});
   const std::optional<SnapshotMeta> snapshot = opened ? *opened : std::nullopt;
   describe(opened ? snapshot_problem(log_.snapshots(), group_, snapshot) : why);

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/wal/device_file.hpp"
 #include "storage/wal/file_errors.hpp"
 #include "storage/wal/segment_reader.hpp"
 #include "storage/wal/snapshot_files.hpp"
@@ -73,10 +74,8 @@ std::error_code LogScrub::verify_segment(std::uint64_t end, std::string& why) {
 }
 
 std::error_code LogScrub::read_records(std::uint64_t end) {
-  const auto file = journal_.files().open(journal_.path(next_.segment), OpenMode::read);
+  const auto file = wal::open_on_device(journal_.files(), journal_.path(next_.segment));
   if (!file) return file.error();
-  const std::uint64_t rest = end - next_.offset;
-  (*file)->forget_cache(next_.offset, std::min(rest, std::min(rest, limit_ - used_) + wal::kBlockBytes));
   wal::SegmentReader reader(**file, end, next_);
   while (next_.offset < end && used_ < limit_) {
     const auto record = reader.next();
@@ -118,7 +117,7 @@ std::error_code LogScrub::open_snapshot(std::string& what) {
     snapshot_->version = 0;  // the file of a removed group goes a moment after its tombstone
     return errc::cancelled;
   }
-  auto file = snapshots_.files()->open(snapshots_.snapshot_path(owner_), OpenMode::read);
+  auto file = wal::open_on_device(*snapshots_.files(), snapshots_.snapshot_path(owner_));
   if (!file) return file.error();
   auto meta = wal::read_trailer(**file, *identity, what);
   if (meta.error() == errc::identity_mismatch || meta.error() == errc::unsupported_version) return errc::corrupt_data;
@@ -132,7 +131,6 @@ std::error_code LogScrub::read_snapshot(std::string& what) {
   SnapshotPass& pass = *snapshot_;
   what = "the data does not match its digest";
   std::string block(std::min({wal::kBlockBytes, limit_, pass.meta.size - pass.offset}), '\0');
-  pass.file->forget_cache(pass.offset, block.size());
   const auto got = pass.file->read_at(pass.offset, block);
   if (!got) return got.error();
   if (*got != block.size()) return errc::corrupt_data;

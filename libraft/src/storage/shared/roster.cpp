@@ -9,6 +9,7 @@
 #include <charconv>
 
 #include "base/little_endian.hpp"
+#include "storage/wal/device_file.hpp"
 #include "storage/wal/file_errors.hpp"
 
 namespace libraft::shared {
@@ -39,14 +40,12 @@ RosterPart part_in(std::string_view appendix) {
   return {field(1), field(2), {field(3), field(4)}};
 }
 
-/// Reads from the device, past the cache. Returns errc::corrupt_data for any damage.
-Result<std::string> load_part(FileSystem& files, const std::string& path, const RosterPart& part) {
-  const auto file = files.open(path, OpenMode::read);
+/// Returns errc::corrupt_data for any damage.
+Result<std::string> load_part(const Result<std::unique_ptr<File>>& file, const RosterPart& part) {
   const auto size = file ? (*file)->size() : file.error();
   if (!size) return wal::as_damage(size.error());
   if (*size < part.bytes) return errc::corrupt_data;
   std::string items(part.bytes, '\0');
-  (*file)->forget_cache(0, part.bytes);
   if (const auto got = (*file)->read_at(0, items); !got) return wal::as_damage(got.error());
   if (base::digest128(items) != part.digest) return errc::corrupt_data;
   return items;
@@ -188,7 +187,8 @@ std::uint64_t Roster::verify() {
   lock.unlock();
   if (part.number == 0) return 0;
   const bool is_damaged = std::any_of(kRosterCopies.begin(), kRosterCopies.end(), [&](int copy) {
-    return load_part(files_, roster_path(folder_, part.number, copy), part).error() == errc::corrupt_data;
+    const auto file = wal::open_on_device(files_, roster_path(folder_, part.number, copy));
+    return load_part(file, part).error() == errc::corrupt_data;
   });
   lock.lock();
   if (is_damaged && part_.number == part.number) is_whole_ = false;
@@ -204,7 +204,7 @@ Result<RosterContents> read_roster(FileSystem& files, const std::string& folder,
   const RosterPart part = part_in(appendix);
   Result<std::string> items = std::string();
   for (const int copy : kRosterCopies) {
-    if (part.number != 0) items = load_part(files, roster_path(folder, part.number, copy), part);
+    if (part.number != 0) items = load_part(files.open(roster_path(folder, part.number, copy), OpenMode::read), part);
     if (items.error() != errc::corrupt_data) break;
   }
   RosterContents contents{base::get_number(appendix, 0), {}};
@@ -223,7 +223,7 @@ std::string roster_problems(FileSystem& files, const std::string& folder, std::s
   std::string problems;
   for (const int copy : kRosterCopies) {
     const std::string path = roster_path(folder, part.number, copy);
-    if (part.number == 0 || load_part(files, path, part)) continue;
+    if (part.number == 0 || load_part(wal::open_on_device(files, path), part)) continue;
     problems +=
         fmt::format("{}{}: the file is damaged or missing. A start replaces it.", problems.empty() ? "" : " ", path);
   }

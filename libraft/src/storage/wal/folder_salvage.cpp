@@ -156,7 +156,7 @@ std::error_code FolderSalvage::examine(std::string& why) {
 }
 
 std::error_code FolderSalvage::examine_snapshot(const Identity& identity, Findings& findings, std::string& why) {
-  const auto error = folder_.snapshots.open(identity, why);
+  const auto error = folder_.snapshots.open(identity, why, Opening::whole_on_device);
   if (error != errc::corrupt_data) return error;
   findings.files.push_back({std::string(kSnapshotName), 0});
   findings.texts.push_back(why);

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/wal/device_file.hpp"
 #include "storage/wal/file_errors.hpp"
 #include "storage/wal/log_scan.hpp"
 
@@ -68,10 +69,9 @@ Result<FoundMark> MarkFiles::read(std::string& why) {
 
 /// Returns the bytes of a file that count.
 Result<std::string> MarkFiles::load(const std::string& path, bool from_device) {
-  const auto file = files_.open(path, OpenMode::read);
+  const auto file = from_device ? open_on_device(files_, path) : files_.open(path, OpenMode::read);
   const auto size = file ? (*file)->size() : file.error();
   if (!size) return size.error();
-  if (from_device) (*file)->forget_cache(0, *size);
   std::string bytes(8, '\0');
   if (const auto got = (*file)->read_at(0, bytes); !got) return got.error();
   if (mark_file_bytes(bytes) > *size) return errc::corrupt_data;

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/wal/device_file.hpp"
 #include "storage/wal/file_errors.hpp"
 #include "storage/wal/segment_reader.hpp"
 
@@ -49,10 +50,8 @@ Result<bool> Scrubber::verify_log(Budget& budget, std::string& why) {
 }
 
 std::error_code Scrubber::verify_records(std::uint64_t end, Budget& budget, std::string& what) {
-  const auto file = folder_.files.open(folder_.path + "/" + segment_name(pass_.next.segment), OpenMode::read);
+  const auto file = open_on_device(folder_.files, folder_.path + "/" + segment_name(pass_.next.segment));
   if (!file) return file.error();
-  const std::uint64_t rest = end - pass_.next.offset;
-  (*file)->forget_cache(pass_.next.offset, std::min(rest, std::min(rest, budget.left()) + kBlockBytes));
   SegmentReader reader(**file, end, pass_.next);
   while (pass_.next.offset < end && budget.left() > 0) {
     const auto record = reader.next();
@@ -87,11 +86,8 @@ Result<bool> Scrubber::verify_snapshot(Budget& budget, std::string& why) {
 /// Opens the file by its name, to notice a deletion. A publish() may already have given the name to a newer snapshot,
 /// so the file is compared with its own description.
 std::error_code Scrubber::open_snapshot(const std::shared_ptr<SnapshotReader>& newest, std::string& what) {
-  auto file = folder_.files.open(folder_.path + "/" + std::string(kSnapshotName), OpenMode::read);
-  const auto size = file ? (*file)->size() : file.error();
-  if (!size) return size.error();
-  const std::uint64_t trailer_at = std::min(*size, newest->meta().size);
-  (*file)->forget_cache(trailer_at, *size - trailer_at);
+  auto file = open_on_device(folder_.files, folder_.path + "/" + std::string(kSnapshotName));
+  if (!file) return file.error();
   auto meta = read_trailer(**file, identity_, what);
   if (meta.error() == errc::identity_mismatch || meta.error() == errc::unsupported_version) return errc::corrupt_data;
   if (!meta) return meta.error();
@@ -109,7 +105,6 @@ std::error_code Scrubber::read_snapshot(Budget& budget, std::string& what) {
   std::string block;
   while (pass.offset < pass.meta.size && budget.left() > 0) {
     block.resize(std::min({kBlockBytes, budget.left(), pass.meta.size - pass.offset}));
-    pass.file->forget_cache(pass.offset, block.size());
     const auto got = pass.file->read_at(pass.offset, block);
     if (!got) return got.error();
     if (*got != block.size()) return errc::corrupt_data;

@@ -18,7 +18,12 @@ namespace libraft::wal {
 inline constexpr std::uint64_t kBlockBytes = 256u << 10;
 
 /// How much of the stored data a start verifies; see Storage::open_lazily.
-enum class Opening { whole, lazy };
+enum class Opening {
+  whole,
+  lazy,
+  /// A salvage keeps an intact snapshot in its file, so an intact copy in the cache is not enough.
+  whole_on_device,
+};
 
 class SegmentReader {
  public:

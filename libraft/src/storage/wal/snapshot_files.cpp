@@ -14,6 +14,7 @@
 
 #include "base/digest.hpp"
 #include "base/little_endian.hpp"
+#include "storage/wal/device_file.hpp"
 #include "storage/wal/file_errors.hpp"
 
 namespace libraft::wal {
@@ -256,11 +257,12 @@ std::error_code SnapshotFiles::open(const Identity& identity, std::string& why, 
   const auto exists = shared_->files->exists(path);
   if (!exists) return fail(exists.error());
   if (!*exists) return {};
-  auto file = shared_->files->open(path, OpenMode::read);
+  auto file = opening == Opening::whole_on_device ? open_on_device(*shared_->files, path)
+                                                  : shared_->files->open(path, OpenMode::read);
   if (!file) return fail(file.error());
   auto meta = read_trailer(**file, identity, why);
   if (!meta) return fail(meta.error());
-  if (opening == Opening::whole) {
+  if (opening != Opening::lazy) {
     if (const auto error = verify_data(**file, *meta, why)) return fail(error);
   }
   const std::lock_guard lock(mutex_);

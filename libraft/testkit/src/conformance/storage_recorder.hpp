@@ -56,6 +56,9 @@ class RecordingFiles final : public FileSystem {
     std::error_code sync() override { return owner_.reported(file_->sync()); }
     bool is_removed() override { return file_->is_removed(); }
     void forget_cache(std::uint64_t offset, std::uint64_t bytes) override { file_->forget_cache(offset, bytes); }
+    Result<std::size_t> read_from_device(std::uint64_t offset, std::span<char> into) override {
+      return file_->read_from_device(offset, into);
+    }
 
    private:
     RecordingFiles& owner_;

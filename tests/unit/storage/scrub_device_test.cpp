@@ -1,0 +1,136 @@
+// Damage that only the device has, while the cache still has the right bytes. tests/cluster/test_scrub.py has real
+// devices.
+#include <libraft/salvage.hpp>
+#include <libraft/storage/shared_log.hpp>
+#include <libraft/storage/wal_storage.hpp>
+#include <libraft/testkit/fault_file_system.hpp>
+
+#include "conformance/storage_model.hpp"
+#include "support/catch.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+using namespace libraft;
+using testkit::Do;
+
+namespace {
+
+/// The first byte of one file is wrong on the device, until the file is replaced or removed.
+class DamagedBelowCache final : public FileSystem {
+ public:
+  Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
+    auto file = disk_.open(path, mode);
+    if (!file || path != damaged) return file;
+    return std::make_unique<CachedFile>(*std::move(file));
+  }
+  std::error_code rename(const std::string& from, const std::string& to) override {
+    if (from == damaged || to == damaged) damaged.clear();
+    return disk_.rename(from, to);
+  }
+  std::error_code remove(const std::string& path) override {
+    if (path == damaged) damaged.clear();
+    return disk_.remove(path);
+  }
+  Result<bool> exists(const std::string& path) override { return disk_.exists(path); }
+  std::error_code create_directories(const std::string& path) override { return disk_.create_directories(path); }
+  Result<std::vector<std::string>> list(const std::string& path) override { return disk_.list(path); }
+  std::error_code sync_directory(const std::string& path) override { return disk_.sync_directory(path); }
+  Result<std::unique_ptr<FileLock>> lock(const std::string& path) override { return disk_.lock(path); }
+
+  void damage(const std::string& ending) {
+    for (const std::string& path : disk_.paths()) {
+      if (path.ends_with(ending)) damaged = path;
+    }
+    REQUIRE(!damaged.empty());
+  }
+
+  std::string damaged;
+
+ private:
+  class CachedFile final : public File {
+   public:
+    explicit CachedFile(std::unique_ptr<File> file) : file_(std::move(file)) {}
+    Result<std::size_t> read_from_device(std::uint64_t at, std::span<char> into) override {
+      const auto got = file_->read_at(at, into);
+      if (at == 0 && !into.empty()) into[0] = static_cast<char>(~into[0]);
+      return got;
+    }
+    Result<std::size_t> read_at(std::uint64_t at, std::span<char> into) override { return file_->read_at(at, into); }
+    std::error_code write_at(std::uint64_t at, std::string_view bytes) override { return file_->write_at(at, bytes); }
+    Result<std::uint64_t> size() override { return file_->size(); }
+    std::error_code truncate(std::uint64_t size) override { return file_->truncate(size); }
+    std::error_code sync() override { return file_->sync(); }
+
+   private:
+    std::unique_ptr<File> file_;
+  };
+
+  testkit::FaultFileSystem disk_;
+};
+
+/// A storage with a snapshot of entry 1, the entries 1 and 2, and a memo that gives a shared log its roster files.
+struct CachedStorage {
+  explicit CachedStorage(bool is_shared) {
+    if (is_shared) {
+      SharedLogOptions options;
+      options.files = &files;
+      options.segment_bytes = 64u << 10;
+      options.has_thread = false;
+      log = shared_log("data", options);
+      REQUIRE_FALSE(log->open());
+    }
+    storage = is_shared ? log->storage(GroupId{1}) : wal_storage("data", {&files, 64u << 10});
+    REQUIRE(storage->open());
+    run(Do().format());
+    run(Do().hard_state(1, NodeId{1}).entries(1, 2, 1));
+    run(Do().snapshot(1, 1, "state"));
+    run(Do().memo(std::string(4000, 'm')));
+    run(Do().idle());
+  }
+
+  void run(const testkit::StorageCommand& command) const { REQUIRE_FALSE(perform(*storage, command)); }
+  [[nodiscard]] std::error_code scrub() const { return storage->scrub(1u << 20).error(); }
+
+  DamagedBelowCache files;
+  std::unique_ptr<SharedLog> log;
+  std::unique_ptr<Storage> storage;
+};
+
+}  // namespace
+
+TEST_CASE("a salvage does not keep a snapshot that only the cache has intact") {
+  CachedStorage cached(GENERATE(false, true));
+  cached.files.damage("snapshot");
+  REQUIRE(cached.scrub() == errc::corrupt_data);
+  cached.storage->close();
+  CHECK_FALSE(cached.storage->salvage().value()->damage().state.snapshot);
+}
+
+TEST_CASE("a salvage of wal_storage takes entries from the cache that the device has damaged") {
+  CachedStorage cached(false);
+  cached.files.damage(".wal");
+  REQUIRE(cached.scrub() == errc::corrupt_data);
+  Salvage& salvage = *cached.storage->salvage().value();
+  CHECK(salvage.damage().unreadable.empty());
+  CHECK(salvage.read(LogIndex{1}, LogIndex{2}, 1000).value().size() == 2);
+}
+
+TEST_CASE("the scrub has a file rewritten that the cache or a second copy has intact") {
+  const auto [is_shared, ending] = GENERATE(table<bool, std::string>(
+      {{false, "mark.1"}, {false, "mark.2"}, {true, "mark.1"}, {true, "roster.1.2"}, {true, ".wal"}}));
+  CAPTURE(is_shared, ending);
+  CachedStorage cached(is_shared);
+  cached.files.damage(ending);
+  CHECK((cached.scrub() == std::errc::bad_message) == (ending == ".wal"));
+  cached.run(Do().idle());
+  CHECK(cached.files.damaged.empty());
+  CHECK_FALSE(cached.scrub());
+  CHECK(cached.storage->read(LogIndex{1}, LogIndex{2}, 1000).value().size() == 2);
+}
