@@ -6,6 +6,12 @@ target_link_libraries(storage_crash PRIVATE libraft_testkit)
 set_target_properties(storage_crash PROPERTIES CXX_EXTENSIONS OFF)
 libraft_warnings(storage_crash)
 
+add_executable(scrubbing_node scrubbing_node.cpp)
+target_link_libraries(scrubbing_node PRIVATE libraft::libraft)
+set_target_properties(scrubbing_node PROPERTIES CXX_EXTENSIONS OFF)
+libraft_warnings(scrubbing_node)
+target_compile_options(scrubbing_node PRIVATE -O0)  # it mostly waits
+
 if(TARGET kvserver)
   set(kvserver $<TARGET_FILE:kvserver>)
   set(selection "")
