@@ -5,8 +5,8 @@
 #   (no option)   a release build, its tests, and short searches; must pass before each change
 #   --quick       a release build and the tests that need no kvserver processes
 #   --ci          the default run, then the linters and both sanitizers
-#   --full        all that with a fresh seed, long searches, mutants, fuzzers, upgrades from 0.1.0, packages, and the other
-#                 Debian release; hours
+#   --full        all that with a fresh seed, long searches, mutants, fuzzers, upgrades from 0.1.0 and 0.10.0, packages,
+#                 and the other Debian release; hours
 #   --stage NAME  only this stage, with the programs that are already built; can be repeated
 #   --list        list the stages
 #
@@ -300,14 +300,11 @@ stage_combinations() {
 # Without RocksDB, the target does not exist, and the stage fails.
 stage_rocksdb() { build release rocksdb_test && build/release/bin/rocksdb_test build/rocksdb-data 5120; }
 
-stage_build_old() { bash scripts/old-release.sh kvserver; }
+stage_build_old() { bash scripts/old-release.sh servers; }
 
 stage_old_programs() { bash scripts/old-release.sh programs --output-junit "$logs/old-programs.xml"; }
 
-stage_upgrade() {
-  OLD_KVSERVER=${OLD_KVSERVER:-$project_root/build/old/source/build/release/bin/kvserver} \
-    run_ctest upgrade release -L upgrade
-}
+stage_upgrade() { OLD_RELEASES=${OLD_RELEASES:-$project_root/build/old} run_ctest upgrade release -L upgrade; }
 
 stage_packages() { bash scripts/package.sh --test; }
 

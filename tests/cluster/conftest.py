@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from harness import PROJECT_ROOT, Cluster, Sandbox, Shell
+from harness.releases import CLUSTER_VERSIONS, OldRelease
 from harness.sandbox import SandboxUnavailable
 
 pytest_plugins = ["harness.ctest"]
@@ -67,12 +68,13 @@ def kvserver() -> Path:
     return _program(KVSERVER, "KVSERVER")
 
 
-@pytest.fixture(scope="session")
-def old_kvserver() -> Path:
-    """The kvserver of release 0.1.0. A test that uses it belongs to the stage `upgrade`."""
-    if not os.environ.get("OLD_KVSERVER"):
-        pytest.skip("OLD_KVSERVER is not set. Run: scripts/test.sh --stage build-old --stage upgrade")
-    return _program(os.environ["OLD_KVSERVER"], "OLD_KVSERVER")
+@pytest.fixture
+def old_release(release: str) -> OldRelease:
+    """The release that the parameter `release` of the test names. Such a test belongs to the stage `upgrade`."""
+    if not os.environ.get("OLD_RELEASES"):
+        pytest.skip("OLD_RELEASES is not set. Run: scripts/test.sh --stage build-old --stage upgrade")
+    program = Path(os.environ["OLD_RELEASES"], release, "bin/kvserver")
+    return OldRelease(CLUSTER_VERSIONS[release], _program(program, "OLD_RELEASES"))
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

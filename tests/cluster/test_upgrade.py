@@ -1,11 +1,12 @@
-"""Rolling upgrades from release 0.1.0, and the cluster version that ends the way back."""
+"""Rolling upgrades from each old release, and the cluster version that ends the way back."""
 
 import pytest
 
 from harness import COMBINATIONS, STORAGES, TRANSPORTS, wait_until
+from harness.releases import CLUSTER_VERSIONS, NEW_VERSION
 
-OLD_VERSION = 2
-NEW_VERSION = 6
+pytestmark = pytest.mark.parametrize("release", CLUSTER_VERSIONS)
+
 HOLD = {"KV_HOLD_VERSION": "1"}
 SNAPSHOTS = {"RAFT_SNAPSHOT_THRESHOLD": "20"}
 
@@ -16,6 +17,14 @@ def versions(nodes):
 
 def wait_version(nodes, version):
     wait_until(lambda: versions(nodes) == [version] * len(nodes), f"all nodes report cluster version {version}")
+
+
+def start_old(cluster, old_release, **settings):
+    """Starts a cluster of the old release, and waits until it has the newest version of that release."""
+    nodes = cluster.start(3, binary=old_release.kvserver, **settings)
+    if old_release.cluster_version > 2:  # release 0.1.0 reports none
+        wait_version(nodes, old_release.cluster_version)
+    return nodes
 
 
 def wait_snapshot(node):
@@ -46,8 +55,8 @@ def make_leader(cluster, node):
 
 
 @pytest.mark.parametrize("storage, transport", COMBINATIONS)
-def test_a_rolling_upgrade_under_load_loses_nothing(cluster, old_kvserver, kvserver, storage, transport):
-    nodes = cluster.start(3, storage=storage, transport=transport, binary=old_kvserver, env=SNAPSHOTS)
+def test_a_rolling_upgrade_under_load_loses_nothing(cluster, old_release, kvserver, storage, transport):
+    nodes = start_old(cluster, old_release, storage=storage, transport=transport, env=SNAPSHOTS)
     first, second, third = nodes
 
     with cluster.workload() as load:
@@ -58,8 +67,8 @@ def test_a_rolling_upgrade_under_load_loses_nothing(cluster, old_kvserver, kvser
         switch(cluster, load, first, kvserver)
         make_leader(cluster, first)
         load.wait_progress()
-        assert versions([first]) == [OLD_VERSION]
-        switch(cluster, load, first, old_kvserver)
+        assert versions([first]) == [old_release.cluster_version]
+        switch(cluster, load, first, old_release.kvserver)
         switch(cluster, load, first, kvserver)
 
         # An old leader has new followers. Then one old member keeps a new leader from raising the version.
@@ -67,7 +76,7 @@ def test_a_rolling_upgrade_under_load_loses_nothing(cluster, old_kvserver, kvser
         for leader in (third, second):
             make_leader(cluster, leader)
             load.wait_progress()
-            assert versions([first, second]) == [OLD_VERSION] * 2
+            assert versions([first, second]) == [old_release.cluster_version] * 2
 
         switch(cluster, load, third, kvserver)
         wait_version(nodes, NEW_VERSION)
@@ -77,8 +86,8 @@ def test_a_rolling_upgrade_under_load_loses_nothing(cluster, old_kvserver, kvser
 
 
 @pytest.mark.parametrize("storage, transport", COMBINATIONS)
-def test_one_member_holds_the_version_so_that_all_can_go_back(cluster, old_kvserver, kvserver, storage, transport):
-    nodes = cluster.start(3, storage=storage, transport=transport, binary=old_kvserver, env=SNAPSHOTS)
+def test_one_member_holds_the_version_so_that_all_can_go_back(cluster, old_release, kvserver, storage, transport):
+    nodes = start_old(cluster, old_release, storage=storage, transport=transport, env=SNAPSHOTS)
     nodes[0].env |= HOLD
 
     with cluster.workload() as load:
@@ -87,17 +96,17 @@ def test_one_member_holds_the_version_so_that_all_can_go_back(cluster, old_kvser
         for leader in nodes:
             make_leader(cluster, leader)
             load.wait_progress()
-            assert versions(nodes) == [OLD_VERSION] * 3
+            assert versions(nodes) == [old_release.cluster_version] * 3
         for node in reversed(nodes):
-            switch(cluster, load, node, old_kvserver)
+            switch(cluster, load, node, old_release.kvserver)
 
     cluster.check(load)
 
 
 @pytest.mark.parametrize("snapshot", [False, True], ids=["in_log", "in_snapshot"])
 @pytest.mark.parametrize("storage", STORAGES)
-def test_the_old_release_refuses_a_folder_after_the_version_rose(cluster, old_kvserver, kvserver, storage, snapshot):
-    nodes = cluster.start(3, storage=storage, binary=old_kvserver)
+def test_the_old_release_refuses_a_folder_after_the_version_rose(cluster, old_release, kvserver, storage, snapshot):
+    nodes = start_old(cluster, old_release, storage=storage)
     cluster.write("before", "1")
     for node in nodes:
         node.stop()
@@ -115,7 +124,7 @@ def test_the_old_release_refuses_a_folder_after_the_version_rose(cluster, old_kv
     node.stop()
     files = node.files()
 
-    node.binary = old_kvserver
+    node.binary = old_release.kvserver
     node.spawn()
 
     assert node.wait_exit() > 0
@@ -127,21 +136,22 @@ def test_the_old_release_refuses_a_folder_after_the_version_rose(cluster, old_kv
 
 
 @pytest.mark.parametrize("transport", TRANSPORTS)
-def test_an_old_node_gets_no_entries_from_a_newer_cluster(cluster, old_kvserver, transport):
+def test_an_old_node_gets_no_entries_from_a_newer_cluster(cluster, old_release, transport):
     nodes = cluster.start(3, transport=transport, env=SNAPSHOTS)
     wait_version(nodes, NEW_VERSION)
+    old_version = old_release.cluster_version
 
     def warnings():
         lines = [line for node in nodes for line in node.log().splitlines() if " warning " in line]
-        return [line for line in lines if f"version {NEW_VERSION}" in line and f"version {OLD_VERSION}" in line]
+        return [line for line in lines if f"version {NEW_VERSION}" in line and f"version {old_version}" in line]
 
     with cluster.workload(nodes) as load:
         load.wait_progress()
         assert warnings() == []
-        old = cluster.add(join=cluster.leader(), transport=transport, binary=old_kvserver)
+        old = cluster.add(join=cluster.leader(), transport=transport, binary=old_release.kvserver)
         old.start()
         wait_until(warnings, "the leader warns of the old node")
-        wait_until(lambda: "supports only version 2, and the cluster has version 6" in old.log(), "it learns why")
+        old.wait_logged(f"supports only version {old_version}, and the cluster has version {NEW_VERSION}")
         load.wait_progress()
 
     status = old.status()

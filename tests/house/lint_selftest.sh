@@ -34,7 +34,7 @@ note "- without the history"
 lint
 expect_equal "the exit status" "$status" 2
 expect_contains "the message" "$output" "the git history is missing"
-sed -i "s/^commit=.*/commit=$(git rev-parse HEAD)/" scripts/old-release.sh
+sed -i "s/=912d36e[0-9a-f]*/=$(git rev-parse HEAD)/" scripts/old-release.sh
 
 note "- old and moved files have faults, and new ones have none"
 mv before.cpp moved.cpp

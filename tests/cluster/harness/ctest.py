@@ -38,7 +38,7 @@ def _declaration(item: pytest.Item) -> str:
     label = item.get_closest_marker("label")
     labels = [label.args[0] if label else "cluster"]
     name = f"[==[{labels[0]}: {item.nodeid}]==]"
-    if "old_kvserver" in getattr(item, "fixturenames", ()):
+    if "old_release" in getattr(item, "fixturenames", ()):
         labels += ["full", "upgrade"]
     elif item.get_closest_marker("full"):
         labels += ["full"]

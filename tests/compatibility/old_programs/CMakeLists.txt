@@ -1,7 +1,7 @@
-# Builds the samples and examples of release 0.1.0, unchanged, against an installed libraft of today, and runs them with
-# the tests of that release. scripts/old-release.sh sets OLD_SOURCE.
+# Builds the samples and examples of an old release, unchanged, against an installed libraft of today, and runs them with
+# the tests of that release. scripts/old-release.sh sets OLD_RELEASE and OLD_SOURCE.
 cmake_minimum_required(VERSION 3.22)
-project(old_programs VERSION 0.1.0 LANGUAGES CXX)
+project(old_programs VERSION ${OLD_RELEASE} LANGUAGES CXX)
 enable_testing()
 
 find_package(libraft REQUIRED COMPONENTS admin testkit)
@@ -20,16 +20,29 @@ foreach(source IN LISTS samples)
   add_executable(sample_${name} ${source})
   target_link_libraries(sample_${name} PRIVATE libraft::testkit libraft::admin httplib::httplib)
   libraft_warnings(sample_${name})
-  add_test(NAME "0.1.0: sample ${name}" COMMAND sample_${name})
+  add_test(NAME "${OLD_RELEASE}: sample ${name}" COMMAND sample_${name})
 endforeach()
 
 add_subdirectory(${OLD_SOURCE}/examples examples)
-set(tests ${OLD_SOURCE}/tests/process)
-add_test(NAME "0.1.0: counter" COMMAND bash ${tests}/counter_test.sh $<TARGET_FILE:counter>)
-add_test(NAME "0.1.0: lock service and replicated SQLite"
-  COMMAND bash ${tests}/examples_test.sh $<TARGET_FILE:lock_service> $<TARGET_FILE:replicated_sqlite>)
-add_test(NAME "0.1.0: kvserver with json and http"
+if(OLD_RELEASE VERSION_EQUAL 0.1.0)
+  set(tests ${OLD_SOURCE}/tests/process)
+  add_test(NAME "${OLD_RELEASE}: counter" COMMAND bash ${tests}/counter_test.sh $<TARGET_FILE:counter>)
+  add_test(NAME "${OLD_RELEASE}: lock service and replicated SQLite"
+    COMMAND bash ${tests}/examples_test.sh $<TARGET_FILE:lock_service> $<TARGET_FILE:replicated_sqlite>)
+else()
+  # The tests look for raftctl beside the examples. With --ctest, a skipped one counts as a failure here.
+  find_program(RAFTCTL raftctl REQUIRED)
+  file(MAKE_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  file(CREATE_LINK ${RAFTCTL} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/raftctl SYMBOLIC)
+  add_test(NAME "${OLD_RELEASE}: examples" WORKING_DIRECTORY ${OLD_SOURCE}/tests/cluster
+    COMMAND ${CMAKE_COMMAND} -E env KVSERVER=$<TARGET_FILE:kvserver>
+            bash ${OLD_SOURCE}/scripts/python.sh pytest --ctest test_examples.py)
+  set_tests_properties("${OLD_RELEASE}: sample simulate" PROPERTIES  # this sample must find its bug
+    PASS_REGULAR_EXPRESSION "repeat it with: [^\n]*sample_simulate'? --seed ")
+endif()
+add_test(NAME "${OLD_RELEASE}: kvserver with json and http"
   COMMAND bash ${OLD_SOURCE}/scripts/validate.sh --binary $<TARGET_FILE:kvserver>)
-add_test(NAME "0.1.0: kvserver with wal and tcp"
+add_test(NAME "${OLD_RELEASE}: kvserver with wal and tcp"
   COMMAND bash ${OLD_SOURCE}/scripts/validate.sh --binary $<TARGET_FILE:kvserver>)
-set_tests_properties("0.1.0: kvserver with wal and tcp" PROPERTIES ENVIRONMENT "KV_STORAGE=wal;KV_TRANSPORT=tcp")
+set_tests_properties("${OLD_RELEASE}: kvserver with wal and tcp" PROPERTIES
+  ENVIRONMENT "KV_STORAGE=wal;KV_TRANSPORT=tcp")
