@@ -24,13 +24,13 @@ def test_the_version_rises_when_the_last_hold_ends(cluster, kvserver, storage, t
     status = json.loads(raftctl(kvserver, holder, "status", "-o", "json"))
     assert status["clusterVersion"] == 2
     assert {node["id"]: (node["newestClusterVersion"], node["holdsVersions"]) for node in status["nodes"]} == {
-        "n1": (6, True), "n2": (6, False), "n3": (6, False)}
+        "n1": (7, True), "n2": (7, False), "n3": (7, False)}
     assert "The cluster stays at version 2: n1 holds it back" in raftctl(kvserver, holder, "status")
 
     holder.stop()
     del holder.env["KV_HOLD_VERSION"]
     holder.start()
-    wait_until(lambda: all(node.status().get("clusterVersion") == 6 for node in nodes), "the version rises")
+    wait_until(lambda: all(node.status().get("clusterVersion") == 7 for node in nodes), "the version rises")
 
     # An empty node learns the version from a snapshot, and keeps it over a restart.
     for number in range(20):
@@ -44,7 +44,7 @@ def test_the_version_rises_when_the_last_hold_ends(cluster, kvserver, storage, t
     for node in nodes:
         node.kill()
     follower.start()
-    assert follower.status()["clusterVersion"] == 6
+    assert follower.status()["clusterVersion"] == 7
 
 
 def test_a_follower_fails_at_a_command_of_a_later_release(cluster):

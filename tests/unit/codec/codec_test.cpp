@@ -193,7 +193,7 @@ TEST_CASE("the values that a storage has encoded in version 1 are decoded") {
 TEST_CASE("an unknown version is refused by name") {
   std::string bytes = encoded(Message{sample_route(), TimeoutNow{{5}}});
   std::string reason;
-  for (const char version : {'\1', '\3', '\4', '\5', '\6', '\7'}) {
+  for (const char version : {'\1', '\3', '\4', '\5', '\6', '\7', '\10'}) {
     bytes[0] = version;
     CHECK(decoded(bytes, {}, &reason).error() == errc::unsupported_version);
     CHECK(reason == "format version " + std::to_string(version) + " at byte 0");

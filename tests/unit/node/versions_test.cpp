@@ -67,9 +67,9 @@ TEST_CASE("one member holds both versions back, and they rise when it ends its h
   CHECK(world[2].status().version_hold == "its settings say so");
   world[2].options.hold_versions = false;
   restart(world, world[2]);
-  for (const std::uint64_t id : {1u, 2u, 3u}) CHECK(world[id].status().versions == Versions{6, 4});
+  for (const std::uint64_t id : {1u, 2u, 3u}) CHECK(world[id].status().versions == Versions{kNewestClusterVersion, 4});
   for (const PeerProgress& follower : world.elect().status().progress) {
-    CHECK(follower.versions == MemberVersions{{6, 4}, 6});
+    CHECK(follower.versions == MemberVersions{{kNewestClusterVersion, 4}, kNewestClusterVersion});
   }
 }
 
@@ -98,7 +98,7 @@ TEST_CASE("a cluster rises as far as its oldest member allows, and further once 
   for (const std::uint64_t id : {1u, 2u, 3u}) CHECK(world[id].status().versions == Versions{3, 0});
   world[2].wrap_storage = nullptr;
   restart(world, world[2]);
-  for (const std::uint64_t id : {1u, 2u, 3u}) CHECK(world[id].status().versions == Versions{6, 0});
+  for (const std::uint64_t id : {1u, 2u, 3u}) CHECK(world[id].status().versions == Versions{kNewestClusterVersion, 0});
 }
 
 TEST_CASE("each state machine learns a new version at the same index, and a snapshot keeps it") {
@@ -106,7 +106,7 @@ TEST_CASE("each state machine learns a new version at the same index, and a snap
   world.create_and_start_all();
   for (const std::uint64_t id : {1u, 2u, 3u}) {
     write(world, "before");
-    CHECK(world.elect().status().versions == Versions{6, 0});
+    CHECK(world.elect().status().versions == Versions{kNewestClusterVersion, 0});
     world[id].options.state_machine_version = id == 2 ? 2 : 1;
     restart(world, world[id]);
   }
