@@ -52,6 +52,10 @@ struct CoreStart {
   bool cluster_exists = false;
   /// The last CoreStatus::founder that the driver has stored; zero if there is none.
   Incarnation founder = {};
+  /// The newest cluster version with which this node founds a cluster; see NodeOptions::founds_with_newest_versions.
+  /// Above kBaseClusterVersion, a leader with an empty log asks the members for their versions before it appends the
+  /// first entry, and refuses proposals with `errc::overloaded` meanwhile.
+  std::uint32_t founding_version_max = kBaseClusterVersion;
 };
 
 /// Returns the recovered state for a log that is kept in memory, for programs that drive a Core without a Storage.

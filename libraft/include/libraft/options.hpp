@@ -217,8 +217,9 @@ struct NodeOptions {
   std::size_t session_replies_bytes_max = 32u << 20;
   /// If the log is empty, the node asks this member to have it added as a voter. Leave out `bootstrap` then.
   std::optional<Joining> join;
-  /// Founds a new cluster with the newest versions, so that RaftNode::submit works before all members have started. Set
-  /// it only if no member runs an older release.
+  /// Founds a new cluster with the newest versions that all members support. RaftNode::submit then works at once, also
+  /// with `hold_versions` and before all members have started. A member that starts late needs release 0.6.0 or newer.
+  /// See docs/upgrading.md.
   bool founds_with_newest_versions = false;
   /// Ends a linearizable read without a leader with `errc::no_leader` instead of `errc::not_leader`.
   bool reports_no_leader = false;

@@ -16,7 +16,9 @@ namespace {
 /// name only a committed founder, so they prove that the cluster exists.
 Incarnation founder_of(Context& context, const MessageBody& body) {
   const State& state = context.state;
-  return context.leader() != nullptr && is_request(body) ? state.configuration().founder : committed_founder(state);
+  const Leader* const leader = context.leader();
+  if (leader == nullptr || !is_request(body)) return committed_founder(state);
+  return leader->founding ? leader->founding->first.founder : state.configuration().founder;
 }
 
 }  // namespace

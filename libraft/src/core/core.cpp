@@ -4,6 +4,7 @@
 
 #include "base/assert.hpp"
 #include "base/overloaded.hpp"
+#include "core/cluster_version.hpp"
 #include "core/commit.hpp"
 #include "core/context.hpp"
 #include "core/election.hpp"
@@ -206,8 +207,9 @@ void handle(Context& context, const Event& event) {
 }
 
 void settle_leader(Context& context) {
+  if (context.leader()->founding) advance_founding(context);
   advance_commit(context);
-  if (advance_membership(context)) hand_over(context);
+  if (!context.leader()->founding && advance_membership(context)) hand_over(context);
   if (context.leader() != nullptr) advance_transfer(context);
   if (context.leader() == nullptr) return;
   if (advance_reads(context)) send_read_round(context);
@@ -233,6 +235,7 @@ void settle(Context& context) {
   const bool has_won = conclude_election(context);
   if (context.leader() != nullptr) {
     if (has_won) arm_heartbeat(context);
+    if (has_won && context.leader()->founding) send_heartbeats(context);  // the replies announce the versions
     settle_leader(context);
   }
   settle_loss(context);
@@ -253,6 +256,7 @@ State::State(const CoreOptions& core_options, const CoreStart& start)
       self(start.recovered.identity.node),
       incarnation(start.recovered.identity.incarnation),
       versions(start.versions),
+      founding_version_max(std::min(start.founding_version_max, start.versions.newest.cluster)),
       configurations(start.recovered.configurations),
       founder(start.founder),
       term(start.recovered.hard_state.term),

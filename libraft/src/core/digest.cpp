@@ -119,6 +119,7 @@ void add_progress(Hasher& hasher, const Progress& progress) {
 
 void add_leader(Hasher& hasher, const Named& named, const Leader& leader) {
   hasher.add(leader.term_start.value);
+  if (leader.founding) hasher.add(leader.founding->wait_until ? 2 : 1);
   hasher.add(leader.read_sequence);
   hasher.add(leader.reads.size());
   for (const WaitingRead& read : leader.reads) {

@@ -32,7 +32,8 @@ void check_snapshots(const State& state) {
 void check_role(const State& state) {
   if (const auto* leader = std::get_if<Leader>(&state.role)) {
     RAFT_ASSERT(state.vote == state.self, "a leader voted for itself (§3.4)");
-    RAFT_ASSERT(leader->term_start <= state.log.last().index, "a leader never loses its entries (§3.5)");
+    RAFT_ASSERT(leader->founding ? state.log.last() == LogId{} : leader->term_start <= state.log.last().index,
+                "a leader begins its term with an entry of its own, and never loses it (§3.5)");
     for (const auto& [id, progress] : leader->followers) {
       RAFT_ASSERT(progress.match() < progress.next(), "match < next");
       RAFT_ASSERT(progress.match() <= state.log.last().index, "no follower matches beyond the leader's log");

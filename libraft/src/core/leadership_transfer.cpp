@@ -91,6 +91,7 @@ void advance_transfer(Context& context) {
     if (!may_campaign(context.state)) become_follower(context, context.state.term, std::nullopt);
     return;
   }
+  if (leader->founding) return;
   const Progress* target = leader->followers.find(transfer.target);
   if (target == nullptr || target->match() != context.state.log.last().index) return;
   if (!can_lead(context, transfer.target, *target)) return;

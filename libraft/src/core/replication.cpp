@@ -30,6 +30,7 @@ std::error_code refusal(const Context& context, const Propose& request, std::siz
   for (const Bytes& command : request.commands) {
     if (command.size() > state.options.command_bytes_max) return errc::command_too_large;
   }
+  if (leader->founding) return errc::overloaded;
   // A single request is always accepted. Otherwise, one that is larger than the bound would never be.
   if (leader->proposals.bytes() > 0 && leader->proposals.bytes() + bytes > state.options.uncommitted_bytes_max) {
     context.mark(Mark::proposal_overloaded);

@@ -124,7 +124,9 @@ void become_leader(Context& context) {
   recorded.versions = agreed_versions(context);  // a leader without followers need not wait for anybody
   // A configuration follows only a committed one.
   const bool is_settled = state.configurations.newest().at.index <= state.applying.commit;
-  if (is_settled && recorded != state.configuration()) {
+  if (state.log.last() == LogId{} && state.founding_version_max > kBaseClusterVersion) {
+    begin_founding(context, std::move(recorded));
+  } else if (is_settled && recorded != state.configuration()) {
     append_configuration(context, std::move(recorded));
   } else {
     append_entries(context, Entries({{{first, state.term}, EntryKind::noop, {}}}));

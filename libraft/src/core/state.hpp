@@ -110,6 +110,13 @@ struct CommitWatch {
   friend bool operator==(const CommitWatch&, const CommitWatch&) = default;
 };
 
+/// The leader of a new cluster asks the members for their versions, which its first entry needs.
+struct Founding {
+  Configuration first;                  ///< that entry, without the versions
+  std::optional<TimePoint> wait_until;  ///< for all members; nullopt: a quorum is enough by now
+  friend bool operator==(const Founding&, const Founding&) = default;
+};
+
 struct Leader {
   ProgressTracker followers;
   LogIndex term_start;              ///< the no-op that began this term
@@ -120,7 +127,8 @@ struct Leader {
   std::deque<ChangeRequested> changes;  ///< of the members; each waits until the configuration before it is committed
   UnappliedBytes proposals;             ///< not applied or not on this disk yet
   CommitWatch commit_watch;
-  TimePoint next_offer;  ///< an impaired leader begins no transfer earlier
+  TimePoint next_offer;              ///< an impaired leader begins no transfer earlier
+  std::optional<Founding> founding;  ///< exactly while the log is empty
   friend bool operator==(const Leader&, const Leader&) = default;
 };
 
@@ -224,7 +232,8 @@ struct State {
   CoreOptions options;
   NodeId self;
   Incarnation incarnation;
-  MemberVersions versions;  ///< of this node
+  MemberVersions versions;             ///< of this node
+  std::uint32_t founding_version_max;  ///< see CoreStart
   ConfigurationHistory configurations;
   bool is_removed = false;         ///< another node said that the cluster has removed this one
   bool has_reported_loss = false;  ///< of entries that this node had acknowledged

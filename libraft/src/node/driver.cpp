@@ -22,6 +22,10 @@ bool is_sending_snapshot(const std::vector<PeerProgress>& followers) {
   });
 }
 
+bool is_founding(const CoreStatus& status) {
+  return status.role == Role::leader && status.log_last == LogId{};
+}
+
 }  // namespace
 
 // The parts refer to each other. None of them uses a reference before all are constructed.
@@ -305,6 +309,9 @@ void Driver::step(const Event& event) {
   if (status_.lacks_space != before.lacks_space) {
     status_.lacks_space ? requests_.pause(runtime_.now() + health_watch_.space_patience()) : requests_.resume();
   }
+  // The core refuses proposals until it has founded the cluster. The deadline of one of them ends the pause.
+  if (is_founding(status_) && (!is_founding(before) || effects_.proposal)) requests_.pause(kNever);
+  if (is_founding(before) && !is_founding(status_)) requests_.resume();
   const bool has_compacted = status_.log_start != before.log_start || status_.snapshot != before.snapshot;
   if (has_compacted && health_watch_.health().trailing_bytes_max) upkeep_.measure();
   requests_.on_step(event, effects_, before);

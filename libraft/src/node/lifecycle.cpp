@@ -44,10 +44,6 @@ void Node::recover() {
   if (options_.bootstrap && !options_.cluster_exists) plan.genesis = *options_.bootstrap;
   // The options may be a copy of Status::configuration, but only a leader raises the versions.
   plan.genesis.versions = {};
-  if (options_.founds_with_newest_versions && !plan.genesis.voters.empty() &&
-      versions_.announced.allowed == kNewestClusterVersion) {
-    plan.genesis.versions = versions_.announced.newest;
-  }
   plan.genesis.addresses = {};
   plan.held = held_ ? &*held_ : nullptr;
   plan.is_damaged = damage_.has_value();
@@ -101,6 +97,7 @@ void Node::begin_to_run(const Recovered& recovered, std::optional<TimePoint> pat
   start.seed = has_transport_ ? draw() : randomness_.seed;
   start.now = runtime_.now();
   start.versions = versions_.announced;
+  if (options_.founds_with_newest_versions) start.founding_version_max = versions_.of_parts;
   start.cluster_exists = options_.cluster_exists;
   start.founder = recovered.memo.founder;
   held_.reset();

@@ -162,8 +162,11 @@ void Recovery::salvage_storage() {
 }
 
 void Recovery::check_versions() {
-  const auto& configurations = recovered_.state.configurations;
-  if (!configurations.empty()) failure_ = plan_.versions.failure_in(configurations.back().value.versions);
+  auto& configurations = recovered_.state.configurations;
+  if (configurations.empty()) return;
+  // Only an entry raises the versions. Releases 0.5.0 to 0.10.0 formatted a storage with their own.
+  if (configurations.front().at == LogId{}) configurations.front().value.versions = {};
+  failure_ = plan_.versions.failure_in(configurations.back().value.versions);
 }
 
 void Recovery::check_identity() {

@@ -138,6 +138,7 @@ bool Sleep::may_sleep() const {
   const CoreStatus& status = parts_.status;
   const LogIndex last = status.log_last.index;
   if (!heartbeat_ || heartbeat_->commit != last || status.applied != last || status.durable != last) return false;
+  if (last == LogIndex{}) return false;  // the leader has yet to found the cluster
   if (!status.leader || status.loss != LogLoss{} || status.health.impairment != Impairment::none) return false;
   const core::State& state = core::state_of(parts_.core);
   const core::Snapshots& snapshots = state.snapshots;

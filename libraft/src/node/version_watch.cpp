@@ -21,7 +21,8 @@ OwnVersions own_versions(const NodeOptions& options, const Components& component
   const std::uint32_t transport = components.transport->newest_cluster_version();
   OwnVersions own;
   own.announced.newest.cluster = kNewestClusterVersion;
-  own.announced.allowed = std::clamp(std::min(storage, transport), kBaseClusterVersion, kNewestClusterVersion);
+  own.of_parts = std::clamp(std::min(storage, transport), kBaseClusterVersion, kNewestClusterVersion);
+  own.announced.allowed = own.of_parts;
   // Parts of the base version may lose the version of the state machine, and the replicas would then diverge.
   if (own.announced.allowed > kBaseClusterVersion) own.announced.newest.state_machine = options.state_machine_version;
   if (own.announced.allowed < kNewestClusterVersion) {

@@ -19,6 +19,8 @@ namespace libraft::node {
 struct OwnVersions {
   MemberVersions announced;
   std::string hold;  ///< why it allows less than it supports; empty if it does not
+  /// The newest cluster version that its storage and its transport declare.
+  std::uint32_t of_parts = kBaseClusterVersion;
 
   /// Returns the failure of this node in a cluster with `versions`, or nullopt if the node supports them.
   [[nodiscard]] std::optional<Failure> failure_in(const Versions& versions) const;

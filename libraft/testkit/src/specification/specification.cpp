@@ -28,6 +28,7 @@ bool has_vote(const std::set<NodeDisk>& votes, const Peer& voter) {
 Specification::Specification(const CoreOptions& options, const CoreStart& start, const CoreStatus& begin)
     : options_(options),
       applies_durable_only_(start.apply_durable_only),
+      asks_for_versions_(std::min(start.founding_version_max, start.versions.newest.cluster) > kBaseClusterVersion),
       self_(start.recovered.identity),
       now_(begin),
       term_(start.recovered.hard_state.term),
@@ -114,6 +115,7 @@ void Specification::conclude_pre_vote(const CoreStep& step) {
 
 /// A quorum of votes makes a leader (§3.4), which begins its term with an entry of its own (§6.4).
 void Specification::conclude_election(const CoreStep& step) {
+  if (awaits_cluster() && role_ == Role::leader) leader_.reset();
   if (awaits_cluster()) role_ = Role::follower;
   if (role_ != Role::candidate) return;
   const bool is_whole = step.after.role == Role::leader ? loss_.may_trust(log_.last()) : loss_.must_trust(log_.last());
@@ -132,8 +134,10 @@ void Specification::conclude_election(const CoreStep& step) {
   for (const auto* answers : {&candidacy_.votes.given, &candidacy_.votes.refused}) {
     for (const NodeDisk& voter : *answers) know_disk(voter);
   }
+  leadership_.term_start = next(log_.last().index);
+  leadership_.is_founding = asks_for_versions_ && log_.last() == LogId{};
+  if (leadership_.is_founding) return;
   log_.append(term_);
-  leadership_.term_start = log_.last().index;
   turn_.appended = 1;
 }
 

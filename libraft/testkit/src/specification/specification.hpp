@@ -85,6 +85,7 @@ class Specification {
     LogIndex term_start;              ///< the index of the first entry of its term
     std::uint64_t read_sequence = 0;  ///< the newest one sent
     bool was_impaired = false;        ///< for too long, so it may hand over without a request
+    bool is_founding = false;         ///< the entry at `term_start` waits for the versions of the members
   };
   /// A read that waits (§6.4). It ends when its leader or the term changes.
   struct Read {
@@ -300,6 +301,7 @@ class Specification {
 
   CoreOptions options_;
   bool applies_durable_only_;
+  bool asks_for_versions_;  ///< as the first leader, before it appends anything
   Identity self_;
   CoreStatus now_;  ///< after the last step
   Turn turn_;

@@ -135,6 +135,12 @@ void Specification::take(const CoreStep&, const ChangeRequested& asked) {
 /// at once (§4.1).
 void Specification::append_configuration(const CoreStep& step) {
   if (role_ != Role::leader) return;
+  if (leadership_.is_founding) {
+    if (!step.effects.persist || step.effects.persist->entries.empty()) return;
+    leadership_.is_founding = false;
+    log_.append(term_);
+    ++turn_.appended;
+  }
   const Configuration before = members();
   const bool begins_term = leadership_.term_start == log_.last().index && turn_.appended == 1;
   const Entries written = step.effects.persist ? step.effects.persist->entries : Entries{};

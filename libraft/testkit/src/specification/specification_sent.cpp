@@ -55,7 +55,9 @@ void Specification::judge_rests(PersistId after, PersistId write, const char* wh
 void Specification::judge_route(const Message& message) {
   const Routing& route = message.route;
   // The driver fills in the cluster, the group and the incarnation of the sender.
-  const Incarnation founder = has_led() && is_request(message.body) ? members().founder : founder_;
+  const bool names_itself = leadership_.is_founding && members().founder == Incarnation{};
+  const Incarnation of_leader = names_itself ? self_.incarnation : members().founder;
+  const Incarnation founder = has_led() && is_request(message.body) ? of_leader : founder_;
   // A leader may reply before it commits in the same step.
   const bool is_earlier = has_led() && !is_request(message.body) && route.founder == now_.founder;
   must(route.founder == founder || is_earlier, "a message says that {} founded the cluster, and must say {}",
