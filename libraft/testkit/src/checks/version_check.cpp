@@ -32,6 +32,7 @@ void VersionCheck::on_core_started(NodeId node, const CoreStart& start) {
   const auto& configurations = start.recovered.configurations;
   const ConfigurationAt newest = configurations.empty() ? ConfigurationAt{} : configurations.back();
   nodes_[node] = {start.versions, newest.value, newest.at, {}};
+  founding_version_max_[node] = std::min(start.founding_version_max, start.versions.newest.cluster);
   take_version(node, newest.value);
 }
 
@@ -50,8 +51,15 @@ void VersionCheck::take_version(NodeId node, const Configuration& configuration)
 void VersionCheck::on_core_step(NodeId node, const node::CoreStep& step) {
   NodeView& view = nodes_[node];
   if (step.before.term != step.after.term) view.too_old.clear();
-  if (const auto* received = std::get_if<MessageReceived>(&step.event))
-    view.too_old.erase(received->message.route.from);
+  if (const auto* received = std::get_if<MessageReceived>(&step.event)) {
+    const Message& message = received->message;
+    view.too_old.erase(message.route.from);
+    const auto* reply = std::get_if<AppendEntriesReply>(&message.body);
+    const bool is_founding = step.before.role == Role::leader && step.before.log_last == LogId{};
+    if (reply != nullptr && is_founding && reply->term == step.before.term && !step.effects.refused) {
+      heard_.emplace(reply->term, message.route.from);
+    }
+  }
   if (step.effects.persist) {
     if (const auto& snapshot = step.effects.persist->publish) take_version(node, snapshot->configuration.value);
     for (const Entry& entry : step.effects.persist->entries) {
@@ -60,7 +68,11 @@ void VersionCheck::on_core_step(NodeId node, const node::CoreStep& step) {
       if (!after) continue;  // iS11 reports it
       take_version(node, *after);
       if (step.after.role != Role::leader) continue;
-      judge_rise(node, step.after.term, view.configuration, *after);
+      if (entry.id.index == LogIndex{1} && founding_version_max_[node] > kBaseClusterVersion) {
+        judge_founding(node, step.after.term, *after);
+      } else {
+        judge_rise(node, step.after.term, view.configuration, *after);
+      }
       view = {view.release, *after, entry.id, {}};
     }
   }
@@ -84,6 +96,41 @@ void VersionCheck::judge_rise(NodeId leader, Term term, const Configuration& bef
         "iV1", leader,
         fmt::format("the versions rise to {} and {}, and node {} has not answered with a release that allows them",
                     now.cluster, now.state_machine, member.value));
+  }
+  allowed_ = std::max(allowed_, now.cluster);
+}
+
+/// The rules are those of docs/upgrading.md, "A new cluster or group".
+void VersionCheck::judge_founding(NodeId leader, Term term, const Configuration& first) {
+  const Versions& now = first.versions;
+  std::map<NodeId, std::vector<MemberVersions>> founders;
+  bool has_earlier_release = false;
+  bool all_have_sessions = founding_version_max_[leader] >= kSessionsClusterVersion;
+  for (const NodeId member : all_members(first)) {
+    founders[member] = member == leader ? std::vector{nodes_[leader].release} : answered_as_[{term, member}];
+    for (const MemberVersions& release : founders[member]) {
+      const bool holds = release.allowed == kBaseClusterVersion;
+      has_earlier_release |= !holds && release.newest.cluster < kAlignedWritesClusterVersion;
+      all_have_sessions &= (holds ? release.newest.cluster : release.allowed) >= kSessionsClusterVersion;
+    }
+  }
+  const bool suits_unknown_release =
+      now.cluster <= kComparisonsClusterVersion && (now.state_machine == 0 || has_earlier_release);
+  const auto agrees = [&](const MemberVersions& release) {
+    if (release.allowed != kBaseClusterVersion || now == Versions{}) return allows(release, now);
+    const bool can_go_back =
+        now.cluster <= kComparisonsClusterVersion && now.state_machine < release.newest.state_machine;
+    return release.supports(now) && (suits_unknown_release || can_go_back);
+  };
+  for (const auto& [member, releases] : founders) {
+    const bool is_silent = member != leader && !heard_.contains({term, member});
+    if ((is_silent && suits_unknown_release) || std::any_of(releases.begin(), releases.end(), agrees)) continue;
+    return ledger_.verdicts.report("iV5", leader,
+                                   fmt::format("the cluster begins with versions {} and {}, which may not suit node {}",
+                                               now.cluster, now.state_machine, member.value));
+  }
+  if (all_have_sessions && now.cluster < kSessionsClusterVersion) {
+    return ledger_.verdicts.report("iV5", leader, "the cluster begins without sessions, which all founders support");
   }
   allowed_ = std::max(allowed_, now.cluster);
 }

@@ -1,4 +1,4 @@
-// VersionCheck: nodes of different releases in one cluster (iV1 to iV4).
+// VersionCheck: nodes of different releases in one cluster (iV1 to iV5).
 #pragma once
 
 #include "checks/ledger.hpp"
@@ -44,6 +44,7 @@ class VersionCheck {
   };
 
   void judge_rise(NodeId leader, Term term, const Configuration& before, const Configuration& after);
+  void judge_founding(NodeId leader, Term term, const Configuration& first);
   void judge_receivers(NodeId leader, const node::CoreStep& step);
   void take_version(NodeId node, const Configuration& configuration);
   void judge_note(const Message& message);
@@ -52,6 +53,8 @@ class VersionCheck {
   Ledger& ledger_;
   std::map<NodeId, NodeView> nodes_;
   std::map<std::pair<Term, NodeId>, std::vector<MemberVersions>> answered_as_;  // the releases that answered in a term
+  std::map<NodeId, std::uint32_t> founding_version_max_;
+  std::set<std::pair<Term, NodeId>> heard_;      // a leader with an empty log has received an answer of the member
   std::set<NodeId> may_send_notes_;              // their logs have had a configuration that allows it
   std::set<std::pair<NodeId, NodeId>> noted_;    // the second node has received a note of the first one
   std::uint32_t allowed_ = kBaseClusterVersion;  // the highest cluster version to which a leader has rightly risen

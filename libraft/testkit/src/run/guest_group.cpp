@@ -29,6 +29,7 @@ GuestGroup::GuestGroup(const Service& service, const Settings& first, const Host
                .has_unread_damage = [this](NodeId host) { return cluster_.has_unread_damage(host); }}),
       trace_(hosts.watcher != nullptr ? hosts.watcher->of_group(id) : nullptr),
       cluster_(service_, settings_, &hosts.first, id),
+      releases_(cluster_, settings_, service_.state_machine_version),
       limits_(checks_.ledger(), cluster_, nullptr, service_.storage, settings_.is_patient),
       agenda_(cluster_.simulation()),
       clients_(service_, cluster_, agenda_, settings_,
@@ -43,10 +44,7 @@ GuestGroup::GuestGroup(const Service& service, const Settings& first, const Host
   clients_.on_wrong_result = [this](std::string sentence) {
     checks_.verdicts().report("iR4", {}, std::move(sentence));
   };
-  for (const NodeId host : cluster_.ids()) {
-    simulation.install(host, {.state_machine_version = service_.state_machine_version});
-    replicas_[host] = {};
-  }
+  for (const NodeId host : cluster_.ids()) replicas_[host] = {};
   if (id.value % 3 != 0) start_clients();
 }
 
@@ -64,8 +62,9 @@ void GuestGroup::tend() {
 }
 
 void GuestGroup::tend(NodeId host, Replica& replica) {
+  const bool is_upgraded = releases_.is_too_old(host) && releases_.upgrade(host);
   if (cluster_.is_up(host)) {
-    if (is_removed_ || checks_.liveness().has_failed(host)) stop(host, replica);
+    if (is_removed_ || is_upgraded || checks_.liveness().has_failed(host)) stop(host, replica);
     return;
   }
   if (is_removed_ && replica.data != Data::none) replica.data = Data::to_remove;
@@ -112,6 +111,7 @@ bool GuestGroup::restart(NodeId host, Duration down) {
   if (!cluster_.is_up(host)) return false;
   Replica& replica = replicas_.at(host);
   replica.due = agenda_.now() + down;
+  if (settings_.faults.contains(Fault::upgrade)) releases_.install_any(host, random_.draw());
   stop(host, replica);
   return true;
 }
@@ -165,6 +165,10 @@ void GuestGroup::on_failed(NodeId host, const Failure& failure) {
   Replica& replica = replicas_.at(host);
   replica.due = agenda_.now() + std::chrono::seconds(1);
   replica.is_state_ahead = failure.error == errc::state_machine_ahead;
+  if (failure.error == errc::unsupported_version && releases_.was_old(host)) {
+    releases_.upgrade(host);
+    return;
+  }
   if (hosts_.may_fail(host)) return;
   if (const auto disk = checks_.ledger().disks.find(host); disk != checks_.ledger().disks.end()) {
     const bool is_harmed = disk->second.harm != DiskShadow::Harm::none;

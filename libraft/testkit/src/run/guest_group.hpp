@@ -8,6 +8,7 @@
 #include "run/clients.hpp"
 #include "run/cluster.hpp"
 #include "run/machine_limits.hpp"
+#include "run/releases.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -32,7 +33,7 @@ class GuestGroup final : private Watcher {
   enum class Goal {
     repair,    ///< all nodes have intact data, and vote
     progress,  ///< then a leader and an acknowledged write, if the sound nodes are a quorum
-    rest,      ///< then also equal states and sleep
+    rest,      ///< then also the newest versions, equal states and sleep
     failover,  ///< without any request, a leader among the nodes, and sleep again
   };
   struct Demand {
@@ -48,7 +49,7 @@ class GuestGroup final : private Watcher {
   /// Starts and removes nodes where that is due, and judges the recovery. Call it regularly.
   void tend();
 
-  /// Stops the node, and starts it again after `down`. Returns false if it does not run.
+  /// Stops the node, and starts it again after `down`, perhaps with another release. Returns false if it does not run.
   bool restart(NodeId host, Duration down);
   /// Also removes its data meanwhile, if the group survives that.
   bool discard(NodeId host, Duration down);
@@ -84,7 +85,7 @@ class GuestGroup final : private Watcher {
     bool was_discarded = false;     ///< and has not started since
     bool is_state_ahead = false;    ///< its state machine has applied entries that its log has lost
   };
-  enum class Stage { done, repair, fitness, leader, progress, members, evenness, sleep, removal, succession };
+  enum class Stage { done, repair, fitness, leader, progress, members, versions, evenness, sleep, removal, succession };
 
   void tend(NodeId host, Replica& replica);
   void stop(NodeId host, Replica& replica);
@@ -118,6 +119,7 @@ class GuestGroup final : private Watcher {
   Checks checks_;
   Watcher* const trace_;  // may be null
   Cluster cluster_;
+  Releases releases_;  // drawn for each group, which gives more mixes than whole hosts would
   FaultLimits limits_;
   Agenda agenda_;
   Clients clients_;

@@ -14,6 +14,7 @@ void GuestGroup::demand(const Demand& demand) {
   for (auto& [host, replica] : replicas_) {
     replica.due = {};
     if (replica.data == Data::to_discard) replica.data = Data::kept;
+    if (demand.goal == Goal::rest && releases_.upgrade(host) && cluster_.is_up(host)) stop(host, replica);
   }
   const bool has_all = demand.goal == Goal::repair || demand.goal == Goal::rest;
   if (is_removed_) return enter(has_all ? Stage::removal : Stage::done);
@@ -83,6 +84,8 @@ bool GuestGroup::judge_stage() {
                    "a client makes no progress");
     case Stage::members:
       return liveness.judge_members(demand_.transfer);
+    case Stage::versions:
+      return liveness.judge_versions(releases_.newest(), demand_.transfer);
     case Stage::evenness:
       return judge(clients_.requests_open() == 0, limit + patience, "iL2", "a request never completed") &&
              liveness.judge_even(demand_.transfer + patience);

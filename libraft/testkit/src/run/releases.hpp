@@ -13,6 +13,9 @@
 
 namespace libraft::testkit {
 
+/// Lets most runs found their cluster as start_node() and start_host() do, and the others as a plain RaftNode does.
+void draw_founding(Settings& settings);
+
 /// A release takes effect at the next start of its node.
 class Releases {
  public:
@@ -36,6 +39,7 @@ class Releases {
 
   Cluster& cluster_;
   const Release newest_;
+  const bool is_on_hosts_;
   std::map<NodeId, Release> installed_;
   std::set<NodeId> was_old_;
 };

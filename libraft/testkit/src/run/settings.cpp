@@ -2,6 +2,7 @@
 #include "run/settings.hpp"
 
 #include "run/host_settings.hpp"
+#include "run/releases.hpp"
 
 #include <libraft/error.hpp>
 
@@ -449,6 +450,7 @@ Settings settings_of(std::uint64_t seed, const SimulateOptions& options) {
   }
   draw_comparisons(settings);
   draw_group_options(settings);
+  draw_founding(settings);
   if (options.seconds) {
     settings.under_faults = std::chrono::duration_cast<Duration>(std::chrono::duration<double>(*options.seconds));
   }
