@@ -138,13 +138,13 @@ bool Sleep::may_sleep() const {
   const CoreStatus& status = parts_.status;
   const LogIndex last = status.log_last.index;
   if (!heartbeat_ || heartbeat_->commit != last || status.applied != last || status.durable != last) return false;
-  if (last == LogIndex{}) return false;  // the leader has yet to found the cluster
   if (!status.leader || status.loss != LogLoss{} || status.health.impairment != Impairment::none) return false;
   const core::State& state = core::state_of(parts_.core);
   const core::Snapshots& snapshots = state.snapshots;
   if (state.counters.persisted != state.counters.last_write || snapshots.is_wanted || snapshots.publishing)
     return false;
   if (state.configuration().goal) return false;
+  if (last == LogIndex{}) return false;  // the leader has yet to found the cluster
   if (const auto* follower = std::get_if<core::Follower>(&state.role)) {
     return !unreachable_.contains(*status.leader) && follower->reads.waiting.empty() && follower->reads.asked.empty();
   }
