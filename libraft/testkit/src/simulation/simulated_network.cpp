@@ -67,7 +67,7 @@ SimulatedNetwork::Link::Link(std::uint64_t seed, std::uint64_t place)
 
 SimulatedNetwork::SimulatedNetwork(EventHeap& heap, const Watchers& watchers, std::uint64_t seed, std::size_t nodes,
                                    const LinkFaults& faults)
-    : heap_(heap), watchers_(watchers), sinks_(nodes), releases_(nodes, kNewestClusterVersion), places_(nodes) {
+    : heap_(heap), watchers_(watchers), sinks_(nodes), places_(nodes) {
   links_.reserve(nodes * nodes);
   for (std::uint64_t place = 0; place < nodes * nodes; ++place) links_.emplace_back(seed, place);
   set_all(faults);
@@ -219,7 +219,8 @@ void SimulatedNetwork::on_event(std::uint64_t what) {
   heap_.mix(frame.checksum);
   auto message = decode_message(frame.bytes);
   if (!message) return refuse(frame);
-  if (!is_readable_by(releases_[frame.to.value - 1], frame.bytes, *message)) {
+  const auto release = releases_.find({message->route.group, frame.to});
+  if (release != releases_.end() && !is_readable_by(release->second, frame.bytes, *message)) {
     return note("network.refused_by_old_release", frame.from, frame.to);
   }
   watchers_of(*message).on_delivered(*message);

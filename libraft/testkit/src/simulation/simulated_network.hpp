@@ -20,6 +20,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace libraft::testkit {
@@ -34,7 +35,7 @@ class SimulatedNetwork final : private EventTarget {
   void attach(NodeId node, MessageSink& sink) { sinks_[node.value - 1] = &sink; }
   void detach(NodeId node) { sinks_[node.value - 1] = nullptr; }
   /// The node cannot read messages with anything of a newer cluster version than `newest`.
-  void set_release(NodeId node, std::uint32_t newest) { releases_[node.value - 1] = newest; }
+  void set_release(GroupId group, NodeId node, std::uint32_t newest) { releases_[{group, node}] = newest; }
   /// The process of `node` has ended, so its connections close. Some of the other nodes notice that.
   void close_connections(NodeId node);
   /// Sends a message from the node `from`.
@@ -122,8 +123,8 @@ class SimulatedNetwork final : private EventTarget {
   std::vector<Link> links_;          // by sender and receiver
   std::vector<Frame> frames_;        // in flight; slots are reused
   std::vector<std::size_t> free_;
-  std::vector<std::uint32_t> releases_;  // by node
-  std::vector<std::string> places_;      // by node
+  std::map<std::pair<GroupId, NodeId>, std::uint32_t> releases_;
+  std::vector<std::string> places_;  // by node
 };
 
 [[nodiscard]] SimulatedNetwork& network_of(Simulation& simulation);

@@ -110,7 +110,8 @@ void Simulation::World::start(Member& member) {
   member.node->watch_leadership([this, id = member.id](Term term) { watchers_.on_settled_leadership(id, term); });
   member.node->act_as_release(member.release.cluster_version);
   if (member.release.is_first) member.node->act_as_first_release();
-  network_.set_release(member.id, member.release.is_first ? kBaseClusterVersion : member.release.cluster_version);
+  network_.set_release(member.node->options().group, member.id,
+                       member.release.is_first ? kBaseClusterVersion : member.release.cluster_version);
   member.node->start(detail::make_completion<std::error_code>([](std::error_code) {}));
 }
 
