@@ -144,6 +144,7 @@ bool Sleep::may_sleep() const {
   if (state.counters.persisted != state.counters.last_write || snapshots.is_wanted || snapshots.publishing)
     return false;
   if (state.configuration().goal) return false;
+  if (last == LogIndex{}) return false;  // the leader has yet to found the cluster
   if (const auto* follower = std::get_if<core::Follower>(&state.role)) {
     return !unreachable_.contains(*status.leader) && follower->reads.waiting.empty() && follower->reads.asked.empty();
   }
