@@ -17,6 +17,7 @@ int refuse(const std::string& sentence) {
 
 void print_next_steps(const Config& config) {
   fmt::print(
+      "The new cluster continues far above the indexes and terms of the old one.\n"
       "Set KV_CLUSTER_STATE=existing on all nodes, and start this one. Then start the others with empty\n"
       "folders, without PEERS and PEER_IDS, and with KV_JOIN={}.\n",
       config.self.raft_url);

@@ -1,5 +1,6 @@
 """raftctl backup and kvserver --restore."""
 
+import shutil
 import signal
 import subprocess
 
@@ -37,6 +38,40 @@ def test_a_backup_under_load_restores_every_write_acknowledged_before_it(cluster
     cluster.wait_healthy()
     assert first.admin("GET", "/raft/members").json["cluster"] != old_id
     cluster.check_keys(values)
+
+
+@matrix({"wal-restore", "json-recover"}, storage=STORAGES, way=("restore", "recover"))
+def test_each_cluster_from_one_copy_begins_above_the_indexes_and_terms_before_it(cluster, kvserver, storage, way):
+    def write(value, sequence):
+        reply = node.request("PUT", "/set", {"key": "name", "value": value},
+                             {"X-Client-Id": "ann", "X-Request-Seq": str(sequence)})
+        assert reply.status == 200, reply.text
+        return int(reply.headers["x-raft-index"]), int(reply.headers["x-raft-term"])
+
+    node = cluster.start(1, storage=storage, env=QUICK)[0]
+    first = write("first", 1)
+    write("saved", 2)
+    copy = cluster.folder / "copy"
+    if way == "restore":
+        assert back_up(kvserver, node, copy).returncode == 0
+    else:
+        node.stop()
+        shutil.copytree(node.folder, copy)
+        cluster.start_nodes([node])
+    last = write("lost", 3)
+    for _ in range(2):
+        node.stop()
+        node.wipe()
+        if way == "restore":
+            done = node.run("--restore", str(copy))
+        else:
+            shutil.copytree(copy, node.folder, dirs_exist_ok=True)
+            done = node.run("--recover", stdin="recover\n")
+        assert done.returncode == 0, done.stderr
+        cluster.start_nodes([node])
+        assert (write("first", 1), node.read("name")) == (first, "saved")
+        before, last = last, write("lost", 3)
+        assert last[0] > before[0] + 1000 and last[1] > before[1]
 
 
 def test_a_restore_refuses_a_damaged_file_and_a_folder_with_data(cluster, kvserver):

@@ -3,6 +3,7 @@
 #include "support/temporary_directory.hpp"
 
 #include "base/digest.hpp"
+#include "base/index_bump.hpp"
 
 #include <libraft/storage/memory_storage.hpp>
 #include <libraft/storage/posix_file_system.hpp>
@@ -67,8 +68,9 @@ struct DamagedSurvivor {
     CHECK(survivor->loss == LogLoss{lost});
     CHECK_FALSE(survivor->damage.empty());
     storage->close();
-    REQUIRE_FALSE(recover_cluster(*storage, *fresh, {{8}, {999}, "", true}, &reason));
-    CHECK(fresh->open().value()->last == LogId{next(last.index), {3}});
+    const std::chrono::system_clock::time_point now;
+    REQUIRE_FALSE(recover_cluster(*storage, *fresh, {{8}, {999}, "", true, now}, &reason));
+    CHECK(fresh->open().value()->last == LogId{next(last.index), {2 + base::kBumpTerms}});
   }
 
   TemporaryDirectory directory;

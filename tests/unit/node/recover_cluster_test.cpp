@@ -2,6 +2,7 @@
 #include <libraft/storage/recover_cluster.hpp>
 
 #include "base/digest.hpp"
+#include "base/index_bump.hpp"
 #include "node_world.hpp"
 #include "support/catch.hpp"
 
@@ -78,12 +79,13 @@ TEST_CASE("a log that disagrees with the snapshot is left out, as after a crash 
   REQUIRE_FALSE(old->publish(*std::move(writer), {}));
 
   const auto fresh = memory_storage();
-  REQUIRE_FALSE(recover_cluster(*old, *fresh, {{8}, {999}, ""}));
+  const std::chrono::system_clock::time_point now;
+  REQUIRE_FALSE(recover_cluster(*old, *fresh, {{8}, {999}, "", false, now}));
   const auto state = fresh->open();
   REQUIRE(state);
   REQUIRE(*state);
   CHECK((*state)->start == meta.last);
-  CHECK((*state)->last == LogId{{6}, {4}});  // the configuration of the new cluster
+  CHECK((*state)->last == LogId{{6}, {3 + base::kBumpTerms}});  // the configuration of the new cluster
 }
 
 TEST_CASE("a cluster is recovered only from existing data and to an empty storage") {
