@@ -40,6 +40,10 @@ HttpReply stopping() {
   return error_reply(503, "stopping", "This node is shutting down. Nothing was changed. Ask another node.");
 }
 
+HttpReply sequence_reused() {
+  return error_reply(422, "sequence_reused", "Nothing was changed: another write had this X-Request-Seq.");
+}
+
 std::optional<HttpReply> key_error(std::string_view key) {
   if (key.empty()) return error_reply(400, "bad_key", "The key is missing or empty.");
   if (key.size() <= kKeyBytesMax) return std::nullopt;
@@ -124,9 +128,8 @@ void ClientApi::write(const HttpRequest& request, std::string command, std::stri
 }
 
 HttpReply ClientApi::written(const libraft::Applied& done, std::string_view key, std::string_view message) {
-  if (done.reply.view() == (message == kStoredReply ? kDeletedReply : kStoredReply)) {
-    return error_reply(422, "sequence_reused", "Nothing was changed: another write had this X-Request-Seq.");
-  }
+  // A snapshot from before cluster version 7 has the reply of a request, but no digest of its command.
+  if (done.reply.view() == (message == kStoredReply ? kDeletedReply : kStoredReply)) return sequence_reused();
   if (done.reply.view() != message) {
     return error_reply(500, "internal", fmt::format("The state machine answered: {}.", done.reply.view()));
   }
@@ -195,7 +198,11 @@ HttpReply ClientApi::write_error(std::error_code error) const {
                        "new X-Client-Id, or X-Request-Since, for new writes.");
   }
   if (error == errc::reply_expired)
-    return error_reply(410, "reply_expired", "An earlier attempt of this write was done.");
+    return error_reply(410, "reply_expired", "A write with this X-Request-Seq was done earlier.");
+  if (error == errc::sequence_reused) return sequence_reused();
+  if (error == errc::invalid_since) {
+    return error_reply(400, "bad_session", "Nothing was changed: the cluster has not reached X-Request-Since.");
+  }
   if (error == condition::retry_safe) return refusal(error);
   // Any other error means that the outcome is unknown.
   return error_reply(

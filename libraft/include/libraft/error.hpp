@@ -33,12 +33,14 @@ enum class errc {
   no_majority = 15,         ///< after this change, too few voters would answer; nothing was changed
   no_leader = 16,           ///< this node knows no leader; nothing was done
   cluster_too_old = 17,     ///< the cluster has not reached the version that the request needs; nothing was done
+  sequence_reused = 18,     ///< another command was executed with this client and sequence number
+  invalid_since = 19,       ///< the cluster has not committed `SubmitOptions::since` yet; nothing was appended
   // The outcome is unknown.
   timeout = 20,          ///< the request did not complete in time; a proposed command may still be executed
   leadership_lost = 21,  ///< the command was appended, but this node lost its leadership before it was committed
   interrupted = 22,      ///< the command was appended, but the node stopped or failed before it was committed
   session_expired = 23,  ///< the cluster has forgotten whether it executed this request, so it refused it this time
-  reply_expired = 24,    ///< the command was executed, and only once, but this node no longer has its reply
+  reply_expired = 24,    ///< a command with this sequence number was executed, but this node no longer has its reply
   // Storage.
   no_space = 40,             ///< the device is full; nothing of the write or the command was kept, so retry later
   io_error = 41,             ///< the device failed; the storage instance cannot be used any more

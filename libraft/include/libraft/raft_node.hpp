@@ -166,7 +166,8 @@ class LIBRAFT_EXPORT RaftNode {
   /// The node finds the leader, and retries over elections and lost messages until the timeout. Concurrent calls may be
   /// executed in any order. After `errc::timeout` or `errc::interrupted`, the outcome is unknown. To settle it, give
   /// the request a SubmitOptions::client and a sequence number, and repeat it on any node: the result is then that of
-  /// the first execution. The guide is docs/sessions.md.
+  /// the first execution. Another command with the same client and number gets `errc::sequence_reused`, and a
+  /// SubmitOptions::since above the commit index gets `errc::invalid_since`. The guide is docs/sessions.md.
   ///
   /// Handler: `void(std::error_code, Applied)`
   template <class Token>
@@ -403,6 +404,25 @@ class LIBRAFT_EXPORT RaftNode {
   /// Compares the replicas and waits for the result. See async_verify().
   [[nodiscard]] Result<Verification> verify(Duration timeout);
 
+  /// Clears the filter of expired clients on all members, so that it no longer refuses new clients by mistake. It works
+  /// on every member. The result names the entry that has cleared the filter.
+  ///
+  /// **If a client whose session expired before that entry repeats an old request, the cluster executes it again.**
+  /// Live sessions are not affected. Returns the errors of async_submit(), and `errc::cluster_too_old` before cluster
+  /// version 7. The guide is docs/sessions.md.
+  ///
+  /// Handler: `void(std::error_code, Applied)`
+  template <class Token>
+  auto async_forget_expired_clients(Duration timeout, Token&& token) {
+    return initiate<Applied>(
+        [timeout](RaftNode& node, Completion<Applied> done) {
+          node.begin_forget_expired_clients(timeout, std::move(done));
+        },
+        token);
+  }
+  /// Clears the filter of expired clients and waits. See async_forget_expired_clients().
+  [[nodiscard]] Result<Applied> forget_expired_clients(Duration timeout);
+
   /// @}
   /// @name Observing the node
   /// These functions return immediately. Their result may be out of date by the time you use it.
@@ -452,6 +472,7 @@ class LIBRAFT_EXPORT RaftNode {
   void begin_snapshot(Duration timeout, Completion<LogId> done);
   void begin_backup(BackupOptions options, Completion<Backup> done);
   void begin_verify(Duration timeout, Completion<Verification> done);
+  void begin_forget_expired_clients(Duration timeout, Completion<Applied> done);
   [[nodiscard]] detail::HandlerQueue& handler_queue();
 
   std::unique_ptr<Impl> impl_;

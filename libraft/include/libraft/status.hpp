@@ -165,7 +165,7 @@ struct Histogram {
 };
 
 /// Numbers about a node, as RaftNode::metrics returns them. All of them count from the creation of the
-/// node, except `requests_waiting`, which is the current number.
+/// node, except `requests_waiting` and `session_filter_fill_ppm`, which are current values.
 struct Metrics {
   std::uint64_t proposals = 0;            ///< commands appended to the log
   std::uint64_t proposals_refused = 0;    ///< commands refused, and therefore certainly not done
@@ -191,6 +191,9 @@ struct Metrics {
   std::uint64_t comparisons = 0;          ///< how often this node has offered its replica for a comparison
   /// How often the node has gone on without entries that may have been committed. Its log has an error for each time.
   std::uint64_t possible_losses = 0;
+  /// The share of set bits in the filter of expired clients, in millionths. For a host, it is that of the fullest
+  /// filter. See RaftNode::async_forget_expired_clients().
+  std::uint64_t session_filter_fill_ppm = 0;
 };
 
 /// @}

@@ -42,10 +42,14 @@ const char* text_of(errc code) {
       return "there is no leader";
     case errc::cluster_too_old:
       return "the cluster version is too low; it rises when all members run a new release and have answered";
+    case errc::sequence_reused:
+      return "another command was executed with this client and sequence number";
+    case errc::invalid_since:
+      return "the cluster has not committed the index that the request gives as since";
     case errc::session_expired:
       return "the session has expired; an earlier attempt may have been executed";
     case errc::reply_expired:
-      return "the command was executed, but its reply is no longer kept";
+      return "a command with this sequence number was executed, but its reply is no longer kept";
     case errc::timeout:
       return "timed out; the outcome is unknown";
     case errc::leadership_lost:

@@ -199,6 +199,7 @@ void Applier::carry_out(Restore& task) {
   } else {
     lane_applied_ = task.meta.last;
     lane_members_ = task.meta.configuration;
+    task.filter_fill_ppm = machine_.filter_fill_ppm();
   }
 }
 
@@ -228,6 +229,7 @@ void Applier::carry_out(Apply& task) {
   }
   apply_batch(task, std::move(commands), task.last());
   task.settled = machine_.take_settled();
+  task.filter_fill_ppm = machine_.filter_fill_ppm();
 }
 
 void Applier::apply_batch(Apply& task, std::vector<AppliedCommand> commands, LogId last) {
@@ -297,6 +299,7 @@ void Applier::done() noexcept {
 void Applier::report(Restore& task) {
   const LogIndex index = task.meta.last.index;
   parts_.reporter.on_snapshot_installed(task.meta.last);
+  report_filter(task.filter_fill_ppm);
   answer_proposals();
   parts_.pending.on_entries_skipped(index);
   if (parts_.submitter != nullptr) parts_.submitter->start_over();
@@ -304,11 +307,24 @@ void Applier::report(Restore& task) {
   parts_.pending.on_applied(index);
 }
 
+void Applier::report_filter(std::uint64_t fill_ppm) {
+  // The warnings begin where the alert does: the filter refuses 1 in 78,000 new clients.
+  constexpr std::uint64_t kStepPpm = 200'000;
+  const std::uint64_t before = std::exchange(parts_.reporter.metrics().session_filter_fill_ppm, fill_ppm);
+  if (fill_ppm / kStepPpm <= before / kStepPpm) return;
+  parts_.reporter.log(LogLevel::warning,
+                      "the filter of expired clients is {} % full, so it refuses more and more new clients with "
+                      "session_expired. Let clients keep their ids or give 'since', or clear the filter; see "
+                      "docs/sessions.md",
+                      fill_ppm / 10'000);
+}
+
 void Applier::report(Apply& task) {
   const LogIndex last = task.last().index;
   Metrics& metrics = parts_.reporter.metrics();
   for (const Entries& run : task.runs) metrics.entries_applied += run.size();
   metrics.apply_times.add(task.took);
+  report_filter(task.filter_fill_ppm);
   unanswered_.push_back(std::move(task));
   parts_.events.deliver(EntriesApplied{last});
 }

@@ -72,6 +72,7 @@ class Applier final : private Job {
         lane_applied_(applied),
         lane_version_(state_machine_version) {
     machine_.continue_after(applied.index);
+    report_filter(machine_.filter_fill_ppm());
   }
 
   void restore(const SnapshotMeta& meta);
@@ -117,12 +118,14 @@ class Applier final : private Job {
  private:
   struct Restore {
     SnapshotMeta meta;
+    std::uint64_t filter_fill_ppm = 0;
   };
   struct Apply {
     std::vector<Entries> runs;        // contiguous
     std::vector<ApplyBatch> batches;  // the commands among them, and their replies; several if the version changes
     Duration took{};
     std::vector<Settled> settled;
+    std::uint64_t filter_fill_ppm = 0;
 
     [[nodiscard]] LogId last() const { return runs.back().back().id; }
   };
@@ -170,6 +173,7 @@ class Applier final : private Job {
   // On the protocol lane.
   void report(Restore& task);
   void report(Apply& task);
+  void report_filter(std::uint64_t fill_ppm);
   void report(Capture& task);
   void report(CaptureState& task);
   void report(Query& task);

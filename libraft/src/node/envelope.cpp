@@ -82,6 +82,7 @@ void append_envelope(const Stamp& stamp, std::string_view client, std::string_vi
   RAFT_ASSERT(client.size() <= SubmitOptions::kClientBytesMax, "a longer client is refused before");
   HeadWriter head;
   head.bytes(kEnvelopeMagic);
+  if (stamp.forgets_clients) head.bytes(kForgetMark);
   head.varint(client.empty() ? kOriginKeyBytes : 1 + client.size());
   head.byte(client.empty() ? kOriginSession : kClientSession);
   head.bytes(client);
@@ -105,9 +106,11 @@ std::optional<Envelope> open_envelope(const Bytes& entry) {
   std::optional<Envelope> envelope;  // the only result, so that it is built in place
   if (!has_envelope(entry.view())) return envelope;
   HeadReader in{entry.view().substr(kEnvelopeMagic.size())};
-  const std::string_view key = envelope.emplace().session = in.bytes(in.varint());
+  const bool forgets = envelope.emplace().stamp.forgets_clients = in.rest.starts_with(kForgetMark);
+  if (forgets) in.bytes(kForgetMark.size());
+  const std::string_view key = envelope->session = in.bytes(in.varint());
   const bool is_valid = key.empty() || (key.size() <= 1 + SubmitOptions::kClientBytesMax && read_stamp(in, *envelope));
-  if (is_valid && !in.has_failed) {
+  if (is_valid && !in.has_failed && (!forgets || (key.starts_with(kOriginSession) && in.rest.empty()))) {
     envelope->command = entry.slice(entry.size() - in.rest.size(), entry.size());
   } else {
     envelope.reset();

@@ -19,9 +19,13 @@ namespace libraft::node {
 
 inline constexpr std::string_view kEnvelopeMagic = "\xffsub";
 inline constexpr std::uint64_t kSessionsMax = 1u << 20;
+/// The cluster version from which on snapshots have the digests of commands, and the filter can be cleared.
+inline constexpr std::uint32_t kSessionUpkeepClusterVersion = 7;
 // The first byte of the key of a session.
 inline constexpr char kOriginSession = 1;
 inline constexpr char kClientSession = 2;
+/// Precedes the key if the envelope has Stamp::forgets_clients.
+inline constexpr std::string_view kForgetMark = "\1\3";
 
 /// Identifies one call of submit(), and says how the session table treats it.
 struct Stamp {
@@ -31,6 +35,7 @@ struct Stamp {
   LogIndex since;                  ///< see SubmitOptions::since
   std::uint64_t sessions_max = 0;  ///< see NodeOptions::sessions_max
   std::uint64_t sequence = 0;      ///< the number of the request in its session; without a client, the ticket
+  bool forgets_clients = false;    ///< the request clears the filter of expired clients, and has no command
 };
 
 struct Envelope {

@@ -71,6 +71,11 @@ void Node::submit(Bytes command, SubmitOptions options, Completion<Applied> done
                            deadline_after(now, options.timeout), std::move(done), now});
 }
 
+void Node::forget_expired_clients(Duration timeout, Completion<Applied> done) {
+  const TimePoint now = runtime_.now();
+  inbox_.put(SubmitRequest{{}, {}, 0, {}, deadline_after(now, timeout), std::move(done), now, true});
+}
+
 void Node::propose(Bytes command, ProposeOptions options, Completion<Applied> done) {
   const TimePoint now = runtime_.now();
   inbox_.put(ProposeRequest{std::move(command), options.only_in_term, deadline_after(now, options.timeout),

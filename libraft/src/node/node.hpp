@@ -76,6 +76,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void abort(Failure failure);
 
   void submit(Bytes command, SubmitOptions options, Completion<Applied> done);
+  void forget_expired_clients(Duration timeout, Completion<Applied> done);
   void propose(Bytes command, ProposeOptions options, Completion<Applied> done);
   void read_index(ReadOptions options, Completion<LogIndex> done);
   void query(std::string request, ReadOptions options, Completion<Applied> done);

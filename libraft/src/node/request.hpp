@@ -41,6 +41,7 @@ struct SubmitRequest {
   TimePoint deadline;
   Completion<Applied> done;
   TimePoint begun_at = {};
+  bool forgets_clients = false;  ///< see Stamp::forgets_clients
 };
 struct ProposeRequest {
   Bytes command;

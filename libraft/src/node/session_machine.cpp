@@ -56,7 +56,10 @@ void SessionMachine::apply(ApplyBatch& batch) {
     const LogIndex index = entry.id().index;
     Envelope envelope = is_wrapped(entry) ? envelope_at(index, entry.bytes()) : Envelope{{}, {}, entry.bytes()};
     const Verdict verdict = envelope.session.empty() ? Verdict::execute : table_.admit(envelope, index);
-    if (verdict == Verdict::execute) commands.emplace_back(entry.id(), std::move(envelope.command));
+    if (verdict == Verdict::execute && !envelope.stamp.forgets_clients) {
+      // The reply of a client needs the digest of its command.
+      commands.emplace_back(entry.id(), envelope.has_client() ? envelope.command : std::move(envelope.command));
+    }
     judged.push_back({std::move(envelope), verdict});
   }
   ApplyBatch executed(std::move(commands), batch.last(), batch.state_machine_version());
@@ -70,8 +73,9 @@ void SessionMachine::apply(ApplyBatch& batch) {
     } else if (envelope.session.empty()) {
       entry->reply((command++)->take_reply());
     } else {
-      Applied result{entry->id().index, entry->id().term, (command++)->take_reply()};
-      replies_.add(envelope, result);
+      Applied result{entry->id().index, entry->id().term, {}};
+      if (!envelope.stamp.forgets_clients) result.reply = (command++)->take_reply();
+      replies_.add(envelope, result, digests_after_ && result.index > *digests_after_);
       if (envelope.stamp.origin == origin_) {
         if (settled_.empty()) settled_.reserve(judged.size());
         settled_.push_back({envelope.has_client(), envelope.stamp.ticket, {}, std::move(result)});
@@ -103,6 +107,9 @@ std::vector<std::uint64_t> SessionMachine::reply_sums() const {
 /// A reply can outlast its session, and then still settles the request.
 void SessionMachine::settle(const Envelope& envelope, Verdict verdict) {
   if (envelope.stamp.origin != origin_) return;
+  if (replies_.is_reused(envelope)) {
+    return settled_.push_back({envelope.has_client(), envelope.stamp.ticket, errc::sequence_reused, {}});
+  }
   if (const Applied* const first = replies_.find(envelope))
     return settled_.push_back({envelope.has_client(), envelope.stamp.ticket, {}, *first});
   settled_.push_back({envelope.has_client(),
@@ -113,6 +120,8 @@ void SessionMachine::settle(const Envelope& envelope, Verdict verdict) {
 
 void SessionMachine::on_members(const ConfigurationAt& members) {
   if (!envelopes_after_ && allows_envelopes(members)) envelopes_after_ = members.at.index;
+  if (!digests_after_ && members.value.versions.cluster >= kSessionUpkeepClusterVersion)
+    digests_after_ = members.at.index;
 }
 
 std::unique_ptr<SnapshotTask> SessionMachine::begin_snapshot() {
@@ -132,6 +141,7 @@ std::string SessionMachine::encoded_sessions() const {
     codec::Writer out(trailer);
     table_.write(out);
     replies_.write(out);
+    if (digests_after_) replies_.write_digests(out);
   }
   return trailer;
 }
@@ -149,6 +159,7 @@ std::error_code SessionMachine::restore(SnapshotReader& snapshot) {
 
 void SessionMachine::clear() {
   envelopes_after_.reset();
+  digests_after_.reset();
   has_loaded_placeholder_ = false;
   table_ = {};
   replies_ = ReplyCache(replies_bytes_max_);
@@ -165,7 +176,7 @@ Result<std::uint64_t> SessionMachine::load(SnapshotReader& snapshot) {
   const CodecLimits limits;
   codec::Reader in(trailer->data, limits, nullptr);
   table_.read(in);
-  replies_.read(in);
+  replies_.read(in, trailer->data.size());
   in.finish();
   if (in.failed()) return in.error();
   return trailer->state_size;
@@ -176,14 +187,15 @@ void SessionMachine::replay(const Entry& entry) {
     if (auto members = decode_configuration(entry.data)) on_members({entry.id, *std::move(members)});
   } else if (entry.kind == EntryKind::command && is_enveloped(entry.id.index, entry.data.view())) {
     const Envelope envelope = envelope_at(entry.id.index, entry.data);
-    if (!envelope.session.empty()) static_cast<void>(table_.admit(envelope, entry.id.index));
+    if (!envelope.session.empty() && table_.admit(envelope, entry.id.index) == Verdict::execute)
+      replies_.erase(envelope);
   }
 }
 
 bool SessionMachine::can_redo(const Entry& entry) const {
   if (entry.kind != EntryKind::command || !is_enveloped(entry.id.index, entry.data.view())) return true;
   const std::optional<Envelope> envelope = open_envelope(entry.data);
-  if (!envelope || envelope->session.empty()) return envelope.has_value();
+  if (!envelope || envelope->session.empty() || envelope->stamp.forgets_clients) return envelope.has_value();
   const Applied* const first = replies_.find(*envelope);
   if (first == nullptr) return false;
   // A reply outlives its session. A request that began after that reply may be a new one with the same number.
@@ -197,6 +209,7 @@ void SessionMachine::redo(std::span<const Entry> entries, std::uint32_t state_ma
     const LogIndex index = entry.id.index;
     Envelope envelope =
         is_enveloped(index, entry.data.view()) ? envelope_at(index, entry.data) : Envelope{{}, {}, entry.data};
+    if (envelope.stamp.forgets_clients) continue;
     const Applied* const first = envelope.session.empty() ? nullptr : replies_.find(envelope);
     if (first == nullptr || first->index == index) commands.emplace_back(entry.id, std::move(envelope.command));
   }

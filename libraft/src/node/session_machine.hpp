@@ -57,6 +57,9 @@ class SessionMachine final : public StateMachine {
 
   /// Tells the state machine that the log goes on after `last`, and has no entries up to there.
   void skip_to(LogId last, std::uint32_t state_machine_version);
+  /// See Metrics::session_filter_fill_ppm.
+  [[nodiscard]] std::uint64_t filter_fill_ppm() const { return table_.filter_fill_ppm(); }
+
   /// The next batch follows `applied`. The history of the replies goes on only if it ends there.
   void continue_after(LogIndex applied);
   /// See ReplyHistory::sums(). It covers only executions, because the replies to repeats may differ between nodes.
@@ -103,6 +106,7 @@ class SessionMachine final : public StateMachine {
   StateMachine& machine_;
   const std::size_t replies_bytes_max_;
   std::optional<LogIndex> envelopes_after_;  // the entry that raised the version
+  std::optional<LogIndex> digests_after_;    // likewise, to kSessionUpkeepClusterVersion
   SessionTable table_;
   ReplyCache replies_;
   std::optional<ReplyHistory> history_;

@@ -38,7 +38,12 @@ Verdict SessionTable::admit(const Envelope& envelope, LogIndex at) {
   Session& session = *found;
   session.used_at = at;
   if (!session.has_client) session.floor = std::max(session.floor, stamp.oldest_open - 1);
-  return session.judge(stamp);
+  const Verdict verdict = session.judge(stamp);
+  if (verdict == Verdict::execute && stamp.forgets_clients) {
+    filter_ = std::vector<std::uint64_t>();
+    filter_ones_ = 0;
+  }
+  return verdict;
 }
 
 Verdict SessionTable::Session::judge(const Stamp& stamp) {
@@ -76,9 +81,12 @@ void SessionTable::expire_oldest(std::uint64_t sessions_max) {
     for (std::size_t size = filter_.size(); size < words; size *= 2) {
       filter_.resize(2 * size);
       std::copy_n(filter_.begin(), size, filter_.begin() + static_cast<std::ptrdiff_t>(size));
+      filter_ones_ *= 2;
     }
-    for (const std::uint64_t bit : filter_bits_of(key, filter_.size()))
+    for (const std::uint64_t bit : filter_bits_of(key, filter_.size())) {
+      filter_ones_ += ~filter_[bit / 64] >> bit % 64 & 1;
       filter_[bit / 64] |= std::uint64_t{1} << bit % 64;
+    }
   }
   sessions_.drop_oldest();
 }
@@ -109,7 +117,10 @@ void SessionTable::write(codec::Writer& out) const {
 void SessionTable::read(codec::Reader& in) {
   expired_upto_.value = in.varint("the last use of an expired session");
   filter_.resize(in.count("the size of the filter", kSessionsMax * kFilterWordsPerSession, sizeof(std::uint64_t)));
-  for (std::uint64_t& word : filter_) word = in.fixed("the filter");
+  for (std::uint64_t& word : filter_) {
+    word = in.fixed("the filter");
+    filter_ones_ += static_cast<std::uint64_t>(std::popcount(word));
+  }
   for (std::size_t left = in.count("the number of sessions", kSessionsMax, 1); left > 0 && !in.failed(); --left) {
     const Bytes key = in.bytes("the key of a session", 1 + SubmitOptions::kClientBytesMax);
     Session& session = sessions_.use(key.view());

@@ -24,12 +24,17 @@ enum class Verdict : std::uint8_t {
 /// The least recently used session expires. The thesis then refuses its client, which works because clients register.
 /// Ours do not, so a request without a session is executed only if one of two things proves that it is new: a Bloom
 /// filter of all expired clients lacks its client, or it began after the last use of each expired session.
+/// An operator can clear the filter, and so gives up the first proof for the clients that have expired until then.
 class SessionTable {
  public:
   /// Judges the command of the entry `at`, and notes its execution.
   [[nodiscard]] Verdict admit(const Envelope& envelope, LogIndex at);
 
   [[nodiscard]] bool empty() const { return sessions_.size() == 0; }
+  /// See Metrics::session_filter_fill_ppm.
+  [[nodiscard]] std::uint64_t filter_fill_ppm() const {
+    return filter_.empty() ? 0 : filter_ones_ * 1'000'000 / (filter_.size() * 64);
+  }
   void write(codec::Writer& out) const;
   /// Reads into an empty table. Errors are in `in`.
   void read(codec::Reader& in);
@@ -58,6 +63,7 @@ class SessionTable {
   RecentlyUsed<Session> sessions_;
   LogIndex expired_upto_;              // the last use of the session that expired last
   std::vector<std::uint64_t> filter_;  // empty until the first client expires
+  std::uint64_t filter_ones_ = 0;      // the number of its set bits
 };
 
 }  // namespace libraft::node

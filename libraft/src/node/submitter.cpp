@@ -30,7 +30,9 @@ void Submitter::take(SubmitRequest&& request) {
   const bool has_client = !request.client.empty();
   const std::uint64_t number = has_client ? end_ticket() : first_unnamed_ + unnamed_.size();
   if (!has_client) unnamed_.push_back(end_ticket());
-  calls_.push_back({std::move(request), bytes, 0, 0, false, number});
+  const bool is_held = request.forgets_clients || (has_client && request.since > parts_.status.commit);
+  if (is_held) held_.push_back(end_ticket());
+  calls_.push_back({std::move(request), bytes, 0, 0, false, number, is_held});
   ++open_;
   bytes_ += bytes;
   deadlines_.tidy(open_, [this](std::uint64_t ticket, TimePoint) { return find(ticket) != nullptr; });
@@ -42,6 +44,53 @@ Submitter::Call* Submitter::find(std::uint64_t ticket) {
   return call.request.done ? &call : nullptr;
 }
 
+// Calls that are held back.
+
+void Submitter::review_held() {
+  const CoreStatus& status = parts_.status;
+  const ConfigurationAt& members = parts_.core.configuration();
+  // A rise of the version counts only when it is committed, because a member of an older release fails on the entry.
+  const bool knows_version = status.leader && members.at != LogId{} && members.at.index <= status.commit;
+  bool needs_read = false;
+  for (const std::uint64_t ticket : std::exchange(held_, {})) {
+    Call* const call = find(ticket);
+    if (call == nullptr) continue;
+    const bool forgets = call->request.forgets_clients;
+    if (forgets ? !knows_version : call->request.since > status.commit) {
+      held_.push_back(ticket);
+      needs_read = needs_read || !forgets;
+    } else if (forgets && members.value.versions.cluster < kSessionUpkeepClusterVersion) {
+      end(ticket, errc::cluster_too_old);
+    } else {
+      call->is_held = false;
+      next_ = std::min(next_, ticket);
+    }
+  }
+  if (!needs_read || is_reading_ || read_again_at_ || !status.leader) return;
+  is_reading_ = true;
+  auto done = detail::make_completion<std::error_code, LogIndex>(
+      [this, tickets = end_ticket()](std::error_code error, LogIndex index) { on_read_index(tickets, error, index); });
+  const TimePoint deadline = deadline_after(parts_.runtime.now(), options_.core.election_timeout);
+  parts_.requests.take(Request(ReadIndexRequest{Consistency::linearizable, deadline, std::move(done)}));
+}
+
+void Submitter::on_read_index(std::uint64_t end_of_tickets, std::error_code error, LogIndex index) {
+  is_reading_ = false;
+  if (error) {
+    read_again_at_ = parts_.runtime.now() + options_.core.heartbeat_interval;
+    return;
+  }
+  for (const std::uint64_t ticket : std::vector(held_)) {
+    const Call* const call = find(ticket);
+    if (call == nullptr) continue;
+    if (ticket < end_of_tickets && call->request.since > index) {
+      end(ticket, errc::invalid_since);
+    } else {
+      read_again_at_ = parts_.runtime.now();  // so that a round looks at this call again
+    }
+  }
+}
+
 // On the way to the leader.
 
 void Submitter::flush() {
@@ -51,6 +100,7 @@ void Submitter::flush() {
     term_ = status.term;
     start_over();
   }
+  if (!held_.empty()) review_held();
   if (next_ >= end_ticket() || paused_until_ || !leader_ || !allows_envelopes(parts_.core.configuration())) return;
   const bool is_local = *leader_ == self_;
   while (next_ < end_ticket() && !paused_until_ && (is_local || unanswered_.size() < kForwardedBatchesMax)) {
@@ -75,7 +125,7 @@ std::vector<Bytes> Submitter::gather(Batch& batch) {
   std::size_t bytes = 0;
   for (next_ = std::max(next_, first_); next_ < end_ticket(); ++next_) {
     const Call* const call = find(next_);
-    if (call == nullptr || call->batch != 0) continue;
+    if (call == nullptr || call->batch != 0 || call->is_held) continue;
     if (!tickets.empty() && bytes + call->bytes > parts_.requests.group_bytes_max()) break;
     tickets.push_back(next_);
     bytes += call->bytes;
@@ -105,8 +155,9 @@ void Submitter::wrap(const std::vector<std::uint64_t>& tickets, std::size_t byte
     // Only the caller knows when a request of a client was first sent.
     const LogIndex since = request.client.empty() ? parts_.status.commit : request.since;
     const std::uint64_t oldest_open = request.client.empty() ? first_unnamed_ : first_;
-    append_envelope({origin_, call.number, oldest_open, since, options_.sessions_max, request.sequence}, request.client,
-                    request.command.view(), text);
+    const Stamp stamp{
+        origin_, call.number, oldest_open, since, options_.sessions_max, request.sequence, request.forgets_clients};
+    append_envelope(stamp, request.client, request.command.view(), text);
     ends.emplace_back(&call, text.size());
   }
   const Bytes block(std::move(text));
@@ -203,8 +254,11 @@ void Submitter::end(std::uint64_t ticket, std::error_code error, Applied result)
 void Submitter::on_time(TimePoint now) {
   const auto is_open = [this](std::uint64_t ticket, TimePoint) { return find(ticket) != nullptr; };
   for (std::uint64_t ticket = 0; deadlines_.take_due(now, is_open, ticket);) {
-    end(ticket, find(ticket)->copies > 0 ? errc::timeout : reason_of_delay());
+    const Call& call = *find(ticket);
+    const bool lags = call.is_held && parts_.status.leader;
+    end(ticket, call.copies > 0 ? errc::timeout : lags ? errc::not_caught_up : reason_of_delay());
   }
+  if (read_again_at_ && now >= *read_again_at_) read_again_at_.reset();
   if (paused_until_ && now >= *paused_until_) paused_until_.reset();
   if (unanswered_.empty() || now < unanswered_.front().overdue_at) return;
   parts_.reporter.marks().hit(Mark::commands_forwarded_again);
@@ -222,7 +276,7 @@ std::error_code Submitter::reason_of_delay() const {
 }
 
 TimePoint Submitter::next_deadline() const {
-  return std::min({deadlines_.next(), paused_until_.value_or(kNever),
+  return std::min({deadlines_.next(), paused_until_.value_or(kNever), read_again_at_.value_or(kNever),
                    unanswered_.empty() ? kNever : unanswered_.front().overdue_at});
 }
 

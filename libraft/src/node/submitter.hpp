@@ -28,7 +28,10 @@ namespace libraft::node {
 /// The leader only confirms that it has appended a batch. Results come from the state machine of this node, so a read
 /// here sees the write. A confirmed batch is sent again if the leader changes, or if a snapshot replaces its entries.
 ///
-/// Invariant: each open call with a ticket below `next_` belongs to a batch.
+/// A call is held back until this node knows that its `since` is committed. So each copy lies behind that index, which
+/// the SessionTable relies on. A read index (§6.4) tells a `since` that cannot be true from one that this node lacks.
+///
+/// Invariant: each open call with a ticket below `next_` is held back or belongs to a batch.
 class Submitter {
  public:
   struct Parts {
@@ -69,6 +72,7 @@ class Submitter {
     std::uint32_t copies = 0;  ///< that may be in a log
     bool is_wrapped = false;
     std::uint64_t number = 0;  ///< its Stamp::ticket
+    bool is_held = false;      ///< it is in `held_`
   };
   /// A batch that the leader has not answered.
   struct Batch {
@@ -81,6 +85,10 @@ class Submitter {
   [[nodiscard]] std::uint64_t end_ticket() const { return first_ + calls_.size(); }
   /// Returns null if the call has ended.
   [[nodiscard]] Call* find(std::uint64_t ticket);
+  /// Releases or refuses the held calls, or asks for a read index.
+  void review_held();
+  /// The read began after the calls with a ticket below `end_of_tickets`.
+  void on_read_index(std::uint64_t end_of_tickets, std::error_code error, LogIndex index);
   [[nodiscard]] std::vector<Bytes> gather(Batch& batch);
   void wrap(const std::vector<std::uint64_t>& tickets, std::size_t bytes);
   void on_appended(std::uint64_t number, std::error_code error, bool is_certain);
@@ -101,6 +109,10 @@ class Submitter {
   std::size_t open_ = 0;
   std::size_t bytes_ = 0;
   Deadlines<std::uint64_t> deadlines_;
+
+  std::vector<std::uint64_t> held_;         // tickets; some may have ended
+  bool is_reading_ = false;                 // a read index for them is on its way
+  std::optional<TimePoint> read_again_at_;  // the next one waits until then
 
   std::optional<NodeId> leader_;  // that the batches went to,
   Term term_;                     // in this term

@@ -186,6 +186,11 @@ Result<Applied> RaftNode::submit(Bytes command, SubmitOptions options) {
   });
 }
 
+Result<Applied> RaftNode::forget_expired_clients(Duration timeout) {
+  return impl_->wait_for<Applied>(
+      [&](node::Node& node, Completion<Applied> done) { node.forget_expired_clients(timeout, std::move(done)); });
+}
+
 Result<Applied> RaftNode::propose(Bytes command, ProposeOptions options) {
   return impl_->wait_for<Applied>(
       [&](node::Node& node, Completion<Applied> done) { node.propose(std::move(command), options, std::move(done)); });
@@ -271,6 +276,10 @@ void RaftNode::begin_stop(StopOptions options, Completion<> done) {
 
 void RaftNode::begin_submit(Bytes command, SubmitOptions options, Completion<Applied> done) {
   impl_->node.submit(std::move(command), std::move(options), std::move(done));
+}
+
+void RaftNode::begin_forget_expired_clients(Duration timeout, Completion<Applied> done) {
+  impl_->node.forget_expired_clients(timeout, std::move(done));
 }
 
 void RaftNode::begin_propose(Bytes command, ProposeOptions options, Completion<Applied> done) {

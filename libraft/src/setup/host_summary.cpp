@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 
 namespace libraft::hosting {
@@ -45,9 +46,11 @@ void add_metrics(const Metrics& metrics, Metrics& sum) {
                                 &Metrics::damage_found,        &Metrics::repairs,           &Metrics::bytes_scrubbed,
                                 &Metrics::comparisons,         &Metrics::possible_losses};
   constexpr std::array kHistograms{&Metrics::commit_times, &Metrics::write_times, &Metrics::apply_times};
-  static_assert(sizeof(Metrics) == kNumbers.size() * sizeof(std::uint64_t) + kHistograms.size() * sizeof(Histogram),
-                "add the new field of Metrics above");
+  static_assert(
+      sizeof(Metrics) == (kNumbers.size() + 1) * sizeof(std::uint64_t) + kHistograms.size() * sizeof(Histogram),
+      "add the new field of Metrics above");
   for (const auto number : kNumbers) sum.*number += metrics.*number;
+  sum.session_filter_fill_ppm = std::max(sum.session_filter_fill_ppm, metrics.session_filter_fill_ppm);
   for (const auto times : kHistograms) {
     Histogram& total = sum.*times;
     for (std::size_t i = 0; i < total.counts.size(); ++i) total.counts[i] += (metrics.*times).counts[i];

@@ -40,7 +40,7 @@ bool is_among(const std::vector<errc>& codes, errc code) {
 
 TEST_CASE("each error has one meaning for the caller") {
   const auto all = all_errors();
-  CHECK(all.size() == 43);
+  CHECK(all.size() == 45);
   for (const errc code : all) {
     const std::error_code error = code;
     CAPTURE(error.message());

@@ -355,6 +355,8 @@ TEST_CASE("error_reply says what is certain after an error of a node") {
   check(error_reply(libraft::errc::node_failed), 503, "unavailable");
   check(error_reply(libraft::errc::timeout, "http://node-2/orders"), 504, "outcome_unknown");
   check(error_reply(libraft::errc::command_too_large), 400, "refused");
+  check(error_reply(libraft::errc::invalid_since), 400, "refused");
+  check(error_reply(libraft::errc::sequence_reused), 422, "sequence_reused");
 }
 
 }  // namespace

@@ -194,7 +194,7 @@ TEST_CASE("a follower gets a capture when it returns, and no node keeps a copy")
   CHECK_FALSE(mentions(world.stored_snapshot(follower), "secret"));
 
   world.restart(follower);
-  world.submit("again", "client", 1);
+  world.submit("secret" + std::string(2000, 'x'), "client", 1);
   CHECK(world.catches_up(follower));
   CHECK(world.of(follower).counts->commands == 0);
 }

@@ -1,14 +1,18 @@
 // The parts that keep sessions: envelopes, the table, the cache of replies, and the trailer of a snapshot.
 #include "node/reply_cache.hpp"
+#include "node/session_machine.hpp"
 #include "node/session_table.hpp"
 #include "node/snapshot_trailer.hpp"
+#include "node_world.hpp"
 #include "support/catch.hpp"
 
 #include <libraft/options.hpp>
 
+#include <array>
 #include <limits>
 #include <random>
 #include <set>
+#include <type_traits>
 
 namespace libraft::test {
 namespace {
@@ -30,7 +34,11 @@ Part reloaded(const Part& part, Part empty) {
   const Bytes bytes(text);
   const CodecLimits limits;
   codec::Reader in(bytes, limits, nullptr);
-  empty.read(in);
+  if constexpr (std::is_same_v<Part, node::ReplyCache>) {
+    empty.read(in, bytes.size());
+  } else {
+    empty.read(in);
+  }
   in.finish();
   REQUIRE_FALSE(in.failed());
   return empty;
@@ -127,6 +135,53 @@ TEST_CASE("one command with a tiny bound does not spoil the filter for the clien
   CHECK(count_executed(0, 20000, 2000) == 0);
 }
 
+TEST_CASE("the fill of the filter predicts how many new clients it refuses, and survives a snapshot") {
+  node::SessionTable table;
+  LogIndex index;
+  const auto count_refused = [&](std::uint64_t clients) {
+    std::uint64_t count = 0;
+    for (std::uint64_t i = 0; i < clients; ++i) {
+      index = next(index);
+      count += table.admit(envelope_of(std::to_string(index.value), 1, 256), index) == Verdict::unknown ? 1u : 0u;
+    }
+    return count;
+  };
+  CHECK(count_refused(256) == 0);
+  CHECK(table.filter_fill_ppm() == 0);
+  CHECK(count_refused(16 * 256) <= 1);
+  CHECK(table.filter_fill_ppm() / 10'000 == 19);  // just below the alert
+  CHECK(count_refused(160 * 256) > 2000);
+  CHECK(table.filter_fill_ppm() > 800'000);
+  CHECK(reloaded(table, {}).filter_fill_ppm() == table.filter_fill_ppm());
+}
+
+TEST_CASE("the envelope that clears the filter has the documented bytes, and neither a client nor a command") {
+  using namespace std::string_literals;
+  const auto entry_of = [](std::string_view client, std::string_view command) {
+    std::string entry;
+    node::append_envelope({0x0102, 9, 7, {5}, 100, 3, true}, client, command, entry);
+    return Bytes(entry);
+  };
+  CHECK(entry_of("", "").view() == "\xffsub\1\3\11\1\2\1\0\0\0\0\0\0\11\2\5\144"s);
+  const auto envelope = node::open_envelope(entry_of("", ""));
+  CHECK((envelope && envelope->stamp.forgets_clients));
+  CHECK_FALSE(node::open_envelope(entry_of("ann", "")));
+  CHECK_FALSE(node::open_envelope(entry_of("", "up")));
+}
+
+TEST_CASE("the cache never answers with the reply of an earlier execution of the same number") {
+  constexpr std::size_t kBytes = 1000;
+  node::ReplyCache cache(kBytes);
+  const node::Envelope request = envelope_of("ann", 1);
+  cache.add(request, {{1}, {1}, {}});
+  cache.add(request, {{2}, {1}, {}});
+  CHECK(cache.find(request)->index == LogIndex{2});
+  cache.add(request, {{3}, {1}, Bytes(std::string(kBytes, 'r'))});
+  CHECK(cache.find(request) == nullptr);
+  for (std::uint64_t number = 1; number <= 20; ++number) cache.add(envelope_of("bob", number), {{number}, {1}, {}});
+  CHECK(reloaded(cache, node::ReplyCache(kBytes)).find(envelope_of("bob", 20)) != nullptr);
+}
+
 TEST_CASE("the cache keeps the newest replies of each client within its bytes") {
   constexpr std::size_t kBytes = 64u << 10;
   node::ReplyCache cache(kBytes);
@@ -146,6 +201,49 @@ TEST_CASE("the cache keeps the newest replies of each client within its bytes") 
   for (std::uint64_t number = 1; number <= 4; ++number) add("large", number, kBytes / 4);
   CHECK(std::vector{has("idle", 1), has("busy", 1000), has("large", 1), has("large", 2)} ==
         std::vector{false, false, false, true});
+}
+
+TEST_CASE("each cluster version notices a reused number, but only snapshots of version 7 have the digests") {
+  const std::uint32_t version = GENERATE(5u, 6u, 7u);
+  ListMachine list(std::make_shared<ListMachine::State>());
+  node::SessionMachine machine(list, 1000);
+  TextSnapshot snapshot;
+  snapshot.description.configuration.at = {{1}, {1}};
+  snapshot.description.configuration.value.versions.cluster = version;
+  machine.on_members(snapshot.description.configuration);
+  machine.settle_for(7);
+  LogId last{{1}, {1}};
+  const auto error_of = [&](std::string_view command) {
+    std::string entry;
+    node::append_envelope({7, 1, 1, {}, 100, 1}, "ann", command, entry);
+    last.index = next(last.index);
+    std::vector<AppliedCommand> commands;
+    commands.emplace_back(last, Bytes(entry));
+    ApplyBatch batch(std::move(commands), last, 0);
+    machine.apply(batch);
+    return machine.take_settled().at(0).error;
+  };
+  CHECK_FALSE(error_of("a"));
+  CHECK(error_of("b") == errc::sequence_reused);
+  REQUIRE_FALSE(machine.begin_snapshot()->save(snapshot, StopFlag()));
+  CHECK(node::read_trailer(snapshot).value().data.view().ends_with("\1\2\1\1"
+                                                                   "1") == (version < 7));  // the reply
+  ListMachine other_list(std::make_shared<ListMachine::State>());
+  node::SessionMachine restored(other_list, 1000);
+  REQUIRE_FALSE(restored.restore(snapshot));
+  // After the rise, a node that has restarted writes the same snapshot as one that has not.
+  std::array<TextSnapshot, 2> later;
+  ConfigurationAt rise = snapshot.description.configuration;
+  rise.at = {next(last.index), last.term};
+  rise.value.versions.cluster = 7;
+  for (node::SessionMachine* each : {&machine, &restored}) {
+    each->on_members(rise);
+    REQUIRE_FALSE(each->begin_snapshot()->save(later.at(each == &machine ? 0 : 1), StopFlag()));
+  }
+  CHECK(later[0].text == later[1].text);
+  REQUIRE_FALSE(machine.restore(snapshot));
+  CHECK((error_of("b") == errc::sequence_reused) == (version == 7));
+  CHECK_FALSE(error_of("a"));
 }
 
 TEST_CASE("a snapshot gives back any state and its trailer, and has only the state without sessions") {

@@ -45,6 +45,11 @@ struct SubmitWorld : NodeWorld {
     const Outcome<Applied> outcome = await(future);
     return outcome.error ? outcome.error.message() : std::string(outcome.value.reply.view());
   }
+  Outcome<Applied> forget_clients(Member& member) {
+    auto [done, outcome] = make_request<Applied>();
+    member.node->forget_expired_clients(5s, std::move(done));
+    return await(outcome);
+  }
   void restart(Member& member) {
     member.crash();
     create_and_start(member);
@@ -220,6 +225,83 @@ TEST_CASE("a request of an expired session is never executed again, and new clie
   CHECK(only.machine->commands == Commands{"ann", "bob", "cy", "again", "dee", "unnamed"});
 }
 
+TEST_CASE("another command with a used sequence number is refused on any node, with or without a snapshot") {
+  const bool has_snapshot = GENERATE(false, true);
+  SubmitWorld world(3);
+  world.begin();
+  CHECK(world.reply_to(world[1].submit("unnamed")) == "1");
+  const auto first = world[1].submit("a", request_of("ann", 1));
+  CHECK(world.await(world[1].submit("b", request_of("ann", 1))).error == errc::sequence_reused);
+  CHECK(world.reply_to(first) == "2");
+  world.pass(200ms);
+  for (const std::uint64_t id : {1u, 2u, 3u}) {
+    if (has_snapshot) world[id].snapshot();
+    world.run();
+    world.restart(world[id]);
+    CHECK(world.await(world[id].submit("", request_of("ann", 1))).error == errc::sequence_reused);
+    CHECK(world.reply_to(world[id].submit("a", request_of("ann", 1))) == "2");
+    CHECK(world[id].machine->commands == Commands{"unnamed", "a"});
+  }
+}
+
+TEST_CASE("a since above the commit index is refused on any node, without an entry and without a timer") {
+  SubmitWorld world(3);
+  Member& leader = world.begin();
+  const LogIndex commit = leader.status().commit;
+  for (const std::uint64_t id : {1u, 2u, 3u}) {
+    for (const LogIndex since : {next(commit), LogIndex{~std::uint64_t{0}}}) {
+      const auto refused = world[id].submit("a", request_of("ann", 1, since));
+      world.run();
+      CHECK(refused->error == errc::invalid_since);
+    }
+  }
+  CHECK(leader.status().log_last.index == commit);
+  CHECK(world.reply_to(leader.submit("a", request_of("ann", 1, commit))) == "1");
+}
+
+TEST_CASE("a node that lags behind a true since holds the request back until it has caught up") {
+  SubmitWorld world(3);
+  Member& leader = world.begin();
+  Member& follower = world.follower_of(leader);
+  world.network.disconnect(follower.id);
+  const LogIndex since = world.await(leader.submit("a")).value.index;
+  SubmitOptions hasty = request_of("bob", 1, since);
+  hasty.timeout = 50ms;
+  const auto held = follower.submit("b", request_of("ann", 1, since));
+  CHECK(world.await(follower.submit("never", hasty)).error == errc::not_caught_up);
+  world.network.reconnect(follower.id);
+  CHECK(world.reply_to(held) == "2");
+  CHECK(follower.machine->commands == Commands{"a", "b"});
+}
+
+TEST_CASE("a worn filter warns, and clearing it admits new and expired clients but no repeat of a live session") {
+  SubmitWorld world(3, [](NodeOptions& options) { options.sessions_max = 2; });
+  Member& leader = world.begin();
+  const auto fill_of = [](const Member& member) { return member.node->metrics().session_filter_fill_ppm; };
+  int clients = 0;
+  const auto new_client = [&] { return world.await(leader.submit("x", request_of(std::to_string(++clients), 1))); };
+  while (leader.logger->count("the filter of expired clients is") == 0 && clients < 100)
+    REQUIRE(new_client().is_done());
+  CHECK(fill_of(leader) / 10'000 == 20);
+  while (new_client().is_done()) REQUIRE(clients < 1000);
+  const std::string refused = std::to_string(clients);
+  const Applied live = world.await(leader.submit("live", request_of("ann", 1, leader.status().commit))).value;
+  const std::size_t executed = leader.machine->commands.size();
+
+  REQUIRE(world.forget_clients(world.follower_of(leader)).is_done());
+  world.pass(200ms);
+  for (const std::uint64_t id : {1u, 2u, 3u}) {
+    if (id == 1) world[id].snapshot();
+    world.run();
+    world.restart(world[id]);
+    CHECK(world.await(world[id].submit("live", request_of("ann", 1))).value.index == live.index);
+    CHECK(fill_of(world[id]) < 10'000);  // the session of the follower has displaced one client
+    CHECK(world[id].machine->commands.size() == executed);
+  }
+  CHECK(world.reply_to(world[1].submit("x", request_of(refused, 1))) == std::to_string(executed + 1));
+  CHECK(world.reply_to(world[1].submit("x", request_of("1", 1))) == std::to_string(executed + 2));  // the cost
+}
+
 TEST_CASE("a proposed command and a state that look like those of a session stay as they are") {
   const bool holds_versions = GENERATE(false, true);
   SubmitWorld world(1, [&](NodeOptions& options) { options.hold_versions = holds_versions; });
@@ -246,6 +328,7 @@ TEST_CASE("a submission that never left its node says why, and is certainly not 
   CHECK(world.await(world[1].submit(std::string(1u << 20, 'x'))).error == errc::command_too_large);
   world.create_and_start(world[2]);
   CHECK(world.await(world.elect().submit("a")).error == errc::cluster_too_old);
+  CHECK(world.forget_clients(world.elect()).error == errc::cluster_too_old);
   const auto open = world[1].submit("a");
   world.run();
   world[1].crash();

@@ -14,7 +14,12 @@ HttpReply error_reply(std::error_code error, const std::string& leader_url) {
     return error_reply(503, "unavailable",
                        "Nothing was done: " + error.message() + ". Retry in a moment, or use another node.");
   }
-  if (error == errc::reply_expired) return error_reply(410, "reply_expired", "This was done, but its reply is lost.");
+  if (error == errc::reply_expired) {
+    return error_reply(410, "reply_expired", "A request with this sequence number was done, but its reply is lost.");
+  }
+  if (error == errc::sequence_reused) {
+    return error_reply(422, "sequence_reused", "Nothing was done: " + error.message() + ".");
+  }
   if (error == condition::outcome_unknown) {
     return error_reply(504, "outcome_unknown", "This may have been done, or may still be done later.");
   }

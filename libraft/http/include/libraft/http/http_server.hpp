@@ -65,7 +65,8 @@ struct HttpReply {
 /// |--------|-------------------|-----------------------------------------------------|
 /// | 307    | `not_leader`      | Nothing was done. The reply leads to `leader_url`.  |
 /// | 400    | `refused`         | Nothing was done, because the request is invalid.   |
-/// | 410    | `reply_expired`   | It was done once, but its reply is lost.            |
+/// | 410    | `reply_expired`   | Its sequence number was used; the reply is lost.    |
+/// | 422    | `sequence_reused` | Nothing was done: another command had its number.   |
 /// | 503    | `unavailable`     | Nothing was done. The client can retry.             |
 /// | 504    | `outcome_unknown` | It may have been done, or may be done later.        |
 ///
