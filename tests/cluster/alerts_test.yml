@@ -9,6 +9,8 @@ tests:
       - {series: 'up{job="kv", instance="n1"}', values: 1x60}
       - {series: 'libraft_running{job="kv", instance="n1"}', values: 1x60}
       - {series: 'libraft_damage_found_total{job="kv", instance="n1"}', values: 0x60}
+      - {series: 'libraft_possible_losses_total{job="kv", instance="n1"}', values: 0x60}
+      - {series: 'libraft_session_filter_fill_ratio{job="kv", instance="n1"}', values: 0.19x60}
       - {series: 'libraft_repairing{job="kv", instance="n1"}', values: 0x60}
       - {series: 'libraft_abstaining{job="kv", instance="n1"}', values: 0x40 1x19}
       - {series: 'libraft_has_leader{job="kv", instance="n1"}', values: 1x60}
@@ -84,6 +86,31 @@ tests:
           - {labels: '{alertname="LibraftDamageFound", instance="n2"}', value: 1}
           - {labels: '{alertname="LibraftRepairStuck", instance="n2"}', value: 1}
           - {labels: '{alertname="LibraftNodeAbstains", instance="n3"}', value: 1}
+
+  - name: n1 has given up on lost entries before its first scrape, and n2 later
+    interval: 30s
+    input_series:
+      - {series: 'libraft_possible_losses_total{job="kv", instance="n1"}', values: 1x10}
+      - {series: 'libraft_possible_losses_total{job="kv", instance="n2"}', values: 0x7 1x2}
+      - {series: 'libraft_possible_losses_total{job="kv", instance="n3"}', values: 0x10}
+    promql_expr_test:
+      - eval_time: 4m
+        expr: count by (alertname, instance, severity) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="LibraftPossibleDataLoss", instance="n1", severity="critical"}', value: 1}
+          - {labels: '{alertname="LibraftPossibleDataLoss", instance="n2", severity="critical"}', value: 1}
+
+  - name: the filter of expired clients fills, until it is cleared
+    interval: 30s
+    input_series:
+      - {series: 'libraft_session_filter_fill_ratio{job="kv", instance="n1"}', values: 0.15+0.01x10 0x5}
+      - {series: 'libraft_session_filter_fill_ratio{job="kv", instance="n2"}', values: 0.15+0.01x10 0x5}
+    promql_expr_test:
+      - eval_time: 4m
+        expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="LibraftSessionFilterFilling", job="kv"}', value: 1}
+      - {eval_time: 7m, expr: 'ALERTS{alertstate="firing"}'}
 
   - name: two nodes know of a third one that has diverged
     interval: 30s

@@ -39,6 +39,22 @@ groups:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} has found damaged, lost or outdated data since it started."
           description: "Its log names the damage. Check its disk. Keep its data: the node repairs them from its peers."
 
+      # Not increase(), for the same reason.
+      - alert: LibraftPossibleDataLoss
+        expr: libraft_possible_losses_total > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.instance }} of {{ $labels.job }} has gone on without entries that may have been acknowledged."
+          description: "Its log has an error that names the entries. Keep the data of all nodes, and check the writes from that time."
+
+      # A new client is refused with the seventh power of this ratio: 1 in 78,000 here, and 1 in 128 at 0.5.
+      - alert: LibraftSessionFilterFilling
+        expr: max by (job) (libraft_session_filter_fill_ratio) > 0.2
+        labels: {severity: warning}
+        annotations:
+          summary: "So many clients of {{ $labels.job }} have expired that new ones begin to get session_expired."
+          description: "Let clients keep their ids, or send 'since'. 'raftctl forget-clients' clears the filter; read docs/sessions.md first."
+
       - alert: LibraftReplicasDiverged
         expr: max by (job) (libraft_divergences) > 0
         labels: {severity: critical}

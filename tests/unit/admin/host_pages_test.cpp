@@ -38,9 +38,10 @@ TEST_CASE_METHOD(HostWithPages, "the summary of a host counts its groups, and li
 
 TEST_CASE_METHOD(HostWithPages, "the metrics of a host are sums, and more groups add no series") {
   const std::string text = pages.respond("GET", "/metrics").body;
-  for (const char* line : {"groups 5", "groups_unhealthy 3", "groups_without_leader 3",
-                           "groups_by_state{state=\"failed\"} 0", "groups_by_role{role=\"leader\"} 2",
-                           "groups_by_leader{leader=\"1\"} 2", "budget_waiting{kind=\"restore\"} 0"}) {
+  for (const char* line :
+       {"groups 5", "groups_unhealthy 3", "groups_without_leader 3", "groups_by_state{state=\"failed\"} 0",
+        "groups_by_role{role=\"leader\"} 2", "groups_by_leader{leader=\"1\"} 2", "budget_waiting{kind=\"restore\"} 0",
+        "possible_losses_total 0", "session_filter_fill_ratio 0"}) {
     CHECK_THAT(text, contains_text(std::string("\nlibraft_") + line + "\n"));
   }
   const auto elections = host.group({1})->metrics().elections_started + host.group({2})->metrics().elections_started;

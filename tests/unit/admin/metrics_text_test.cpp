@@ -50,12 +50,15 @@ TEST_CASE_METHOD(test::ClusterStatus, "the metrics report damage, repairs and ab
   Metrics metrics;
   metrics.damage_found = 3;
   metrics.repairs = 2;
+  metrics.possible_losses = 1;
+  metrics.session_filter_fill_ppm = 250'000;
   metrics.bytes_scrubbed = 4096;
   status.repair = "entry 7 is damaged";
   const std::string text = admin::metrics_text(status, metrics, labels);
   for (const char* line :
        {"\nlibraft_damage_found_total 3\n", "\nlibraft_repairs_total 2\n", "\nlibraft_scrubbed_bytes_total 4096\n",
-        "\nlibraft_repairing 1\n", "\nlibraft_abstaining 0\n"}) {
+        "\nlibraft_repairing 1\n", "\nlibraft_abstaining 0\n", "\nlibraft_possible_losses_total 1\n",
+        "\nlibraft_session_filter_fill_ratio 0.25\n"}) {
     CHECK_THAT(text, contains_text(line));
   }
   std::swap(status.repair, status.abstention);

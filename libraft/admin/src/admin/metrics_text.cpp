@@ -30,6 +30,10 @@ class Text {
     begin(name, help, "gauge");
     write("libraft_{} {}\n", name, value);
   }
+  void ratio(std::string_view name, std::string_view help, std::uint64_t ppm) {
+    begin(name, help, "gauge");
+    write("libraft_{} {}\n", name, static_cast<double>(ppm) / 1e6);
+  }
   void counter(std::string_view name, std::string_view help, std::uint64_t value) {
     begin(name, help, "counter");
     write("libraft_{} {}\n", name, value);
@@ -140,6 +144,8 @@ void write_versions(Text& out, const Status& status, const Labels& labels) {
 
 void write_counters(Text& out, const Metrics& metrics) {
   out.gauge("requests_waiting", "Requests that have not completed yet.", metrics.requests_waiting);
+  out.ratio("session_filter_fill_ratio", "The share of set bits in the filter of expired clients.",
+            metrics.session_filter_fill_ppm);
   out.counter("proposals_total", "Commands appended to the log.", metrics.proposals);
   out.counter("proposals_refused_total", "Commands that were refused.", metrics.proposals_refused);
   out.counter("entries_applied_total", "Entries that the state machine has applied.", metrics.entries_applied);
@@ -154,6 +160,8 @@ void write_counters(Text& out, const Metrics& metrics) {
   out.counter("snapshots_installed_total", "Snapshots received from a leader.", metrics.snapshots_installed);
   out.counter("snapshots_sent_total", "Snapshots sent to a follower.", metrics.snapshots_sent);
   out.counter("damage_found_total", "How often stored data was found damaged, lost or outdated.", metrics.damage_found);
+  out.counter("possible_losses_total", "How often the node went on without entries that may have been committed.",
+              metrics.possible_losses);
   out.counter("repairs_total", "Completed repairs of stored data.", metrics.repairs);
   out.counter("scrubbed_bytes_total", "Stored bytes verified in the background.", metrics.bytes_scrubbed);
   out.counter("comparisons_total", "Comparisons of the replicas in which this node took part.", metrics.comparisons);
