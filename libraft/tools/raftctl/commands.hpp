@@ -41,6 +41,7 @@ struct Report {
 [[nodiscard]] Report take_snapshots(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report back_up(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report verify(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report forget_clients(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report show_groups(const Cluster& cluster, const Arguments& given);
 
 /// Returns the names of all members.

@@ -50,10 +50,18 @@ struct Settings {
 using Action = Report (*)(const Cluster&, const Arguments&);
 
 const std::map<std::string, Action> kActions{
-    {"status", raftctl::show_status}, {"members", raftctl::show_members},    {"add", raftctl::add},
-    {"remove", raftctl::remove},      {"replace", raftctl::replace},         {"transfer", raftctl::transfer},
-    {"explain", raftctl::explain},    {"snapshot", raftctl::take_snapshots}, {"backup", raftctl::back_up},
-    {"verify", raftctl::verify},      {"groups", raftctl::show_groups},
+    {"status", raftctl::show_status},
+    {"members", raftctl::show_members},
+    {"add", raftctl::add},
+    {"remove", raftctl::remove},
+    {"replace", raftctl::replace},
+    {"transfer", raftctl::transfer},
+    {"explain", raftctl::explain},
+    {"snapshot", raftctl::take_snapshots},
+    {"backup", raftctl::back_up},
+    {"verify", raftctl::verify},
+    {"groups", raftctl::show_groups},
+    {"forget-clients", raftctl::forget_clients},
 };
 
 void declare(CommandLine& line, Settings& settings) {
@@ -93,6 +101,7 @@ void declare(CommandLine& line, Settings& settings) {
   line.command("backup", "Save all data of the running cluster in a file, and verify it")
       .argument("file", given.file, "the file to write");
   (void)line.command("verify", "Compare the replicas of all members now");
+  (void)line.command("forget-clients", "Forget expired clients; their old requests can then run again");
   line.command("groups", "Show hosts of many groups, and their unhealthy groups")
       .whole_number("--limit", given.limit, "list at most N unhealthy groups of each host (default: 20)");
 }

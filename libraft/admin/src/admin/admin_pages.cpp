@@ -39,7 +39,7 @@ class AdminPages::Impl {
     std::string_view path;
     HttpReply (Impl::*answer)(const HttpRequest&) const;
   };
-  static constexpr std::size_t kPages = 15;
+  static constexpr std::size_t kPages = 16;
   static const std::array<Page, kPages> pages;
 
   [[nodiscard]] HttpReply answer(const Page& page, const HttpRequest& request) const {
@@ -135,6 +135,16 @@ class AdminPages::Impl {
     return result.error() == errc::cluster_too_old ? error_reply(409, "cluster_too_old", message)
                                                    : error_reply(503, "unavailable", message);
   }
+  [[nodiscard]] HttpReply forget_clients(const HttpRequest&) const {
+    const auto done = node_.forget_expired_clients(options_.timeout);
+    if (done.error() == errc::cluster_too_old) {
+      return error_reply(409, "cluster_too_old", "Nothing was changed: " + done.error().message() + ".");
+    }
+    if (!done) return error_reply(done.error());
+    readable::json::Writer out;
+    out.begin_object().member("ok", true).member("index", done->index.value).end_object();
+    return readable::json_reply(200, out.take().value_or("{}"));
+  }
 
   /// Only a linearizable read shows whether the node has everything that the cluster has acknowledged.
   [[nodiscard]] std::string problem_of_data() const {
@@ -165,6 +175,7 @@ const std::array<AdminPages::Impl::Page, AdminPages::Impl::kPages> AdminPages::I
     {"POST", "/raft/transfer", &Impl::transfer},
     {"POST", "/raft/snapshot", &Impl::snapshot},
     {"POST", "/raft/verify", &Impl::verify},
+    {"POST", "/raft/forget-clients", &Impl::forget_clients},
     {"POST", "/raft/backup", &Impl::begin_backup},
     {"POST", "/raft/backup/piece", &Impl::backup_piece},
     {"DELETE", "/raft/backup", &Impl::end_backup},

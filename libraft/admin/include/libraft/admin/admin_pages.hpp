@@ -67,6 +67,7 @@ struct AdminOptions {
 /// | `/raft/transfer` | hands leadership over |
 /// | `/raft/snapshot` | takes a snapshot of this node |
 /// | `/raft/verify` | compares the replicas of all members; protected like a change |
+/// | `/raft/forget-clients` | clears the filter of expired clients |
 /// | `/raft/backup` | makes a backup and hands it out; protected like a change |
 ///
 /// docs/admin_pages.md describes them.

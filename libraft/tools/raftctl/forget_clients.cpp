@@ -1,0 +1,18 @@
+// raftctl forget-clients: clears the filter of expired clients.
+#include "commands.hpp"
+
+#include <fmt/format.h>
+
+namespace raftctl {
+
+Report forget_clients(const Cluster& cluster, const Arguments&) {
+  Change request;
+  request.path = "/raft/forget-clients";
+  const Answer answer = cluster.change(request);
+  return {fmt::format("The cluster has forgotten the clients that expired before entry {}.\n"
+                      "If one of them repeats an old request, the request is executed again.\n",
+                      number_in(content_of(answer, ""), "index")),
+          answer.body};
+}
+
+}  // namespace raftctl
