@@ -31,6 +31,7 @@ constexpr std::array<std::string_view, kCheckMarkCount> kNames = {
     "read_beside_write",
     "repeat_skipped",
     "new_request_refused",
+    "clients_forgotten",
 };
 
 }  // namespace

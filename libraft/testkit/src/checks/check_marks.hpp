@@ -38,8 +38,9 @@ enum class CheckMark : std::uint8_t {
   read_beside_write,       ///< a linearizable read and a write overlapped, and the read saw the write
   repeat_skipped,          ///< the log had a second copy of a submitted command
   new_request_refused,     ///< a request that was never executed was skipped, because its session had expired
+  clients_forgotten,       ///< an entry cleared the filter of expired clients
 };
-inline constexpr std::size_t kCheckMarkCount = static_cast<std::size_t>(CheckMark::new_request_refused) + 1;
+inline constexpr std::size_t kCheckMarkCount = static_cast<std::size_t>(CheckMark::clients_forgotten) + 1;
 
 /// Returns the name of the enumerator, such as "disk_full".
 [[nodiscard]] LIBRAFT_EXPORT std::string_view name_of(CheckMark mark);

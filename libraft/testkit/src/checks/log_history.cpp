@@ -4,6 +4,7 @@
 #include "node/envelope.hpp"
 
 #include <libraft/codec.hpp>
+#include <libraft/options.hpp>
 
 #include <algorithm>
 
@@ -51,6 +52,10 @@ bool LogHistory::add(LogId before, const Entry& entry, bool& is_new) {
     if (const auto envelope = node::open_envelope(entry.data)) {
       made.command = content_hash(envelope->command.view());
       if (!envelope->session.empty()) made.request = base::digest64(envelope->session, envelope->stamp.sequence) | 1;
+      made.has_false_since = envelope->stamp.since >= entry.id.index;
+      made.forgets_clients = envelope->stamp.forgets_clients;
+      static const std::size_t sessions_max = NodeOptions().sessions_max;
+      made.may_expire = envelope->has_client() && envelope->stamp.sessions_max < sessions_max;
     }
   }
   if (made.kind == EntryKind::configuration) made.configuration = add_configuration(entry, made.configuration);

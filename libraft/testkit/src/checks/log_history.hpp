@@ -34,6 +34,9 @@ class LogHistory {
     std::uint32_t configuration = 0;  ///< the place in configurations_ of the one in force
     std::uint64_t command = 0;        ///< like `content`, but without an envelope
     std::uint64_t request = 0;        ///< for a submitted command, a hash of its session and number; otherwise zero
+    bool has_false_since = false;     ///< its SubmitOptions::since is not below its own index
+    bool forgets_clients = false;     ///< it clears the filter of expired clients
+    bool may_expire = false;          ///< it is of a client, and the table of sessions is smaller than by default
   };
   struct Committed {
     Term term;                   ///< of the entry

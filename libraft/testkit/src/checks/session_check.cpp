@@ -16,15 +16,33 @@ void SessionCheck::on_batch(NodeId node, const ApplyBatch& batch) {
     const bool is_executed = command != batch.end() && command->id().index == held;
     if (is_executed) ++command;
     const LogHistory::Made* const made = history.find({held, history.committed_at(held).term});
-    if (made != nullptr && made->request != 0) judge(node, held, made->request, is_executed);
+    if (made != nullptr && made->request != 0) judge(node, held, *made, is_executed);
   }
   judged_ = std::max(judged_, held);
 }
 
-void SessionCheck::judge(NodeId node, LogIndex index, std::uint64_t request, bool is_executed) {
+void SessionCheck::judge(NodeId node, LogIndex index, const LogHistory::Made& made, bool is_executed) {
+  if (made.has_false_since) {
+    ledger_.verdicts.report("iU4", node, fmt::format("entry {} has a since that cannot be true", index.value));
+  }
+  if (made.forgets_clients && !is_executed) {
+    forgetting_.insert(index);
+    return ledger_.marks.hit(CheckMark::clients_forgotten);
+  }
+  const std::uint64_t request = made.request;
   const auto first = executions_.find(request);
   const bool is_known = first != executions_.end();
-  if (is_executed && is_known && first->second != index) {
+  if (is_executed && is_known && made.may_expire && index > judged_) {
+    const auto forgetting = forgetting_.upper_bound(first->second);
+    if (forgetting != forgetting_.end() && *forgetting < index) executed_again_.insert(index);
+  }
+  if (is_executed && executed_again_.contains(index)) return;
+  if (made.forgets_clients || executed_again_.contains(index)) {
+    ledger_.verdicts.report(
+        "iU2", node,
+        fmt::format("entry {} is {}", index.value,
+                    is_executed ? "executed, but has no command" : "skipped, unlike on another node"));
+  } else if (is_executed && is_known && first->second != index) {
     ledger_.verdicts.report(
         "iU1", node, fmt::format("a request is executed in entries {} and {}", first->second.value, index.value));
   } else if (index <= judged_ && is_executed != (is_known && first->second == index)) {

@@ -1,8 +1,12 @@
 // SessionCheck: checks what the state machines execute of the commands of submit().
 //
-//   iU1  a request is executed in at most one entry, however many copies the log has
+//   iU1  a request is executed in at most one entry, however many copies the log has. The exception is a
+//        client that may have expired before an operator cleared the filter
 //   iU2  all nodes execute the same entries
 //   iU3  when a request succeeds, its own node has executed it, or has restored a snapshot that covers it
+//   iU4  the `since` of each entry is below its index
+//
+// SessionMisuse checks the results that requests get: the rest of iU4, and iU5.
 #pragma once
 
 #include "checks/ledger.hpp"
@@ -10,6 +14,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <unordered_map>
 
 namespace libraft::testkit {
@@ -27,11 +32,13 @@ class SessionCheck final : public Watcher {
   void on_ended(const Operation& operation, const Outcome& outcome) override;
 
  private:
-  void judge(NodeId node, LogIndex index, std::uint64_t request, bool is_executed);
+  void judge(NodeId node, LogIndex index, const LogHistory::Made& made, bool is_executed);
 
   Ledger& ledger_;
   std::map<NodeId, LogIndex> held_;                         // by each state machine
   std::unordered_map<std::uint64_t, LogIndex> executions_;  // by request; never iterated
+  std::set<LogIndex> forgetting_;                           // the entries that clear the filter
+  std::set<LogIndex> executed_again_;                       // see the exception of iU1
   LogIndex judged_;                                         // some node has passed all entries up to here
 };
 

@@ -15,7 +15,8 @@ using std::chrono::milliseconds;
 
 Clients::Clients(const Service& service, Cluster& cluster, Agenda& agenda, const Settings& settings,
                  std::vector<Watcher*> watchers)
-    : service_(service),
+    : misuse(service, cluster, agenda, settings),
+      service_(service),
       cluster_(cluster),
       agenda_(agenda),
       settings_(settings.clients),
@@ -181,6 +182,8 @@ void Clients::on_answer(std::uint64_t id, std::error_code error, Applied applied
     on_broken(fmt::format("the session of operation {} has expired, although the table has room", id));
   }
   const Outcome outcome{error, std::move(applied)};
+  misuse.check(request.operation, error);
+  if (!error && !is_stopped_ && !must_progress_) misuse.follow(request.operation, outcome.applied.index);
   for (Watcher* watcher : watchers_) watcher->on_ended(request.operation, outcome);
   if (clients_[request.client].waits_for != id) return;
   tell(request.client, request.operation, outcome);

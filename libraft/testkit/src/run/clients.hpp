@@ -8,6 +8,7 @@
 
 #include "run/agenda.hpp"
 #include "run/cluster.hpp"
+#include "run/session_misuse.hpp"
 #include "simulation/watcher.hpp"
 
 #include <cstdint>
@@ -55,6 +56,7 @@ class Clients {
   std::function<void(std::string)> on_broken;
   /// Called with a description if a ServiceClient objects to a result.
   std::function<void(std::string)> on_wrong_result;
+  SessionMisuse misuse;
 
  private:
   struct Client {

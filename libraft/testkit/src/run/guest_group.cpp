@@ -40,6 +40,9 @@ GuestGroup::GuestGroup(const Service& service, const Settings& first, const Host
   if (trace_ != nullptr) watch(simulation, *trace_);
   checks_.on_time(agenda_.now());
   clients_.on_broken = [this](std::string sentence) { checks_.verdicts().report("iX1", {}, std::move(sentence)); };
+  clients_.misuse.on_violation = [this](const char* rule, std::string sentence) {
+    checks_.verdicts().report(rule, {}, std::move(sentence));
+  };
   clients_.on_wrong_result = [this](std::string sentence) {
     checks_.verdicts().report("iR4", {}, std::move(sentence));
   };

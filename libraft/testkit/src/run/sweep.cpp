@@ -103,7 +103,8 @@ class Sweep {
 /// Sessions need submit(). No run has two nodes with the same id, or loses a majority of the disks. Only the fault
 /// disk.lost_entries leads to the other situations, and it strikes only if the options name it.
 void drop_impossible_marks(SimulateReport& report, const Service& service) {
-  for (const char* mark : {"commands_forwarded", "commands_forwarded_again", "new_request_refused", "repeat_skipped"}) {
+  for (const char* mark : {"commands_forwarded", "commands_forwarded_again", "new_request_refused", "repeat_skipped",
+                           "clients_forgotten"}) {
     if (!service.uses_submit) report.marks.erase(mark);
   }
   for (const char* mark : {"another_cluster_refused", "second_disk_refused"}) report.marks.erase(mark);

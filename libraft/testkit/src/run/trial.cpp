@@ -52,6 +52,7 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
   agenda_.is_over = [this] { return checks_.verdicts().has_violation(); };
   clients_.on_broken = [this](std::string sentence) { find("iX1", std::move(sentence)); };
   clients_.on_wrong_result = [this](std::string sentence) { find("iR4", std::move(sentence)); };
+  clients_.misuse.on_violation = [this](const char* rule, std::string sentence) { find(rule, std::move(sentence)); };
   caretaker_.on_broken = [this](std::string sentence) { find("iX1", std::move(sentence)); };
   if (!settings_.hosts) return;
   GuestGroup::Hosts hosts{cluster_, watcher, {}, {}, {}};

@@ -288,6 +288,12 @@ void Simulation::submit(NodeId at, Bytes command, SubmitOptions options,
   world_->member(at).node->submit(std::move(command), std::move(options),
                                   detail::make_completion<std::error_code, Applied>(std::move(done)));
 }
+void Simulation::forget_expired_clients(NodeId at, Duration timeout,
+                                        std::function<void(std::error_code, Applied)> done) {
+  if (!is_up(at)) return;
+  world_->member(at).node->forget_expired_clients(timeout,
+                                                  detail::make_completion<std::error_code, Applied>(std::move(done)));
+}
 void Simulation::propose(NodeId at, Bytes command, ProposeOptions options,
                          std::function<void(std::error_code, Applied)> done) {
   if (!is_up(at)) return;

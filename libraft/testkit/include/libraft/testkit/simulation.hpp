@@ -299,6 +299,8 @@ class LIBRAFT_EXPORT Simulation {
 
   /// Submits a command. See RaftNode::async_submit().
   void submit(NodeId at, Bytes command, SubmitOptions options, std::function<void(std::error_code, Applied)> done);
+  /// Clears the filter of expired clients. See RaftNode::async_forget_expired_clients().
+  void forget_expired_clients(NodeId at, Duration timeout, std::function<void(std::error_code, Applied)> done);
   /// Proposes a command. See RaftNode::async_propose().
   void propose(NodeId at, Bytes command, ProposeOptions options, std::function<void(std::error_code, Applied)> done);
   /// Queries the state machine. See RaftNode::async_query().
