@@ -25,7 +25,7 @@ enum class errc {
   transfer_in_progress = 7,  ///< the leader is handing leadership over; nothing was appended
   would_deadlock = 8,        ///< a blocking function was called on a lane of the node; nothing was done
   invalid_argument = 9,      ///< the request is invalid
-  cancelled = 10,            ///< SnapshotTask::save was asked to stop
+  cancelled = 10,            ///< SnapshotTask::save was asked to stop, or a change of members was cancelled
   wrong_term = 11,           ///< the current term is not `ProposeOptions::only_in_term`; nothing was appended
   transfer_failed = 12,      ///< leadership was not handed over in time
   not_caught_up = 13,        ///< this node did not apply the needed entry in time; nothing was changed

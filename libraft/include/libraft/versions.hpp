@@ -21,6 +21,8 @@ inline constexpr std::uint32_t kSessionsClusterVersion = 5;
 inline constexpr std::uint32_t kComparisonsClusterVersion = 6;
 /// The cluster version from which on no write of a log touches a sector that holds an earlier one.
 inline constexpr std::uint32_t kAlignedWritesClusterVersion = 7;
+/// The cluster version from which on a change of members records the nodes that it adds; see Configuration::joiners.
+inline constexpr std::uint32_t kJoinersClusterVersion = 7;
 /// The newest cluster version that this release supports.
 inline constexpr std::uint32_t kNewestClusterVersion = 7;
 
