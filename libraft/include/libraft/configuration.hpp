@@ -73,6 +73,9 @@ struct Configuration {
   Versions versions = {};
   /// The leader maintains it. It is empty before cluster version 3.
   AddressHistory addresses = {};
+  /// The learners that the change in progress has added, and that leave again if it is cancelled. The leader maintains
+  /// the list. It is empty before cluster version 7.
+  std::vector<NodeId> joiners = {};
 
   friend bool operator==(const Configuration&, const Configuration&) = default;
 };

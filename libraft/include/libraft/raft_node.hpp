@@ -343,8 +343,8 @@ class LIBRAFT_EXPORT RaftNode {
   /// ```
   ///
   /// The change goes on if the leader fails, or if the call times out. To wait for it again, call the function with the
-  /// same goal. To replace the change, call the function with another goal. To abort it, use the old members as the
-  /// goal. When you replace or abort a change, the first call ends with `errc::membership_changed`.
+  /// same goal. To replace the change, call the function with another goal. The first call then ends with
+  /// `errc::membership_changed`. To stop the change, call async_cancel_membership_change().
   ///
   /// Handler: `void(std::error_code)`
   template <class Token>
@@ -357,6 +357,26 @@ class LIBRAFT_EXPORT RaftNode {
   }
   /// Changes the members of the cluster and waits. See async_change_membership().
   [[nodiscard]] std::error_code change_membership(Membership goal, ChangeOptions options = ChangeOptions());
+
+  /// Cancels the change of members that is in progress, and completes when the members no longer change. Call it on
+  /// the leader.
+  ///
+  /// Every voter stays a voter, and the learners that the change has added leave (Configuration::joiners). Steps that
+  /// the change has taken remain: new addresses, and voters that have joined or left. Calls that wait for the change on
+  /// this node end with `errc::cancelled`.
+  ///
+  /// Returns `errc::membership_changed` and cancels nothing if no change is in progress, if its last step has begun, or
+  /// if the members have just changed. Look at status() then. ChangeOptions::allow_silent_majority has no effect.
+  ///
+  /// Handler: `void(std::error_code)`
+  template <class Token>
+  auto async_cancel_membership_change(ChangeOptions options, Token&& token) {
+    return initiate<>(
+        [options](RaftNode& node, Completion<> done) { node.begin_cancel_membership_change(options, std::move(done)); },
+        token);
+  }
+  /// Cancels the change of members and waits. See async_cancel_membership_change().
+  [[nodiscard]] std::error_code cancel_membership_change(ChangeOptions options = ChangeOptions());
 
   /// Takes a snapshot and completes when it is durable. The result is the last entry that the snapshot covers.
   ///
@@ -449,6 +469,7 @@ class LIBRAFT_EXPORT RaftNode {
   void begin_wait_leader(Duration timeout, Completion<NodeId> done);
   void begin_transfer_leadership(std::optional<NodeId> target, Duration timeout, Completion<> done);
   void begin_change_membership(Membership goal, ChangeOptions options, Completion<> done);
+  void begin_cancel_membership_change(ChangeOptions options, Completion<> done);
   void begin_snapshot(Duration timeout, Completion<LogId> done);
   void begin_backup(BackupOptions options, Completion<Backup> done);
   void begin_verify(Duration timeout, Completion<Verification> done);

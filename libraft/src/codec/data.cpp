@@ -139,6 +139,8 @@ void write(Writer& out, const Configuration& configuration) {
   out.varint(configuration.versions.state_machine);
   write_ids(out, configuration.addresses.unmoved);
   write_ids(out, configuration.addresses.moved);
+  if (configuration.goal && configuration.versions.cluster >= kJoinersClusterVersion)
+    write_ids(out, configuration.joiners);
 }
 
 Configuration read_configuration(Reader& in) {
@@ -162,6 +164,9 @@ Configuration read_configuration(Reader& in) {
   configuration.versions = {in.version(), static_cast<std::uint32_t>(state_machine)};
   configuration.addresses.unmoved = read_ids(in, "the number of unmoved members");
   configuration.addresses.moved = read_ids(in, "the number of moved nodes");
+  if (configuration.goal && in.version() >= kJoinersClusterVersion) {
+    configuration.joiners = read_ids(in, "the number of joiners");
+  }
   return configuration;
 }
 

@@ -39,6 +39,10 @@ bool is_member(const Configuration& configuration, NodeId id) {
   return find(configuration, id) != nullptr;
 }
 
+bool is_joiner(const Configuration& configuration, NodeId id) {
+  return std::find(configuration.joiners.begin(), configuration.joiners.end(), id) != configuration.joiners.end();
+}
+
 std::vector<NodeId> members(const Configuration& configuration) {
   std::vector<NodeId> ids;
   for (const auto* group : {&configuration.voters, &configuration.outgoing_voters, &configuration.learners}) {
@@ -55,6 +59,16 @@ bool is_equal(const Membership& a, const Membership& b) {
 
 bool is_reached(const Configuration& configuration, const Membership& goal) {
   return configuration.outgoing_voters.empty() && is_equal({configuration.voters, configuration.learners}, goal);
+}
+
+/// Joint consensus only ends with its new voters (§4.3). To return to the old ones would be another change, which
+/// removes voters.
+std::optional<Membership> goal_that_cancels(const Configuration& configuration) {
+  if (!configuration.goal) return std::nullopt;
+  Membership goal{configuration.voters, configuration.learners};
+  if (!configuration.outgoing_voters.empty() && is_equal(goal, *configuration.goal)) return std::nullopt;
+  std::erase_if(goal.learners, [&](const Peer& learner) { return is_joiner(configuration, learner.id); });
+  return goal;
 }
 
 }  // namespace libraft::core

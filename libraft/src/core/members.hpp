@@ -6,6 +6,7 @@
 #include <libraft/types.hpp>
 
 #include <compare>
+#include <optional>
 #include <vector>
 
 namespace libraft::core {
@@ -31,6 +32,8 @@ struct Disk {
 [[nodiscard]] bool is_voter(const Configuration& configuration, const Disk& disk);
 /// Returns true for a voter or a learner, with any disk.
 [[nodiscard]] LIBRAFT_EXPORT bool is_member(const Configuration& configuration, NodeId id);
+/// Returns true for a learner that the change in progress has added.
+[[nodiscard]] bool is_joiner(const Configuration& configuration, NodeId id);
 /// Returns all members of the configuration, each once, ascending by id.
 [[nodiscard]] LIBRAFT_EXPORT std::vector<NodeId> members(const Configuration& configuration);
 
@@ -38,5 +41,7 @@ struct Disk {
 [[nodiscard]] LIBRAFT_EXPORT bool is_equal(const Membership& a, const Membership& b);
 /// Returns true if the configuration has exactly the members of `goal`, and is not joint.
 [[nodiscard]] LIBRAFT_EXPORT bool is_reached(const Configuration& configuration, const Membership& goal);
+/// Returns the goal that cancels the change in progress, or nullopt if no step is left to cancel.
+[[nodiscard]] std::optional<Membership> goal_that_cancels(const Configuration& configuration);
 
 }  // namespace libraft::core

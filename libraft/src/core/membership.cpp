@@ -240,6 +240,17 @@ std::optional<Configuration> next_configuration(Context& context) {
   return now.goal ? approach_goal(context) : std::nullopt;
 }
 
+/// Returns the learners of `next` that the change in progress has added.
+std::vector<NodeId> joiners_in(const Configuration& next, const Configuration& now) {
+  std::vector<NodeId> joiners;
+  if (!next.goal || next.versions.cluster < kJoinersClusterVersion) return joiners;
+  for (const Peer& learner : next.learners) {
+    const bool is_new = find(now.voters, learner.id) == nullptr && find(now.learners, learner.id) == nullptr;
+    if (is_new || is_joiner(now, learner.id)) joiners.push_back(learner.id);
+  }
+  return joiners;
+}
+
 }  // namespace
 
 void on_change_requested(Context& context, const ChangeRequested& request) {
@@ -267,6 +278,7 @@ bool advance_membership(Context& context) {
   if (state.configurations.newest().at.index > state.log.durable()) return false;
   if (auto next = next_configuration(context)) {
     context.mark(next->outgoing_voters.empty() ? Mark::configuration_changed : Mark::joint_consensus_begun);
+    next->joiners = joiners_in(*next, state.configuration());
     append_configuration(context, *std::move(next));
     arm_quorum_check(context);
     return false;

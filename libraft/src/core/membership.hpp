@@ -7,6 +7,8 @@
 //     {2 3 4} and {1 2 3}                  joint consensus: each decision needs both majorities (§4.3)
 //     {2 3 4}                              the end; node 1 is not a member any more
 //
+// Until joint consensus begins, the goal {1 2 3} cancels the change; see goal_that_cancels().
+//
 // In the same way, the new disk of a member takes the place of the old one.
 #pragma once
 

@@ -1,5 +1,6 @@
 #include "node/driver.hpp"
 
+#include "core/members.hpp"
 #include "core/state.hpp"
 #include "node/advice.hpp"
 
@@ -204,7 +205,7 @@ void Driver::take(Request&& request) {
   if (auto* submission = std::get_if<SubmitRequest>(&request)) {
     submitter_.take(std::move(*submission));
   } else if (auto* change = std::get_if<ChangeRequest>(&request)) {
-    address_trial_.take(std::move(*change), runtime_.now());
+    take_change(std::move(*change));
   } else if (auto* backup = std::get_if<BackupRequest>(&request)) {
     open_backup(std::move(*backup));
   } else if (auto* verification = std::get_if<VerifyRequest>(&request)) {
@@ -213,6 +214,18 @@ void Driver::take(Request&& request) {
     requests_.take(std::move(request));
   }
   wake();
+}
+
+void Driver::take_change(ChangeRequest request) {
+  if (request.is_cancellation) {
+    if (core_.status().role != Role::leader) return end_with(request.done, errc::not_leader);
+    const auto& [at, members] = core_.configuration();
+    auto goal = core::goal_that_cancels(members);
+    if (!goal || request.only_after.value_or(at) != at) return end_with(request.done, errc::membership_changed);
+    request.goal = *std::move(goal);
+    request.only_after = at;  // after another step of the change, this goal could remove a new voter
+  }
+  address_trial_.take(std::move(request), runtime_.now());
 }
 
 void Driver::open_backup(BackupRequest request) {

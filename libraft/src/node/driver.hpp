@@ -182,6 +182,7 @@ class Driver final : private EventSink {
   void try_other_addresses();
   void take_note(const Message& message);
   void answer(const Routing& request, const Note& note);
+  void take_change(ChangeRequest request);
   void open_backup(BackupRequest request);
   void on_measured(std::optional<std::uint64_t> free_bytes);
   void update_health();

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace libraft::node {
@@ -67,9 +68,12 @@ std::optional<ChangeRequested> Joiner::serve(const Routing& route, const JoinWan
   return change;
 }
 
-/// A new member that does not answer holds up no other one, so such a change can be extended.
+/// A new member that does not answer holds up no other one, so such a change can be extended. But if it removes a
+/// voter, the node that asks could take the place of that voter.
 bool Joiner::waits_for_absent_joiners() const {
   const Configuration& members = parts_.core.configuration().value;
+  const auto leaves = [&](const Peer& voter) { return core::find(members.goal->voters, voter.id) == nullptr; };
+  if (std::any_of(members.voters.begin(), members.voters.end(), leaves)) return false;
   bool has_absent = false;
   for (const PeerProgress& follower : parts_.core.progress()) {
     if (core::find(members.goal->voters, follower.id) == nullptr || core::find(members.voters, follower.id) != nullptr)

@@ -108,6 +108,15 @@ void Node::change_membership(Membership goal, ChangeOptions options, Completion<
       ChangeRequest{std::move(goal), options.only_after, options.allow_silent_majority, deadline, std::move(done)});
 }
 
+void Node::cancel_membership_change(ChangeOptions options, Completion<> done) {
+  inbox_.put(ChangeRequest{.goal = {},
+                           .only_after = options.only_after,
+                           .allow_silent_majority = true,  // the voters stay as they are
+                           .deadline = deadline_after(runtime_.now(), options.timeout),
+                           .done = std::move(done),
+                           .is_cancellation = true});
+}
+
 void Node::snapshot(Duration timeout, Completion<LogId> done) {
   inbox_.put(SnapshotRequest{deadline_after(runtime_.now(), timeout), std::move(done)});
 }

@@ -85,6 +85,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void transfer_leadership(std::optional<NodeId> target, Duration timeout, Completion<> done);
   /// Completes when the cluster has the members of `goal`.
   void change_membership(Membership goal, ChangeOptions options, Completion<> done);
+  void cancel_membership_change(ChangeOptions options, Completion<> done);
   /// Completes when the newest snapshot is durable and covers everything that is applied now.
   void snapshot(Duration timeout, Completion<LogId> done);
   void backup(BackupOptions options, Completion<Backup> done);

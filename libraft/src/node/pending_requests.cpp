@@ -189,12 +189,16 @@ void PendingRequests::on_backup_opened(RequestId id, Result<Backup> backup) {
 }
 
 RequestId PendingRequests::add_change(ChangeRequest request) {
-  return add(request.deadline, ChangeWait{std::move(request.goal), std::move(request.done)});
+  return add(request.deadline, ChangeWait{std::move(request.goal), std::move(request.done), request.is_cancellation});
 }
 
 void PendingRequests::on_change_begun(RequestId id, std::error_code error) {
   if (!error) {
-    if (waiters_.contains(id)) changes_.insert(id);
+    if (!waiters_.contains(id)) return;
+    if (std::get<ChangeWait>(waiters_.at(id).wait).is_cancellation) {
+      for (const RequestId other : changes_) std::get<ChangeWait>(waiters_.at(other).wait).is_cancelled = true;
+    }
+    changes_.insert(id);
   } else if (auto wait = take(id)) {
     end(*std::move(wait), error);
   }
@@ -203,13 +207,17 @@ void PendingRequests::on_change_begun(RequestId id, std::error_code error) {
 void PendingRequests::on_members(const ConfigurationAt& newest, const ConfigurationAt& committed) {
   const std::vector<RequestId> ids(changes_.begin(), changes_.end());
   for (const RequestId id : ids) {
-    const Membership& goal = std::get<ChangeWait>(waiters_.at(id).wait).goal;
+    const ChangeWait& change = std::get<ChangeWait>(waiters_.at(id).wait);
+    const Membership& goal = change.goal;
     // The next change can begin in the step that completes this one.
     const bool is_done = !committed.value.goal && core::is_reached(committed.value, goal);
     const bool goes_on = newest.value.goal ? core::is_equal(*newest.value.goal, goal) : newest.at != committed.at;
     if (!is_done && goes_on) continue;
+    // Until the cancellation is committed, another leader may still complete the change.
+    if (change.is_cancelled && committed.value.goal && core::is_equal(*committed.value.goal, goal)) continue;
+    const std::error_code error = change.is_cancelled ? errc::cancelled : errc::membership_changed;
     auto wait = take(id);
-    std::get<ChangeWait>(*wait).done(is_done ? std::error_code{} : make_error_code(errc::membership_changed));
+    std::get<ChangeWait>(*wait).done(is_done ? std::error_code{} : error);
   }
 }
 

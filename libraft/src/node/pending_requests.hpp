@@ -132,6 +132,8 @@ class PendingRequests {
   struct ChangeWait {
     Membership goal;
     Completion<> done;
+    bool is_cancellation = false;
+    bool is_cancelled = false;  ///< a cancellation has replaced `goal` in the log
   };
   struct SnapshotWait {
     LogIndex index;

@@ -81,6 +81,7 @@ struct ChangeRequest {
   bool allow_silent_majority = false;
   TimePoint deadline;
   Completion<> done;
+  bool is_cancellation = false;  ///< the protocol lane derives `goal` from the change in progress
 };
 struct SnapshotRequest {
   TimePoint deadline;

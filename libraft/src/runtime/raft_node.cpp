@@ -230,6 +230,13 @@ std::error_code RaftNode::change_membership(Membership goal, ChangeOptions optio
       .error();
 }
 
+std::error_code RaftNode::cancel_membership_change(ChangeOptions options) {
+  return impl_
+      ->wait_for<Nothing>(
+          [&](node::Node& node, Completion<> done) { node.cancel_membership_change(options, std::move(done)); })
+      .error();
+}
+
 Result<LogId> RaftNode::snapshot(Duration timeout) {
   return impl_->wait_for<LogId>(
       [&](node::Node& node, Completion<LogId> done) { node.snapshot(timeout, std::move(done)); });
@@ -299,6 +306,10 @@ void RaftNode::begin_transfer_leadership(std::optional<NodeId> target, Duration 
 
 void RaftNode::begin_change_membership(Membership goal, ChangeOptions options, Completion<> done) {
   impl_->node.change_membership(std::move(goal), options, std::move(done));
+}
+
+void RaftNode::begin_cancel_membership_change(ChangeOptions options, Completion<> done) {
+  impl_->node.cancel_membership_change(options, std::move(done));
 }
 
 void RaftNode::begin_snapshot(Duration timeout, Completion<LogId> done) {

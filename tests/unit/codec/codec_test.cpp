@@ -167,6 +167,17 @@ TEST_CASE("a configuration of version 4 has the layout of version 3") {
   CHECK(decoded(encoded(chunk)).value() == chunk);
 }
 
+TEST_CASE("from version 7 on, a configuration with a goal ends with its joiners") {
+  Configuration configuration = sample_configuration();
+  configuration.goal = Membership{configuration.voters, {}};
+  configuration.versions = {6, 300};
+  const std::string before = encoded(configuration);
+  configuration.versions.cluster = 7;
+  configuration.joiners = {{9}};
+  CHECK(encoded(configuration) == '\7' + before.substr(1) + "\1\x09" + std::string(7, '\0'));
+  CHECK(decode_configuration(Bytes(encoded(configuration))).value() == configuration);
+}
+
 TEST_CASE("a note wraps the bytes of its message in version 4, and has one encoding") {
   const std::string plain = encoded(Message{sample_route(), TimeoutNow{{5}}});
   const std::string noted = "\4\x40" + plain + "\2hi";

@@ -22,6 +22,29 @@ std::vector<std::uint64_t> voters_at(const Member& member) {
 
 using Ids = std::vector<std::uint64_t>;
 
+Future<void> cancel(Member& member, ChangeOptions options = {}) {
+  auto [done, outcome] = make_plain_request();
+  member.node->cancel_membership_change(options, std::move(done));
+  return outcome;
+}
+
+/// Returns the leader, once the cluster has its newest version.
+Member& settle(NodeWorld& world) {
+  world.create_and_start_all();
+  Member& leader = world.elect();
+  world.pass(2s);
+  return leader;
+}
+
+/// Returns the voters of `leader`, with `added` in the place of `leaving`.
+Ids replacing(const Member& leader, const Member& leaving, Ids added) {
+  for (const std::uint64_t id : voters_at(leader)) {
+    if (id != leaving.id.value) added.push_back(id);
+  }
+  std::sort(added.begin(), added.end());
+  return added;
+}
+
 }  // namespace
 
 TEST_CASE("three nodes are replaced by three others, and nothing is lost") {
@@ -183,6 +206,123 @@ TEST_CASE("a member that lost its disk becomes a voter again with its new disk")
   CHECK(lost.machine->commands == std::vector<std::string>{"a"});
   CHECK(leader.leads());
   CHECK(leader.status().configuration.outgoing_voters.empty());
+}
+
+TEST_CASE("a cancelled replacement keeps the old voter, drops the new node, and ends its request with cancelled") {
+  NodeWorld world(GENERATE(3u, 5u));
+  Member& leader = settle(world);
+  const Configuration before = leader.status().configuration;
+  const auto change = leader.change(replacing(leader, world.follower_of(leader), {9}));
+  world.pass(10s);
+  REQUIRE(leader.status().configuration.joiners == std::vector<NodeId>{{9}});
+  const auto cancellation = cancel(leader);
+  REQUIRE(world.run_until([&] { return change->calls + cancellation->calls == 2; }));
+  CHECK(cancellation->is_done());
+  CHECK(change->error == errc::cancelled);
+  world.start_newcomer(9);
+  world.pass(5s);
+  const Configuration after = leader.status().configuration;
+  CHECK(after.voters == before.voters);
+  CHECK((after.learners.empty() && after.joiners.empty() && !after.goal));
+}
+
+TEST_CASE("another leader cancels a change after a restart, and keeps the learners that were there before") {
+  NodeWorld world(3);
+  Member& first = settle(world);
+  auto [done, added] = make_plain_request();
+  first.node->change_membership({first.status().configuration.voters, {{{4}, {}}}}, {}, std::move(done));
+  world.pass(1s);
+  REQUIRE(added->is_done());
+  first.change({1, 2, 3, 4, 5});
+  world.pass(1s);
+  for (const std::uint64_t id : {1u, 2u, 3u}) world[id].crash();
+  for (const std::uint64_t id : {1u, 2u, 3u}) {
+    if (id != first.id.value) world.create_and_start(world[id]);
+  }
+  Member& next = world.elect();
+  const auto cancellation = cancel(next);
+  REQUIRE(world.run_until([&] { return cancellation->is_done(); }));
+  CHECK(voters_at(next) == Ids{1, 2, 3});
+  CHECK(ids_of(next.status().configuration.learners) == Ids{4});
+}
+
+TEST_CASE("a cancellation keeps a voter that the change has promoted already") {
+  NodeWorld world(3);
+  Member& leader = settle(world);
+  world.start_newcomer(4);
+  leader.change(replacing(leader, world.follower_of(leader), {4, 5}));
+  REQUIRE(world.run_until([&] { return voters_at(leader).size() == 4; }));
+  world.pass(1s);
+  const auto cancellation = cancel(leader);
+  REQUIRE(world.run_until([&] { return cancellation->is_done(); }));
+  CHECK(voters_at(leader) == Ids{1, 2, 3, 4});
+  CHECK(leader.status().configuration.learners.empty());
+}
+
+TEST_CASE("before cluster version 7, a cancellation leaves the new node as a learner") {
+  NodeWorld world(3, [](NodeOptions& options) { options.hold_versions = true; });
+  Member& leader = settle(world);
+  REQUIRE(leader.status().versions.cluster < kJoinersClusterVersion);
+  leader.change(replacing(leader, world.follower_of(leader), {4}));
+  world.pass(1s);
+  const auto cancellation = cancel(leader);
+  REQUIRE(world.run_until([&] { return cancellation->is_done(); }));
+  CHECK(voters_at(leader) == Ids{1, 2, 3});
+  CHECK(ids_of(leader.status().configuration.learners) == Ids{4});
+}
+
+TEST_CASE("a cancellation needs the leader, and the change that the caller has seen") {
+  NodeWorld world(3);
+  Member& leader = settle(world);
+  const auto without_change = cancel(leader);
+  ChangeOptions outdated;
+  outdated.only_after = leader.status().configuration_at;
+  world.run();
+  CHECK(without_change->error == errc::membership_changed);
+  const auto change = leader.change({1, 2, 3, 4});
+  world.pass(1s);
+  const auto of_another = cancel(leader, outdated);
+  const auto at_follower = cancel(world.follower_of(leader));
+  world.pass(1s);
+  CHECK(of_another->error == errc::membership_changed);
+  CHECK(at_follower->error == errc::not_leader);
+  CHECK(change->calls == 0);
+}
+
+TEST_CASE("a cancellation comes too late for a change whose joint consensus has begun") {
+  NodeWorld world(3);
+  Member& leader = settle(world);
+  Member& leaving = world.follower_of(leader);
+  const Ids goal = replacing(leader, leaving, {});
+  const auto change = leader.change(goal);
+  while (leader.status().configuration.outgoing_voters.empty()) {
+    REQUIRE(change->calls == 0);
+    for (const std::uint64_t id : {1u, 2u, 3u}) {
+      if (id != leader.id.value) world[id].runtime->run_all();
+    }
+    leader.runtime->run_all();
+  }
+  const auto cancellation = cancel(leader);
+  leader.runtime->run_all();
+  CHECK(cancellation->error == errc::membership_changed);
+  REQUIRE(world.run_until([&] { return change->is_done(); }));
+  CHECK(voters_at(leader) == goal);
+}
+
+TEST_CASE("a node that asks to join waits for a replacement to end, and takes the place of no voter") {
+  NodeWorld world(3);
+  Member& leader = settle(world);
+  Member& leaving = world.follower_of(leader);
+  leader.change(replacing(leader, leaving, {4}));
+  leaving.crash();
+  NodeOptions options = leader.options;
+  options.bootstrap.reset();
+  options.join = Joining{{leader.id, ""}, ""};
+  world.create_and_start(world.add({5}, options));
+  world.pass(20s);
+  CHECK(voters_at(leader) == Ids{1, 2, 3});
+  cancel(leader);
+  CHECK(world.run_until([&] { return voters_at(leader) == Ids{1, 2, 3, 5}; }));
 }
 
 }  // namespace libraft::test

@@ -15,11 +15,15 @@ Configuration members_in_version(std::uint32_t version) {
   if (version == kBaseClusterVersion) return members;
   members.versions = {version, 5};
   members.addresses = {{{1}}, {{2}, {3}}};
+  if (version < kJoinersClusterVersion) return members;
+  members.learners = {{{4}, "b"}};
+  members.goal = Membership{members.learners, {}};
+  members.joiners = {{4}};
   return members;
 }
 
 TEST_CASE("a JSON message has the version of the configuration in it, and carries all of that configuration") {
-  const std::uint32_t version = GENERATE(2u, 3u, 4u);
+  const std::uint32_t version = GENERATE(2u, 3u, 4u, 7u);
   SnapshotMeta meta;
   meta.configuration.value = members_in_version(version);
   const Entries entries({noop(1, 1), configuration(2, 1, meta.configuration.value)});

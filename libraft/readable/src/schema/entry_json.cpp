@@ -96,6 +96,7 @@ void write_members(json::Writer& to, const Configuration& configuration, const N
   to.member("stateMachineVersion", std::uint64_t{configuration.versions.state_machine});
   write_ids(to, "unmoved", configuration.addresses.unmoved);
   write_ids(to, "moved", configuration.addresses.moved);
+  if (!configuration.joiners.empty()) write_ids(to, "joiners", configuration.joiners);
 }
 
 Configuration read_members(json::Fields& from, NodeNames* names) {
@@ -113,6 +114,8 @@ Configuration read_members(json::Fields& from, NodeNames* names) {
   if (!from.has("clusterVersion")) return configuration;
   configuration.versions = read_versions(from);
   configuration.addresses = {read_ids(from, "unmoved"), read_ids(from, "moved")};
+  const bool can_have_joiners = configuration.goal && configuration.versions.cluster >= kJoinersClusterVersion;
+  if (can_have_joiners && from.has("joiners")) configuration.joiners = read_ids(from, "joiners");
   return configuration;
 }
 
