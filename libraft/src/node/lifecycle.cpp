@@ -49,6 +49,7 @@ void Node::recover() {
     plan.genesis.versions = versions_.announced.newest;
   }
   plan.genesis.addresses = {};
+  plan.genesis.joiners = {};
   plan.held = held_ ? &*held_ : nullptr;
   plan.is_damaged = damage_.has_value();
   plan.revelation = revelation_;
