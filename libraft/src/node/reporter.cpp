@@ -83,7 +83,10 @@ void Reporter::on_step(const Event& event, const Effects& effects, const CoreSta
         lost->node.value, lost->acknowledged.value, lost->kept.value, lost->node.value);
   }
   if (const auto& refused = effects.refused) on_refused(*refused);
-  if (!before.is_removed && after.is_removed) log(LogLevel::warning, "the cluster has removed this node. Stop it");
+  if (!before.is_removed && after.is_removed) {
+    log(LogLevel::warning,
+        "the cluster has removed this node. Stop it. On a host of many groups, remove only this group");
+  }
   if (before.loss.last != LogId{} && after.loss.last == LogId{}) {
     ++metrics_.repairs;
     log(LogLevel::info, "this node has got its lost entries back, and votes as usual");
