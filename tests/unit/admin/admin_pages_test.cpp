@@ -1,11 +1,13 @@
 // The pages of nodes that run.
 #include "support/catch.hpp"
+#include "support/host_cluster.hpp"
 
 #include <libraft/admin/admin_pages.hpp>
 #include <libraft/storage/memory_storage.hpp>
 #include <libraft/transport/local_transport.hpp>
 
 #include <chrono>
+#include <future>
 #include <memory>
 #include <string>
 #include <vector>
@@ -194,4 +196,40 @@ TEST_CASE("the pages refuse a change that they could misread") {
   const char* const added = R"({"id":"4","raftUrl":"host-4:7000","role":"Learner","replaces":null,"note":1})";
   CHECK(pages.respond("POST", "/raft/members", "", added).status == 200);
   CHECK(node.status().configuration.learners == std::vector<Peer>{{{4}, "host-4:7000"}});
+}
+
+TEST_CASE("the pages refuse to alter a replacement that waits, and cancel it as a whole") {
+  Nodes cluster;
+  RaftNode& node = cluster.node(cluster.leader);
+  const AdminPages pages(node, {.changes = AdminChanges::everyone, .timeout = 20s});
+  const std::string leaving = std::to_string(cluster.follower());
+  const std::string replacement = R"({"id":"4","raftUrl":"host-4:7000","replaces":")" + leaving + "\"}";
+  CHECK_THAT(pages.respond("POST", "/raft/cancel").body, contains_text("nothing_to_cancel"));
+  auto waiting =
+      std::async(std::launch::async, [&] { return pages.respond("POST", "/raft/members", "", replacement); });
+  REQUIRE(test::hosts::comes_true([&] { return node.status().configuration.goal.has_value(); }));
+
+  const std::string reason = "A change in progress replaces node " + leaving + " by node 4";
+  for (const std::string& id : {std::string("4"), std::to_string(cluster.leader)}) {
+    CHECK_THAT(pages.respond("DELETE", "/raft/members", "id=" + id).body, contains_text(reason));
+  }
+  for (const char* body : {R"({"id":"4","raftUrl":"h:4","role":"learner"})", R"({"id":"5","raftUrl":"h:5"})",
+                           R"({"id":"5","raftUrl":"h:5","replaces":"4"})"}) {
+    CAPTURE(body);
+    CHECK_THAT(pages.respond("POST", "/raft/members", "", body).body, contains_text(reason));
+  }
+  CHECK(AdminPages(node).respond("POST", "/raft/cancel").status == 403);
+  CHECK(pages.respond("POST", "/raft/cancel").status == 200);
+  CHECK_THAT(waiting.get().body, contains_text(R"("error":"cancelled")"));
+  CHECK(test::hosts::comes_true([&] { return !node.status().configuration.goal; }));
+  CHECK(node.status().configuration.voters.size() == 3);
+}
+
+TEST_CASE("the pages refuse a request that is meant for another cluster") {
+  Nodes cluster;
+  const AdminPages pages(cluster.node(cluster.leader), {.changes = AdminChanges::everyone});
+  CHECK(pages.respond("GET", "/raft/status", "cluster=0000000000000001").status == 200);
+  const HttpReply reply = pages.respond("DELETE", "/raft/members", "id=1&cluster=0000000000000002");
+  CHECK(reply.status == 409);
+  CHECK_THAT(reply.body, contains_text("This node belongs to the cluster 0000000000000001."));
 }

@@ -103,6 +103,23 @@ TEST_CASE_METHOD(Explained, "a node that waits to be added, and a change that wa
   CHECK(text() == "n1 knows no leader.\nn1 is not a member yet. Add it on the leader.\n");
 }
 
+TEST_CASE_METHOD(Explained, "a replacement that waits names the voter that leaves, and the advice is to cancel it") {
+  lead();
+  Configuration& members = status.configuration;
+  names.add(id("n4"), "n4");
+  members.learners = {{id("n4"), ""}};
+  members.goal = Membership{{members.voters[0], members.voters[2], members.learners[0]}, {}};
+  status.progress.push_back({id("n4"), ProgressState::probe, {0}, {51}, false, 4200ms, {}});
+  CHECK_THAT(text(), test::contains_text("The change removes n2 from the voters.\nThe change waits for n4. Start it, "
+                                         "correct its address, or cancel the change with 'raftctl cancel'.\n"));
+}
+
+TEST_CASE_METHOD(Explained, "a member that a group has removed is not told to stop its host") {
+  status.identity.group = {7};
+  status.is_removed = true;
+  CHECK(text() == "The group has removed n1. Remove the group from its host.\n");
+}
+
 TEST_CASE_METHOD(Explained, "an entry is committed, or waits for a majority") {
   CHECK_THAT(text(LogIndex{69}), test::contains_text("Entry 69 is committed and applied.\n"));
   CHECK_THAT(text(LogIndex{70}),

@@ -1,6 +1,7 @@
 // HostPages on a real host.
 #include <libraft/admin/host_pages.hpp>
 
+#include "admin/node_json.hpp"
 #include "support/catch.hpp"
 #include "support/host_cluster.hpp"
 
@@ -27,10 +28,13 @@ struct HostWithPages : HostCluster {
 TEST_CASE_METHOD(HostWithPages, "the summary of a host counts its groups, and lists the unhealthy ones in parts") {
   REQUIRE(comes_true([&] { return host.summary().asleep == 2; }));
   const std::string problem = host.unhealthy().at(1).problem;
+  const Status first = host.group({1})->status();
   const std::string expected =
       R"({"nodeId":"1","groups":5,"withoutLeader":3,"asleep":2,"states":{"running":5},)"
       R"("roles":{"follower":3,"leader":2},"leaders":{"1":2},"members":[{"id":"1","raftUrl":"http://)" +
-      peers[0].address + R"("}],"unhealthy":3,"unhealthyGroups":[{"group":4,"problem":")" + problem + R"("}]})";
+      peers[0].address + R"("}],"unhealthy":3,"unhealthyGroups":[{"group":4,"problem":")" + problem +
+      R"("}],"firstGroup":1,"cluster":")" + admin::hex_text(first.identity.cluster.value) + R"(","founder":")" +
+      admin::hex_text(first.configuration.founder.value) + "\"}";
   CHECK(comes_true([&] { return pages.respond("GET", "/raft/groups", "after=3&limit=1").body == expected; }));
   CHECK(pages.respond("GET", "/raft/groups", "limit=-1").status == 400);
   CHECK(pages.respond("POST", "/raft/groups").status == 405);

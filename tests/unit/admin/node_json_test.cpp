@@ -78,7 +78,20 @@ TEST_CASE_METHOD(Described, "the members are listed with their roles and their p
         R"({"id":"n1","role":"voter","raftUrl":"http://n1:7000","clientUrl":"","name":"n1"},)"
         R"({"id":"n2","role":"voter","raftUrl":"http://n2:7000","clientUrl":"http://n2:8080","name":"n2"},)"
         R"({"id":"third","role":"learner","raftUrl":"http://n3:7777","clientUrl":"","name":"n3"}],)"
-        R"("changing":false,"cluster":"00000000000000c1"})");
+        R"("changing":false,"cluster":"00000000000000c1","node":")" +
+            admin::hex_text(id("n1").value) + "\"}");
+}
+
+TEST_CASE_METHOD(Described, "the members name the founder once it is committed, and what a change does to the voters") {
+  Configuration& members = status.configuration;
+  members.founder = {0xf0};
+  members.goal = Membership{{members.voters[0], members.voters[2], {id("n2b"), ""}}, {}};
+  names.add(id("n2b"), "n2b");
+  CHECK_THAT(admin::members_json(status, labels, url_of),
+             test::contains_text(R"("changing":true,"newVoters":["n2b"],"leavingVoters":["n2"],)"
+                                 R"("cluster":"00000000000000c1","founder":"00000000000000f0",)"));
+  status.configuration_at = {{71}, {5}};
+  CHECK(admin::members_json(status, labels, url_of).find("founder") == std::string::npos);
 }
 
 TEST_CASE_METHOD(Described, "who asks a follower for a change is sent to the pages of the leader") {

@@ -39,13 +39,18 @@ class AdminPages::Impl {
     std::string_view path;
     HttpReply (Impl::*answer)(const HttpRequest&) const;
   };
-  static constexpr std::size_t kPages = 15;
+  static constexpr std::size_t kPages = 16;
   static const std::array<Page, kPages> pages;
 
   [[nodiscard]] HttpReply answer(const Page& page, const HttpRequest& request) const {
     downloads_.end_idle();
     if (const auto named = request.query.find("group"); named != request.query.end()) {
       if (admin::whole_number(named->second) != node_.status().identity.group.value) return admin::no_group_reply();
+    }
+    if (const auto named = request.query.find("cluster"); named != request.query.end()) {
+      const std::string own = admin::hex_text(node_.status().identity.cluster.value);
+      if (named->second != own)
+        return error_reply(409, "other_cluster", "This node belongs to the cluster " + own + ".");
     }
     if (page.method == "GET" || may_change(request)) return (this->*page.answer)(request);
     return options_.changes == AdminChanges::nobody
@@ -110,6 +115,7 @@ class AdminPages::Impl {
   [[nodiscard]] HttpReply members(const HttpRequest&) const { return changes_.list(); }
   [[nodiscard]] HttpReply add(const HttpRequest& request) const { return changes_.add(request); }
   [[nodiscard]] HttpReply remove(const HttpRequest& request) const { return changes_.remove(request); }
+  [[nodiscard]] HttpReply cancel(const HttpRequest&) const { return changes_.cancel(); }
   [[nodiscard]] HttpReply transfer(const HttpRequest& request) const { return changes_.transfer(request); }
   [[nodiscard]] HttpReply begin_backup(const HttpRequest&) const { return downloads_.begin(); }
   [[nodiscard]] HttpReply backup_piece(const HttpRequest& request) const { return downloads_.piece(request); }
@@ -162,6 +168,7 @@ const std::array<AdminPages::Impl::Page, AdminPages::Impl::kPages> AdminPages::I
     {"GET", "/raft/members", &Impl::members},
     {"POST", "/raft/members", &Impl::add},
     {"DELETE", "/raft/members", &Impl::remove},
+    {"POST", "/raft/cancel", &Impl::cancel},
     {"POST", "/raft/transfer", &Impl::transfer},
     {"POST", "/raft/snapshot", &Impl::snapshot},
     {"POST", "/raft/verify", &Impl::verify},

@@ -2,6 +2,7 @@
 
 #include "admin/availability.hpp"
 #include "admin/health.hpp"
+#include "admin/pending_change.hpp"
 
 #include <fmt/format.h>
 
@@ -59,7 +60,8 @@ class Explanation {
       case NodeState::running:
         break;
     }
-    if (status_.is_removed) say("The cluster has removed {}. Stop it.", self());
+    if (status_.is_removed && is_group()) say("The group has removed {}. Remove the group from its host.", self());
+    if (status_.is_removed && !is_group()) say("The cluster has removed {}. Stop it.", self());
     if (!status_.repair.empty()) describe_repair();
     return !status_.is_removed && status_.repair.empty();
   }
@@ -84,7 +86,8 @@ class Explanation {
       say("{} has diverged: {}.", labels_.in_words(divergence.node), to_string(divergence));
     }
     if (status_.divergences.empty()) return;
-    say("Find the cause in the state machine. Then start each wrong node without its data, one after the other.");
+    say("Find the cause in the state machine. Then start each wrong node without {}, one after the other.",
+        is_group() ? "the data of this group" : "its data");
   }
 
   void describe_certificate() {
@@ -120,7 +123,8 @@ class Explanation {
       if (!follower.is_active) {
         say("{} has not answered for {:.1f} s.", name, std::chrono::duration<double>(follower.silent_for).count());
       } else if (follower.versions && !follower.versions->supports(status_.versions)) {
-        say("{} is refused: it {}. Upgrade it or remove it.", name, why_too_old(*follower.versions, status_.versions));
+        say("{} is refused: it {}. Upgrade it or {}.", name, why_too_old(*follower.versions, status_.versions),
+            is_new_voter(follower.id) ? "cancel the change of the members" : "remove it");
       } else if (follower.impairment != Impairment::none) {
         describe_impairment(name, follower.impairment);
       } else if (follower.state == ProgressState::probe) {
@@ -146,7 +150,7 @@ class Explanation {
       describe_majority_of(members.outgoing_voters, "old voter");
     } else if (members.goal) {
       say("The members are changing. The cluster waits until the new members have all data.");
-      describe_silent_joiners();
+      describe_change();
     }
     describe_majority_of(members.voters, members.outgoing_voters.empty() ? "voter" : "new voter");
   }
@@ -192,21 +196,25 @@ class Explanation {
 
   [[nodiscard]] std::string self() const { return labels_.in_words(status_.identity.node); }
   [[nodiscard]] bool is_leader() const { return status_.role == Role::leader; }
+  /// The other groups of a host share its process and its data folder.
+  [[nodiscard]] bool is_group() const { return status_.identity.group != GroupId{}; }
+  [[nodiscard]] bool is_new_voter(NodeId id) const {
+    const std::vector<NodeId> ids = new_voters(status_.configuration);
+    return std::find(ids.begin(), ids.end(), id) != ids.end();
+  }
 
   void describe_impairment(const std::string& name, Impairment impairment) {
     if (impairment != Impairment::none)
       say("{} is impaired: {}. {}", name, meaning_of(impairment), remedy_of(impairment));
   }
 
-  void describe_silent_joiners() {
-    const Configuration& members = status_.configuration;
+  void describe_change() {
+    const std::vector<NodeId> leaving = leaving_voters(status_.configuration);
+    if (!leaving.empty()) say("The change removes {} from the voters.", in_words(leaving, labels_));
     for (const PeerProgress& follower : status_.progress) {
-      const auto is_it = [&follower](const Peer& peer) { return peer.id == follower.id; };
-      const bool joins = std::any_of(members.goal->voters.begin(), members.goal->voters.end(), is_it) &&
-                         std::none_of(members.voters.begin(), members.voters.end(), is_it);
-      if (joins && !follower.is_active) {
-        say("The change waits for {}. Start it, correct its address, or remove it.", labels_.in_words(follower.id));
-      }
+      if (follower.is_active || !is_new_voter(follower.id)) continue;
+      say("The change waits for {}. Start it, correct its address, or cancel the change with 'raftctl cancel'.",
+          labels_.in_words(follower.id));
     }
   }
 

@@ -2,6 +2,7 @@
 
 #include "admin/labels.hpp"
 #include "admin/metrics_text.hpp"
+#include "admin/node_json.hpp"
 #include "admin/replies.hpp"
 #include "http/query.hpp"
 
@@ -129,8 +130,21 @@ class HostPages::Impl {
       if (each.group.value <= *after || listed++ >= *limit) continue;
       out.begin_object().member("group", each.group.value).bytes("problem", each.problem).end_object();
     }
-    out.end_array().end_object();
+    out.end_array();
+    write_identity(out);
+    out.end_object();
     return admin::readable_by_pages(readable::json_reply(200, out.take().value_or("{}")));
+  }
+
+  /// Hosts often keep the default cluster id. Then only the founder of a common group tells two clusters apart.
+  void write_identity(readable::json::Writer& out) const {
+    for (const GroupId group : host_.groups()) {
+      const std::shared_ptr<RaftNode> node = host_.group(group);
+      const Status status = node ? node->status() : Status();
+      if (status.log_last == LogId{}) continue;
+      out.member("firstGroup", group.value);
+      return admin::write_cluster(out, status);
+    }
   }
 
   GroupHost& host_;

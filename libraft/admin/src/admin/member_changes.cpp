@@ -2,6 +2,7 @@
 
 #include "admin/change_request.hpp"
 #include "admin/node_json.hpp"
+#include "admin/pending_change.hpp"
 
 #include <libraft/error.hpp>
 #include <libraft/http/typed_input.hpp>
@@ -83,13 +84,14 @@ HttpReply MemberChanges::add(const HttpRequest& request) const {
   const std::string reason = why_refused(node_.status(), peer.id);
   if (reply.status / 100 != 2 || reason.empty() || has_member(before, peer.id)) return reply;
   // The leader learns the versions of a node only from its replies, so it had to add the node first.
-  reply = change([&peer, &before, &replaced_id](Membership& goal) {
+  const auto take_back = [&peer, &before, &replaced_id](Membership& goal) {
     remove_member(goal, peer.id);
     if (has_member(goal, replaced_id)) return;
     const auto is_replaced = [&replaced_id](const Peer& member) { return member.id == replaced_id; };
     std::copy_if(before.voters.begin(), before.voters.end(), std::back_inserter(goal.voters), is_replaced);
     std::copy_if(before.learners.begin(), before.learners.end(), std::back_inserter(goal.learners), is_replaced);
-  });
+  };
+  reply = change(take_back, Purpose::rollback);
   if (reply.status / 100 != 2) return reply;
   return error_reply(409, "too_old", fmt::format("The node is refused: it {}. Upgrade it, and add it again.", reason));
 }
@@ -108,6 +110,24 @@ HttpReply MemberChanges::remove(const HttpRequest& request) const {
   return json_reply(reply.status, members_json(node_.status(), labels_, options_.url_of, message));
 }
 
+HttpReply MemberChanges::cancel() const {
+  const auto deadline = std::chrono::steady_clock::now() + options_.timeout;
+  while (true) {
+    ChangeOptions options;
+    options.timeout = deadline - std::chrono::steady_clock::now();
+    const auto error = node_.cancel_membership_change(options);
+    if (!error) return members(200);
+    if (error == errc::timeout) return members(202);
+    if (error != errc::membership_changed) return refusal(error);
+    const Configuration now = node_.status().configuration;
+    if (!now.goal || !now.outgoing_voters.empty()) {
+      return error_reply(409, "nothing_to_cancel",
+                         "No change of the members is in progress, or it is too late to cancel it.");
+    }
+    if (std::chrono::steady_clock::now() >= deadline) return refusal(error);
+  }
+}
+
 HttpReply MemberChanges::transfer(const HttpRequest& request) const {
   ChangeRequest asked(labels_, node_.status().configuration);
   asked.read_body(request.body, {"to"});
@@ -118,12 +138,13 @@ HttpReply MemberChanges::transfer(const HttpRequest& request) const {
   return error ? refusal(error) : members(200);
 }
 
-HttpReply MemberChanges::change(const Edit& edit) const {
+HttpReply MemberChanges::change(const Edit& edit, Purpose purpose) const {
   const auto deadline = std::chrono::steady_clock::now() + options_.timeout;
   while (true) {
     const Status now = node_.status();
     Membership goal = goal_of(now.configuration);
     edit(goal);
+    if (purpose == Purpose::request && alters_replacement(now.configuration, goal)) return replacement_pending(now);
     if (goal.voters.empty()) return error_reply(409, "impossible", "At least one voter must remain.");
     ChangeOptions options;
     options.only_after = now.configuration_at;
@@ -135,7 +156,18 @@ HttpReply MemberChanges::change(const Edit& edit) const {
   }
 }
 
+HttpReply MemberChanges::replacement_pending(const Status& status) const {
+  if (status.role != Role::leader) return refusal(errc::not_leader);
+  return error_reply(409, "change_pending",
+                     fmt::format("A change in progress replaces {0} by {1}, so this request could remove {0} too. "
+                                 "Nothing has changed. Wait until that change is complete, or cancel it with "
+                                 "'raftctl cancel' or POST /raft/cancel.",
+                                 in_words(leaving_voters(status.configuration), labels_),
+                                 in_words(new_voters(status.configuration), labels_)));
+}
+
 HttpReply MemberChanges::refusal(std::error_code error) const {
+  if (error == errc::cancelled) return error_reply(409, "cancelled", "Another request has cancelled this change.");
   if (error == errc::not_leader) return json_reply(409, not_leader_json(node_.status(), labels_, options_.url_of));
   if (error == errc::invalid_argument) {
     return error_reply(400, "bad_member", "The node is not a voter, or the new list of members is too long.");

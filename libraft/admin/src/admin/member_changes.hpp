@@ -20,13 +20,18 @@ class MemberChanges {
   [[nodiscard]] readable::HttpReply list() const { return members(200); }
   [[nodiscard]] readable::HttpReply add(const readable::HttpRequest& request) const;
   [[nodiscard]] readable::HttpReply remove(const readable::HttpRequest& request) const;
+  [[nodiscard]] readable::HttpReply cancel() const;
   [[nodiscard]] readable::HttpReply transfer(const readable::HttpRequest& request) const;
 
  private:
   using Edit = std::function<void(Membership&)>;
 
+  /// An edit that takes back the one before it leaves no voter leaving that did not leave before.
+  enum class Purpose { request, rollback };
+
   /// Applies `edit` to the newest members until the cluster has them, or until the timeout.
-  [[nodiscard]] readable::HttpReply change(const Edit& edit) const;
+  [[nodiscard]] readable::HttpReply change(const Edit& edit, Purpose purpose = Purpose::request) const;
+  [[nodiscard]] readable::HttpReply replacement_pending(const Status& status) const;
   [[nodiscard]] readable::HttpReply refusal(std::error_code error) const;
   [[nodiscard]] readable::HttpReply members(int status_code) const;
 

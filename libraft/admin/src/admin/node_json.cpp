@@ -1,6 +1,7 @@
 #include "admin/node_json.hpp"
 
 #include "admin/availability.hpp"
+#include "admin/pending_change.hpp"
 
 #include <libraft/admin/admin_pages.hpp>
 #include <libraft/http/json.hpp>
@@ -88,7 +89,26 @@ void write_divergences(json::Writer& out, const std::vector<Divergence>& diverge
   out.end_array();
 }
 
+void write_names(json::Writer& out, std::string_view key, const std::vector<NodeId>& nodes, const Labels& labels) {
+  out.key(key).begin_array();
+  for (const NodeId node : nodes) out.string(labels.text(node));
+  out.end_array();
+}
+
 }  // namespace
+
+std::string hex_text(std::uint64_t id) {
+  return fmt::format("{:016x}", id);
+}
+
+/// Another leader may replace a founder that is not committed.
+void write_cluster(json::Writer& out, const Status& status) {
+  out.member("cluster", hex_text(status.identity.cluster.value));
+  const Incarnation founder = status.configuration.founder;
+  if (founder != Incarnation{} && status.commit >= status.configuration_at.index) {
+    out.member("founder", hex_text(founder.value));
+  }
+}
 
 std::string not_leader_json(const Status& status, const Labels& labels, const UrlOf& url_of) {
   // A slightly old status may still name this node as the leader. Then give no hint, because it would send the client
@@ -127,9 +147,13 @@ std::string members_json(const Status& status, const Labels& labels, const UrlOf
   };
   write(members.voters, "voter");
   write(members.learners, "learner");
-  out.end_array()
-      .member("changing", members.goal.has_value() || !members.outgoing_voters.empty())
-      .member("cluster", fmt::format("{:016x}", status.identity.cluster.value));
+  out.end_array().member("changing", members.goal.has_value() || !members.outgoing_voters.empty());
+  if (members.goal) {
+    write_names(out, "newVoters", new_voters(members), labels);
+    write_names(out, "leavingVoters", leaving_voters(members), labels);
+  }
+  write_cluster(out, status);
+  out.member("node", hex_text(status.identity.node.value));
   if (!unchanged.empty()) out.member("changed", false).member("message", unchanged);
   return out.end_object().take().value_or("{}");
 }

@@ -4,8 +4,10 @@
 #include "admin/labels.hpp"
 
 #include <libraft/configuration.hpp>
+#include <libraft/http/json.hpp>
 #include <libraft/status.hpp>
 
+#include <cstdint>
 #include <functional>
 #include <string>
 
@@ -25,5 +27,10 @@ using UrlOf = std::function<std::string(const Peer&)>;
                                       const UrlOf& url_of);
 /// The answer of /raft/verify.
 [[nodiscard]] std::string verification_json(const Verification& verification, const Labels& labels);
+
+/// Returns an id in 16 hexadecimal digits.
+[[nodiscard]] std::string hex_text(std::uint64_t id);
+/// Writes the members `cluster` and, once it is known to be committed, `founder`.
+void write_cluster(readable::json::Writer& out, const Status& status);
 
 }  // namespace libraft::admin

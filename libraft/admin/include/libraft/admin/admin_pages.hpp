@@ -64,6 +64,7 @@ struct AdminOptions {
 /// | `/explain` | in words, whether the cluster works, and if not, why |
 /// | `/raft/status` | the state of this node |
 /// | `/raft/members` | the members; also adds and removes them |
+/// | `/raft/cancel` | cancels the change of members that is in progress |
 /// | `/raft/transfer` | hands leadership over |
 /// | `/raft/snapshot` | takes a snapshot of this node |
 /// | `/raft/verify` | compares the replicas of all members; protected like a change |
