@@ -23,6 +23,7 @@ def test_the_guide_is_true_and_mistakes_are_explained(cluster, shell):
     cluster.wait_converged()
     wait_until(lambda: documents.has_settled(cluster.leader().status()), "the cluster has settled")
     n4, n5 = cluster.add(join=n2), cluster.add(join=n2)
+    cluster.add()  # n6 never runs
     addresses = {f"http://10.0.0.{number}:{port}": url for number, node in enumerate(cluster.nodes, 1)
                  for port, url in ((8080, node.url), (9080, node.raft_url))}
 

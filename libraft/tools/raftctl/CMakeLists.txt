@@ -1,6 +1,6 @@
 libraft_find_global(httplib::httplib httplib)
 
-add_library(raftctl_lib STATIC backup.cpp cluster.cpp commands.cpp groups.cpp verify.cpp)
+add_library(raftctl_lib STATIC backup.cpp changes.cpp cluster.cpp commands.cpp groups.cpp survey.cpp verify.cpp)
 target_include_directories(raftctl_lib PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} PRIVATE ${PROJECT_SOURCE_DIR}/libraft/src)
 target_link_libraries(raftctl_lib PUBLIC libraft::http PRIVATE fmt::fmt httplib::httplib)
 set_target_properties(raftctl_lib PROPERTIES CXX_EXTENSIONS OFF)

@@ -1,5 +1,6 @@
 // raftctl backup: fetches a backup from a running node, and verifies it.
 #include "commands.hpp"
+#include "survey.hpp"
 
 #include <libraft/backup.hpp>
 #include <libraft/storage/posix_file_system.hpp>
@@ -53,8 +54,9 @@ std::string fetch_piece(const Cluster& cluster, const std::string& url, const st
   }
 }
 
-void fetch(const Cluster& cluster, const std::string& url, libraft::File& file, const std::string& path) {
-  const json::Value begun = content_of(cluster.renewed().send(url, "POST", "/raft/backup"), url);
+void fetch(const Cluster& cluster, const Node& node, libraft::File& file, const std::string& path) {
+  const std::string& url = node.url;
+  const json::Value begun = content_of(cluster.renewed().send(node, "POST", "/raft/backup"), url);
   const std::string query = "?id=" + text_in(begun, "id");
   const std::uint64_t size = number_in(begun, "size");
   const auto end = [&] { static_cast<void>(cluster.renewed().send(url, "DELETE", "/raft/backup" + query)); };
@@ -73,6 +75,16 @@ void fetch(const Cluster& cluster, const std::string& url, libraft::File& file, 
   end();
 }
 
+/// Behind a load balancer, another node can have made the backup than the one that was checked.
+void require_origin(const libraft::BackupInfo& info, const Node& node) {
+  const libraft::Incarnation founder = info.snapshot.configuration.value.founder;
+  const ClusterIdentity origin{fmt::format("{:016x}", info.source.cluster.value),
+                               founder == libraft::Incarnation{} ? "" : fmt::format("{:016x}", founder.value)};
+  if (!origin.differs_from(node.members.cluster)) return;
+  throw Failure(kNotDone, fmt::format("{} has sent a backup of the cluster {}, and not of the cluster {}.", node.url,
+                                      origin.text(), node.members.cluster.text()));
+}
+
 }  // namespace
 
 /// An older backup with the same name stays until the new one is verified and durable.
@@ -81,7 +93,7 @@ Report back_up(const Cluster& cluster, const Arguments& given) {
   if (given.file.empty() || (fs::exists(given.file, error) && !fs::is_regular_file(given.file, error))) {
     throw Failure(kUsage, fmt::format("'{}' is not the name of a regular file.", given.file));
   }
-  const Node node = cluster.contact();
+  const Node node = checked_survey(cluster).contact;
   defer_stop_signals();
   const auto files = libraft::posix_file_system();
   const std::string part = fmt::format("{}.{}.part", given.file, getpid());
@@ -90,12 +102,13 @@ Report back_up(const Cluster& cluster, const Arguments& given) {
   libraft::BackupInfo info;
   try {
     fs::permissions(part, fs::perms::owner_read | fs::perms::owner_write, error);  // some file systems have none
-    fetch(cluster, node.url, **file, given.file);
+    fetch(cluster, node, **file, given.file);
     check((*file)->sync(), given.file);
     std::string reason;
     const auto verified = libraft::verify_backup(**file, &reason);
     if (!verified) throw Failure(kNotDone, fmt::format("The backup of {} is not usable: {}.", node.name(), reason));
     info = *verified;
+    require_origin(info, node);
     check(files->rename(part, given.file), given.file);
   } catch (const Failure&) {
     static_cast<void>(files->remove(part));

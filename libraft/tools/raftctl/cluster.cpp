@@ -2,9 +2,11 @@
 
 #include "base/pipe_guard.hpp"
 
+#include <libraft/http/node_names.hpp>
 #include <libraft/http/typed_input.hpp>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <httplib.h>
 
 #include <algorithm>
@@ -31,12 +33,16 @@ json::Value parsed(const std::string& text) {
   return json::parse(text, ignored).value_or(json::Value());
 }
 
-/// Returns the URL where `node` looks for the leader, or an empty text.
-std::string leader_url(const Node& node) {
-  for (const json::Value& peer : list_in(node.status, "peers")) {
-    if (text_in(peer, "id") == text_in(node.status, "leaderId")) return text_in(peer, "raftUrl");
+std::vector<std::string> texts_in(const json::Value& object, std::string_view name) {
+  std::vector<std::string> texts;
+  for (const json::Value& each : list_in(object, name)) {
+    if (each.string() != nullptr) texts.push_back(*each.string());
   }
-  return {};
+  return texts;
+}
+
+std::string with_parameter(const std::string& path, const std::string& parameter) {
+  return path + (path.find('?') == std::string::npos ? '?' : '&') + parameter;
 }
 
 std::string why_nobody_leads(const Node& node) {
@@ -45,7 +51,7 @@ std::string why_nobody_leads(const Node& node) {
     return fmt::format("{} knows no leader. 'raftctl explain' says why.", node.name());
   }
   return fmt::format("{} leads, but does not answer at {}. Name a URL at which it answers with --endpoints.", leader,
-                     leader_url(node));
+                     node.leader_url());
 }
 
 std::string why_refused(const Answer& answer, const std::string& url) {
@@ -121,12 +127,42 @@ Failure unconfirmed() {
 
 }  // namespace
 
+bool Member::is_named(const std::string& text) const {
+  // The pages show the hash of a name that they do not know.
+  return id == text || id == fmt::format("{:016x}", libraft::readable::node_id_of(text).value);
+}
+
+bool ClusterIdentity::differs_from(const ClusterIdentity& other) const {
+  const auto differ = [](const std::string& a, const std::string& b) { return !a.empty() && !b.empty() && a != b; };
+  return differ(id, other.id) || differ(founder, other.founder);
+}
+
+std::string ClusterIdentity::text() const {
+  return founder.empty() ? id : fmt::format("{} (founder {})", id, founder);
+}
+
 std::string Node::name() const {
   return text_in(status, "nodeId");
 }
 
 bool Node::leads() const {
   return text_in(status, "state") == "leader";
+}
+
+std::string Node::leader_url() const {
+  for (const json::Value& peer : list_in(status, "peers")) {
+    if (text_in(peer, "id") == text_in(status, "leaderId")) return text_in(peer, "raftUrl");
+  }
+  return {};
+}
+
+bool Node::has_log() const {
+  const json::Value* const last = status.find("lastLogIndex");
+  return last == nullptr || last->u64() != 0;
+}
+
+bool Node::is_foreign_to(const Node& other) const {
+  return has_log() && other.has_log() && members.cluster.differs_from(other.members.cluster);
 }
 
 std::string text_in(const json::Value& object, std::string_view name) {
@@ -158,6 +194,47 @@ json::Value content_of(const Answer& answer, const std::string& url) {
   return parsed(answer.body);
 }
 
+Members members_in(const Answer& answer) {
+  const json::Value content = parsed(answer.body);
+  Members members;
+  for (const json::Value& one : list_in(content, "members")) {
+    members.list.push_back({text_in(one, "id"), text_in(one, "role"), text_in(one, "raftUrl"),
+                            text_in(one, "clientUrl"), text_in(one, "name")});
+  }
+  members.is_changing = is_set_in(content, "changing");
+  members.new_voters = texts_in(content, "newVoters");
+  members.leaving_voters = texts_in(content, "leavingVoters");
+  members.cluster = {text_in(content, "cluster"), text_in(content, "founder")};
+  members.node = text_in(content, "node");
+  members.json = answer.body;
+  return members;
+}
+
+const Member* find(const Members& members, const std::string& id) {
+  const auto at =
+      std::find_if(members.list.begin(), members.list.end(), [&id](const Member& one) { return one.is_named(id); });
+  return at == members.list.end() ? nullptr : &*at;
+}
+
+/// Without this, a typing error would look like a node that was removed long ago.
+void require_member(const Members& members, const std::string& id) {
+  if (find(members, id) != nullptr) return;
+  std::vector<std::string> names;
+  for (const Member& one : members.list) names.push_back(one.id);
+  throw Failure(kNotDone, fmt::format("{} is not a member. The members are {}.", id, fmt::join(names, ", ")));
+}
+
+Failure no_contact(const std::string& problems) {
+  return {kNotDone, "No node of a cluster answers:\n" + problems +
+                        "Name the URL of a node that runs with --endpoints or RAFTCTL_ENDPOINTS."};
+}
+
+std::string printable(std::string text) {
+  const auto is_control = [](char byte) { return (byte >= 0 && byte < ' ' && byte != '\n') || byte == 0x7f; };
+  std::replace_if(text.begin(), text.end(), is_control, '?');
+  return text;
+}
+
 Cluster::Cluster(const std::string& endpoints, std::chrono::duration<double> timeout, libraft::TlsFiles tls,
                  std::optional<std::uint64_t> group)
     : tls_(std::move(tls)),
@@ -176,41 +253,39 @@ Cluster::Cluster(const std::string& endpoints, std::chrono::duration<double> tim
   if (urls_.empty()) throw Failure(kUsage, "--endpoints is empty. Use http://host:port.");
 }
 
-Node Cluster::contact() const {
-  std::string problems;
-  if (auto node = find_leader(problems)) return *std::move(node);
-  throw Failure(kNotDone, "No node of a cluster answers:\n" + problems +
-                              "Name the URL of a node that runs with --endpoints or RAFTCTL_ENDPOINTS.");
-}
-
-std::optional<Node> Cluster::leader() const {
-  std::string ignored;
-  auto node = find_leader(ignored);
+std::optional<Node> Cluster::leader(const Node& contact) const {
+  auto node = find_leader(contact);
   return node && node->leads() ? std::move(node) : std::nullopt;
 }
 
-std::optional<Node> Cluster::find_leader(std::string& problems) const {
+/// A change may have begun, so a node of another cluster that appears now is passed over, and fails nothing.
+std::optional<Node> Cluster::find_leader(const Node& contact) const {
+  const auto look = [&](const std::string& url) {
+    std::string ignored;
+    auto node = look_at(url, ignored);
+    return node && node->is_foreign_to(contact) ? std::nullopt : node;
+  };
   std::optional<Node> other;
   for (const std::string& url : urls_) {
-    std::string problem;
-    auto node = look_at(url, problem);
-    if (!node) {
-      problems += fmt::format("  {} {}\n", url, problem);
-      continue;
-    }
+    auto node = look(url);
+    if (!node) continue;
     if (node->leads()) return node;
-    const std::string hint = leader_url(*node);
-    auto leader = hint.empty() ? std::nullopt : look_at(hint, problem);
-    if (leader && leader->leads()) return leader;
+    auto leader = look(node->leader_url());
+    if (leader && leader->leads() && !leader->is_foreign_to(*node)) return leader;
     if (!other) other = std::move(node);
   }
   return other;
 }
 
 std::optional<Node> Cluster::look_at(const std::string& url, std::string& problem) const {
-  const Answer answer = send(url, "GET", "/raft/status");
-  Node node{url, parsed(answer.body)};
-  if (answer.status == 200 && !node.name().empty()) return node;
+  // The status comes first: a node that has a log then still has the same cluster in the second answer.
+  Answer answer = send(url, "GET", "/raft/status");
+  Node node{url, parsed(answer.body), {}};
+  if (answer.status == 200 && !node.name().empty()) {
+    answer = send(url, "GET", "/raft/members");
+    node.members = members_in(answer);
+    if (answer.status == 200) return node;
+  }
   if (answer.status == 0) {
     problem = answer.body;
   } else if (text_in(node.status, "error") == "starting") {
@@ -246,8 +321,7 @@ Answer Cluster::send(const std::string& url, const std::string& method, const st
 
   httplib::Request request;
   request.method = method;
-  request.path = path;
-  if (group_) request.path += fmt::format("{}group={}", path.find('?') == std::string::npos ? '?' : '&', *group_);
+  request.path = group_ ? with_parameter(path, fmt::format("group={}", *group_)) : path;
   request.headers = {{"Host", place->authority()}, {"Content-Type", "application/json"}};
   request.body = body;
   Answer answer;
@@ -264,12 +338,19 @@ Answer Cluster::send(const std::string& url, const std::string& method, const st
   return no_answer(error, place->scheme == "https" && std::chrono::steady_clock::now() - begun_at < patience);
 }
 
-Answer Cluster::change(const Change& change) const {
+Answer Cluster::send(const Node& node, const std::string& method, const std::string& path,
+                     const std::string& body) const {
+  const std::string& id = node.members.cluster.id;
+  const bool is_id = !id.empty() && id.find_first_not_of("0123456789abcdef") == std::string::npos;
+  return send(node.url, method, is_id ? with_parameter(path, "cluster=" + id) : path, body);
+}
+
+Answer Cluster::change(const Change& change, const Node& contact) const {
   bool may_be_done = false;
-  for (Node node = contact();;) {
+  for (Node node = contact;;) {
     std::string problem = why_nobody_leads(node);
     if (node.leads()) {
-      Answer answer = send(node.url, change.method, change.path, change.body);
+      Answer answer = send(node, change.method, change.path, change.body);
       answer.from = node.name();
       switch (outcome_of(answer)) {
         case Outcome::done:
@@ -277,7 +358,7 @@ Answer Cluster::change(const Change& change) const {
         case Outcome::begun:
           if (!change.waits) return answer;
           fmt::print(stderr, "{}\n", change.notice);
-          return wait_for_members();
+          return wait_for_members(node);
         case Outcome::unknown:
           if (!change.is_repeatable) throw unconfirmed();
           may_be_done = true;
@@ -290,18 +371,15 @@ Answer Cluster::change(const Change& change) const {
       }
     }
     if (!pause()) throw may_be_done ? unconfirmed() : Failure(kNotDone, problem);
-    std::string ignored;
-    if (auto next = find_leader(ignored)) node = *std::move(next);
+    if (auto next = find_leader(contact)) node = *std::move(next);
   }
 }
 
 /// To send the change again would undo what another administrator has changed since then.
-Answer Cluster::wait_for_members() const {
+Answer Cluster::wait_for_members(const Node& contact) const {
   while (pause()) {
-    const auto node = leader();
-    if (!node) continue;
-    Answer answer = send(node->url, "GET", "/raft/members");
-    if (answer.status == 200 && !is_set_in(parsed(answer.body), "changing")) return answer;
+    const auto node = leader(contact);
+    if (node && !node->members.is_changing) return {200, node->members.json};
   }
   throw unconfirmed();
 }
@@ -309,6 +387,12 @@ Answer Cluster::wait_for_members() const {
 Cluster Cluster::renewed() const {
   Cluster copy = *this;
   copy.deadline_ = std::chrono::steady_clock::now() + timeout_;
+  return copy;
+}
+
+Cluster Cluster::with_half_the_time() const {
+  Cluster copy = *this;
+  copy.deadline_ -= (deadline_ - std::chrono::steady_clock::now()) / 2;
   return copy;
 }
 

@@ -38,13 +38,49 @@ struct Answer {
   std::string from = {};  ///< the name of the leader that answered, for a change
 };
 
+struct Member {
+  std::string id;
+  std::string role;
+  std::string raft_url;
+  std::string client_url;
+  std::string name;  ///< in messages; empty if the pages do not tell it
+
+  [[nodiscard]] bool is_named(const std::string& text) const;
+};
+
+/// Tells one cluster from another. A part is empty if the node does not tell it.
+struct ClusterIdentity {
+  std::string id;
+  std::string founder;  ///< differs if a second cluster was founded with the same id
+
+  [[nodiscard]] bool differs_from(const ClusterIdentity& other) const;
+  [[nodiscard]] std::string text() const;
+};
+
+/// The members as one node sees them.
+struct Members {
+  std::vector<Member> list;
+  bool is_changing = false;
+  std::vector<std::string> new_voters;      ///< of the change in progress
+  std::vector<std::string> leaving_voters;  ///< likewise
+  ClusterIdentity cluster;
+  std::string node;  ///< the id of the node that answered, in hexadecimal; empty before release 0.11.0
+  std::string json;
+};
+
 /// A node that has answered.
 struct Node {
   std::string url;
   json::Value status;  ///< from its page /raft/status
+  Members members;
 
   [[nodiscard]] std::string name() const;
   [[nodiscard]] bool leads() const;
+  /// Returns the URL where it looks for the leader, or an empty text.
+  [[nodiscard]] std::string leader_url() const;
+  [[nodiscard]] bool has_log() const;
+  /// An empty node belongs to no cluster yet: it may wait to join one with another id.
+  [[nodiscard]] bool is_foreign_to(const Node& other) const;
 };
 
 /// A request that changes the cluster.
@@ -64,6 +100,16 @@ struct Change {
 [[nodiscard]] const json::Array& list_in(const json::Value& object, std::string_view name);
 /// Returns the JSON of a successful answer. Throws Failure for any other one.
 [[nodiscard]] json::Value content_of(const Answer& answer, const std::string& url);
+/// Reads a successful answer of /raft/members.
+[[nodiscard]] Members members_in(const Answer& answer);
+/// Returns the member with this name, or null.
+[[nodiscard]] const Member* find(const Members& members, const std::string& id);
+/// Throws Failure unless a member has this name.
+void require_member(const Members& members, const std::string& id);
+/// `problems` has a line for each endpoint.
+[[nodiscard]] Failure no_contact(const std::string& problems);
+/// Replaces control characters, because a name from the network must not control the terminal.
+[[nodiscard]] std::string printable(std::string text);
 
 /// The nodes that the user named, and the others that these know. All functions may be called by several threads.
 class Cluster {
@@ -75,29 +121,34 @@ class Cluster {
 
   /// Returns the URLs that the user named.
   [[nodiscard]] const std::vector<std::string>& urls() const { return urls_; }
+  [[nodiscard]] std::optional<std::uint64_t> group() const { return group_; }
 
-  /// Returns the leader or, if none answers, another node. Throws Failure if no node answers.
-  [[nodiscard]] Node contact() const;
-  /// Returns the leader, or nothing if none answers.
-  [[nodiscard]] std::optional<Node> leader() const;
+  /// Returns the leader of the cluster of `contact`, or nothing if none answers.
+  [[nodiscard]] std::optional<Node> leader(const Node& contact) const;
   /// Returns what a node says about itself. If it does not answer, `problem` says why.
   [[nodiscard]] std::optional<Node> look_at(const std::string& url, std::string& problem) const;
   /// Sends a request to one node.
   [[nodiscard]] Answer send(const std::string& url, const std::string& method, const std::string& path,
                             const std::string& body = {}) const;
-  /// Sends a change to the leader, and waits until the members no longer change. Waits for a leader if necessary.
-  /// Returns the members. Another change can have replaced this one, so look at them. Throws Failure if the cluster
-  /// refuses the change, or if the time is up.
-  [[nodiscard]] Answer change(const Change& change) const;
+  /// Sends a request that a node of another cluster refuses, in case the URL of `node` leads to one by now.
+  [[nodiscard]] Answer send(const Node& node, const std::string& method, const std::string& path,
+                            const std::string& body = {}) const;
+  /// Sends a change to the leader of the cluster of `contact`, and waits until the members no longer change. Waits for
+  /// a leader if necessary. Returns the members. Another change can have replaced this one, so look at them. Throws
+  /// Failure if the cluster refuses the change, or if the time is up.
+  [[nodiscard]] Answer change(const Change& change, const Node& contact) const;
+  /// Returns the members when they no longer change. Throws Failure if the time is up.
+  [[nodiscard]] Answer wait_for_members(const Node& contact) const;
   /// Waits a moment before the next attempt. Returns false if the time is up.
   [[nodiscard]] bool pause() const;
   /// Returns the same cluster with the whole timeout left.
   [[nodiscard]] Cluster renewed() const;
+  /// Returns the same cluster with half of the time that is left.
+  [[nodiscard]] Cluster with_half_the_time() const;
 
  private:
   [[nodiscard]] bool needs_tls() const { return !tls_.ca.empty() || !tls_.certificate.empty(); }
-  [[nodiscard]] std::optional<Node> find_leader(std::string& problems) const;
-  [[nodiscard]] Answer wait_for_members() const;
+  [[nodiscard]] std::optional<Node> find_leader(const Node& contact) const;
 
   libraft::TlsFiles tls_;
   std::optional<std::uint64_t> group_;

@@ -37,6 +37,7 @@ struct Report {
 [[nodiscard]] Report add(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report remove(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report replace(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report cancel(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report transfer(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report take_snapshots(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report back_up(const Cluster& cluster, const Arguments& given);

@@ -20,7 +20,29 @@ struct HostView {
   json::Value summary = {};  ///< null if the answer is none
 
   [[nodiscard]] bool answers() const { return summary.find("groups") != nullptr; }
+  [[nodiscard]] ClusterIdentity cluster() const { return {text_in(summary, "cluster"), text_in(summary, "founder")}; }
 };
+
+/// Throws Failure if two hosts belong to different clusters. Each group has a founder of its own.
+void require_one_cluster(const std::vector<HostView>& hosts) {
+  for (const HostView& one : hosts) {
+    for (const HostView& other : hosts) {
+      ClusterIdentity theirs = other.cluster();
+      if (number_in(one.summary, "firstGroup") != number_in(other.summary, "firstGroup")) theirs.founder.clear();
+      if (!one.cluster().differs_from(theirs)) continue;
+      throw Failure(kNotDone, fmt::format("The hosts belong to different clusters: {} to {}, and {} to {}.", one.url,
+                                          one.cluster().text(), other.url, theirs.text()));
+    }
+  }
+}
+
+/// Throws Failure if another host than `id` has answered.
+void require_id(const HostView& host, const std::string& id) {
+  constexpr std::size_t kBareIdDigits = 16;  // the pages show such an id for a name that they do not know
+  const bool is_bare_id = id.size() == kBareIdDigits && id.find_first_not_of("0123456789abcdef") == std::string::npos;
+  if (!host.answers() || host.id == id || is_bare_id) return;
+  throw Failure(kNotDone, fmt::format("{} leads to host {}, and not to host {}.", host.url, host.id, id));
+}
 
 HostView look_at_host(const Cluster& cluster, const std::string& url, std::uint64_t limit) {
   HostView host{"", url, cluster.send(url, "GET", fmt::format("/raft/groups?limit={}", limit))};
@@ -29,31 +51,43 @@ HostView look_at_host(const Cluster& cluster, const std::string& url, std::uint6
   return host;
 }
 
-HostView first_host(const Cluster& cluster, std::uint64_t limit) {
+/// Asks all URLs at the same time, because each host that is down costs some seconds.
+std::vector<HostView> look_at_hosts(const Cluster& cluster, const std::vector<std::string>& urls, std::uint64_t limit) {
+  std::vector<std::future<HostView>> asked(urls.size());
+  std::transform(urls.begin(), urls.end(), asked.begin(), [&cluster, limit](const std::string& url) {
+    return std::async(std::launch::async, look_at_host, cluster.with_half_the_time(), url, limit);
+  });
+  std::vector<HostView> hosts(asked.size());
+  std::transform(asked.begin(), asked.end(), hosts.begin(), [](std::future<HostView>& host) { return host.get(); });
+  return hosts;
+}
+
+HostView first_host(const std::vector<HostView>& endpoints) {
   std::string problems;
-  for (const std::string& url : cluster.urls()) {
-    HostView host = look_at_host(cluster, url, limit);
+  for (const HostView& host : endpoints) {
     if (host.answers()) return host;
-    problems += fmt::format("  {} {}\n", url, host.answer.status == 0 ? host.answer.body : "is not a host of groups");
+    problems +=
+        fmt::format("  {} {}\n", host.url, host.answer.status == 0 ? host.answer.body : "is not a host of groups");
   }
   throw Failure(kNotDone, "No host answers:\n" + problems +
                               "Name the URL of a host that runs with --endpoints or RAFTCTL_ENDPOINTS.");
 }
 
-/// Asks all hosts at the same time, because each one that is down costs some seconds.
 std::vector<HostView> all_hosts(const Cluster& cluster, std::uint64_t limit) {
-  const HostView first = first_host(cluster, limit);
-  std::vector<std::future<HostView>> asked;
-  for (const json::Value& member : list_in(first.summary, "members")) {
-    asked.push_back(std::async(std::launch::async, [&cluster, &first, &member, limit] {
-      const std::string id = text_in(member, "id");
-      HostView host = id == first.id ? first : look_at_host(cluster, text_in(member, "raftUrl"), limit);
-      host.id = id;
-      return host;
-    }));
+  std::vector<HostView> seen = look_at_hosts(cluster, cluster.urls(), limit);
+  const HostView first = first_host(seen);
+  const json::Array& members = list_in(first.summary, "members");
+  std::vector<std::string> urls(members.size());
+  std::transform(members.begin(), members.end(), urls.begin(), [&first](const json::Value& member) {
+    return text_in(member, "id") == first.id ? first.url : text_in(member, "raftUrl");
+  });
+  std::vector<HostView> hosts = look_at_hosts(cluster, urls, limit);
+  seen.insert(seen.end(), hosts.begin(), hosts.end());
+  require_one_cluster(seen);
+  for (std::size_t i = 0; i < hosts.size(); ++i) {
+    require_id(hosts[i], text_in(members[i], "id"));
+    hosts[i].id = text_in(members[i], "id");
   }
-  std::vector<HostView> hosts(asked.size());
-  std::transform(asked.begin(), asked.end(), hosts.begin(), [](std::future<HostView>& host) { return host.get(); });
   return hosts;
 }
 

@@ -1,9 +1,11 @@
 // raftctl: shows and changes any cluster whose nodes serve libraft::AdminPages.
 //
 //     commands  what each command does
+//     changes   the commands add, replace, remove and cancel
 //     backup    the command backup
 //     verify    the command verify
 //     groups    the command groups
+//     survey    checks the cluster and the id of each node
 //     cluster   finds the leader and sends requests
 #include "command_line.hpp"
 #include "commands.hpp"
@@ -31,6 +33,7 @@ using libraft::tools::CommandLine;
 using raftctl::Arguments;
 using raftctl::Cluster;
 using raftctl::Failure;
+using raftctl::printable;
 using raftctl::Report;
 
 constexpr std::chrono::seconds kWatchInterval{1};
@@ -53,7 +56,7 @@ const std::map<std::string, Action> kActions{
     {"status", raftctl::show_status}, {"members", raftctl::show_members},    {"add", raftctl::add},
     {"remove", raftctl::remove},      {"replace", raftctl::replace},         {"transfer", raftctl::transfer},
     {"explain", raftctl::explain},    {"snapshot", raftctl::take_snapshots}, {"backup", raftctl::back_up},
-    {"verify", raftctl::verify},      {"groups", raftctl::show_groups},
+    {"verify", raftctl::verify},      {"groups", raftctl::show_groups},      {"cancel", raftctl::cancel},
 };
 
 void declare(CommandLine& line, Settings& settings) {
@@ -84,6 +87,7 @@ void declare(CommandLine& line, Settings& settings) {
     command->flag("--no-wait", given.waits_not, "do not wait until the new node has all data");
   }
   line.command("remove", "Remove a member").argument("node", given.node, "the member to remove");
+  (void)line.command("cancel", "Cancel the change of members that is in progress, and keep all voters");
   line.command("transfer", "Make another node the leader")
       .text("node", given.node, "the new leader (default: the old leader chooses)");
   line.command("explain", "Say in words whether the cluster works, and if not, why")
@@ -112,13 +116,6 @@ void complete(const CommandLine& line, Settings settings, const std::vector<std:
     return what == "node" ? raftctl::member_names(settings.cluster()) : std::vector<std::string>();
   };
   for (const std::string& offer : line.completions(words, values_of)) fmt::print("{}\n", offer);
-}
-
-/// A name from the network must not control the terminal.
-std::string printable(std::string text) {
-  const auto is_control = [](char byte) { return (byte >= 0 && byte < ' ' && byte != '\n') || byte == 0x7f; };
-  std::replace_if(text.begin(), text.end(), is_control, '?');
-  return text;
 }
 
 std::string output_of(const Report& report, const Settings& settings) {

@@ -1,5 +1,6 @@
 // raftctl verify: has the leader compare the replicas, and says what was compared.
 #include "commands.hpp"
+#include "survey.hpp"
 
 #include <fmt/format.h>
 
@@ -22,7 +23,7 @@ std::string compared_parts(const json::Value& member, std::uint64_t at) {
 Report verify(const Cluster& cluster, const Arguments&) {
   Change request;
   request.path = "/raft/verify";
-  const Answer answer = cluster.change(request);
+  const Answer answer = cluster.change(request, checked_survey(cluster).contact);
   const json::Value result = content_of(answer, "");
   const std::uint64_t at = number_in(result, "index");
   const json::Array& members = list_in(result, "members");

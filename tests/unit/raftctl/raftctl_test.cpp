@@ -58,7 +58,7 @@ struct FakeNode {
 Arguments new_node() {
   Arguments given;
   given.new_node = "n4";
-  given.url = "10.0.0.4:9080";
+  given.url = "127.0.0.1:1";
   return given;
 }
 
@@ -82,11 +82,11 @@ TEST_CASE("a follower leads to the leader, which gets the change until it accept
   leader.lead();
   follower.follow(leader.url);
   leader.replies = {error_reply(503, "overloaded", "Too many requests."), json_reply(202, leader.members)};
-  leader.members = R"({"ok":true,"members":[{"id":"n4","role":"learner"}],"changing":false})";
+  leader.members = R"({"ok":true,"members":[{"id":"n4","role":"voter"}],"changing":false})";
   const auto report = raftctl::add(Cluster(follower.url, 20s), new_node());
-  CHECK(report.text == "n4 is a learner now.\n");
+  CHECK(report.text == "n4 is a voter now.\n");
   CHECK(report.exit_code == raftctl::kDone);
-  const std::string request = "/raft/members {\"id\":\"n4\",\"raftUrl\":\"http://10.0.0.4:9080\"}\n";
+  const std::string request = "/raft/members {\"id\":\"n4\",\"raftUrl\":\"http://127.0.0.1:1\"}\n";
   CHECK(leader.received == request + request);
   CHECK(follower.received.empty());
 }
@@ -94,7 +94,7 @@ TEST_CASE("a follower leads to the leader, which gets the change until it accept
 TEST_CASE("a change that is not complete in time has another exit code than one that was refused") {
   FakeNode leader;
   leader.lead();
-  leader.members = R"({"ok":true,"members":[{"id":"n1","role":"voter"}],"changing":true})";
+  leader.members = R"({"ok":true,"members":[{"id":"n1","role":"voter"}],"changing":true,"node":"01"})";
   leader.replies = {json_reply(202, leader.members)};
   const Failure late = failure_of([&] { return raftctl::add(Cluster(leader.url, 2s), new_node()); });
   CHECK(late.exit_code == raftctl::kUnknown);
@@ -112,7 +112,7 @@ TEST_CASE("a change that another administrator has replaced is not sent again") 
   const Failure failure = failure_of([&] { return raftctl::add(Cluster(leader.url, 20s), new_node()); });
   CHECK(failure.exit_code == raftctl::kNotDone);
   CHECK_THAT(failure.what(), contains_text("another one came first"));
-  CHECK(leader.received == "/raft/members {\"id\":\"n4\",\"raftUrl\":\"http://10.0.0.4:9080\"}\n");
+  CHECK(leader.received == "/raft/members {\"id\":\"n4\",\"raftUrl\":\"http://127.0.0.1:1\"}\n");
 }
 
 TEST_CASE("a change without waiting ends when the cluster has begun it") {
@@ -182,6 +182,55 @@ TEST_CASE("the status shows the repairs, abstentions and founding risks of all n
                                         "n2 warns: it would found a cluster.\n"));
   CHECK_THAT(report.json, contains_text(R"("repair":"entry 7 is damaged","abstention":"it lost entry 9",)"
                                         R"("foundingRisk":"it would found a cluster")"));
+}
+
+TEST_CASE("each command fails if the endpoints or the members belong to different clusters") {
+  FakeNode leader;
+  FakeNode other;
+  leader.lead();
+  other.status = R"({"nodeId":"n2","state":"leader","leaderId":"n2","peers":[]})";
+  leader.members = R"({"members":[{"id":"n1","role":"voter"},{"id":"n2","role":"voter","raftUrl":")" + other.url +
+                   R"("}],"cluster":"0a","founder":"01"})";
+  other.members = GENERATE(R"({"cluster":"0b"})", R"({"cluster":"0a","founder":"02"})");
+  Arguments given = new_node();
+  given.node = "n1";
+  given.file = "never-written";
+  for (const auto command :
+       {raftctl::show_members, raftctl::explain, raftctl::add, raftctl::remove, raftctl::replace, raftctl::cancel,
+        raftctl::transfer, raftctl::take_snapshots, raftctl::back_up, raftctl::verify}) {
+    const Failure both = failure_of([&] { return command(Cluster(leader.url + "," + other.url, 20s), given); });
+    CHECK_THAT(both.what(), contains_text("The endpoints belong to different clusters:"));
+    const Failure one = failure_of([&] { return command(Cluster(leader.url, 20s), given); });
+    CHECK_THAT(one.what(), contains_text(", and not to n2 of the cluster 0a (founder 01)."));
+    CHECK((both.exit_code == raftctl::kNotDone && one.exit_code == raftctl::kNotDone));
+  }
+  const auto report = raftctl::show_status(Cluster(leader.url, 20s), {});
+  CHECK(report.exit_code == raftctl::kNotDone);
+  CHECK_THAT(report.text, contains_text("\nn2    mismatch  "));
+  CHECK(leader.received + other.received == "");
+}
+
+TEST_CASE("an empty node belongs to no other cluster, whatever id it has") {
+  FakeNode leader;
+  FakeNode empty;
+  leader.lead();
+  leader.members = R"({"members":[{"id":"n1","role":"voter"}],"cluster":"0a"})";
+  empty.status = R"({"nodeId":"n4","state":"follower","lastLogIndex":0})";
+  empty.members = R"({"members":[],"cluster":"0b"})";
+  CHECK(raftctl::show_status(Cluster(empty.url + "," + leader.url, 20s), {}).exit_code == raftctl::kDone);
+}
+
+TEST_CASE("a leader that does not show its change in progress gets no request that could remove another voter") {
+  FakeNode leader;
+  leader.lead();
+  leader.members = R"({"members":[{"id":"n1","role":"voter"},{"id":"n5","role":"learner"}],"changing":true})";
+  Arguments given = new_node();
+  given.node = "n5";
+  for (const auto command : {raftctl::add, raftctl::remove, raftctl::replace}) {
+    const Failure failure = failure_of([&] { return command(Cluster(leader.url, 20s), given); });
+    CHECK_THAT(failure.what(), contains_text("does not tell whether it removes a voter"));
+  }
+  CHECK(leader.received.empty());
 }
 
 TEST_CASE("pages that forbid changes say who can allow them") {

@@ -1,0 +1,204 @@
+// The commands that change the members: add, replace, remove and cancel.
+#include "commands.hpp"
+#include "survey.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cctype>
+#include <cstdio>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace raftctl {
+namespace {
+
+std::vector<std::string> names_with_role(const Members& members, const std::string& role) {
+  std::vector<std::string> names;
+  for (const Member& one : members.list) {
+    if (one.role == role) names.push_back(one.id);
+  }
+  return names;
+}
+
+bool has_role(const Members& members, const std::string& id, const std::string& role) {
+  const Member* const member = find(members, id);
+  return member != nullptr && member->role == role;
+}
+
+/// Before release 0.11.0, a leader merges each request into the change in progress, and does not show that change.
+bool merges_blindly(const Node& node) {
+  return node.members.is_changing && node.members.node.empty();
+}
+
+void require_visible_change(const Node& contact) {
+  if (!merges_blindly(contact)) return;
+  throw Failure(kNotDone,
+                fmt::format("Another change is in progress, and the release of {} does not tell whether it removes a "
+                            "voter. Wait until it is complete, or stop it with 'raftctl cancel'.",
+                            contact.name()));
+}
+
+/// Ends the program if another change has replaced this one.
+void require(bool is_done, const Answer& answer) {
+  if (is_done || answer.status != 200) return;
+  throw Failure(kNotDone,
+                "The cluster has not made this change, because another one came first. See 'raftctl members'.");
+}
+
+Change request_for(const Member& member, const std::string& replaced = {}) {
+  json::Writer body;
+  body.begin_object().member("id", member.id).member("raftUrl", member.raft_url);
+  if (!member.role.empty()) body.member("role", member.role);
+  if (!replaced.empty()) body.member("replaces", replaced);
+  body.end_object();
+  Change change;
+  change.body = body.take().value_or("{}");
+  return change;
+}
+
+Answer send_member(const Cluster& cluster, const Node& contact, const Arguments& given, const std::string& replaced) {
+  const std::string url = given.url.find("://") == std::string::npos ? "http://" + given.url : given.url;
+  const Member* const listed = find(contact.members, given.new_node);
+  if (listed == nullptr || given.role == "learner") require_visible_change(contact);
+  const Member wanted{given.new_node, given.role, url, {}, listed != nullptr ? listed->name : std::string()};
+  std::string ignored;  // the node may start later
+  if (const auto node = cluster.with_half_the_time().look_at(url, ignored)) {
+    const std::string mismatch = mismatch_of(*node, wanted, contact);
+    if (!mismatch.empty()) throw Failure(kNotDone, mismatch + ". Nothing has changed.");
+  }
+  Change change = request_for(wanted, replaced);
+  change.notice = fmt::format("Waiting until {0} has all data. If {0} does not run, start it now.", given.new_node);
+  change.waits = !given.waits_not;
+  return cluster.change(change, contact);
+}
+
+/// A cancellation can leave a new node as a learner.
+bool is_added(const Members& before, const Members& after, const Arguments& given) {
+  if (!given.role.empty()) return has_role(after, given.new_node, given.role);
+  const auto is_it = [&given](const std::string& name) { return name == given.new_node; };
+  const bool stays_learner = has_role(before, given.new_node, "learner") &&
+                             std::none_of(before.new_voters.begin(), before.new_voters.end(), is_it);
+  return stays_learner ? find(after, given.new_node) != nullptr : has_role(after, given.new_node, "voter");
+}
+
+/// Names the voters that have left meanwhile, apart from `named`.
+std::string other_departures(const Members& before, const Members& after, const std::string& named) {
+  std::string text;
+  for (const Member& one : before.list) {
+    if (one.role != "voter" || one.is_named(named) || has_role(after, one.id, "voter")) continue;
+    if (!one.name.empty() && has_role(after, one.name, "voter")) continue;  // the leader may show another name now
+    text += fmt::format("{} is no longer a voter, as another request has asked.\n", one.id);
+  }
+  return text;
+}
+
+/// The other groups of a host still need its process and its data.
+std::string farewell(const Cluster& cluster, const std::string& node) {
+  if (!cluster.group()) return fmt::format("Stop {}, and delete its data.", node);
+  return fmt::format("Keep {} running, and remove only group {} from it.", node, *cluster.group());
+}
+
+std::string later(const std::string& node) {
+  return fmt::format("The cluster adds {0} as soon as {0} runs and has all data.\n", node);
+}
+
+std::string percent_encoded(const std::string& text) {
+  std::string encoded;
+  for (const char byte : text) {
+    const auto code = static_cast<unsigned char>(byte);
+    encoded += std::isalnum(code) != 0 ? std::string(1, byte) : fmt::format("%{:02X}", code);
+  }
+  return encoded;
+}
+
+/// A leader before release 0.11.0 cannot cancel a change. So this asks it to keep each member in its present role: the
+/// voters first, so that none leaves when the change no longer waits for a learner.
+Answer keep_all_members(const Cluster& cluster, Node contact) {
+  fmt::print(stderr, "The leader has an old release, so this takes some seconds for each member.\n");
+  const Members before = contact.members;
+  Answer answer{202, {}};
+  for (const std::string role : {"voter", "learner"}) {
+    for (const std::string& id : names_with_role(before, role)) {
+      contact = cluster.renewed().leader(contact).value_or(contact);
+      if (!contact.members.is_changing || !has_role(contact.members, id, role)) continue;
+      Change change = request_for(*find(contact.members, id));
+      change.waits = false;
+      answer = cluster.renewed().change(change, contact);
+    }
+  }
+  return answer.status == 200 ? answer : cluster.renewed().wait_for_members(contact);
+}
+
+}  // namespace
+
+Report add(const Cluster& cluster, const Arguments& given) {
+  const Node contact = checked_survey(cluster, {given.new_node}).contact;
+  const Answer answer = send_member(cluster, contact, given, {});
+  if (answer.status == 202) return {later(given.new_node), answer.body};
+  const Members members = members_in(answer);
+  require(is_added(contact.members, members, given), answer);
+  return {fmt::format("{} is a {} now.\n", given.new_node, find(members, given.new_node)->role) +
+              other_departures(contact.members, members, given.new_node),
+          answer.body};
+}
+
+Report replace(const Cluster& cluster, const Arguments& given) {
+  if (given.node == given.new_node) throw Failure(kUsage, "The new node needs another name than the old one.");
+  const Node contact = checked_survey(cluster, {given.node, given.new_node}).contact;
+  require_member(contact.members, given.node);
+  if (has_role(contact.members, given.node, "learner")) require_visible_change(contact);
+  const Answer answer = send_member(cluster, contact, given, given.node);
+  if (answer.status == 202) return {later(given.new_node), answer.body};
+  const Members members = members_in(answer);
+  require(find(members, given.node) == nullptr && is_added(contact.members, members, given), answer);
+  return {fmt::format("{} has replaced {}. {}\n", given.new_node, given.node, farewell(cluster, given.node)) +
+              other_departures(contact.members, members, given.node),
+          answer.body};
+}
+
+Report remove(const Cluster& cluster, const Arguments& given) {
+  const Node contact = checked_survey(cluster, {given.node}).contact;
+  require_member(contact.members, given.node);
+  require_visible_change(contact);
+  Change change;
+  change.method = "DELETE";
+  change.path = "/raft/members?id=" + percent_encoded(given.node);
+  change.notice = contact.members.is_changing
+                      ? "Waiting until an earlier change is complete too. 'raftctl explain' says what it waits for."
+                      : "Waiting until the cluster has agreed.";
+  const Answer answer = cluster.change(change, contact);
+  const Members members = members_in(answer);
+  require(find(members, given.node) == nullptr, answer);
+  return {fmt::format("{} is no longer a member. {}\n", given.node, farewell(cluster, "it")) +
+              other_departures(contact.members, members, given.node),
+          answer.body};
+}
+
+Report cancel(const Cluster& cluster, const Arguments&) {
+  const Survey found = survey(cluster);
+  const Members& before = found.contact.members;
+  require_expected_nodes(found, names_with_role(before, "learner"));
+  if (found.contact.leads() && !before.is_changing) throw Failure(kNotDone, "No change of the members is in progress.");
+  Change change;
+  change.path = "/raft/cancel";
+  change.notice = "Waiting until the cluster has agreed.";
+  change.is_repeatable = false;  // a second attempt could cancel the next change
+  const Answer answer =
+      merges_blindly(found.contact) ? keep_all_members(cluster, found.contact) : cluster.change(change, found.contact);
+  const Members after = members_in(answer);
+  const std::vector<std::string> voters = names_with_role(after, "voter");
+  const std::string listed = fmt::format("The voters are {}.", fmt::join(voters, ", "));
+  if (!other_departures(before, after, {}).empty() || voters.size() != names_with_role(before, "voter").size()) {
+    throw Failure(kNotDone, "The change has altered the voters before it could be cancelled. " + listed);
+  }
+  std::string text = "The change is cancelled. " + listed + "\n";
+  for (const std::string& id : names_with_role(before, "learner")) {
+    text += fmt::format("{} {}.\n", id, find(after, id) != nullptr ? "stays a learner" : "is no longer a member");
+  }
+  return {std::move(text), answer.body};
+}
+
+}  // namespace raftctl

@@ -1,0 +1,176 @@
+#include "survey.hpp"
+
+#include <libraft/http/node_names.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cstdint>
+#include <cstdio>
+#include <future>
+#include <map>
+#include <set>
+#include <tuple>
+#include <utility>
+
+namespace raftctl {
+namespace {
+
+struct Look {
+  std::optional<Node> node;
+  std::string problem;
+};
+
+/// Asks each URL once, and several at the same time, because each node that is down costs some seconds.
+class Looks {
+ public:
+  explicit Looks(const Cluster& cluster) : cluster_(cluster) {}
+
+  void ask(const std::string& url) {
+    if (looks_.contains(url)) return;
+    // A node that is down must leave time for the command.
+    looks_[url] = std::async(std::launch::async, [hurried = cluster_.with_half_the_time(), url] {
+      Look look;
+      look.node = hurried.look_at(url, look.problem);
+      return look;
+    });
+  }
+  [[nodiscard]] const Look& at(const std::string& url) const { return looks_.at(url).get(); }
+
+ private:
+  const Cluster& cluster_;
+  std::map<std::string, std::shared_future<Look>> looks_;
+};
+
+void require_one_cluster(const std::vector<Node>& nodes) {
+  std::string listed;
+  bool differ = false;
+  for (const Node& node : nodes) {
+    if (!node.has_log()) continue;
+    listed += fmt::format("  {} is {} of the cluster {}\n", node.url, node.name(), node.members.cluster.text());
+    for (const Node& other : nodes) differ = differ || other.is_foreign_to(node);
+  }
+  if (!differ) return;
+  throw Failure(kNotDone, "The endpoints belong to different clusters:\n" + listed +
+                              "Name only nodes of one cluster with --endpoints or RAFTCTL_ENDPOINTS. After a recovery "
+                              "or a restore, stop the nodes that still run with the old data.");
+}
+
+Node find_contact(const Cluster& cluster, Looks& looks) {
+  for (const std::string& url : cluster.urls()) looks.ask(url);
+  std::vector<Node> nodes;
+  std::string problems;
+  for (const std::string& url : cluster.urls()) {
+    const Look& look = looks.at(url);
+    if (look.node) nodes.push_back(*look.node);
+    if (!look.node) problems += fmt::format("  {} {}\n", url, look.problem);
+  }
+  if (nodes.empty()) throw no_contact(problems);
+  require_one_cluster(nodes);
+  for (const Node& node : nodes) looks.ask(node.leader_url());
+  // A deposed leader may not know it yet, and an empty node knows no members.
+  const auto rank = [](const Node& node) {
+    return std::tuple(node.leads(), node.has_log(), number_in(node.status, "term"));
+  };
+  const Node* best = &nodes.front();
+  for (const Node& node : nodes) {
+    if (rank(node) > rank(*best)) best = &node;
+    const std::optional<Node>& leader = looks.at(node.leader_url()).node;
+    const bool is_leader = node.has_log() && leader && leader->leads() && !leader->is_foreign_to(node);
+    if (is_leader && rank(*leader) > rank(*best)) best = &*leader;
+  }
+  return *best;
+}
+
+/// Adds a name, and the ids in hexadecimal for which it can stand. The pages show those if they do not know a name.
+void add_spellings(std::set<std::string>& spellings, const std::string& name) {
+  if (name.empty()) return;
+  spellings.insert({name, fmt::format("{:016x}", libraft::readable::node_id_of(name).value)});
+  std::uint64_t number = 0;
+  const char* const end = name.data() + name.size();
+  const auto [at, error] = std::from_chars(name.data(), end, number);
+  if (error == std::errc() && at == end) spellings.insert(fmt::format("{:016x}", number));
+}
+
+bool is_member(const Node& node, const Member& member) {
+  std::set<std::string> own;
+  add_spellings(own, node.name());
+  if (!node.members.node.empty()) own.insert(node.members.node);
+  if (const Member* const self = find(node.members, node.name())) add_spellings(own, self->name);
+  std::set<std::string> wanted;
+  add_spellings(wanted, member.id);
+  add_spellings(wanted, member.name);
+  return std::any_of(wanted.begin(), wanted.end(), [&own](const std::string& name) { return own.contains(name); });
+}
+
+/// Before release 0.11.0, a node tells only names, so it cannot be compared with a bare id. A node of release 0.1.0
+/// tells only its display name, which others may not know.
+bool may_have_other_name(const Node& node, const Member& member) {
+  const bool is_bare_id = member.id.find_first_not_of("0123456789abcdef") == std::string::npos;
+  return node.members.node.empty() && (is_bare_id || node.status.find("clusterVersion") == nullptr);
+}
+
+}  // namespace
+
+std::string mismatch_of(const Node& node, const Member& member, const Node& contact) {
+  if (contact.has_log() && node.is_foreign_to(contact)) {
+    return fmt::format("{} leads to {} of the cluster {}, and not to {} of the cluster {}", node.url, node.name(),
+                       node.members.cluster.text(), member.id, contact.members.cluster.text());
+  }
+  if (is_member(node, member)) return {};
+  const std::vector<Member>& all = contact.members.list;
+  const bool is_other =
+      std::any_of(all.begin(), all.end(), [&node](const Member& one) { return is_member(node, one); });
+  if (!is_other && may_have_other_name(node, member)) return {};
+  return fmt::format("{} leads to {}, and not to {}", node.url, node.name(), member.id);
+}
+
+Survey survey(const Cluster& cluster) {
+  Looks looks(cluster);
+  Survey found{find_contact(cluster, looks), {}};
+  const Node& contact = found.contact;
+  for (const Member& member : contact.members.list) {
+    if (member.id != contact.name()) looks.ask(member.raft_url);
+  }
+  for (const Member& member : contact.members.list) {
+    std::optional<Node> node = member.id == contact.name() ? contact : looks.at(member.raft_url).node;
+    std::string mismatch = node ? mismatch_of(*node, member, contact) : std::string();
+    if (!mismatch.empty()) node.reset();
+    found.members.push_back({member, std::move(node), std::move(mismatch)});
+  }
+  return found;
+}
+
+std::string mismatches_in(const Survey& found) {
+  std::string text;
+  for (const Sighting& seen : found.members) {
+    if (!seen.mismatch.empty()) text += seen.mismatch + ".\n";
+  }
+  if (text.empty()) return text;
+  return text +
+         "After a recovery or a restore, stop the nodes that still run with the old data. If a member has moved, "
+         "give its new URL to 'raftctl add'. If it is gone for good, replace or remove it.";
+}
+
+void require_expected_nodes(const Survey& found, const std::vector<std::string>& repaired) {
+  const std::string mismatches = mismatches_in(found);
+  if (mismatches.empty()) return;
+  // Two wrong URLs must not block each other's correction.
+  const bool repairs = std::any_of(found.members.begin(), found.members.end(), [&](const Sighting& seen) {
+    const auto is_it = [&seen](const std::string& name) { return seen.member.is_named(name); };
+    return !seen.mismatch.empty() && std::any_of(repaired.begin(), repaired.end(), is_it);
+  });
+  if (!repairs) throw Failure(kNotDone, mismatches);
+  for (const Sighting& seen : found.members) {
+    if (!seen.mismatch.empty()) fmt::print(stderr, "Warning: {}.\n", printable(seen.mismatch));
+  }
+}
+
+Survey checked_survey(const Cluster& cluster, const std::vector<std::string>& repaired) {
+  Survey found = survey(cluster);
+  require_expected_nodes(found, repaired);
+  return found;
+}
+
+}  // namespace raftctl

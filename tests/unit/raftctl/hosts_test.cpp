@@ -1,0 +1,95 @@
+// raftctl with real hosts of many groups.
+#include "commands.hpp"
+#include "support/catch.hpp"
+#include "support/host_cluster.hpp"
+
+#include <libraft/admin/host_pages.hpp>
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace libraft::test::hosts {
+namespace {
+
+/// Hosts with the groups 1 and 2, and with pages.
+struct AdministeredHosts : HostCluster {
+  explicit AdministeredHosts(std::size_t count) {
+    peers.resize(count);
+    start_all();
+    create_on_all(range(1, 2));
+    AdminOptions options;
+    options.changes = AdminChanges::everyone;
+    options.timeout = std::chrono::seconds(1);
+    options.url_of = [this](const Peer& peer) { return url_of(peer.id.value); };
+    for (std::size_t id = 1; id <= count; ++id) {
+      pages.push_back(std::make_unique<HostPages>(*running.at(id), options));
+      ports.at(id) = pages.back()->serve({}).value();
+    }
+    for (std::size_t id = 1; id <= count; ++id) {
+      for (const std::uint64_t group : {1u, 2u}) REQUIRE(count_up(*running.at(id), group) == std::to_string(id));
+    }
+  }
+
+  [[nodiscard]] std::string url_of(std::uint64_t id) const {
+    return "http://127.0.0.1:" + std::to_string(ports.at(id).load());
+  }
+
+  std::array<std::atomic<std::uint16_t>, 5> ports{1, 1, 1, 1, 1};  ///< by id; nothing listens on port 1
+  std::vector<std::unique_ptr<HostPages>> pages;
+};
+
+/// Runs a command, and returns its output or the reason of its failure.
+template <class Command>
+std::string output_of(Command command, const std::string& endpoints, std::optional<std::uint64_t> group,
+                      const raftctl::Arguments& given = {}) {
+  try {
+    return command(raftctl::Cluster(endpoints, std::chrono::seconds(60), {}, group), given).text;
+  } catch (const raftctl::Failure& failure) {
+    return std::string("failed: ") + failure.what();
+  }
+}
+
+}  // namespace
+
+TEST_CASE("a replacement in one group of a host is cancelled as a whole") {
+  AdministeredHosts hosts(3);
+  const std::string url = hosts.url_of(1);
+  REQUIRE(comes_true([&] { return hosts.running[1]->group({2})->status().versions.cluster == kNewestClusterVersion; }));
+  const raftctl::Arguments replacement{"3", "4", hosts.url_of(4), "", "", {}, false, true};
+  CHECK_THAT(output_of(raftctl::replace, url, 2, replacement), contains_text("as soon as 4 runs"));
+  raftctl::Arguments removal;
+  removal.node = "4";
+  CHECK_THAT(output_of(raftctl::remove, url, 2, removal), contains_text("replaces node 3 by node 4"));
+  CHECK(output_of(raftctl::cancel, url, 1) == "failed: No change of the members is in progress.");
+  CHECK(output_of(raftctl::cancel, url, 2) ==
+        "The change is cancelled. The voters are 1, 2, 3.\n4 is no longer a member.\n");
+  removal.node = "3";
+  CHECK(output_of(raftctl::remove, url, 2, removal) ==
+        "3 is no longer a member. Keep it running, and remove only group 2 from it.\n");
+}
+
+TEST_CASE("hosts of two clusters with the same id are told apart") {
+  const AdministeredHosts ours(1);
+  const AdministeredHosts theirs(1);
+  const std::string both = ours.url_of(1) + "," + theirs.url_of(1);
+  CHECK_THAT(output_of(raftctl::show_groups, both, {}),
+             contains_text("failed: The hosts belong to different clusters"));
+  CHECK_THAT(output_of(raftctl::show_status, both, 2), contains_text("failed: The endpoints belong to different"));
+}
+
+TEST_CASE("a URL that leads to another host fails the commands") {
+  AdministeredHosts hosts(3);
+  hosts.ports[3] = hosts.ports[2].load();
+  const std::string url = hosts.url_of(1);
+  CHECK(output_of(raftctl::show_groups, url, {}) ==
+        "failed: " + hosts.url_of(2) + " leads to host 2, and not to host 3.");
+  CHECK_THAT(output_of(raftctl::take_snapshots, url, 1), contains_text(" leads to 2, and not to 3.\n"));
+}
+
+}  // namespace libraft::test::hosts
