@@ -88,6 +88,26 @@ void Caretaker::change_membership(NodeId at, Duration timeout, std::uint64_t dra
   // A cluster that insists on a majority without disks can never go on.
   options.allow_silent_majority = !loses_disks_ && random.chance(200000);
   ask_for(goal, at, options);
+  if (!random.chance(250000)) return;
+  agenda_.in(random.log_between(std::chrono::microseconds(100), seconds(2)),
+             [this, at, timeout] { cancel_change(at, timeout); });
+}
+
+void Caretaker::cancel_change(NodeId at, Duration timeout) {
+  if (is_stopped_ || !cluster_.is_up(at)) return;
+  const Status seen = cluster_.simulation().status(at);
+  Membership kept{seen.configuration.voters, seen.configuration.learners};
+  for (const NodeId joiner : seen.configuration.joiners) {
+    std::erase_if(kept.learners, [joiner](const Peer& learner) { return learner.id == joiner; });
+  }
+  if (can_change_to && !can_change_to(kept)) return;
+  ChangeOptions options;
+  options.timeout = timeout;
+  options.only_after = seen.configuration_at;
+  const std::uint64_t number = begin_request("cancel_membership_change", at, timeout);
+  goals_[number] = {kept, at, cluster_.lives(at), false, true};
+  cluster_.simulation().cancel_membership_change(at, options,
+                                                 [this, number](std::error_code error) { end_change(number, error); });
 }
 
 void Caretaker::insist_on(const Membership& goal, Duration timeout) {
@@ -126,6 +146,9 @@ void Caretaker::end_change(std::uint64_t number, std::error_code error) {
     Configuration now = cluster_.simulation().status(goal.at).configuration;
     now.outgoing_voters.clear();                             // a lost disk is being replaced, which changes no member
     if (now.goal || has_reached(now, goal.members)) return;  // the next change may have begun
+    if (goal.is_cancellation && on_wrong_cancellation) {
+      return on_wrong_cancellation(fmt::format("node {} cancelled a change, and has other members", goal.at.value));
+    }
     broken(fmt::format("node {} completed a change of members, but does not have them", goal.at.value));
   });
 }

@@ -35,7 +35,7 @@ class Caretaker {
 
   void transfer_leadership(NodeId at, Duration timeout);
   void take_snapshot(NodeId at, Duration timeout);
-  /// Asks for other members, which `draw` decides.
+  /// Asks for other members, which `draw` decides. Sometimes cancels the change a moment later.
   void change_membership(NodeId at, Duration timeout, std::uint64_t draw);
   /// Asks the leader for these members, unless such a request is open.
   void insist_on(const Membership& goal, Duration timeout);
@@ -52,6 +52,8 @@ class Caretaker {
   [[nodiscard]] std::string oldest_request() const;
   /// Called with a description if a request completes twice or with a wrong result.
   std::function<void(std::string)> on_broken;
+  /// Called with a description if a cancellation leaves other members than it must.
+  std::function<void(std::string)> on_wrong_cancellation;
   /// Returns whether the cluster survives a change to these members, although some disks are damaged.
   std::function<bool(const Membership&)> can_change_to;
 
@@ -66,12 +68,14 @@ class Caretaker {
     NodeId at;
     std::uint64_t life = 0;      ///< of that node
     bool has_timed_out = false;  ///< the node may still begin the change, as long as it leads
+    bool is_cancellation = false;
   };
 
   void look();
   void wait_leader(NodeId at, Duration timeout);
   void wait_applied(NodeId at, Duration timeout);
   void ask_for(const Membership& goal, NodeId at, const ChangeOptions& options);
+  void cancel_change(NodeId at, Duration timeout);
   void end_change(std::uint64_t number, std::error_code error);
   /// Returns the number of the request.
   std::uint64_t begin_request(std::string what, NodeId at, Duration timeout);

@@ -53,6 +53,7 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
   clients_.on_broken = [this](std::string sentence) { find("iX1", std::move(sentence)); };
   clients_.on_wrong_result = [this](std::string sentence) { find("iR4", std::move(sentence)); };
   caretaker_.on_broken = [this](std::string sentence) { find("iX1", std::move(sentence)); };
+  caretaker_.on_wrong_cancellation = [this](std::string sentence) { find("iX6", std::move(sentence)); };
   if (!settings_.hosts) return;
   GuestGroup::Hosts hosts{cluster_, watcher, {}, {}, {}};
   hosts.is_serving = [this](NodeId id) { return cluster_.is_up(id) && !nemesis_.is_stopping(id); };

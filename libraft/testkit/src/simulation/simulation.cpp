@@ -326,6 +326,10 @@ void Simulation::change_membership(NodeId at, Membership goal, ChangeOptions opt
   world_->member(at).node->change_membership(std::move(goal), options,
                                              detail::make_completion<std::error_code>(std::move(done)));
 }
+void Simulation::cancel_membership_change(NodeId at, ChangeOptions options, std::function<void(std::error_code)> done) {
+  if (!is_up(at)) return;
+  world_->member(at).node->cancel_membership_change(options, detail::make_completion<std::error_code>(std::move(done)));
+}
 void Simulation::take_snapshot(NodeId at, Duration timeout, std::function<void(std::error_code, LogId)> done) {
   if (!is_up(at)) return;
   world_->member(at).node->snapshot(timeout, detail::make_completion<std::error_code, LogId>(std::move(done)));

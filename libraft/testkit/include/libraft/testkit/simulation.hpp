@@ -314,6 +314,8 @@ class LIBRAFT_EXPORT Simulation {
                            std::function<void(std::error_code)> done);
   /// Changes the members of the cluster. See RaftNode::async_change_membership().
   void change_membership(NodeId at, Membership goal, ChangeOptions options, std::function<void(std::error_code)> done);
+  /// Cancels the change of members. See RaftNode::async_cancel_membership_change().
+  void cancel_membership_change(NodeId at, ChangeOptions options, std::function<void(std::error_code)> done);
   /// Takes a snapshot. See RaftNode::async_snapshot().
   void take_snapshot(NodeId at, Duration timeout, std::function<void(std::error_code, LogId)> done);
 
