@@ -45,6 +45,7 @@ void Node::recover() {
   // The options may be a copy of Status::configuration, but only a leader raises the versions.
   plan.genesis.versions = {};
   plan.genesis.addresses = {};
+  plan.genesis.joiners = {};
   plan.held = held_ ? &*held_ : nullptr;
   plan.is_damaged = damage_.has_value();
   plan.revelation = revelation_;
