@@ -1,5 +1,6 @@
 // raftctl forget-clients: clears the filter of expired clients.
 #include "commands.hpp"
+#include "survey.hpp"
 
 #include <fmt/format.h>
 
@@ -8,7 +9,7 @@ namespace raftctl {
 Report forget_clients(const Cluster& cluster, const Arguments&) {
   Change request;
   request.path = "/raft/forget-clients";
-  const Answer answer = cluster.change(request);
+  const Answer answer = cluster.change(request, checked_survey(cluster).contact);
   return {fmt::format("The cluster has forgotten the clients that expired before entry {}.\n"
                       "If one of them repeats an old request, the request is executed again.\n",
                       number_in(content_of(answer, ""), "index")),
