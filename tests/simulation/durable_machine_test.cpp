@@ -22,6 +22,7 @@ enum class Keeping {
   now_and_then,    ///< correct: it stores only some batches, and so its durable index lags
   two_steps,       ///< wrong: stores the index, and then the state
   state_unsynced,  ///< wrong: syncs only the index
+  ignores_errors,  ///< wrong: stores the state and then the index, even if the state was not stored
 };
 
 /// The state is a hash of all commands, so each later reply shows a lost or repeated command.
@@ -59,6 +60,7 @@ class StoredChain final : public StateMachine {
   }
   void store(LogIndex index) {
     const std::string state = std::to_string(hash_);
+    if (keeping_ == Keeping::ignores_errors) static_cast<void>(replace_file(files_, "/chain", "state", state));
     const bool is_atomic = keeping_ == Keeping::atomic || keeping_ == Keeping::now_and_then;
     demand(replace_file(files_, "/chain", "index", std::to_string(index.value) + (is_atomic ? ' ' + state : "")));
     if (keeping_ == Keeping::two_steps) demand(replace_file(files_, "/chain", "state", state));
@@ -117,6 +119,34 @@ TEST_CASE("a durable state machine is found if its index can outlast its state")
   REQUIRE(report.violations.size() == 1);
   CHECK((report.violations[0].invariant == "iS7" || report.violations[0].invariant == "iR2"));
   CHECK(simulate(service, chain_runs(report.violations[0].seed, 1, {})).violations.empty());
+}
+
+TEST_CASE("a correct durable state machine survives errors and lack of space on its disk") {
+  Service service = stored_chain_service(Keeping::atomic);
+  service.handles_disk_errors = true;
+  const std::string fault = GENERATE("disk.state_error", "disk.state_no_space");
+  SimulateOptions options = chain_runs(1, 4, {fault});
+  options.hosts = GENERATE(false, true);
+  const SimulateReport report = simulate(service, options);
+  INFO(to_text(report));
+  CHECK(report.violations.empty());
+  CHECK(report.effects.contains("process.failed_by_state_disk"));
+}
+
+TEST_CASE("a state machine that ignores an error of its disk is found, if its service asks for such errors") {
+  Service service = stored_chain_service(Keeping::ignores_errors);
+  service.memory = memory_storages;
+  service.handles_disk_errors = true;
+  const SimulateReport report = simulate(service, chain_runs(1, 100, {"disk.state_error", "disk.state_no_space"}));
+  INFO(to_text(report));
+  REQUIRE(report.violations.size() == 1);
+  CHECK((report.violations[0].invariant == "iS7" || report.violations[0].invariant == "iR2"));
+
+  service.handles_disk_errors = false;
+  const SimulateReport spared =
+      simulate(service, chain_runs(report.violations[0].seed, 1, {"disk.state_error", "disk.state_no_space"}));
+  CHECK(spared.violations.empty());
+  CHECK(spared.faults.empty());
 }
 
 TEST_CASE("a durable state machine leaves a second cluster that has served no write") {

@@ -106,6 +106,7 @@ libraft::testkit::Service map_service() {
   service.key_value = map_language();
   service.state_machine_version = 2;  // the map does not need versions, but the checks do
   service.uses_submit = true;
+  service.handles_disk_errors = true;
   return service;
 }
 

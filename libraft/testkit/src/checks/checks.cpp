@@ -21,7 +21,8 @@ Checks::Checks(const CheckOptions& options)
       leaderships_(ledger_),
       states_(ledger_, options.describe_state),
       sleep_(ledger_),
-      has_specification_(options.specification) {
+      has_specification_(options.specification),
+      is_state_disk_to_blame_(options.is_state_disk_to_blame) {
   ledger_.has_unread_damage = options.has_unread_damage;
   if (options.describe_state) ledger_.history.accept_any_snapshot_bytes();
 }
@@ -145,6 +146,7 @@ void Checks::on_gauges(NodeId node, const NodeOptions& options, const node::Gaug
 void Checks::on_failed(NodeId node, const Failure& failure) {
   if (failure.error == errc::io_error || failure.error == std::errc::io_error) ledger_.disks[node].has_failed = true;
   liveness_.on_failed(node, failure);
+  if (is_state_disk_to_blame_ && is_state_disk_to_blame_(node, failure)) return;
   // An assertion of the core, or an exception from the state machine.
   const bool is_bug = failure.error == errc::invariant_violated || failure.error == errc::state_machine_failed;
   if (is_bug) ledger_.verdicts.report("core", node, failure.reason);

@@ -45,6 +45,8 @@ struct CheckOptions {
   bool is_patient = false;                             ///< CoreOptions::torn_write_patience does not run out
   DescribeState describe_state = {};                   ///< empty: compare the bytes of the snapshots instead
   std::function<bool(NodeId)> has_unread_damage = {};  ///< see Ledger
+  /// Returns whether a fault of the disk of the state machine explains a failure. May be empty.
+  std::function<bool(NodeId, const Failure&)> is_state_disk_to_blame = {};
 };
 
 /// The name of a mark, and how often it was hit.
@@ -142,6 +144,7 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   StateCheck states_;
   SleepCheck sleep_;
   const bool has_specification_;
+  const std::function<bool(NodeId, const Failure&)> is_state_disk_to_blame_;
   // The marks of running nodes, and the sums of ended ones.
   std::map<NodeId, core::Marks> marks_;
   std::array<std::uint64_t, core::kMarkCount> kept_marks_{};

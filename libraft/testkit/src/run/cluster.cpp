@@ -1,6 +1,7 @@
 #include "run/cluster.hpp"
 
 #include "run/trace.hpp"
+#include "simulation/simulated_disk.hpp"
 #include "simulation/simulated_log.hpp"
 #include "simulation/simulated_network.hpp"
 
@@ -55,6 +56,8 @@ DescribeState state_describer(const Service& service, Cluster* cluster) {
       service.durable_machine && (service.uses_submit || service.durable_machine(files)->durable_state() != nullptr);
   if (!service.describe_state && !differ) return {};
   return [&service, cluster](NodeId id) -> std::optional<std::string> {
+    // The description could meet the fault itself.
+    if (cluster->has_had_state_fault(id) && state_disk_of(cluster->simulation(), id).may_refuse_writes()) return {};
     auto state = cluster->state_of(id);
     if (!state || (service.durable_machine && cluster->simulation().state_machine_disk(id).power_is_off())) return {};
     return *std::move(state);
@@ -93,10 +96,32 @@ Cluster::Cluster(const Service& service, const Settings& settings, Cluster* firs
 }
 
 std::unique_ptr<StateMachine> Cluster::make_machine(NodeId id) {
-  auto machine =
-      has_durable_machines() ? service_.durable_machine(simulation_.state_machine_disk(id)) : service_.machine();
+  auto machine = has_durable_machines() ? open_durable_machine(id) : service_.machine();
   machines_[id] = machine.get();
   return with_quirk(std::move(machine), id, quirks_[id] = {}, starts_lazily_);
+}
+
+// A service that cannot open its state starts no node, so the faults of that disk spare this call.
+std::unique_ptr<StateMachine> Cluster::open_durable_machine(NodeId id) {
+  SimulatedDisk& disk = state_disk_of(simulation_, id);
+  if (!disk.has_had_fault()) return service_.durable_machine(disk.files());
+  const Result<std::uint64_t> bytes_left = disk.files().free_bytes("/");
+  const bool is_full = disk.free();
+  disk.forget_faults();
+  auto machine = service_.durable_machine(disk.files());
+  if (is_full && bytes_left) disk.fill(*bytes_left);
+  disk.begin_life();
+  return machine;
+}
+
+bool Cluster::has_had_state_fault(NodeId id) {
+  return has_state_disk_faults() && state_disk_of(simulation_, id).has_had_fault();
+}
+
+bool Cluster::is_state_disk_to_blame(NodeId id, const Failure& failure) {
+  const bool fits =
+      failure.error == errc::state_machine_failed || failure.error == errc::io_error || failure.error == errc::no_space;
+  return fits && has_had_state_fault(id);
 }
 
 SimulationOptions Cluster::options_of(const Settings& settings) const {

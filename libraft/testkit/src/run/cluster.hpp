@@ -48,6 +48,11 @@ class Cluster {
   /// From its next start on, the node has this NodeOptions::bootstrap.
   void give(NodeId id, Configuration bootstrap) { given_[id] = std::move(bootstrap); }
   [[nodiscard]] bool has_durable_machines() const { return bool(service_.durable_machine); }
+  [[nodiscard]] bool has_state_disk_faults() const { return has_durable_machines() && service_.handles_disk_errors; }
+  /// Returns whether the disk of the state machine has been full or failing in this life of the node.
+  [[nodiscard]] bool has_had_state_fault(NodeId id);
+  /// Returns whether such a fault explains the failure.
+  [[nodiscard]] bool is_state_disk_to_blame(NodeId id, const Failure& failure);
   /// Returns the current state as a snapshot, or as Service::describe_state gives it. The node must be up.
   [[nodiscard]] Result<std::string> state_of(NodeId id);
   /// Describes all nodes in one line.
@@ -58,6 +63,7 @@ class Cluster {
 
  private:
   std::unique_ptr<StateMachine> make_machine(NodeId id);
+  std::unique_ptr<StateMachine> open_durable_machine(NodeId id);
   [[nodiscard]] SimulationOptions options_of(const Settings& settings) const;
 
   const Service& service_;

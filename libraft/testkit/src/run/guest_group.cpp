@@ -26,7 +26,8 @@ GuestGroup::GuestGroup(const Service& service, const Settings& first, const Host
                .specification = settings_.specification,
                .is_patient = settings_.is_patient,
                .describe_state = state_describer(service_, &cluster_),
-               .has_unread_damage = [this](NodeId host) { return cluster_.has_unread_damage(host); }}),
+               .has_unread_damage = [this](NodeId host) { return cluster_.has_unread_damage(host); },
+               .is_state_disk_to_blame = std::bind_front(&Cluster::is_state_disk_to_blame, &cluster_)}),
       trace_(hosts.watcher != nullptr ? hosts.watcher->of_group(id) : nullptr),
       cluster_(service_, settings_, &hosts.first, id),
       limits_(checks_.ledger(), cluster_, nullptr, service_.storage, settings_.is_patient),
@@ -165,7 +166,7 @@ void GuestGroup::on_failed(NodeId host, const Failure& failure) {
   Replica& replica = replicas_.at(host);
   replica.due = agenda_.now() + std::chrono::seconds(1);
   replica.is_state_ahead = failure.error == errc::state_machine_ahead;
-  if (hosts_.may_fail(host)) return;
+  if (hosts_.may_fail(host) || cluster_.is_state_disk_to_blame(host, failure)) return;
   if (const auto disk = checks_.ledger().disks.find(host); disk != checks_.ledger().disks.end()) {
     const bool is_harmed = disk->second.harm != DiskShadow::Harm::none;
     // A node that is stopping begins no repair. It does so at its next start.

@@ -88,6 +88,8 @@ void Nemesis::strike(const FaultEvent& event) {
   const NodeId node = node_or_leader(target.node, event.draw);
   if (needs_hosts(event.fault)) {
     if (strike_group(event)) count(event.fault);
+  } else if (strikes_state_disk(event.fault)) {
+    strike_state(event, node);
   } else if (event.fault < Fault::crash) {
     strike_links(event, target, node);
   } else if (event.fault < Fault::sync_error || event.fault == Fault::stop || event.fault == Fault::membership ||
@@ -412,6 +414,7 @@ void Nemesis::settle(const std::set<NodeId>& core, std::uint64_t draw) {
   simulation.set_network(healthy);
   simulation.heal();
   cuts_.clear();
+  heal_state_disks();
   for (const NodeId id : core) revive(id);
   if (settings_.faults.contains(Fault::upgrade)) {
     for (const NodeId id : core) upgrade_if_refused(id);

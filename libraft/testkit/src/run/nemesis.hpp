@@ -99,6 +99,11 @@ class Nemesis final : public Watcher {
   void lose_large_from(NodeId id, bool is_losing);
   void hang_for_good(NodeId id);
 
+  // nemesis_state.cpp: faults of the disk of a durable state machine.
+  void strike_state(const FaultEvent& event, NodeId node);
+  void free_state_disks(NodeId id);
+  void heal_state_disks();
+
   // nemesis_data.cpp: faults that destroy stored data.
   void strike_data(const FaultEvent& event, const Target& target, NodeId node);
   void flip(NodeId id, const FaultEvent& event);

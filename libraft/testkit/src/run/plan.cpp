@@ -58,6 +58,9 @@ Rhythm rhythm_of(Fault fault, bool fixed_profile) {
       return {seconds(3), seconds(15), milliseconds(1), seconds(5)};
     case Fault::group_turnover:
       return {seconds(8), seconds(30), milliseconds(1), seconds(5)};
+    case Fault::state_error:
+    case Fault::state_no_space:
+      return {seconds(3), seconds(20), milliseconds(200), seconds(10)};
     case Fault::large_loss:
     case Fault::hung_machine:
     case Fault::small_volume:
@@ -142,7 +145,7 @@ Plan plan_of(const Settings& settings, const SimulateOptions& options) {
     const auto fault = static_cast<Fault>(i);
     const bool is_planned =
         needs_hosts(fault) ? options.hosts : fault != Fault::wiped_founders && fault < Fault::address;
-    if (is_planned) add_events(plan, settings.seed, fault, options.fixed_profile);
+    if (is_planned || strikes_state_disk(fault)) add_events(plan, settings.seed, fault, options.fixed_profile);
   }
   std::sort(plan.begin(), plan.end(),
             [](const auto& a, const auto& b) { return std::tie(a.at, a.fault) < std::tie(b.at, b.fault); });

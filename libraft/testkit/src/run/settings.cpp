@@ -88,6 +88,8 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
     {"group.restart", "on hosts: the node of one group stops and restarts, while its host goes on", 700000, false},
     {"group.discard", "on hosts: one host removes a group and creates it again", 700000, false},
     {"group.turnover", "on hosts: all hosts remove a group for good, and create a new one", 700000, false},
+    {"disk.state_error", "a call fails on the disk of a durable state machine", 80000, false},
+    {"disk.state_no_space", "the disk of a durable state machine is full for a while", 80000, false},
 }};
 
 constexpr const KindOfFault& kind_of(Fault fault) {

@@ -79,17 +79,23 @@ enum class Fault : std::uint8_t {
   sleep,  // from here to async_writes, they last for the whole run
   preferred_leader,
   async_writes,
-  group_restart,  // from here on, they strike the further groups of hosts
+  group_restart,  // from here to group_turnover, they strike the further groups of hosts
   group_discard,
   group_turnover,
+  state_error,  // this and the next one need Service::handles_disk_errors
+  state_no_space,
 };
-inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::group_turnover) + 1;
+inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::state_no_space) + 1;
 inline constexpr std::size_t kFaultsOfTheWholeRun = static_cast<std::size_t>(Fault::partition);
 [[nodiscard]] constexpr bool needs_hosts(Fault fault) {
-  return fault >= Fault::group_restart;
+  return fault >= Fault::group_restart && fault <= Fault::group_turnover;
+}
+[[nodiscard]] constexpr bool strikes_state_disk(Fault fault) {
+  return fault == Fault::state_error || fault == Fault::state_no_space;
 }
 [[nodiscard]] constexpr bool is_of_the_whole_run(Fault fault) {
-  return static_cast<std::size_t>(fault) < kFaultsOfTheWholeRun || (fault >= Fault::sleep && !needs_hosts(fault));
+  return static_cast<std::size_t>(fault) < kFaultsOfTheWholeRun ||
+         (fault >= Fault::sleep && fault <= Fault::async_writes);
 }
 
 [[nodiscard]] std::string_view name_of(Fault fault);
@@ -120,7 +126,8 @@ enum class Purpose : std::uint64_t {
   caretaker = 4000,
   release = 5000,
   guest = 6000,
-  opening = 7000
+  opening = 7000,
+  storing = 9000
 };
 [[nodiscard]] inline Random stream(std::uint64_t seed, Purpose purpose, std::uint64_t part = 0) {
   return Random(seed, static_cast<std::uint64_t>(purpose) + part);

@@ -1,6 +1,7 @@
 #include "run/trial.hpp"
 
 #include "run/host_settings.hpp"
+#include "run/stored_machine.hpp"
 
 #include <libraft/error.hpp>
 #include <libraft/status.hpp>
@@ -28,7 +29,8 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
                .specification = settings_.specification,
                .is_patient = settings_.is_patient,
                .describe_state = state_describer(service, &cluster_),
-               .has_unread_damage = [this](NodeId id) { return cluster_.has_unread_damage(id); }}),
+               .has_unread_damage = [this](NodeId id) { return cluster_.has_unread_damage(id); },
+               .is_state_disk_to_blame = std::bind_front(&Cluster::is_state_disk_to_blame, &cluster_)}),
       watcher_(watcher),
       cluster_(service_, settings_),
       agenda_(cluster_.simulation()),
@@ -134,11 +136,13 @@ void Trial::on_crashed(NodeId id) {
 // A node that fails without a fault of its disk has a bug. Checks reports the failures of the core and the state
 // machine.
 void Trial::on_failed(NodeId id, const Failure& failure) {
+  const bool has_state_fault = cluster_.is_state_disk_to_blame(id, failure);
+  if (has_state_fault) ++effects_["process.failed_by_state_disk"];
   if (failure.error == errc::invariant_violated || failure.error == errc::state_machine_failed) return;
   if (failure.error == errc::diverged) return find("iY1", fmt::format("node {}: {}", id.value, failure.reason));
   const bool was_awaited = awaits_disk_error_.erase(id) != 0 && failure.error == errc::io_error;
   if (was_awaited) late_disk_errors_.emplace(id, cluster_.lives(id));
-  if (was_awaited || nemesis_.may_fail(id) || cluster_.simulation().is_damaged(id)) return;
+  if (was_awaited || has_state_fault || nemesis_.may_fail(id) || cluster_.simulation().is_damaged(id)) return;
   const auto disk = checks_.ledger().disks.find(id);
   const bool is_known = disk != checks_.ledger().disks.end();
   const bool is_harmed = is_known && disk->second.harm != DiskShadow::Harm::none;
@@ -197,8 +201,9 @@ Finding thrown(const std::exception_ptr& exception, TimePoint at) {
 
 TrialResult run_trial(const Service& service, const Settings& settings, const Plan& plan, Watcher* watcher) {
   try {
-    if (settings.hosts) return Trial(hosted(service, kFirstGroup), settings, plan, watcher).run();
-    return Trial(service, settings, plan, watcher).run();
+    const Service drawn = with_stored_state(service, settings);
+    if (settings.hosts) return Trial(hosted(drawn, kFirstGroup), settings, plan, watcher).run();
+    return Trial(drawn, settings, plan, watcher).run();
   } catch (...) {  // thrown by the constructor
     TrialResult result;
     result.finding = thrown(std::current_exception(), TimePoint{});

@@ -80,7 +80,7 @@ std::vector<bool> SimulatedDisk::draw_kept(const std::vector<PendingChange>& pen
 }
 
 void SimulatedDisk::fail_next(FileCall kind, std::error_code error, std::uint64_t skip) {
-  may_fail_ = true;
+  may_fail_ = has_had_fault_ = true;
   files_.fail_next(kind, error, skip);
 }
 
@@ -101,7 +101,7 @@ void SimulatedDisk::power_off_after(FileCall kind, std::uint64_t calls) {
 
 void SimulatedDisk::fill(std::uint64_t bytes_left) {
   files_.set_bytes_max(files_.bytes_used() + bytes_left);
-  is_full_ = true;
+  is_full_ = has_had_fault_ = true;
 }
 
 bool SimulatedDisk::free() {

@@ -34,7 +34,12 @@ class SimulatedDisk {
     bool name = false;        ///< a creation, rename or removal is lost
   };
   /// Call this when a node starts to use the disk.
-  void begin_life() { is_flip_older_ = is_damaged(); }
+  void begin_life() {
+    is_flip_older_ = is_damaged();
+    has_had_fault_ = is_full_ || may_fail_;
+  }
+  /// Returns whether fail_next() or fill() has been in force since begin_life().
+  [[nodiscard]] bool has_had_fault() const { return has_had_fault_; }
   /// Cancels the crashes and failures that have not happened yet.
   void forget_faults();
   /// Call this when the node crashes. `unsynced` decides what happens to unsynced changes.
@@ -89,6 +94,7 @@ class SimulatedDisk {
   bool may_lose_power_ = false;
   bool may_fail_ = false;
   bool is_full_ = false;
+  bool has_had_fault_ = false;
   std::vector<DiskRange> interrupted_;
   std::vector<Window> flip_;      // [0] surrounds the bit, [1] (if any) begins at it; empty if no bit is flipped
   std::uint64_t flip_begin_ = 0;  // the offset of flip_[0] in the damaged file
@@ -97,5 +103,8 @@ class SimulatedDisk {
   RandomStream crash_;
   RandomStream damage_;
 };
+
+/// Returns the disk behind Simulation::state_machine_disk.
+[[nodiscard]] SimulatedDisk& state_disk_of(Simulation& simulation, NodeId id);
 
 }  // namespace libraft::testkit

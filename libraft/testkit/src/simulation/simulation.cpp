@@ -1,5 +1,6 @@
 #include <libraft/testkit/simulation.hpp>
 
+#include "simulation/simulated_disk.hpp"
 #include "simulation/simulation_world.hpp"
 
 #include <algorithm>
@@ -61,6 +62,11 @@ const SimulatedLog* find_log(const Simulation& simulation, NodeId host) {
 bool corrupt_file(Simulation& simulation, NodeId id, const Corruption& corruption) {
   auto& world = SimulationAccess::world(simulation);
   return world.corrupt(world.member(id), corruption);
+}
+
+SimulatedDisk& state_disk_of(Simulation& simulation, NodeId id) {
+  static_cast<void>(simulation.state_machine_disk(id));  // creates it
+  return *SimulationAccess::world(simulation).member(id).state_disk;
 }
 
 SimulatedNetwork& network_of(Simulation& simulation) {

@@ -219,7 +219,10 @@ class WatchedMachine final : public StateMachine, private DurableState {
     try {
       machine_->apply(batch);
     } catch (...) {
-      if (!is_power_off()) throw;
+      if (!is_power_off()) {
+        if (disk_ != nullptr && disk_->has_had_fault()) watchers_.on_batch_interrupted(node_, batch);
+        throw;
+      }
     }
     if (is_power_off()) return watchers_.on_batch_interrupted(node_, batch);
     for (AppliedCommand& command : batch) {
