@@ -7,9 +7,11 @@
 #include <libraft/storage.hpp>
 #include <libraft/types.hpp>
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <system_error>
@@ -69,9 +71,14 @@ struct RestoredNode {
   /// Choose a new cluster id, so that nodes of the old cluster are refused, and a random incarnation other than zero.
   Identity identity;
   std::string address;  ///< the address of the node, in the form of its transport
+  /// Decides the first index and term of the new cluster. The default is the system clock. Set it to repeat a result.
+  std::optional<std::chrono::system_clock::time_point> now = {};
 };
 
 /// Writes a backup to an empty storage. If you start a node with this storage, it is the only voter of a new cluster.
+///
+/// The new cluster begins far above each index and term of the old one, and of earlier restores; see
+/// docs/operations.md. The result describes the backup itself.
 ///
 /// Start the other nodes with empty storages and without NodeOptions::bootstrap, and add them with
 /// RaftNode::async_change_membership().

@@ -1,8 +1,10 @@
 #include "node/recovery.hpp"
 
+#include "base/index_bump.hpp"
 #include "node/checked_snapshot.hpp"
 #include "node/log_terms.hpp"
 #include "node/lost_state.hpp"
+#include "node/recovered_start.hpp"
 #include "node/restoring.hpp"
 #include "node/snapshot_trailer.hpp"
 
@@ -324,6 +326,8 @@ void Recovery::restore_state_machine() {
     }
     durable = machine_.durable_index();  // one that takes its index from the bytes of the snapshot is still ahead
   }
+  const std::optional<LogId> bump = base::pending_bump(recovered_.state);
+  if (bump && durable == bump->index) durable = recovered_.state.last.index;  // see bump_log()
   const LogIndex covered = snapshot ? snapshot->last.index : LogIndex{};
   if (durable && *durable > std::max(recovered_.state.last.index, covered)) {
     return fail(errc::state_machine_ahead,
@@ -344,7 +348,12 @@ void Recovery::restore_state_machine() {
   const LogIndex applied = std::max(durable.value_or(LogIndex{}), covered);
   discard_restored_snapshot(applied);
   if (failure_) return;
-  if (snapshot && snapshot->last.index == applied) {
+  if (bump) {
+    failure_ = bump_log(*bump, applied, recovered_.state, storage_, machine_, stop_);
+    recovered_.applied = *bump;
+    recovered_.is_state_stored = recovered_.apply_durable_only && machine_.area() == nullptr;
+    recovered_.verified_plain = 0;
+  } else if (snapshot && snapshot->last.index == applied) {
     recovered_.applied = snapshot->last;
   } else if (const auto term = terms_of(recovered_.state).at(applied)) {
     recovered_.applied = {applied, *term};

@@ -86,6 +86,12 @@ void SessionMachine::execute(ApplyBatch& batch) {
   if (history_) history_->add(batch);
 }
 
+void SessionMachine::skip_to(LogId last, std::uint32_t state_machine_version) {
+  ApplyBatch nothing({}, last, state_machine_version);
+  machine_.apply(nothing);
+  continue_after(last.index);
+}
+
 void SessionMachine::continue_after(LogIndex applied) {
   if (history_ && history_->last() != applied) history_->begin_after(applied);
 }

@@ -55,6 +55,8 @@ class SessionMachine final : public StateMachine {
   void settle_for(std::uint64_t origin) { origin_ = origin; }
   [[nodiscard]] std::vector<Settled> take_settled() { return std::exchange(settled_, {}); }
 
+  /// Tells the state machine that the log goes on after `last`, and has no entries up to there.
+  void skip_to(LogId last, std::uint32_t state_machine_version);
   /// The next batch follows `applied`. The history of the replies goes on only if it ends there.
   void continue_after(LogIndex applied);
   /// See ReplyHistory::sums(). It covers only executions, because the replies to repeats may differ between nodes.

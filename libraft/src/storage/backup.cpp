@@ -2,6 +2,7 @@
 #include <libraft/backup.hpp>
 
 #include "base/digest.hpp"
+#include "base/index_bump.hpp"
 #include "base/little_endian.hpp"
 
 #include <libraft/codec.hpp>
@@ -136,6 +137,7 @@ std::error_code write_cluster(BackupFile& file, const BackupInfo& info, Storage&
   members.founder = node.identity.incarnation;
   members.versions = info.snapshot.configuration.value.versions;
   SnapshotMeta meta = info.snapshot;
+  meta.last = base::bumped_start(meta.last, node.now);
   meta.configuration.value = members;
   auto writer = to.create_snapshot(meta);
   if (!writer) return writer.error();

@@ -1,5 +1,7 @@
 #include <libraft/storage/recover_cluster.hpp>
 
+#include "base/index_bump.hpp"
+
 #include <libraft/codec.hpp>
 #include <libraft/error.hpp>
 #include <libraft/salvage.hpp>
@@ -112,7 +114,9 @@ class Copy {
       if (const auto error = copy_snapshot(*state.snapshot, members)) return error;
     }
     if (const auto error = copy_entries(kept.last, members)) return error;
-    return begin_cluster({state.hard_state.term.value + 1}, members);
+    const LogId known{std::max({last_.index, state.last.index, state.loss.last.index}),
+                      std::max(last_.term, state.hard_state.term)};
+    return begin_cluster(base::bumped_start(known, cluster_.now).term, members);
   }
 
  private:
@@ -161,7 +165,7 @@ class Copy {
     return {};
   }
 
-  /// The new term is higher than that of any vote or entry of the old cluster.
+  /// The node raises the index at its first start; see base::pending_bump().
   std::error_code begin_cluster(Term term, const Configuration& members) {
     return write(HardState{term, std::nullopt}, {entry_of({next(last_.index), term}, members)});
   }

@@ -6,7 +6,9 @@
 #include <libraft/storage.hpp>
 #include <libraft/types.hpp>
 
+#include <chrono>
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <system_error>
 
@@ -23,6 +25,8 @@ struct RecoveredCluster {
   /// Lets recover_cluster() copy the intact beginning of a damaged log, if the storage can salvage it. Call
   /// inspect_survivor() first: it names the entries that this loses.
   bool accepts_damage = false;
+  /// Decides the first index and term of the new cluster. The default is the system clock. Set it to repeat a result.
+  std::optional<std::chrono::system_clock::time_point> now = {};
 };
 
 /// The part of the data of a node that recover_cluster() can keep.
@@ -51,6 +55,9 @@ struct Survivor {
 /// Afterwards, start the node with the new storage and the new cluster id. Start all other nodes with empty storages
 /// and without NodeOptions::bootstrap, and add them with RaftNode::async_change_membership(). The guide is
 /// docs/operations.md.
+///
+/// At its first start, the node applies the old entries and takes a snapshot. It continues far above each index and
+/// term of the old cluster.
 ///
 /// Both storages must be closed when you call this function. It opens them, and closes them at the end. The old data
 /// stays unchanged. After an error, delete the new data. If you pass a `reason`, it then says what happened.
