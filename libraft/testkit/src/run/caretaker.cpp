@@ -74,6 +74,14 @@ void Caretaker::take_snapshot(NodeId at, Duration timeout) {
   cluster_.simulation().take_snapshot(at, timeout, [this, number](std::error_code, LogId) { end_request(number); });
 }
 
+void Caretaker::back_up(NodeId at, const BackupOptions& options, std::function<void(OpenBackup)> done) {
+  const std::uint64_t number = begin_request("backup", at, options.timeout);
+  request_backup(cluster_.simulation(), at, options, [this, number, done = std::move(done)](OpenBackup backup) {
+    end_request(number);
+    done(std::move(backup));
+  });
+}
+
 // Members.
 
 void Caretaker::change_membership(NodeId at, Duration timeout, std::uint64_t draw) {

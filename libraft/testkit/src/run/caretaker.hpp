@@ -4,6 +4,7 @@
 
 #include "run/agenda.hpp"
 #include "run/cluster.hpp"
+#include "simulation/backup_requests.hpp"
 
 #include <libraft/configuration.hpp>
 #include <libraft/options.hpp>
@@ -35,6 +36,8 @@ class Caretaker {
 
   void transfer_leadership(NodeId at, Duration timeout);
   void take_snapshot(NodeId at, Duration timeout);
+  /// See request_backup().
+  void back_up(NodeId at, const BackupOptions& options, std::function<void(OpenBackup)> done);
   /// Asks for other members, which `draw` decides.
   void change_membership(NodeId at, Duration timeout, std::uint64_t draw);
   /// Asks the leader for these members, unless such a request is open.

@@ -38,6 +38,7 @@ Rhythm rhythm_of(Fault fault, bool fixed_profile) {
     case Fault::snapshot:
     case Fault::membership:
     case Fault::upgrade:
+    case Fault::backup:
       return {seconds(2), seconds(20), milliseconds(50), seconds(2)};
     case Fault::sync_error:
     case Fault::write_error:
@@ -145,7 +146,9 @@ Plan plan_of(const Settings& settings, const SimulateOptions& options) {
     const auto fault = static_cast<Fault>(i);
     const bool is_planned =
         needs_hosts(fault) ? options.hosts : fault != Fault::wiped_founders && fault < Fault::address;
-    if (is_planned || strikes_state_disk(fault)) add_events(plan, settings.seed, fault, options.fixed_profile);
+    if (is_planned || strikes_state_disk(fault) || fault == Fault::backup) {
+      add_events(plan, settings.seed, fault, options.fixed_profile);
+    }
   }
   std::sort(plan.begin(), plan.end(),
             [](const auto& a, const auto& b) { return std::tie(a.at, a.fault) < std::tie(b.at, b.fault); });

@@ -90,6 +90,9 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
     {"group.turnover", "on hosts: all hosts remove a group for good, and create a new one", 700000, false},
     {"disk.state_error", "a call fails on the disk of a durable state machine", 80000, false},
     {"disk.state_no_space", "the disk of a durable state machine is full for a while", 80000, false},
+    {"request.backup", "a node is asked for a backup, which is read slowly", 120000, false},
+    {"cluster.restore", "at the end, a new cluster begins from a backup, and old nodes return", 200000, false},
+    {"cluster.recover", "at the end, a new cluster begins from one survivor, and old nodes return", 200000, false},
 }};
 
 constexpr const KindOfFault& kind_of(Fault fault) {

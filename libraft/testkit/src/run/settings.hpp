@@ -84,8 +84,11 @@ enum class Fault : std::uint8_t {
   group_turnover,
   state_error,  // this and the next one need Service::handles_disk_errors
   state_no_space,
+  backup,
+  restore,  // this and the next one share a last phase
+  recover,
 };
-inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::state_no_space) + 1;
+inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::recover) + 1;
 inline constexpr std::size_t kFaultsOfTheWholeRun = static_cast<std::size_t>(Fault::partition);
 [[nodiscard]] constexpr bool needs_hosts(Fault fault) {
   return fault >= Fault::group_restart && fault <= Fault::group_turnover;
@@ -127,7 +130,9 @@ enum class Purpose : std::uint64_t {
   release = 5000,
   guest = 6000,
   opening = 7000,
-  storing = 9000
+  storing = 9000,
+  backups,
+  disaster
 };
 [[nodiscard]] inline Random stream(std::uint64_t seed, Purpose purpose, std::uint64_t part = 0) {
   return Random(seed, static_cast<std::uint64_t>(purpose) + part);

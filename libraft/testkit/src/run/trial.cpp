@@ -39,14 +39,21 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
       limits_(checks_.ledger(), cluster_, &caretaker_, service.storage, settings_.is_patient),
       machine_limits_(cluster_, limits_),
       nemesis_(cluster_, agenda_, caretaker_, releases_, machine_limits_, service.storage, settings_),
-      clients_(service_, cluster_, agenda_, settings_,
-               watcher != nullptr ? std::vector<Watcher*>{&checks_, watcher} : std::vector<Watcher*>{&checks_}) {
+      backups_(cluster_, agenda_, caretaker_, checks_.ledger()),
+      disaster_(service_, settings_, checks_.ledger(), backups_),
+      clients_(service_, cluster_, agenda_, settings_, watchers_of_clients()) {
   Simulation& simulation = cluster_.simulation();
   watch(simulation, checks_);
   watch(simulation, *this);
   watch(simulation, limits_);
   watch(simulation, nemesis_);
+  if (disaster_.due() || settings_.faults.contains(Fault::backup)) watch(simulation, backups_);
   if (watcher != nullptr) watch(simulation, *watcher);
+  backups_.find = std::bind_front(&Trial::find, this);
+  backups_.on_note = [this](const FaultNote& note) {
+    on_fault(note);
+    if (watcher_ != nullptr) watcher_->on_fault(note);
+  };
   nemesis_.on_strike = [this](const FaultNote& note) {
     if (watcher_ != nullptr) watcher_->on_fault(note);
   };
@@ -69,6 +76,12 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
   agenda_.is_over = [this] { return checks_.verdicts().has_violation() || guests_->violator() != nullptr; };
 }
 
+std::vector<Watcher*> Trial::watchers_of_clients() {
+  std::vector<Watcher*> watchers{&checks_, &backups_};
+  if (watcher_ != nullptr) watchers.push_back(watcher_);
+  return watchers;
+}
+
 TrialResult Trial::run() {
   try {
     go_through_phases();
@@ -81,7 +94,7 @@ TrialResult Trial::run() {
   result.events = cluster_.simulation().events();
   result.requests = clients_.completed();
   result.crashes = nemesis_.crashes();
-  result.trace_hash = cluster_.simulation().trace_hash();
+  result.trace_hash = cluster_.simulation().trace_hash() ^ disaster_.trace_hash();
   result.state = std::move(state_);
   result.faults = faults();
   result.effects.insert(effects_.begin(), effects_.end());
@@ -165,6 +178,10 @@ std::map<std::string, std::uint64_t> Trial::faults() const {
   if (has_refounded_) ++counts[std::string(name_of(Fault::wiped_founders))];
   if (has_diverged_) ++counts[std::string(name_of(Fault::divergence))];
   if (relocations_ != 0) counts[std::string(name_of(Fault::address))] = relocations_;
+  if (settings_.faults.contains(Fault::backup) && backups_.requests() != 0) {
+    counts[std::string(name_of(Fault::backup))] = backups_.requests();
+  }
+  for (const auto& [fault, count] : disaster_.strikes()) counts[std::string(name_of(fault))] = count;
   for (const auto& [fault, count] : nemesis_.strikes()) counts[std::string(name_of(fault))] += count;
   return counts;
 }

@@ -5,9 +5,11 @@
 #include "checks/checks.hpp"
 #include "checks/disk_view.hpp"
 #include "run/agenda.hpp"
+#include "run/backups.hpp"
 #include "run/caretaker.hpp"
 #include "run/clients.hpp"
 #include "run/cluster.hpp"
+#include "run/disaster.hpp"
 #include "run/fault_limits.hpp"
 #include "run/host_groups.hpp"
 #include "run/machine_limits.hpp"
@@ -24,6 +26,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace libraft::testkit {
 
@@ -76,11 +79,16 @@ class Trial final : private Watcher {
   /// See Relocation. Only in some runs.
   void relocate();
   void audit();
+  /// Has a member of the healed cluster make a backup (iK2). Only in some runs.
+  void back_up();
   /// See Refounding. Only in some runs.
   void refound();
   void diverge();
+  /// See Disaster. Only in some runs.
+  void begin_new_cluster();
   /// Runs a last phase that judges by itself.
   void run_unchecked(const std::function<std::optional<BrokenRule>()>& phase);
+  void take(const BrokenRule& broken);
   /// Runs until the members among `nodes` have repaired their data and vote again (iL11).
   bool await_repairs(const std::set<NodeId>& nodes);
 
@@ -101,6 +109,7 @@ class Trial final : private Watcher {
   /// Turns a violation that the checks have noticed into the finding.
   void take_verdict();
 
+  [[nodiscard]] std::vector<Watcher*> watchers_of_clients();
   [[nodiscard]] std::map<std::string, std::uint64_t> faults() const;
   /// Chooses the quorum for recover_core(), and sometimes more nodes.
   [[nodiscard]] std::set<NodeId> draw_core();
@@ -127,6 +136,8 @@ class Trial final : private Watcher {
   FaultLimits limits_;
   MachineLimits machine_limits_;
   Nemesis nemesis_;
+  Backups backups_;
+  Disaster disaster_;
   Clients clients_;
   std::optional<HostGroups> guests_;  // only on hosts
   std::optional<Finding> finding_;

@@ -2,6 +2,7 @@
 #include "run/trial.hpp"
 
 #include "checks/text.hpp"
+#include "core/members.hpp"
 #include "run/diverging.hpp"
 #include "run/refounding.hpp"
 #include "run/relocation.hpp"
@@ -25,6 +26,7 @@ void Trial::go_through_phases() {
   if (!finding_) heal_all();
   if (!finding_) relocate();
   if (!finding_) audit();
+  if (!finding_) back_up();
   if (finding_) return;
   checks_.finish();
   if (guests_) guests_->finish();
@@ -32,6 +34,7 @@ void Trial::go_through_phases() {
   if (!finding_ && guests_) lose_host();
   if (!finding_) refound();
   if (!finding_ && !has_refounded_) diverge();
+  if (!finding_) begin_new_cluster();
 }
 
 void Trial::begin() {
@@ -39,10 +42,17 @@ void Trial::begin() {
   if (guests_) guests_->begin();
   clients_.begin();
   caretaker_.begin();
-  nemesis_.begin(plan_);
+  backups_.begin(plan_);
+  Plan faults = plan_;
+  std::erase_if(faults, [](const FaultEvent& event) { return event.fault == Fault::backup; });
+  nemesis_.begin(faults);
 }
 
 void Trial::be_faulty() {
+  if (const auto due = disaster_.due()) {
+    run_to(*due);
+    disaster_.strike(cluster_, limits_);
+  }
   run_to(TimePoint(settings_.under_faults));
 }
 
@@ -282,6 +292,22 @@ void Trial::audit() {
   }
 }
 
+void Trial::back_up() {
+  const bool restores = disaster_.due() && settings_.faults.contains(Fault::restore);
+  if (!restores && !settings_.faults.contains(Fault::backup)) return;
+  Random random = stream(settings_.seed, Purpose::backups);
+  const std::vector<NodeId> members = core::members(checks_.ledger().history.committed_configuration().value);
+  const NodeId at = members[random.below(members.size())];
+  const std::size_t saved = backups_.saved().size();
+  const Duration limit = 20 * timeout_max() + transfer_time({at});
+  const TimePoint end = agenda_.now() + 2 * limit;
+  backups_.request(at, limit, {}, random.draw());
+  await([&] {
+    if (agenda_.now() >= end) find("iK2", fmt::format("node {} makes no backup: {}", at.value, situation()));
+    return backups_.saved().size() > saved;
+  });
+}
+
 void Trial::refound() {
   if (!settings_.faults.contains(Fault::wiped_founders) || !cluster_.can_salvage()) return;
   if (relocations_ != 0) return;  // the founders may no longer have their original options
@@ -307,14 +333,22 @@ void Trial::diverge() {
   run_unchecked([&diverging] { return diverging.run(); });
 }
 
+void Trial::begin_new_cluster() {
+  if (!disaster_.due()) return;
+  const Duration transfer = transfer_time({cluster_.ids().begin(), cluster_.ids().end()});
+  if (const auto broken = disaster_.run(agenda_.now(), {timeout_max(), transfer}, watcher_)) take(*broken);
+}
+
 void Trial::run_unchecked(const std::function<std::optional<BrokenRule>()>& phase) {
-  for (Watcher* const watcher : std::initializer_list<Watcher*>{&checks_, this, &limits_, &nemesis_})
+  for (Watcher* const watcher : std::initializer_list<Watcher*>{&checks_, this, &limits_, &nemesis_, &backups_})
     unwatch(cluster_.simulation(), *watcher);
   watch(cluster_.simulation(), checks_.mark_counter());
-  if (const auto broken = phase()) {
-    finding_ =
-        Finding{broken->invariant, fmt::format("node {}: {}", broken->node.value, broken->sentence), broken->time};
-  }
+  if (const auto broken = phase()) take(*broken);
+}
+
+void Trial::take(const BrokenRule& broken) {
+  const std::string where = broken.node == NodeId{} ? "" : fmt::format("node {}: ", broken.node.value);
+  finding_ = Finding{broken.invariant, where + broken.sentence, broken.time};
 }
 
 Duration Trial::timeout_max() const {

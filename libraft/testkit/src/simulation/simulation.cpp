@@ -1,5 +1,6 @@
 #include <libraft/testkit/simulation.hpp>
 
+#include "simulation/backup_requests.hpp"
 #include "simulation/simulated_disk.hpp"
 #include "simulation/simulation_world.hpp"
 
@@ -67,6 +68,15 @@ bool corrupt_file(Simulation& simulation, NodeId id, const Corruption& corruptio
 SimulatedDisk& state_disk_of(Simulation& simulation, NodeId id) {
   static_cast<void>(simulation.state_machine_disk(id));  // creates it
   return *SimulationAccess::world(simulation).member(id).state_disk;
+}
+
+void request_backup(Simulation& simulation, NodeId at, const BackupOptions& options,
+                    std::function<void(OpenBackup)> done) {
+  auto& member = SimulationAccess::world(simulation).member(at);
+  auto keep = [&member, done = std::move(done)](std::error_code error, libraft::Backup backup) {
+    done(error ? nullptr : member.backups.emplace_back(std::make_shared<libraft::Backup>(std::move(backup))));
+  };
+  member.node->backup(options, detail::make_completion<std::error_code, libraft::Backup>(std::move(keep)));
 }
 
 SimulatedNetwork& network_of(Simulation& simulation) {

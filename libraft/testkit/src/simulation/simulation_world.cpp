@@ -174,6 +174,7 @@ void Simulation::World::bury(Member& member, Unsynced unsynced) {
   if (member.state_disk) member.state_disk->files().power_off();
   for (World* const guest : guests_) guest->end_guest(guest->member(member.id), unsynced);
   member.node.reset();
+  member.backups.clear();
   if (member.budget) member.runtime->end_life();  // again, because the node may have been granted a place meanwhile
   if (member.log) member.log->close();
   SimulatedDisk::Loss loss;
@@ -232,6 +233,7 @@ void Simulation::World::leave(Member& member) {
   if (!is_on_hosts()) network_.detach(member.id);
   for (World* const guest : guests_) guest->end_guest(guest->member(member.id), Unsynced::kept);
   member.node.reset();
+  member.backups.clear();
   if (member.budget) member.runtime->end_life();  // as in bury()
   if (member.log) member.log->close();
   notice_deleted_folder(member);

@@ -13,6 +13,7 @@
 #include "simulation/simulated_runtime.hpp"
 #include "simulation/simulation_watchers.hpp"
 
+#include <libraft/backup.hpp>
 #include <libraft/observer.hpp>
 #include <libraft/testkit/simulation.hpp>
 
@@ -75,6 +76,7 @@ class Simulation::World final : private SimulatedRuntime::Host {
     std::unique_ptr<SimulatedBudget> budget;    // likewise
     std::unique_ptr<Steps> steps;
     std::unique_ptr<node::Node> node;
+    std::vector<std::shared_ptr<libraft::Backup>> backups;  // see OpenBackup
     std::uint64_t lives = 0;
     Release release;  // for the next start
     bool has_failed = false;
