@@ -26,7 +26,8 @@ GuestGroup::GuestGroup(const Service& service, const Settings& first, const Host
                .specification = settings_.specification,
                .is_patient = settings_.is_patient,
                .describe_state = state_describer(service_, &cluster_),
-               .has_unread_damage = [this](NodeId host) { return cluster_.has_unread_damage(host); }}),
+               .has_unread_damage = [this](NodeId host) { return cluster_.has_unread_damage(host); },
+               .is_state_disk_to_blame = std::bind_front(&Cluster::is_state_disk_to_blame, &cluster_)}),
       trace_(hosts.watcher != nullptr ? hosts.watcher->of_group(id) : nullptr),
       cluster_(service_, settings_, &hosts.first, id),
       releases_(cluster_, settings_, service_.state_machine_version),
@@ -172,7 +173,7 @@ void GuestGroup::on_failed(NodeId host, const Failure& failure) {
     releases_.upgrade(host);
     return;
   }
-  if (hosts_.may_fail(host)) return;
+  if (hosts_.may_fail(host) || cluster_.is_state_disk_to_blame(host, failure)) return;
   if (const auto disk = checks_.ledger().disks.find(host); disk != checks_.ledger().disks.end()) {
     const bool is_harmed = disk->second.harm != DiskShadow::Harm::none;
     // A node that is stopping begins no repair. It does so at its next start.

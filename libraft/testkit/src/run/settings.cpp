@@ -89,6 +89,11 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
     {"group.restart", "on hosts: the node of one group stops and restarts, while its host goes on", 700000, false},
     {"group.discard", "on hosts: one host removes a group and creates it again", 700000, false},
     {"group.turnover", "on hosts: all hosts remove a group for good, and create a new one", 700000, false},
+    {"disk.state_error", "a call fails on the disk of a durable state machine", 80000, false},
+    {"disk.state_no_space", "the disk of a durable state machine is full for a while", 80000, false},
+    {"request.backup", "a node is asked for a backup, which is read slowly", 120000, false},
+    {"cluster.restore", "at the end, a new cluster begins from a backup, and old nodes return", 200000, false},
+    {"cluster.recover", "at the end, a new cluster begins from one survivor, and old nodes return", 200000, false},
     {"process.late_boots", "all nodes lose power, and their boots are further apart than every timeout", 100000, false},
     {"disk.last_copy", "at the end, one voter keeps the last write, and it boots or repairs slowly", 250000, false},
 }};

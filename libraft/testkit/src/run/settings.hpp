@@ -82,6 +82,11 @@ enum class Fault : std::uint8_t {
   group_restart,  // from here to group_turnover, they strike the further groups of hosts
   group_discard,
   group_turnover,
+  state_error,  // this and the next one need Service::handles_disk_errors
+  state_no_space,
+  backup,
+  restore,  // this and the next one share a last phase
+  recover,
   late_boots,
   last_copy,  // strikes once, when all else is healed
 };
@@ -89,6 +94,9 @@ inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::last_copy
 inline constexpr std::size_t kFaultsOfTheWholeRun = static_cast<std::size_t>(Fault::partition);
 [[nodiscard]] constexpr bool needs_hosts(Fault fault) {
   return fault >= Fault::group_restart && fault <= Fault::group_turnover;
+}
+[[nodiscard]] constexpr bool strikes_state_disk(Fault fault) {
+  return fault == Fault::state_error || fault == Fault::state_no_space;
 }
 [[nodiscard]] constexpr bool is_of_the_whole_run(Fault fault) {
   return static_cast<std::size_t>(fault) < kFaultsOfTheWholeRun ||
@@ -124,6 +132,9 @@ enum class Purpose : std::uint64_t {
   release = 5000,
   guest = 6000,
   opening = 7000,
+  storing = 9000,
+  backups,
+  disaster,
   last_copy = 9500
 };
 [[nodiscard]] inline Random stream(std::uint64_t seed, Purpose purpose, std::uint64_t part = 0) {

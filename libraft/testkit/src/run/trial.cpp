@@ -1,6 +1,7 @@
 #include "run/trial.hpp"
 
 #include "run/host_settings.hpp"
+#include "run/stored_machine.hpp"
 
 #include <libraft/error.hpp>
 #include <libraft/status.hpp>
@@ -28,7 +29,8 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
                .specification = settings_.specification,
                .is_patient = settings_.is_patient,
                .describe_state = state_describer(service, &cluster_),
-               .has_unread_damage = [this](NodeId id) { return cluster_.has_unread_damage(id); }}),
+               .has_unread_damage = [this](NodeId id) { return cluster_.has_unread_damage(id); },
+               .is_state_disk_to_blame = std::bind_front(&Cluster::is_state_disk_to_blame, &cluster_)}),
       watcher_(watcher),
       cluster_(service_, settings_),
       agenda_(cluster_.simulation()),
@@ -37,14 +39,21 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
       limits_(checks_.ledger(), cluster_, &caretaker_, service.storage, settings_.is_patient),
       machine_limits_(cluster_, limits_),
       nemesis_(cluster_, agenda_, caretaker_, releases_, machine_limits_, service.storage, settings_),
-      clients_(service_, cluster_, agenda_, settings_,
-               watcher != nullptr ? std::vector<Watcher*>{&checks_, watcher} : std::vector<Watcher*>{&checks_}) {
+      backups_(cluster_, agenda_, caretaker_, checks_.ledger()),
+      disaster_(service_, settings_, checks_.ledger(), backups_),
+      clients_(service_, cluster_, agenda_, settings_, watchers_of_clients()) {
   Simulation& simulation = cluster_.simulation();
   watch(simulation, checks_);
   watch(simulation, *this);
   watch(simulation, limits_);
   watch(simulation, nemesis_);
+  if (disaster_.due() || settings_.faults.contains(Fault::backup)) watch(simulation, backups_);
   if (watcher != nullptr) watch(simulation, *watcher);
+  backups_.find = std::bind_front(&Trial::find, this);
+  backups_.on_note = [this](const FaultNote& note) {
+    on_fault(note);
+    if (watcher_ != nullptr) watcher_->on_fault(note);
+  };
   nemesis_.on_strike = [this](const FaultNote& note) {
     if (watcher_ != nullptr) watcher_->on_fault(note);
   };
@@ -69,6 +78,12 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
   agenda_.is_over = [this] { return checks_.verdicts().has_violation() || guests_->violator() != nullptr; };
 }
 
+std::vector<Watcher*> Trial::watchers_of_clients() {
+  std::vector<Watcher*> watchers{&checks_, &backups_};
+  if (watcher_ != nullptr) watchers.push_back(watcher_);
+  return watchers;
+}
+
 TrialResult Trial::run() {
   try {
     go_through_phases();
@@ -81,7 +96,7 @@ TrialResult Trial::run() {
   result.events = cluster_.simulation().events();
   result.requests = clients_.completed();
   result.crashes = nemesis_.crashes();
-  result.trace_hash = cluster_.simulation().trace_hash();
+  result.trace_hash = cluster_.simulation().trace_hash() ^ disaster_.trace_hash();
   result.state = std::move(state_);
   result.faults = faults();
   result.effects.insert(effects_.begin(), effects_.end());
@@ -136,11 +151,13 @@ void Trial::on_crashed(NodeId id) {
 // A node that fails without a fault of its disk has a bug. Checks reports the failures of the core and the state
 // machine.
 void Trial::on_failed(NodeId id, const Failure& failure) {
+  const bool has_state_fault = cluster_.is_state_disk_to_blame(id, failure);
+  if (has_state_fault) ++effects_["process.failed_by_state_disk"];
   if (failure.error == errc::invariant_violated || failure.error == errc::state_machine_failed) return;
   if (failure.error == errc::diverged) return find("iY1", fmt::format("node {}: {}", id.value, failure.reason));
   const bool was_awaited = awaits_disk_error_.erase(id) != 0 && failure.error == errc::io_error;
   if (was_awaited) late_disk_errors_.emplace(id, cluster_.lives(id));
-  if (was_awaited || nemesis_.may_fail(id) || cluster_.simulation().is_damaged(id)) return;
+  if (was_awaited || has_state_fault || nemesis_.may_fail(id) || cluster_.simulation().is_damaged(id)) return;
   const auto disk = checks_.ledger().disks.find(id);
   const bool is_known = disk != checks_.ledger().disks.end();
   const bool is_harmed = is_known && disk->second.harm != DiskShadow::Harm::none;
@@ -164,6 +181,10 @@ std::map<std::string, std::uint64_t> Trial::faults() const {
   if (has_diverged_) ++counts[std::string(name_of(Fault::divergence))];
   if (has_left_last_copy_) ++counts[std::string(name_of(Fault::last_copy))];
   if (relocations_ != 0) counts[std::string(name_of(Fault::address))] = relocations_;
+  if (settings_.faults.contains(Fault::backup) && backups_.requests() != 0) {
+    counts[std::string(name_of(Fault::backup))] = backups_.requests();
+  }
+  for (const auto& [fault, count] : disaster_.strikes()) counts[std::string(name_of(fault))] = count;
   for (const auto& [fault, count] : nemesis_.strikes()) counts[std::string(name_of(fault))] += count;
   return counts;
 }
@@ -200,8 +221,9 @@ Finding thrown(const std::exception_ptr& exception, TimePoint at) {
 
 TrialResult run_trial(const Service& service, const Settings& settings, const Plan& plan, Watcher* watcher) {
   try {
-    if (settings.hosts) return Trial(hosted(service, kFirstGroup), settings, plan, watcher).run();
-    return Trial(service, settings, plan, watcher).run();
+    const Service drawn = with_stored_state(service, settings);
+    if (settings.hosts) return Trial(hosted(drawn, kFirstGroup), settings, plan, watcher).run();
+    return Trial(drawn, settings, plan, watcher).run();
   } catch (...) {  // thrown by the constructor
     TrialResult result;
     result.finding = thrown(std::current_exception(), TimePoint{});
