@@ -212,8 +212,7 @@ def test_torn_writes_on_all_nodes_need_no_operator(cluster, storage, transport):
     for node in nodes:
         node.kill()
         if storage == "wal":
-            last = wal.records(node.folder)[-1]
-            wal.overwrite(last.file, last.end, b"half of a write " * 4)
+            wal.overwrite(*wal.end(node.folder), b"half of a write " * 4)
         else:
             with (node.folder / "raft_log.jsonl").open("ab") as log:
                 log.write(b'{"index":99,"te')

@@ -146,6 +146,18 @@ def test_raft_wal_lists_the_groups_of_a_host_and_names_damage(shell):
     assert shell.run("raft_wal", "verify", folder, status=1).startswith(f"{segment}: byte 0: the first record")
 
 
+def test_raft_wal_reads_a_shared_log_whose_writes_became_aligned(shell):
+    shell.need("raft_wal")
+    folder = shutil.copytree(Path(__file__).resolve().parents[1] / "data/0.11.0/host", shell.cwd / "host")
+    assert shell.run("raft_wal", "dump", folder).splitlines() == [
+        "group 1: term 1, vote for node 3, entries 1 to 5, no snapshot",
+        "group 2: term 1, vote for node 3, entries 1 to 4, no snapshot",
+        "2 groups, no damage"]
+    segment = folder / "log/0000000000000002.wal"
+    wal.overwrite(segment, wal.PAGE_BYTES + 20, b"?")
+    assert f"{segment}: byte {wal.PAGE_BYTES}: " in shell.run("raft_wal", "verify", folder, status=1)
+
+
 def bench(shell, options):
     """Runs raft_bench, and returns its JSON."""
     done = shell.attempt("raft_bench", "--seconds", 1, "--window", 8, *options.split())

@@ -22,6 +22,7 @@ TCP_KINDS = ("", "pre_vote", "pre_vote_reply", "request_vote", "request_vote_rep
              "append_entries_reply", "install_snapshot", "install_snapshot_reply", "timeout_now", "timeout_now_reply",
              "read_index", "read_index_reply")
 NOTED_KIND = 64
+END_MARKER = bytes((0, 0, 0, 0, 69, 0))  # its length, type and flags
 
 
 class Proxy:
@@ -190,10 +191,16 @@ def tcp_samples(sent: bytes, answered: bytes) -> Iterator[dict[str, bytes]]:
             yield {f"{name}.frame": frame}
 
 
+def is_unused(segment: bytes, page: int) -> bool:
+    return page > 0 and segment[page + 16:page + 22] == END_MARKER
+
+
 def save_folders(source: Path, target: Path) -> None:
     shutil.copytree(source, target)
     for segment in target.glob("*/*.wal"):
         records = segment.read_bytes().rstrip(b"\0")
+        while is_unused(records, (len(records) - 1) // 4096 * 4096 - 4096):
+            records = records[:(len(records) - 1) // 4096 * 4096]
         segment.write_bytes(records.ljust((len(records) // 4096 + 2) * 4096, b"\0"))
 
 

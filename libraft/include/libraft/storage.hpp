@@ -316,6 +316,11 @@ struct Storage {
   /// The result must be that of `open` on intact data, and a log that has lost its end must be noticed as well. `read`
   /// and the next pass of `scrub` must find all other damage.
   [[nodiscard]] virtual Result<std::optional<RecoveredState>> open_lazily() { return open(); }
+
+  /// Returns how many bytes of padding the last `write` or `publish` has added to the log, if only a compaction frees
+  /// them. They count toward `snapshot_after_bytes` and `trailing_bytes_max`. It may run beside any other call, and
+  /// must not block.
+  [[nodiscard]] virtual std::uint64_t last_padding_bytes() const noexcept { return 0; }
 };
 
 /// @}

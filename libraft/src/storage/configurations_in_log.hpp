@@ -30,6 +30,7 @@ class ConfigurationsInLog {
   void start_after(LogIndex start) {
     std::erase_if(all_, [start](const ConfigurationAt& configuration) { return configuration.at.index <= start; });
   }
+  [[nodiscard]] const std::vector<ConfigurationAt>& all() const { return all_; }
   /// Returns RecoveredState::configurations. `first` is the configuration of the newest snapshot, which covers the
   /// entries up to `covered`, or that of a new cluster.
   [[nodiscard]] std::vector<ConfigurationAt> after(ConfigurationAt first, LogIndex covered) const {

@@ -65,6 +65,7 @@ class OpenedStorage final : public Storage {
   bool can_salvage() const override { return storage_->can_salvage(); }
   Result<Salvage*> salvage() override { return storage_->salvage(); }
   Result<std::uint64_t> free_bytes() override { return storage_->free_bytes(); }
+  [[nodiscard]] std::uint64_t last_padding_bytes() const noexcept override { return storage_->last_padding_bytes(); }
   Result<bool> reclaim() override { return storage_->reclaim(); }
   bool begin_write(const WriteBatch& batch, WriteListener& listener) override {
     return storage_->begin_write(batch, listener);

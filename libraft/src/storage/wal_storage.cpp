@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 #include <mutex>
 #include <optional>
 #include <utility>
@@ -80,6 +81,7 @@ class WalStorage final : public Storage {
   Result<Salvage*> salvage() override;
   Result<std::uint64_t> free_bytes() override;
   Result<bool> reclaim() override;
+  [[nodiscard]] std::uint64_t last_padding_bytes() const noexcept override { return padding_bytes_; }
 
  private:
   static std::string trimmed(std::string folder) {
@@ -128,6 +130,7 @@ class WalStorage final : public Storage {
   wal::Place tended_;  // the end of the log at the last tend()
   unsigned mark_pause_ = 0;
   unsigned mark_pause_left_ = 0;
+  std::atomic<std::uint64_t> padding_bytes_{0};
 
   mutable std::mutex mutex_;  // guards the members below
   std::error_code final_error_;
@@ -348,6 +351,7 @@ std::error_code WalStorage::append(const WriteBatch& batch) {
     std::string detail = log_->last_path() + ": " + error.message();
     return error == errc::no_space ? fail(error, std::move(detail)) : fail_for_good(error, std::move(detail));
   }
+  padding_bytes_ = log_->last_padding_bytes();
   if (!batch.entries.empty()) side_.loss.is_suspected = false;
   if (head.last >= side_.loss.last) side_.loss.last = {};
   if (!votes && !cuts && log_->end().segment == segment) return {};
@@ -475,6 +479,7 @@ std::unique_ptr<Storage> wal_storage(std::string folder, WalOptions options) {
 Result<std::string> inspect_wal(FileSystem& files, const std::string& folder,
                                 const std::function<void(const WalRecord&)>& visit, std::string& reason) {
   const auto report = [&visit](const wal::Place& place, const wal::Record& record) {
+    if (record.type == wal::kPaddingRecord) return;
     const std::string file = wal::segment_name(place.segment);
     visit({file, place.offset, record.bytes, record.type, record.id, record.begins_write, record.data});
   };

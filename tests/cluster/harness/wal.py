@@ -9,6 +9,8 @@ HEADER = struct.Struct("<16xIB3xQQ")  # length of the data, type, term, index
 ENTRY_TYPES = (1, 2, 3)
 TRUNCATION = 66
 START = 67
+PADDING = 68
+END_MARKER = 69
 
 
 @dataclass(frozen=True)
@@ -38,9 +40,18 @@ def records(folder: Path) -> list[Record]:
             length, kind, _, index = HEADER.unpack_from(content, begin)
             data_begin = begin + HEADER.size
             end = data_begin + (length + 7) // 8 * 8
-            found.append(Record(file, begin, end, kind, index, content[data_begin:data_begin + length]))
+            if kind == END_MARKER:
+                break
+            if kind != PADDING:
+                found.append(Record(file, begin, end, kind, index, content[data_begin:data_begin + length]))
             begin = end
     return found
+
+
+def end(folder: Path) -> tuple[Path, int]:
+    """Returns the file and the position at which the next write of an aligned log begins."""
+    last = records(folder)[-1]
+    return last.file, (last.end + HEADER.size + PAGE_BYTES - 1) // PAGE_BYTES * PAGE_BYTES
 
 
 def entries(folder: Path) -> dict[int, Record]:

@@ -25,9 +25,11 @@ bool Cleaner::has_work() const {
   if (segments.front().number <= damaged_) return true;
   std::uint64_t live = 0;
   std::uint64_t garbage = 0;
+  // The copies get padding too. If that counted as garbage, rewriting might never end.
+  const std::uint64_t padding = journal_.layout() == wal::Layout::aligned ? wal::kPageBytes : 0;
   for (auto segment = segments.begin(); segment + 1 != segments.end(); ++segment) {
     live += segment->live;
-    garbage += segment->end - segment->live;
+    garbage += segment->end - std::min(segment->end, segment->live + padding);
   }
   return garbage > (is_short_of_space_ ? std::max(live / kShortSpaceEffort, kGarbageBytesMin)
                                        : std::max(live, journal_.segment_bytes()));

@@ -85,9 +85,13 @@ Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_
   for (Request* const request : requests) add(*request);
 
   const std::uint64_t segment = journal_.index().end().segment;
+  // One group decides for all, because the writes of the others would share its pages.
+  const auto needs_alignment = [](const Request* request) { return request->needs_alignment && !request->result; };
+  const wal::Layout layout =
+      std::any_of(requests.begin(), requests.end(), needs_alignment) ? wal::Layout::aligned : journal_.layout();
   Fault fault;
-  if (cleaner_.needs_new_segment()) {
-    fault = journal_.begin_segment(draft_);
+  if (cleaner_.needs_new_segment() || layout != journal_.layout()) {
+    fault = journal_.begin_segment(draft_, layout);
   } else if (!draft_.records().empty()) {
     fault = journal_.append(draft_);
   }
@@ -114,7 +118,8 @@ Fault GroupCommit::write_what_fits(const std::vector<Request*>& requests, const 
     const std::size_t records = draft_.records().size();
     const bool must_mark = must_mark_;
     add(*request);
-    if (draft_.records().size() == records || journal_.fits(draft_.bytes())) continue;
+    const bool has_layout = !request->needs_alignment || journal_.layout() == wal::Layout::aligned;
+    if (draft_.records().size() == records || (has_layout && journal_.fits(draft_.bytes()))) continue;
     draft_.keep_first(records);
     must_mark_ = must_mark;
     request->result = no_space;

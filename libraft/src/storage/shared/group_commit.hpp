@@ -25,6 +25,7 @@ struct Request {
   std::string_view memo = {};
   const GroupState* state = nullptr;  ///< for a format or a rebuild
   WriteListener* listener = nullptr;  ///< null if a thread waits for the request
+  bool needs_alignment = false;       ///< the cluster version of the group allows and demands wal::Layout::aligned
 
   Fault result = {};
   bool is_done = false;  ///< only without a listener

@@ -49,6 +49,7 @@ std::string_view GroupIndex::apply_decoded(const RecordFacts& facts) {
                       static_cast<std::uint32_t>(bytes), static_cast<std::uint32_t>(facts.count)};
   segment.end += bytes;
   if (segment.end > UINT32_MAX) return "the file is too long";
+  if (type == wal::kPaddingRecord) return {};
 
   const auto [found, is_new] = groups_.try_emplace(owner.group);
   Group& group = found->second;

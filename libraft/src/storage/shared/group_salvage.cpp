@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/batch_rules.hpp"
 #include "storage/shared/extent_reader.hpp"
 #include "storage/shared/stored_group.hpp"
 
@@ -144,6 +145,7 @@ std::error_code GroupSalvage::rebuild(Rebuild contents) {
   if (const auto error = is_older ? std::error_code{} : install_snapshot(contents.snapshot.get())) return error;
   Request request{.kind = Request::Kind::rebuild, .group = group_.owner.group, .state = &state};
   request.batch.entries = copies;
+  request.needs_alignment = storage::needs_alignment(damage_.state.configurations);
   if (Fault fault = log_.queue().run(std::move(request))) return explain_(std::move(fault));
   if (const auto error = is_older ? install_snapshot(contents.snapshot.get()) : std::error_code{}) return error;
   log_.faults().forget(group_.owner);

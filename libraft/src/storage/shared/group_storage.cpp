@@ -63,11 +63,16 @@ class GroupStorage final : public Storage, private WriteListener {
   [[nodiscard]] Result<std::optional<RecoveredState>> load(wal::Opening opening);
   [[nodiscard]] std::error_code claim();
 
-  [[nodiscard]] Request write_request(const WriteBatch& batch) const {
-    return {.kind = Request::Kind::write, .group = owner_.group, .batch = batch, .covered = covered_};
+  [[nodiscard]] Request write_request(const WriteBatch& batch) {
+    needs_alignment_ = needs_alignment_ || storage::needs_alignment(batch);
+    return {.kind = Request::Kind::write,
+            .group = owner_.group,
+            .batch = batch,
+            .covered = covered_,
+            .needs_alignment = needs_alignment_};
   }
   [[nodiscard]] Request memo_request(std::string_view memo) const {
-    return {.kind = Request::Kind::memo, .group = owner_.group, .memo = memo};
+    return {.kind = Request::Kind::memo, .group = owner_.group, .memo = memo, .needs_alignment = needs_alignment_};
   }
   std::error_code run(Request request);
   bool begin(Request request, WriteListener& listener);
@@ -87,6 +92,7 @@ class GroupStorage final : public Storage, private WriteListener {
   // Used by the one call that writes.
   LogIndex covered_;         // the last entry of the newest snapshot
   bool was_tended_ = false;  // since it was opened
+  bool needs_alignment_ = false;
   Request begun_;
   WriteListener* listener_ = nullptr;
 
@@ -158,6 +164,7 @@ Result<std::optional<RecoveredState>> GroupStorage::load(wal::Opening opening) {
   if (!found) return fail({found.error(), why});
   owner_ = group.owner;
   was_tended_ = false;
+  needs_alignment_ = storage::needs_alignment(found->configurations);
   covered_ = *snapshot ? (*snapshot)->last.index : LogIndex{};
   return std::optional(*std::move(found));
 }
@@ -176,9 +183,9 @@ std::error_code GroupStorage::format(const Identity& identity, const Configurati
   GroupState first;
   first.identity = identity;
   encode(genesis, first.genesis);
-  if (Fault fault = log_->queue().run({.kind = Request::Kind::format, .group = owner_.group, .state = &first})) {
-    return fail(std::move(fault));
-  }
+  Request request{.kind = Request::Kind::format, .group = owner_.group, .state = &first};
+  request.needs_alignment = storage::needs_alignment(genesis);
+  if (Fault fault = log_->queue().run(std::move(request))) return fail(std::move(fault));
   return load(wal::Opening::whole).error();
 }
 
@@ -250,6 +257,7 @@ std::error_code GroupStorage::publish(std::unique_ptr<SnapshotWriter> snapshot, 
   if (const auto error = end_write(snapshots_.publish(*snapshot))) return error;
   snapshot.reset();
   covered_ = covered;
+  needs_alignment_ = needs_alignment_ || storage::needs_alignment(meta->configuration.value);
   return write(batch);
 }
 

@@ -21,10 +21,12 @@ constexpr std::size_t kDroppedSegmentsMax = 4;
 /// The size of all copies of damaged files, as by default in a wal_storage.
 constexpr std::uint64_t kKeptDamageBytesMax = 64u << 20;
 
-void add_records(wal::WriteEncoder& encoder, const Draft& draft) {
+/// Returns the data of the padding record, if there is one.
+std::optional<std::string_view> add_records(wal::WriteEncoder& encoder, const Draft& draft, wal::Layout layout) {
   for (const Draft::Record& record : draft.records()) {
     encoder.add(record.type, {LogIndex{record.owner.group.value}, Term{record.owner.generation}}, draft.data(record));
   }
+  return encoder.finish(layout);
 }
 
 }  // namespace
@@ -69,13 +71,15 @@ Fault Journal::resume(Replayed log) {
   last_skipped_ = log.last_skipped;
   const bool has_last_file = bounds_.end.offset != 0;
   if (has_last_file) {
-    if (const auto error = writer_.resume(bounds_.end, log.file_size, log.last_write)) {
+    if (const auto error = writer_.resume({bounds_.end, log.file_size, log.last_write, log.layout})) {
       return explained(error, path(bounds_.end.segment));
     }
   }
   if (const wal::Place& end = log.last_write_end; end != wal::Place{}) {
     // After a crash or a failed sync, the last write may be only in the cache. The nodes promise what they find.
-    if (const auto error = writer_.resume(end, end.offset, log.last_write)) return explained(error, path(end.segment));
+    if (const auto error = writer_.resume({end, end.offset, log.last_write, log.layout})) {
+      return explained(error, path(end.segment));
+    }
   }
   if (const auto error = roster_.survey()) return explained(error, folder_);
   // The mark must record a torn write, and which segments are leftovers, before the evidence is removed. After a
@@ -94,7 +98,7 @@ Fault Journal::resume(Replayed log) {
   summaries_.keep_only(bounds_.first, bounds_.end.segment);
   for (const Summary& summary : log.missing_summaries) summaries_.write(summary);
   if (has_last_file) return {};
-  if (Fault fault = begin_segment({})) return fault;
+  if (Fault fault = begin_segment({}, log.layout)) return fault;
   if (log.is_salvaged) wal::keep_aside(files_, folder_, log.damaged_files, kKeptDamageBytesMax);
   return write_mark();
 }
@@ -102,28 +106,28 @@ Fault Journal::resume(Replayed log) {
 // --- Writing -------------------------------------------------------------------------------------------------------
 
 Fault Journal::append(const Draft& draft) {
-  if (!fits(draft.bytes())) return begin_segment(draft);
+  if (!fits(draft.bytes())) return begin_segment(draft, layout());
   wal::WriteEncoder encoder(bounds_.end, bounds_.checksum, writer_.buffer());
-  add_records(encoder, draft);
-  const std::uint64_t steps = (bounds_.end.offset + draft.bytes()) / kCacheStepBytes;
+  const auto padding = add_records(encoder, draft, layout());
+  const std::uint64_t steps = (bounds_.end.offset + writer_.buffer().size()) / kCacheStepBytes;
   if (const auto error = writer_.append(bounds_.end.offset)) return explained(error, path(bounds_.end.segment));
   if (steps > 1 && steps != bounds_.end.offset / kCacheStepBytes) writer_.forget_cache((steps - 1) * kCacheStepBytes);
   const std::lock_guard lock(mutex_);
-  return commit(draft, encoder.checksum());
+  return commit(draft, padding, encoder.checksum());
 }
 
-Fault Journal::begin_segment(const Draft& draft) {
+Fault Journal::begin_segment(const Draft& draft, wal::Layout layout) {
   const std::uint64_t number = index_.segments().empty() ? 1 : index_.end().segment + 1;
   if (Fault fault = bounds_.end.offset != 0 ? check_files() : Fault{}) return fault;
   wal::WriteEncoder encoder({number, 0}, bounds_.checksum, writer_.buffer());
-  encoder.add(wal::RecordType::segment, {LogIndex{number}, {}}, encode_segment_head(next_generation_));
+  encoder.add(wal::RecordType::segment, {LogIndex{number}, {}}, encode_segment_head(next_generation_, layout));
   const std::uint64_t head_bytes = writer_.buffer().size();
-  add_records(encoder, draft);
-  if (const auto error = writer_.create(number)) return explained(error, path(number));
+  const auto padding = add_records(encoder, draft, layout);
+  if (const auto error = writer_.create(number, layout)) return explained(error, path(number));
   begin_summary(number);
   const std::lock_guard lock(mutex_);
   index_.add_segment(number, head_bytes);
-  return commit(draft, encoder.checksum());
+  return commit(draft, padding, encoder.checksum());
 }
 
 /// The groups open after the log, so a new log begins a summary before anybody wants it. commit() may give it up.
@@ -133,17 +137,22 @@ void Journal::begin_summary(std::uint64_t segment) {
   if (bounds_.end.offset == 0 || summaries_.are_wanted()) summary_ = Summary{segment};
 }
 
-Fault Journal::commit(const Draft& draft, std::uint64_t checksum) {
+Fault Journal::commit(const Draft& draft, std::optional<std::string_view> padding, std::uint64_t checksum) {
   if (!draft.records().empty() && !summaries_.are_wanted() && !summaries_.are_in_use()) summary_.reset();
   if (summary_) summary_->checksum = checksum;
-  for (const Draft::Record& record : draft.records()) {
+  const auto apply = [this](wal::RecordType type, const Owner& owner, std::string_view data) {
     if (summary_) summary_->last_record = index_.end().offset;
-    const std::string_view problem =
-        index_.apply(record.type, record.owner, draft.data(record), summary_ ? &summary_->items : nullptr);
+    return index_.apply(type, owner, data, summary_ ? &summary_->items : nullptr);
+  };
+  for (const Draft::Record& record : draft.records()) {
+    const std::string_view problem = apply(record.type, record.owner, draft.data(record));
     if (!problem.empty()) {
       return {errc::invariant_violated, fmt::format("a write of group {}: {}", record.owner.group.value, problem)};
     }
     if (record.type != kCopyRecord) roster_.note(record.owner.group);
+  }
+  if (const std::string_view problem = padding ? apply(wal::kPaddingRecord, {}, *padding) : ""; !problem.empty()) {
+    return {errc::invariant_violated, std::string(problem)};
   }
   bounds_.end = index_.end();
   bounds_.checksum = checksum;

@@ -8,6 +8,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <system_error>
 
 #include "storage/shared/faults.hpp"
@@ -44,7 +45,9 @@ class Journal {
   /// Makes the records durable in the last segment, or in a new one if they do not fit.
   [[nodiscard]] Fault append(const Draft& draft);
   /// Makes the records durable in a new segment.
-  [[nodiscard]] Fault begin_segment(const Draft& draft);
+  [[nodiscard]] Fault begin_segment(const Draft& draft, wal::Layout layout);
+  /// The layout of the last segment.
+  [[nodiscard]] wal::Layout layout() const { return writer_.layout(); }
   /// Records the end of the log in the mark. Then deletes a few of the oldest segments, if no group needs them.
   [[nodiscard]] Fault write_mark();
   [[nodiscard]] bool mark_is_behind() const { return marked_ != bounds_; }
@@ -76,7 +79,7 @@ class Journal {
 
  private:
   void begin_summary(std::uint64_t segment);
-  [[nodiscard]] Fault commit(const Draft& draft, std::uint64_t checksum);
+  [[nodiscard]] Fault commit(const Draft& draft, std::optional<std::string_view> padding, std::uint64_t checksum);
   [[nodiscard]] Fault store_mark(const Bounds& bounds, bool needs_roster);
   [[nodiscard]] Fault explained(std::error_code error, const std::string& file);
 

@@ -44,6 +44,7 @@ class Replay {
     std::uint64_t previous = 0;  ///< the checksum of the last record in the segment before
     std::uint64_t next_generation = 0;
     std::uint64_t head_bytes = 0;
+    wal::Layout layout = wal::Layout::packed;
   };
 
   std::error_code read_mark(wal::MarkFiles& marks, const std::vector<std::uint64_t>& segments);
@@ -93,6 +94,7 @@ Result<Replayed> Replay::run(wal::MarkFiles& marks) {
                 fmt::format("records are damaged or missing. The log had reached byte {} of {}", marked_.end.offset,
                             wal::segment_name(marked_.end.segment)));
   }
+  if (log_.bounds.end == marked_.end) log_.last_write = marked_.end.offset;  // the mark describes only durable records
   log_.index.trim_all();
   if (const auto error = check_groups()) return error;
   return std::move(log_);
@@ -136,7 +138,9 @@ Result<Replay::OpenSegment> Replay::open(std::uint64_t number) {
   if (const std::string problem = version_problem({number, 0}, **head); !problem.empty()) {
     return fail({number, 0}, errc::unsupported_version, problem);
   }
-  return OpenSegment{*std::move(file), *size, (*head)->previous, base::get_number((*head)->data, 8), (*head)->bytes};
+  return OpenSegment{*std::move(file),  *size,
+                     (*head)->previous, base::get_number((*head)->data, 8),
+                     (*head)->bytes,    wal::layout_in_head((*head)->data)};
 }
 
 /// The first record of a segment has the checksum of the last record in the segment before, which ends exactly there.
@@ -191,12 +195,20 @@ std::error_code Replay::replay_summary(const Summary& summary, const OpenSegment
 std::error_code Replay::replay_segment(std::uint64_t number, OpenSegment& from,
                                        std::optional<std::uint64_t> end_checksum) {
   log_.next_generation = std::max(log_.next_generation, from.next_generation);
+  std::optional<std::uint64_t> end;  // of the last segment, if it is aligned
+  if (!end_checksum && from.layout == wal::Layout::aligned) {
+    const auto found = wal::end_of_writes(*from.file, from.size, {number, 0});
+    if (!found) return fail(path(number), found.error());
+    end = *found;
+  }
   wal::SegmentReader reader(*from.file, from.size, {number, 0});
   while (reader.place().offset == 0 || log_.bounds.checksum != end_checksum) {
     const wal::Place place = reader.place();
+    // The first write was durable before the file got its name, so damage in it is never a torn write.
+    if (place.offset > 0 && place.offset == end) return end_log(from, place);
     const auto record = reader.next();
     if (!record) return fail(path(number), record.error());
-    if (!*record && !end_checksum && place.offset > 0) return end_log(from, place);
+    if (!*record && !end_checksum && !end && place.offset > 0) return end_log(from, place);
     if (!*record) return fail(place, errc::corrupt_data, "the record is damaged");
     if ((*record)->previous != log_.bounds.checksum) {
       return fail(place, errc::corrupt_data, "the record does not follow the one before it. A write was lost");
@@ -232,15 +244,20 @@ std::error_code Replay::apply(const wal::Place& place, const wal::Record& record
 
 std::error_code Replay::end_log(OpenSegment& from, const wal::Place& at) {
   log_.file_size = from.size;
-  const auto tail = wal::examine_tail(*from.file, from.size, at);
+  log_.layout = from.layout;
+  const auto tail = wal::examine_tail(*from.file, from.size, at, from.layout);
   if (!tail) return fail(path(at.segment), tail.error());
-  if (tail->kind == wal::Tail::Kind::damaged) return fail(at, errc::corrupt_data, "the record is damaged");
+  if (tail->kind == wal::Tail::Kind::damaged) {
+    return fail({at.segment, tail->broken_at}, errc::corrupt_data, "the record is damaged");
+  }
   log_.tail = *tail;
   pass(at);
-  if (tail->kind != wal::Tail::Kind::torn) return {};
-  // Nothing tells whose records the damaged bytes were.
-  log_.index.suspect_all();
-  log_.bounds.torn_at = at;
+  if (tail->kind == wal::Tail::Kind::unused) return {};
+  if (tail->kind == wal::Tail::Kind::torn) {
+    // Nothing tells whose records the damaged bytes were.
+    log_.index.suspect_all();
+    log_.bounds.torn_at = at;
+  }
   log_.remarks += fmt::format(
       "{}{}: byte {}: the last write is incomplete and does not count ({} bytes). A crash during a write causes this. "
       "If this process did not crash, its disk has damaged the file.",
@@ -288,18 +305,19 @@ std::optional<Bounds> bounds_of(const wal::Mark& mark) {
       mark.begin.segment, mark.end, mark.checksum, {base::get_number(torn_at, 0), base::get_number(torn_at, 8)}};
 }
 
-std::string encode_segment_head(std::uint64_t next_generation) {
-  return encode_pair(kSharedLogVersion, next_generation);
+std::string encode_segment_head(std::uint64_t next_generation, wal::Layout layout) {
+  return encode_pair(layout == wal::Layout::aligned ? kAlignedSharedLogVersion : kSharedLogVersion, next_generation);
 }
 
 std::string version_problem(const wal::Place& place, const wal::Record& record) {
   if (place.offset == 0 && record.type == wal::RecordType::segment && record.data.size() >= kPairBytes) {
     const std::uint64_t version = base::get_number(record.data, 0);
-    if (version == kSharedLogVersion) return {};
-    return version > kSharedLogVersion ? wal::explain_version(version)
-                                       : "the file belongs to a wal_storage. Choose another folder for the shared log";
+    if (version == kSharedLogVersion || version == kAlignedSharedLogVersion) return {};
+    return version > kAlignedSharedLogVersion
+               ? wal::explain_version(version)
+               : "the file belongs to a wal_storage. Choose another folder for the shared log";
   }
-  if (place.offset != 0 && record.type >= kStateRecord && record.type <= kRemovalRecord) return {};
+  if (place.offset != 0 && follows_head(record.type)) return {};
   return fmt::format("the record has the unknown type {}. A newer release of libraft wrote this file",
                      static_cast<int>(record.type));
 }

@@ -31,7 +31,7 @@ struct Bounds {
 /// Returns nullopt for the mark of another storage.
 [[nodiscard]] std::optional<Bounds> bounds_of(const wal::Mark& mark);
 /// Returns the data of the first record of a segment.
-[[nodiscard]] std::string encode_segment_head(std::uint64_t next_generation);
+[[nodiscard]] std::string encode_segment_head(std::uint64_t next_generation, wal::Layout layout);
 /// Returns a sentence if an intact record is not one of this version of the shared log.
 [[nodiscard]] std::string version_problem(const wal::Place& place, const wal::Record& record);
 /// Returns the names of the temporary files, and of the segments before `first`.
@@ -42,11 +42,12 @@ struct Replayed {
   GroupIndex index;  ///< has no segments if the log is new
   Bounds bounds;     ///< up to the last intact record
   std::uint64_t next_generation = 1;
-  std::uint64_t file_size = 0;         ///< of the last segment
-  std::uint64_t last_write = 0;        ///< where the last write begins in the last segment
-  wal::Tail tail;                      ///< behind the last record; never damaged
-  std::vector<std::string> leftovers;  ///< the names of temporary files and of segments before the first one
-  std::string remarks;                 ///< sentences about a torn write and about the marks; mostly empty
+  std::uint64_t file_size = 0;   ///< of the last segment
+  std::uint64_t last_write = 0;  ///< where the last write begins in the last segment; its end if it is marked
+  wal::Layout layout = wal::Layout::packed;  ///< of the last segment
+  wal::Tail tail;                            ///< behind the last record; never damaged
+  std::vector<std::string> leftovers;        ///< the names of temporary files and of segments before the first one
+  std::string remarks;                       ///< sentences about a torn write and about the marks; mostly empty
 
   // These are set only if Summaries are in use.
   std::optional<Summary> summary;          ///< of the last segment so far

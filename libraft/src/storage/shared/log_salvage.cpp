@@ -128,6 +128,7 @@ std::error_code LogSalvage::examine(const wal::Place& place, const wal::Record& 
 
   const bool follows = checksum_ ? record.previous == *checksum_ : place == wal::Place{marked_.first, 0};
   if (!follows) note_damage(end_.segment == place.segment || place.offset == 0 ? end_ : wal::Place{place.segment, 0});
+  if (wal::shows_alignment(record)) log_.layout = wal::Layout::aligned;
   // As after a crash, the records behind damage in the last write do not count. It may never have been acknowledged.
   if (record.begins_write) {
     torn_from_.reset();
@@ -147,14 +148,13 @@ void LogSalvage::note_damage(const wal::Place& from) {
   if (damaged.empty() || damaged.back().name != name) damaged.push_back({std::move(name), from.offset});
 }
 
-/// Zeros follow each write. Any other end, and one before the mark, may have destroyed any number of later writes.
+/// Zeros or end markers follow each write. Any other end, and one before the mark, may have destroyed later writes.
 Result<bool> LogSalvage::ends_cleanly() {
   if (torn_from_ || end_ < marked_.end || end_.segment != last_segment_) return false;
-  std::string after(wal::kHeaderBytes, '\0');
   const auto file = wal::open_damaged(files_, path(end_.segment));
-  const auto got = file ? (*file)->read_at(end_.offset, after) : file.error();
-  if (!got) return fail(end_, got.error(), got.error().message());
-  return *got == after.size() && after.find_first_not_of('\0') == std::string::npos;
+  const auto is_clean = file ? wal::is_clean_end(**file, end_, log_.layout) : file.error();
+  if (!is_clean) return fail(end_, is_clean.error(), is_clean.error().message());
+  return is_clean;
 }
 
 // --- The groups ----------------------------------------------------------------------------------------------------
@@ -164,7 +164,7 @@ Result<ListedGroups> LogSalvage::follow_states(ListedGroups at_mark) {
   std::uint64_t checksum = marked_.checksum;
   const auto error = walk_log(marked_.end, [&](const wal::Place& place, const wal::Record& record) {
     if (record.previous != std::exchange(checksum, record.checksum)) states.add_gap();
-    if (place.offset == 0) return std::error_code{};
+    if (place.offset == 0 || record.type == wal::kPaddingRecord) return std::error_code{};
     const std::string_view problem = states.apply(record.type, owner_of(record), record.data);
     return problem.empty() ? std::error_code{} : fail(place, errc::corrupt_data, problem);
   });

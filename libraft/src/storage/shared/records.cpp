@@ -223,7 +223,7 @@ void summarize(const RecordFacts& facts, const Change& change, std::string& item
 bool take_summarized(std::string_view& items, RecordFacts& facts, Change& change) {
   FieldReader in(items);
   facts = {static_cast<wal::RecordType>(in.number()), {GroupId{in.number()}, in.number()}, in.number()};
-  if (facts.type < kStateRecord || facts.type > kRemovalRecord || facts.data_bytes > UINT32_MAX) return false;
+  if (!follows_head(facts.type) || facts.data_bytes > UINT32_MAX) return false;
   if (facts.type == kStateRecord) facts.state = in.text();
   if (facts.has_change()) {
     in.parts(change);

@@ -20,11 +20,18 @@ namespace libraft::shared {
 
 /// It is at the place of wal::kFormatVersion, so that each of the two storages refuses the files of the other.
 inline constexpr std::uint64_t kSharedLogVersion = 7;
+/// The version of a segment with wal::Layout::aligned.
+inline constexpr std::uint64_t kAlignedSharedLogVersion = 9;
 
 inline constexpr wal::RecordType kStateRecord{80};    ///< everything about a group except its entries
 inline constexpr wal::RecordType kChangeRecord{81};   ///< a WriteBatch, or a part of a large one
 inline constexpr wal::RecordType kCopyRecord{82};     ///< a new place for entries
 inline constexpr wal::RecordType kRemovalRecord{83};  ///< the tombstone of a group
+
+/// Returns true for the types of all records but the first one of a segment.
+constexpr bool follows_head(wal::RecordType type) {
+  return (type >= kStateRecord && type <= kRemovalRecord) || type == wal::kPaddingRecord;
+}
 
 /// A record takes no further entry beyond this size, because a read verifies whole records.
 inline constexpr std::size_t kRecordBytesGoal = 64u << 10;

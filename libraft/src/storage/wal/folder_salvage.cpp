@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/batch_rules.hpp"
 #include "storage/wal/damaged_files.hpp"
 #include "storage/wal/file_errors.hpp"
 #include "storage/wal/intact_records.hpp"
@@ -249,12 +250,15 @@ Result<Mark> FolderSalvage::write_segment(const std::string& path, const Segment
   Place end{new_segment_, 0};
   std::uint64_t checksum = 0;
   std::string buffer;
+  const bool is_aligned =
+      storage::needs_alignment(head.configuration.value) || storage::needs_alignment(damage_.state.configurations);
+  const Layout layout = is_aligned ? Layout::aligned : Layout::packed;
   for (bool has_more = true; has_more;) {
     const auto entries = contents.next_entries ? contents.next_entries() : std::vector<Entry>{};
     if (!entries) return entries.error();
     has_more = !entries->empty();
     WriteEncoder encoder(end, checksum, buffer);
-    if (end.offset == 0) encoder.add(RecordType::segment, {LogIndex{new_segment_}, {}}, encode_head(head));
+    if (end.offset == 0) encoder.add(RecordType::segment, {LogIndex{new_segment_}, {}}, encode_head(head, layout));
     for (const Entry& entry : *entries) {
       if (entry.id.index != next(log.head.last.index) || entry.id.term < log.head.last.term ||
           (entry.kind == EntryKind::configuration && log.configurations.add(entry.id, entry.data))) {
@@ -264,9 +268,10 @@ Result<Mark> FolderSalvage::write_segment(const std::string& path, const Segment
       log.append(entry.id, {new_segment_, end.offset + buffer.size()});
       encoder.add(static_cast<RecordType>(entry.kind), entry.id, entry.data.view());
     }
+    if (!buffer.empty()) encoder.finish(layout);
     const std::uint64_t at = std::exchange(end.offset, end.offset + buffer.size());
     checksum = encoder.checksum();
-    if (!has_more) buffer.append(kHeaderBytes, '\0');
+    if (!has_more) fill_unused(buffer, {new_segment_, at}, buffer.size() + unused_bytes_min(layout), layout);
     if (const auto error = (*file)->write_at(at, buffer)) return fail(error, path);
   }
   if (const auto error = (*file)->sync()) return fail(error, path);

@@ -89,6 +89,10 @@ Result<std::optional<FolderScan>> scan_folder(const Folder& folder, Opening open
   why = snapshot_problem(folder, head.start);
   if (!why.empty()) return errc::corrupt_data;
 
+  // The mark describes only durable records.
+  if (mark && mark->end.segment == log.segments.back().number) {
+    log.last_write = std::max(log.last_write, mark->end.offset);
+  }
   SideState side = mark ? mark->side : SideState{oldest.value_or(Configuration{}), {}, {}};
   if (std::max(head.last, evidence.appended.value_or(LogId{})) >= side.loss.last) side.loss.last = {};
   if (evidence.appended) side.loss.is_suspected = false;

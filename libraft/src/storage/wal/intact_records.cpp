@@ -43,14 +43,16 @@ class RecordFinder {
     const auto size = file ? (*file)->size() : file.error();
     if (!size) return size.error();
     if (const auto error = check_renamed(**file, *size, number)) return error;
-    const auto visit = [this](const Place& place, const Record& record) { return add(place, record); };
+    Layout layout = Layout::packed;
+    const auto visit = [&](const Place& place, const Record& record) {
+      if (shows_alignment(record)) layout = Layout::aligned;
+      return add(place, record);
+    };
     if (const auto error = visit_intact_records(**file, *size, number, visit)) return error;
     if (found_.records.empty() || found_.records.back().place.segment != number) return {};
-    std::string after(kHeaderBytes, '\0');
-    const auto got = (*file)->read_at(found_.records.back().end().offset, after);
-    if (!got) return got.error();
-    found_.ends_cleanly = *got == after.size() && after.find_first_not_of('\0') == std::string::npos;
-    return {};
+    const auto is_clean = is_clean_end(**file, found_.records.back().end(), layout);
+    found_.ends_cleanly = is_clean && *is_clean;
+    return is_clean.error();
   }
 
   /// A segment under a wrong name has no intact record. Its first one still says to which node it belongs.
@@ -87,6 +89,7 @@ class RecordFinder {
 
   Result<bool> decode(const Place& place, const Record& record) {
     if ((record.is_entry() || record.type == RecordType::truncation) && record.id.index == LogIndex{}) return false;
+    if (record.type == kPaddingRecord) return true;
     switch (record.type) {
       case RecordType::segment: {
         auto head = checked_head(record);

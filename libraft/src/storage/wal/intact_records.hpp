@@ -37,11 +37,17 @@ struct IntactRecords {
   std::map<Place, SegmentHead> heads;
   std::map<Place, HardState> hard_states;
   std::map<Place, Configuration> configurations;
-  /// True if the last record is followed by zeros, as each write is, and by no further segment.
+  /// True if the last record is followed by zeros or an end marker, as each write is, and by no further segment.
   bool ends_cleanly = false;
 };
 
 using IntactVisitor = std::function<std::error_code(const Place&, const Record&)>;
+
+/// Returns true if the record proves that its segment is aligned.
+[[nodiscard]] inline bool shows_alignment(const Record& record) {
+  return record.type == kPaddingRecord ||
+         (record.type == RecordType::segment && layout_in_head(record.data) == Layout::aligned);
+}
 
 /// Tries each position of a segment, and passes the intact records to `visit`. Ends with its first error.
 [[nodiscard]] LIBRAFT_EXPORT std::error_code visit_intact_records(File& file, std::uint64_t size, std::uint64_t segment,

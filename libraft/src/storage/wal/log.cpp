@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/batch_rules.hpp"
 #include "storage/wal/file_errors.hpp"
 
 namespace libraft::wal {
@@ -31,7 +32,7 @@ Term term_in(const std::vector<LogId>& term_runs, LogIndex index) {
 std::error_code Log::create(const SegmentHead& head) {
   state_ = {};
   state_.head = head;
-  return begin_segment({});
+  return begin_segment({}, layout_for({}));
 }
 
 std::error_code Log::resume(LogScan& scan) {
@@ -39,7 +40,7 @@ std::error_code Log::resume(LogScan& scan) {
   segments_ = std::move(scan.segments);
   checksum_ = scan.checksum;
   last_record_ = scan.last_record;
-  return writer_.resume(end(), scan.file_size, scan.last_write);
+  return writer_.resume({end(), scan.file_size, scan.last_write, scan.layout});
 }
 
 std::error_code Log::remove_remains(const LogScan& scan) {
@@ -70,33 +71,44 @@ void Log::for_each_record(const WriteBatch& batch, Visit visit) const {
 }
 
 std::error_code Log::write(const WriteBatch& batch) {
+  padding_bytes_ = 0;
   std::uint64_t needed = 0;
   for_each_record(batch,
                   [&needed](RecordType, const LogId&, std::string_view data) { needed += record_bytes(data.size()); });
   if (needed == 0) return {};
   if (needed > kWriteBytesMax) return errc::message_too_large;
-  const bool fits = writer_.fits(segments_.back().end + needed);
-  if (const auto error = fits ? append(batch) : begin_segment(batch)) return error;
-  remove_compacted_segments(kRemovalsMax);
-  return {};
+  const Layout layout = layout_for(batch);
+  const bool fits = layout == writer_.layout() && writer_.fits(segments_.back().end + needed);
+  if (const auto error = fits ? append(batch) : begin_segment(batch, layout)) return error;
+  return remove_compacted_segments(kRemovalsMax);
+}
+
+/// The write that raises the cluster version is the first aligned one, and the log never returns to packed writes.
+Layout Log::layout_for(const WriteBatch& batch) const {
+  const bool is_aligned = writer_.layout() == Layout::aligned ||
+                          storage::needs_alignment(state_.head.configuration.value) ||
+                          storage::needs_alignment(state_.configurations.all()) || storage::needs_alignment(batch);
+  return is_aligned ? Layout::aligned : Layout::packed;
 }
 
 std::error_code Log::append(const WriteBatch& batch) {
   const Place at{segments_.back().number, segments_.back().end};
   WriteEncoder encoder(at, checksum_, writer_.buffer());
   for_each_record(batch, [&](RecordType type, const LogId& id, std::string_view data) { encoder.add(type, id, data); });
+  encoder.finish(writer_.layout());
   if (const auto error = writer_.append(at.offset)) return error;
   commit(batch, at, encoder.checksum());
   return {};
 }
 
-std::error_code Log::begin_segment(const WriteBatch& batch) {
+std::error_code Log::begin_segment(const WriteBatch& batch, Layout layout) {
   const Place at{segments_.empty() ? 1 : segments_.back().number + 1, 0};
   WriteEncoder encoder(at, checksum_, writer_.buffer());
-  encoder.add(RecordType::segment, {LogIndex{at.segment}, {}}, encode_head(state_.head));
+  encoder.add(RecordType::segment, {LogIndex{at.segment}, {}}, encode_head(state_.head, layout));
   const std::uint64_t head_bytes = writer_.buffer().size();
   for_each_record(batch, [&](RecordType type, const LogId& id, std::string_view data) { encoder.add(type, id, data); });
-  if (const auto error = writer_.create(at.segment)) return error;
+  encoder.finish(layout);
+  if (const auto error = writer_.create(at.segment, layout)) return error;
   {
     const std::lock_guard lock(mutex_);
     segments_.push_back({at.segment, head_bytes, {}});
@@ -109,7 +121,8 @@ std::error_code Log::begin_segment(const WriteBatch& batch) {
 Result<std::uint64_t> Log::free_bytes(std::uint64_t snapshot_bytes) {
   const auto free = files_.free_bytes(folder_);
   if (!free || (*free - std::min(*free, 2 * snapshot_bytes)) / kFilesInFreeSpace >= segment_bytes_) return free;
-  remove_compacted_segments(static_cast<int>(segments_.size()));  // no further write may come that would do it
+  // No further write may come that would do it.
+  if (const auto error = remove_compacted_segments(static_cast<int>(segments_.size()))) return error;
   retired_.remove_surplus();
   if (*free / kFilesInFreeSpace < segment_bytes_) retired_.remove_spares();
   return files_.free_bytes(folder_);
@@ -148,13 +161,17 @@ void Log::commit(const WriteBatch& batch, Place at, std::uint64_t checksum) {
     last_record_ = at.offset;
     at.offset += record_bytes(data.size());
   });
-  segment.end = at.offset;
+  segment.end = padded_end(at.offset, writer_.layout());
+  padding_bytes_ = segment.end - at.offset;
+  if (padding_bytes_ != 0) last_record_ = at.offset;
 }
 
-/// If a removal fails or is not durable, the next open() removes the file.
-void Log::remove_compacted_segments(int count_max) {
-  for (int i = 0; i < count_max && segments_.size() > 1; ++i) {
-    if (segments_.front().last_entry > state_.head.start.index) return;
+/// The scrub does not read a removed segment, so a power failure must not bring it back: it may have damage that a lazy
+/// start has skipped. If a removal fails, the next start finds the file, and its first write removes it.
+std::error_code Log::remove_compacted_segments(int count_max) {
+  int count = 0;
+  for (; count < count_max && segments_.size() > 1; ++count) {
+    if (segments_.front().last_entry > state_.head.start.index) break;
     const std::string old = path(segments_.front().number);
     {
       const std::lock_guard lock(mutex_);
@@ -162,6 +179,7 @@ void Log::remove_compacted_segments(int count_max) {
     }
     retired_.add_segment(old);
   }
+  return count == 0 ? std::error_code{} : final_error(files_.sync_directory(folder_));
 }
 
 // --- Reading -------------------------------------------------------------------------------------------------------

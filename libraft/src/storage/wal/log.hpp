@@ -57,6 +57,7 @@ class Log {
   [[nodiscard]] Mark mark(const SideState& side) const;
   [[nodiscard]] LogOutline outline() const;
   [[nodiscard]] std::uint64_t bytes() const;  ///< about the size of the entries
+  [[nodiscard]] std::uint64_t last_padding_bytes() const { return padding_bytes_; }
   [[nodiscard]] std::string last_path() const { return path(segments_.back().number); }
   [[nodiscard]] Place end() const { return {segments_.back().number, segments_.back().end}; }
   [[nodiscard]] bool last_file_is_removed() { return writer_.is_removed(); }
@@ -73,10 +74,11 @@ class Log {
   void refine(const Located& located, const storage::EntryMarks::Mark& entry);
   template <class Visit>
   void for_each_record(const WriteBatch& batch, Visit visit) const;
+  [[nodiscard]] Layout layout_for(const WriteBatch& batch) const;
   [[nodiscard]] std::error_code append(const WriteBatch& batch);
-  [[nodiscard]] std::error_code begin_segment(const WriteBatch& batch);
+  [[nodiscard]] std::error_code begin_segment(const WriteBatch& batch, Layout layout);
   void commit(const WriteBatch& batch, Place at, std::uint64_t checksum);
-  void remove_compacted_segments(int count_max);
+  [[nodiscard]] std::error_code remove_compacted_segments(int count_max);
   [[nodiscard]] std::string path(std::uint64_t segment) const { return folder_ + "/" + segment_name(segment); }
 
   FileSystem& files_;
@@ -87,7 +89,8 @@ class Log {
   // Used by the thread that writes.
   SegmentWriter writer_{files_, retired_, folder_, segment_bytes_};
   std::uint64_t checksum_ = 0;
-  std::uint64_t last_record_ = 0;  // its position in the last segment
+  std::uint64_t last_record_ = 0;    // its position in the last segment
+  std::uint64_t padding_bytes_ = 0;  // of the last write
 
   mutable std::mutex mutex_;  // guards changes of the members below, which readers use
   LogState state_;

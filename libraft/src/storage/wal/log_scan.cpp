@@ -118,6 +118,7 @@ std::error_code Scanner::begin_segment(const Place& place, const Record& record)
     return fail(place, errc::corrupt_data, "the file does not continue the log");
   }
   known = *std::move(head);
+  scan_.layout = layout_in_head(record.data);
   scan_.segments.push_back({place.segment, 0, {}});
   return {};
 }
@@ -139,6 +140,7 @@ std::error_code Scanner::apply(const Place& place, const Record& record) {
   SegmentHead& head = scan_.state.head;
   const bool is_head = record.type == RecordType::segment;
   if (is_head != (place.offset == 0)) return fail(place, errc::corrupt_data, "a record is at the wrong place");
+  if (record.type == kPaddingRecord) return {};
   switch (record.type) {
     case RecordType::segment:
       return begin_segment(place, record);
@@ -177,11 +179,19 @@ std::error_code Scanner::scan_segment(const Place& begin, std::optional<std::uin
   auto from = open(number);
   if (!from) return from.error();
   SegmentReader reader(*from->file, from->size, begin);
+  std::optional<std::uint64_t> end;  // of the last segment, if it is aligned
   while (reader.place().offset == 0 || scan_.checksum != end_checksum) {
     const Place place = reader.place();
+    if (!end_checksum && !end && place.offset > 0 && scan_.layout == Layout::aligned) {
+      const auto found = end_of_writes(*from->file, from->size, begin);
+      if (!found) return fail(found.error(), folder_ + "/" + segment_name(number));
+      end = *found;
+    }
+    // The first write was durable before the file got its name, so damage in it is never a torn write.
+    if (place.offset == end) return end_log(*from, place);
     const auto record = reader.next();
     if (!record) return fail(record.error(), folder_ + "/" + segment_name(number));
-    if (!*record && !end_checksum && place.offset > 0) return end_log(*from, place);
+    if (!*record && !end_checksum && !end && place.offset > 0) return end_log(*from, place);
     if (!*record) return fail(place, errc::corrupt_data, "the record is damaged");
     if (!scan_.segments.empty() && (*record)->previous != scan_.checksum) {
       return fail(place, errc::corrupt_data, "the record does not follow the one before it. A write was lost");
@@ -198,11 +208,13 @@ std::error_code Scanner::scan_segment(const Place& begin, std::optional<std::uin
 
 std::error_code Scanner::end_log(OpenFile& from, const Place& at) {
   scan_.file_size = from.size;
-  const auto tail = examine_tail(*from.file, from.size, at);
+  const auto tail = examine_tail(*from.file, from.size, at, scan_.layout);
   if (!tail) return fail(tail.error(), folder_ + "/" + segment_name(at.segment));
-  if (tail->kind == Tail::Kind::damaged) return fail(at, errc::corrupt_data, "the record is damaged");
+  if (tail->kind == Tail::Kind::damaged) {
+    return fail({at.segment, tail->broken_at}, errc::corrupt_data, "the record is damaged");
+  }
   scan_.tail = *tail;
-  if (tail->kind == Tail::Kind::torn) {
+  if (tail->kind != Tail::Kind::unused) {
     scan_.torn_write = fmt::format(
         "{}/{}: byte {}: the last write is incomplete and does not count ({} bytes). A crash during a write causes "
         "this. If this node did not crash, its disk has damaged the file.",
@@ -283,6 +295,7 @@ bool Scanner::matches(const Segment& segment, const Mark& mark, std::uint64_t la
   if (!first || !*first || (*first)->type != RecordType::segment) return false;
   const auto head = decode_head((*first)->data, why_);
   if (!head || head->identity != mark.head.identity) return false;
+  scan_.layout = layout_in_head((*first)->data);
   if (segment.number != mark.end.segment) return true;
   SegmentReader at_mark(*from->file, from->size, {segment.number, last_record}, 0);
   const auto last = at_mark.next();

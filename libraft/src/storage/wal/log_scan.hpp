@@ -37,12 +37,13 @@ struct Segment {
 
 struct LogScan {
   LogState state;
-  std::deque<Segment> segments;   ///< ascending, without gaps; at least one
-  std::uint64_t file_size = 0;    ///< of the last segment
-  std::uint64_t last_write = 0;   ///< where the last write begins in the last segment, or any later durable record
-  std::uint64_t last_record = 0;  ///< its position in the last segment
-  std::uint64_t checksum = 0;     ///< of the last record
-  Tail tail;                      ///< behind the last record; never damaged
+  std::deque<Segment> segments;    ///< ascending, without gaps; at least one
+  std::uint64_t file_size = 0;     ///< of the last segment
+  std::uint64_t last_write = 0;    ///< where the last write begins in the last segment, or the end of a durable one
+  std::uint64_t last_record = 0;   ///< its position in the last segment
+  std::uint64_t checksum = 0;      ///< of the last record
+  Layout layout = Layout::packed;  ///< of the last segment
+  Tail tail;                       ///< behind the last record; never damaged
   /// Segments that a compaction or a repair removed, but that a crash brought back.
   std::vector<std::string> leftovers;
   std::string torn_write;  ///< a sentence about the write that was cut short; mostly empty

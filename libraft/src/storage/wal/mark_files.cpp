@@ -108,18 +108,29 @@ bool MarkFiles::needs_repair() const {
 // --- Writing -------------------------------------------------------------------------------------------------------
 
 /// After a failed sync or a killed process, a copy can be readable but torn on the disk. An update of the other copy
-/// would then put both at risk. So each copy is first written again with its own bytes, which no crash can damage.
+/// would then put both at risk. So each copy is first written again with its own bytes. A power failure can garble the
+/// copy that is being written, so the other one is synced or restored before that.
 void MarkFiles::resume() {
   const std::lock_guard lock(mutex_);
   for (Copy& copy : copies_) {
     if (copy.bytes.empty()) continue;
-    const std::string bytes = std::exchange(copy.bytes, {});
     auto file = files_.open(copy.path, OpenMode::write);
     const auto size = file ? (*file)->size() : file.error();
-    if (!size) continue;
+    if (!size || (*file)->sync()) {
+      copy.bytes.clear();
+      continue;
+    }
     copy.file = *std::move(file);
     copy.size = *size;
-    if (overwrite(copy, bytes) == errc::no_space) copy.bytes = bytes;
+  }
+  for (Copy& copy : copies_) {
+    if (copy.bytes.empty() && (newest_.empty() || replace(copy, newest_))) return;
+  }
+  for (Copy& copy : copies_) {
+    const std::string bytes = copy.bytes;
+    const auto error = overwrite(copy, bytes);
+    if (error == errc::no_space) copy.bytes = bytes;
+    if (error) return;
   }
 }
 

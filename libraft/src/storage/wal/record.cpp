@@ -29,6 +29,11 @@ constexpr std::size_t kHeaderChecksumAt = 22;
 constexpr std::size_t kTermAt = 24;
 constexpr std::size_t kIndexAt = 32;
 
+/// Moves a field to its position in the word that begins with the length.
+constexpr std::uint64_t field(std::size_t field_at, std::uint64_t value) {
+  return value << (8 * (field_at - kLengthAt));
+}
+
 /// The checksums depend on the place. A record that was written elsewhere, or a copy of a record inside a command, is
 /// therefore never taken for a record.
 std::uint64_t seed_of(const Place& place) {
@@ -94,6 +99,33 @@ std::optional<Record> parse_record(std::string_view bytes, const Place& place) {
   return record;
 }
 
+bool is_end_marker(std::string_view bytes, const Place& place) {
+  return bytes.size() >= kHeaderBytes && static_cast<RecordType>(bytes[kTypeAt]) == kEndMarker &&
+         parse_record(bytes.substr(0, kHeaderBytes), place).has_value();
+}
+
+void fill_unused(std::string& buffer, const Place& place, std::uint64_t size, Layout layout) {
+  std::size_t at = buffer.size();
+  buffer.resize(size, '\0');
+  for (; layout == Layout::aligned && at + kHeaderBytes <= size; at += kMarkerDistanceBytes) {
+    const std::string_view marker(buffer.data() + at, kHeaderBytes);
+    const Place here{place.segment, place.offset + at};
+    const std::uint64_t fields = field(kTypeAt, static_cast<std::uint8_t>(kEndMarker));
+    put_number(&buffer[at + kLengthAt], fields);
+    put_number(&buffer[at + kLengthAt], fields | field(kHeaderChecksumAt, checksum_of_blank(marker, here)));
+    put_number(&buffer[at], checksum_of(marker, here));
+  }
+}
+
+std::optional<std::string_view> WriteEncoder::finish(Layout layout) {
+  if (layout == Layout::packed) return std::nullopt;
+  static constexpr std::array<char, kPageBytes> kZeros{};
+  const std::uint64_t end = place_.offset + bytes_.size();
+  const std::string_view data(kZeros.data(), padded_end(end, layout) - end - kHeaderBytes);
+  add(kPaddingRecord, {}, data);
+  return data;
+}
+
 /// Writes the header in whole words. A processor stalls if it reads a word that it has just written in parts.
 void WriteEncoder::add(RecordType type, const LogId& id, std::string_view data) {
   const std::size_t at = bytes_.size();
@@ -106,7 +138,6 @@ void WriteEncoder::add(RecordType type, const LogId& id, std::string_view data) 
     data.copy(bytes_.data() + at + kHeaderBytes, data.size());
   }
   char* const record = bytes_.data() + at;
-  const auto field = [](std::size_t field_at, std::uint64_t value) { return value << (8 * (field_at - kLengthAt)); };
   const std::uint64_t fields = field(kLengthAt, data.size()) | field(kTypeAt, static_cast<std::uint8_t>(type)) |
                                field(kFlagsAt, at == 0 ? std::uint8_t{kBeginsWrite} : 0u);
   put_number(record + kPreviousAt, checksum_);
@@ -120,20 +151,20 @@ void WriteEncoder::add(RecordType type, const LogId& id, std::string_view data) 
 
 namespace {
 
-/// Reads and writes the fixed part of a segment's head. `field` gets each number in turn.
-template <class Head, class Field>
-void for_each_field(Head& head, std::uint64_t& version, std::uint64_t& has_vote, std::uint64_t& vote, Field field) {
-  field(version);
-  field(head.identity.cluster.value);
-  field(head.identity.group.value);
-  field(head.identity.node.value);
-  field(head.identity.incarnation.value);
-  field(head.hard_state.term.value);
-  field(has_vote);
-  field(vote);
+/// Reads and writes the fixed part of a segment's head. `visit` gets each number in turn.
+template <class Head, class Visit>
+void for_each_field(Head& head, std::uint64_t& version, std::uint64_t& has_vote, std::uint64_t& vote, Visit visit) {
+  visit(version);
+  visit(head.identity.cluster.value);
+  visit(head.identity.group.value);
+  visit(head.identity.node.value);
+  visit(head.identity.incarnation.value);
+  visit(head.hard_state.term.value);
+  visit(has_vote);
+  visit(vote);
   for (auto* const id : {&head.start, &head.last, &head.configuration.at}) {
-    field(id->index.value);
-    field(id->term.value);
+    visit(id->index.value);
+    visit(id->term.value);
   }
 }
 
@@ -141,9 +172,9 @@ constexpr std::size_t kHeadFields = 14;
 
 }  // namespace
 
-std::string encode_head(const SegmentHead& head) {
+std::string encode_head(const SegmentHead& head, Layout layout) {
   std::string data;
-  std::uint64_t version = kFormatVersion;
+  std::uint64_t version = layout == Layout::aligned ? kAlignedFormatVersion : kFormatVersion;
   std::uint64_t has_vote = head.hard_state.vote ? 1 : 0;
   std::uint64_t vote = head.hard_state.vote.value_or(NodeId{}).value;
   for_each_field(head, version, has_vote, vote, [&data](const std::uint64_t& value) {
@@ -154,10 +185,14 @@ std::string encode_head(const SegmentHead& head) {
   return data;
 }
 
+Layout layout_in_head(std::string_view data) {
+  return data.size() >= 8 && get_number(data, 0) >= kAlignedFormatVersion ? Layout::aligned : Layout::packed;
+}
+
 Result<SegmentHead> decode_head(std::string_view data, std::string& why) {
   why = "the state at the beginning of the file is invalid";
   if (data.size() < 8) return errc::corrupt_data;
-  if (const std::uint64_t found = get_number(data, 0); found != kFormatVersion) {
+  if (const std::uint64_t found = get_number(data, 0); found != kFormatVersion && found != kAlignedFormatVersion) {
     why = explain_version(found);
     return errc::unsupported_version;
   }

@@ -19,11 +19,28 @@ namespace libraft::wal {
 /// The version of the log files and of the snapshot file. The configurations in them have versions of their
 /// own.
 inline constexpr std::uint64_t kFormatVersion = 2;
+/// The version of a log file with Layout::aligned. Version 7 is that of the shared log.
+inline constexpr std::uint64_t kAlignedFormatVersion = 8;
 /// Explains why a file with another version is refused, and says what to do.
 [[nodiscard]] std::string explain_version(std::uint64_t version);
 
 /// An entry has the number of its EntryKind.
 using RecordType = WalRecord::Kind;
+
+/// How the writes of a segment follow each other.
+enum class Layout {
+  packed,   ///< each begins where the one before it ends, and zeros follow the last one
+  aligned,  ///< each ends with a padding record at a multiple of kPageBytes, and an end marker follows the last one
+};
+
+inline constexpr RecordType kPaddingRecord{68};
+/// Shows that no write has reached its sector. It has no data, and is no part of the log.
+inline constexpr RecordType kEndMarker{69};
+
+/// The most that a write of one byte can garble: the largest physical sector, and the block of the file system.
+inline constexpr std::uint64_t kPageBytes = 4096;
+/// The smallest sector. Each one has its own end marker.
+inline constexpr std::uint64_t kMarkerDistanceBytes = 512;
 
 constexpr bool is_entry_type(RecordType type) {
   return type == RecordType::noop || type == RecordType::command || type == RecordType::configuration;
@@ -35,6 +52,11 @@ inline constexpr std::size_t kAlignment = 8;
 /// The size of a record with `data_bytes` of data in the file.
 constexpr std::uint64_t record_bytes(std::uint64_t data_bytes) {
   return kHeaderBytes + (data_bytes + kAlignment - 1) / kAlignment * kAlignment;
+}
+
+/// Returns where a write ends whose other records end at `end`.
+constexpr std::uint64_t padded_end(std::uint64_t end, Layout layout) {
+  return layout == Layout::packed ? end : (end + kHeaderBytes + kPageBytes - 1) / kPageBytes * kPageBytes;
 }
 
 /// A place in the log.
@@ -67,6 +89,15 @@ struct Record {
 /// another place.
 [[nodiscard]] std::optional<Record> parse_record(std::string_view bytes, const Place& place);
 
+/// Returns true if `bytes` begin with the end marker for `place`.
+[[nodiscard]] bool is_end_marker(std::string_view bytes, const Place& place);
+/// Extends `buffer`, which will be written at `place`, to `size` bytes with what follows the last write of a segment.
+void fill_unused(std::string& buffer, const Place& place, std::uint64_t size, Layout layout);
+/// The least that follows the last write of a segment. A part of a page would make the system read the rest first.
+constexpr std::uint64_t unused_bytes_min(Layout layout) {
+  return layout == Layout::packed ? kHeaderBytes : kPageBytes;
+}
+
 /// Encodes the records of one write.
 class WriteEncoder {
  public:
@@ -77,6 +108,8 @@ class WriteEncoder {
   }
 
   void add(RecordType type, const LogId& id, std::string_view data);
+  /// Ends the write. Returns the data of its padding record, if the layout has one.
+  std::optional<std::string_view> finish(Layout layout);
 
   [[nodiscard]] std::uint64_t checksum() const { return checksum_; }  ///< of the last record
 
@@ -97,7 +130,9 @@ struct SegmentHead {
   friend bool operator==(const SegmentHead&, const SegmentHead&) = default;
 };
 
-[[nodiscard]] std::string encode_head(const SegmentHead& head);
+[[nodiscard]] std::string encode_head(const SegmentHead& head, Layout layout = Layout::packed);
+/// Returns the layout of the segment whose first record has this data.
+[[nodiscard]] Layout layout_in_head(std::string_view data);
 /// After an error, `why` says what is wrong.
 [[nodiscard]] Result<SegmentHead> decode_head(std::string_view data, std::string& why);
 

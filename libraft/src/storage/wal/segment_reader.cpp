@@ -33,7 +33,8 @@ Result<std::optional<Record>> SegmentReader::next() {
   const auto bytes = peek(claimed);
   if (!bytes) return bytes.error();
   auto record = parse_record(*bytes, place_);
-  if (record) place_.offset += record->bytes;
+  if (!record || record->type == kEndMarker) return std::optional<Record>{};
+  place_.offset += record->bytes;
   return record;
 }
 
@@ -46,8 +47,20 @@ Result<bool> SegmentReader::skip_damage() {
   }
 }
 
-Result<Tail> examine_tail(File& file, std::uint64_t size, const Place& from) {
-  Tail tail;
+namespace {
+
+/// Replaces the end markers in `block`, which was read at `place`, with zeros.
+void clear_markers(std::string& block, const Place& place) {
+  const std::uint64_t first = (kMarkerDistanceBytes - place.offset % kMarkerDistanceBytes) % kMarkerDistanceBytes;
+  for (std::size_t i = first; i < block.size(); i += kMarkerDistanceBytes) {
+    if (!is_end_marker(std::string_view(block).substr(i), {place.segment, place.offset + i})) continue;
+    block.replace(i, kHeaderBytes, kHeaderBytes, '\0');
+  }
+}
+
+/// Judges the bytes behind the last intact record as if zeros followed each write.
+Result<Tail> search_tail(File& file, std::uint64_t size, const Place& from) {
+  Tail tail{Tail::Kind::unused, 0, from.offset};
   std::string block;
   SegmentReader records(file, size, from);
   for (std::uint64_t at = from.offset; at < size; at += kBlockBytes) {
@@ -56,6 +69,7 @@ Result<Tail> examine_tail(File& file, std::uint64_t size, const Place& from) {
     const auto got = file.read_at(at, block);
     if (!got) return got.error();
     block.resize(*got);
+    clear_markers(block, {from.segment, at});
     const std::size_t last = block.find_last_not_of('\0');
     if (last == std::string::npos) continue;
     if (at == from.offset && block.find_first_not_of('\0') < kHeaderBytes) tail.kind = Tail::Kind::torn;
@@ -72,6 +86,58 @@ Result<Tail> examine_tail(File& file, std::uint64_t size, const Place& from) {
     }
   }
   return tail;
+}
+
+/// Returns true if a sector of the broken record at `place` still has its end marker. No damage can restore a marker.
+Result<bool> was_never_written(File& file, std::uint64_t size, const Place& place) {
+  std::string header(kHeaderBytes, '\0');
+  if (const auto got = file.read_at(place.offset, header); !got) return got.error();
+  const std::uint64_t bytes = may_begin_record(header, place) ? claimed_bytes(header, place) : kHeaderBytes;
+  const std::uint64_t first = (place.offset + kMarkerDistanceBytes - 1) / kMarkerDistanceBytes * kMarkerDistanceBytes;
+  for (std::uint64_t at = first; at < std::min(place.offset + bytes, size); at += kMarkerDistanceBytes) {
+    const auto has_marker = is_clean_end(file, {place.segment, at}, Layout::aligned);
+    if (!has_marker || *has_marker) return has_marker;
+  }
+  return false;
+}
+
+}  // namespace
+
+Result<Tail> examine_tail(File& file, std::uint64_t size, const Place& from, Layout layout) {
+  if (layout == Layout::packed) return search_tail(file, size, from);
+  SegmentReader reader(file, size, from);
+  for (bool is_intact = true; is_intact;) {
+    const auto record = reader.next();
+    if (!record) return record.error();
+    is_intact = record->has_value();
+  }
+  auto tail = search_tail(file, size, reader.place());
+  if (!tail || tail->kind == Tail::Kind::damaged) return tail;
+  const auto is_unwritten = was_never_written(file, size, reader.place());
+  if (!is_unwritten) return is_unwritten.error();
+  if (*is_unwritten && reader.place() == from && tail->kind == Tail::Kind::unused) return Tail{{}, 0, from.offset};
+  // Zeros are no clean end here. A page that damage has zeroed can have held a whole write.
+  tail->kind = *is_unwritten ? Tail::Kind::unfinished : Tail::Kind::torn;
+  tail->bytes = std::max<std::uint64_t>(tail->bytes + tail->broken_at - from.offset, kHeaderBytes);
+  return tail;
+}
+
+Result<std::uint64_t> end_of_writes(File& file, std::uint64_t size, const Place& from) {
+  SegmentReader reader(file, size, from);
+  for (std::uint64_t end = from.offset;;) {
+    const auto record = reader.next();
+    if (!record) return record.error();
+    if (!*record) return end;
+    if ((*record)->type == kPaddingRecord) end = reader.place().offset;
+  }
+}
+
+Result<bool> is_clean_end(File& file, const Place& end, Layout layout) {
+  std::string after(kHeaderBytes, '\0');
+  const auto got = file.read_at(end.offset, after);
+  if (!got) return got.error();
+  if (*got != after.size()) return false;
+  return layout == Layout::aligned ? is_end_marker(after, end) : after.find_first_not_of('\0') == std::string::npos;
 }
 
 }  // namespace libraft::wal

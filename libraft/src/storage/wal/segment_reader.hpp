@@ -27,8 +27,8 @@ class SegmentReader {
   SegmentReader(File& file, std::uint64_t size, const Place& from, std::uint64_t block_bytes = kBlockBytes)
       : file_(&file), size_(size), block_bytes_(block_bytes), place_(from), buffer_at_(from.offset) {}
 
-  /// Returns the next record, or nullopt if there is no intact record at place(). The record is valid until the next
-  /// call.
+  /// Returns the next record, or nullopt if there is no intact record at place(). An end marker is none. The
+  /// record is valid until the next call.
   [[nodiscard]] Result<std::optional<Record>> next();
   /// The place of the next record.
   [[nodiscard]] const Place& place() const { return place_; }
@@ -48,19 +48,29 @@ class SegmentReader {
   std::uint64_t buffer_at_;  // the position of the buffer in the file
 };
 
-/// The bytes behind the last intact record of the log.
+/// The bytes behind the last record of the log.
 struct Tail {
   enum class Kind {
-    unused,   ///< no write had begun; remains of an older segment can follow, because files are used again
-    torn,     ///< parts of the last write, which a crash cut short
-    damaged,  ///< another write begins there, so the bytes before it were durable once
+    unused,      ///< no write had begun; remains of an older segment can follow, because files are used again
+    unfinished,  ///< parts of a write that never reached one of its sectors, so it was not acknowledged
+    torn,        ///< parts of the last write, which a crash cut short, or which were damaged later
+    damaged,     ///< another write begins there, so the bytes before it were durable once
   };
   Kind kind = Kind::unused;
-  std::uint64_t bytes = 0;  ///< up to the last byte that is not zero
+  std::uint64_t bytes = 0;  ///< what a start must remove, up to the last byte that is not zero
+  /// Behind the last intact record. Only in an aligned segment can that be a part of the tail.
+  std::uint64_t broken_at = 0;
 };
 
 /// A write begins only after the one before it was synced. So if no intact write begins in the tail, a crash can have
 /// caused it.
-[[nodiscard]] Result<Tail> examine_tail(File& file, std::uint64_t size, const Place& from);
+[[nodiscard]] Result<Tail> examine_tail(File& file, std::uint64_t size, const Place& from, Layout layout);
+
+/// Returns the end of the last complete write of an aligned segment. A write begins at `from`. The intact records of an
+/// incomplete write cannot stay, because the next write would share their last page.
+[[nodiscard]] Result<std::uint64_t> end_of_writes(File& file, std::uint64_t size, const Place& from);
+
+/// Returns true if the bytes at `end` are those that follow the last write of a segment.
+[[nodiscard]] Result<bool> is_clean_end(File& file, const Place& end, Layout layout);
 
 }  // namespace libraft::wal

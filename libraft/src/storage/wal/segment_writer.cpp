@@ -16,72 +16,121 @@ constexpr std::uint64_t kPreparedBytes = 256u << 10;
 /// Writes of at least this size take less time without preparation.
 constexpr std::uint64_t kLargeWriteBytes = 32u << 10;
 constexpr std::uint64_t kShortFileBytesMin = 4u << 10;
+/// An aligned file has room for a few writes.
+constexpr std::uint64_t kAlignedFileBytesMin = 32u << 10;
 
-/// Removes everything after `size`, durably, after a write that found no space.
-std::error_code undo_write(File& file, std::uint64_t size) {
-  if (const auto error = file.truncate(size)) return final_error(error);
-  if (const auto error = file.sync()) return final_error(error);
-  return errc::no_space;
+std::error_code read_exactly(File& file, std::uint64_t offset, std::uint64_t bytes, std::string& into) {
+  into.resize(bytes);
+  const auto got = file.read_at(offset, into);
+  if (!got) return got.error();
+  return *got == bytes ? std::error_code{} : errc::io_error;
 }
 
 }  // namespace
 
 // --- Opening -------------------------------------------------------------------------------------------------------
 
-std::error_code SegmentWriter::resume(const Place& end, std::uint64_t file_size, std::uint64_t last_write) {
-  file_size_ = file_size;
-  auto file = files_.open(folder_ + "/" + segment_name(end.segment), OpenMode::write);
+/// If a sync of an earlier process failed, its last write may be readable but not on the disk. Another sync alone would
+/// not help: after the error, the kernel may treat the unwritten pages as clean. But to write them again puts a write
+/// at risk that may have been acknowledged. So in an aligned segment, the process that sees a sync fail hands the pages
+/// to the kernel again. If it was killed before that, the device shows it.
+std::error_code SegmentWriter::resume(const LastSegment& last) {
+  segment_ = last.end.segment;
+  layout_ = last.layout;
+  file_size_ = last.file_size;
+  auto file = files_.open(folder_ + "/" + segment_name(segment_), OpenMode::write);
   if (!file) return file.error();
   file_ = *std::move(file);
-  if (const auto error = write_again(last_write, end.offset)) return error;
+  const std::uint64_t from = last.unsure_from;
+  const std::uint64_t to = last.end.offset;
+  if (layout_ == Layout::packed) {
+    if (const auto error = write_again(from, to)) return error;
+  }
+  if (const auto error = file_->sync()) {
+    static_cast<void>(write_again(from, to));
+    return error;
+  }
+  if (layout_ == Layout::aligned && from < to) {
+    if (const auto error = restore_unwritten(from, to)) return error;
+  }
   return files_.sync_directory(folder_);
 }
 
 std::error_code SegmentWriter::remove_tail(std::uint64_t end) {
-  if (const auto error = file_->truncate(end)) return error;
-  const auto error = file_->truncate(file_size_);
+  const std::uint64_t size = file_size_;
+  if (const auto error = cut(end)) return error;
+  // Without space, the next write begins a new file.
+  const auto error = file_->truncate(std::max(size, file_size_));
   if (error && error != errc::no_space) return error;
-  if (error) file_size_ = end;  // the next write begins a new file
+  if (!error) file_size_ = std::max(size, file_size_);
   return file_->sync();
 }
 
-/// If a sync of an earlier process failed, its last write may be readable but not on the disk. Another sync alone would
-/// not help: after the error, the kernel may treat the unwritten pages as clean.
+/// Ends the file behind the write that ends at `end`. The end markers come first, so that a crash between the two steps
+/// raises no suspicion.
+std::error_code SegmentWriter::cut(std::uint64_t end) {
+  file_size_ = end;
+  filled_ = 0;
+  if (layout_ == Layout::aligned) {
+    buffer_.clear();
+    fill_unused(buffer_, {segment_, end}, kPageBytes, layout_);
+    const auto error = file_->write_at(end, buffer_);
+    if (error && error != errc::no_space) return error;
+    if (const auto failure = file_->sync()) return final_error(failure);
+    if (!error) file_size_ += kPageBytes;
+  }
+  return file_->truncate(file_size_);
+}
+
 std::error_code SegmentWriter::write_again(std::uint64_t from, std::uint64_t to) {
   constexpr std::uint64_t kRewriteBytes = 1u << 20;
   for (std::uint64_t at = from; at < to; at += kRewriteBytes) {
-    buffer_.resize(std::min(kRewriteBytes, to - at));
-    const auto got = file_->read_at(at, buffer_);
-    if (!got) return got.error();
-    if (*got != buffer_.size()) return errc::io_error;
+    if (const auto error = read_exactly(*file_, at, std::min(kRewriteBytes, to - at), buffer_)) return error;
     if (const auto error = file_->write_at(at, buffer_)) return error;
   }
+  return {};
+}
+
+/// Writes the bytes again if the device has others than the cache. They were not acknowledged then.
+std::error_code SegmentWriter::restore_unwritten(std::uint64_t from, std::uint64_t to) {
+  std::string cached;
+  std::string stored;
+  if (const auto error = read_exactly(*file_, from, to - from, cached)) return error;
+  file_->forget_cache(0, std::max(file_size_, to));  // a smaller range could be a part of a large folio, which stays
+  if (!read_exactly(*file_, from, to - from, stored) && stored == cached) return {};
+  if (const auto error = file_->write_at(from, cached)) return error;
   return file_->sync();
 }
 
 // --- Writing -------------------------------------------------------------------------------------------------------
 
 std::error_code SegmentWriter::append(std::uint64_t offset) {
-  end_write();
-  prepare_space(offset);
+  end_write(offset);
   if (const auto error = file_->write_at(offset, buffer_)) {
     if (error != errc::no_space) return error;
-    file_size_ = offset;
-    return undo_write(*file_, offset);
+    if (const auto failure = cut(offset)) return final_error(failure);
+    if (const auto failure = file_->sync()) return final_error(failure);
+    return errc::no_space;
   }
-  if (const auto error = file_->sync()) return final_error(error);
+  if (const auto error = file_->sync()) {
+    if (layout_ == Layout::aligned) static_cast<void>(file_->write_at(offset, buffer_));  // see resume()
+    return final_error(error);
+  }
   if (file_->is_removed()) return errc::corrupt_data;
   trim_buffer();
   return {};
 }
 
-std::error_code SegmentWriter::create(std::uint64_t segment) {
-  end_write();
-  auto created = create_file(folder_ + "/" + segment_name(segment));
+std::error_code SegmentWriter::create(std::uint64_t segment, Layout layout) {
+  fill_unused(buffer_, {segment, 0}, buffer_.size() + unused_bytes_min(layout), layout);
+  auto created = create_file(folder_ + "/" + segment_name(segment), layout);
   if (!created) return created.error();
   file_ = std::move(created->file);
+  segment_ = segment;
+  layout_ = layout;
   file_size_ = created->size;
   prepared_ = created->is_reused ? file_size_ : 0;
+  filled_ = 0;
   trim_buffer();
   return {};
 }
@@ -90,20 +139,20 @@ void SegmentWriter::trim_buffer() {
   if (buffer_.capacity() > kBufferBytesKept) std::string().swap(buffer_);
 }
 
-/// Zeros follow each write. So the next start sees whether another write had begun, although the file may have been
-/// used before.
-void SegmentWriter::end_write() {
-  buffer_.append(kHeaderBytes, '\0');
-}
-
-/// A sync takes longer if the file system must note that reserved space is in use now. So a small write that
-/// reaches such space fills the next part of the file with zeros. To fill a whole file at once would stop all writes
-/// for too long.
-void SegmentWriter::prepare_space(std::uint64_t write_at) {
-  const std::uint64_t end = write_at + buffer_.size();
-  if (end <= prepared_) return;
-  prepared_ = buffer_.size() < kLargeWriteBytes ? std::min(end + kPreparedBytes, file_size_) : end;
-  buffer_.resize(prepared_ - write_at, '\0');
+/// Zeros or end markers follow each write. So the next start sees whether another write had begun, although the file
+/// may have been used before.
+///
+/// A sync takes longer if the file system must note that reserved space is in use now. So a small write that reaches
+/// such space fills the next part of the file as well. To fill a whole file at once would stop all writes for too long.
+void SegmentWriter::end_write(std::uint64_t write_at) {
+  std::uint64_t end = write_at + buffer_.size() + unused_bytes_min(layout_);
+  if (end <= filled_) return;
+  if (end > prepared_) {
+    if (end - write_at < kLargeWriteBytes) end = std::min(end + kPreparedBytes, file_size_);
+    prepared_ = end;
+  }
+  if (layout_ == Layout::aligned) filled_ = end;
+  fill_unused(buffer_, {segment_, write_at}, end - write_at, layout_);
 }
 
 /// Opens a new file, or one that can be used again, and sets `path` to its name.
@@ -125,13 +174,15 @@ Result<SegmentWriter::NewFile> SegmentWriter::open_file(std::string& path) {
   return NewFile{*std::move(file), 0, false};
 }
 
-std::uint64_t SegmentWriter::next_file_bytes() {
+std::uint64_t SegmentWriter::next_file_bytes(Layout layout) {
   const auto free = files_.free_bytes(folder_);
-  return free ? std::min(segment_bytes_, std::max(*free / kFilesInFreeSpace, kShortFileBytesMin)) : segment_bytes_;
+  const std::uint64_t bytes =
+      free ? std::min(segment_bytes_, std::max(*free / kFilesInFreeSpace, kShortFileBytesMin)) : segment_bytes_;
+  return layout == Layout::aligned ? std::max(bytes, kAlignedFileBytesMin) : bytes;
 }
 
 /// Creates a file that contains the buffer, durably. Until it is complete, it has a temporary name.
-Result<SegmentWriter::NewFile> SegmentWriter::create_file(const std::string& path) {
+Result<SegmentWriter::NewFile> SegmentWriter::create_file(const std::string& path, Layout layout) {
   std::string temporary = path + std::string(kTemporarySuffix);
   auto opened = open_file(temporary);
   if (!opened) {
@@ -139,7 +190,7 @@ Result<SegmentWriter::NewFile> SegmentWriter::create_file(const std::string& pat
     return is_too_many_files(opened.error()) ? make_error_code(errc::no_space) : opened.error();
   }
   NewFile created = *std::move(opened);
-  created.size = std::max<std::uint64_t>(next_file_bytes(), buffer_.size());
+  created.size = std::max<std::uint64_t>(next_file_bytes(layout), buffer_.size());
   File& file = *created.file;
   auto error = file.truncate(created.size);
   while (error == errc::no_space && created.size > buffer_.size()) {  // an almost full disk may have room for less

@@ -1,0 +1,228 @@
+// From cluster version 7 on, no write of either log touches a page of an earlier one.
+#include <libraft/codec.hpp>
+#include <libraft/versions.hpp>
+
+#include "shared_log_fixture.hpp"
+#include "wal_fixture.hpp"
+
+namespace libraft::test::aligned_writes {
+namespace {
+
+using testkit::Do;
+
+constexpr std::uint64_t kPage = 4096;
+
+Entry command(std::uint64_t index, std::size_t bytes = 20) {
+  return testkit::sample_entry(index, 1, "command " + std::to_string(index) + std::string(bytes, 'c'));
+}
+
+Entry version_entry(std::uint64_t index, std::uint32_t version) {
+  Configuration configuration = testkit::sample_configuration();
+  configuration.versions.cluster = version;
+  std::string data;
+  encode(configuration, data);
+  return {{{index}, {1}}, EntryKind::configuration, Bytes(std::move(data))};
+}
+
+/// One of the two storages. Its second segment is aligned, and has the entries 2 to 4, each in a page of its own.
+struct Log {
+  explicit Log(bool shared) : is_shared(shared) {
+    reopen();
+    run(Do().format());
+    run(Do().hard_state(1, std::nullopt).entry(command(1)));
+    run(Do().entry(version_entry(2, kAlignedWritesClusterVersion)));
+    run(Do().entry(command(3)));
+    run(Do().entry(command(4)));
+  }
+
+  void run(const testkit::StorageCommand& step) const { REQUIRE_FALSE(testkit::perform(*storage, step)); }
+  Result<std::optional<RecoveredState>> try_open() {
+    storage.reset();
+    log.reset();
+    if (!is_shared) {
+      storage = wal_storage("data", {.files = &disk, .segment_bytes = 4096});
+      return storage->open();
+    }
+    log = shared_log("data", {.files = &disk, .segment_bytes = 4096, .has_thread = false});
+    if (const auto error = log->open()) return error;
+    storage = log->storage(GroupId{1});
+    return storage->open();
+  }
+  RecoveredState reopen() { return try_open().value().value_or(RecoveredState{}); }
+  /// Ends the process without the mark of a clean stop.
+  void stop() {
+    disk.power_off();
+    storage.reset();
+    log.reset();
+  }
+  /// Cuts the power at the sync of a write, and returns the disk with its pending sectors.
+  testkit::DiskImage interrupt(const testkit::StorageCommand& step) {
+    disk.power_off_after(testkit::FileCall::write_at, 1);
+    REQUIRE(testkit::perform(*storage, step));
+    stop();
+    return disk.image();
+  }
+
+  const bool is_shared;
+  const std::string path = segment_path(2);
+  testkit::FaultFileSystem disk;
+  std::unique_ptr<SharedLog> log;
+  std::unique_ptr<Storage> storage;
+};
+
+}  // namespace
+
+TEST_CASE("the durable storage pads its writes from the entry on that raises the cluster version to 7") {
+  WalBench bench;
+  bench.run(Do().entry(version_entry(1, kAlignedWritesClusterVersion - 1)));
+  bench.run(Do().entry(command(2)));
+  CHECK(bench.storage->last_padding_bytes() == 0);
+  bench.run(Do().entry(version_entry(3, kAlignedWritesClusterVersion)));
+  bench.run(Do().truncate(3).entry(command(3)));
+  bench.open();
+  bench.run(Do().entry(command(4)));
+  const RecordPlace last = bench.entry_places().at(4);
+  CHECK(bench.entry_places().at(2).path == segment_path(1));
+  CHECK(last.path == segment_path(2));
+  CHECK(last.offset == 2 * kPage);
+  CHECK(bench.storage->last_padding_bytes() == kPage - last.bytes);
+  CHECK(bench.difference().empty());
+}
+
+TEST_CASE("the first group at cluster version 7 aligns the shared log for all groups") {
+  shared_logs::Groups groups;
+  groups.open();
+  for (const std::uint64_t group : {1u, 2u}) groups.run(group, Do().format());
+  groups.run(1, Do().entry(version_entry(1, kAlignedWritesClusterVersion - 1)));
+  CHECK(groups.segments().size() == 1);
+  groups.run(1, Do().entry(version_entry(2, kAlignedWritesClusterVersion)));
+  groups.open();
+  groups.run(2, Do().entry(command(1)));
+  CHECK(groups.disk.contents(segment_path(2))->find("command 1") / kPage == 1);
+  groups.verify_after_crash();
+  groups.are_lazy = true;
+  groups.open();
+  groups.outlive_files(2);
+  groups.outlive_files(2);
+  groups.verify_after_crash();
+}
+
+TEST_CASE("a power failure that only loses sectors of an aligned write raises no suspicion") {
+  Log log(GENERATE(false, true));
+  const testkit::DiskImage image = log.interrupt(Do().entry(command(5, 900)).entry(command(6, 5000)));
+  const std::size_t count = log.disk.pending().size();
+  REQUIRE(count == 16);
+  for (std::size_t lost = 0; lost < 2 * count; ++lost) {
+    std::vector<bool> kept(count, lost < count);
+    kept[lost % count] = lost >= count;
+    log.disk.restore(image);
+    log.disk.crash_keeping(kept);
+    const RecoveredState found = log.reopen();
+    CHECK(found.last.index == LogIndex{4});
+    CHECK(found.loss == LogLoss{});
+    log.run(Do().entry(command(5)));
+    CHECK(log.reopen().last.index == LogIndex{5});
+    log.stop();
+  }
+}
+
+TEST_CASE("an aligned log suspects a loss if its newest write is damaged after a crash") {
+  Log log(GENERATE(false, true));
+  log.stop();
+  log.disk.crash(0);
+  SECTION("a changed byte") {
+    log.disk.overwrite(log.path, 2 * kPage + 50, "#");
+  }
+  SECTION("a changed byte of its padding") {
+    log.disk.overwrite(log.path, 3 * kPage - 1, "#");
+  }
+  SECTION("a zeroed page") {
+    log.disk.overwrite(log.path, 2 * kPage, std::string(kPage, '\0'));
+  }
+  SECTION("a file that ends before it") {
+    log.disk.shorten(log.path, 2 * kPage);
+  }
+  const RecoveredState found = log.reopen();
+  CHECK(found.last.index == LogIndex{3});
+  CHECK(found.loss.is_suspected);
+  CHECK(log.reopen().loss.is_suspected);
+}
+
+TEST_CASE("a power failure during the start of an aligned log keeps its last write and a mark") {
+  Log log(GENERATE(false, true));
+  log.stop();
+  log.disk.crash(0);
+  if (GENERATE(false, true)) log.disk.overwrite("data/mark.2", 0, "garbled by the first power failure");
+  const testkit::DiskImage image = log.disk.image();
+  for (std::uint64_t call = 1;; ++call) {
+    log.disk.restore(image);
+    log.disk.power_off_at(log.disk.calls() + call);
+    if (log.try_open() && !log.disk.power_is_off()) break;
+    log.stop();
+    for (const testkit::PendingChange& change : log.disk.pending()) {
+      if (change.kind == testkit::PendingChange::Kind::sector)
+        log.disk.overwrite(change.path, change.offset, "garbled");
+    }
+    log.disk.crash(0);
+    const RecoveredState found = log.reopen();
+    CHECK(found.last.index == LogIndex{4});
+    CHECK(found.loss == LogLoss{});
+    log.stop();
+  }
+}
+
+TEST_CASE("an aligned write whose sync has failed is durable once a start reports it") {
+  Log log(GENERATE(false, true));
+  log.disk.fail_next(testkit::FileCall::sync, errc::io_error);
+  REQUIRE(testkit::perform(*log.storage, Do().entry(command(5))));
+  if (GENERATE(false, true)) {
+    log.disk.fail_next(testkit::FileCall::sync, errc::io_error);
+    REQUIRE_FALSE(log.try_open());
+  }
+  REQUIRE(log.reopen().last.index == LogIndex{5});
+  log.stop();
+  log.disk.crash(0);
+  CHECK(log.reopen().last.index == LogIndex{5});
+}
+
+TEST_CASE("a rebuilt log stays aligned") {
+  WalBench bench;
+  bench.run(Do().entry(version_entry(1, kAlignedWritesClusterVersion)));
+  for (std::uint64_t index = 2; index <= 12; ++index) bench.run(Do().entry(command(index)));
+  bench.storage->close();
+  bench.flip(bench.entry_places().at(3));
+  Salvage& salvage = bench.salvage();
+  CHECK(salvage.damage().unreadable == std::vector<IndexRange>{{LogIndex{3}, LogIndex{3}}});
+  CHECK(salvage.damage().state.loss == LogLoss{});
+  REQUIRE_FALSE(salvage.rebuild(bench.contents(salvage)));
+  CHECK(bench.difference().empty());
+  CHECK(bench.entry_places().at(6).offset == kPage);
+}
+
+TEST_CASE("the padding of small writes does not make the shared log grow") {
+  constexpr std::uint64_t kSegmentBytes = 64u << 10;
+  shared_logs::Groups groups(kSegmentBytes);
+  groups.open();
+  groups.run(1, Do().format());
+  groups.run(1, Do().entry(version_entry(1, kAlignedWritesClusterVersion)));
+  std::size_t files = 0;
+  for (std::uint64_t index = 2; index <= 300; ++index) {
+    groups.run(1, Do().entry(command(index)));
+    files = std::max(files, groups.segments().size());
+  }
+  CHECK(files <= 4);
+  groups.verify_after_crash();
+}
+
+TEST_CASE("a power failure does not bring back a compacted segment, whose damage no scrub would find") {
+  WalBench bench;
+  if (GENERATE(false, true)) bench.run(Do().entry(version_entry(1, kAlignedWritesClusterVersion)));
+  const std::uint64_t first = bench.model.last().index.value + 1;
+  for (std::uint64_t index = first; index <= 10; ++index) bench.run(Do().entry(large_entry(index, 1)));
+  bench.flip(bench.entry_places().at(first));
+  bench.run(Do().snapshot(9, 1, "state").start(9, 1));
+  bench.crash();
+  CHECK(bench.difference().empty());
+}
+
+}  // namespace libraft::test::aligned_writes
