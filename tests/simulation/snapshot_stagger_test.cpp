@@ -22,7 +22,7 @@ struct SizedState final : StateMachine {
   std::size_t bytes;
 };
 
-/// Returns how many commands of 10 000 bytes lie between the first two snapshots of each node.
+/// Returns how many commands of 12 KiB, with their padding, lie between the first two snapshots of each node.
 std::map<std::uint64_t, std::uint64_t> snapshot_periods(std::size_t state_bytes) {
   testkit::SimulationOptions options;
   options.core.snapshot_after_entries = 5;
@@ -50,7 +50,7 @@ std::map<std::uint64_t, std::uint64_t> snapshot_periods(std::size_t state_bytes)
 
 TEST_CASE("each voter has its own period for the snapshots of a large state, and the same for a small one") {
   using Periods = std::map<std::uint64_t, std::uint64_t>;
-  CHECK(snapshot_periods(300'000) == Periods{{1, 30}, {2, 40}, {3, 50}});
+  CHECK(snapshot_periods(361'000) == Periods{{1, 30}, {2, 40}, {3, 50}});
   CHECK(snapshot_periods(1000) == Periods{{1, 5}, {2, 5}, {3, 5}});
 }
 

@@ -31,6 +31,8 @@ struct MessageReceived {
 /// Writes are durable. Answers PersistBatch.
 struct Persisted {
   PersistId upto;  ///< this write and all writes before it are durable
+  /// The padding that the storage has written since the last Persisted. It counts toward the size of the log.
+  std::uint64_t padding_bytes = 0;
 };
 
 /// Entries were read from the log. Answers ReadLog.

@@ -185,7 +185,10 @@ void handle(Context& context, const Event& event) {
   std::visit(base::Overloaded{
                  [&](const TimeAdvanced&) { on_time_advanced(context); },
                  [&](const MessageReceived& received) { on_message(context, received.message); },
-                 [&](const Persisted& done) { on_persisted(context, done.upto); },
+                 [&](const Persisted& done) {
+                   context.state.log.add_padding(done.padding_bytes);
+                   on_persisted(context, done.upto);
+                 },
                  [&](const LogRead& read) { on_log_read(context, read); },
                  [&](const EntriesApplied& done) { on_entries_applied(context, done); },
                  [&](const Propose& request) { on_propose(context, request); },

@@ -36,6 +36,7 @@ class Log {
   [[nodiscard]] std::vector<LogIndex> proofs() const;
   [[nodiscard]] const TermRuns& terms() const { return runs_; }
   [[nodiscard]] const LogSizes& sizes() const { return sizes_; }
+  void add_padding(std::uint64_t bytes) { sizes_.add_padding(bytes); }
   [[nodiscard]] TermAt term_at(LogIndex index) const { return runs_.term_at(index); }
   /// The entry id at an index that is known to be within [start, last].
   [[nodiscard]] LogId id_at(LogIndex index) const;

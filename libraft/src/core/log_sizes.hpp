@@ -18,6 +18,8 @@ class LogSizes {
   LogSizes(LogIndex start, LogIndex last, std::uint64_t bytes);
 
   void append(std::size_t bytes);
+  /// Counts bytes that are no entries as a part of the last one.
+  void add_padding(std::uint64_t bytes) { notes_.back().total += bytes; }
   void truncate_from(LogIndex index);
   void compact_to(LogIndex new_start);
 

@@ -283,7 +283,10 @@ void Driver::step(const Event& event) {
   reporter_.on_step(event, effects_, before, status_);
   if (captures_) captures_->on_step(event, effects_);
   carry_out(effects_);
-  if (const auto* persisted = std::get_if<Persisted>(&event)) snapshots_.on_persisted(persisted->upto);
+  if (const auto* persisted = std::get_if<Persisted>(&event)) {
+    snapshots_.on_persisted(persisted->upto);
+    if (health_watch_.space().on_appended(persisted->padding_bytes)) upkeep_.measure();
+  }
   if (const auto* saved = std::get_if<SnapshotSaved>(&event); saved != nullptr && lazy_machine_ != nullptr) {
     if (!saved->error && lazy_machine_->are_snapshots_plain()) upkeep_.set_plain_snapshot(saved->meta.digest[0]);
   }

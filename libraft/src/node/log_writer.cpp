@@ -278,9 +278,11 @@ void LogWriter::finish_write() {
   metrics.entries_written += write_.entry_count();
   const PersistId proves = write_.proves();
   write_.clear();
+  padding_bytes_ += storage_.last_padding_bytes();
   if (proves == PersistId{}) return start();  // a part of a batch
   parts_.sender.on_persisted(proves);
-  parts_.events.deliver(Persisted{proves});  // the next write begins at the end of this round
+  // The next write begins at the end of this round.
+  parts_.events.deliver(Persisted{proves, std::exchange(padding_bytes_, 0)});
 }
 
 void LogWriter::fail(std::error_code error, const std::string& detail) {

@@ -118,7 +118,8 @@ class LogWriter final : private WriteJob {
   TimePoint begun_at_;
   std::optional<TimePoint> space_deadline_;  // while the disk is full: when the node fails
   TimePoint retry_at_ = kNever;
-  TimePoint stall_at_ = kNever;  // when the current write takes too long; kNever once that is reported
+  TimePoint stall_at_ = kNever;      // when the current write takes too long; kNever once that is reported
+  std::uint64_t padding_bytes_ = 0;  // of the writes that no Persisted has reported yet
 
   // Used by the storage lane while is_writing_.
   MergedWrite write_;

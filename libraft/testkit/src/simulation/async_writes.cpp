@@ -31,6 +31,7 @@ class AsyncWrites final : public Storage, private Job {
   std::error_code write_memo(std::string_view memo) override { return idle().write_memo(memo); }
   std::error_code tend() override { return idle().tend(); }
   Result<std::uint64_t> free_bytes() override { return idle().free_bytes(); }
+  [[nodiscard]] std::uint64_t last_padding_bytes() const noexcept override { return storage_->last_padding_bytes(); }
   Result<Salvage*> salvage() override { return idle().salvage(); }
   void close() noexcept override { storage_->close(); }
 

@@ -131,6 +131,7 @@ class WatchedStorage : public Storage {
     return step;
   }
   Result<std::uint64_t> free_bytes() override { return storage_->free_bytes(); }
+  [[nodiscard]] std::uint64_t last_padding_bytes() const noexcept override { return storage_->last_padding_bytes(); }
   Result<bool> reclaim() override {
     const Result<bool> has_freed = storage_->reclaim();
     if (!has_freed && has_freed.error() != std::errc::not_supported) note_change(has_freed.error());
