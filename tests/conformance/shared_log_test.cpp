@@ -74,9 +74,8 @@ class GroupWithLog final : public Storage {
  private:
   /// Mostly zeros, because a sector that does not change adds no crash state.
   static Entry only_entry() {
-    std::string command(2500, '\0');
-    command += "end";
-    return {{{1}, {1}}, EntryKind::command, Bytes(std::move(command))};
+    static const Bytes kCommand(std::string(2500, '\0') + "end");
+    return {{{1}, {1}}, EntryKind::command, kCommand};
   }
 
   std::error_code open_log() {
@@ -178,6 +177,14 @@ TEST_CASE("a group of the shared log recovers from every state that a crash can 
 
 TEST_CASE("a group of the shared log recovers from crashes while another group writes") {
   testkit::run_crash_state_conformance(small_log(Company::with_neighbour), bounds_with_neighbour(), require_passed);
+}
+
+TEST_CASE("the shared log keeps all acknowledged data if a crash garbles a sector that is being written") {
+  testkit::CrashStateBounds bounds = garbling_bounds();
+  testkit::run_crash_state_conformance(small_log(Company::alone), bounds, require_passed);
+  bounds.operations_max = 1;
+  bounds.second_crash_operations_max = 0;
+  testkit::run_crash_state_conformance(small_log(Company::with_neighbour), bounds, require_passed);
 }
 
 TEST_CASE("a lazily opened group of the shared log follows the rules on a disk that fails") {

@@ -34,6 +34,10 @@ TEST_CASE("the durable storage recovers from every state that a crash can leave"
                                        require_passed);
 }
 
+TEST_CASE("the durable storage keeps all acknowledged data if a crash garbles a sector that is being written") {
+  testkit::run_crash_state_conformance(GENERATE(&small_wal, &lazy_wal), garbling_bounds(), require_passed);
+}
+
 TEST_CASE("the lazily opened durable storage follows the rules on a disk that fails") {
   testkit::run_file_storage_conformance(lazy_wal, require_passed);
 }

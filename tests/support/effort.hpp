@@ -16,4 +16,15 @@ inline testkit::CrashStateBounds slow_build_bounds() {
   return bounds;
 }
 
+/// Bounds that also garble each page that a write touches. A padded write has more states, so the programs are shorter.
+inline testkit::CrashStateBounds garbling_bounds() {
+  testkit::CrashStateBounds bounds;
+  bounds.garbled_sector_bytes = 4096;
+  bounds.operations_max = kIsSlowBuild ? 1 : 2;
+  bounds.pending_max = bounds.drawn = 5;
+  bounds.second_crash_operations_max = is_full_run() && !kIsSlowBuild ? 1 : 0;
+  bounds.failure_operations_max = 1;
+  return bounds;
+}
+
 }  // namespace libraft::test

@@ -3,6 +3,7 @@
 // Each program tests its last step. The earlier steps were the last steps of shorter programs. After each file call of
 // the last step, the test takes a copy of the disk and tries every subset of the pending changes.
 #include <libraft/error.hpp>
+#include <libraft/versions.hpp>
 
 #include <algorithm>
 #include <array>
@@ -21,6 +22,8 @@
 namespace libraft::testkit {
 namespace {
 
+constexpr std::size_t kSectorBytesMin = 512;
+
 struct Counts {
   std::uint64_t programs = 0;
   std::uint64_t moments = 0;
@@ -29,6 +32,7 @@ struct Counts {
   std::uint64_t kills = 0;          ///< with pending changes
   std::uint64_t failures = 0;       ///< injected failures
   std::uint64_t partly = 0;         ///< moments with too many pending changes to try all subsets
+  std::uint64_t garbled = 0;        ///< sectors
   std::size_t pending_most = 0;
 };
 
@@ -94,12 +98,17 @@ class Moments {
 
 class CrashStates {
  public:
-  CrashStates(const FileStorageFactory& make, const CrashStateBounds& bounds) : make_(make), bounds_(bounds) {}
+  CrashStates(const FileStorageFactory& make, const CrashStateBounds& bounds) : make_(make), bounds_(bounds) {
+    if (bounds.garbled_sector_bytes != 0) genesis_.versions.cluster = kNewestClusterVersion;
+  }
 
   void run() {
+    if (bounds_.garbled_sector_bytes % kSectorBytesMin != 0) {
+      return findings_.add(CrashProperty::prefix, "CrashStateBounds::garbled_sector_bytes must be a multiple of 512.");
+    }
     FaultFileSystem disk;
     has_memos_ = keeps_memos(*make_(disk));
-    for (const ProgramBase& base : program_bases()) {
+    for (const ProgramBase& base : program_bases(genesis_)) {
       try {
         const Base made = prepared(base);
         program_.clear();
@@ -128,7 +137,7 @@ class CrashStates {
 
   [[nodiscard]] Base prepared(const ProgramBase& base) const {
     const FaultFileSystem empty;
-    Running run(make_, Base{base.name, empty.image(), {}});
+    Running run(make_, Base{base.name, empty.image(), StorageModel(genesis_)});
     for (const StorageCommand& command : base.commands) require_success(run.take({"", command}), "preparing the base");
     run.storage.reset();
     return {base.name, run.disk.image(), run.model};
@@ -182,6 +191,7 @@ class CrashStates {
 
   const FileStorageFactory& make_;
   const CrashStateBounds bounds_;
+  Configuration genesis_ = sample_configuration();
   bool has_memos_ = false;
   CrashFindings findings_;
   Recoveries recoveries_{make_, findings_};
@@ -220,21 +230,34 @@ void CrashStates::crash_at(const DiskImage& image, const Context& context) {
   FaultFileSystem disk;
   disk.restore(image);
   const std::vector<PendingChange> pending = disk.pending();
-  counts_.pending_most = std::max(counts_.pending_most, pending.size());
+  const SectorChanges sectors(pending, bounds_.garbled_sector_bytes);
+  counts_.pending_most = std::max(counts_.pending_most, sectors.changes().size());
   ++counts_.moments;
-  const SubsetBounds bounds{bounds_.pending_max, bounds_.drawn};
-  const bool all = for_each_subset(pending.size(), bounds, [&](const std::vector<bool>& kept) {
+  const auto crash = [&](const std::vector<bool>& kept, const PendingChange* garbled) {
     disk.restore(image);
-    disk.crash_keeping(kept);
+    if (garbled != nullptr) sectors.garble(disk, *garbled);
+    disk.crash_keeping(sectors.spread(kept));
     if (!context.seen.insert(disk.digest()).second) return;
     ++context.states;
     std::optional<DiskImage> crashed;
     if (context.is_crashed_again) crashed = disk.image();
-    const Where where = [&] { return context.moment + ", which keeps " + subset_text(pending, kept); };
+    const Where where = [&] {
+      std::string text = context.moment + ", which keeps " + subset_text(sectors.changes(), kept);
+      if (garbled == nullptr) return text;
+      return text + " and garbles the sector at byte " + std::to_string(garbled->offset) + " of " + garbled->path;
+    };
     recoveries_.judge(disk, context.allowed, context.property, where);
     if (crashed) crash_again(*crashed, context.allowed, where());
-  });
-  if (!all) ++counts_.partly;
+  };
+  const std::size_t count = sectors.changes().size();
+  const SubsetBounds bounds{bounds_.pending_max, bounds_.drawn};
+  if (!for_each_subset(count, bounds, [&](const std::vector<bool>& kept) { crash(kept, nullptr); })) ++counts_.partly;
+  if (bounds_.garbled_sector_bytes == 0) return;
+  for (const PendingChange& change : sectors.changes()) {
+    if (change.kind != PendingChange::Kind::sector) continue;
+    ++counts_.garbled;
+    for (const bool keeps_rest : {false, true}) crash(std::vector<bool>(count, keeps_rest), &change);
+  }
 }
 
 /// Only the process dies. Its unsynced writes can be read, but a later power failure may lose them.
@@ -354,7 +377,8 @@ std::string CrashStates::covered() const {
          " after a second crash, " + std::to_string(counts_.kills) + " kills, " + std::to_string(counts_.failures) +
          " failed calls; " + std::to_string(recoveries_.count()) + " different disks; at most " +
          std::to_string(counts_.pending_most) + " pending changes, with a selection of their subsets at " +
-         std::to_string(counts_.partly) + " moments";
+         std::to_string(counts_.partly) + " moments" +
+         (counts_.garbled == 0 ? "" : "; " + std::to_string(counts_.garbled) + " garbled sectors");
 }
 
 struct NamedProperty {

@@ -76,7 +76,8 @@ std::string difference_of_state(const RecoveredState& expected, const RecoveredS
 
 }  // namespace
 
-Do& Do::format() {
+Do& Do::format(Configuration genesis) {
+  command_.genesis = std::move(genesis);
   command_.is_format = true;
   return *this;
 }
@@ -127,7 +128,7 @@ Do& Do::configurations(std::uint64_t first, std::uint64_t last, std::uint64_t te
 }
 
 std::error_code perform(Storage& storage, const StorageCommand& command) {
-  if (command.is_format) return storage.format(sample_identity(), sample_configuration());
+  if (command.is_format) return storage.format(sample_identity(), command.genesis);
   if (command.memo) return storage.write_memo(*command.memo);
   if (command.is_idle) {
     const std::error_code error = storage.tend();
@@ -218,6 +219,7 @@ std::vector<StorageModel> StorageModel::prefixes(const StorageCommand& command) 
   StorageModel now = *this;
   if (command.is_format) {
     now.formatted_ = true;
+    now.genesis_ = command.genesis;
     states.push_back(now);
   }
   if (command.memo) {
@@ -262,7 +264,7 @@ Observation StorageModel::expected() const {
     if (!state.term_runs.empty() && state.term_runs.back().term == entry.id.term) state.term_runs.pop_back();
     state.term_runs.push_back(entry.id);
   }
-  state.configurations = {ConfigurationAt{{}, sample_configuration()}};
+  state.configurations = {ConfigurationAt{{}, genesis_}};
   if (snapshot_) {
     state.snapshot = snapshot_->meta;
     state.configurations = {snapshot_->meta.configuration};

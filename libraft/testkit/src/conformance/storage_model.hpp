@@ -6,9 +6,13 @@
 #include <optional>
 #include <string>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 namespace libraft::testkit {
+
+/// Has ids and incarnations above 2^53, and addresses with quotes, spaces and non-ASCII letters.
+Configuration sample_configuration();
 
 /// A snapshot with its bytes.
 struct SnapshotData {
@@ -27,6 +31,7 @@ struct StorageCommand {
   std::optional<LogIndex> truncate_from;
   std::optional<LogId> new_start;
   std::vector<Entry> entries;
+  Configuration genesis;  ///< of a format
 
   [[nodiscard]] WriteBatch batch() const { return {hard_state, truncate_from, new_start, entries}; }
 };
@@ -34,7 +39,7 @@ struct StorageCommand {
 /// Builds a command. The calls have the order in which the parts take effect.
 class Do {
  public:
-  Do& format();
+  Do& format(Configuration genesis = sample_configuration());
   /// Calls Storage::tend until the log counts as idle. No other part may follow.
   Do& idle();
   /// No other part may follow.
@@ -81,6 +86,9 @@ std::string difference(const Observation& expected, const Observation& seen);
 /// See the head of this file.
 class StorageModel {
  public:
+  StorageModel() = default;
+  explicit StorageModel(Configuration genesis) : genesis_(std::move(genesis)) {}
+
   /// Applies all of `command`.
   void apply(const StorageCommand& command);
   /// Returns the states that a crash during `command` may leave, from the state before it to the state after it.
@@ -88,6 +96,8 @@ class StorageModel {
 
   [[nodiscard]] Observation expected() const;
   [[nodiscard]] bool is_formatted() const { return formatted_; }
+  /// The first members, or those that a format should get.
+  [[nodiscard]] const Configuration& genesis() const { return genesis_; }
   [[nodiscard]] const HardState& hard_state() const { return hard_state_; }
   [[nodiscard]] const std::optional<SnapshotData>& snapshot() const { return snapshot_; }
   [[nodiscard]] LogId start() const { return start_; }
@@ -96,6 +106,7 @@ class StorageModel {
 
  private:
   bool formatted_ = false;
+  Configuration genesis_ = sample_configuration();
   HardState hard_state_;
   std::string memo_;
   LogId start_;
@@ -106,8 +117,6 @@ class StorageModel {
 // Sample data.
 
 Identity sample_identity();
-/// Has ids and incarnations above 2^53, and addresses with quotes, spaces and non-ASCII letters.
-Configuration sample_configuration();
 Entry sample_entry(std::uint64_t index, std::uint64_t term, std::string data);
 /// Returns an entry with a configuration that no other entry has.
 Entry configuration_entry(std::uint64_t index, std::uint64_t term);

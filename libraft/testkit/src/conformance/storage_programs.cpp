@@ -90,8 +90,8 @@ void add_snapshots(const Ends& at, const StorageModel& model, Steps& steps) {
 
 }  // namespace
 
-std::vector<ProgramBase> program_bases() {
-  const StorageCommand format = Do().format();
+std::vector<ProgramBase> program_bases(const Configuration& genesis) {
+  const StorageCommand format = Do().format(genesis);
   const StorageCommand hard_state = Do().hard_state(1, NodeId{3});
   const StorageCommand log = Do().entry(small(1, 1)).entry(small(2, 1)).entry(small(3, 1));
   return {
@@ -105,7 +105,7 @@ std::vector<ProgramBase> program_bases() {
 std::vector<ProgramStep> next_steps(const StorageModel& model) {
   Steps steps{{"reopen", std::nullopt}};
   if (!model.is_formatted()) {
-    steps.push_back({"format", Do().format()});
+    steps.push_back({"format", Do().format(model.genesis())});
     return steps;
   }
   const Ends at(model);
@@ -122,7 +122,7 @@ std::vector<ProgramStep> mark_steps() {
 }
 
 StorageCommand another_write(const StorageModel& model) {
-  if (!model.is_formatted()) return Do().format();
+  if (!model.is_formatted()) return Do().format(model.genesis());
   const Ends at(model);
   return Do().entry(large(at.last + 1, at.term + 1));
 }

@@ -22,7 +22,7 @@ struct ProgramBase {
 };
 
 /// Returns an empty disk, a log, and a log behind a snapshot.
-std::vector<ProgramBase> program_bases();
+std::vector<ProgramBase> program_bases(const Configuration& genesis);
 
 /// Returns one step of each kind that the rules of Storage allow now. Consecutive entries have the same size. So the
 /// remains of a removed entry may begin exactly where a new entry ends, and look like a part of the log.

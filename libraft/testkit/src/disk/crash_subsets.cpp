@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "disk/fault_disk.hpp"
 
@@ -91,6 +92,31 @@ std::string subset_text(const std::vector<PendingChange>& pending, const std::ve
   }
   if (count == 0) return "nothing of " + std::to_string(pending.size());
   return std::to_string(count) + " of " + std::to_string(pending.size()) + " (" + text + ")";
+}
+
+SectorChanges::SectorChanges(const std::vector<PendingChange>& pending, std::size_t sector_bytes)
+    : sector_bytes_(sector_bytes) {
+  for (PendingChange change : pending) {
+    const bool is_part = sector_bytes != 0 && change.kind == PendingChange::Kind::sector;
+    if (is_part) change.offset -= change.offset % sector_bytes;
+    const bool continues = is_part && !changes_.empty() && changes_.back().kind == change.kind &&
+                           changes_.back().path == change.path && changes_.back().offset == change.offset;
+    if (!continues) changes_.push_back(std::move(change));
+    owners_.push_back(changes_.size() - 1);
+  }
+}
+
+std::vector<bool> SectorChanges::spread(const std::vector<bool>& kept) const {
+  std::vector<bool> flags(owners_.size());
+  for (std::size_t i = 0; i < owners_.size(); ++i) flags[i] = kept[owners_[i]];
+  return flags;
+}
+
+void SectorChanges::garble(FaultFileSystem& disk, const PendingChange& sector) const {
+  const std::uint64_t size = disk.contents(sector.path).value_or("").size();
+  if (sector.offset >= size) return;
+  disk.overwrite(sector.path, sector.offset,
+                 std::string(std::min<std::uint64_t>(sector_bytes_, size - sector.offset), '\xa5'));
 }
 
 }  // namespace libraft::testkit

@@ -24,4 +24,22 @@ bool for_each_subset(std::size_t count, const SubsetBounds& bounds,
 /// Describes a subset, such as "2 of 3 (sector of a, growth of a)".
 std::string subset_text(const std::vector<PendingChange>& pending, const std::vector<bool>& kept);
 
+/// The pending changes of a disk with larger sectors than those of FaultFileSystem.
+class SectorChanges {
+ public:
+  /// If `sector_bytes` is zero, each change stays on its own.
+  SectorChanges(const std::vector<PendingChange>& pending, std::size_t sector_bytes);
+
+  [[nodiscard]] const std::vector<PendingChange>& changes() const { return changes_; }
+  /// Turns a flag for each of changes() into the flags for FaultFileSystem::crash_keeping.
+  [[nodiscard]] std::vector<bool> spread(const std::vector<bool>& kept) const;
+  /// Replaces the whole sector of one of changes() with garbage.
+  void garble(FaultFileSystem& disk, const PendingChange& sector) const;
+
+ private:
+  std::size_t sector_bytes_;
+  std::vector<PendingChange> changes_;
+  std::vector<std::size_t> owners_;  // for each pending change, its position in changes_
+};
+
 }  // namespace libraft::testkit
