@@ -214,7 +214,8 @@ bool BoundsCheck::judge_snapshots_taken(bool is_late) {
     const auto options = options_.find(node);
     if (options == options_.end() || options->second.snapshot_after_entries == 0) continue;
     if (!ledger_.is_member(node)) continue;  // no leader wakes it, so it does not repeat a snapshot that failed
-    const LogIndex covered = ledger_.disks[node].snapshot.index;
+    const DiskShadow& disk = ledger_.disks[node];
+    const LogIndex covered = std::max(disk.snapshot, disk.maybe_snapshot.value_or(LogId{})).index;
     if (memory.applied <= covered) continue;
     const std::uint64_t uncovered = memory.applied.value - covered.value;
     if (uncovered < options->second.snapshot_after_entries) continue;
