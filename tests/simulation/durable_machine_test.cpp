@@ -130,9 +130,14 @@ TEST_CASE("a durable state machine leaves a second cluster that has served no wr
 }
 
 TEST_CASE("a node whose log lost entries behind its state machine returns once its state is deleted") {
-  const RunRecord run = record(stored_chain_service(Keeping::atomic), chain_runs(1, 1, {"disk.lost_tail", "disk.rot"}));
-  CHECK(!run.violation);
-  CHECK(run.trace.find("the state machine is ahead of the log") != std::string::npos);
+  bool was_ahead = false;
+  for (std::uint64_t seed = 32; seed <= 300 && !was_ahead; ++seed) {
+    const RunRecord run =
+        record(stored_chain_service(Keeping::atomic), chain_runs(seed, 1, {"disk.lost_tail", "disk.rot"}));
+    CHECK(!run.violation);
+    was_ahead = run.trace.find("the state machine is ahead of the log") != std::string::npos;
+  }
+  CHECK(was_ahead);
 }
 
 TEST_CASE("the disk of a state machine shares the fate of its node and of its storage") {

@@ -42,7 +42,8 @@ testkit::SimulateOptions host_options(std::uint64_t seeds, double seconds) {
 
 TEST_CASE("groups survive torn writes of their shared log while it is cleaned, and while they sleep, come and go") {
   testkit::SimulateOptions options = host_options(6, 30);
-  options.faults = {"disk.lost_writes", "process.crash_in_write", "group.restart", "group.discard", "group.turnover"};
+  options.faults = {"disk.lost_writes", "disk.garbled_sector", "process.crash_in_write",
+                    "group.restart",    "group.discard",       "group.turnover"};
   const testkit::SimulateReport report = simulate(counting_service(), options);
   INFO(to_text(report) << counts_of(report));
   CHECK(report.violations.empty());

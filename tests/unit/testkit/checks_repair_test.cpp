@@ -15,10 +15,10 @@ struct RepairStage : Stage {
     commit(kOne, 2);
   }
 
-  /// Node 2 restarts, and damage has taken entry 2.
-  void lose_entry(const LogLoss& loss) {
+  /// Node 2 restarts, and has lost entry 2.
+  void lose_entry(const LogLoss& loss, bool is_damaged = true) {
     crash(kTwo);
-    repairs.on_damaged(kTwo);
+    if (is_damaged) repairs.on_damaged(kTwo);
     RecoveredState found = found_nothing(kTwo);
     found.hard_state = {{1}, kOne};
     found.last = {{1}, {1}};
@@ -54,6 +54,20 @@ TEST_CASE("iD9: a log that has recorded its end must report a loss") {
   if (is_sealed) stage.repairs.on_sealed(kTwo);
   stage.lose_entry({is_reported ? kSecondEntry : LogId{}, false});
   CHECK(stage.verdict() == (is_sealed && !is_reported ? "iD9" : ""));
+}
+
+TEST_CASE("iD13: only further damage excuses a loss or a repair after a garbled sector") {
+  const bool is_damaged = GENERATE(false, true);
+  RepairStage stage;
+  stage.repairs.on_garbled(kTwo);
+  SECTION("a loss") {
+    stage.lose_entry({{}, true}, is_damaged);
+  }
+  SECTION("a repair") {
+    if (is_damaged) stage.repairs.on_damaged(kTwo);
+    stage.repairs.on_salvaged(kTwo, {});
+  }
+  CHECK(stage.verdict() == (is_damaged ? "" : "iD13"));
 }
 
 TEST_CASE("iS14: a node votes as if it had the entries that it has lost") {

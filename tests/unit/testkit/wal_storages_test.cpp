@@ -76,12 +76,16 @@ TEST_CASE("a bit that flips while the node runs is repaired or overwritten") {
     for (std::uint64_t i = 0; i < 12; ++i) cluster.append(i);
     const auto part = static_cast<DiskPart>(seed % 4);
     if (!cluster.simulation.damage({2}, part)) continue;
+    const auto file = cluster.simulation.disk({2})->watched_path();
     for (std::uint64_t i = 0; i < seed % 20; ++i) cluster.append(i);
     cluster.simulation.crash({2});
     cluster.simulation.start({2});
     cluster.simulation.run_for(5s);
     CHECK(cluster.simulation.status({2}).state == NodeState::running);
-    CHECK_FALSE(cluster.simulation.is_damaged({2}));
+    // If the file has become a new segment, the bit can remain behind the end of the log.
+    const auto now = cluster.simulation.disk({2})->watched_path();
+    const bool is_reused = now && now != file && now->ends_with(".wal");
+    CHECK((is_reused || !cluster.simulation.is_damaged({2})));
     CHECK(cluster.simulation.status({2}).applied == cluster.simulation.status({1}).applied);
   }
 }

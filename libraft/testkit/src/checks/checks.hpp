@@ -92,6 +92,7 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   void on_entries_lost(NodeId node, LogIndex first) override;
   void on_sealed(NodeId node) override { repairs_.on_sealed(node); }
   void on_damaged(NodeId node) override { repairs_.on_damaged(node); }
+  void on_garbled(NodeId node) override { repairs_.on_garbled(node); }
   void on_salvaged(NodeId node, const Damage& damage) override;
   void on_rebuilt(NodeId node, const Rebuilt& contents, std::error_code error) override;
   void on_folder_deleted(NodeId node) override { repairs_.on_folder_deleted(node); }

@@ -15,9 +15,15 @@ void RepairCheck::on_damaged(NodeId node) {
   ever_damaged_.insert(node);
 }
 
+bool RepairCheck::take_garbling(NodeId node) {
+  const DiskShadow& disk = ledger_.disks[node];
+  return garbled_.erase(node) != 0 && disk.harm == DiskShadow::Harm::none && !disk.is_deleted && !disk.is_old_copy;
+}
+
 void RepairCheck::on_salvaged(NodeId node, const Damage& damage) {
   DiskShadow& disk = ledger_.disks[node];
   if (disk.is_deleted) return;
+  if (take_garbling(node)) report("iD13", node, "a power failure has damaged the storage: " + damage.description);
   if (!ever_damaged_.contains(node)) report("iD7", node, "an undamaged storage is salvaged: " + damage.description);
   disk.harm = DiskShadow::Harm::struck;
   // A salvage makes an interrupted write durable, as `open` does.
@@ -64,12 +70,18 @@ void RepairCheck::on_recovered(NodeId node, const std::optional<RecoveredState>&
   if (state && state->memo.empty() && disk.harm != DiskShadow::Harm::none) without_memo_.insert(node);
   const LogId kept = std::max(found.last, found.snapshot ? found.snapshot->last : LogId{});
   if (kept >= disk.forgotten.last()) disk.forgotten = {};
-  if (disk.harm == DiskShadow::Harm::none || disk.is_deleted) return;
+  const bool is_garbled = take_garbling(node);
+  if ((disk.harm == DiskShadow::Harm::none && !is_garbled) || disk.is_deleted) return;
   const bool is_exposed = disk.log.last().index <= std::exchange(disk.exposed, {});
   // A write in flight may have removed the entries that the core had replaced.
   TermLog had = disk.log;
   if (disk.kept_upto < had.last().index) had.truncate_from(next(disk.kept_upto));
   if (kept >= had.last()) return;
+  if (is_garbled) {
+    return report("iD13", node,
+                  fmt::format("the log was durable up to entry {}, and a power failure has left it up to entry {}",
+                              text(had.last()), text(kept)));
+  }
 
   ledger_.marks.hit(CheckMark::acknowledged_entries_lost);
   const LogId due = newest_committed(had);

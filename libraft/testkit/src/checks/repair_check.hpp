@@ -5,6 +5,7 @@
 //   iD10  a rebuilt storage holds only true entries and snapshots
 //   iD11  nothing is acknowledged into a deleted folder
 //   iD12  no damaged snapshot is sent whole
+//   iD13  a sector that a power failure garbles costs no acknowledged entry, and needs no repair
 //   iS14  a node votes for no log that lacks a committed entry which its disk has acknowledged
 //   iS15  an old copy of a disk does not vote, and only such a copy takes a new incarnation
 //
@@ -30,6 +31,7 @@ class RepairCheck final : public Watcher {
 
   void on_sealed(NodeId node) override { ledger_.disks[node].is_sealed = true; }
   void on_damaged(NodeId node) override;
+  void on_garbled(NodeId node) override { garbled_.insert(node); }
   void on_folder_deleted(NodeId node) override { ledger_.disks[node].is_deleted = true; }
   void on_salvaged(NodeId node, const Damage& damage) override;
   void on_rebuilt(NodeId node, const Rebuilt& contents, std::error_code error) override;
@@ -49,6 +51,8 @@ class RepairCheck final : public Watcher {
 
   /// Returns the newest committed entry of `log`, or zero if its entries have none.
   [[nodiscard]] LogId newest_committed(const TermLog& log) const;
+  /// Returns true once after a garbled sector, if no other fault has touched the data of the node.
+  [[nodiscard]] bool take_garbling(NodeId node);
   void judge_vote(NodeId voter, NodeId candidate, Term term);
   void judge_chunk(const Routing& route, const InstallSnapshot& chunk);
   void report(std::string_view invariant, NodeId node, std::string sentence) {
@@ -60,6 +64,7 @@ class RepairCheck final : public Watcher {
   std::map<std::pair<Term, NodeId>, LogId> candidates_;  // the end of the log with which each one asked for votes
   std::map<std::pair<NodeId, NodeId>, Transfer> transfers_;
   std::set<NodeId> ever_damaged_;
+  std::set<NodeId> garbled_;       // since the storage was last opened
   std::set<NodeId> without_memo_;  // damage and a crash have taken both marks, so the peers know later starts
 };
 

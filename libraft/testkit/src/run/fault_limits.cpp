@@ -117,6 +117,17 @@ bool FaultLimits::can_corrupt(NodeId id, std::span<const Corruption> corruptions
   return can_piece_together(id, after);
 }
 
+bool FaultLimits::has_aligned_log(NodeId id) const {
+  const LogId last = shadow_of(id).log.last();
+  return storages_.survives_garbled_sectors && last != LogId{} &&
+         ledger_.history.configuration_of(last).value.versions.cluster >= kAlignedWritesClusterVersion;
+}
+
+bool FaultLimits::is_unharmed(NodeId id) const {
+  const DiskShadow& disk = shadow_of(id);
+  return disk.harm == DiskShadow::Harm::none && !disk.is_old_copy && !disk.is_deleted;
+}
+
 bool FaultLimits::can_piece_together(NodeId id, const DiskSurvey& after) const {
   const LogHistory& history = ledger_.history;
   const auto& [members_at, members] = history.committed_configuration();

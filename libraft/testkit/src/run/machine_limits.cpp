@@ -31,6 +31,12 @@ bool MachineLimits::can_corrupt(NodeId id, std::span<const Corruption> corruptio
   });
 }
 
+/// One group aligns a shared log for all.
+bool MachineLimits::must_survive_garbling(NodeId id) const {
+  return holds_for_all(id, [id](const Tenant& tenant) { return tenant.limits->is_unharmed(id); }) &&
+         !holds_for_all(id, [id](const Tenant& tenant) { return !tenant.limits->has_aligned_log(id); });
+}
+
 bool MachineLimits::can_lose_disk(NodeId id, bool is_told) const {
   return holds_for_all(id, [=](const Tenant& tenant) { return tenant.limits->can_lose_disk(id, is_told); });
 }

@@ -114,7 +114,8 @@ void Nemesis::strike_data(const FaultEvent& event, const Target& target, NodeId 
 }
 
 bool Nemesis::corrupt(NodeId id, Fault fault, const std::vector<Corruption>& corruptions) {
-  if (!limits_.can_corrupt(id, corruptions)) return false;
+  const bool is_harmless = corruptions.size() == 1 && corruptions.front().is_harmless;
+  if (!is_harmless && !limits_.can_corrupt(id, corruptions)) return false;
   count(fault);
   for (const Corruption& each : corruptions) {
     // The node may notice the removal before the damage. A host needs only its newest segment.
@@ -209,7 +210,7 @@ void Nemesis::lose_tail(NodeId id, const FaultEvent& event) {
   ambush(event);
 }
 
-// The sector may also hold records that were acknowledged long ago.
+// In a packed log, the sector may also hold records that were acknowledged long ago. An aligned log has no such excuse.
 void Nemesis::garble(NodeId id) {
   const std::vector<DiskRange> sectors = cluster_.simulation().interrupted_sectors(id);
   if (sectors.empty() || cluster_.is_up(id)) return;
@@ -217,7 +218,10 @@ void Nemesis::garble(NodeId id) {
   const DiskRange& sector = random.chance(500000) ? sectors.front() : sectors[random.below(sectors.size())];
   const auto contents = cluster_.simulation().disk(id)->contents(sector.path);
   if (!contents || sector.offset >= contents->size()) return;
-  Corruption garbled = zeros_at(sector.path, *contents, sector.offset, sector.size);
+  const bool is_harmless = limits_.must_survive_garbling(id);
+  const std::uint64_t bytes = is_harmless && random.chance(500000) ? 4096 : sector.size;
+  Corruption garbled = zeros_at(sector.path, *contents, sector.offset - sector.offset % bytes, bytes);
+  garbled.is_harmless = is_harmless;
   if (random.chance(800000)) {
     for (char& byte : garbled.bytes) byte = static_cast<char>(random.draw());
   }

@@ -18,6 +18,8 @@ struct Corruption {
   std::string path;
   std::uint64_t offset = 0;  ///< for a cut: the new size
   std::string bytes = {};    ///< only for an overwrite
+  /// True for a part of a power failure that must cost no acknowledged data. The checks then excuse nothing.
+  bool is_harmless = false;
 
   /// Returns false if the file or the place does not exist.
   bool apply_to(FaultFileSystem& files) const {

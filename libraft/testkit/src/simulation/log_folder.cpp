@@ -24,7 +24,7 @@ std::vector<DiskRange> records_before_last_write(const FaultFileSystem& disk) {
     if (kind_of_log_file(path) != LogFile::segment) continue;
     const auto visit = [&](const wal::Place& place, const wal::Record& record) {
       if (record.begins_write) last_write = records.size();
-      records.push_back({path, place.offset, record.bytes});
+      if (record.type != wal::kPaddingRecord) records.push_back({path, place.offset, record.bytes});
       return std::error_code{};
     };
     const auto file = copy.open(path, OpenMode::read);
@@ -82,6 +82,7 @@ DiskStorage shared_log_storages(GroupId group) {
     return log->storage(group);
   };
   storage.find = [group](const FaultFileSystem& disk, NodeId, DiskPart part) { return find_in_log(disk, group, part); };
+  storage.survives_garbled_sectors = true;
   return storage;
 }
 

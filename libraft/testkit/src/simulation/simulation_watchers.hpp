@@ -76,6 +76,9 @@ class Watchers {
   void on_rebuilt(NodeId node, const Rebuilt& contents, std::error_code error) const {
     for (Watcher* watcher : list_) watcher->on_rebuilt(node, contents, error);
   }
+  void on_garbled(NodeId node) const {
+    for (Watcher* watcher : list_) watcher->on_garbled(node);
+  }
   void on_damaged(NodeId node) const {
     for (Watcher* watcher : list_) watcher->on_damaged(node);
   }

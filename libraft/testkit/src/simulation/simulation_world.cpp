@@ -258,6 +258,11 @@ bool Simulation::World::damage(Member& member, DiskPart part) {
 
 bool Simulation::World::corrupt(Member& member, const Corruption& corruption) {
   if (!member.disk) return false;
+  if (corruption.is_harmless) {
+    note("disk.torn_write", member.id, corruption.path + " is garbled at byte " + std::to_string(corruption.offset));
+    for (const World* const group : groups()) group->watchers_.on_garbled(member.id);
+    return corruption.apply_to(member.disk->files());
+  }
   if (!(member.log ? member.log->corrupt(corruption) : corruption.apply_to(member.disk->files()))) return false;
   const std::string& path = corruption.path;
   const std::string offset = std::to_string(corruption.offset);

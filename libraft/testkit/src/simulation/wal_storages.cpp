@@ -56,10 +56,12 @@ std::optional<DiskRange> find(const FaultFileSystem& disk, NodeId id, DiskPart p
     return contents ? std::optional(DiskRange{path, 0, contents->size()}) : std::nullopt;
   }
   std::vector<DiskRange> ranges;
-  for (Found& record : noticeable_records(disk, folder)) {
-    if (is_part(record.kind, part)) ranges.push_back(std::move(record.range));
+  std::optional<DiskRange> head;  // it repeats term and vote
+  for (const Found& record : noticeable_records(disk, folder)) {
+    if (is_part(record.kind, part)) ranges.push_back(record.range);
+    if (record.kind == WalRecord::Kind::segment && part == DiskPart::hard_state) head = record.range;
   }
-  if (ranges.empty()) return std::nullopt;
+  if (ranges.empty()) return head;
   return part == DiskPart::log_middle ? ranges[ranges.size() / 2] : ranges.back();
 }
 
@@ -71,6 +73,7 @@ DiskStorage wal_storages() {
     return wal_storage(folder_of(id), {.files = &files, .segment_bytes = kSegmentBytes});
   };
   storage.find = find;
+  storage.survives_garbled_sectors = true;
   return storage;
 }
 

@@ -108,6 +108,8 @@ struct Watcher {
   virtual void on_rebuilt(NodeId, const Rebuilt&, std::error_code) {}
   /// Bytes of a file were changed, or a file was removed.
   virtual void on_damaged(NodeId) {}
+  /// A power failure has garbled a sector that was being written, in a storage that must survive that.
+  virtual void on_garbled(NodeId) {}
   /// Simulation::lose_entries removed all entries from `first` on.
   virtual void on_entries_lost(NodeId, [[maybe_unused]] LogIndex first) {}
   /// The next life of the node has an empty disk.

@@ -106,6 +106,9 @@ struct DiskStorage {
   std::function<std::unique_ptr<Storage>(FileSystem&, NodeId)> make;
   /// Returns the position of such data on the disk, or nullopt if there is none. Only Simulation::damage() needs it.
   std::function<std::optional<DiskRange>(const FaultFileSystem&, NodeId, DiskPart)> find;
+  /// Set it if, from cluster version 7 on, the storage loses no acknowledged data when a power failure garbles a sector
+  /// that was being written. simulate() then demands that, and otherwise treats such a sector as damage.
+  bool survives_garbled_sectors = false;
 };
 
 /// Returns the durable storage of the library (wal_storage) for the nodes of a Simulation.
