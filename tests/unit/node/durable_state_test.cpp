@@ -203,7 +203,7 @@ TEST_CASE("a transfer continues after a restart, and the log waits for it") {
   ListWorld world(3, GENERATE(Kind::streamed, Kind::files), [](CoreOptions& options) {
     slow_transfers(options);
     options.snapshot_after_bytes = options.trailing_bytes_max = 200;
-    options.snapshot_growth_factor = 2;
+    options.snapshot_growth_factor = 60;  // each command takes a page
   });
   Member& leader = world.start();
   Member& follower = world.leave_behind();

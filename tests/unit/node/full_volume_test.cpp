@@ -35,7 +35,7 @@ TEST_CASE("overwrites of a state that fits never fill a volume") {
     REQUIRE(write_block(world, leader)->is_done());
     forget_commands(world, nodes);
   }
-  CHECK(leader.node->metrics().snapshots_taken < 30);
+  CHECK(leader.node->metrics().snapshots_taken < 80);
   for (std::uint64_t id = 1; id <= nodes; ++id) CHECK(world[id].logger->count("the disk is full") == 0);
 }
 
@@ -45,7 +45,12 @@ TEST_CASE("a cluster without space refuses commands, serves reads, survives a re
   for (std::uint64_t id = 1; id <= nodes; ++id) world.disk(world[id]).set_bytes_max(kVolumeBytes);
   world.start();
   std::error_code refusal;
-  for (int i = 0; i < 300 && refusal != errc::no_space; ++i) refusal = write_block(world, world.elect())->error;
+  // A compaction frees the padding of the log, so the first refusal need not last.
+  for (int i = 0, refused = 0; i < 600 && refused < 2; ++i) {
+    refusal = write_block(world, world.elect())->error;
+    refused = refusal == errc::no_space ? refused + 1 : 0;
+    if (refused == 1) world.pass(10s);
+  }
   REQUIRE(refusal == errc::no_space);
   CHECK(refusal == condition::retry_safe);
   CHECK(world.elect().machine->commands.size() > 80);

@@ -95,7 +95,7 @@ TEST_CASE("a restart with a durable state reads little more than the log that it
   world.of(node).reads->take();
   world.restart(node);
   REQUIRE(node.status().state == NodeState::running);
-  CHECK(world.of(node).reads->take() < 80'000);  // of more than 300 000
+  CHECK(world.of(node).reads->take() < 160'000);  // of more than 600 000
   CHECK(world.is_level(node));
   CHECK(world.of(node).machine->state() == state);
 }
@@ -120,7 +120,7 @@ TEST_CASE("a node repairs the damage that its lazy start has skipped even if it 
   const bool sleeps = GENERATE(false, true);
   LazyWorld world(3, GENERATE(LogKind::wal, LogKind::shared), ListKind::streamed, [&](NodeOptions& options) {
     options.founds_with_newest_versions = true;
-    options.scrub_bytes_per_second = 10'000;
+    options.scrub_bytes_per_second = 22'000;
     if (!sleeps) return;
     options.sleep_interval = 60s;
     options.core.election_timeout = 2s;

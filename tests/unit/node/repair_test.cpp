@@ -94,7 +94,10 @@ TEST_CASE("a node with a torn write waits for a voter that repairs a newer log")
   leader.propose("stranded");
   world.pass(50ms);
   world.stop_all();
-  world.flip(torn, ".wal", "third");
+  // An intact padding record would show that no later write had begun.
+  const std::string segment = "/data/0000000000000002.wal";
+  const std::size_t third_at = world.disk(torn).contents(segment).value_or("").find("third");
+  REQUIRE(world.disk(torn).overwrite(segment, third_at, std::string(100, '?')));
   world.flip(leader, ".wal", "stranded");
   world.create_and_start_all();
   world.pass(25s);

@@ -38,8 +38,12 @@ void tear(WalWorld& world, Member& member) {
   for (const std::string& path : disk.paths()) {
     if (path.ends_with(".wal")) last = path;
   }
-  const std::size_t end = disk.contents(last)->find_last_not_of('\0');
-  REQUIRE(disk.overwrite(last, end + 24, "torn"));
+  constexpr std::size_t kTypeAt = 20;
+  constexpr char kEndMarker = 69;
+  const std::string contents = disk.contents(last).value_or("");
+  std::size_t end = 0;
+  while (contents.at(end + kTypeAt) != kEndMarker) end += 4096;
+  REQUIRE(disk.overwrite(last, end, "torn"));
 }
 
 }  // namespace
