@@ -24,8 +24,8 @@ struct SharedLogOptions {
   /// The file system that contains the folder, or null for that of the operating system. An object that you pass here
   /// must outlive the log, its storages and their snapshot readers.
   FileSystem* files = nullptr;
-  /// The size in bytes of a log file. The minimum is 4 KiB, and the maximum 1 GiB. If the volume is short of space, the
-  /// log makes smaller files.
+  /// The size in bytes of a log file. The minimum is 4 KiB, and 32 KiB from cluster version 7 on. The maximum is 1 GiB.
+  /// If the volume is short of space, the log makes smaller files.
   std::uint64_t segment_bytes = 64u << 20;
   /// Names a group whose entries keep an old file alive, so that you can ask it for a snapshot. It runs on a thread of
   /// the log and must not block.
