@@ -94,10 +94,10 @@ std::error_code SegmentWriter::write_again(std::uint64_t from, std::uint64_t to)
 /// Writes the bytes again if the device has others than the cache. They were not acknowledged then.
 std::error_code SegmentWriter::restore_unwritten(std::uint64_t from, std::uint64_t to) {
   std::string cached;
-  std::string stored;
   if (const auto error = read_exactly(*file_, from, to - from, cached)) return error;
-  file_->forget_cache(0, std::max(file_size_, to));  // a smaller range could be a part of a large folio, which stays
-  if (!read_exactly(*file_, from, to - from, stored) && stored == cached) return {};
+  std::string stored(cached.size(), '\0');
+  const auto count = file_->read_from_device(from, stored);
+  if (count && *count == stored.size() && stored == cached) return {};
   if (const auto error = file_->write_at(from, cached)) return error;
   return file_->sync();
 }
