@@ -4,9 +4,11 @@
 
 #include <libraft/testkit/simulate.hpp>
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <system_error>
 #include <vector>
 
 namespace libraft::test::durable_state {
@@ -48,6 +50,41 @@ TEST_CASE("a state without a stored copy survives damage to the storage") {
   INFO(to_text(report));
   CHECK(report.violations.empty());
   CHECK(report.marks.at("repair_begun") > 0);
+}
+
+TEST_CASE("a leader sleeps while it keeps a capture for a dead follower, and removes the capture in time") {
+  using std::chrono::seconds;
+  SimulationOptions options;
+  options.core.heartbeat_interval = std::chrono::milliseconds(100);
+  options.core.election_timeout = seconds(1);
+  options.core.trailing_entries = options.core.trailing_entries_for_followers_max = 0;
+  options.adjust = [](NodeId, NodeOptions& node) { node.sleep_interval = seconds(10); };
+  Simulation cluster(
+      options,
+      [&cluster](NodeId id) { return std::make_unique<StoredList>(cluster.state_machine_disk(id), Kind::files); },
+      wal_storages());
+  cluster.start_all();
+  cluster.run_for(seconds(5));
+  const NodeId leader = cluster.leader();
+  const NodeId follower{leader.value % 3 + 1};
+  cluster.crash(follower);
+  cluster.propose(leader, Bytes("1"), {}, [](std::error_code error, const Applied&) { CHECK(!error); });
+  cluster.run_for(seconds(3));
+  cluster.take_snapshot(leader, seconds(1), [](std::error_code error, LogId) { CHECK(!error); });
+  cluster.run_for(seconds(1));
+  const auto has_capture = [&] {
+    return cluster.state_machine_disk(leader).contents("/transfers/outgoing-0/a").has_value();
+  };
+
+  cluster.lose_large(leader, follower, true);
+  cluster.start(follower);
+  REQUIRE(cluster.run_until(has_capture, seconds(30)));
+  cluster.crash(follower);
+  CHECK(cluster.run_until([&] { return cluster.status(leader).is_asleep; }, seconds(5)));
+  cluster.run_for(seconds(40));
+  CHECK(has_capture());
+  cluster.run_for(seconds(45));
+  CHECK_FALSE(has_capture());
 }
 
 TEST_CASE("a state whose sync does nothing is found") {

@@ -30,7 +30,8 @@ Captures::Captures(const CoreOptions& options, const Parts& parts, bool is_state
 // Those who need the state.
 
 void Captures::send(const SendSnapshotChunk& chunk) {
-  Recipient& recipient = recipients_[chunk.to];
+  Recipient& recipient = recipients_.try_emplace(chunk.to, Recipient{{}, false, parts_.runtime.now()}).first->second;
+  is_in_use_ = true;
   recipient.is_waiting = !recipient.capture || recipient.capture->meta() != chunk.meta;
   if (recipient.is_waiting) return serve(parts_.core.progress());
   parts_.reader.send(chunk, recipient.capture);
@@ -115,6 +116,7 @@ void Captures::on_finished(const Result<Capture>& capture) {
     parts_.reporter.log(LogLevel::info, "captured the state after entry {}: {} bytes", meta.last.index.value,
                         meta.size);
     set_newest(*capture);
+    is_in_use_ = true;
     parts_.core.set_snapshot_cost(meta.size);
   } else {
     parts_.reporter.log(LogLevel::warning, "could not capture the state: {}", capture.error().message());
@@ -145,22 +147,28 @@ void Captures::on_step(const Event& event, const Effects& effects) {
 }
 
 void Captures::on_time(const std::vector<PeerProgress>& followers) {
+  const TimePoint now = parts_.runtime.now();
+  is_in_use_ = false;
   std::uint64_t cost = 0;
   for (auto at = recipients_.begin(); at != recipients_.end();) {
     const auto follower = std::find_if(followers.begin(), followers.end(),
                                        [&](const PeerProgress& each) { return each.id == at->first; });
     Capture& capture = at->second.capture;
-    const bool is_served = follower == followers.end() || !needs_log_kept(*follower) ||
+    const bool is_active = follower != followers.end() && follower->is_active;
+    if (is_active) at->second.active_at = now;
+    const bool is_gone = now - at->second.active_at >= kRecipientPatience * options_.election_timeout;
+    const bool is_served = follower == followers.end() || is_gone || !needs_log_kept(*follower) ||
                            (follower->state != ProgressState::snapshot && !is_usable(capture));
     if (is_served) {
       drop(std::move(capture));
       at = recipients_.erase(at);
       continue;
     }
+    is_in_use_ = is_in_use_ || is_active;
     if (capture) cost = std::max(cost, capture->meta().size);
     ++at;
   }
-  if (newest_ && parts_.runtime.now() < keep_until_) {
+  if (newest_ && now < keep_until_) {
     cost = std::max(cost, newest_->meta().size);
   } else if (newest_ && cost == 0) {
     set_newest(nullptr);

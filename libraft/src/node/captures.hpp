@@ -62,8 +62,8 @@ class Captures {
   [[nodiscard]] bool is_oversized() const { return oversized_ == parts_.status.snapshot; }
 
   [[nodiscard]] bool is_capturing() const { return is_capturing_; }
-  /// True if on_time() has nothing to end.
-  [[nodiscard]] bool is_idle() const { return !is_capturing_ && !newest_ && recipients_.empty(); }
+  /// True if the node may sleep. It may keep captures for peers that are silent, and ends them when it wakes.
+  [[nodiscard]] bool is_idle() const { return !is_capturing_ && !is_in_use_; }
 
   /// Starts nothing more, and asks the current capture to stop.
   void close();
@@ -74,6 +74,7 @@ class Captures {
   struct Recipient {
     Capture capture;  ///< that it got last; may be null
     bool is_waiting = false;
+    TimePoint active_at;  ///< by the clock of the node, because that of the core stands still during a sleep
   };
   struct BackupWaiter {
     LogIndex covered;
@@ -94,8 +95,9 @@ class Captures {
   Errands errands_;
   StopFlag stop_;
   bool is_capturing_ = false;
-  TimePoint retry_at_;    // for followers and peers, after a failed capture
-  TimePoint keep_until_;  // for peers under repair
+  bool is_in_use_ = false;  // a capture is new, or has an active recipient
+  TimePoint retry_at_;      // for followers and peers, after a failed capture
+  TimePoint keep_until_;    // for peers under repair
   std::optional<LogId> oversized_;
   std::map<NodeId, Recipient> recipients_;  // until they have caught up
   std::vector<BackupWaiter> backups_;
