@@ -125,8 +125,10 @@ TEST_CASE("a correct durable state machine survives errors and lack of space on 
   Service service = stored_chain_service(Keeping::atomic);
   service.handles_disk_errors = true;
   const std::string fault = GENERATE("disk.state_error", "disk.state_no_space");
-  SimulateOptions options = chain_runs(1, 4, {fault});
-  options.hosts = GENERATE(false, true);
+  const bool has_hosts = GENERATE(false, true);
+  // The first group of a host writes rarely, and so meets few of the faults.
+  SimulateOptions options = chain_runs(1, has_hosts ? 16 : 4, {fault});
+  options.hosts = has_hosts;
   const SimulateReport report = simulate(service, options);
   INFO(to_text(report));
   CHECK(report.violations.empty());
