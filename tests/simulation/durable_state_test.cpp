@@ -72,18 +72,19 @@ TEST_CASE("a leader sleeps while it keeps a capture for a dead follower, and rem
   cluster.run_for(seconds(3));
   cluster.take_snapshot(leader, seconds(1), [](std::error_code error, LogId) { CHECK(!error); });
   cluster.run_for(seconds(1));
-  const auto files = [&] { return cluster.state_machine_disk(leader).paths().size(); };
-  const std::size_t without_capture = files();
+  const auto has_capture = [&] {
+    return cluster.state_machine_disk(leader).contents("/transfers/outgoing-0/a").has_value();
+  };
 
   cluster.lose_large(leader, follower, true);
   cluster.start(follower);
-  REQUIRE(cluster.run_until([&] { return files() > without_capture; }, seconds(30)));
+  REQUIRE(cluster.run_until(has_capture, seconds(30)));
   cluster.crash(follower);
   CHECK(cluster.run_until([&] { return cluster.status(leader).is_asleep; }, seconds(5)));
   cluster.run_for(seconds(40));
-  CHECK(files() > without_capture);
+  CHECK(has_capture());
   cluster.run_for(seconds(45));
-  CHECK(files() == without_capture);
+  CHECK_FALSE(has_capture());
 }
 
 TEST_CASE("a state whose sync does nothing is found") {
