@@ -1,6 +1,7 @@
 // Elections after a log has lost entries, or may have (§3.6.1; Alagappan et al., FAST 2018).
 #include "support/catch.hpp"
 #include "support/incarnations.hpp"
+#include "support/membership.hpp"
 
 using namespace libraft;
 using namespace libraft::test;
@@ -117,6 +118,17 @@ TEST_CASE("a sole voter stays unavailable after a certain loss, and does not wai
     CHECK_FALSE(cluster.node(1).core->status().loss.is_suspected);
     CHECK(cluster.elect() == (evidence == Evidence::suspected));
   }
+}
+
+TEST_CASE("after a torn write, a node that becomes the sole voter waits for nobody") {
+  CoreCluster cluster(2, patient(), 1);
+  establish(cluster);
+  CoreNode& node = cluster.node(2);
+  cluster.damage(node, node.disk.last().index, Evidence::suspected);
+  REQUIRE_FALSE(change(cluster, cluster.node(1), members({2})));
+  cluster.settle();
+  REQUIRE(node.core->configuration().value.voters.size() == 1);
+  CHECK_FALSE(node.core->status().loss.is_suspected);
 }
 
 TEST_CASE("after torn writes on all nodes, the newest log is elected within four election timeouts") {

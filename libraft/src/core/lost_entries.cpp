@@ -58,7 +58,6 @@ void begin_loss(Context& context, const LogLoss& loss) {
   // A log with an entry of a later term has all that was committed up to this one (§3.6.3).
   suspicion.needed = {LogIndex{}, Term{state.term.value + 1}};
   renew_patience(state);
-  compare_with_others(context);  // a sole voter has nobody to wait for
   settle_loss(context);
 }
 
@@ -105,6 +104,7 @@ void on_log_named(Context& context, const AppendEntries& request) {
 // a voter with each quorum that has committed an entry, in both halves of a joint configuration too.
 void settle_loss(Context& context) {
   State& state = context.state;
+  if (state.suspicion) compare_with_others(context);  // the voters may have changed; a sole one has nobody to wait for
   if (state.lost_last != LogId{} && state.log.last() >= state.lost_last) {
     context.mark(Mark::loss_made_up);
     state.lost_last = {};

@@ -39,7 +39,7 @@ class AdminPages::Impl {
     std::string_view path;
     HttpReply (Impl::*answer)(const HttpRequest&) const;
   };
-  static constexpr std::size_t kPages = 16;
+  static constexpr std::size_t kPages = 17;
   static const std::array<Page, kPages> pages;
 
   [[nodiscard]] HttpReply answer(const Page& page, const HttpRequest& request) const {

@@ -227,7 +227,7 @@ void require_allowed_after(FaultRun& run, const std::string& fault) {
 
 void fail_each_call(const FileStorageFactory& make, std::error_code error, FaultRun::NoSpace no_space) {
   for (std::uint64_t call = 1; call < kCallsMax; ++call) {
-    const std::string fault = "\"" + error.message() + "\" at " + call_text(call);
+    const std::string fault = std::string("\"").append(error.message()) + "\" at " + call_text(call);
     FaultRun run(make);
     run.disk.fail_at(call, error);
     auto storage = run.storage();

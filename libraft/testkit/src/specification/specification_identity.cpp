@@ -90,7 +90,7 @@ void Specification::judge_identity(const CoreStatus& after) {
        founder_.value);
   must(after.awaits_cluster == awaits_cluster(), "a node with a log up to {} {} that it awaits the cluster",
        log_.last().index.value, after.awaits_cluster ? "says" : "does not say");
-  loss_.reach(log_.last());
+  loss_.reach(members(), log_.last());
   if (!after.loss.is_suspected && loss_.may_end_suspicion(log_.last())) loss_.end_suspicion();
   must(after.loss.last == loss_.loss().last, "the log is said to lack entries up to {}, and lacks them up to {}",
        after.loss.last.index.value, loss_.loss().last.index.value);

@@ -65,7 +65,8 @@ class SpecifiedLoss {
   }
   void end_suspicion() { loss_.is_suspected = false; }
   /// The own log ends with `last`.
-  void reach(LogId last) {
+  void reach(const Configuration& members, LogId last) {
+    if (loss_.is_suspected) compare(members);
     if (last >= loss_.last) loss_.last = {};
     if (must_end_suspicion(last)) end_suspicion();
   }
