@@ -12,7 +12,7 @@ namespace libraft::wal {
 namespace {
 
 constexpr std::size_t kBufferBytesKept = 8u << 20;
-constexpr std::uint64_t kPreparedBytes = 256u << 10;
+constexpr std::uint64_t kPreparedBytes = 1u << 20;
 /// Writes of at least this size take less time without preparation.
 constexpr std::uint64_t kLargeWriteBytes = 32u << 10;
 constexpr std::uint64_t kShortFileBytesMin = 4u << 10;
