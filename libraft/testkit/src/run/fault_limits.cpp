@@ -55,6 +55,15 @@ std::set<NodeId> FaultLimits::able_of(std::span<const NodeId> nodes) const {
   return able;
 }
 
+std::vector<NodeId> FaultLimits::awaited_outsiders(NodeId id, const std::set<NodeId>& nodes) const {
+  if (!cluster_.is_up(id) || cluster_.simulation().status(id).abstention.empty()) return {};
+  std::vector<NodeId> outsiders = cluster_.ids();
+  std::erase_if(outsiders, [&](NodeId other) {
+    return nodes.contains(other) || !cluster_.is_up(other) || shadow_of(other).log.last() <= shadow_of(id).log.last();
+  });
+  return outsiders;
+}
+
 std::vector<Membership> FaultLimits::open_goals() const {
   return caretaker_ != nullptr ? caretaker_->open_goals() : std::vector<Membership>{};
 }

@@ -42,6 +42,9 @@ class FaultLimits final : public Watcher {
   [[nodiscard]] std::set<NodeId> sound_of(std::span<const NodeId> nodes) const;
   /// Returns those of `nodes` that can vote while the others repair their data.
   [[nodiscard]] std::set<NodeId> able_of(std::span<const NodeId> nodes) const;
+  /// Returns the running nodes outside `nodes` that have a newer log than node `id`. After a torn write, it waits for
+  /// them even if they cannot receive anything, until an administrator stops them.
+  [[nodiscard]] std::vector<NodeId> awaited_outsiders(NodeId id, const std::set<NodeId>& nodes) const;
   /// Returns whether these nodes can make progress in whichever configuration is in force, and complete each change
   /// that has been asked for.
   [[nodiscard]] bool can_decide(const std::set<NodeId>& nodes) const;

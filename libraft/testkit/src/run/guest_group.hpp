@@ -97,6 +97,8 @@ class GuestGroup final : private Watcher {
   void enter(Stage stage);
   /// Returns whether the present stage has reached its end. Reports a violation if that takes too long.
   [[nodiscard]] bool judge_stage();
+  /// See FaultLimits::awaited_outsiders.
+  void stop_awaited_outsiders();
   [[nodiscard]] Stage next_stage() const;
   bool judge(bool holds, Duration limit, std::string_view invariant, std::string_view complaint);
   void compare_states();

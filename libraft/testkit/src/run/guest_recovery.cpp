@@ -74,8 +74,9 @@ bool GuestGroup::judge_stage() {
         const bool runs = cluster_.is_up(host) && replicas_.at(host).stopped != cluster_.lives(host);
         return runs && !liveness.has_failed(host) && !liveness.is_absent(host);
       };
-      return judge(all(is_fit), limit + 4 * settings_.simulation.core.torn_write_patience, "iL11",
-                   "a node did not start and vote again in time");
+      const Duration fitness_limit = limit + 4 * settings_.simulation.core.torn_write_patience;
+      if (agenda_.now() - stage_begun_ > fitness_limit) stop_awaited_outsiders();
+      return judge(all(is_fit), fitness_limit, "iL11", "a node did not start and vote again in time");
     }
     case Stage::leader:
       return liveness.judge_leader();
@@ -101,6 +102,15 @@ bool GuestGroup::judge_stage() {
       break;
   }
   return true;
+}
+
+void GuestGroup::stop_awaited_outsiders() {
+  for (const NodeId host : demand_.nodes) {
+    for (const NodeId outsider : limits_.awaited_outsiders(host, demand_.nodes)) {
+      hosts_.first.crash(outsider);
+      stage_begun_ = agenda_.now();
+    }
+  }
 }
 
 bool GuestGroup::judge(bool holds, Duration limit, std::string_view invariant, std::string_view complaint) {

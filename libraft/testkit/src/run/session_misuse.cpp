@@ -14,13 +14,17 @@
 namespace libraft::testkit {
 
 // A service tolerates a second execution if its clients repeat commands anyway.
+bool forgets_expired_clients(const Service& service, const Settings& settings) {
+  return settings.clients.has_few_sessions && !service.client && settings.clients.again_ppm > 0 &&
+         stream(settings.seed, Purpose::sessions, 2).chance(500000);
+}
+
 SessionMisuse::SessionMisuse(const Service& service, Cluster& cluster, Agenda& agenda, const Settings& settings)
     : cluster_(cluster),
       agenda_(agenda),
       settings_(settings.clients),
       random_(stream(settings.seed, Purpose::sessions, 1)),
-      forgets_expired_(settings_.has_few_sessions && !service.client && settings_.again_ppm > 0 &&
-                       random_.chance(500000)) {}
+      forgets_expired_(forgets_expired_clients(service, settings)) {}
 
 void SessionMisuse::check(const Operation& operation, std::error_code error) const {
   if (error != errc::invalid_since && error != errc::sequence_reused) return;

@@ -16,6 +16,9 @@
 
 namespace libraft::testkit {
 
+/// Returns whether the run clears the filter although clients expire, so that their requests can run again.
+[[nodiscard]] bool forgets_expired_clients(const Service& service, const Settings& settings);
+
 class SessionMisuse {
  public:
   SessionMisuse(const Service& service, Cluster& cluster, Agenda& agenda, const Settings& settings);

@@ -2,6 +2,7 @@
 #include "run/successor.hpp"
 
 #include "checks/text.hpp"
+#include "run/session_misuse.hpp"
 
 #include <libraft/error.hpp>
 #include <libraft/status.hpp>
@@ -104,6 +105,7 @@ void Successor::judge_repeat(NodeId at, const Backups::Acknowledged& first, cons
   const bool is_inherited = first.applied.index <= founding_.committed;
   const std::string what = fmt::format("request {} of client {}, which was entry {} of the old cluster,",
                                        first.operation.sequence, first.operation.session, first.applied.index.value);
+  if (forgets_expired_clients(service_, settings_)) return;
   if (executed > (is_inherited ? 0 : 1)) return report("iK5", at, what + " is executed again");
   if (outcome.error == errc::session_expired && !settings_.clients.has_few_sessions) {
     return report("iK5", at, what + " has an expired session, although the table has room");

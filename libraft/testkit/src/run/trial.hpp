@@ -93,8 +93,6 @@ class Trial final : private Watcher {
   void take(const BrokenRule& broken);
   /// Runs until the members among `nodes` have repaired their data and vote again (iL11).
   bool await_repairs(const std::set<NodeId>& nodes);
-  /// Stops the nodes outside `nodes` whose newer logs node `id` waits for, as an administrator would.
-  bool stop_awaited_outsiders(NodeId id, const std::set<NodeId>& nodes);
 
   // Watcher.
   void on_crashed(NodeId id) override;

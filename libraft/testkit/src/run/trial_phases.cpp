@@ -142,7 +142,10 @@ bool Trial::await_repairs(const std::set<NodeId>& nodes) {
   // A look at a damaged disk is expensive, so this does not use await().
   for (auto unfit = std::find_if(nodes.begin(), nodes.end(), is_unfit); !finding_ && unfit != nodes.end();
        unfit = std::find_if(nodes.begin(), nodes.end(), is_unfit)) {
-    if (agenda_.now() >= end && stop_awaited_outsiders(*unfit, nodes)) end = agenda_.now() + limit;
+    for (const NodeId id : agenda_.now() >= end ? limits_.awaited_outsiders(*unfit, nodes) : std::vector<NodeId>{}) {
+      cluster_.crash(id);
+      end = agenda_.now() + limit;
+    }
     if (agenda_.now() >= end) {
       find("iL11",
            fmt::format("node {} did not repair its data and vote again in time: {}", unfit->value, situation()));
@@ -150,19 +153,6 @@ bool Trial::await_repairs(const std::set<NodeId>& nodes) {
     run_to(agenda_.now() + milliseconds(200));
   }
   return !finding_;
-}
-
-// A node that can send but not receive never takes part, and no timer gives up its log.
-bool Trial::stop_awaited_outsiders(NodeId id, const std::set<NodeId>& nodes) {
-  if (!limits_.suspects_loss(id) && !checks_.liveness().is_absent(id)) return false;
-  const std::map<NodeId, DiskShadow>& disks = checks_.ledger().disks;
-  bool has_stopped = false;
-  for (const auto& [other, disk] : disks) {
-    if (nodes.contains(other) || !cluster_.is_up(other) || disk.log.last() <= disks.at(id).log.last()) continue;
-    cluster_.crash(other);
-    has_stopped = true;
-  }
-  return has_stopped;
 }
 
 void Trial::replace_broken(const std::set<NodeId>& core) {

@@ -163,7 +163,10 @@ void Specification::receive(const CoreStep&, const Routing& route, const AppendE
   Disk* const disk = reply.term == term_ ? know_disk({route.from, route.from_incarnation}) : nullptr;
   if (disk == nullptr) return;
   disk->read_acknowledged = std::max(disk->read_acknowledged, reply.read_sequence);
-  if (reply.accepted && reply.read_sequence >= disk->first_sequence) match(*disk, reply.match);
+  // A follower does not count while it is too old for the log. The lowest byte of the unused index has its version.
+  const std::uint64_t newest_version = kBaseClusterVersion + reply.rejected.value % 256;
+  const bool counts = reply.accepted && newest_version >= members().versions.cluster;
+  if (counts && reply.read_sequence >= disk->first_sequence) match(*disk, reply.match);
 }
 
 /// Returns what this leader knows of a disk that answered it. Returns nullptr if its node is no member.
