@@ -96,8 +96,9 @@ def test_a_url_that_leads_to_another_node_is_refused_and_can_be_repaired(cluster
     raftctl([leader], "status")
 
 
-def test_a_replacement_is_cancelled_on_nodes_of_an_old_release(cluster, raftctl, old_kvserver):
-    nodes = cluster.start(3, binary=old_kvserver)
+@pytest.mark.parametrize("release", ["0.1.0", "0.10.0"])
+def test_a_replacement_is_cancelled_on_nodes_of_an_old_release(cluster, raftctl, old_release):
+    nodes = cluster.start(3, binary=old_release.kvserver)
     cluster.wait_converged()
     old, nowhere = cluster.followers()[0], cluster.add().raft_url
     for command in ("status", "members", "explain"):

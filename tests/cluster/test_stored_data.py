@@ -52,9 +52,9 @@ def test_a_cluster_serves_the_stored_keys_and_takes_writes(cluster, commit, stor
 @pytest.mark.parametrize("storage, transport", [("json", "http"), ("wal", "tcp")])
 def test_the_stored_sessions_still_know_their_requests(cluster, storage, transport):
     leader = cluster.start_nodes(create_on_stored_folders(cluster, "2978e1a", storage, transport))
-    for client in "01234567":
+    for client in "76543210":
         session = {"X-Client-Id": client, "X-Request-Seq": "1"}
-        assert leader.request("PUT", "/set", {"key": "count", "value": "again"}, session).status == 200
+        assert leader.request("PUT", "/set", {"key": "count", "value": client}, session).status == 200
     assert leader.read("count") == "7"
 
 

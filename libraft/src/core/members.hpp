@@ -42,6 +42,6 @@ struct Disk {
 /// Returns true if the configuration has exactly the members of `goal`, and is not joint.
 [[nodiscard]] LIBRAFT_EXPORT bool is_reached(const Configuration& configuration, const Membership& goal);
 /// Returns the goal that cancels the change in progress, or nullopt if no step is left to cancel.
-[[nodiscard]] std::optional<Membership> goal_that_cancels(const Configuration& configuration);
+[[nodiscard]] LIBRAFT_EXPORT std::optional<Membership> goal_that_cancels(const Configuration& configuration);
 
 }  // namespace libraft::core

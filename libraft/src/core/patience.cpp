@@ -1,6 +1,5 @@
 #include "core/patience.hpp"
 
-#include "core/founder.hpp"
 #include "core/quorum.hpp"
 
 #include <algorithm>
@@ -59,7 +58,7 @@ void on_heard(Context& context, const Message& message) {
   if (is_of_voter) suspicion.heard[sender.id] = context.now;
   // This log may lack the newest voters. A candidate has won a pre-vote (§9.6), or at least knows them better. A node
   // that does not campaign hears only from candidates, so it has no other sign of a quorum.
-  const bool campaigns = is_voter(state.configuration(), state.disk()) && !awaits_cluster(state);
+  const bool campaigns = is_voter(state.configuration(), state.disk()) && state.log.last() != LogId{};
   const bool is_of_quorum =
       std::holds_alternative<RequestVote>(message.body) && (state.options.pre_vote || !is_of_voter || !campaigns);
   const TimePoint answered = is_of_quorum ? context.now : heard_from_quorum(context);

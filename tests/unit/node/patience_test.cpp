@@ -42,7 +42,7 @@ struct LastCopy {
   void use_shared_log(Member& member) {
     member.wrap_storage = [files = &world.disk(member)](const std::unique_ptr<Storage>&) {
       const auto log = shared_log(
-          "/data", {.files = files, .segment_bytes = 4096, .has_thread = false, .memo_keeps_suspicion = true});
+          "/data", {.files = files, .segment_bytes = 1u << 20, .has_thread = false, .memo_keeps_suspicion = true});
       static_cast<void>(log->open());  // the storage reports an error
       return log->storage(GroupId{});
     };

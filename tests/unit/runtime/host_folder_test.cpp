@@ -31,11 +31,12 @@ TEST_CASE_METHOD(HostCluster, "hosts that all start with a damaged log repair th
   const auto start_hosts = [this] {
     for (const Peer& peer : peers) {
       HostSetup setup = setup_of(peer.id.value);
-      setup.adjust_log = [](SharedLogOptions& options) { options.segment_bytes = 256u << 10; };
+      setup.adjust_log = [](SharedLogOptions& options) { options.segment_bytes = 2u << 20; };
       start(std::move(setup));
     }
   };
-  const auto segment_of = [this](int id) { return folder / (std::to_string(id) + "/log/0000000000000001.wal"); };
+  // The first entry begins an aligned segment.
+  const auto segment_of = [this](int id) { return folder / (std::to_string(id) + "/log/0000000000000002.wal"); };
   start_hosts();
   create_on_all(range(1, 12));
   for (std::uint64_t group = 1; group <= 12; ++group) {
