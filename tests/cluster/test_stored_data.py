@@ -49,9 +49,10 @@ def test_a_cluster_serves_the_stored_keys_and_takes_writes(cluster, commit, stor
     assert not any("migrated" in node.log() for node in nodes)
 
 
-@pytest.mark.parametrize("storage, transport", [("json", "http"), ("wal", "tcp")])
-def test_the_stored_sessions_still_know_their_requests(cluster, storage, transport):
-    leader = cluster.start_nodes(create_on_stored_folders(cluster, "2978e1a", storage, transport))
+@pytest.mark.parametrize("commit, storage, transport",
+                         [("2978e1a", "json", "http"), ("2978e1a", "wal", "tcp"), ("0.11.0", "wal", "tcp")])
+def test_the_stored_sessions_still_know_their_requests(cluster, commit, storage, transport):
+    leader = cluster.start_nodes(create_on_stored_folders(cluster, commit, storage, transport))
     for client in "76543210":
         session = {"X-Client-Id": client, "X-Request-Seq": "1"}
         assert leader.request("PUT", "/set", {"key": "count", "value": client}, session).status == 200
