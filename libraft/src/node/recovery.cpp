@@ -68,9 +68,11 @@ bool Recovery::begin(WriteListener& listener) noexcept {
 void Recovery::end(std::error_code error) noexcept {
   const bool is_old_copy = plan_.revelation && plan_.revelation->kind == Revelation::Kind::old_copy;
   try {
+    // A shared log may have found damage since it opened. The running node repairs that.
+    const bool is_repairable = error == errc::corrupt_data && storage_.can_salvage();
     if (!error) {
       recovered_.memo = *std::move(next_memo_);
-    } else if (is_old_copy || (error != std::errc::not_supported && error != errc::no_space)) {
+    } else if (is_old_copy || (error != std::errc::not_supported && error != errc::no_space && !is_repairable)) {
       fail(error, "the storage could not write");
     }
   } catch (...) {

@@ -61,6 +61,25 @@ TEST_CASE("a running node repairs a damaged entry in a shared log, which then op
   CHECK(damaged.node->metrics().damage_found == 0);
 }
 
+TEST_CASE("a node does not fail if its shared log finds damage between the opening and the first memo") {
+  struct FindsDamage final : ForwardingStorage {
+    using ForwardingStorage::ForwardingStorage;
+    std::error_code write_memo(std::string_view) override {
+      return std::exchange(has_reported, true) ? std::error_code{} : make_error_code(errc::corrupt_data);
+    }
+    [[nodiscard]] bool can_salvage() const noexcept override { return true; }
+    [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
+    bool has_reported = false;
+  };
+  WalWorld world(3);
+  Member& member = world.follower_of(world.start());
+  member.wrap_storage = [sound = member.wrap_storage](std::unique_ptr<Storage> unused) {
+    return std::make_unique<FindsDamage>(sound(std::move(unused)));
+  };
+  world.restart(member);
+  CHECK(member.status().state == NodeState::running);
+}
+
 TEST_CASE("nodes that all start with damage at different places of their shared logs lose nothing") {
   WalWorld world(3);
   use_shared_logs(world);

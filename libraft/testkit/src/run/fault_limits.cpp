@@ -36,6 +36,8 @@ bool FaultLimits::is_impaired(NodeId id) const {
   if (disk.is_old_copy || disk.is_deleted || disk.has_forgotten()) return true;
   // Without salvage, Nemesis mends the damage.
   if (disk.harm == DiskShadow::Harm::none || !cluster_.can_salvage()) return false;
+  // An open shared log does not fall back on a record that it has copied, as the survey would.
+  if (!cluster_.simulation().status(id).repair.empty()) return true;
   const DiskSurvey found = survey(id);
   return found.is_damaged || found.last() < disk.log.last();
 }
