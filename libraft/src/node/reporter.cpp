@@ -70,7 +70,7 @@ void Reporter::on_readmitted() {
 // The protocol.
 
 void Reporter::on_step(const Event& event, const Effects& effects, const CoreStatus& before, const CoreStatus& after) {
-  if (effects.persist && effects.persist->truncate_from) on_truncated(*effects.persist->truncate_from, before.log_last);
+  if (effects.persist && effects.persist->truncate_from) on_truncated(*effects.persist, before.log_last);
   if (const auto* saved = std::get_if<SnapshotSaved>(&event); saved != nullptr && saved->error) {
     if (saved->error == make_error_code(errc::cancelled)) {
       marks_.hit(Mark::save_cancelled_by_chunk);
@@ -186,11 +186,17 @@ void Reporter::on_leader(const CoreStatus& before, const CoreStatus& after) {
   notify(LeaderChanged{after.leader, after.term});
 }
 
-void Reporter::on_truncated(LogIndex from, LogId last) {
+void Reporter::on_truncated(const PersistBatch& batch, LogId last) {
+  const LogIndex from = *batch.truncate_from;
   if (from > last.index) return;
   metrics_.entries_truncated += last.index.value - from.value + 1;
-  const bool is_known_lost = on_committed_dropped(from);
-  if (!is_known_lost && from <= recovered_) {
+  // A snapshot also replaces a log that is only short. Its entries are known to differ only from the snapshot's last
+  // on.
+  const LogIndex differs = batch.publish ? std::max(from, batch.publish->last.index) : from;
+  const bool is_known_lost = differs <= last.index && on_committed_dropped(differs);
+  if (batch.publish) {
+    log(LogLevel::info, "replaced entries {} to {} by the snapshot of the leader", from.value, last.index.value);
+  } else if (!is_known_lost && from <= recovered_) {
     // The commit index is not stored.
     log(LogLevel::warning,
         "replaced entries {} to {}, from before the start of this node, by those of the leader. They were never "

@@ -60,7 +60,7 @@ class Reporter {
   void notify(const NodeEvent& event);
   void on_role(const CoreStatus& before, const CoreStatus& after);
   void on_leader(const CoreStatus& before, const CoreStatus& after);
-  void on_truncated(LogIndex from, LogId last);
+  void on_truncated(const PersistBatch& batch, LogId last);
   void on_given_up(const std::vector<NodeId>& voters);
   void on_refused(const PeerRefused& refused);
 

@@ -149,4 +149,25 @@ TEST_CASE("a node says so when it drops an entry that it knew to be committed") 
   CHECK(mentions(holder.status().failure->reason, "committed"));
 }
 
+TEST_CASE("a node reports no loss when a snapshot replaces its short log, also after a repair") {
+  WalWorld world(3, [](NodeOptions& options) {
+    options.core.trailing_entries = options.core.trailing_entries_for_followers_max = 0;
+  });
+  Member& follower = world.follower_of(world.start());
+  world.write({"first", "second", "third"});
+  world.restart(follower);
+  world.pass(1s);
+  world.flip(follower, ".wal", "second");
+  REQUIRE(world.run_until([&] { return follower.node->metrics().repairs == 1; }, 60s));
+  world.network.disconnect(follower.id);
+  world.write({"fourth", "fifth"});
+  world.elect().snapshot();
+  world.pass(5s);
+  world.network.reconnect(follower.id);
+  REQUIRE(world.all_reach({"first", "second", "third", "fourth", "fifth"}));
+  REQUIRE(follower.node->metrics().snapshots_installed == 1);
+  CHECK(follower.node->metrics().possible_losses == 0);
+  CHECK(follower.logger->count("never committed") == 0);
+}
+
 }  // namespace libraft::test::patience
