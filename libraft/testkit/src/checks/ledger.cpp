@@ -78,15 +78,17 @@ bool Ledger::can_lose_disk(NodeId node, const std::set<NodeId>& told) const {
   }
   if (!can_decide(others)) return false;
   // The new disk has no entries, and will vote for anybody who still counts it.
-  const auto lacks_committed = [&](NodeId id) { return id == node || !disks.at(id).log.covers(last); };
+  const auto is_emptied = [&](NodeId id) { return id == node || disks.at(id).is_deleted; };
+  const auto lacks_committed = [&](NodeId id) { return is_emptied(id) || !disks.at(id).log.covers(last); };
   return std::none_of(disks.begin(), disks.end(), [&](const auto& candidate) {
     const auto& [id, disk] = candidate;
     if (!lacks_committed(id)) return false;
-    const LogId end = id == node ? LogId{} : disk.log.last();
+    const LogId end = is_emptied(id) ? LogId{} : disk.log.last();
     if (end == LogId{} && told.contains(id)) return false;
     return is_quorum(history.configuration_of(end).value, [&](const Peer& voter) {
       if (end == LogId{} && told.contains(voter.id)) return false;
-      const bool counts = voter.id == node ? voter.incarnation == Incarnation{} : is_intact(voter);
+      const bool is_empty = disks.contains(voter.id) && is_emptied(voter.id);
+      const bool counts = is_empty ? voter.incarnation == Incarnation{} : is_intact(voter);
       return counts && lacks_committed(voter.id);
     });
   });
