@@ -178,8 +178,13 @@ Report show_members(const Cluster& cluster, const Arguments&) {
 }
 
 Report explain(const Cluster& cluster, const Arguments& given) {
-  const std::string text = explanation_of(cluster, checked_survey(cluster).contact,
-                                          given.entry ? fmt::format("?entry={}", *given.entry) : "");
+  const Survey found = survey(cluster);
+  const std::string text =
+      explanation_of(cluster, found.contact, given.entry ? fmt::format("?entry={}", *given.entry) : "");
+  // Other commands refer to this one, so a mismatch must not hide the explanation.
+  if (const std::string mismatches = mismatches_in(found); !mismatches.empty()) {
+    throw Failure(kNotDone, mismatches + "\n\n" + text.substr(0, text.find_last_not_of('\n') + 1));
+  }
   json::Writer out;
   out.begin_object().member("explanation", text).end_object();
   return {text, out.take().value_or("{}")};

@@ -198,6 +198,22 @@ TEST_CASE("the pages refuse a change that they could misread") {
   CHECK(node.status().configuration.learners == std::vector<Peer>{{{4}, "host-4:7000"}});
 }
 
+TEST_CASE("the pages accept a further replacement while one waits") {
+  Nodes cluster;
+  RaftNode& node = cluster.node(cluster.leader);
+  const AdminPages pages(node, {.changes = AdminChanges::everyone, .timeout = 200ms});
+  std::size_t waiting = 0;
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    if (id == cluster.leader) continue;
+    const std::string joiner = std::to_string(id + 3);
+    const std::string body =
+        R"({"id":")" + joiner + R"(","raftUrl":"h:)" + joiner + R"(","replaces":")" + std::to_string(id) + "\"}";
+    CHECK(pages.respond("POST", "/raft/members", "", body).status == 202);
+    ++waiting;
+    REQUIRE(test::hosts::comes_true([&] { return node.status().configuration.learners.size() == waiting; }));
+  }
+}
+
 TEST_CASE("the pages refuse to alter a replacement that waits, and cancel it as a whole") {
   Nodes cluster;
   RaftNode& node = cluster.node(cluster.leader);

@@ -204,6 +204,8 @@ TEST_CASE("each command fails if the endpoints or the members belong to differen
     CHECK_THAT(one.what(), contains_text(", and not to n2 of the cluster 0a (founder 01)."));
     CHECK((both.exit_code == raftctl::kNotDone && one.exit_code == raftctl::kNotDone));
   }
+  CHECK_THAT(failure_of([&] { return raftctl::explain(Cluster(leader.url, 20s), {}); }).what(),
+             contains_text("n1 leads in term 1."));
   const auto report = raftctl::show_status(Cluster(leader.url, 20s), {});
   CHECK(report.exit_code == raftctl::kNotDone);
   CHECK_THAT(report.text, contains_text("\nn2    mismatch  "));

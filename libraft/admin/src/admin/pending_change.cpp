@@ -29,10 +29,11 @@ std::vector<NodeId> leaving_voters(const Configuration& members) {
 
 bool alters_replacement(const Configuration& members, const Membership& goal) {
   if (!members.goal || new_voters(members).empty()) return false;
-  const std::vector<Peer>& wanted = members.goal->voters;
-  if (goal.voters.size() == wanted.size() && difference(goal.voters, wanted).empty()) return false;
-  const std::vector<NodeId> leaving = leaving_voters(members);
-  return std::any_of(leaving.begin(), leaving.end(), [&goal](NodeId id) { return !contains_peer(goal.voters, id); });
+  const auto lacks_any = [&goal](const std::vector<NodeId>& ids) {
+    return std::any_of(ids.begin(), ids.end(), [&goal](NodeId id) { return !contains_peer(goal.voters, id); });
+  };
+  if (goal.voters.size() == members.goal->voters.size() && !lacks_any(new_voters(members))) return false;
+  return lacks_any(leaving_voters(members));
 }
 
 std::string in_words(const std::vector<NodeId>& nodes, const Labels& labels) {

@@ -15,8 +15,8 @@ namespace libraft::admin {
 /// Returns the voters that are to be removed or to become learners. In joint consensus, this is decided already, so the
 /// outgoing voters do not count.
 [[nodiscard]] std::vector<NodeId> leaving_voters(const Configuration& members);
-/// Returns true if `goal` keeps a voter leaving that waits for its replacement, but has other voters than that change.
-/// The voter would then leave for another node, or for none.
+/// Returns true if `goal` keeps a voter leaving that waits for its replacement, but drops a new voter or changes the
+/// number of voters. The voter would then leave for another node, or for none. A further replacement does neither.
 [[nodiscard]] bool alters_replacement(const Configuration& members, const Membership& goal);
 /// Returns "n1, n2".
 [[nodiscard]] std::string in_words(const std::vector<NodeId>& nodes, const Labels& labels);
