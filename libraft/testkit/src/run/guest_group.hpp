@@ -97,6 +97,8 @@ class GuestGroup final : private Watcher {
   void enter(Stage stage);
   /// Returns whether the present stage has reached its end. Reports a violation if that takes too long.
   [[nodiscard]] bool judge_stage();
+  /// Returns whether the undamaged nodes of the demand are a quorum.
+  [[nodiscard]] bool can_recover() const;
   /// See FaultLimits::awaited_outsiders.
   void stop_awaited_outsiders();
   [[nodiscard]] Stage next_stage() const;

@@ -19,10 +19,14 @@ void GuestGroup::demand(const Demand& demand) {
   const bool has_all = demand.goal == Goal::repair || demand.goal == Goal::rest;
   if (is_removed_) return enter(has_all ? Stage::removal : Stage::done);
   if (demand.goal == Goal::failover) return enter(Stage::succession);
-  // A discarded replica does not count until a leader has filled it.
+  enter(has_all || can_recover() ? Stage::repair : Stage::done);
+}
+
+// A discarded replica does not count until a leader has filled it.
+bool GuestGroup::can_recover() const {
   std::set<NodeId> able = limits_.able_of(cluster_.ids());
-  std::erase_if(able, [&](NodeId host) { return !demand.nodes.contains(host); });
-  enter(has_all || limits_.can_decide(able) ? Stage::repair : Stage::done);
+  std::erase_if(able, [&](NodeId host) { return !demand_.nodes.contains(host); });
+  return limits_.can_decide(able);
 }
 
 void GuestGroup::recover() {
@@ -75,7 +79,13 @@ bool GuestGroup::judge_stage() {
         return runs && !liveness.has_failed(host) && !liveness.is_absent(host);
       };
       const Duration fitness_limit = limit + 4 * settings_.simulation.core.torn_write_patience;
-      if (agenda_.now() - stage_begun_ > fitness_limit) stop_awaited_outsiders();
+      const bool is_late = agenda_.now() - stage_begun_ > fitness_limit;
+      // The survey of a disk may have missed damage that its node has found since.
+      if (is_late && demand_.goal == Goal::progress && !can_recover()) {
+        enter(Stage::done);
+        return false;
+      }
+      if (is_late) stop_awaited_outsiders();
       return judge(all(is_fit), fitness_limit, "iL11", "a node did not start and vote again in time");
     }
     case Stage::leader:
