@@ -75,8 +75,12 @@ void on_present(State& state, const Disk& node, LogId last) {
 
 void on_refused_by(State& state, const Disk& voter) {
   if (!state.suspicion || !is_voter(state.configuration(), voter)) return;
-  const auto log = state.suspicion->present.find(voter);
-  if (log == state.suspicion->present.end() || log->second.until <= state.suspicion->waited) renew_patience(state);
+  // A newer log may have made this voter a learner, which would refuse for ever.
+  const Suspicion& suspicion = *state.suspicion;
+  const auto explains = [&](const auto& each) {
+    return each.second.until > suspicion.waited && (each.first == voter || each.second.last > state.log.last());
+  };
+  if (std::none_of(suspicion.present.begin(), suspicion.present.end(), explains)) renew_patience(state);
 }
 
 void on_log_under_repair(State& state, const Disk& voter, LogId entry) {

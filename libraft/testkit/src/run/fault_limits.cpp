@@ -136,7 +136,7 @@ bool FaultLimits::has_aligned_log(NodeId id) const {
 
 bool FaultLimits::is_unharmed(NodeId id) const {
   const DiskShadow& disk = shadow_of(id);
-  return disk.harm == DiskShadow::Harm::none && !disk.is_old_copy && !disk.is_deleted;
+  return disk.harm == DiskShadow::Harm::none && !disk.is_old_copy && !disk.is_deleted && !failing_syncs_.contains(id);
 }
 
 bool FaultLimits::can_piece_together(NodeId id, const DiskSurvey& after) const {

@@ -68,9 +68,14 @@ class FaultLimits final : public Watcher {
   void on_recovered(NodeId id, const std::optional<RecoveredState>& state) override {
     memos_[id] = state ? state->memo : "";
     torn_.erase(id);
+    failing_syncs_.erase(id);
+  }
+  void on_written(NodeId id, const WriteBatch&, std::error_code error) override {
+    if (error) failing_syncs_.erase(id);
   }
   void on_fault(const FaultNote& note) override {
     if (note.kind == "disk.torn_write") torn_.insert(note.node);
+    if (note.kind == "disk.sync_error") failing_syncs_.insert(note.node);
   }
   void on_memo_written(NodeId id, std::string_view memo) override { memos_[id] = memo; }
   void on_disk_lost(NodeId id) override { memos_.erase(id); }
@@ -99,7 +104,8 @@ class FaultLimits final : public Watcher {
   const DiskStorage& storages_;
   const bool is_patient_;
   std::map<NodeId, std::string> memos_;
-  std::set<NodeId> torn_;  // their last crash tore a write, which can be that of a memo beside an idle log
+  std::set<NodeId> torn_;           // their last crash tore a write, which can be that of a memo beside an idle log
+  std::set<NodeId> failing_syncs_;  // the error may strike a start, which then writes the last write again
 };
 
 }  // namespace libraft::testkit
