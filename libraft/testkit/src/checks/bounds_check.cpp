@@ -34,6 +34,7 @@ void BoundsCheck::count() {
 }
 
 void BoundsCheck::on_started(NodeId node, std::uint64_t) {
+  ++starts_;
   options_.erase(node);
   on_core_ended(node);
 }
@@ -151,6 +152,7 @@ void BoundsCheck::judge_storage(NodeId node, const NodeOptions& options, const n
   judge(node, "messages wait for a write", gauges.held_messages, node::Sender::kHeldMax);
   Terms& terms = terms_[node];
   if (gauges.unwritten.count == 0 && gauges.log_reads == 0) terms.calm = terms.now;
+  if (gauges.log_reads == 0) terms.calm_starts = starts_;
   const std::size_t leaders = 1 + terms.now.value - terms.calm.value;
   // A leader may write all entries that may be unapplied, and a configuration. A follower may receive a full window
   // from each leader.
@@ -162,7 +164,8 @@ void BoundsCheck::judge_storage(NodeId node, const NodeOptions& options, const n
   }
   bytes_max += kMemberBytesMax * terms.nodes;
   judge(node, "bytes of entries wait for the disk", gauges.unwritten.bytes, leaders * bytes_max);
-  judge(node, "reads of the log wait", gauges.log_reads, leaders * terms.nodes);
+  // A follower that starts with another disk gets a read of its own.
+  judge(node, "reads of the log wait", gauges.log_reads, leaders * terms.nodes + starts_ - terms.calm_starts);
 }
 
 void BoundsCheck::judge_machine(NodeId node, const NodeOptions& options, const node::Gauges& gauges) {

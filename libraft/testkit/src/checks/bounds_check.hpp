@@ -71,8 +71,10 @@ class BoundsCheck final : public Watcher {
     Term now;
     Term calm;  ///< the last term in which nothing waited for the disk
     std::size_t nodes = 1;
+    std::size_t calm_starts = 0;  // `starts_` when no read waited
   };
   std::map<NodeId, Terms> terms_;
+  std::size_t starts_ = 0;  // of all nodes
 };
 
 }  // namespace libraft::testkit
