@@ -68,7 +68,9 @@ void Captures::open_backup(std::function<void(const Result<Capture>&)> done) {
 
 std::optional<SnapshotMeta> Captures::offer_for(LogIndex first) {
   if (first > parts_.status.snapshot.index) return std::nullopt;
-  if (is_usable(newest_) && newest_->meta().last.index >= first) {
+  // A busy log may overtake each capture before the peer asks again.
+  const bool is_awaited = newest_ && parts_.runtime.now() < keep_until_;
+  if ((is_awaited || is_usable(newest_)) && newest_->meta().last.index >= first) {
     on_fetched();
     return newest_->meta();
   }
