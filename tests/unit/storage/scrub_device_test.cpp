@@ -105,6 +105,24 @@ struct CachedStorage {
 
 }  // namespace
 
+TEST_CASE("a snapshot that was received in part begins anew if that part is unreadable") {
+  testkit::FaultFileSystem disk;
+  const auto storage = wal_storage("/data", {.files = &disk});
+  REQUIRE(storage->open());
+  REQUIRE_FALSE(testkit::perform(*storage, Do().format()));
+  SnapshotMeta meta;
+  meta.last = {{5}, {1}};
+  meta.size = 100;
+  REQUIRE_FALSE(storage->receive_snapshot(meta).value()->write("the first bytes"));
+  REQUIRE(storage->receive_snapshot(meta).value()->size() > 0);
+  for (const std::string& path : disk.paths()) {
+    if (path.ends_with(".part")) REQUIRE(disk.spoil_sector(path, 0));
+  }
+  const auto writer = storage->receive_snapshot(meta);
+  REQUIRE(writer);
+  CHECK((*writer)->size() == 0);
+}
+
 TEST_CASE("a salvage does not keep a snapshot that only the cache has intact") {
   CachedStorage cached(GENERATE(false, true));
   cached.files.damage("snapshot");

@@ -320,7 +320,11 @@ Result<std::unique_ptr<SnapshotWriter>> SnapshotFiles::receive(const Identity& i
   const auto exists = shared_->files->exists(path);
   if (!exists) return exists.error();
   auto writer = std::make_unique<Writer>(shared_, identity, ++shared_->newest_writer, path);
-  if (const auto error = writer->resume(*exists, meta.size)) return error;
+  if (const auto error = writer->resume(*exists, meta.size)) {
+    // The leader can send a part again that has become unreadable.
+    const bool is_discarded = *exists && is_unreadable(error) && !shared_->files->remove(path);
+    return is_discarded ? receive(identity, meta) : error;
+  }
   if (!*exists) {
     if (const auto error = shared_->files->sync_directory(shared_->folder)) return error;
   }
