@@ -80,10 +80,7 @@ bool Ledger::can_lose_disk(NodeId node, const std::set<NodeId>& told) const {
   // The new disk has no entries, and will vote for anybody who still counts it.
   const auto is_emptied = [&](NodeId id) { return id == node || disks.at(id).is_deleted; };
   const auto lacks_committed = [&](NodeId id) { return is_emptied(id) || !disks.at(id).log.covers(last); };
-  return std::none_of(disks.begin(), disks.end(), [&](const auto& candidate) {
-    const auto& [id, disk] = candidate;
-    if (!lacks_committed(id)) return false;
-    const LogId end = is_emptied(id) ? LogId{} : disk.log.last();
+  const auto can_win = [&](NodeId id, LogId end) {
     if (end == LogId{} && told.contains(id)) return false;
     return is_quorum(history.configuration_of(end).value, [&](const Peer& voter) {
       if (end == LogId{} && told.contains(voter.id)) return false;
@@ -91,6 +88,14 @@ bool Ledger::can_lose_disk(NodeId node, const std::set<NodeId>& told) const {
       const bool counts = is_empty ? voter.incarnation == Incarnation{} : is_intact(voter);
       return counts && lacks_committed(voter.id);
     });
+  };
+  // An empty log may get the first entry and no other, or have it from a write that has failed.
+  const LogId first{{1}, history.committed_at({1}).term};
+  return std::none_of(disks.begin(), disks.end(), [&](const auto& candidate) {
+    const auto& [id, disk] = candidate;
+    if (!lacks_committed(id)) return false;
+    const LogId end = is_emptied(id) ? LogId{} : disk.log.last();
+    return can_win(id, end) || (end == LogId{} && first != last && can_win(id, first));
   });
 }
 

@@ -58,6 +58,7 @@ class Backups final : public Watcher {
   void on_batch(NodeId, const ApplyBatch& batch) override;
   void on_ended(const Operation& operation, const Outcome& outcome) override;
   void on_damaged(NodeId id) override { damaged_.insert(id); }
+  void on_folder_deleted(NodeId id) override { damaged_.insert(id); }
 
  private:
   struct Reading {
