@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Draws the plots that docs/performance.md shows.
+"""Draws the plots that docs/operating/performance.md shows.
 
 Usage: scripts/plot-performance.py RESULTS FILE.svg
   RESULTS   a file from scripts/bench-vs-etcd.sh --json, for the throughput of the kvserver and of etcd,

@@ -203,7 +203,7 @@ run_sanitized() {
   local options=(-R "$2")
   if [ "$mode" != full ]; then
     echo "with this sanitizer, only the full run has the tests that match: $3"
-    echo "long simulations and searches run a sample of their cases (see docs/testing.md)"
+    echo "long simulations and searches run a sample of their cases (see docs/internals/testing.md)"
     options+=(-E "$3")
   fi
   run_ctest "test-$1" "$1" "${options[@]}"

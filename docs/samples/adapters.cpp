@@ -1,4 +1,4 @@
-// The samples in docs/storage.md, docs/transport.md and docs/security.md.
+// The samples in the pages on storages, transports and TLS.
 #include <libraft/codec.hpp>
 #include <libraft/libraft.hpp>
 #include <libraft/storage/wal_storage.hpp>

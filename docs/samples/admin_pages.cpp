@@ -1,4 +1,4 @@
-// The samples in docs/admin_pages.md: the pages of a node on a server of cpp-httplib, and on a port of their own.
+// The samples of the admin endpoints: on a server of cpp-httplib, and on a port of their own.
 #include <libraft/admin/admin_pages.hpp>
 #include <libraft/libraft.hpp>
 #include <libraft/storage/memory_storage.hpp>

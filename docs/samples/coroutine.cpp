@@ -1,4 +1,4 @@
-// The coroutine in docs/embedding.md.
+// The coroutine in docs/using/embedding.md.
 #include <libraft/libraft.hpp>
 #include <libraft/storage/memory_storage.hpp>
 #include <libraft/transport/local_transport.hpp>

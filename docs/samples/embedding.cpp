@@ -1,4 +1,4 @@
-// The samples in docs/embedding.md: a directory of names, on a cluster of one node.
+// The samples in docs/using/embedding.md: a directory of names, on a cluster of one node.
 #include <libraft/libraft.hpp>
 #include <libraft/storage/memory_storage.hpp>
 #include <libraft/storage/wal_storage.hpp>

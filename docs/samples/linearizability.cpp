@@ -1,4 +1,4 @@
-// The sample in docs/linearizability.md: checks a history within a program.
+// The sample in docs/using/linearizability.md: checks a history within a program.
 #include <libraft/testkit/linearizability.hpp>
 
 #include <iostream>

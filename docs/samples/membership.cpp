@@ -1,4 +1,4 @@
-// Adds a node to a running cluster and removes another one. docs/membership.md explains it.
+// Adds a node to a running cluster and removes another one. docs/using/membership.md explains it.
 #include <libraft/libraft.hpp>
 #include <libraft/storage/memory_storage.hpp>
 #include <libraft/transport/local_transport.hpp>

@@ -1,4 +1,4 @@
-// The samples in docs/storage.md and docs/transport.md for human-readable files and messages.
+// The samples for human-readable files and messages.
 #include <libraft/libraft.hpp>
 #include <libraft/storage/json_storage.hpp>
 #include <libraft/transport/http_transport.hpp>

@@ -1,4 +1,4 @@
-// The samples in docs/state_machine.md: notes by name, and how they are tested.
+// The samples in docs/using/state_machine.md: notes by name, and how they are tested.
 #include <libraft/copy_on_write_map.hpp>
 #include <libraft/snapshot_scanner.hpp>
 #include <libraft/state_machine.hpp>

@@ -11,8 +11,8 @@
       <tab type="user" url="@ref divergence" title="Replicas that diverge"/>
       <tab type="user" url="@ref groups" title="Many groups"/>
       <tab type="user" url="@ref examples" title="Examples"/>
-      <tab type="user" url="@ref storage" title="Write a storage"/>
-      <tab type="user" url="@ref transport" title="Write a transport"/>
+      <tab type="user" url="@ref writing_a_storage" title="Write a storage"/>
+      <tab type="user" url="@ref writing_a_transport" title="Write a transport"/>
       <tab type="user" url="@ref simulation" title="Simulate your service"/>
       <tab type="user" url="@ref linearizability" title="Check linearizability"/>
       <tab type="user" url="@ref driving_the_core" title="Drive the core yourself"/>

@@ -19,8 +19,10 @@ def page_id(path):
         return path[:-3].lower()
     if path == "docs/decisions/README.md":
         return "decisions"
-    if re.fullmatch(r"docs/(decisions/)?[^/]+\.md", path) and os.path.exists(path):
-        return re.sub(r"\W", "_", path[len("docs/") : -len(".md")])
+    # The id leaves out the part of the manual, so a page keeps its URL if it moves to another part.
+    name = re.fullmatch(r"docs/(?:using/|operating/|internals/)?((?:decisions/)?[^/]+)\.md", path)
+    if name and os.path.exists(path):
+        return re.sub(r"\W", "_", name[1])
     return None
 
 

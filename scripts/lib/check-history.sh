@@ -10,9 +10,9 @@
 #                 error code in the response, or "-"
 #   NODE-CONTENT  a file for each node with lines "KEY VALUE"; the value "-" stands for an absent key
 #
-# A write is acknowledged (status 200), refused, or its outcome is unknown. According to docs/kvserver.md, a refused write
-# has no effect; these are all errors except "timeout" and those with status 500. If a reused connection is dead, curl
-# silently repeats the request, so an error proves nothing unless the write was sent once.
+# A write is acknowledged (status 200), refused, or its outcome is unknown. A refused write has no effect
+# (docs/operating/kvserver.md); these are all errors except "timeout" and those with status 500. If a reused
+# connection is dead, curl silently repeats the request, so an error proves nothing unless the write was sent once.
 #
 # These rules must hold:
 #   - The history of a writer has no gap.

@@ -3,7 +3,7 @@
 #
 # A writer sends small batches of writes to the leader, each with one curl and one connection. Its reads go to all nodes.
 # After an error it looks for a new leader. It records its writes for check-history.sh, and all its operations with times
-# for raft_linearizability (see docs/linearizability.md).
+# for raft_linearizability (see docs/using/linearizability.md).
 
 writes_per_batch=10
 shared_keys=5
@@ -58,8 +58,8 @@ history_lines() {
 }
 
 # operation_lines BEGIN END: converts the output of curl, which ran from BEGIN to END, to the format of
-# docs/linearizability.md. The interval of an operation is what the durations of the others leave. It may be longer than
-# the operation was, but never shorter.
+# docs/using/linearizability.md. The interval of an operation is what the durations of the others leave. It may be longer
+# than the operation was, but never shorter.
 operation_lines() {
   awk -v begin="$1" -v end="$2" '
     # The same rules as in check-history.sh. curl may have sent a request twice, and then an error proves nothing.

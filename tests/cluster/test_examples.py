@@ -47,7 +47,7 @@ class Service:
         self.run_commands(heading)
 
     def run_commands(self, heading):
-        section = documents.read("examples.md").partition(f"\n## {heading}")[2].partition("\n## ")[0]
+        section = documents.read("using/examples.md").partition(f"\n## {heading}")[2].partition("\n## ")[0]
         assert documents.follow(section, self.shell.bash) > 0
 
 

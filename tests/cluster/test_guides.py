@@ -61,7 +61,7 @@ def test_the_tour_is_true(cluster, shell):
         return ""
 
     places = {"build/release/bin/": "", "localhost:808": f"{host}:808", "127.0.0.1:908": f"{host}:908"}
-    assert documents.follow(documents.read("tour.md", places), run) >= 8
+    assert documents.follow(documents.read("using/tour.md", places), run) >= 8
 
 
 def test_the_guide_to_operations_is_true(cluster, shell):
@@ -132,7 +132,7 @@ def test_the_guide_to_operations_is_true(cluster, shell):
         return next((procedures.pop(words) for words in list(procedures) if words in commands), shell.bash)(commands)
 
     addresses = {f"http://10.0.0.{number}:9080": node.raft_url for number, node in enumerate(cluster.nodes, 1)}
-    assert documents.follow(documents.read("operations.md", addresses), run) >= 9
+    assert documents.follow(documents.read("operating/operations.md", addresses), run) >= 9
     assert not procedures
 
 
@@ -201,11 +201,11 @@ def test_the_guide_to_the_kvserver_is_true(cluster, shell):
 
     places = {"10.0.0.": machines[0].removesuffix("1"), "localhost:808": f"{local}:808",
               "localhost:908": f"{local}:908", "/etc/kvserver/": f"{etc}/"}
-    assert documents.follow(documents.read("kvserver.md", places), run) >= 9
-    assert documents.follow(documents.read("admin_pages.md", places), run) >= 2
+    assert documents.follow(documents.read("operating/kvserver.md", places), run) >= 9
+    assert documents.follow(documents.read("operating/admin_pages.md", places), run) >= 2
     assert not ask_n1("clients/app", "9080/raft/status"), "a data client is no administrator"
 
-    service = next(step for step in documents.steps(documents.read("packages.md", places))
+    service = next(step for step in documents.steps(documents.read("using/packages.md", places))
                    if "KV_BIND" in step.commands)
     shell.run("bash", "-aeuc", f"{service.commands}\nNODE_ID=n1 kvserver --check-config")
 
@@ -213,11 +213,11 @@ def test_the_guide_to_the_kvserver_is_true(cluster, shell):
 @pytest.mark.label("docs")
 def test_the_commands_of_the_guides_to_the_tools_succeed(shell):
     shell.need("raft_linearizability", "raft_sim", "raft_explore")
-    history = re.search(r"(?ms)^# CLIENT.*?(?=^```)", documents.read("linearizability.md"))[0]
+    history = re.search(r"(?ms)^# CLIENT.*?(?=^```)", documents.read("using/linearizability.md"))[0]
     (shell.cwd / "history.txt").write_text(history)
     # The guides show the output of longer runs, so it is not compared.
     less_work = {"--seeds 1000 ": "--seeds 4 ", "--minutes 10 ": "--minutes 0.01 ", "--minutes 5": "--minutes 0.01"}
-    for guide in ("linearizability.md", "simulation.md", "explorer.md", "security.md"):
+    for guide in ("using/linearizability.md", "using/simulation.md", "internals/explorer.md", "operating/security.md"):
         steps = documents.steps(documents.read(guide, less_work))
         assert steps, guide
         for step in steps:

@@ -35,7 +35,8 @@ def test_the_alerts_fire_when_they_should_and_are_explained(shell):
     shell.run(promtool, "check", "config", FOLDER / "prometheus.yml")  # this includes alerts.yml
     shell.run(promtool, "test", "rules", Path(__file__).with_name("alerts_test.yml"))
     alerts = re.findall("- alert: (.*)", (FOLDER / "alerts.yml").read_text())
-    assert sorted(alerts) == sorted(re.findall(r"(?m)^\| `(Libraft[A-Za-z]*)`", documents.read("operations.md")))
+    guide = documents.read("operating/operations.md")
+    assert sorted(alerts) == sorted(re.findall(r"(?m)^\| `(Libraft[A-Za-z]*)`", guide))
 
     # The queries of the dashboard, in the form of recording rules.
     panels = json.loads((FOLDER / "dashboard.json").read_text())["panels"]

@@ -43,7 +43,7 @@ def test_invalid_and_foreign_messages_change_nothing(cluster):
     assert root.status // 100 == 3 and urljoin(follower.raft_url, root.headers["location"]) == f"{follower.raft_url}/ui"
     assert place() == start
 
-    example = re.search(r'(?ms)^    \{"version":2,"cluster".*?\n\n', documents.read("formats.md"))[0]
+    example = re.search(r'(?ms)^    \{"version":2,"cluster".*?\n\n', documents.read("internals/formats.md"))[0]
     message = json.loads(example) | {
         "cluster": json.loads((follower.folder / "raft_state.json").read_text())["cluster"],
         "from": leader.name, "leaderId": leader.name, "to": follower.name, "term": 999999}

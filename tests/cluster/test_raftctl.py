@@ -40,7 +40,7 @@ def test_the_guide_is_true_and_mistakes_are_explained(cluster, shell):
             return ""
         return shell.bash(commands)
 
-    assert documents.follow(documents.read("raftctl.md", addresses), run) >= 15
+    assert documents.follow(documents.read("operating/raftctl.md", addresses), run) >= 15
 
     def says(status, arguments):
         return shell.run("raftctl", *arguments.split(), status=status)
@@ -80,7 +80,7 @@ def test_the_manual_the_guide_and_all_shells_know_each_command_and_option(shell)
     shell.need("raftctl")
     manual = shell.run("groff", "-man", "-Tascii", "-P-cbou", "-ww", SOURCE / "raftctl.1")
     assert "raftctl.1:" not in manual, "groff warns"
-    guide = documents.read("raftctl.md")
+    guide = documents.read("operating/raftctl.md")
     commands = re.findall(r"(?m)^ *(\S+)", shell.run("raftctl", "--help").partition("\nCommands:\n")[2])
     assert "status" in commands
     for command in commands:

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # kvserver_words.sh ROOT: checks that the documents list the error codes of the kvserver with their HTTP statuses:
-# docs/kvserver.md, docs/admin_pages.md and docs/http_server.md those for people, docs/formats.md those for messages
-# between nodes.
+# kvserver.md, admin_pages.md and http_server.md those for people, formats.md those for messages between nodes.
 set -euo pipefail
 cd "${1:?the root of the project}"
 shopt -s extglob
@@ -9,8 +8,8 @@ shopt -s extglob
 sources=(examples/kvserver/api/*.cpp libraft/http/src/http/!(error_reply).cpp libraft/admin/src/admin/*.cpp)
 
 # Lines "STATUS CODE" from the table of errors.
-documented=$(awk -F'|' '/^\| [0-9]+ \| `[a-z_]+` \|/ { gsub(/[ `]/, ""); print $2, $3 }' docs/kvserver.md \
-  docs/admin_pages.md docs/http_server.md)
+documented=$(awk -F'|' '/^\| [0-9]+ \| `[a-z_]+` \|/ { gsub(/[ `]/, ""); print $2, $3 }' docs/operating/kvserver.md \
+  docs/operating/admin_pages.md docs/using/http_server.md)
 written=$(grep -ohE 'error_reply\([0-9]+, "[a-z_]+"' "${sources[@]}" | sed -E 's/error_reply\(([0-9]+), "(.*)"/\1 \2/')
 
 failures=0
@@ -32,15 +31,15 @@ done < <(sort <<<"$documented" | uniq -d)
 of_raft_port=$(awk -F'|' '/^\| [0-9]+ \| `[a-z_]+`/ {
     gsub(/ /, "", $2); gsub(/[ `]/, "", $3)
     for (i = split($3, words, ","); i > 0; i--) print $2, words[i]
-  }' docs/formats.md | sort)
+  }' docs/internals/formats.md | sort)
 of_transport=$({
   grep -ohE 'error_reply\([0-9]+, "[a-z_]+"' libraft/readable/src/http_transport/*.cpp | sed -E 's/error_reply\(([0-9]+), "(.*)"/\1 \2/'
   grep -ohE 'word = "[a-z_]+"' libraft/readable/src/http_transport/*.cpp | sed -E 's/.*"(.*)"/400 \1/'
 } | sort -u)
 [[ $of_raft_port == "$of_transport" ]] ||
-  complain "docs/formats.md and the sources differ: $(diff <(echo "$of_raft_port") <(echo "$of_transport"))"
+  complain "docs/internals/formats.md and the sources differ: $(diff <(echo "$of_raft_port") <(echo "$of_transport"))"
 
 count=$(wc -l <<<"$documented")
-if [[ $count -lt 10 ]]; then complain "docs/kvserver.md: cannot parse the table of errors"; fi
+if [[ $count -lt 10 ]]; then complain "docs/operating/kvserver.md: cannot parse the table of errors"; fi
 echo "$count error codes, $failures errors"
 [[ $failures -eq 0 ]]

@@ -1,5 +1,5 @@
-# Checks that #include lines follow the layers of docs/architecture.md. Prints each violation, and exits with 1 if there
-# is one.
+# Checks that #include lines follow the layers of docs/internals/architecture.md. Prints each violation, and exits with 1
+# if there is one.
 
 # allow(layer, groups): what the files of a layer may include, besides the standard library.
 function allow(layer, groups,   list, n, i) {

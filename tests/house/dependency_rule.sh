@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# dependency_rule.sh ROOT: checks that #include lines follow the layers (docs/architecture.md).
+# dependency_rule.sh ROOT: checks that #include lines follow the layers (docs/internals/architecture.md).
 set -euo pipefail
 root=${1:?the root of the project}
 here=$(cd "$(dirname "$0")" && pwd)

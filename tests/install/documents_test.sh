@@ -58,14 +58,14 @@ block_of() {
 
 run_document ../README.md
 run_document ../CONTRIBUTING.md
-run_document kvserver.md
-run_document raftctl.md
-run_document examples.md
+run_document operating/kvserver.md
+run_document operating/raftctl.md
+run_document using/examples.md
 run 'cmake --preset release && cmake --build build/release' # the guides leave out the tests
 # scripts/test.sh runs the fuzzers and the mutants.
-run_document testing.md 's/ -L unit / -L conformance /; s/--minutes 5/--minutes 0.1/; s/--rounds 30/--rounds 2/
+run_document internals/testing.md 's/ -L unit / -L conformance /; s/--minutes 5/--minutes 0.1/; s/--rounds 30/--rounds 2/
   /^scripts.fuzz.sh/d; /^scripts.mutants.sh/d'
-run_document performance.md "s,results.jsonl,$scratch/results.jsonl,; s,picture.svg,$scratch/picture.svg,
+run_document operating/performance.md "s,results.jsonl,$scratch/results.jsonl,; s,picture.svg,$scratch/picture.svg,
   s,--rounds [35] --seconds 2,--rounds 1 --seconds 1,; s,--rounds 20,--rounds 2,"
 
 # make_project NAME DOCUMENT PATTERN: creates a project with the program of the README and this block for CMake.
@@ -79,14 +79,14 @@ make_project() {
 }
 make_project installed README.md find_package
 run "cd $scratch/installed && cmake -B build && cmake --build build"
-make_project contained docs/packages.md add_subdirectory
+make_project contained docs/using/packages.md add_subdirectory
 mkdir "$scratch/contained/third_party"
 ln -s "$project_root" "$scratch/contained/third_party/libraft"
 run "cd $scratch/contained && cmake -B build && cmake --build build"
 
 note "--- the firewall rules"
-rules=$(block_of docs/kvserver.md 'tcp dport')
-[ -n "$rules" ] || fail "there are no firewall rules in docs/kvserver.md"
+rules=$(block_of docs/operating/kvserver.md 'tcp dport')
+[ -n "$rules" ] || fail "there are no firewall rules in docs/operating/kvserver.md"
 run "apt-get install nftables"
 printf 'table inet test { chain input { type filter hook input priority 0;\n%s\n}\n}\n' "$rules" |
   unshare --net nft --check --file - || fail "nft refuses the rules"

@@ -33,7 +33,7 @@ class Reply:
         return json.loads(self.text)
 
     def is_error(self, status: int, code: str = "[a-z_]+") -> bool:
-        """Tells whether this is an error with this status and code, in the form that docs/kvserver.md describes."""
+        """Tells whether this is an error with this status and code, in the form of docs/operating/kvserver.md."""
         return (self.status == status and "application/json" in self.headers.get("content-type", "")
                 and sorted(self.json) == ["error", "message", "ok"] and self.json["ok"] is False
                 and bool(re.fullmatch(code, self.json["error"]) and self.json["message"]))

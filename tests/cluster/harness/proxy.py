@@ -12,7 +12,7 @@ import threading
 
 from .addresses import Address
 
-# The beginning of the first frame of a connection, up to the id of the sender. docs/formats.md has the format.
+# The beginning of the first frame of a connection, up to the id of the sender. See docs/internals/formats.md.
 HELLO = struct.Struct("<28xQ")
 Link = tuple[int, Address]  # the id of the node that has connected, and the address of the other node
 

@@ -1,4 +1,4 @@
-"""Finds the entries in an undamaged folder of wal_storage, and damages files. docs/formats.md has the format."""
+"""Finds the entries in an undamaged folder of wal_storage, and damages files. See docs/internals/formats.md."""
 
 import struct
 from dataclasses import dataclass

@@ -20,7 +20,7 @@ PACE_S = 0.01  # limits the load; no result depends on it
 
 @dataclass(frozen=True)
 class Operation:
-    """A line of the history that docs/linearizability.md describes."""
+    """A line of the history that docs/using/linearizability.md describes."""
 
     client: str
     kind: str
@@ -124,7 +124,7 @@ class Workload:
 
 
 def _outcome_of_write(reply: Reply) -> str:
-    """Follows "When a write fails" in docs/kvserver.md."""
+    """Follows "When a write fails" in docs/operating/kvserver.md."""
     assert reply.status in (0, 200, 409, 503), f"a write was answered with {reply}"
     if reply.status == 0:
         return "unknown" if reply.was_sent else "failed"
