@@ -42,7 +42,7 @@ void print_help() {
   fmt::print(
       "\nExit codes: 0 stopped by a signal, 1 internal error, 2 wrong setting or option, 3 unusable data,\n"
       "4 full disk.\n"
-      "Guide: docs/kvserver.md\n");
+      "Guide: docs/operating/kvserver.md\n");
 }
 
 int refuse_arguments() {

@@ -1,5 +1,5 @@
 // A lock service with fencing tokens. Start it in three terminals: lock_service 1, lock_service 2 and lock_service 3.
-// docs/examples.md explains it and shows the requests of its clients.
+// docs/using/examples.md explains it and shows the requests of its clients.
 #include <libraft/admin/admin_pages.hpp>
 #include <libraft/http/http_server.hpp>
 #include <libraft/libraft.hpp>

@@ -1,4 +1,4 @@
-// A replicated SQLite database. docs/examples.md explains it, and shows how to run and use it.
+// A replicated SQLite database. docs/using/examples.md explains it, and shows how to run and use it.
 #include "guard.hpp"
 
 #include <libraft/admin/admin_pages.hpp>

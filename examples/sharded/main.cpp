@@ -1,5 +1,5 @@
 // A key-value store that spreads its keys over many Raft groups. Start it in three terminals: sharded 1, sharded 2 and
-// sharded 3. docs/examples.md explains it and shows the requests of its clients.
+// sharded 3. docs/using/examples.md explains it and shows the requests of its clients.
 #include <libraft/admin/host_pages.hpp>
 #include <libraft/group_host.hpp>
 #include <libraft/http/http_server.hpp>

@@ -1,5 +1,5 @@
-// raft_explore visits all states that a small cluster of real Cores can reach. docs/explorer.md explains the bounds and
-// the output.
+// raft_explore visits all states that a small cluster of real Cores can reach. docs/internals/explorer.md explains the
+// bounds and the output.
 #include "command_line.hpp"
 #include "explorer/bounds.hpp"
 #include "explorer/scenario.hpp"

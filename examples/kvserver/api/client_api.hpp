@@ -1,7 +1,7 @@
 // The client API: PUT /set, GET /get, DELETE /delete and GET /health.
 //
-// docs/kvserver.md describes requests, answers and error words. After a write, 200 means done, 4xx and most 503 mean
-// certainly not done, and 503 `timeout` and 500 mean that the outcome is unknown.
+// docs/operating/kvserver.md describes requests, answers and error words. After a write, 200 means done, 4xx and most
+// 503 mean certainly not done, and 503 `timeout` and 500 mean that the outcome is unknown.
 #pragma once
 
 #include "api/kv_node.hpp"

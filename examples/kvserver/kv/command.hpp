@@ -5,7 +5,7 @@
 //     1 set <key size> <value size> <key> <value>        1 set 4 5 name luffy
 //     1 delete <key size> <key>                          1 delete 4 name
 //
-// The first number is the version of the format. Sizes are in bytes. docs/formats.md has the grammar.
+// The first number is the version of the format. Sizes are in bytes. docs/internals/formats.md has the grammar.
 #pragma once
 
 #include <cstddef>

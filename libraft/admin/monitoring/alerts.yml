@@ -1,5 +1,5 @@
 # Prometheus alerts for any service that serves the /metrics page of libraft. Each cluster needs a job of its own.
-# docs/operations.md explains the alerts.
+# docs/operating/operations.md explains the alerts.
 groups:
   - name: libraft
     rules:
@@ -53,7 +53,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "So many clients of {{ $labels.job }} have expired that new ones begin to get session_expired."
-          description: "Let clients keep their ids, or send 'since'. 'raftctl forget-clients' clears the filter; read docs/sessions.md first."
+          description: "Let clients keep their ids, or send 'since'. 'raftctl forget-clients' clears the filter; read docs/using/sessions.md first."
 
       - alert: LibraftReplicasDiverged
         expr: max by (job) (libraft_divergences) > 0

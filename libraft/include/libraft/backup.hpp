@@ -78,7 +78,7 @@ struct RestoredNode {
 /// Writes a backup to an empty storage. If you start a node with this storage, it is the only voter of a new cluster.
 ///
 /// The new cluster begins far above each index and term of the old one, and of earlier restores; see
-/// docs/operations.md. The result describes the backup itself.
+/// docs/operating/operations.md. The result describes the backup itself.
 ///
 /// Start the other nodes with empty storages and without NodeOptions::bootstrap, and add them with
 /// RaftNode::async_change_membership().

@@ -41,7 +41,7 @@ struct CodecLimits {
 /// ```
 ///
 /// The encoding contains neither its length nor a checksum: your transport or storage must add both. Each value has
-/// exactly one encoding; docs/formats.md describes it. `Routing::exchange` is not part of it.
+/// exactly one encoding; docs/internals/formats.md describes it. `Routing::exchange` is not part of it.
 LIBRAFT_EXPORT void encode(const Message& message, std::string& out);
 /// Appends the encoding of `entry` to `out`.
 LIBRAFT_EXPORT void encode(const Entry& entry, std::string& out);

@@ -123,7 +123,7 @@ struct CoreStatus {
 /// // Write, send and apply what `effects` contains.
 /// ```
 ///
-/// The page docs/driving_the_core.md shows a complete driver and lists its duties.
+/// The page docs/internals/driving_the_core.md shows a complete driver and lists its duties.
 ///
 /// Section numbers such as §3.4 refer to the thesis of Diego Ongaro, "Consensus: Bridging Theory and Practice".
 ///

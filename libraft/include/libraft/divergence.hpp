@@ -1,4 +1,4 @@
-// Divergence: what the members of a cluster find when they compare their replicas. The guide is docs/divergence.md.
+// Divergence: what the members of a cluster find when they compare their replicas. See docs/using/divergence.md.
 #pragma once
 
 #include <libraft/export.hpp>

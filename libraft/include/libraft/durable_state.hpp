@@ -32,7 +32,7 @@ struct TransferFolder {
 ///
 /// **Errors.** If a function throws an exception, the node enters the state `failed`.
 ///
-/// The guide is docs/large_states.md. Read its rules for upgrades before you add this to a running service.
+/// The guide is docs/using/large_states.md. Read its rules for upgrades before you add this to a running service.
 struct DurableState {
   /// Returns the folder for transfers. The node calls this function once, when it starts.
   [[nodiscard]] virtual TransferFolder transfer_folder() = 0;

@@ -171,8 +171,8 @@ struct PeerRefused {
 
 /// Everything that a driver must do after one call of Core::step.
 ///
-/// Use one object for all steps, because it keeps its memory. The page docs/driving_the_core.md lists the duties of a
-/// driver.
+/// Use one object for all steps, because it keeps its memory. The page docs/internals/driving_the_core.md lists the
+/// duties of a driver.
 struct Effects {
   std::optional<PersistBatch> persist;               ///< what to write
   std::vector<Outgoing> messages;                    ///< the messages to send, in this order

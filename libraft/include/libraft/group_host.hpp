@@ -28,7 +28,7 @@ namespace libraft {
 /// @addtogroup run_a_node
 /// @{
 
-/// The limits that all groups of a host share. docs/groups.md says what they do not cover.
+/// The limits that all groups of a host share. docs/using/groups.md says what they do not cover.
 struct HostBudget {
   /// The maximum number of groups. Each group gets this fraction of `cache_bytes`, so do not set it far too high.
   std::size_t groups_max = 1024;
@@ -157,7 +157,7 @@ class GroupHost;
 /// **Ownership.** A node that you hold stays valid after its group is removed and after the host is destroyed. Its
 /// requests then end with `errc::stopped`. It keeps its state machine, the lock of the folder and the port.
 ///
-/// The guide is docs/groups.md.
+/// The guide is docs/using/groups.md.
 class LIBRAFT_EXPORT GroupHost {
  public:
   /// Stops all groups immediately, as the destructor of RaftNode does. Call stop() first to stop them gracefully.

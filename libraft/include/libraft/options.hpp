@@ -220,13 +220,13 @@ struct NodeOptions {
   std::optional<Joining> join;
   /// Founds a new cluster with the newest versions that all members support. RaftNode::submit then works at once, also
   /// with `hold_versions` and before all members have started. A member that starts late needs release 0.6.0 or newer.
-  /// See docs/upgrading.md.
+  /// See docs/operating/upgrading.md.
   bool founds_with_newest_versions = false;
   /// Ends a linearizable read without a leader with `errc::no_leader` instead of `errc::not_leader`.
   bool reports_no_leader = false;
 
-  /// The pause between two comparisons of the replicas while this node leads; see docs/divergence.md. An idle cluster
-  /// makes none. Each costs a few KiB for each member, so a second is cheap. `Duration::max()` leaves only
+  /// The pause between two comparisons of the replicas while this node leads; see docs/using/divergence.md. An idle
+  /// cluster makes none. Each costs a few KiB for each member, so a second is cheap. `Duration::max()` leaves only
   /// RaftNode::verify.
   Duration compare_interval = std::chrono::seconds(1);
   /// What this node does if replies differ between members. The default keeps a service running whose replies differ on
@@ -239,11 +239,11 @@ struct NodeOptions {
   /// value on all members.
   ///
   /// A request wakes the group at once, and so does a transport that reports the leader as unreachable. If the leader
-  /// ends unnoticed, an election follows after two of these intervals. See docs/groups.md.
+  /// ends unnoticed, an election follows after two of these intervals. See docs/using/groups.md.
   Duration sleep_interval = Duration::zero();
   /// The voter that should lead whenever it is healthy and has all entries. Use the same value on all members.
   ///
-  /// Another leader hands over to it, also after RaftNode::transfer_leadership. See docs/groups.md.
+  /// Another leader hands over to it, also after RaftNode::transfer_leadership. See docs/using/groups.md.
   std::optional<NodeId> preferred_leader;
 };
 

@@ -88,8 +88,8 @@ struct Executors {
 /// node, or in a handler without an executor. There, a blocking call could wait for itself. So it does nothing and
 /// returns `errc::would_deadlock`.
 ///
-/// The embedding guide (docs/embedding.md) shows a whole program. Section numbers such as §3.10 refer to the thesis of
-/// Diego Ongaro, "Consensus: Bridging Theory and Practice".
+/// The embedding guide (docs/using/embedding.md) shows a whole program. Section numbers such as §3.10 refer to the
+/// thesis of Diego Ongaro, "Consensus: Bridging Theory and Practice".
 class LIBRAFT_EXPORT RaftNode {
  public:
   /// The type of the protocol lane's executor.
@@ -167,7 +167,7 @@ class LIBRAFT_EXPORT RaftNode {
   /// executed in any order. After `errc::timeout` or `errc::interrupted`, the outcome is unknown. To settle it, give
   /// the request a SubmitOptions::client and a sequence number, and repeat it on any node: the result is then that of
   /// the first execution. Another command with the same client and number gets `errc::sequence_reused`, and a
-  /// SubmitOptions::since above the commit index gets `errc::invalid_since`. The guide is docs/sessions.md.
+  /// SubmitOptions::since above the commit index gets `errc::invalid_since`. The guide is docs/using/sessions.md.
   ///
   /// Handler: `void(std::error_code, Applied)`
   template <class Token>
@@ -409,7 +409,7 @@ class LIBRAFT_EXPORT RaftNode {
   [[nodiscard]] Result<Backup> backup(BackupOptions options = BackupOptions());
 
   /// Compares the replicas of all members now, after every write that was acknowledged before the call. Call it on the
-  /// leader. The members act on a difference as they do after a periodic comparison; see docs/divergence.md.
+  /// leader. The members act on a difference as they do after a periodic comparison; see docs/using/divergence.md.
   ///
   /// A difference is a result, not an error, and so is a member that does not answer. Returns `errc::not_leader`,
   /// `errc::cluster_too_old`, or `errc::timeout` after `timeout`.
@@ -429,7 +429,7 @@ class LIBRAFT_EXPORT RaftNode {
   ///
   /// **If a client whose session expired before that entry repeats an old request, the cluster executes it again.**
   /// Live sessions are not affected. Returns the errors of async_submit(), and `errc::cluster_too_old` before cluster
-  /// version 7. The guide is docs/sessions.md.
+  /// version 7. The guide is docs/using/sessions.md.
   ///
   /// Handler: `void(std::error_code, Applied)`
   template <class Token>

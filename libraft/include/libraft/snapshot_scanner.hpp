@@ -19,7 +19,7 @@ namespace libraft {
 /// Reads a snapshot from its start to its end through a buffer. Use it in StateMachine::restore for a large state.
 ///
 /// The buffer has 64 KiB, and grows only for a longer field. Each size is checked against the rest of the snapshot
-/// before memory is allocated for it. docs/state_machine.md has an example.
+/// before memory is allocated for it. docs/using/state_machine.md has an example.
 ///
 /// **Errors.** If the snapshot does not have the requested field, a function returns `errc::corrupt_data`. It returns
 /// the errors of the SnapshotReader unchanged, such as `errc::cancelled`.

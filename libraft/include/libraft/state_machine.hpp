@@ -38,7 +38,7 @@ class AppliedCommand {
   /// Returns the command as shared memory. Use it to keep parts of the command without copying them.
   [[nodiscard]] const Bytes& bytes() const { return command_; }
 
-  /// Sets the reply to the client. The node that took the request returns it; see also docs/sessions.md.
+  /// Sets the reply to the client. The node that took the request returns it; see also docs/using/sessions.md.
   void reply(Bytes answer) { reply_ = std::move(answer); }
   /// Sets the reply to the client.
   void reply(std::string answer) { reply_ = Bytes(std::move(answer)); }
@@ -162,7 +162,7 @@ struct DurableState;
 /// **Errors.** If one of these functions throws an exception, or if `restore` returns an error, the node enters the
 /// state `failed`. The process continues. For errors while a snapshot is saved, see SnapshotTask::save.
 ///
-/// The guide is docs/state_machine.md. To test your state machine in simulated clusters with faults, use
+/// The guide is docs/using/state_machine.md. To test your state machine in simulated clusters with faults, use
 /// libraft::testkit::simulate().
 struct StateMachine {
   virtual ~StateMachine() = default;
@@ -202,7 +202,7 @@ struct StateMachine {
   /// equal digests on all machines. The default, nullopt, leaves only the replies to compare.
   ///
   /// No command is applied until it returns. For a large state, keep a sum of the stable_hash() of each item up to date
-  /// in `apply`. The guide is docs/divergence.md.
+  /// in `apply`. The guide is docs/using/divergence.md.
   [[nodiscard]] virtual std::optional<std::uint64_t> replica_digest() { return std::nullopt; }
 
   /// Returns an object that lives as long as the state machine, if the node should store no copy of the state; see

@@ -165,7 +165,7 @@ struct Salvage;
 ///
 /// **Testing.** libraft::testkit::run_storage_conformance() checks your implementation. Its variants for storages on
 /// files also try power failures at every point. Write your own tests for damaged data, because the suites do not know
-/// your format. The guide is docs/storage.md.
+/// your format. The guide is docs/internals/writing_a_storage.md.
 struct Storage {
   virtual ~Storage() = default;
 

@@ -66,7 +66,7 @@ struct TransportLimits {
 /// at a time.
 ///
 /// **Testing.** libraft::testkit::run_transport_conformance() checks your implementation. The guide is
-/// docs/transport.md.
+/// docs/internals/writing_a_transport.md.
 struct Transport {
   virtual ~Transport() = default;
 

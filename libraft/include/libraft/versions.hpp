@@ -29,7 +29,7 @@ inline constexpr std::uint32_t kNewestClusterVersion = 7;
 /// The two versions of a cluster. Neither ever falls.
 ///
 /// The leader raises them with a log entry once all members, learners included, support the new ones. So nodes of
-/// different releases work together during a rolling upgrade. The guide is docs/upgrading.md.
+/// different releases work together during a rolling upgrade. The guide is docs/operating/upgrading.md.
 struct Versions {
   /// Decides which messages, entries and records libraft uses.
   std::uint32_t cluster = kBaseClusterVersion;

@@ -1,4 +1,4 @@
-// Messages as bytes: version, kind, route, body. docs/formats.md has the grammar.
+// Messages as bytes: version, kind, route, body. docs/internals/formats.md has the grammar.
 #include <libraft/codec.hpp>
 
 #include "codec/data.hpp"

@@ -1,4 +1,4 @@
-// Reads the primitives of the binary encoding (docs/formats.md) from bytes that may be anything.
+// Reads the primitives of the binary encoding (docs/internals/formats.md) from bytes that may be anything.
 //
 // After the first error, all reads return zero. So a decoder can read a whole structure and check for errors once.
 // Loops must stop at an error (see failed()), because a forged count could make them long.

@@ -1,4 +1,4 @@
-// Writes the primitives of the binary encoding (docs/formats.md).
+// Writes the primitives of the binary encoding (docs/internals/formats.md).
 #pragma once
 
 #include <cstdint>

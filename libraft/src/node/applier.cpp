@@ -315,7 +315,7 @@ void Applier::report_filter(std::uint64_t fill_ppm) {
   parts_.reporter.log(LogLevel::warning,
                       "the filter of expired clients is {} % full, so it refuses more and more new clients with "
                       "session_expired. Let clients keep their ids or give 'since', or clear the filter; see "
-                      "docs/sessions.md",
+                      "docs/using/sessions.md",
                       fill_ppm / 10'000);
 }
 

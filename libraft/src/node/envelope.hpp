@@ -1,4 +1,4 @@
-// Envelope: the head of a submitted command in the log. docs/formats.md has the grammar.
+// Envelope: the head of a submitted command in the log. docs/internals/formats.md has the grammar.
 //
 // Public kinds of entries cannot grow, so a submitted command is an ordinary command that begins with a magic number.
 // That holds only behind the configuration entry that raises the cluster to kSessionsClusterVersion.

@@ -1,4 +1,4 @@
-// Snapshots that lie in several files, and are read and written as one stream. docs/formats.md has the grammar.
+// Snapshots that lie in several files, and are read and written as one stream. See docs/internals/formats.md.
 //
 // The files of the state machine are in a folder. All other bytes of the stream are in one file beside it, the "rest":
 // the list of the files, and the trailer. A snapshot that is no file set consists of the rest alone.

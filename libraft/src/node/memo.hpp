@@ -1,4 +1,4 @@
-// Memo: what a node remembers outside of its log, by Storage::write_memo. docs/formats.md has the grammar.
+// Memo: what a node remembers outside of its log, by Storage::write_memo. docs/internals/formats.md has the grammar.
 #pragma once
 
 #include <libraft/configuration.hpp>

@@ -1,4 +1,4 @@
-// Notes: what nodes tell each other beside the protocol of the core, in Message::note. docs/formats.md has the grammar.
+// Notes: what nodes tell each other beside the protocol of the core, in Message::note. See docs/internals/formats.md.
 #pragma once
 
 #include "node/comparison.hpp"

@@ -1,4 +1,4 @@
-// The trailer of a snapshot: data of the library behind the state of the user. docs/formats.md has the grammar.
+// The trailer of a snapshot: data of the library behind the state of the user. See docs/internals/formats.md.
 #pragma once
 
 #include <libraft/result.hpp>

@@ -1,4 +1,4 @@
-// The file of a backup. docs/formats.md has its grammar.
+// The file of a backup. docs/internals/formats.md has its grammar.
 #include <libraft/backup.hpp>
 
 #include "base/digest.hpp"

@@ -1,4 +1,4 @@
-// The varint of the binary encoding (docs/formats.md), for the files of the storages.
+// The varint of the binary encoding (docs/internals/formats.md), for the files of the storages.
 #pragma once
 
 #include <cstdint>

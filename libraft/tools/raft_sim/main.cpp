@@ -1,4 +1,4 @@
-// raft_sim: runs simulated clusters with faults. docs/simulation.md is the guide.
+// raft_sim: runs simulated clusters with faults. docs/using/simulation.md is the guide.
 #include "map_service.hpp"
 
 int main(int argc, char** argv) {

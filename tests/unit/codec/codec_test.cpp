@@ -77,7 +77,7 @@ TEST_CASE("the bytes of messages in version 2 are fixed") {
   CHECK(bytes_of(ReadIndexReply{{5}, 300, true, {7}}) == "020c" + head + "05ac020107");
 }
 
-// docs/formats.md shows these bytes.
+// docs/internals/formats.md shows these bytes.
 TEST_CASE("the bytes of an entry with a configuration in version 2 are fixed") {
   const Peer first{{1}, "a:1", {0x11}};
   const Peer second{{2}, "b:1", {}};

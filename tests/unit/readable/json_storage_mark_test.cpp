@@ -50,7 +50,7 @@ struct MarkedNode : Node {
   std::string whole;
 };
 
-TEST_CASE_METHOD(MarkedNode, "json storage: both copies of the mark match the example in docs/formats.md") {
+TEST_CASE_METHOD(MarkedNode, "json storage: both copies of the mark match the example in docs/internals/formats.md") {
   storage->close();
   CHECK(file(kMarkPathB) == file(kMarkPathA));
   CHECK(file(kMarkPathA) == R"({

@@ -26,7 +26,7 @@ TEST_CASE("json storage: open returns nothing at the first start, and format cre
   CHECK(node.storage->read(LogIndex{1}, LogIndex{1}, 1).error() == errc::unavailable);
 }
 
-TEST_CASE("json storage: the files match the examples in docs/formats.md") {
+TEST_CASE("json storage: the files match the examples in docs/internals/formats.md") {
   auto node = Node::formatted();
   WriteBatch batch;
   batch.hard_state = libraft::HardState{Term{1}, NodeId{2}};

@@ -291,7 +291,7 @@ TEST_CASE("a group of a shared log has one open storage, and can be removed only
   groups.verify_after_crash();
 }
 
-// docs/formats.md shows these bytes.
+// docs/internals/formats.md shows these bytes.
 TEST_CASE("a change in the shared log has the documented bytes") {
   Groups groups;
   groups.open();

@@ -404,7 +404,7 @@ TEST_CASE("the storage works on a real disk, and only one storage uses a folder"
   CHECK(testkit::open_and_observe(*second)->entries.size() == 10);
 }
 
-// docs/formats.md shows these bytes, and tests/cluster/test_tools.py reads the same file.
+// docs/internals/formats.md shows these bytes, and tests/cluster/test_tools.py reads the same file.
 TEST_CASE("the bytes of the log are fixed") {
   Configuration members{{{{1}, "a:1", {}}}, {}, {}};
   FaultFileSystem disk;

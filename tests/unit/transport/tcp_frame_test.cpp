@@ -82,7 +82,7 @@ TEST_CASE("a hello and messages arrive unaltered, however the bytes are split") 
   }
 }
 
-// A release must understand the one before it: these bytes stay as they are. docs/formats.md shows them.
+// A release must understand the one before it: these bytes stay as they are. docs/internals/formats.md shows them.
 TEST_CASE("the bytes of a hello are fixed") {
   CHECK(test::hex(hello()) ==
         "52414654"

@@ -54,7 +54,7 @@ struct Survivor {
 ///
 /// Afterwards, start the node with the new storage and the new cluster id. Start all other nodes with empty storages
 /// and without NodeOptions::bootstrap, and add them with RaftNode::async_change_membership(). The guide is
-/// docs/operations.md.
+/// docs/operating/operations.md.
 ///
 /// At its first start, the node applies the old entries and takes a snapshot. It continues far above each index and
 /// term of the old cluster.

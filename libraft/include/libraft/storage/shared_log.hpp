@@ -52,7 +52,7 @@ struct SharedLogOptions {
 
 /// A write-ahead log that hands out a Storage for each group. All writes that wait share one sync.
 ///
-/// Nodes repair damaged entries and snapshots from their peers. The guide is docs/shared_log.md.
+/// Nodes repair damaged entries and snapshots from their peers. The guide is docs/using/shared_log.md.
 ///
 /// **Thread safety.** Any thread may call it. **Ownership.** Its storages keep the log open.
 struct SharedLog {

@@ -52,10 +52,10 @@ struct WalOptions {
 ///   a small index, with about one file position for every 64 KiB of log.
 /// - **Sharing.** Each node needs its own folder. A second storage on the same folder fails with `errc::locked`.
 ///
-/// docs/formats.md describes the files. The program `raft_wal` prints and verifies them.
+/// docs/internals/formats.md describes the files. The program `raft_wal` prints and verifies them.
 [[nodiscard]] LIBRAFT_EXPORT std::unique_ptr<Storage> wal_storage(std::string folder, WalOptions options = {});
 
-/// One record of a log file, as inspect_wal() reports it. docs/formats.md describes the records.
+/// One record of a log file, as inspect_wal() reports it. docs/internals/formats.md describes the records.
 struct WalRecord {
   /// The kind of a record. The log file contains this number.
   enum class Kind : std::uint8_t {

@@ -24,7 +24,8 @@ struct TcpOptions {
   /// The address on which this node listens for its peers, such as "10.0.0.1:7000" or "[::1]:7000". With port 0, the
   /// system chooses a port, and the node logs it.
   std::string listen = {};
-  /// Encrypts all connections with TLS 1.3 and accepts only nodes with a valid certificate. See docs/security.md.
+  /// Encrypts all connections with TLS 1.3 and accepts only nodes with a valid certificate. See
+  /// docs/operating/security.md.
   std::optional<TlsFiles> tls = {};
   /// Allows connections to and from other machines without TLS. Set it only in a trusted network, because anyone who
   /// can send messages to a node can destroy its data.

@@ -1,5 +1,5 @@
-// The messages between nodes as JSON, the bodies of requests and replies on the Raft port. docs/formats.md describes
-// them.
+// The messages between nodes as JSON, the bodies of requests and replies on the Raft port. docs/internals/formats.md
+// describes them.
 //
 // The path of a request determines its kind. The kind of a reply follows from its request.
 #pragma once

@@ -1,4 +1,4 @@
-// Reads and writes the texts in the files of json_storage(). docs/formats.md has the grammar.
+// Reads and writes the texts in the files of json_storage(). docs/internals/formats.md has the grammar.
 #pragma once
 
 #include "schema/entry_json.hpp"

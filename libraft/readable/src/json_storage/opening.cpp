@@ -1,4 +1,4 @@
-// Opens, formats and closes a JsonStorage. docs/formats.md lists what a start repairs and what it refuses.
+// Opens, formats and closes a JsonStorage. docs/internals/formats.md lists what a start repairs and what it refuses.
 #include "json_storage/json_storage.hpp"
 #include "json_storage/migration.hpp"
 

@@ -1,4 +1,4 @@
-// Entries and configurations as JSON. Files and messages write them in the same way. docs/formats.md describes it.
+// Entries and configurations as JSON. Files and messages write them in the same way. See docs/internals/formats.md.
 #pragma once
 
 #include "schema/fields.hpp"

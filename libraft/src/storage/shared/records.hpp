@@ -1,4 +1,4 @@
-// The data of the records in a shared log. wal/record.hpp frames them, and docs/formats.md has their grammar.
+// The data of the records in a shared log. wal/record.hpp frames them, and docs/internals/formats.md has their grammar.
 #pragma once
 
 #include <libraft/entry.hpp>

@@ -2,7 +2,7 @@
 // wal_storage: it has each vote and names each entry, whatever happens to the segments.
 //
 // A mark cannot repeat thousands of groups with each vote. So its appendix has only the latest changes, and names two
-// equal files with the earlier ones. docs/formats.md has the grammar.
+// equal files with the earlier ones. docs/internals/formats.md has the grammar.
 #pragma once
 
 #include <libraft/file_system.hpp>

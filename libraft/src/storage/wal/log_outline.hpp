@@ -1,5 +1,5 @@
-// LogOutline: the appendix of a mark that lets a start skip the records before the mark. docs/formats.md has its
-// layout.
+// LogOutline: the appendix of a mark that lets a start skip the records before the mark. docs/internals/formats.md has
+// its layout.
 #pragma once
 
 #include <cstdint>

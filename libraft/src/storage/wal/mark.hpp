@@ -1,4 +1,4 @@
-// Mark: what a storage records about its log outside of the log. docs/formats.md describes the layout.
+// Mark: what a storage records about its log outside of the log. docs/internals/formats.md describes the layout.
 #pragma once
 
 #include <libraft/configuration.hpp>

@@ -1,4 +1,4 @@
-// The records of the log files. docs/formats.md describes their layout.
+// The records of the log files. docs/internals/formats.md describes their layout.
 #pragma once
 
 #include <libraft/configuration.hpp>

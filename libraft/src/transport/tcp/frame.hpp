@@ -1,4 +1,4 @@
-// Frames: what the nodes send each other over TCP. docs/formats.md has the grammar. Nothing here does input or output.
+// Frames: what the nodes send each other over TCP (docs/internals/formats.md). Nothing here does input or output.
 #pragma once
 
 #include "transport/tcp/buffer_pool.hpp"

@@ -11,7 +11,7 @@ namespace libraft::testkit {
 
 /// A rule that was broken.
 struct BrokenRule {
-  std::string invariant;  ///< its id, such as "iS4"; docs/checks.md lists them
+  std::string invariant;  ///< its id, such as "iS4"; docs/internals/checks.md lists them
   TimePoint time;         ///< virtual
   NodeId node;            ///< the node that broke it; zero: none in particular
   std::string sentence;   ///< a description with terms and indexes

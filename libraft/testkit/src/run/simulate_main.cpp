@@ -1,4 +1,4 @@
-// simulate_main(): the whole program around simulate(). docs/simulation.md is the guide.
+// simulate_main(): the whole program around simulate(). docs/using/simulation.md is the guide.
 #include "run/arguments.hpp"
 #include "run/seed_note.hpp"
 

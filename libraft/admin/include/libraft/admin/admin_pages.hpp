@@ -37,7 +37,8 @@ struct AdminOptions {
   AdminChanges changes = AdminChanges::nobody;  ///< who may change the cluster
   std::chrono::milliseconds timeout{3000};      ///< the longest time for a change
   /// Returns the URL of the pages of a member. By default, it is "http://" and the address of the member. If you use
-  /// tcp_transport(), set this function and `address_of`, because the pages have another port. See docs/admin_pages.md.
+  /// tcp_transport(), set this function and `address_of`, because the pages have another port. See
+  /// docs/operating/admin_pages.md.
   ///
   /// Several threads may call this function and `address_of` at the same time.
   std::function<std::string(const Peer&)> url_of = nullptr;
@@ -71,7 +72,7 @@ struct AdminOptions {
 /// | `/raft/forget-clients` | clears the filter of expired clients |
 /// | `/raft/backup` | makes a backup and hands it out; protected like a change |
 ///
-/// docs/admin_pages.md describes them.
+/// docs/operating/admin_pages.md describes them.
 ///
 /// @warning The pages have no login. Before you set AdminOptions::changes, make sure that only administrators can reach
 /// them.

@@ -26,7 +26,7 @@ namespace libraft {
 /// | `/readyz` | 200 unless all groups lack a leader |
 /// | any page of AdminPages, with `?group=7` | the same as for a single node |
 ///
-/// docs/admin_pages.md describes them.
+/// docs/operating/admin_pages.md describes them.
 ///
 /// @warning The pages have no login. Before you set AdminOptions::changes, make sure that only administrators can reach
 /// them.

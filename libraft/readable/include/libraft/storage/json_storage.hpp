@@ -35,8 +35,9 @@ struct JsonOptions {
 /// ```
 ///
 /// Storage::open creates the folder if it is missing, and locks it. If the files are damaged, it changes nothing, and
-/// Storage::error_detail names the file, the place and the reason. docs/formats.md describes the files and the recovery
-/// after a crash. If the log has lost entries at its end, Storage::open succeeds and reports RecoveredState::loss.
+/// Storage::error_detail names the file, the place and the reason. docs/internals/formats.md describes the files and
+/// the recovery after a crash. If the log has lost entries at its end, Storage::open succeeds and reports
+/// RecoveredState::loss.
 ///
 /// If the folder has format 1, Storage::open migrates it, and needs free space for a second copy of the files.
 [[nodiscard]] LIBRAFT_EXPORT std::unique_ptr<Storage> json_storage(std::string folder, JsonOptions options = {});

@@ -41,7 +41,7 @@ struct HttpOptions {
 ///
 /// It finds a peer by `Peer::address`: "10.0.0.2:7000" or "http://10.0.0.2:7000". It posts each request to the peer,
 /// and the answer carries the reply. Votes and heartbeats never wait behind entries and snapshots, because they use
-/// other connections. docs/formats.md describes the messages.
+/// other connections. docs/internals/formats.md describes the messages.
 ///
 /// @warning The connections are neither encrypted nor authenticated. Anyone who can connect to the port controls the
 /// cluster.

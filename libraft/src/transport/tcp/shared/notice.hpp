@@ -1,4 +1,4 @@
-// Notices: what shared endpoints tell each other beside the messages. docs/transport.md has the grammar.
+// Notices: what shared endpoints tell each other beside the messages. docs/internals/formats.md has the grammar.
 #pragma once
 
 #include "transport/tcp/frame.hpp"

@@ -83,7 +83,7 @@ struct LinearizabilityReport {
 /// ```
 ///
 /// The operations may be in any order. At the beginning, no key has a value. If one operation ends when another begins,
-/// they count as concurrent. The guide docs/linearizability.md shows how to record a history.
+/// they count as concurrent. The guide docs/using/linearizability.md shows how to record a history.
 ///
 /// Keys whose written values are all different take O(n log n) time (Gibbons and Korach). Other keys need a search
 /// (Wing and Gong, Lowe) that stops at `LinearizabilityOptions::search_steps_max`. Thread-safe.
@@ -92,8 +92,8 @@ struct LinearizabilityReport {
 
 /// Reads a history from text with one operation in each line, and appends it to `history`.
 ///
-/// The guide docs/linearizability.md describes the format. Returns a sentence about the first invalid line, or an empty
-/// string.
+/// The guide docs/using/linearizability.md describes the format. Returns a sentence about the first invalid line, or an
+/// empty string.
 [[nodiscard]] LIBRAFT_EXPORT std::string parse_history(std::string_view text, std::vector<HistoryOperation>& history);
 
 /// @}

@@ -171,7 +171,7 @@ struct SimulateOptions {
   std::optional<double> minutes;     ///< no run starts after this many minutes
   std::size_t jobs = 0;              ///< the number of runs at the same time, up to 1024; zero means one for each core
   std::optional<std::size_t> nodes;  ///< the number of nodes; by default, the seed decides
-  bool fixed_profile = false;        ///< uses the same options and faults in every run; see docs/simulation.md
+  bool fixed_profile = false;        ///< uses the same options and faults in every run; see docs/using/simulation.md
   /// The kinds of faults (see fault_kinds()). By default, the seed decides.
   std::optional<std::vector<std::string>> faults;
   /// Runs only these faults of the plan. A report gives their numbers.
@@ -190,14 +190,14 @@ struct SimulateOptions {
   /// Use it to learn the seed if your service ends the process.
   std::function<void(std::uint64_t seed)> on_run;
   /// Makes each machine a host of several groups on one shared_log, which replaces the storage of the Service. See
-  /// docs/simulation.md.
+  /// docs/using/simulation.md.
   bool hosts = false;
 };
 
 /// A run in which a rule was violated.
 struct FailedRun {
   std::uint64_t seed = 0;         ///< the seed of the run
-  std::string invariant;          ///< the id of the rule, such as "iS1"; docs/checks.md explains it
+  std::string invariant;          ///< the id of the rule, such as "iS1"; docs/internals/checks.md explains it
   std::string sentence;           ///< a sentence that says what happened
   std::string replay;             ///< a command that repeats the run, or its SimulateOptions as C++
   std::vector<std::string> plan;  ///< the faults that cause the violation, in words
@@ -218,7 +218,7 @@ struct SimulateReport {
   std::vector<FailedRun> violations;  ///< the failed runs, by seed
   /// How often each kind of fault occurred (see fault_kinds()). A fault that lasts for a whole run counts once.
   std::map<std::string, std::uint64_t> faults;
-  /// How often each effect of the faults occurred, such as a lost message or a crash. See docs/simulation.md.
+  /// How often each effect of the faults occurred, such as a lost message or a crash. See docs/using/simulation.md.
   std::map<std::string, std::uint64_t> effects;
   std::map<std::string, std::uint64_t> marks;  ///< how often each coverage mark was reached
 };
@@ -247,8 +247,8 @@ struct SimulateReport {
 /// An exception from your service counts as a violation. If your service ends the process, the report is lost:
 /// `SimulateOptions::on_run` then tells you the seed.
 ///
-/// Throws std::invalid_argument if validate() finds a problem. The guide is docs/simulation.md. For a test program with
-/// a command line, call simulate_main().
+/// Throws std::invalid_argument if validate() finds a problem. The guide is docs/using/simulation.md. For a test
+/// program with a command line, call simulate_main().
 [[nodiscard]] LIBRAFT_EXPORT SimulateReport simulate(const Service& service, const SimulateOptions& options);
 /// Returns a summary in a few lines, and a description of each violation.
 [[nodiscard]] LIBRAFT_EXPORT std::string to_text(const SimulateReport& report);
