@@ -23,17 +23,17 @@ using libraft::NodeId;
 using libraft::Peer;
 using libraft::testkit::ConformanceCheck;
 
-[[maybe_unused]] void use_the_durable_storage(libraft::Components& components) {
-  // sample: durable storage
-  components.storage = libraft::wal_storage("/var/lib/orders/raft");
+[[maybe_unused]] void tune_the_storage(libraft::NodeSetup& setup) {
+  // sample: wal options
+  setup.make_storage = [] { return libraft::wal_storage("/var/lib/orders/raft", {.segment_bytes = 4u << 20}); };
   // end of sample
 }
 
-[[maybe_unused]] void use_tcp(libraft::Components& components, libraft::NodeOptions& options,
-                              const libraft::TlsFiles& tls) {
-  // sample: tcp
-  components.transport = libraft::tcp_transport({.listen = "10.0.0.1:7000", .tls = tls});
-  options.bootstrap.emplace().voters = {{{1}, "10.0.0.1:7000"}, {{2}, "10.0.0.2:7000"}, {{3}, "10.0.0.3:7000"}};
+[[maybe_unused]] void tune_tcp(libraft::NodeSetup& setup, const libraft::TlsFiles& tls) {
+  // sample: tcp options
+  setup.make_transport = [tls] {
+    return libraft::tcp_transport({.listen = "10.0.0.1:7000", .tls = tls, .greeting = "https://10.0.0.1:8080"});
+  };
   // end of sample
 }
 
@@ -46,13 +46,13 @@ using libraft::testkit::ConformanceCheck;
   // end of sample
 }
 
-[[maybe_unused]] void use_tls(libraft::Components& components) {
+[[maybe_unused]] void use_tls(libraft::NodeSetup& setup) {
   // sample: tls
   libraft::TlsFiles tls;
   tls.certificate = "/etc/orders/1.pem";
   tls.key = "/etc/orders/1.key";
   tls.ca = "/etc/orders/ca.pem";
-  components.transport = libraft::tcp_transport({.listen = "10.0.0.1:7000", .tls = tls});
+  setup.tls = tls;
   // end of sample
 }
 

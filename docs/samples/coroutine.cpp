@@ -34,9 +34,8 @@ struct Count final : libraft::StateMachine {
 
 // sample: coroutine
 asio::awaitable<std::string> write_and_read(libraft::RaftNode& node) {
-  co_await node.async_start(asio::use_awaitable);
   co_await node.async_wait_leader(10s, asio::use_awaitable);
-  for (int i = 0; i < 3; ++i) co_await node.async_propose(libraft::Bytes("again"), asio::use_awaitable);
+  for (int i = 0; i < 3; ++i) co_await node.async_submit(libraft::Bytes("again"), asio::use_awaitable);
   const libraft::Applied answer = co_await node.async_query("", asio::use_awaitable);
   co_await node.async_stop(asio::use_awaitable);
   co_return std::string(answer.reply.view());
@@ -48,14 +47,10 @@ asio::awaitable<std::string> write_and_read(libraft::RaftNode& node) {
 int main() {
   asio::io_context context;  // before the node, so that it is destroyed after the node
   const libraft::LocalNetwork network;
-  libraft::NodeOptions options;
-  options.id = {1};
-  options.bootstrap.emplace().voters = {{{1}, ""}};
-  libraft::Components components;
-  components.transport = network.endpoint(options.id);
-  components.storage = libraft::memory_storage();
-  components.state_machine = std::make_unique<Count>();
-  const auto node = libraft::RaftNode::create(std::move(options), std::move(components)).value();
+  libraft::NodeSetup setup{.id = {1}, .members = {{{1}, ""}}};
+  setup.make_storage = [] { return libraft::memory_storage(); };
+  setup.make_transport = [&network] { return network.endpoint({1}); };
+  const auto node = libraft::start_node(setup, std::make_unique<Count>()).value();
 
   // sample: spawn
   // `context` is an asio::io_context.

@@ -1,9 +1,7 @@
-// The samples in docs/using/embedding.md: a directory of names, on a cluster of one node.
+// The samples in docs/using/embedding.md: an address book, on a cluster of one node.
 #include <libraft/libraft.hpp>
 #include <libraft/storage/memory_storage.hpp>
-#include <libraft/storage/wal_storage.hpp>
 #include <libraft/transport/local_transport.hpp>
-#include <libraft/transport/tcp_transport.hpp>
 
 #include <asio/bind_executor.hpp>
 #include <asio/strand.hpp>
@@ -12,12 +10,14 @@
 
 #include <chrono>
 #include <cstdlib>
+#include <filesystem>
 #include <future>
 #include <iostream>
 #include <map>
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 using namespace std::chrono_literals;
 
@@ -25,7 +25,7 @@ namespace {
 
 // sample: state machine
 // A command is "name=address". A query is a name, and the answer is its address.
-class Directory final : public libraft::StateMachine {
+class AddressBook final : public libraft::StateMachine {
  public:
   void apply(libraft::ApplyBatch& batch) override {
     for (libraft::AppliedCommand& command : batch) {
@@ -82,50 +82,26 @@ class ConsoleObserver final : public libraft::Observer {
 };
 // end of sample
 
-[[maybe_unused]] void use_disk_and_network(libraft::Components& components, const libraft::TlsFiles& tls) {
-  // sample: durable
-  components.storage = libraft::wal_storage("/var/lib/directory/raft");
-  components.transport = libraft::tcp_transport({.listen = "10.0.0.1:7000", .tls = tls});
-  // end of sample
-}
-
-// sample: create
-std::unique_ptr<libraft::RaftNode> make_node(const libraft::LocalNetwork& network) {
-  libraft::NodeOptions options;
-  options.cluster = {42};  // the node ignores messages from other clusters
-  options.id = {1};
-  options.bootstrap.emplace().voters = {{{1}, "node-1:9081"}};  // the first members with their addresses
-
-  libraft::Components components;
-  components.transport = network.endpoint(options.id);
-  components.storage = libraft::memory_storage();
-  components.state_machine = std::make_unique<Directory>();
-  components.observer = std::make_shared<ConsoleObserver>();
-
-  std::string reason;
-  auto node = libraft::RaftNode::create(std::move(options), std::move(components), {}, &reason);
-  if (!node) {
-    std::cerr << "can't create the node: " << reason << '\n';
-    return nullptr;
-  }
-  return std::move(*node);
-}
-// end of sample
-
 // sample: outcomes
 enum class Outcome { done, not_done, unknown };
 
 Outcome set_address(libraft::RaftNode& node, const std::string& name, const std::string& address) {
-  const libraft::Result<libraft::Applied> applied = node.propose(libraft::Bytes(name + '=' + address));
-  if (applied) return Outcome::done;
-  if (applied.error() == libraft::condition::outcome_unknown) return Outcome::unknown;
-  if (applied.error() == libraft::condition::redirect) {
+  const libraft::Result<libraft::Applied> applied = node.submit(libraft::Bytes(name + '=' + address));
+  if (applied) return Outcome::done;  // applied->reply is the reply of the state machine
+  return applied.error() == libraft::condition::outcome_unknown ? Outcome::unknown : Outcome::not_done;
+}
+// end of sample
+
+bool propose(libraft::RaftNode& node) {
+  // sample: propose
+  const libraft::Result<libraft::Applied> applied = node.propose(libraft::Bytes("bob=b:1"));
+  if (!applied && applied.error() == libraft::condition::redirect) {
     const auto leader = node.leader();
     std::cerr << "Send this command to node " << (leader ? std::to_string(leader->value) : "?") << '\n';
   }
-  return Outcome::not_done;
+  // end of sample
+  return static_cast<bool>(applied);
 }
-// end of sample
 
 // sample: read
 std::string address_of(libraft::RaftNode& node, const std::string& name) {
@@ -149,17 +125,17 @@ bool is_seen_here(libraft::RaftNode& here, const libraft::Applied& written_elsew
 
 void asynchronous(libraft::RaftNode& node, asio::thread_pool& pool) {
   // sample: future
-  std::future<libraft::Applied> later = node.async_propose(libraft::Bytes("carol=c:1"), asio::use_future);
+  std::future<libraft::Applied> later = node.async_submit(libraft::Bytes("carol=c:1"), asio::use_future);
   std::cout << "entry " << later.get().index.value << '\n';  // get() throws std::system_error on an error
   // end of sample
 
   // sample: callback
   auto strand = asio::make_strand(pool.get_executor());
-  node.async_propose(libraft::Bytes("dave=d:1"),
-                     asio::bind_executor(strand, [](std::error_code error, const libraft::Applied& applied) {
-                       if (error) std::cout << "no confirmation: " << error.message() << '\n';
-                       if (!error) std::cout << "entry " << applied.index.value << '\n';
-                     }));
+  node.async_submit(libraft::Bytes("dave=d:1"),
+                    asio::bind_executor(strand, [](std::error_code error, const libraft::Applied& applied) {
+                      if (error) std::cout << "no confirmation: " << error.message() << '\n';
+                      if (!error) std::cout << "entry " << applied.index.value << '\n';
+                    }));
   pool.join();  // waits until the handler has run
   // end of sample
 }
@@ -173,47 +149,48 @@ void print_status(const libraft::RaftNode& node) {
 }
 // end of sample
 
-bool on_a_shared_pool() {
-  // sample: executors
-  asio::thread_pool pool(4);
+bool use_own_components() {
+  // sample: create
   libraft::NodeOptions options;
+  options.cluster = {42};  // the node ignores messages from other clusters
   options.id = {1};
-  options.bootstrap.emplace().voters = {{{1}, ""}};
-  libraft::LocalNetwork network;
+  options.bootstrap.emplace().voters = {{{1}, "node-1:7000"}};  // the first members with their addresses
+
+  const libraft::LocalNetwork network;
   libraft::Components components;
   components.transport = network.endpoint(options.id);
   components.storage = libraft::memory_storage();
-  components.state_machine = std::make_unique<Directory>();
-  auto created = libraft::RaftNode::create(std::move(options), std::move(components),
-                                           libraft::Executors::all_on(pool.get_executor()));
+  components.state_machine = std::make_unique<AddressBook>();
+
+  asio::thread_pool pool(4);
+  const auto executors = libraft::Executors::all_on(pool.get_executor());
+  const auto node = libraft::RaftNode::create(std::move(options), std::move(components), executors).value();
+  if (const std::error_code error = node->start()) throw std::system_error(error);  // Status::failure says more
   // end of sample
-  const auto node = std::move(created).value();
-  return !node->start() && node->wait_leader(10s) && !node->stop();
+  return node->wait_leader(10s) && propose(*node) && !node->stop();
 }
 
-}  // namespace
-
-int main() {
+int serve(const std::string& folder) {
   asio::thread_pool pool(2);
-  // sample: run
-  const libraft::LocalNetwork network;
-  const auto node = make_node(network);
-  if (!node) return EXIT_FAILURE;
-  if (const std::error_code error = node->start()) {
-    const auto failure = node->status().failure;
-    std::cerr << "can't start: " << error.message() << ' ' << (failure ? failure->reason : std::string()) << '\n';
+  const libraft::NodeId id{1};
+  const std::vector<libraft::Peer> members{{id, "127.0.0.1:0"}};
+  // sample: start
+  libraft::NodeSetup setup{.id = id, .folder = folder, .members = members};
+  setup.observer = std::make_shared<ConsoleObserver>();  // optional
+  auto started = libraft::start_node(setup, std::make_unique<AddressBook>());
+  if (!started) {
+    std::cerr << "can't start: " << started.reason() << '\n';
     return EXIT_FAILURE;
   }
-  const auto leader = node->wait_leader(10s);
-  if (!leader) return EXIT_FAILURE;
+  const std::unique_ptr<libraft::RaftNode> node = std::move(started).value();
   // end of sample
 
-  bool is_right = set_address(*node, "alice", "a:1") == Outcome::done;
+  bool is_right = node->wait_leader(10s) && set_address(*node, "alice", "a:1") == Outcome::done;
   is_right = is_right && address_of(*node, "alice") == "a:1" && local_address_of(*node, "alice") == "a:1";
   asynchronous(*node, pool);
   is_right = is_right && address_of(*node, "dave") == "d:1";
-  const auto written = node->propose(libraft::Bytes("erin=e:1"));
-  is_right = is_right && written && is_seen_here(*node, *written) && on_a_shared_pool();
+  const auto written = node->submit(libraft::Bytes("erin=e:1"));
+  is_right = is_right && written && is_seen_here(*node, *written);
   print_status(*node);
 
   // sample: stop
@@ -223,4 +200,14 @@ int main() {
   if (const std::error_code error = node->stop(options)) std::cerr << error.message() << '\n';
   // end of sample
   return is_right ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+}  // namespace
+
+int main() {
+  std::string folder = std::filesystem::temp_directory_path() / "libraft-sample-XXXXXX";
+  if (::mkdtemp(folder.data()) == nullptr) return EXIT_FAILURE;
+  const int status = serve(folder);
+  std::filesystem::remove_all(folder);
+  return use_own_components() ? status : EXIT_FAILURE;
 }

@@ -33,34 +33,23 @@ struct Counter final : libraft::StateMachine {
 Nodes start_nodes(const libraft::LocalNetwork& network) {
   Nodes nodes;
   for (const libraft::NodeId id : {libraft::NodeId{1}, libraft::NodeId{2}, libraft::NodeId{3}}) {
-    libraft::NodeOptions options;
-    options.id = id;
-    options.bootstrap.emplace().voters = {{{1}, ""}, {{2}, ""}, {{3}, ""}};
-    libraft::Components components;
-    components.transport = network.endpoint(id);
-    components.storage = libraft::memory_storage();
-    components.state_machine = std::make_unique<Counter>();
-    nodes.push_back(libraft::RaftNode::create(options, std::move(components)).value());
-    if (const auto error = nodes.back()->start()) throw std::system_error(error);
+    // sample: in one process
+    libraft::NodeSetup setup{.id = id, .members = {{{1}, ""}, {{2}, ""}, {{3}, ""}}};
+    setup.make_storage = [] { return libraft::memory_storage(); };
+    setup.make_transport = [&network, id] { return network.endpoint(id); };
+    nodes.push_back(libraft::start_node(setup, std::make_unique<Counter>()).value());
+    // end of sample
   }
   return nodes;
-}
-
-// Sends the command to the leader. Retries only if the command was certainly not executed.
-libraft::Applied propose(const Nodes& nodes, const char* command) {
-  while (true) {
-    const libraft::NodeId leader = nodes[0]->wait_leader(10s).value();
-    auto applied = nodes[leader.value - 1]->propose(libraft::Bytes(command));
-    if (applied || applied.error() != libraft::condition::retry_safe) return std::move(applied).value();
-  }
 }
 
 int main() {
   const libraft::LocalNetwork network;
   const Nodes nodes = start_nodes(network);
+  if (!nodes[0]->wait_leader(10s)) return 1;
   libraft::LogIndex last;
   for (const char* command : {"up", "up", "down", "up"}) {
-    const libraft::Applied applied = propose(nodes, command);
+    const libraft::Applied applied = nodes[0]->submit(libraft::Bytes(command)).value();  // on any node
     std::cout << command << ": " << applied.reply.view() << '\n';
     last = applied.index;
   }

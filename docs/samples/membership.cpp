@@ -1,4 +1,4 @@
-// Adds a node to a running cluster and removes another one. docs/using/membership.md explains it.
+// Adds nodes to a running cluster and removes one. docs/using/membership.md explains it.
 #include <libraft/libraft.hpp>
 #include <libraft/storage/memory_storage.hpp>
 #include <libraft/transport/local_transport.hpp>
@@ -8,7 +8,6 @@
 #include <iostream>
 #include <memory>
 #include <string>
-#include <thread>
 
 using namespace std::chrono_literals;
 
@@ -30,14 +29,6 @@ struct Text final : libraft::StateMachine {
     return state.error();
   }
 };
-
-libraft::Components parts(const libraft::LocalNetwork& network, libraft::NodeId id) {
-  libraft::Components components;
-  components.transport = network.endpoint(id);
-  components.storage = libraft::memory_storage();
-  components.state_machine = std::make_unique<Text>();
-  return components;
-}
 
 // sample: add
 std::error_code add_voter(libraft::RaftNode& leader, const libraft::Peer& newcomer) {
@@ -64,39 +55,36 @@ std::error_code remove_voter(libraft::RaftNode& leader, libraft::NodeId id) {
 }
 // end of sample
 
-std::unique_ptr<libraft::RaftNode> start(libraft::NodeOptions options, libraft::Components components) {
-  auto node = libraft::RaftNode::create(std::move(options), std::move(components)).value();
-  if (const auto error = node->start()) throw std::system_error(error);
-  return node;
+// Runs the node in this process. LocalNetwork ignores the addresses.
+std::unique_ptr<libraft::RaftNode> start(libraft::NodeSetup setup, const libraft::LocalNetwork& network) {
+  setup.make_storage = [] { return libraft::memory_storage(); };
+  setup.make_transport = [&network, id = setup.id] { return network.endpoint(id); };
+  return libraft::start_node(std::move(setup), std::make_unique<Text>()).value();
 }
 
 }  // namespace
 
 int main() {
   const libraft::LocalNetwork network;
-  libraft::NodeOptions first;
-  first.cluster = {7};
-  first.id = {1};
-  first.bootstrap.emplace().voters = {{{1}, ""}};
-  const auto one = start(first, parts(network, {1}));
-  if (!one->wait_leader(10s) || !one->propose(libraft::Bytes("a"))) return 1;
+  const auto one = start({.id = {1}, .members = {{{1}, "10.0.0.1:7000"}}}, network);
+  if (!one->wait_leader(10s) || !one->submit(libraft::Bytes("a"))) return 1;
 
   // sample: newcomer
-  libraft::NodeOptions options;
-  options.cluster = {7};  // the id of the running cluster
-  options.id = {2};       // a new id, and no `bootstrap`
-  const auto two = start(options, parts(network, {2}));
+  libraft::NodeSetup waiting{.id = {2}, .folder = "data", .members = {{{2}, "10.0.0.2:7000"}}};
+  waiting.adjust = [](libraft::NodeOptions& options) { options.bootstrap.reset(); };
   // end of sample
-
-  if (const auto error = add_voter(*one, {{2}, ""})) throw std::system_error(error);
+  const auto two = start(waiting, network);
+  if (const auto error = add_voter(*one, waiting.members.front())) throw std::system_error(error);
   if (const auto error = remove_voter(*one, {1})) throw std::system_error(error);
-  auto written = two->propose(libraft::Bytes("b"));
-  while (!written && written.error() == libraft::condition::redirect) {  // node 1 has not handed over yet
-    std::this_thread::sleep_for(10ms);
-    written = two->propose(libraft::Bytes("b"));
-  }
-  const auto text = two->query("");
-  if (!written || !text) return 1;
-  std::cout << "node 2 is alone and has " << text->reply.view() << '\n';
-  return text->reply.view() == "ab" ? 0 : 1;
+  const libraft::Applied written = two->submit(libraft::Bytes("b")).value();
+
+  // sample: join
+  libraft::NodeSetup joining{.id = {3}, .folder = "data", .members = {{{3}, "10.0.0.3:7000"}}};
+  joining.join = libraft::Peer{{2}, "10.0.0.2:7000"};  // any member
+  // end of sample
+  const auto three = start(joining, network);
+  if (!three->wait_applied(written.index, 10s)) return 1;
+  const libraft::Applied text = three->query("").value();
+  std::cout << "node 3 has joined, and has " << text.reply.view() << '\n';
+  return text.reply.view() == "ab" ? 0 : 1;
 }

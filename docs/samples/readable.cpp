@@ -4,12 +4,12 @@
 #include <libraft/transport/http_transport.hpp>
 
 int main() {
-  libraft::Components components;
+  libraft::NodeSetup setup;
   // sample: json storage
-  components.storage = libraft::json_storage("data/node-1");
+  setup.make_storage = [] { return libraft::json_storage("data/node-1"); };
   // end of sample
   // sample: http transport
-  components.transport = libraft::http_transport({.listen = "127.0.0.1:7000"});
+  setup.make_transport = [] { return libraft::http_transport({.listen = "127.0.0.1:7000"}); };
   // end of sample
-  return components.storage && components.transport ? 0 : 1;
+  return setup.make_storage() && setup.make_transport() ? 0 : 1;
 }

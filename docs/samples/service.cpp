@@ -1,9 +1,8 @@
-// A service of one node: start_node, exactly-once writes, and work that only the leader does.
+// A service of one node: exactly-once writes, a digest, and work that only the leader does.
 #include <libraft/libraft.hpp>
 
 #include <cstdlib>
 #include <filesystem>
-#include <iostream>
 #include <unordered_map>
 
 using namespace std::chrono_literals;
@@ -40,14 +39,8 @@ struct Accounts : libraft::StateMachine {
 int serve(const std::string& folder) {
   const libraft::NodeId id{1};
   const std::vector<libraft::Peer> members{{id, "127.0.0.1:0"}};
-  // sample: start
-  auto started = libraft::start_node({.id = id, .folder = folder, .members = members}, std::make_unique<Sum>());
-  if (!started) {
-    std::cerr << "can't start: " << started.reason() << '\n';
-    return EXIT_FAILURE;
-  }
-  const std::unique_ptr<libraft::RaftNode> node = std::move(started).value();
-  // end of sample
+  const auto node =
+      libraft::start_node({.id = id, .folder = folder, .members = members}, std::make_unique<Sum>()).value();
 
   // sample: named
   libraft::SubmitOptions options;

@@ -108,19 +108,14 @@ void sort_out(std::error_code error) {
   // end of sample
 }
 
-std::error_code run_node(libraft::Components components) {
+bool run_node(libraft::NodeId id, const std::string& folder, const std::vector<libraft::Peer>& members) {
+  using Bank = MyStateMachine;
   // sample: raft_node.hpp
-  libraft::NodeOptions options;
-  options.cluster = {1};
-  options.id = {1};
-  options.bootstrap.emplace().voters = {{{1}, "node-1:9081"}};
-
-  auto node = libraft::RaftNode::create(options, std::move(components)).value();
-  if (auto error = node->start()) return error;
-  if (auto leader = node->wait_leader(std::chrono::seconds(10)); !leader) return leader.error();
-  libraft::Result<libraft::Applied> done = node->propose(libraft::Bytes("add 5"));
+  auto node = libraft::start_node({.id = id, .folder = folder, .members = members}, std::make_unique<Bank>()).value();
+  libraft::Result<libraft::Applied> done = node->submit(libraft::Bytes("transfer alice bob 5"));
+  libraft::Result<libraft::Applied> balance = node->query("bob");
   // end of sample
-  return done ? std::error_code{} : done.error();
+  return done && balance;
 }
 
 struct BackupFile {
@@ -175,9 +170,9 @@ std::error_code add_member(libraft::RaftNode& node) {
   return {};
 }
 
-std::error_code propose(libraft::RaftNode& node, const libraft::Bytes& command) {
+std::error_code submit(libraft::RaftNode& node, const libraft::Bytes& command) {
   // sample: result.hpp
-  libraft::Result<libraft::Applied> done = node.propose(command);
+  libraft::Result<libraft::Applied> done = node.submit(command);
   if (!done) return done.error();
   use(done->index);
   // end of sample

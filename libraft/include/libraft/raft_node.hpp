@@ -38,7 +38,7 @@ namespace libraft {
 /// even if they belong to different nodes.
 ///
 /// Keep the executors running for as long as the node exists. On their threads, do not call blocking functions of the
-/// node, such as propose(), and do not wait for its futures. The node may need these threads to answer.
+/// node, such as submit(), and do not wait for its futures. The node may need these threads to answer.
 struct Executors {
   asio::any_io_executor protocol = {};    ///< the protocol, and handlers without an executor; never blocks
   asio::any_io_executor storage = {};     ///< writes the log; blocks on the disk
@@ -54,23 +54,17 @@ struct Executors {
 
 /// A member of a Raft cluster, inside your program.
 ///
-/// Give it a transport, a storage and a state machine. The cluster then keeps the state machine equal on all members. A
-/// command that you propose on the leader is replicated, made durable by a majority, and applied on every member.
+/// Start one with start_node() on each machine. A command that you submit on any member is made durable by a majority,
+/// and executed exactly once by the state machine of every member. To wire the components yourself, use create().
 ///
 /// ```cpp
-/// libraft::NodeOptions options;
-/// options.cluster = {1};
-/// options.id = {1};
-/// options.bootstrap.emplace().voters = {{{1}, "node-1:9081"}};
-///
-/// auto node = libraft::RaftNode::create(options, std::move(components)).value();
-/// if (auto error = node->start()) return error;
-/// if (auto leader = node->wait_leader(std::chrono::seconds(10)); !leader) return leader.error();
-/// libraft::Result<libraft::Applied> done = node->propose(libraft::Bytes("add 5"));
+/// auto node = libraft::start_node({.id = id, .folder = folder, .members = members}, std::make_unique<Bank>()).value();
+/// libraft::Result<libraft::Applied> done = node->submit(libraft::Bytes("transfer alice bob 5"));
+/// libraft::Result<libraft::Applied> balance = node->query("bob");
 /// ```
 ///
-/// **Blocking and asynchronous calls.** Each request has two forms. `propose(...)` waits in the calling thread.
-/// `async_propose(..., token)` returns immediately and accepts any Asio completion token: a callback, `use_future`,
+/// **Blocking and asynchronous calls.** Each request has two forms. `submit(...)` waits in the calling thread.
+/// `async_submit(..., token)` returns immediately and accepts any Asio completion token: a callback, `use_future`,
 /// `use_awaitable`, `deferred`, or one of these with `bind_executor`.
 ///
 /// **Completion handlers.** A handler is called exactly once, and never inside the call that started the request. It

@@ -16,7 +16,7 @@ namespace libraft {
 /// The result of a function that can fail: a value or an error code.
 ///
 /// ```cpp
-/// libraft::Result<libraft::Applied> done = node.propose(command);
+/// libraft::Result<libraft::Applied> done = node.submit(command);
 /// if (!done) return done.error();
 /// use(done->index);
 /// ```
