@@ -1,7 +1,8 @@
 """Completes the links of the site: links.py HTML_FOLDER
 
 The pages contain links to files of the repository, such as source/LICENSE.txt. This copies these files to the site. A
-browser shows them as text because of the ending. Then it fails if a link leads nowhere within the site.
+browser shows them as text because of the ending. It writes redirects for the URLs of merged pages. Then it fails if a
+link leads nowhere within the site.
 """
 import html
 import os
@@ -10,9 +11,15 @@ import shutil
 import sys
 import urllib.parse
 
+MERGED_PAGES = {"repair.html": "failures.html", "availability.html": "failures.html#failures_degraded-nodes"}
+
 
 def main():
     site = sys.argv[1]
+    for old, new in MERGED_PAGES.items():
+        with open(os.path.join(site, old), "w", encoding="utf-8") as file:
+            file.write(f'<!DOCTYPE html><meta http-equiv="refresh" content="0; url={new}"><a href="{new}">Moved</a>')
+
     links = {}  # from each page to its links
     anchors = {}  # from each page to the ids in it
     for name in os.listdir(site):

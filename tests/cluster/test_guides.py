@@ -132,7 +132,8 @@ def test_the_guide_to_operations_is_true(cluster, shell):
         return next((procedures.pop(words) for words in list(procedures) if words in commands), shell.bash)(commands)
 
     addresses = {f"http://10.0.0.{number}:9080": node.raft_url for number, node in enumerate(cluster.nodes, 1)}
-    assert documents.follow(documents.read("operating/operations.md", addresses), run) >= 9
+    guides = documents.read("operating/operations.md", addresses) + documents.read("operating/upgrading.md")
+    assert documents.follow(guides, run) >= 9
     assert not procedures
 
 
@@ -217,7 +218,7 @@ def test_the_commands_of_the_guides_to_the_tools_succeed(shell):
     (shell.cwd / "history.txt").write_text(history)
     # The guides show the output of longer runs, so it is not compared.
     less_work = {"--seeds 1000 ": "--seeds 4 ", "--minutes 10 ": "--minutes 0.01 ", "--minutes 5": "--minutes 0.01"}
-    for guide in ("using/linearizability.md", "using/simulation.md", "internals/explorer.md", "operating/security.md"):
+    for guide in ("using/linearizability.md", "using/simulation.md", "internals/explorer.md", "using/transport.md"):
         steps = documents.steps(documents.read(guide, less_work))
         assert steps, guide
         for step in steps:

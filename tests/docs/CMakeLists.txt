@@ -37,6 +37,7 @@ endfunction()
 
 libraft_docs_test("samples are compiled code" samples.sh)
 libraft_docs_test("links and paths exist" links.sh)
+libraft_docs_test("the README and the site list each page" contents.sh)
 libraft_docs_test("commands name existing scripts, programs and options" commands.sh)
 libraft_docs_test("errors.md lists each errc and its conditions" errors.sh)
 libraft_docs_test("kvserver.md and formats.md list the error codes of the kvserver" kvserver_words.sh)

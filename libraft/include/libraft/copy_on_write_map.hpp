@@ -20,7 +20,7 @@ namespace libraft {
 ///
 /// Call capture() in StateMachine::begin_snapshot, and write the View in SnapshotTask::save. The map is a B+ tree that
 /// shares its pages with its views. A change copies at most a few small pages for each level of the tree, and never
-/// another value. So find(), put() and erase() take logarithmic time in the worst case. docs/using/state_machine.md has
+/// another value. So find(), put() and erase() take logarithmic time in the worst case. docs/using/large_states.md has
 /// an example.
 ///
 /// **Thread safety.** The map is not thread-safe. Any thread may read, copy or destroy a View while the map changes.

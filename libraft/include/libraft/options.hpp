@@ -239,11 +239,11 @@ struct NodeOptions {
   /// value on all members.
   ///
   /// A request wakes the group at once, and so does a transport that reports the leader as unreachable. If the leader
-  /// ends unnoticed, an election follows after two of these intervals. See docs/using/groups.md.
+  /// ends unnoticed, an election follows after two of these intervals. See docs/using/quiescence.md.
   Duration sleep_interval = Duration::zero();
   /// The voter that should lead whenever it is healthy and has all entries. Use the same value on all members.
   ///
-  /// Another leader hands over to it, also after RaftNode::transfer_leadership. See docs/using/groups.md.
+  /// Another leader hands over to it, also after RaftNode::transfer_leadership. See docs/using/leadership.md.
   std::optional<NodeId> preferred_leader;
 };
 

@@ -20,7 +20,7 @@ namespace libraft {
 ///
 /// All groups that name the same address for a peer share two connections to it. They
 /// take turns on a connection. A group gets PeerEvent::unreachable if the process of the peer ends or is silent, and
-/// also if the group does not run there. The guide is docs/internals/writing_a_transport.md.
+/// also if the group does not run there. The guide is docs/using/transport.md.
 ///
 /// **Thread safety.** Any thread may call it.
 ///

@@ -25,7 +25,7 @@ struct TcpOptions {
   /// system chooses a port, and the node logs it.
   std::string listen = {};
   /// Encrypts all connections with TLS 1.3 and accepts only nodes with a valid certificate. See
-  /// docs/operating/security.md.
+  /// docs/using/transport.md.
   std::optional<TlsFiles> tls = {};
   /// Allows connections to and from other machines without TLS. Set it only in a trusted network, because anyone who
   /// can send messages to a node can destroy its data.

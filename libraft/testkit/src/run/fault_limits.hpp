@@ -1,6 +1,6 @@
 // FaultLimits: decides whether a fault that destroys data stays within the promises (docs/using/guarantees.md).
 //
-// It knows one whole group, and tries damage on a copy of the disk first. docs/internals/testing.md lists its refusals.
+// It knows one whole group, and tries damage on a copy of the disk first. See docs/internals/simulated_faults.md.
 #pragma once
 
 #include "checks/ledger.hpp"

@@ -38,7 +38,7 @@ struct AdminOptions {
   std::chrono::milliseconds timeout{3000};      ///< the longest time for a change
   /// Returns the URL of the pages of a member. By default, it is "http://" and the address of the member. If you use
   /// tcp_transport(), set this function and `address_of`, because the pages have another port. See
-  /// docs/operating/admin_pages.md.
+  /// docs/using/monitoring.md.
   ///
   /// Several threads may call this function and `address_of` at the same time.
   std::function<std::string(const Peer&)> url_of = nullptr;
