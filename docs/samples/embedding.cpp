@@ -176,7 +176,9 @@ int serve(const std::string& folder) {
   const std::vector<libraft::Peer> members{{id, "127.0.0.1:0"}};
   // sample: start
   libraft::NodeSetup setup{.id = id, .folder = folder, .members = members};
-  setup.observer = std::make_shared<ConsoleObserver>();  // optional
+  // end of sample
+  setup.observer = std::make_shared<ConsoleObserver>();
+  // sample: start
   auto started = libraft::start_node(setup, std::make_unique<AddressBook>());
   if (!started) {
     std::cerr << "can't start: " << started.reason() << '\n';

@@ -28,7 +28,7 @@ while read -r twice; do
 done < <(sort <<<"$documented" | uniq -d)
 
 # The error codes of the Raft port. A row may list several.
-of_raft_port=$(awk -F'|' '/^\| [0-9]+ \| `[a-z_]+`/ {
+of_raft_port=$(awk -F'|' '/^\| [45][0-9][0-9] \| `[a-z_]+`/ {
     gsub(/ /, "", $2); gsub(/[ `]/, "", $3)
     for (i = split($3, words, ","); i > 0; i--) print $2, words[i]
   }' docs/internals/formats.md | sort)
