@@ -5,7 +5,7 @@
 // is written to the log, and a lost note only delays the result. docs/decisions/0027 gives the reasons.
 #pragma once
 
-#include "node/applier.hpp"
+#include "node/apply/applier.hpp"
 #include "node/comparison.hpp"
 #include "node/notes.hpp"
 #include "node/reporter.hpp"

@@ -2,7 +2,7 @@
 
 #include "core/members.hpp"
 #include "core/quorum.hpp"
-#include "node/reply_history.hpp"
+#include "node/state/reply_history.hpp"
 
 #include <algorithm>
 

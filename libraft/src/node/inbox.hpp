@@ -2,9 +2,9 @@
 #pragma once
 
 #include "base/mailbox.hpp"
+#include "node/client/request_share.hpp"
 #include "node/inspection.hpp"
 #include "node/request.hpp"
-#include "node/request_share.hpp"
 
 #include <libraft/logger.hpp>
 #include <libraft/message.hpp>

@@ -15,18 +15,18 @@
 #pragma once
 
 #include "node/budget_link.hpp"
+#include "node/client/parked_requests.hpp"
 #include "node/driver.hpp"
+#include "node/health/version_watch.hpp"
 #include "node/inbox.hpp"
 #include "node/inspection.hpp"
-#include "node/parked_requests.hpp"
-#include "node/recovery.hpp"
-#include "node/repair.hpp"
+#include "node/recovery/recovery.hpp"
+#include "node/recovery/repair.hpp"
 #include "node/reporter.hpp"
 #include "node/request.hpp"
-#include "node/session_machine.hpp"
+#include "node/state/session_machine.hpp"
 #include "node/status_board.hpp"
 #include "node/storage_lane.hpp"
-#include "node/version_watch.hpp"
 
 #include <libraft/components.hpp>
 #include <libraft/core.hpp>

@@ -1,7 +1,7 @@
 #include "node/notes.hpp"
 
-#include "node/reply_history.hpp"
 #include "node/start_codec.hpp"
+#include "node/state/reply_history.hpp"
 
 #include <libraft/codec.hpp>
 

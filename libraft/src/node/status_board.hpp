@@ -1,7 +1,7 @@
 // StatusBoard: lets any thread read the state of a node without waiting for the protocol lane.
 #pragma once
 
-#include "node/version_watch.hpp"
+#include "node/health/version_watch.hpp"
 
 #include <libraft/configuration.hpp>
 #include <libraft/core.hpp>

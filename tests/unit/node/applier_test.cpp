@@ -1,4 +1,4 @@
-#include "node/applier.hpp"
+#include "node/apply/applier.hpp"
 
 #include "node_world.hpp"
 #include "part_fixture.hpp"

@@ -1,4 +1,4 @@
-#include "node/checked_snapshot.hpp"
+#include "node/state/checked_snapshot.hpp"
 
 #include <algorithm>
 #include <string>

@@ -1,7 +1,7 @@
 // Comparisons of replicas on whole nodes, and the history of replies on which they rest.
 #include "filtered_transport.hpp"
 #include "node/notes.hpp"
-#include "node/reply_history.hpp"
+#include "node/state/reply_history.hpp"
 #include "node_world.hpp"
 #include "support/catch.hpp"
 

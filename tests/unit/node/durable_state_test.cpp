@@ -3,9 +3,9 @@
 #include "support/stored_list.hpp"
 #include "wal_world.hpp"
 
-#include "node/file_set.hpp"
-#include "node/outgoing_snapshot.hpp"
-#include "node/saved_state.hpp"
+#include "node/state/file_set.hpp"
+#include "node/state/outgoing_snapshot.hpp"
+#include "node/state/saved_state.hpp"
 
 #include <libraft/backup.hpp>
 

@@ -1,4 +1,4 @@
-#include "node/log_writer.hpp"
+#include "node/log/log_writer.hpp"
 
 #include "part_fixture.hpp"
 #include "support/catch.hpp"

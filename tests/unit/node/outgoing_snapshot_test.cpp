@@ -1,4 +1,4 @@
-#include "node/outgoing_snapshot.hpp"
+#include "node/state/outgoing_snapshot.hpp"
 
 #include "support/catch.hpp"
 

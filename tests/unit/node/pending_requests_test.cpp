@@ -1,4 +1,4 @@
-#include "node/pending_requests.hpp"
+#include "node/client/pending_requests.hpp"
 
 #include "node_world.hpp"
 #include "support/catch.hpp"

@@ -1,4 +1,4 @@
-#include "node/requests.hpp"
+#include "node/client/requests.hpp"
 
 #include "node_world.hpp"
 #include "support/catch.hpp"

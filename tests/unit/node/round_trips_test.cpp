@@ -1,4 +1,4 @@
-#include "node/round_trips.hpp"
+#include "node/health/round_trips.hpp"
 
 #include "support/catch.hpp"
 

@@ -1,8 +1,8 @@
 // The parts that keep sessions: envelopes, the table, the cache of replies, and the trailer of a snapshot.
-#include "node/reply_cache.hpp"
-#include "node/session_machine.hpp"
-#include "node/session_table.hpp"
-#include "node/snapshot_trailer.hpp"
+#include "node/state/reply_cache.hpp"
+#include "node/state/session_machine.hpp"
+#include "node/state/session_table.hpp"
+#include "node/state/snapshot_trailer.hpp"
 #include "node_world.hpp"
 #include "support/catch.hpp"
 

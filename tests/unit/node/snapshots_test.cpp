@@ -1,4 +1,4 @@
-#include "node/snapshots.hpp"
+#include "node/snapshot/snapshots.hpp"
 
 #include "node_world.hpp"
 #include "part_fixture.hpp"

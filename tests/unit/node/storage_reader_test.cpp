@@ -1,4 +1,4 @@
-#include "node/storage_reader.hpp"
+#include "node/log/storage_reader.hpp"
 
 #include "node_world.hpp"
 #include "part_fixture.hpp"

@@ -1,8 +1,8 @@
 // submit() on whole nodes: forwarding, retries, and sessions over restarts and snapshots.
 #include "filtered_transport.hpp"
-#include "node/envelope.hpp"
 #include "node/notes.hpp"
 #include "node_world.hpp"
+#include "protocol/envelope.hpp"
 #include "support/catch.hpp"
 
 #include <libraft/error.hpp>

@@ -1,7 +1,7 @@
 #include "checks/log_history.hpp"
 
 #include "base/digest.hpp"
-#include "node/envelope.hpp"
+#include "protocol/envelope.hpp"
 
 #include <libraft/codec.hpp>
 #include <libraft/options.hpp>

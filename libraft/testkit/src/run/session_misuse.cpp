@@ -1,6 +1,6 @@
 #include "run/session_misuse.hpp"
 
-#include "node/envelope.hpp"
+#include "protocol/envelope.hpp"
 
 #include <libraft/error.hpp>
 #include <libraft/options.hpp>

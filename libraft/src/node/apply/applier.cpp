@@ -1,0 +1,374 @@
+#include "node/apply/applier.hpp"
+
+#include "base/assert.hpp"
+#include "node/state/checked_snapshot.hpp"
+#include "node/state/restoring.hpp"
+
+#include <libraft/codec.hpp>
+#include <libraft/error.hpp>
+
+#include <algorithm>
+#include <exception>
+#include <optional>
+#include <utility>
+
+namespace libraft::node {
+namespace {
+
+std::optional<Configuration> configuration_in(const Entry& entry) {
+  if (entry.kind != EntryKind::configuration) return std::nullopt;
+  auto configuration = decode_configuration(entry.data);
+  return configuration ? std::optional(*std::move(configuration)) : std::nullopt;
+}
+
+}  // namespace
+
+void Applier::restore(const SnapshotMeta& meta) {
+  if (is_closed_) return;
+  queue_.emplace_back(Restore{meta});
+  handed_in_ = meta.last.index;
+  ++restores_;
+  place_order();
+  if (!is_running_) start();
+}
+
+/// All runs are in the queue before the lane starts, so that it gets as many of them as fit.
+void Applier::apply(std::vector<Entries> runs) {
+  if (is_closed_ || runs.empty()) return;
+  for (Entries& run : runs) {
+    if (order_ && order_->at < run.back().id.index) {
+      const std::size_t count = order_->at.value - handed_in_.value;
+      hand_in(run.slice(0, count));
+      run = run.slice(count, run.size());
+    }
+    hand_in(std::move(run));
+  }
+  if (!is_running_) start();
+}
+
+void Applier::hand_in(Entries run) {
+  handed_in_ = run.back().id.index;
+  Apply task;
+  task.runs.push_back(std::move(run));
+  queue_.emplace_back(std::move(task));
+  place_order();
+}
+
+bool Applier::checkpoint(CheckpointOrder order) {
+  if (is_closed_ || order.at < handed_in_) return false;
+  std::erase_if(queue_, [](const Task& task) { return std::holds_alternative<Examine>(task); });
+  order_ = std::move(order);
+  place_order();
+  if (!is_running_ && !queue_.empty()) start();
+  return true;
+}
+
+void Applier::place_order() {
+  if (!order_ || order_->at > handed_in_) return;
+  std::optional<Checkpoint> checkpoint;
+  if (order_->at == handed_in_) checkpoint.emplace().replica = restores_;
+  queue_.emplace_back(Examine{*std::exchange(order_, std::nullopt), std::move(checkpoint)});
+}
+
+void Applier::capture(const TakeSnapshot& what) {
+  add(Capture{what, nullptr});
+}
+
+void Applier::capture_state(std::function<void(CapturedState)> done) {
+  add(CaptureState{std::move(done), {}});
+}
+
+void Applier::query(RequestId id, std::string request) {
+  add(Query{id, std::move(request), errc::cancelled, {}});
+}
+
+void Applier::close() {
+  is_closed_ = true;
+  queue_.clear();
+  if (restore_turn_.is_waiting()) restore_turn_.end();
+}
+
+void Applier::read(Gauges& gauges) const {
+  if (is_running_) gauges.apply = at_lane_;
+  for (const Task& task : queue_) {
+    const auto* apply = std::get_if<Apply>(&task);
+    if (apply == nullptr) continue;
+    for (const Entries& run : apply->runs) {
+      gauges.unapplied.count += run.size();
+      gauges.unapplied.bytes += charged_bytes(run);
+    }
+  }
+}
+
+void Applier::add(Task task) {
+  if (is_closed_) return;
+  queue_.push_back(std::move(task));
+  if (!is_running_) start();
+}
+
+void Applier::start() {
+  gather();
+  if (restore_turn_.is_waiting()) {
+    busy_since_ = std::min(busy_since_, runtime_.now());
+    return;
+  }
+  is_running_ = true;
+  busy_since_ = runtime_.now();
+  runtime_.submit(Lane::apply, *this);
+}
+
+/// Moves tasks to the lane until they hold one full batch of entries. A larger job would delay the answers to the first
+/// entries. A restore that needs a place is a job of its own, so that it has the place no longer than necessary.
+void Applier::gather() {
+  constexpr std::size_t kTasksMax = 1024;
+  tasks_.clear();
+  carried_out_ = 0;
+  at_lane_ = {};
+  while (!queue_.empty() && tasks_.size() < kTasksMax) {
+    auto* next = std::get_if<Apply>(&queue_.front());
+    if (next != nullptr) {
+      const Entries& run = next->runs.front();
+      const Fill with{at_lane_.count + run.size(), at_lane_.bytes + charged_bytes(run)};
+      const bool is_too_much = with.count > options_.apply_entries_max || with.bytes > options_.apply_bytes_max;
+      if (at_lane_.count != 0 && is_too_much) return;
+      at_lane_ = with;
+      if (auto* last = tasks_.empty() ? nullptr : std::get_if<Apply>(&tasks_.back())) {
+        last->runs.push_back(std::move(next->runs.front()));
+        queue_.pop_front();
+        continue;
+      }
+    }
+    const bool needs_place = restore_turn_.is_limited() && std::holds_alternative<Restore>(queue_.front());
+    if (needs_place && (!tasks_.empty() || !restore_turn_.begin())) return;
+    tasks_.push_back(std::move(queue_.front()));
+    queue_.pop_front();
+    if (needs_place) return;
+  }
+}
+
+// On the apply lane.
+
+void Applier::run() noexcept {
+  try {
+    for (Task& task : tasks_) {
+      std::visit([this](auto& alternative) { carry_out(alternative); }, task);
+      if (error_) return;
+      ++carried_out_;
+    }
+  } catch (const InvariantViolation& violation) {
+    error_ = errc::invariant_violated;
+    detail_ = violation.what();
+  } catch (const std::exception& exception) {
+    error_ = errc::state_machine_failed;
+    detail_ = std::string("the state machine threw an exception: ") + exception.what();
+  } catch (...) {
+    error_ = errc::state_machine_failed;
+    detail_ = "the state machine threw an exception that is not derived from std::exception";
+  }
+}
+
+void Applier::carry_out(Restore& task) {
+  const auto reader = storage_.newest_snapshot();
+  if (!reader) {
+    error_ = reader.error();
+    detail_ = "the storage could not open the snapshot to restore: " + storage_.error_detail();
+    is_state_known_ = true;
+    return;
+  }
+  // For a DurableState, the storage has only a placeholder of the snapshot.
+  if (machine_.area() != nullptr ? (*reader)->meta().last != task.meta.last : (*reader)->meta() != task.meta) {
+    error_ = errc::invariant_violated;
+    detail_ = "the newest snapshot of the storage is not the one to restore";
+    return;
+  }
+  // After a restore from damaged data, the state is unknown and the node cannot go on. Before it, a repair is possible.
+  if (storage_.can_salvage() && is_damaged(**reader, stop_)) {
+    error_ = errc::corrupt_data;
+    detail_ = "the snapshot to restore is damaged";
+    is_state_known_ = true;
+    return;
+  }
+  if (!use_versions(task.meta.configuration.value.versions)) return;
+  const auto [error, has_found_damage] = restore_from(**reader, machine_, stop_);
+  if (has_found_damage) {
+    error_ = errc::corrupt_data;
+    detail_ = "the snapshot to restore is damaged";
+  } else if (error) {
+    error_ = errc::state_machine_failed;
+    detail_ = "the state machine could not restore a snapshot: " + error.message();
+  } else {
+    lane_applied_ = task.meta.last;
+    lane_members_ = task.meta.configuration;
+    task.filter_fill_ppm = machine_.filter_fill_ppm();
+  }
+}
+
+void Applier::carry_out(Apply& task) {
+  RAFT_ASSERT(task.runs.front().front().id.index == next(lane_applied_.index), "entries are applied without a gap");
+  std::size_t count = 0;
+  for (const Entries& run : task.runs) count += run.size();
+  std::vector<AppliedCommand> commands;
+  commands.reserve(count);
+  LogId before = lane_applied_;
+  for (const Entries& run : task.runs) {
+    for (const Entry& entry : run) {
+      if (entry.kind == EntryKind::command) {
+        commands.emplace_back(entry.id, entry.data);
+      } else if (const auto members = configuration_in(entry)) {
+        lane_members_ = {entry.id, *members};
+        machine_.on_members(*lane_members_);
+        if (members->versions.state_machine > lane_version_) {
+          // Batches differ between nodes. This entry is one of its own, so that all learn the version at one index.
+          apply_batch(task, std::exchange(commands, {}), before);
+          if (!use_versions(members->versions)) return;
+          apply_batch(task, {}, entry.id);
+        }
+      }
+      before = entry.id;
+    }
+  }
+  apply_batch(task, std::move(commands), task.last());
+  task.settled = machine_.take_settled();
+  task.filter_fill_ppm = machine_.filter_fill_ppm();
+}
+
+void Applier::apply_batch(Apply& task, std::vector<AppliedCommand> commands, LogId last) {
+  if (last == lane_applied_) return;
+  const TimePoint begin = runtime_.now();
+  machine_.apply(task.batches.emplace_back(std::move(commands), last, lane_version_));
+  task.took += runtime_.now() - begin;
+  lane_applied_ = last;
+}
+
+bool Applier::use_versions(const Versions& versions) {
+  if (auto failure = parts_.versions.failure_in(versions)) {
+    error_ = failure->error;
+    detail_ = std::move(failure->reason);
+    return false;
+  }
+  lane_version_ = versions.state_machine;
+  return true;
+}
+
+void Applier::carry_out(Capture& task) {
+  RAFT_ASSERT(task.what.last == lane_applied_, "a snapshot is captured exactly where its meta says");
+  task.task = machine_.begin_snapshot();
+  if (task.task) return;
+  error_ = errc::state_machine_failed;
+  detail_ = "the state machine returned no task from begin_snapshot()";
+}
+
+void Applier::carry_out(CaptureState& task) {
+  task.state = {machine_.begin_capture(), lane_applied_, lane_members_};
+}
+
+void Applier::carry_out(Query& task) {
+  task.answer = machine_.query(task.request);
+  task.seen = lane_applied_;
+}
+
+void Applier::carry_out(Examine& task) {
+  if (!task.checkpoint) return;
+  RAFT_ASSERT(task.order.at == lane_applied_.index, "all members take a checkpoint after the same entry");
+  task.checkpoint->reply_sums = machine_.reply_sums();
+  if (!task.order.has_digest) return;
+  const TimePoint begin = runtime_.now();
+  task.checkpoint->digest = machine_.replica_digest();
+  task.took = runtime_.now() - begin;
+}
+
+// Back on the protocol lane.
+
+void Applier::done() noexcept {
+  is_running_ = bool(error_);  // after an error nothing more starts
+  busy_since_ = kNever;
+  restore_turn_.end();
+  if (is_closed_) return;
+  std::vector<Task> tasks;
+  tasks.swap(tasks_);
+  const std::size_t carried_out = carried_out_;
+  const std::error_code error = error_;
+  // The lane continues while the protocol lane reports.
+  if (!error && !queue_.empty()) start();
+  for (std::size_t at = 0; at < carried_out && !is_closed_; ++at) {
+    std::visit([this](auto& alternative) { report(alternative); }, tasks[at]);
+  }
+  if (error) parts_.events.fail(error, std::move(detail_));
+}
+
+void Applier::report(Restore& task) {
+  const LogIndex index = task.meta.last.index;
+  parts_.reporter.on_snapshot_installed(task.meta.last);
+  report_filter(task.filter_fill_ppm);
+  answer_proposals();
+  parts_.pending.on_entries_skipped(index);
+  if (parts_.submitter != nullptr) parts_.submitter->start_over();
+  parts_.events.deliver(EntriesApplied{index});
+  parts_.pending.on_applied(index);
+}
+
+void Applier::report_filter(std::uint64_t fill_ppm) {
+  // The warnings begin where the alert does: the filter refuses 1 in 78,000 new clients.
+  constexpr std::uint64_t kStepPpm = 200'000;
+  const std::uint64_t before = std::exchange(parts_.reporter.metrics().session_filter_fill_ppm, fill_ppm);
+  if (fill_ppm / kStepPpm <= before / kStepPpm) return;
+  parts_.reporter.log(LogLevel::warning,
+                      "the filter of expired clients is {} % full, so it refuses more and more new clients with "
+                      "session_expired. Let clients keep their ids or give 'since', or clear the filter; see "
+                      "docs/sessions.md",
+                      fill_ppm / 10'000);
+}
+
+void Applier::report(Apply& task) {
+  const LogIndex last = task.last().index;
+  Metrics& metrics = parts_.reporter.metrics();
+  for (const Entries& run : task.runs) metrics.entries_applied += run.size();
+  metrics.apply_times.add(task.took);
+  report_filter(task.filter_fill_ppm);
+  unanswered_.push_back(std::move(task));
+  parts_.events.deliver(EntriesApplied{last});
+}
+
+void Applier::report(Capture& task) {
+  parts_.save(task.what, std::move(task.task));
+}
+
+void Applier::report(CaptureState& task) {
+  task.done(std::move(task.state));
+}
+
+void Applier::report(Query& task) {
+  parts_.pending.on_query_answered(task.id, std::move(task.answer), task.seen);
+  parts_.events.settle();
+}
+
+void Applier::report(Examine& task) {
+  task.order.done(std::move(task.checkpoint), task.took);
+  parts_.events.wake();
+}
+
+void Applier::answer_proposals() {
+  std::vector<Apply> applied;
+  applied.swap(unanswered_);
+  if (applied.empty()) return;
+  const TimePoint now = runtime_.now();
+  for (Apply& task : applied) {
+    if (parts_.pending.has_proposals()) {
+      auto batch = task.batches.begin();
+      auto command = batch->begin();
+      for (const Entries& run : task.runs) {
+        for (const Entry& entry : run) {
+          if (entry.id.index > batch->last().index) command = (++batch)->begin();
+          const bool is_command = entry.kind == EntryKind::command;
+          const auto begun_at =
+              parts_.pending.on_entry_applied(entry.id, is_command ? (command++)->take_reply() : Bytes());
+          if (begun_at) parts_.reporter.metrics().commit_times.add(now - *begun_at);
+        }
+      }
+    }
+    if (parts_.submitter != nullptr) parts_.submitter->on_settled(task.settled);
+    parts_.pending.on_applied(task.last().index);
+  }
+}
+
+}  // namespace libraft::node

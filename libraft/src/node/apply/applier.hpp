@@ -1,0 +1,211 @@
+// Applier: everything that touches the state machine, in order, on the apply lane.
+#pragma once
+
+#include "node/client/pending_requests.hpp"
+#include "node/client/submitter.hpp"
+#include "node/comparison.hpp"
+#include "node/event_sink.hpp"
+#include "node/health/version_watch.hpp"
+#include "node/inspection.hpp"
+#include "node/reporter.hpp"
+#include "node/restore_turn.hpp"
+#include "node/state/session_machine.hpp"
+
+#include <libraft/effects.hpp>
+#include <libraft/options.hpp>
+#include <libraft/runtime.hpp>
+#include <libraft/state_machine.hpp>
+#include <libraft/storage.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <system_error>
+#include <variant>
+#include <vector>
+
+namespace libraft::node {
+
+/// Invariant: the apply lane has at most one job. The state machine restores, applies, captures and answers queries in
+/// the order of the calls below, so a query sees every entry that was handed in before it.
+///
+/// Proposals are answered at the end of the round in which the core learns that they are applied. So the node's status
+/// already shows the entry when its caller gets the answer.
+class Applier final : private Job {
+ public:
+  struct Parts {
+    EventSink& events;
+    PendingRequests& pending;
+    Reporter& reporter;
+    /// Writes a captured state as a snapshot.
+    std::function<void(const TakeSnapshot&, std::unique_ptr<SnapshotTask>)> save;
+    OwnVersions versions = {};
+    Submitter* submitter = nullptr;
+    BudgetLink* budget = nullptr;  ///< null outside a host
+  };
+  struct CheckpointOrder {
+    LogIndex at;
+    bool has_digest = false;
+    /// Gets nullopt if a snapshot has skipped the entry. `replica` in the checkpoint is restores() at that entry.
+    std::function<void(std::optional<Checkpoint>, Duration took)> done;
+  };
+  struct CapturedState {
+    Result<BegunCapture> capture = errc::cancelled;
+    LogId last;
+    std::optional<ConfigurationAt> members;  ///< see held_members()
+  };
+
+  /// `applied` is the last entry that the state machine holds, and `state_machine_version` is in force there.
+  Applier(const CoreOptions& options, SessionMachine& machine, Storage& storage, Runtime& runtime, LogId applied,
+          Parts parts, std::uint32_t state_machine_version = 0)
+      : options_(options),
+        machine_(machine),
+        storage_(storage),
+        runtime_(runtime),
+        parts_(std::move(parts)),
+        restore_turn_(parts_.budget),
+        handed_in_(applied.index),
+        lane_applied_(applied),
+        lane_version_(state_machine_version) {
+    machine_.continue_after(applied.index);
+    report_filter(machine_.filter_fill_ppm());
+  }
+
+  void restore(const SnapshotMeta& meta);
+  /// The runs are contiguous.
+  void apply(std::vector<Entries> runs);
+  void capture(const TakeSnapshot& what);
+  /// Captures a DurableState after the entries that were handed in.
+  void capture_state(std::function<void(CapturedState)> done);
+  void query(RequestId id, std::string request);
+  /// Takes a checkpoint when the state machine has applied the entry. Replaces an order that has not begun. Returns
+  /// false if it is too late.
+  [[nodiscard]] bool checkpoint(CheckpointOrder order);
+  /// How often restore() was called.
+  [[nodiscard]] std::uint64_t restores() const { return restores_; }
+
+  /// Answers the proposals whose entries are applied. Call it at the end of each round.
+  void answer_proposals();
+
+  /// Begins a restore that has got its place. Call it when the BudgetLink reports a change.
+  void resume() {
+    if (restore_turn_.is_waiting()) start();
+  }
+  void hurry_restore() { restore_turn_.hurry(); }
+  [[nodiscard]] const RestoreTurn& restore_turn() const { return restore_turn_; }
+
+  /// When the current job was submitted, or a restore began to wait; kNever if there is neither. The wait counts, so
+  /// that the node gets no leadership while it cannot apply.
+  [[nodiscard]] TimePoint busy_since() const { return busy_since_; }
+  /// Entries at the state machine, and those that wait for it.
+  void read(Gauges& gauges) const;
+  /// Starts nothing more. The current job ends without an event.
+  void close();
+  /// Asks a restore to end early. The state machine is then of no use any more.
+  void cancel_restore() { stop_.request(); }
+  /// Returns the last entry that the state machine holds, or nullopt if it has failed. Call it on the apply lane, after
+  /// close().
+  [[nodiscard]] std::optional<LogId> held() const {
+    return error_ && !is_state_known_ ? std::nullopt : std::optional(lane_applied_);
+  }
+  /// Returns the configuration in force at held(), or nullopt if the lane has not passed one. Apply lane only.
+  [[nodiscard]] const std::optional<ConfigurationAt>& held_members() const { return lane_members_; }
+
+ private:
+  struct Restore {
+    SnapshotMeta meta;
+    std::uint64_t filter_fill_ppm = 0;
+  };
+  struct Apply {
+    std::vector<Entries> runs;        // contiguous
+    std::vector<ApplyBatch> batches;  // the commands among them, and their replies; several if the version changes
+    Duration took{};
+    std::vector<Settled> settled;
+    std::uint64_t filter_fill_ppm = 0;
+
+    [[nodiscard]] LogId last() const { return runs.back().back().id; }
+  };
+  struct Capture {
+    TakeSnapshot what;
+    std::unique_ptr<SnapshotTask> task;
+  };
+  struct CaptureState {
+    std::function<void(CapturedState)> done;
+    CapturedState state;
+  };
+  struct Query {
+    RequestId id;
+    std::string request;
+    Result<Bytes> answer = errc::cancelled;
+    LogId seen;
+  };
+  struct Examine {
+    CheckpointOrder order;
+    std::optional<Checkpoint> checkpoint;
+    Duration took{};
+  };
+  using Task = std::variant<Restore, Apply, Capture, CaptureState, Query, Examine>;
+
+  void hand_in(Entries run);
+  /// Queues the order if the entries have reached it.
+  void place_order();
+  void add(Task task);
+  void start();
+  void gather();
+  void run() noexcept override;
+  void done() noexcept override;
+
+  // On the apply lane.
+  void carry_out(Restore& task);
+  void carry_out(Apply& task);
+  void carry_out(Capture& task);
+  void carry_out(CaptureState& task);
+  void carry_out(Query& task);
+  void carry_out(Examine& task);
+  void apply_batch(Apply& task, std::vector<AppliedCommand> commands, LogId last);
+  /// Returns false and sets the error if the state machine is too old for `versions`.
+  [[nodiscard]] bool use_versions(const Versions& versions);
+
+  // On the protocol lane.
+  void report(Restore& task);
+  void report(Apply& task);
+  void report_filter(std::uint64_t fill_ppm);
+  void report(Capture& task);
+  void report(CaptureState& task);
+  void report(Query& task);
+  void report(Examine& task);
+
+  const CoreOptions& options_;
+  SessionMachine& machine_;
+  Storage& storage_;
+  Runtime& runtime_;
+  const Parts parts_;
+
+  RestoreTurn restore_turn_;
+  std::list<Task> queue_;
+  LogIndex handed_in_;                    // the last entry that a task covers
+  std::optional<CheckpointOrder> order_;  // for a later entry
+  std::uint64_t restores_ = 0;
+  bool is_running_ = false;
+  bool is_closed_ = false;
+  TimePoint busy_since_ = kNever;
+  StopFlag stop_;
+  Fill at_lane_;                   // entries
+  std::vector<Apply> unanswered_;  // applied, and their proposals are not answered yet
+
+  // Used by the apply lane while is_running_.
+  std::vector<Task> tasks_;
+  std::size_t carried_out_ = 0;
+  LogId lane_applied_;
+  std::optional<ConfigurationAt> lane_members_;
+  std::uint32_t lane_version_;   // of the state machine, in force at lane_applied_
+  bool is_state_known_ = false;  // the error has left the state machine untouched
+  std::error_code error_;        // fails the node
+  std::string detail_;
+};
+
+}  // namespace libraft::node

@@ -1,0 +1,185 @@
+// PendingRequests: the requests that wait for something. Each completes exactly once.
+//
+//     proposal     done when its entry is applied; certainly not done when another entry is applied in its place;
+//                  otherwise the outcome is unknown
+//     read         waits until the core confirms it, then until the confirmed index is applied; then a query runs on
+//     the
+//                  apply lane
+//     others       wait for an applied index, a leader, another leader, or a snapshot
+#pragma once
+
+#include "node/client/deadlines.hpp"
+#include "node/request.hpp"
+
+#include <libraft/result.hpp>
+#include <libraft/types.hpp>
+
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <system_error>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace libraft::node {
+
+/// Protocol lane only.
+class PendingRequests {
+ public:
+  /// Runs a query on the apply lane; on_query_answered() follows.
+  using StartQuery = std::function<void(RequestId id, std::string query)>;
+
+  explicit PendingRequests(StartQuery start_query) : start_query_(std::move(start_query)) {}
+
+  // Proposals. All that wait are of one term: the one in which this node leads.
+
+  /// `request` became the entry `id`, which follows those of all waiting proposals.
+  void add_proposal(LogId id, ProposeRequest&& request);
+  /// Nobody waits here for the entry `id`, but it counts for has_proposals() until it is applied.
+  void add_unawaited(LogId id) { proposals_.push_back({id, kNever, {}, kNever}); }
+  /// Completes the proposals up to `id`. `reply` is the state machine's reply to a command. Call it in log order.
+  /// Returns when the proposal of this entry began, if it waited here.
+  std::optional<TimePoint> on_entry_applied(LogId id, Bytes reply);
+  [[nodiscard]] bool has_proposals() const { return !proposals_.empty(); }
+  /// This node no longer leads in the term of the proposals. Those up to `committed` will still be applied; the outcome
+  /// of the others is unknown.
+  void on_leadership_lost(LogIndex committed);
+  /// A snapshot replaced the entries up to `upto`, so their replies are lost.
+  void on_entries_skipped(LogIndex upto);
+
+  // Reads.
+
+  /// The reads of a group share one confirmation.
+  [[nodiscard]] RequestId begin_read_group();
+  void add_read(RequestId group, ReadIndexRequest request);
+  void add_read(RequestId group, QueryRequest request);
+  /// The core confirmed the group at `index`. `applied` is the last index applied now.
+  void on_read_confirmed(RequestId group, LogIndex index, LogIndex applied);
+  void on_read_refused(RequestId group, std::error_code error);
+  /// Adds a query that needs no confirmation.
+  void add_local_query(QueryRequest request);
+  void on_query_answered(RequestId id, Result<Bytes> answer, LogId seen);
+  /// Queries that run or wait for the apply lane. They count until they are answered, even if they have timed out.
+  [[nodiscard]] std::size_t queries() const { return queries_; }
+
+  // Others.
+
+  void add_wait_applied(WaitAppliedRequest request);
+  void add_wait_leader(WaitLeaderRequest request);
+  [[nodiscard]] RequestId add_transfer(TransferRequest request);
+  void on_transfer_ended(RequestId id, std::error_code error);
+  /// The target is taking over. The request completes when the new leader is known.
+  void on_transfer_accepted(RequestId id);
+  /// Completes when the newest snapshot covers `index`.
+  RequestId add_change(ChangeRequest request);
+  /// The change is in the log, or was refused with `error`.
+  void on_change_begun(RequestId id, std::error_code error);
+  /// Completes the changes that are reached or replaced. `committed` is the newest configuration that is committed.
+  void on_members(const ConfigurationAt& newest, const ConfigurationAt& committed);
+  void add_wait_snapshot(LogIndex index, SnapshotRequest request);
+  void on_snapshot_published(LogId last);
+  void on_snapshot_refused(std::error_code error);
+  [[nodiscard]] bool has_snapshot_waits() const { return !snapshot_waits_.empty(); }
+  [[nodiscard]] RequestId add_backup(BackupRequest request);
+  void on_backup_opened(RequestId id, Result<Backup> backup);
+
+  void on_applied(LogIndex applied);
+  void on_leader_known(NodeId leader, NodeId self);
+
+  // Time and end.
+
+  /// Ends the requests whose deadline has passed, and returns their number.
+  std::size_t on_time(TimePoint now);
+  /// May be that of a request which has ended.
+  [[nodiscard]] TimePoint next_deadline() const { return deadlines_.next(); }
+  [[nodiscard]] std::size_t size() const { return live_proposals_ + waiters_.size(); }
+  /// Ends all requests: with errc::interrupted if they may have had an effect, otherwise with `harmless`.
+  void end_all(std::error_code harmless);
+
+ private:
+  struct Proposal {
+    LogId id;
+    TimePoint deadline;
+    Completion<Applied> done;  // empty once the request has ended
+    TimePoint begun_at;
+  };
+  struct ReadIndexWait {
+    Completion<LogIndex> done;
+    LogIndex index;
+  };
+  struct QueryWait {
+    std::string query;
+    Completion<Applied> done;
+    LogIndex index;
+  };
+  struct AppliedWait {
+    Completion<LogIndex> done;
+    LogIndex index;
+  };
+  struct LeaderWait {
+    Completion<NodeId> done;
+  };
+  struct TransferWait {
+    Completion<> done;
+  };
+  struct ChangeWait {
+    Membership goal;
+    Completion<> done;
+    bool is_cancellation = false;
+    bool is_cancelled = false;  ///< a cancellation has replaced `goal` in the log
+  };
+  struct SnapshotWait {
+    LogIndex index;
+    Completion<LogId> done;
+  };
+  struct BackupWait {
+    Completion<Backup> done;
+  };
+  using Wait = std::variant<ReadIndexWait, QueryWait, AppliedWait, LeaderWait, TransferWait, ChangeWait, SnapshotWait,
+                            BackupWait>;
+  struct Waiter {
+    TimePoint deadline;
+    Wait wait;
+  };
+  using Waiters = std::map<RequestId, Waiter>;
+
+  struct DeadlineKey {
+    bool is_proposal = false;
+    std::uint64_t number = 0;  // an index or a RequestId
+    friend auto operator<=>(const DeadlineKey&, const DeadlineKey&) = default;
+  };
+
+  RequestId add(TimePoint deadline, Wait wait);
+  [[nodiscard]] std::optional<Wait> take(RequestId id);
+  void end(Wait wait, std::error_code error);
+  void end_proposal(Proposal& proposal, std::error_code error, Applied applied);
+  [[nodiscard]] Proposal* find_proposal(std::uint64_t index);
+  void await_applied(RequestId id, LogIndex index, LogIndex applied);
+  void on_index_reached(RequestId id, LogIndex applied);
+  [[nodiscard]] bool is_alive(const DeadlineKey& key, TimePoint at);
+
+  void start_query(RequestId id, std::string query);
+
+  const StartQuery start_query_;
+  std::size_t queries_ = 0;
+  std::deque<Proposal> proposals_;  // contiguous in index or with gaps, ascending
+  std::size_t live_proposals_ = 0;
+  RequestId last_id_;
+  Waiters waiters_;
+  std::map<RequestId, std::vector<RequestId>> read_groups_;
+  std::set<std::pair<LogIndex, RequestId>> by_index_;
+  std::set<RequestId> leader_waits_;
+  std::set<RequestId> accepted_transfers_;
+  std::set<RequestId> changes_;  // in the log
+  std::set<RequestId> snapshot_waits_;
+  Deadlines<DeadlineKey> deadlines_;
+};
+
+}  // namespace libraft::node

@@ -1,0 +1,137 @@
+// Requests: turns the requests of a node's users into events for the core, many into one where that is possible.
+#pragma once
+
+#include "node/client/pending_requests.hpp"
+#include "node/reporter.hpp"
+#include "node/request.hpp"
+
+#include <libraft/core.hpp>
+#include <libraft/effects.hpp>
+#include <libraft/event.hpp>
+#include <libraft/options.hpp>
+
+#include <cstddef>
+#include <functional>
+#include <list>
+#include <optional>
+#include <system_error>
+#include <vector>
+
+namespace libraft::node {
+
+/// Submitted commands with their envelopes. They are appended together or not at all.
+struct SubmittedBatch {
+  std::vector<Bytes> entries;
+  std::function<void(std::error_code)> on_appended;  ///< called at most once
+};
+
+/// Protocol lane only. Invariant: each request taken is in `gathered_`, in `proposed_`, or in `pending_` until it ends.
+///
+/// Requests gather until the driver asks for the next event. Proposals go to the core before reads, and reads between
+/// two proposals do not separate them. That is linearizable: a read must see only the writes that were acknowledged
+/// before it began.
+///
+/// While proposals are in flight, new ones gather for a moment. When those in flight are answered, their callers often
+/// propose again, and all of them share the next write. Otherwise, two halves would take turns at the disk. Larger
+/// groups do not wait. The moment is longer while the process is too busy to gain anything from two batches in flight.
+/// Proposals also wait while a snapshot may free the space for them.
+class Requests {
+ public:
+  struct Parts {
+    PendingRequests& pending;
+    Reporter& reporter;
+    const CoreStatus& status;  ///< after the last step
+  };
+
+  Requests(const NodeOptions& options, NodeId self, const Parts& parts);
+
+  /// Takes a request. It may end in this call.
+  void take(Request&& request);
+  /// Call it only while this node leads a cluster that allows envelopes.
+  void take(SubmittedBatch batch);
+  /// The core appends or refuses a Propose as a whole. Small events let it use the room for uncommitted bytes almost up
+  /// to its bound.
+  [[nodiscard]] std::size_t group_bytes_max() const;
+  [[nodiscard]] bool has_event() const;
+  /// A turn begins: all requests that wait in the inbox were taken.
+  void begin_turn(TimePoint now);
+  /// The node has `waited` for a thread until `now`.
+  void on_backlog(Duration waited, TimePoint now);
+  /// Holds proposals back until resume(), but at most until `end` or the deadline of one of them.
+  void pause(TimePoint end);
+  void resume() { paused_until_.reset(); }
+  /// Returns true if proposals wait for the next turn, although none are in flight.
+  [[nodiscard]] bool needs_turn() const { return is_holding_ && !pending_.has_proposals(); }
+  /// Returns what gathered, as one event at a time; nullopt when nothing is left.
+  [[nodiscard]] std::optional<Event> next_event();
+
+  /// Passes the outcomes of a step on to the requests. `event` led to the step.
+  void on_step(const Event& event, const Effects& effects, const CoreStatus& before);
+  /// See PendingRequests::on_members().
+  void on_members(const ConfigurationAt& newest, const ConfigurationAt& committed);
+  /// Call it at the end of each round: the newest snapshot may be one that requests wait for.
+  void end_round();
+
+  void on_time(TimePoint now);
+  [[nodiscard]] TimePoint next_deadline();
+  /// Requests that have not ended.
+  [[nodiscard]] std::size_t size() const { return pending_.size() + gathered_size_ + proposed_.size(); }
+  /// Ends all requests: with errc::interrupted if they may have had an effect, otherwise with `harmless`.
+  void end_all(std::error_code harmless);
+
+ private:
+  /// Proposals that become one event.
+  struct ProposalGroup {
+    std::optional<Term> only_in_term;
+    std::size_t bytes = 0;
+    std::vector<ProposeRequest> requests;
+    std::vector<SubmittedBatch> batches = {};  ///< they follow the requests in the log
+    TimePoint half_time = kNever;              ///< when the first of the requests has used half of its timeout
+  };
+
+  void take(ProposeRequest&& request);
+  void take(ReadIndexRequest request);
+  void take(QueryRequest request);
+  void take(WaitAppliedRequest request);
+  void take(WaitLeaderRequest request);
+  void take(TransferRequest request);
+  void take(ChangeRequest request);
+  void take(SnapshotRequest request);
+  void take(BackupRequest request);
+  void take(StartRequest request);
+  void take(StopRequest request);
+  void take(SubmitRequest request);
+  void take(AbortRequest request);
+  void take(VerifyRequest request);
+  [[nodiscard]] bool is_crowded() const;
+  [[nodiscard]] ProposalGroup& group_for(std::optional<Term> only_in_term, std::size_t bytes);
+  [[nodiscard]] bool is_holding() const;
+  [[nodiscard]] bool can_propose() const { return !gathered_.empty() && !paused_until_ && !is_holding(); }
+  [[nodiscard]] RequestId read_group();
+  [[nodiscard]] Event propose();
+  void on_proposal_outcome(const ProposalOutcome& outcome);
+  [[nodiscard]] bool is_leader() const { return status_.role == Role::leader; }
+
+  const NodeOptions& options_;
+  const NodeId self_;
+  PendingRequests& pending_;
+  Reporter& reporter_;
+  const CoreStatus& status_;
+
+  std::list<ProposalGroup> gathered_;
+  std::size_t gathered_size_ = 0;               // proposals in gathered_
+  bool is_holding_ = false;                     // gathered_ waits for the proposals in flight,
+  TimePoint hold_until_;                        // but not longer than this
+  TimePoint backlog_until_ = TimePoint::min();  // proposals in flight probably take until then
+  std::optional<TimePoint> paused_until_;
+  std::vector<ProposeRequest> proposed_;   // given to the core, which answers in the same step
+  std::vector<SubmittedBatch> submitted_;  // likewise
+  bool has_envelopes_ = false;             // the next entry may have one
+  std::optional<RequestId> read_group_;
+  std::list<TransferRequested> transfers_;
+  std::list<ChangeRequested> changes_;
+  bool wants_snapshot_ = false;
+  LogId seen_snapshot_;  // at the end of the last round
+};
+
+}  // namespace libraft::node

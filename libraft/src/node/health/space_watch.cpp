@@ -1,0 +1,60 @@
+#include "node/health/space_watch.hpp"
+
+#include <algorithm>
+
+namespace libraft::node {
+namespace {
+
+/// Twice the default of CoreOptions::in_flight_bytes_max, which a follower takes before its leader reacts.
+constexpr std::int64_t kSlackBytes = std::int64_t{32} << 20;
+
+/// No volume has more, and sums of such numbers do not overflow.
+std::int64_t amount(std::uint64_t bytes) {
+  return static_cast<std::int64_t>(std::min(bytes, std::uint64_t{1} << 59));
+}
+
+}  // namespace
+
+bool SpaceWatch::on_measured(std::uint64_t free_bytes, const SpaceUsage& usage, TimePoint now) {
+  const std::int64_t free = amount(free_bytes) + amount(usage.incoming) - amount(usage.unwritten);
+  const std::int64_t next_snapshot = amount(usage.snapshot) + amount(usage.new_log);
+  if (usage.is_saving && space_) {
+    // The reserve is in use. But another program may fill the volume too.
+    room_ = std::min(room_, free - slack_ / 2);
+    space_->free_bytes = free_bytes;
+  } else {
+    // The slack grows with the state, because it also bounds how often a snapshot is written.
+    const std::int64_t volume = free + next_snapshot + amount(usage.covered_log);
+    slack_ = std::min(std::max(kSlackBytes, amount(usage.snapshot) / 16), std::max<std::int64_t>(volume / 8, 0));
+    room_ = free - next_snapshot - slack_;
+    space_ = DiskSpace{free_bytes, static_cast<std::uint64_t>(next_snapshot + slack_)};
+  }
+  measure_at_ = room_ > slack_ ? std::max(room_ / 2, slack_ - 1) : room_ - slack_ / 4;
+  if (!is_snapshot_due(free, usage, now)) return false;
+  attempt_ = Attempt{usage.snapshot_index, free, now};
+  return true;
+}
+
+bool SpaceWatch::is_snapshot_due(std::int64_t free, const SpaceUsage& usage, TimePoint now) const {
+  const auto trailing = trailing_bytes_max();
+  if (!trailing || usage.is_saving) return false;
+  if (usage.covered_log > *trailing) return false;  // the core removes these entries first, which may be enough
+  if (usage.new_log == 0 || amount(usage.new_log) < slack_ / (room_ > 0 ? 4 : 16)) return false;
+  const bool is_repeated = attempt_ && attempt_->snapshot_index == usage.snapshot_index;
+  return !is_repeated || now - attempt_->at >= retry_pause_ || free - attempt_->free > slack_ / 4;
+}
+
+bool SpaceWatch::on_appended(std::uint64_t bytes) {
+  if (!space_) return false;
+  room_ -= 2 * amount(bytes);
+  if (!measure_at_ || room_ > *measure_at_) return false;
+  measure_at_.reset();
+  return true;
+}
+
+std::optional<std::uint64_t> SpaceWatch::trailing_bytes_max() const {
+  if (!space_ || room_ >= slack_) return std::nullopt;
+  return static_cast<std::uint64_t>(slack_ / 4);
+}
+
+}  // namespace libraft::node

@@ -1,0 +1,202 @@
+#include "node/health/upkeep.hpp"
+
+#include "node/request.hpp"
+
+#include <libraft/error.hpp>
+#include <libraft/versions.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace libraft::node {
+
+Upkeep::Upkeep(const NodeOptions& options, Storage& storage, Runtime& runtime, Memo memo, Parts parts)
+    : options_(options),
+      storage_(storage),
+      runtime_(runtime),
+      parts_(std::move(parts)),
+      writes_(runtime, Lane::storage,
+              [this](Failure thrown) { parts_.events.fail(thrown.error, std::move(thrown.reason)); }),
+      reads_(runtime, Lane::reads,
+             [this](Failure thrown) { parts_.events.fail(thrown.error, std::move(thrown.reason)); }),
+      reclaims_(runtime, Lane::background,
+                [this](Failure thrown) { parts_.events.fail(thrown.error, std::move(thrown.reason)); }),
+      memo_(std::move(memo)),
+      next_at_(runtime.now() + interval()),
+      scrub_at_(deadline_after(runtime.now(), options.scrub_pause)) {}  // a whole start has verified it
+
+void Upkeep::set_founder(Incarnation founder) {
+  if (founder == Incarnation{} || std::exchange(memo_.founder, founder) == founder) return;
+  is_memo_stored_ = false;
+  store_memo();
+}
+
+void Upkeep::follow_suspicion(const CoreStatus& status) {
+  if (!memo_.suspects_loss || status.loss.is_suspected) return;
+  caught_up_at_ = std::min(caught_up_at_.value_or(status.log_last.index), status.log_last.index);
+  if (status.durable < *caught_up_at_) return;
+  memo_.suspects_loss = false;
+  is_memo_stored_ = false;
+  store_memo();
+}
+
+void Upkeep::set_members(const ConfigurationAt& committed) {
+  if (committed.at == memo_.members.at || committed.value.versions.cluster < kNotesClusterVersion) return;
+  // After a restart, the core learns again what is committed.
+  if (committed.at.index < memo_.members.at.index && committed.value.founder == memo_.members.value.founder) return;
+  memo_.members = committed;
+  is_memo_stored_ = false;
+  store_memo();
+}
+
+void Upkeep::set_plain_snapshot(std::uint64_t digest) {
+  if (digest == 0 || std::exchange(memo_.plain_snapshot, digest) == digest) return;
+  is_memo_stored_ = false;
+  store_memo();
+}
+
+void Upkeep::see(NodeId node, Incarnation incarnation, std::span<const Start> starts) {
+  if (!memo_.see(node, incarnation, starts)) return;
+  is_memo_stored_ = false;
+  store_memo();
+}
+
+void Upkeep::on_time(TimePoint now) {
+  if (now < next_at_) return;
+  next_at_ = now + interval();
+  store_memo();
+  if (writes_.size() == 0) tend();
+  // A reader may release a retired snapshot without a write. A node that may sleep frees that with its next scrub.
+  const bool is_reclaim_due = may_have_retired_ || options_.sleep_interval == Duration::zero() || now >= scrub_at_;
+  if (reclaims_.size() == 0 && is_reclaim_due) {
+    may_have_retired_ = tends_due_ > 0;
+    reclaim();
+  }
+  if (now >= scrub_at_ && reads_.size() == 0 && options_.scrub_bytes_per_second != 0) scrub();
+}
+
+/// A leader wakes earlier, and needs no timer for this.
+TimePoint Upkeep::next_deadline_in_sleep() const {
+  if (tends_due_ > 0 || !is_memo_stored_ || is_unverified_) return next_at_;
+  return deadline_after(deadline_after(next_at_, options_.sleep_interval), options_.sleep_interval);
+}
+
+void Upkeep::close() {
+  next_at_ = kNever;
+  writes_.close();
+  reads_.close();
+  reclaims_.close();
+}
+
+/// Nodes that may sleep come in thousands, and each pass wakes other threads.
+Duration Upkeep::interval() const {
+  return options_.sleep_interval == Duration::zero() ? kInterval : std::max(kInterval, options_.core.election_timeout);
+}
+
+Upkeep::Attempt Upkeep::attempt(std::error_code error) const {
+  if (!error) return {};
+  std::string detail = storage_.error_detail();
+  return {error, detail.empty() ? error.message() : std::move(detail)};
+}
+
+void Upkeep::store_memo() {
+  constexpr std::size_t kWritesMax = 2;  // later changes wait for on_time()
+  if (is_memo_stored_ || writes_.size() >= kWritesMax) return;
+  is_memo_stored_ = true;
+  const Bytes bytes(encode_memo(memo_));
+  const auto write = [this, bytes] { return storage_.write_memo(bytes.view()); };
+  const auto then = [this](std::error_code error) {
+    if (error == errc::no_space) {
+      is_memo_stored_ = false;
+    } else if (error && error != std::errc::not_supported) {
+      parts_.events.fail(error, "the storage could not write: " + attempt(error).detail);
+    }
+  };
+  if (parts_.lane == nullptr) return writes_.add(write, then);
+  const auto begin = [this, bytes](WriteListener& listener) {
+    return storage_.begin_write_memo(bytes.view(), listener);
+  };
+  writes_.add_write(*parts_.lane, begin, write, then);
+}
+
+std::optional<std::uint64_t> Upkeep::free_bytes() {
+  if (!parts_.on_measured) return std::nullopt;
+  const auto free = storage_.free_bytes();
+  return free ? std::optional(*free) : std::nullopt;
+}
+
+void Upkeep::measure() {
+  if (writes_.size() > 1) return;
+  writes_.add([this] { return free_bytes(); }, parts_.on_measured);
+}
+
+void Upkeep::tend() {
+  if (tends_due_ > 0) --tends_due_;
+  writes_.add(
+      [this] {
+        Attempt result = attempt(storage_.tend());
+        if (!result.error || result.error == errc::no_space) result.free_bytes = free_bytes();
+        return result;
+      },
+      [this](const Attempt& result) {
+        if (parts_.on_measured) parts_.on_measured(result.free_bytes);
+        if (!result.error || result.error == errc::no_space) return;
+        parts_.events.fail(result.error, "the storage cannot be used any more: " + result.detail);
+      });
+}
+
+void Upkeep::reclaim() {
+  reclaims_.add(
+      [this] {
+        const Result<bool> has_freed = storage_.reclaim();
+        return std::pair(has_freed && *has_freed, attempt(has_freed.error()));
+      },
+      [this](const std::pair<bool, Attempt>& outcome) {
+        const auto& [has_freed, result] = outcome;
+        if (result.error == std::errc::not_supported) return reclaims_.close();
+        if (result.error)
+          return parts_.events.fail(result.error, "the storage cannot be used any more: " + result.detail);
+        if (has_freed) reclaim();
+      });
+}
+
+void Upkeep::scrub_at_once() {
+  is_unverified_ = true;
+  scrub_at_ = runtime_.now();
+}
+
+void Upkeep::scrub() {
+  constexpr auto kStepsPerSecond = static_cast<std::uint64_t>(std::chrono::seconds(1) / kInterval);
+  const std::uint64_t share = std::max<std::uint64_t>(options_.scrub_bytes_per_second / kStepsPerSecond, 1);
+  const std::uint64_t shares = is_unverified_ ? static_cast<std::uint64_t>(interval() / kInterval) : 1;
+  const std::size_t bytes = std::min<std::uint64_t>(share, SIZE_MAX / shares) * shares;
+  reads_.add(
+      [this, bytes] {
+        const auto scrubbed = storage_.scrub(bytes);
+        return scrubbed ? Attempt{{}, {}, *scrubbed} : attempt(scrubbed.error());
+      },
+      [this](const Attempt& result) { on_scrubbed(result); });
+}
+
+void Upkeep::on_scrubbed(const Attempt& result) {
+  if (result.error == errc::corrupt_data)
+    return parts_.events.fail(result.error, "the scrub found damage: " + result.detail);
+  if (result.error) parts_.reporter.log(LogLevel::warning, "the scrub could not read the storage: {}", result.detail);
+  parts_.reporter.metrics().bytes_scrubbed += result.scrubbed.bytes;
+  if (result.error && is_unverified_) {
+    constexpr Duration kRetryPause = std::chrono::seconds(10);
+    // A shared log reports the damage of other groups like this, and its pass has moved on.
+    if (result.error != std::errc::bad_message)
+      scrub_at_ = runtime_.now() + std::min(options_.scrub_pause, kRetryPause);
+  } else if (result.scrubbed.is_complete) {
+    is_unverified_ = false;
+    scrub_at_ = deadline_after(runtime_.now(), options_.scrub_pause);
+  } else {
+    // A step verifies whole records, so it may have read more than its share.
+    const std::chrono::duration<double> share(static_cast<double>(result.scrubbed.bytes) /
+                                              static_cast<double>(options_.scrub_bytes_per_second));
+    scrub_at_ = runtime_.now() + std::chrono::duration_cast<Duration>(share) - kInterval;
+  }
+}
+
+}  // namespace libraft::node

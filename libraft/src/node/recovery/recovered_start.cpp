@@ -1,0 +1,95 @@
+#include "node/recovery/recovered_start.hpp"
+
+#include "node/state/saved_state.hpp"
+
+#include <libraft/codec.hpp>
+#include <libraft/error.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace libraft::node {
+namespace {
+
+/// The defaults of CoreOptions::apply_entries_max and apply_bytes_max.
+constexpr std::uint64_t kBumpEntriesMax = 512;
+constexpr std::size_t kBumpBytesMax = 4u << 20;
+
+/// Makes the batches as the Applier does: the entry that raises the version is one of its own.
+std::error_code apply_rest(LogIndex applied, const RecoveredState& state, Storage& storage, SessionMachine& machine,
+                           const StopFlag& stop) {
+  std::uint32_t version = 0;
+  for (const ConfigurationAt& members : state.configurations) {
+    if (members.at.index <= applied) version = members.value.versions.state_machine;
+  }
+  machine.continue_after(applied);
+  while (applied < state.last.index) {
+    if (stop.requested()) return errc::cancelled;
+    const LogIndex end = std::min(state.last.index, LogIndex{applied.value + kBumpEntriesMax});
+    const auto entries = storage.read(next(applied), end, kBumpBytesMax);
+    if (!entries) return entries.error();
+    if (entries->empty()) return errc::unavailable;
+    std::vector<AppliedCommand> commands;
+    LogId last;
+    const auto apply = [&] {
+      if (last.index <= applied) return;
+      ApplyBatch batch(std::exchange(commands, {}), last, version);
+      machine.apply(batch);
+      applied = last.index;
+    };
+    for (const Entry& entry : *entries) {
+      if (entry.kind == EntryKind::command) commands.emplace_back(entry.id, entry.data);
+      if (entry.kind == EntryKind::configuration) {
+        const auto members = decode_configuration(entry.data);
+        if (!members) return members.error();
+        apply();
+        machine.on_members({entry.id, *members});
+        version = members->versions.state_machine;
+      }
+      last = entry.id;
+      if (entry.kind == EntryKind::configuration) apply();
+    }
+    apply();
+  }
+  return {};
+}
+
+}  // namespace
+
+std::optional<Failure> bump_log(LogId start, LogIndex applied, RecoveredState& state, Storage& storage,
+                                SessionMachine& machine, const StopFlag& stop) {
+  const auto failure = [&](std::error_code error, std::string_view what) {
+    const std::string detail = storage.error_detail();
+    return Failure{error, fmt::format("the first start of the recovered cluster could not {}: {}", what,
+                                      detail.empty() ? error.message() : detail)};
+  };
+  if (const auto error = apply_rest(applied, state, storage, machine, stop)) return failure(error, "read the log");
+  SnapshotMeta meta;
+  meta.last = start;
+  meta.configuration = state.configurations.back();
+  machine.skip_to(start, meta.configuration.value.versions.state_machine);
+
+  const std::unique_ptr<SnapshotTask> task = machine.begin_snapshot();
+  if (!task) return Failure{errc::state_machine_failed, "the state machine returned no task from begin_snapshot()"};
+  auto writer = storage.create_snapshot(meta);
+  const SaveErrors errors = writer ? save_state(*task, stop, **writer, meta) : SaveErrors{writer.error(), {}};
+  std::error_code error = errors.storage ? errors.storage : errors.machine;
+  WriteBatch batch;
+  batch.new_start = start;
+  if (!error) error = storage.publish(*std::move(writer), batch);
+  if (error) return failure(error, "save a snapshot");
+  state.start = state.last = start;
+  state.term_runs.clear();
+  state.log_bytes = 0;
+  state.configurations = {meta.configuration};
+  state.snapshot = std::move(meta);
+  return std::nullopt;
+}
+
+}  // namespace libraft::node

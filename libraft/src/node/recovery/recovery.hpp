@@ -1,0 +1,144 @@
+// Recovery: reads the storage and prepares the state from which a Core starts.
+//
+//     apply lane     if the storage may be opened lazily, ask the state machine whether it is durable
+//     storage lane   open; if the storage is empty, format it and open it again; check its identity; find the
+//                    snapshot; note this start in the memo. If the storage is damaged, salvage it for a Repair instead
+//     apply lane     ask the state machine what it holds; if the snapshot covers more, apply the log up to it, or
+//                    verify and restore it; otherwise bring the sessions up to the state machine
+#pragma once
+
+#include "node/greeter.hpp"
+#include "node/health/version_watch.hpp"
+#include "node/inspection.hpp"
+#include "node/memo.hpp"
+#include "node/restore_turn.hpp"
+#include "node/state/saved_state.hpp"
+#include "node/state/session_machine.hpp"
+#include "node/storage_lane.hpp"
+
+#include <libraft/configuration.hpp>
+#include <libraft/runtime.hpp>
+#include <libraft/salvage.hpp>
+#include <libraft/state_machine.hpp>
+#include <libraft/status.hpp>
+#include <libraft/storage.hpp>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+namespace libraft::node {
+
+struct Recovered {
+  RecoveredState state;  ///< with the incarnation in use
+  Memo memo;
+  LogId applied;  ///< the last entry that the state machine holds
+  bool apply_durable_only = false;
+  std::string repair;  ///< what the storage removed when it was opened; mostly empty
+  std::optional<std::uint64_t> free_bytes;
+  bool is_state_stored = false;      ///< the state machine is durable, and there is a snapshot that is no placeholder
+  bool is_unverified = false;        ///< the storage was opened lazily
+  std::uint64_t verified_plain = 0;  ///< a new value for Memo::plain_snapshot, or zero
+};
+
+/// Runs once.
+class Recovery final : private WriteJob {
+ public:
+  /// Exactly one of these calls comes, on the protocol lane.
+  struct Listener {
+    virtual void on_recovered(Recovered recovered) = 0;
+    /// Of `recovered`, only the identity and the memo are set.
+    virtual void on_salvaged(Salvage& salvage, const Recovered& recovered) = 0;
+    virtual void on_not_recovered(Failure failure) = 0;
+
+   protected:
+    ~Listener() = default;
+  };
+  struct Plan {
+    Identity identity;      ///< expected in the storage; written to an empty one
+    Configuration genesis;  ///< the first members of the cluster; written to an empty storage
+    OwnVersions versions = {};
+    std::uint64_t random = 0;  ///< not zero; for the nonce of this start, or a new incarnation
+    // If the node has had a core before:
+    HeldState* held = nullptr;  ///< null if the state machine has no command
+    bool is_damaged = false;    ///< the storage has reported damage
+    std::optional<Revelation> revelation = {};
+    bool may_salvage = true;
+    bool has_scrub = false;             ///< a scrub finds the damage that a lazy start leaves unnoticed
+    bool is_suspicion_refuted = false;  ///< see Repair::is_suspicion_refuted()
+    /// If set, the memo is a write of its own, for which no thread waits. Many nodes then share its sync.
+    StorageLane* lane = nullptr;
+    BudgetLink* budget = nullptr;  ///< if set, a restore waits for a place
+  };
+
+  Recovery(Storage& storage, SessionMachine& machine, Runtime& runtime, Plan plan, Listener& listener)
+      : storage_(storage),
+        machine_(machine),
+        runtime_(runtime),
+        plan_(std::move(plan)),
+        listener_(listener),
+        restore_turn_(plan_.budget) {}
+
+  void start();
+  /// Asks a long step to end early. The listener is still called.
+  void cancel();
+  /// Call it when the BudgetLink reports a change.
+  void on_places_changed();
+  [[nodiscard]] PlacesUsed places_used() const { return {.restores = restore_turn_.is_restoring() ? 1U : 0U}; }
+
+ private:
+  enum class Step { durability, storage, memo, state_machine, late_salvage, cancelled };
+
+  void run() noexcept override;
+  [[nodiscard]] bool begin(WriteListener& listener) noexcept override;
+  void end(std::error_code error) noexcept override;
+  void done() noexcept override;
+  void turn_to_state_machine();
+  void open_storage();
+  void salvage_storage();
+  void check_identity();
+  void check_versions();
+  void find_snapshot();
+  void replace_log_by_snapshot();
+  void save_held_state();
+  void leave_second_cluster(const Revelation& revelation);
+  [[nodiscard]] Result<bool> has_commands();
+  void refuse_second_cluster();
+  void note_start();
+  void restore_state_machine();
+  void examine_snapshot();
+  [[nodiscard]] bool has_damaged_ends();
+  void reach_snapshot(std::optional<LogIndex> durable);
+  [[nodiscard]] bool has_received_snapshot();
+  void discard_restored_snapshot(LogIndex applied);
+  [[nodiscard]] bool can_salvage() const { return plan_.may_salvage && storage_.can_salvage(); }
+  [[nodiscard]] std::error_code recover_sessions(LogIndex upto);
+  void fail(std::error_code error, std::string_view what);
+  void fail_by_exception(std::string_view what);
+
+  Storage& storage_;
+  SessionMachine& machine_;
+  Runtime& runtime_;
+  const Plan plan_;
+  Listener& listener_;
+  RestoreTurn restore_turn_;  // protocol lane only
+
+  // Used by the lane that runs the current step.
+  Step step_ = Step::storage;
+  Recovered recovered_;
+  std::optional<Memo> next_memo_;  // until it is written
+  std::string next_memo_bytes_;
+  std::shared_ptr<SnapshotReader> snapshot_;
+  Salvage* salvage_ = nullptr;
+  bool is_snapshot_damaged_ = false;  // since the storage was opened
+  bool is_placeholder_ = false;
+  std::string lost_state_;  // says why the placeholder counts as damaged
+  std::unique_ptr<Salvage> without_snapshot_;
+  StopFlag stop_;
+  std::optional<Failure> failure_;
+};
+
+}  // namespace libraft::node

@@ -1,0 +1,253 @@
+#include "node/state/session_machine.hpp"
+
+#include "node/state/snapshot_trailer.hpp"
+
+#include <libraft/codec.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <stdexcept>
+
+namespace libraft::node {
+namespace {
+
+/// A committed entry is never skipped, so this fails the node.
+Envelope envelope_at(LogIndex index, const Bytes& entry) {
+  auto envelope = open_envelope(entry);
+  if (!envelope) throw std::runtime_error(fmt::format("entry {} has a malformed head of a session", index.value));
+  return *std::move(envelope);
+}
+
+/// The log is compacted behind a placeholder, so the state must be durable first.
+class PlaceholderTask final : public SnapshotTask {
+ public:
+  PlaceholderTask(TransferArea& area, std::string sessions) : area_(area), sessions_(std::move(sessions)) {}
+
+  std::error_code save(SnapshotSink& sink, const StopFlag&) override {
+    if (const auto error = area_.sync()) return error;
+    return sink.write(placeholder_with(sessions_));
+  }
+
+ private:
+  TransferArea& area_;
+  const std::string sessions_;
+};
+
+}  // namespace
+
+void SessionMachine::apply(ApplyBatch& batch) {
+  const auto is_wrapped = [this](const AppliedCommand& entry) {
+    return is_enveloped(entry.id().index, entry.command());
+  };
+  if (std::none_of(batch.begin(), batch.end(), is_wrapped)) return execute(batch);
+
+  struct Judged {
+    Envelope envelope;
+    Verdict verdict = Verdict::execute;
+  };
+  std::vector<Judged> judged;
+  std::vector<AppliedCommand> commands;
+  judged.reserve(batch.size());
+  commands.reserve(batch.size());
+  // Another thread has written the entries, so each head would be a cache miss of its own.
+  for (const AppliedCommand& entry : batch) __builtin_prefetch(entry.command().data());
+  for (const AppliedCommand& entry : batch) {
+    const LogIndex index = entry.id().index;
+    Envelope envelope = is_wrapped(entry) ? envelope_at(index, entry.bytes()) : Envelope{{}, {}, entry.bytes()};
+    const Verdict verdict = envelope.session.empty() ? Verdict::execute : table_.admit(envelope, index);
+    if (verdict == Verdict::execute && !envelope.stamp.forgets_clients) {
+      // The reply of a client needs the digest of its command.
+      commands.emplace_back(entry.id(), envelope.has_client() ? envelope.command : std::move(envelope.command));
+    }
+    judged.push_back({std::move(envelope), verdict});
+  }
+  ApplyBatch executed(std::move(commands), batch.last(), batch.state_machine_version());
+  execute(executed);
+
+  auto entry = batch.begin();
+  auto command = executed.begin();
+  for (const auto& [envelope, verdict] : judged) {
+    if (verdict != Verdict::execute) {
+      settle(envelope, verdict);
+    } else if (envelope.session.empty()) {
+      entry->reply((command++)->take_reply());
+    } else {
+      Applied result{entry->id().index, entry->id().term, {}};
+      if (!envelope.stamp.forgets_clients) result.reply = (command++)->take_reply();
+      replies_.add(envelope, result, digests_after_ && result.index > *digests_after_);
+      if (envelope.stamp.origin == origin_) {
+        if (settled_.empty()) settled_.reserve(judged.size());
+        settled_.push_back({envelope.has_client(), envelope.stamp.ticket, {}, std::move(result)});
+      }
+    }
+    ++entry;
+  }
+}
+
+void SessionMachine::execute(ApplyBatch& batch) {
+  machine_.apply(batch);
+  if (history_) history_->add(batch);
+}
+
+void SessionMachine::skip_to(LogId last, std::uint32_t state_machine_version) {
+  ApplyBatch nothing({}, last, state_machine_version);
+  machine_.apply(nothing);
+  continue_after(last.index);
+}
+
+void SessionMachine::continue_after(LogIndex applied) {
+  if (history_ && history_->last() != applied) history_->begin_after(applied);
+}
+
+std::vector<std::uint64_t> SessionMachine::reply_sums() const {
+  return history_ ? history_->sums() : std::vector<std::uint64_t>();
+}
+
+/// A reply can outlast its session, and then still settles the request.
+void SessionMachine::settle(const Envelope& envelope, Verdict verdict) {
+  if (envelope.stamp.origin != origin_) return;
+  if (replies_.is_reused(envelope)) {
+    return settled_.push_back({envelope.has_client(), envelope.stamp.ticket, errc::sequence_reused, {}});
+  }
+  if (const Applied* const first = replies_.find(envelope))
+    return settled_.push_back({envelope.has_client(), envelope.stamp.ticket, {}, *first});
+  settled_.push_back({envelope.has_client(),
+                      envelope.stamp.ticket,
+                      verdict == Verdict::repeat ? errc::reply_expired : errc::session_expired,
+                      {}});
+}
+
+void SessionMachine::on_members(const ConfigurationAt& members) {
+  if (!envelopes_after_ && allows_envelopes(members)) envelopes_after_ = members.at.index;
+  if (!digests_after_ && members.value.versions.cluster >= kSessionUpkeepClusterVersion)
+    digests_after_ = members.at.index;
+}
+
+std::unique_ptr<SnapshotTask> SessionMachine::begin_snapshot() {
+  if (area_ || !table_.empty()) are_snapshots_plain_ = false;
+  if (area_) return std::make_unique<PlaceholderTask>(*area_, encoded_sessions());
+  return with_sessions(machine_.begin_snapshot());
+}
+
+std::unique_ptr<SnapshotTask> SessionMachine::with_sessions(std::unique_ptr<SnapshotTask> state) const {
+  if (!state || !envelopes_after_) return state;
+  return with_trailer(std::move(state), encoded_sessions());
+}
+
+std::string SessionMachine::encoded_sessions() const {
+  std::string trailer;
+  if (!table_.empty()) {
+    codec::Writer out(trailer);
+    table_.write(out);
+    replies_.write(out);
+    if (digests_after_) replies_.write_digests(out);
+  }
+  return trailer;
+}
+
+std::error_code SessionMachine::restore(SnapshotReader& snapshot) {
+  if (history_) history_->begin_after(snapshot.meta().last.index);
+  const auto state_size = load(snapshot);
+  if (!state_size) return state_size.error();
+  if (has_loaded_placeholder_) return errc::no_snapshot;
+  const auto lock = area_ ? area_->exclude_sync() : std::unique_lock<std::mutex>();
+  if (*state_size == snapshot.meta().size) return machine_.restore(snapshot);
+  StateReader state(snapshot, *state_size);
+  return machine_.restore(state);
+}
+
+void SessionMachine::clear() {
+  envelopes_after_.reset();
+  digests_after_.reset();
+  has_loaded_placeholder_ = false;
+  table_ = {};
+  replies_ = ReplyCache(replies_bytes_max_);
+}
+
+Result<std::uint64_t> SessionMachine::load(SnapshotReader& snapshot) {
+  clear();
+  on_members(snapshot.meta().configuration);
+  if (!envelopes_after_) return snapshot.meta().size;
+  const auto trailer = read_trailer(snapshot);
+  if (!trailer) return trailer.error();
+  has_loaded_placeholder_ = trailer->is_of_placeholder;
+  if (trailer->data.empty()) return trailer->state_size;
+  const CodecLimits limits;
+  codec::Reader in(trailer->data, limits, nullptr);
+  table_.read(in);
+  replies_.read(in, trailer->data.size());
+  in.finish();
+  if (in.failed()) return in.error();
+  return trailer->state_size;
+}
+
+void SessionMachine::replay(const Entry& entry) {
+  if (entry.kind == EntryKind::configuration) {
+    if (auto members = decode_configuration(entry.data)) on_members({entry.id, *std::move(members)});
+  } else if (entry.kind == EntryKind::command && is_enveloped(entry.id.index, entry.data.view())) {
+    const Envelope envelope = envelope_at(entry.id.index, entry.data);
+    if (!envelope.session.empty() && table_.admit(envelope, entry.id.index) == Verdict::execute)
+      replies_.erase(envelope);
+  }
+}
+
+bool SessionMachine::can_redo(const Entry& entry) const {
+  if (entry.kind != EntryKind::command || !is_enveloped(entry.id.index, entry.data.view())) return true;
+  const std::optional<Envelope> envelope = open_envelope(entry.data);
+  if (!envelope || envelope->session.empty() || envelope->stamp.forgets_clients) return envelope.has_value();
+  const Applied* const first = replies_.find(*envelope);
+  if (first == nullptr) return false;
+  // A reply outlives its session. A request that began after that reply may be a new one with the same number.
+  return first->index == entry.id.index || (first->index < entry.id.index && envelope->stamp.since < first->index);
+}
+
+void SessionMachine::redo(std::span<const Entry> entries, std::uint32_t state_machine_version) {
+  std::vector<AppliedCommand> commands;
+  for (const Entry& entry : entries) {
+    if (entry.kind != EntryKind::command) continue;
+    const LogIndex index = entry.id.index;
+    Envelope envelope =
+        is_enveloped(index, entry.data.view()) ? envelope_at(index, entry.data) : Envelope{{}, {}, entry.data};
+    if (envelope.stamp.forgets_clients) continue;
+    const Applied* const first = envelope.session.empty() ? nullptr : replies_.find(envelope);
+    if (first == nullptr || first->index == index) commands.emplace_back(entry.id, std::move(envelope.command));
+  }
+  ApplyBatch batch(std::move(commands), entries.back().id, state_machine_version);
+  machine_.apply(batch);
+}
+
+std::error_code SessionMachine::open_area() {
+  if (std::exchange(has_asked_for_area_, true)) return {};
+  DurableState* const state = machine_.durable_state();
+  if (state == nullptr) return {};
+  TransferFolder folder = state->transfer_folder();
+  if (!folder.files || folder.path.empty()) return errc::invalid_argument;
+  area_ = std::make_unique<TransferArea>(*state, std::move(folder));
+  return area_->open();
+}
+
+Result<BegunCapture> SessionMachine::begin_capture() {
+  auto slot = area_->claim_slot();
+  if (!slot) return slot.error();
+  const SnapshotFolder& folder = (*slot)->folder();
+  const std::error_code error = area_->state().capture_files(folder.path);
+  if (error == std::errc::not_supported) {
+    std::unique_ptr<SnapshotTask> task = with_sessions(machine_.begin_snapshot());
+    // The error may be that of a system call, and the state machine may have no other way to be captured.
+    if (!task) return error;
+    return BegunCapture{*std::move(slot), std::move(task)};
+  }
+  auto rest = error ? error : describe_files(folder);
+  if (!rest) return rest.error();
+  return BegunCapture{*std::move(slot), with_sessions(snapshot_of(Bytes(*std::move(rest))))};
+}
+
+std::error_code SessionMachine::restore_files(SnapshotReader& received) {
+  if (history_) history_->begin_after(received.meta().last.index);
+  if (const auto loaded = load(received); !loaded) return loaded.error();
+  const auto lock = area_->exclude_sync();
+  return area_->state().restore_files(area_->incoming_folder().path, received.meta());
+}
+
+}  // namespace libraft::node

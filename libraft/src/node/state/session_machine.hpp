@@ -1,0 +1,121 @@
+// SessionMachine: stands between the node and the user's state machine, and lets each submitted command through once.
+#pragma once
+
+#include "node/state/reply_cache.hpp"
+#include "node/state/reply_history.hpp"
+#include "node/state/session_table.hpp"
+#include "node/state/transfer_area.hpp"
+
+#include <libraft/components.hpp>
+#include <libraft/entry.hpp>
+#include <libraft/state_machine.hpp>
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+namespace libraft::node {
+
+/// The result of a call of submit() on this node.
+struct Settled {
+  bool has_client = false;
+  std::uint64_t ticket = 0;
+  std::error_code error;
+  Applied result;
+};
+
+/// Apply lane only, or while that lane is idle. It lives as long as the user's state machine.
+///
+/// Invariant: the sessions and the state machine reflect the same entries.
+class SessionMachine final : public StateMachine {
+ public:
+  SessionMachine(StateMachine& machine, std::size_t replies_bytes_max, bool hashes_replies = true)
+      : machine_(machine), replies_bytes_max_(replies_bytes_max), replies_(replies_bytes_max) {
+    if (hashes_replies) history_.emplace();
+  }
+
+  void apply(ApplyBatch& batch) override;
+  /// For a DurableState, the task syncs the state and writes a placeholder.
+  [[nodiscard]] std::unique_ptr<SnapshotTask> begin_snapshot() override;
+  [[nodiscard]] std::error_code restore(SnapshotReader& snapshot) override;
+  [[nodiscard]] Result<Bytes> query(std::string_view request) override { return machine_.query(request); }
+  [[nodiscard]] std::optional<LogIndex> durable_index() const override { return machine_.durable_index(); }
+  [[nodiscard]] std::optional<std::uint64_t> replica_digest() override { return machine_.replica_digest(); }
+
+  /// Call it for each configuration entry, before the batch that covers the entry is applied.
+  void on_members(const ConfigurationAt& members);
+  /// From now on, collects the results of this origin.
+  void settle_for(std::uint64_t origin) { origin_ = origin; }
+  [[nodiscard]] std::vector<Settled> take_settled() { return std::exchange(settled_, {}); }
+
+  /// Tells the state machine that the log goes on after `last`, and has no entries up to there.
+  void skip_to(LogId last, std::uint32_t state_machine_version);
+  /// See Metrics::session_filter_fill_ppm.
+  [[nodiscard]] std::uint64_t filter_fill_ppm() const { return table_.filter_fill_ppm(); }
+
+  /// The next batch follows `applied`. The history of the replies goes on only if it ends there.
+  void continue_after(LogIndex applied);
+  /// See ReplyHistory::sums(). It covers only executions, because the replies to repeats may differ between nodes.
+  [[nodiscard]] std::vector<std::uint64_t> reply_sums() const;
+
+  /// Any thread. Returns true if all snapshots that begin_snapshot() has returned have a state and no sessions.
+  [[nodiscard]] bool are_snapshots_plain() const { return are_snapshots_plain_; }
+
+  // A durable state machine is ahead of its snapshot after a restart. These bring the sessions to the same entry.
+
+  void clear();
+  /// Reads only the sessions. Returns the size of the state before them.
+  [[nodiscard]] Result<std::uint64_t> load(SnapshotReader& snapshot);
+  /// Takes note of an entry that the state machine has applied in an earlier life. Its reply is lost.
+  void replay(const Entry& entry);
+
+  // It can also be behind its snapshot. After load(), these bring it to the sessions.
+
+  /// Returns true if the replies show whether the entry was executed.
+  [[nodiscard]] bool can_redo(const Entry& entry) const;
+  /// Applies entries that the sessions cover already.
+  void redo(std::span<const Entry> entries, std::uint32_t state_machine_version);
+
+  // A DurableState.
+
+  /// Asks the state machine for its DurableState, unless it has done so before.
+  [[nodiscard]] std::error_code open_area();
+  /// Null without a DurableState. It does not change after open_area(), so all lanes may call this function.
+  [[nodiscard]] TransferArea* area() const { return area_.get(); }
+  /// Captures the state and the sessions.
+  [[nodiscard]] Result<BegunCapture> begin_capture();
+  /// Restores the file set that the area has received.
+  [[nodiscard]] std::error_code restore_files(SnapshotReader& received);
+
+ private:
+  [[nodiscard]] bool is_enveloped(LogIndex index, std::string_view entry) const {
+    return has_envelope(entry) && envelopes_after_ && index > *envelopes_after_;
+  }
+  [[nodiscard]] std::string encoded_sessions() const;
+  [[nodiscard]] std::unique_ptr<SnapshotTask> with_sessions(std::unique_ptr<SnapshotTask> state) const;
+  void execute(ApplyBatch& batch);
+  void settle(const Envelope& envelope, Verdict verdict);
+
+  StateMachine& machine_;
+  const std::size_t replies_bytes_max_;
+  std::optional<LogIndex> envelopes_after_;  // the entry that raised the version
+  std::optional<LogIndex> digests_after_;    // likewise, to kSessionUpkeepClusterVersion
+  SessionTable table_;
+  ReplyCache replies_;
+  std::optional<ReplyHistory> history_;
+  std::uint64_t origin_ = 0;
+  std::vector<Settled> settled_;
+  std::atomic<bool> are_snapshots_plain_ = true;
+  bool has_asked_for_area_ = false;
+  bool has_loaded_placeholder_ = false;
+  std::unique_ptr<TransferArea> area_;
+};
+
+}  // namespace libraft::node
