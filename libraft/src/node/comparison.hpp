@@ -1,6 +1,8 @@
 // Comparison: finds the replicas that differ, from the checkpoints that members have taken at the same log index.
 #pragma once
 
+#include "codec/rpc.hpp"
+
 #include <libraft/configuration.hpp>
 #include <libraft/divergence.hpp>
 #include <libraft/types.hpp>
@@ -13,25 +15,8 @@
 
 namespace libraft::node {
 
-/// What a state machine looked like after one entry.
-struct Checkpoint {
-  /// Changes when the state machine is rebuilt. A verdict on an earlier replica of the node says nothing about this
-  /// one.
-  std::uint64_t replica = 0;
-  std::vector<std::uint64_t> reply_sums;  ///< see ReplyHistory::sums()
-  std::optional<std::uint64_t> digest;
-  std::uint32_t digest_version = 0;  ///< NodeOptions::state_machine_version, with which the digest may change
-  Incarnation disk = {};             ///< of the node; the leader takes it from the route of the message
-
-  friend bool operator==(const Checkpoint&, const Checkpoint&) = default;
-};
-
-struct Finding {
-  Divergence divergence;
-  std::uint64_t replica = 0;
-
-  friend bool operator==(const Finding&, const Finding&) = default;
-};
+using rpc::Checkpoint;
+using rpc::Finding;
 
 /// Accumulates the results of successive comparisons.
 ///

@@ -52,7 +52,7 @@ bool Greeter::has_notes() const {
 }
 
 void Greeter::attach(Message& message) const {
-  if (is_about_votes(message.body) && has_notes()) message.note = encode_note(greeting_for(message.route.to));
+  if (is_about_votes(message.body) && has_notes()) codec::attach(greeting_for(message.route.to), message);
 }
 
 Greeting Greeter::greeting_for(NodeId peer) const {

@@ -1,6 +1,6 @@
 #include "node/memo.hpp"
 
-#include "node/start_codec.hpp"
+#include "codec/starts.hpp"
 
 #include <algorithm>
 #include <utility>

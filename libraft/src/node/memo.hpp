@@ -1,6 +1,8 @@
 // Memo: what a node remembers outside of its log, by Storage::write_memo. docs/formats.md has the grammar.
 #pragma once
 
+#include "codec/rpc.hpp"
+
 #include <libraft/configuration.hpp>
 #include <libraft/export.hpp>
 #include <libraft/result.hpp>
@@ -14,29 +16,15 @@
 
 namespace libraft::node {
 
-/// One start of a node. A copy of its data repeats the numbers of the original, but not the nonces.
-struct Start {
-  std::uint64_t number = 0;
-  std::uint64_t nonce = 0;
-
-  friend bool operator==(const Start&, const Start&) = default;
-};
-
-/// The latest start of a peer that this node has seen.
-struct SeenStart {
-  NodeId node;
-  Incarnation incarnation;
-  Start start;
-
-  friend bool operator==(const SeenStart&, const SeenStart&) = default;
-};
+using rpc::SeenStart;
+using rpc::Start;
 
 /// Returns true if `seen` proves that `starts` belong to an old copy: it is a start that they should have, but lack.
 [[nodiscard]] bool is_old_copy(std::span<const Start> starts, const Start& seen);
 
 struct Memo {
-  static constexpr std::size_t kStartsMax = 32;
-  static constexpr std::size_t kSeenMax = 256;
+  static constexpr std::size_t kStartsMax = Start::kCountMax;
+  static constexpr std::size_t kSeenMax = SeenStart::kCountMax;
   static constexpr std::size_t kMembersBytesMax = 6u << 10;  ///< a larger configuration is not stored
 
   Incarnation founder;          ///< of the cluster, once it is committed

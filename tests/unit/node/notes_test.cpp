@@ -35,32 +35,6 @@ RepairPlan::Answers answers_of(Holding second, Holding third) {
 
 }  // namespace
 
-TEST_CASE("each kind of note survives its encoding, and no part of it is a note") {
-  SnapshotMeta meta;
-  meta.last = {{9}, {2}};
-  const std::vector<Note> notes{Declined{},
-                                Greeting{{{1, 77}, {2, 78}}, {{{3}, {33}, {5, 79}}}, true, {33}},
-                                EntriesWanted{7, {{5}, {1}}, {{4}, {6}}},
-                                EntriesOffer{7, Holding::has, {4}, meta, Entries({entry_at(4, 1)})},
-                                SnapshotWanted{meta, 300},
-                                SnapshotPart{{meta, 300}, Bytes("data")},
-                                AddressesWanted{},
-                                AddressesInUse{{{{1}, "host:1", {}}}},
-                                node::Forwarded{7, {Bytes("one"), Bytes()}},
-                                node::ForwardResult{7, true},
-                                node::JoinWanted{"host:4"},
-                                node::JoinReply{{{1}, "host:1"}, "why"},
-                                node::CheckpointWanted{{{3}, 7}, {90}, {{{{2}, {5}, {8}, true, true}, 77}}},
-                                node::CheckpointOffer{{{3}, 7}, false, node::Checkpoint{77, {1, 2}, 99, 4}}};
-  REQUIRE(notes.size() == std::variant_size_v<Note>);
-  for (const Note& note : notes) {
-    const Bytes bytes = encode_note(note);
-    CHECK((decode_note(bytes).value() == note));
-    for (std::size_t size = 0; size < bytes.size(); ++size) CHECK_FALSE(decode_note(bytes.slice(0, size)));
-  }
-  CHECK(decode_note(Bytes("\x0e")).error() == errc::unknown_kind);
-}
-
 TEST_CASE("a memo survives its encoding, and stays within the bound of Storage::write_memo") {
   Memo memo{{1}, {2}, {3}, {}, {}};
   for (std::uint64_t i = 1; i <= 1000; ++i) {

@@ -1,6 +1,8 @@
 // ReplyHistory: a running hash of the replies of a state machine, at points that all nodes choose alike.
 #pragma once
 
+#include "codec/rpc.hpp"
+
 #include <libraft/state_machine.hpp>
 #include <libraft/types.hpp>
 
@@ -23,6 +25,7 @@ class ReplyHistory {
   static constexpr std::size_t kLevels = 8;
   static constexpr std::size_t kPointsOfLevel = 64;
   static constexpr std::size_t kPointsMax = kLevels * kPointsOfLevel;
+  static_assert(kPointsMax <= rpc::Checkpoint::kReplySumsMax);
 
   /// Returns the indexes that a history keeps when it ends at `last`, newest first.
   [[nodiscard]] static std::vector<LogIndex> points_at(LogIndex last);

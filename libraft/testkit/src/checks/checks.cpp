@@ -68,7 +68,7 @@ std::vector<MarkCount> Checks::marks() const {
     const auto mark = static_cast<node::Mark>(i);
     std::uint64_t count = kept_node_marks_.count(mark);
     for (const auto& [node, marks] : node_marks_) count += marks.count(mark);
-    counts.emplace_back(node::name_of(mark), count);
+    counts.emplace_back(protocol::name_of(mark), count);
   }
   for (std::size_t i = 0; i < kCheckMarkCount; ++i) {
     const auto mark = static_cast<CheckMark>(i);

@@ -1,8 +1,8 @@
-#include "node/inspection.hpp"
+#include "protocol/marks.hpp"
 
 #include <array>
 
-namespace libraft::node {
+namespace libraft::protocol {
 namespace {
 
 /// In the order of the enumeration.
@@ -39,4 +39,4 @@ std::string_view name_of(Mark mark) {
   return kNames[static_cast<std::size_t>(mark)];
 }
 
-}  // namespace libraft::node
+}  // namespace libraft::protocol

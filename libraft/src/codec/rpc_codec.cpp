@@ -1,18 +1,16 @@
-#include "node/notes.hpp"
+#include "codec/rpc_codec.hpp"
 
-#include "node/start_codec.hpp"
-#include "node/state/reply_history.hpp"
+#include "codec/starts.hpp"
 
 #include <libraft/codec.hpp>
 
 #include <string>
 #include <utility>
 
-namespace libraft::node {
+namespace libraft::codec {
 namespace {
 
-using codec::Reader;
-using codec::Writer;
+using namespace rpc;
 
 /// Writes a value in its own encoding, with its length.
 template <class Value>
@@ -32,19 +30,19 @@ Value read_nested(Reader& in, Result<Value> (*decode)(const Bytes&, const CodecL
 
 void write_note(Writer&, const Declined&) {}
 
-void write_note(Writer& out, const Greeting& greeting) {
-  write_starts(out, greeting.starts);
-  write_seen(out, greeting.seen);
-  out.boolean(greeting.is_member);
-  out.fixed(greeting.recorded.value);
+void write_note(Writer& out, const Handshake& handshake) {
+  write_starts(out, handshake.starts);
+  write_seen(out, handshake.seen);
+  out.boolean(handshake.is_member);
+  out.fixed(handshake.recorded.value);
 }
-Greeting read_greeting(Reader& in) {
-  Greeting greeting;
-  greeting.starts = read_starts(in);
-  greeting.seen = read_seen(in);
-  greeting.is_member = in.boolean("the membership");
-  greeting.recorded.value = in.fixed("the recorded incarnation");
-  return greeting;
+Handshake read_handshake(Reader& in) {
+  Handshake handshake;
+  handshake.starts = read_starts(in);
+  handshake.seen = read_seen(in);
+  handshake.is_member = in.boolean("the membership");
+  handshake.recorded.value = in.fixed("the recorded incarnation");
+  return handshake;
 }
 
 void write_note(Writer& out, const EntriesWanted& wanted) {
@@ -207,7 +205,7 @@ CheckpointOffer read_checkpoint_offer(Reader& in) {
   if (!in.boolean("the presence of a checkpoint")) return offer;
   Checkpoint& checkpoint = offer.checkpoint.emplace();
   checkpoint.replica = in.fixed("the replica");
-  checkpoint.reply_sums.resize(in.count("the number of sums", ReplyHistory::kPointsMax, sizeof(std::uint64_t)));
+  checkpoint.reply_sums.resize(in.count("the number of sums", Checkpoint::kReplySumsMax, sizeof(std::uint64_t)));
   for (std::uint64_t& sum : checkpoint.reply_sums) sum = in.fixed("a sum");
   const std::uint64_t version = in.varint("the version of the digest");
   checkpoint.digest_version = static_cast<std::uint32_t>(version);
@@ -216,45 +214,47 @@ CheckpointOffer read_checkpoint_offer(Reader& in) {
   return offer;
 }
 
-Result<Note> read_note(Reader& in) {
+// A probe and its reply have no note.
+void write_note(Writer&, const Probe&) {}
+void write_note(Writer&, const ProbeReply&) {}
+
+Result<Body> read_note(Reader& in) {
   switch (in.byte("the kind of a note")) {
     case 0:
-      return Note(Declined{});
+      return Body(Declined{});
     case 1:
-      return Note(read_greeting(in));
+      return Body(read_handshake(in));
     case 2:
-      return Note(read_entries_wanted(in));
+      return Body(read_entries_wanted(in));
     case 3:
-      return Note(read_entries_offer(in));
+      return Body(read_entries_offer(in));
     case 4:
-      return Note(read_snapshot_wanted(in));
+      return Body(read_snapshot_wanted(in));
     case 5:
-      return Note(read_snapshot_part(in));
+      return Body(read_snapshot_part(in));
     case 6:
-      return Note(AddressesWanted{});
+      return Body(AddressesWanted{});
     case 7:
-      return Note(read_addresses(in));
+      return Body(read_addresses(in));
     case 8:
-      return Note(read_forwarded(in));
+      return Body(read_forwarded(in));
     case 9:
-      return Note(ForwardResult{in.fixed("the batch"), in.boolean("the result")});
+      return Body(ForwardResult{in.fixed("the batch"), in.boolean("the result")});
     case 10:
-      return Note(JoinWanted{std::string(in.bytes("an address", in.limits().address_bytes_max).view())});
+      return Body(JoinWanted{std::string(in.bytes("an address", in.limits().address_bytes_max).view())});
     case 11:
-      return Note(read_join_reply(in));
+      return Body(read_join_reply(in));
     case 12:
-      return Note(read_checkpoint_wanted(in));
+      return Body(read_checkpoint_wanted(in));
     case 13:
-      return Note(read_checkpoint_offer(in));
+      return Body(read_checkpoint_offer(in));
     default:
       in.fail(errc::unknown_kind, "an unknown kind of note");
-      return Note(Declined{});
+      return Body(Declined{});
   }
 }
 
-}  // namespace
-
-Bytes encode_note(const Note& note) {
+Bytes to_note(const Body& note) {
   std::string bytes;
   Writer out(bytes);
   out.byte(static_cast<std::uint8_t>(note.index()));
@@ -262,30 +262,48 @@ Bytes encode_note(const Note& note) {
   return Bytes(std::move(bytes));
 }
 
-Result<Note> decode_note(const Bytes& bytes) {
+Result<Body> from_note(const Bytes& bytes) {
   const CodecLimits limits;
   Reader in(bytes, limits, nullptr);
-  Result<Note> note = read_note(in);
+  Result<Body> note = read_note(in);
   in.finish();
   if (in.failed()) note = in.error();
   return note;
 }
 
-Outgoing note_to(NodeId peer, Incarnation founder, const Note& note) {
-  Outgoing outgoing;
-  outgoing.message.route.to = peer;
-  outgoing.message.route.founder = founder;
-  outgoing.message.body = ReadIndex{};
-  outgoing.message.note = encode_note(note);
-  return outgoing;
+bool is_carrier(const MessageBody& body) {
+  const bool is_read = std::holds_alternative<ReadIndex>(body) || std::holds_alternative<ReadIndexReply>(body);
+  return is_read && term_of(body) == Term{};
 }
 
-Outgoing answer_to(const Routing& request, Incarnation founder, const Note& note) {
-  Outgoing outgoing = note_to(request.from, founder, note);
-  outgoing.message.route.to_incarnation = request.from_incarnation;
-  outgoing.message.route.exchange = request.exchange;
-  outgoing.message.body = ReadIndexReply{};
-  return outgoing;
+}  // namespace
+
+Unpacked unpack(const Message& message, bool reads_notes) {
+  Unpacked unpacked;
+  if (!message.note.empty() && reads_notes) {
+    Result<Body> body = from_note(message.note);
+    unpacked.error = body.error();
+    unpacked.is_for_core = !is_carrier(message.body);
+    unpacked.rpcs.push_back(
+        {message.route, body ? *std::move(body) : Body{}, is_request(message.body), unpacked.is_for_core});
+  }
+  if (const auto* probe = std::get_if<PreVote>(&message.body); probe != nullptr && probe->term == Term{}) {
+    unpacked.rpcs.push_back({message.route, Probe{}});
+  }
+  if (const auto* reply = std::get_if<PreVoteReply>(&message.body); reply != nullptr && reply->proposed == Term{}) {
+    unpacked.rpcs.push_back({message.route, ProbeReply{reply->term}, false});
+  }
+  return unpacked;
 }
 
-}  // namespace libraft::node
+Message pack(const Rpc& rpc) {
+  if (std::holds_alternative<Probe>(rpc.body)) return {rpc.route, PreVote{}};
+  if (const auto* reply = std::get_if<ProbeReply>(&rpc.body)) return {rpc.route, PreVoteReply{reply->term, {}, false}};
+  return {rpc.route, rpc.is_request ? MessageBody(ReadIndex{}) : MessageBody(ReadIndexReply{}), to_note(rpc.body)};
+}
+
+void attach(const Handshake& handshake, Message& message) {
+  message.note = to_note(handshake);
+}
+
+}  // namespace libraft::codec

@@ -1,0 +1,60 @@
+#include "codec/rpc_codec.hpp"
+
+#include "support/catch.hpp"
+
+#include <vector>
+
+namespace libraft::rpc {
+
+TEST_CASE("each kind of RPC survives its encoding, and no part of its note is an RPC") {
+  SnapshotMeta meta;
+  meta.last = {{9}, {2}};
+  const std::vector<Body> bodies{
+      Declined{},
+      Handshake{{{1, 77}, {2, 78}}, {{{3}, {33}, {5, 79}}}, true, {33}},
+      EntriesWanted{7, {{5}, {1}}, {{4}, {6}}},
+      EntriesOffer{7, Holding::has, {4}, meta, Entries({{{{4}, {1}}, EntryKind::command, Bytes("x")}})},
+      SnapshotWanted{meta, 300},
+      SnapshotPart{{meta, 300}, Bytes("data")},
+      AddressesWanted{},
+      AddressesInUse{{{{1}, "host:1", {}}}},
+      Forwarded{7, {Bytes("one"), Bytes()}},
+      ForwardResult{7, true},
+      JoinWanted{"host:4"},
+      JoinReply{{{1}, "host:1"}, "why"},
+      CheckpointWanted{{{3}, 7}, {90}, {{{{2}, {5}, {8}, true, true}, 77}}},
+      CheckpointOffer{{{3}, 7}, false, Checkpoint{77, {1, 2}, 99, 4}},
+      Probe{},
+      ProbeReply{{5}}};
+  REQUIRE(bodies.size() == std::variant_size_v<Body>);
+  for (const Body& body : bodies) {
+    CAPTURE(body.index());
+    const Rpc sent = std::holds_alternative<ProbeReply>(body) ? reply_to({}, {8}, body) : request_to({2}, {8}, body);
+    const Message message = codec::pack(sent);
+    const codec::Unpacked unpacked = codec::unpack(message);
+    CHECK((unpacked.rpcs == std::vector{sent}));
+    CHECK(unpacked.is_for_core == message.note.empty());
+    for (std::size_t size = 1; size < message.note.size(); ++size) {
+      CHECK(codec::unpack({message.route, message.body, message.note.slice(0, size)}).error);
+    }
+  }
+}
+
+TEST_CASE("a request of an unknown kind is an error, and stands for one that is declined") {
+  const codec::Unpacked unpacked = codec::unpack({{}, ReadIndex{}, Bytes("\x0e")});
+  CHECK(unpacked.error == errc::unknown_kind);
+  CHECK((unpacked.rpcs == std::vector{Rpc{{}, Declined{}}}));
+  CHECK_FALSE(unpacked.is_for_core);
+}
+
+TEST_CASE("a handshake travels with a message of Raft, which still reaches the core") {
+  Message message{{}, PreVoteReply{{5}, {}, false}};
+  const Handshake handshake{{{1, 77}}, {}, true, {33}};
+  codec::attach(handshake, message);
+  const codec::Unpacked unpacked = codec::unpack(message);
+  CHECK((unpacked.rpcs == std::vector{Rpc{{}, handshake, false, true}, Rpc{{}, ProbeReply{{5}}, false}}));
+  CHECK(unpacked.is_for_core);
+  CHECK(codec::unpack(message, false).rpcs.size() == 1);
+}
+
+}  // namespace libraft::rpc
