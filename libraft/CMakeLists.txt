@@ -74,7 +74,7 @@ else()
 endif()
 libraft_library(libraft OUTPUT_NAME raft-cpp EXPORT_NAME libraft
   DIRS protocol node node/apply node/client node/health node/log node/recovery node/snapshot node/state
-       runtime setup storage storage/shared storage/wal threads transport transport/tcp transport/tcp/shared ${tls})
+       host runtime setup storage storage/shared storage/wal threads transport transport/tcp transport/tcp/shared ${tls})
 target_link_libraries(libraft PUBLIC libraft_core Asio::Asio Threads::Threads PRIVATE fmt::fmt)
 if(Asio_VERSION_NUMBER)
   configure_file(${PROJECT_SOURCE_DIR}/cmake/asio_version.hpp.in generated/libraft/detail/asio_version.hpp @ONLY)

@@ -1,6 +1,6 @@
 // The parts of a GroupHost that need no node.
-#include "setup/group_log.hpp"
-#include "setup/group_options.hpp"
+#include "host/group_log.hpp"
+#include "host/group_options.hpp"
 #include "support/catch.hpp"
 #include "support/host_cluster.hpp"
 

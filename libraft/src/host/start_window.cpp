@@ -1,4 +1,4 @@
-#include "setup/start_window.hpp"
+#include "host/start_window.hpp"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "setup/group_options.hpp"
+#include "host/group_options.hpp"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "setup/host_summary.hpp"
+#include "host/host_summary.hpp"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "setup/disk_workers.hpp"
+#include "host/disk_workers.hpp"
 
 #include <asio/execution.hpp>
 

@@ -1,4 +1,4 @@
-#include "setup/group_log.hpp"
+#include "host/group_log.hpp"
 
 #include <fmt/format.h>
 

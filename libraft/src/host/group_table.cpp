@@ -1,6 +1,6 @@
-#include "setup/group_table.hpp"
+#include "host/group_table.hpp"
 
-#include "setup/host_summary.hpp"
+#include "host/host_summary.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,7 +1,7 @@
 // GroupTable: the nodes of a host, and which of them a call is creating or removing.
 #pragma once
 
-#include "setup/disk_workers.hpp"
+#include "host/disk_workers.hpp"
 
 #include <libraft/group_host.hpp>
 #include <libraft/raft_node.hpp>
