@@ -28,6 +28,12 @@
 
 namespace libraft {
 
+/// @cond
+namespace detail {
+struct NodeFactory;
+}  // namespace detail
+/// @endcond
+
 /// @addtogroup run_a_node
 /// @{
 
@@ -464,6 +470,7 @@ class LIBRAFT_EXPORT RaftNode {
   template <class... Results>
   using Completion = detail::Completion<std::error_code, Results...>;
 
+  friend detail::NodeFactory;
   class Impl;
   explicit RaftNode(std::unique_ptr<Impl> impl);
 

@@ -10,7 +10,7 @@
 #include "host/group_table.hpp"
 #include "host/host_summary.hpp"
 #include "host/start_window.hpp"
-#include "threads/attachment.hpp"
+#include "runtime/node_factory.hpp"
 #include "threads/thread_pool.hpp"
 
 #include <libraft/start_node.hpp>
@@ -146,8 +146,6 @@ class GroupHost::Impl {
   Impl& operator=(const Impl&) = delete;
 
   Outcome open() {
-    // Each node whose background lane runs on the workers finds the budget there.
-    threads::Attachment<base::SharedBudget>::attach(disk_, budget);
     if (Outcome failure = open_log()) return failure;
     if (Outcome failure = listen()) return failure;
     const std::vector<GroupId> groups = log_->groups();
@@ -312,7 +310,7 @@ class GroupHost::Impl {
     executors.background = hosting::DiskWorkers::executor_of(replica.background);
     const Duration leader_patience = options.core.election_timeout / 2;
     std::string reason;
-    auto node = RaftNode::create(std::move(options), std::move(components), std::move(executors), &reason);
+    auto node = detail::NodeFactory::create(std::move(options), std::move(components), executors, budget, &reason);
     if (!node) return refuse(node.error(), reason);
     replica.node = *std::move(node);
     table->add(replica);

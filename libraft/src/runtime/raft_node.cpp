@@ -2,7 +2,7 @@
 #include "node/node.hpp"
 #include "runtime/asio_runtime.hpp"
 #include "runtime/leadership_board.hpp"
-#include "threads/attachment.hpp"
+#include "runtime/node_factory.hpp"
 
 #include <libraft/raft_node.hpp>
 
@@ -101,9 +101,9 @@ struct Nothing {};
 
 class RaftNode::Impl {
  public:
-  Impl(NodeOptions options, Components components, const Executors& executors)
+  Impl(NodeOptions options, Components components, const Executors& executors,
+       std::shared_ptr<base::SharedBudget> budget)
       : runtime(executors, components.logger), node(options, std::move(components), runtime, draw(options)) {
-    auto budget = threads::Attachment<base::SharedBudget>::find(executors.background);
     // In a host, the functions ahead belong to other nodes, so fewer of them empty the cache.
     const std::uint64_t functions_until_cold = budget ? 8 : 32;
     runtime.on_cold(functions_until_cold, [this](Duration waited) { node.on_backlog(waited); });
@@ -149,11 +149,19 @@ class RaftNode::Impl {
 
 Result<std::unique_ptr<RaftNode>> RaftNode::create(NodeOptions options, Components components, Executors executors,
                                                    std::string* reason) {
+  return detail::NodeFactory::create(std::move(options), std::move(components), executors, nullptr, reason);
+}
+
+Result<std::unique_ptr<RaftNode>> detail::NodeFactory::create(NodeOptions options, Components components,
+                                                              const Executors& executors,
+                                                              std::shared_ptr<base::SharedBudget> budget,
+                                                              std::string* reason) {
   const std::string objection = objection_to(options, components);
   if (reason != nullptr) *reason = objection;
   if (!objection.empty()) return errc::invalid_options;
   try {
-    auto impl = std::make_unique<Impl>(std::move(options), std::move(components), executors);
+    auto impl =
+        std::make_unique<RaftNode::Impl>(std::move(options), std::move(components), executors, std::move(budget));
     return std::unique_ptr<RaftNode>(new RaftNode(std::move(impl)));
   } catch (const std::system_error& failed) {  // no thread, or no source of randomness
     if (reason != nullptr) *reason = failed.what();

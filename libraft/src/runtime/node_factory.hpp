@@ -1,0 +1,21 @@
+// NodeFactory: creates a RaftNode with the arguments that only the library itself passes.
+#pragma once
+
+#include "base/shared_budget.hpp"
+
+#include <libraft/raft_node.hpp>
+
+#include <memory>
+#include <string>
+
+namespace libraft::detail {
+
+struct NodeFactory {
+  /// Like RaftNode::create(). `budget` is that of the host, or null outside a host.
+  [[nodiscard]] static Result<std::unique_ptr<RaftNode>> create(NodeOptions options, Components components,
+                                                                const Executors& executors,
+                                                                std::shared_ptr<base::SharedBudget> budget,
+                                                                std::string* reason);
+};
+
+}  // namespace libraft::detail
