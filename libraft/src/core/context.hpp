@@ -7,19 +7,16 @@
 #include <libraft/effects.hpp>
 #include <libraft/types.hpp>
 
-#include <cstdint>
 #include <vector>
 
 namespace libraft::core {
 
-/// No cluster reaches higher terms or indexes. Larger numbers from the network are refused, so that no sum can
-/// overflow.
-inline constexpr std::uint64_t kNumberMax = std::uint64_t{1} << 62;
-
 struct Context {
   State& state;
   Effects& effects;
-  TimePoint now;
+  Output& output;
+  TimePoint real_now;                      ///< on the clock of the driver
+  TimePoint now;                           ///< the time of the protocol, which stands still during quiescence
   std::optional<LogIndex> first_new = {};  ///< the first entry that this step appended
 
   void mark(Mark mark) const { state.marks.hit(mark); }

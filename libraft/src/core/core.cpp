@@ -1,9 +1,10 @@
-// Passes each event to its handler. Afterwards, settle() does everything that follows from the change: it concludes
+// Passes each input to its handler. After an event, settle() does everything that follows from the change: it concludes
 // elections, commits, sends and applies entries.
 #include <libraft/core.hpp>
 
 #include "base/assert.hpp"
 #include "base/overloaded.hpp"
+#include "core/campaign_gate.hpp"
 #include "core/cluster_version.hpp"
 #include "core/commit.hpp"
 #include "core/context.hpp"
@@ -16,7 +17,10 @@
 #include "core/leadership_transfer.hpp"
 #include "core/lost_entries.hpp"
 #include "core/membership.hpp"
+#include "core/notices.hpp"
 #include "core/patience.hpp"
+#include "core/preferred_leader.hpp"
+#include "core/quiescence.hpp"
 #include "core/read_index.hpp"
 #include "core/replication.hpp"
 #include "core/role_transition.hpp"
@@ -153,6 +157,7 @@ void on_message(Context& context, const Message& message) {
 }
 
 void on_time_advanced(Context& context) {
+  probe_silent_leader(context);
   lose_patience(context);
   const Timers& timers = context.state.timers;
   if (timers.quorum <= context.now) {
@@ -161,9 +166,12 @@ void on_time_advanced(Context& context) {
   }
   if (timers.heartbeat <= context.now && context.leader() != nullptr) {
     judge_leadership(context);
-    if (context.leader() != nullptr) send_heartbeats(context);
+    if (context.leader() != nullptr) {
+      send_heartbeats(context);
+      consider_handover(context);
+    }
   }
-  if (timers.election <= context.now) on_election_timeout(context);
+  if (is_campaign_due(context)) on_election_timeout(context);
 }
 
 void on_persisted(Context& context, PersistId upto) {
@@ -251,6 +259,43 @@ void settle(Context& context) {
   maybe_take_snapshot(context);
   finish_batch(context);
   shrink_cache(context);
+  settle_gate(context);
+  watch_preferred_leader(context);
+}
+
+void on_event(Context& context, const Event& event) {
+  State& state = context.state;
+  wake_for(context, event);
+  const auto* const received = std::get_if<MessageReceived>(&event);
+  context.output.is_dropped = received != nullptr && is_rival_pre_vote(context, received->message);
+  if (context.output.is_dropped) return;
+  state.timers.now = context.now;
+  const Milestones before(state);
+  const TimePoint heartbeat_due = state.timers.heartbeat;
+  handle(context, event);
+  settle(context);
+  if (before.was_leader && state.term == before.term) {
+    if (context.leader() == nullptr) wake_followers(context);
+    if (context.leader() != nullptr && state.timers.heartbeat != heartbeat_due) on_heartbeats_sent(context);
+  }
+  check_step(before, state);
+  check_state(state);
+}
+
+Context begin_step(State& state, TimePoint now, Effects& effects, Output& output) {
+  effects.clear();
+  return {state, effects, output, now, std::max(state.timers.now, protocol_time(state, now))};
+}
+
+/// The public header names only a reader of the state. The state itself is never const.
+State& writable_state(Core& core) {
+  return const_cast<State&>(state_of(core));
+}
+
+/// For the public functions, whose callers know when to pass a TimeAdvanced.
+void notify(Core& core, TimePoint now, Notice notice) {
+  Effects none;
+  static_cast<void>(step(core, now, std::move(notice), none));
 }
 
 }  // namespace
@@ -280,12 +325,30 @@ State::State(const CoreOptions& core_options, const CoreStart& start)
   timers.leader_lost = start.now - options.election_timeout;
 }
 
+Core make_core(const CoreOptions& options, const CoreStart& start, const Policy& policy) {
+  Core core(options, start);
+  State& state = writable_state(core);
+  state.policy = policy;
+  begin_preference(state);
+  return core;
+}
+
+Output step(Core& core, TimePoint now, const Input& input, Effects& effects) {
+  Output output;
+  Context context = begin_step(writable_state(core), now, effects, output);
+  std::visit(base::Overloaded{[&](const Event& event) { on_event(context, event); },
+                              [&](const Notice& notice) { on_notice(context, notice); }},
+             input);
+  return output;
+}
+
 }  // namespace core
 
 Core::Core(const CoreOptions& options, const CoreStart& start) : state_(std::make_unique<State>(options, start)) {
   RAFT_ASSERT(state_->self != NodeId{}, "a node has an id");
   Effects effects;
-  Context context{*state_, effects, start.now, {}};
+  Output output;
+  Context context = begin_step(*state_, start.now, effects, output);
   arm_election(context);
   begin_loss(context, start.recovered.loss);
   if (state_->vote) context.mark(Mark::restart_with_vote);
@@ -304,44 +367,33 @@ Core& Core::operator=(Core&&) noexcept = default;
 Core::~Core() = default;
 
 void Core::step(TimePoint now, const Event& event, Effects& out) {
-  out.clear();
-  state_->timers.now = std::max(state_->timers.now, now);
-  Context context{*state_, out, state_->timers.now, {}};
-  const Milestones before(*state_);
-  handle(context, event);
-  settle(context);
-  check_step(before, *state_);
-  check_state(*state_);
+  Output output;  // stays empty without a Policy
+  Context context = begin_step(*state_, now, out, output);
+  on_event(context, event);
 }
 
 void Core::set_health(const Health& health) {
-  state_->health = health;
+  notify(*this, state_->timers.now, HealthChanged{health});
 }
 
-void Core::note_repair(TimePoint /*now*/, NodeId node, Incarnation incarnation, LogId entry) {
-  core::on_log_under_repair(*state_, {node, incarnation}, entry);
+void Core::note_repair(TimePoint now, NodeId node, Incarnation incarnation, LogId entry) {
+  notify(*this, now, PeerRepairing{node, incarnation, entry});
 }
 
 void Core::hurry_commit(NodeId follower, LogIndex index) {
-  auto* const leader = std::get_if<core::Leader>(&state_->role);
-  core::Progress* const progress = leader == nullptr ? nullptr : leader->followers.find(follower);
-  if (progress != nullptr) progress->read_confirmed(index);
+  notify(*this, state_->timers.now, CommitAwaited{follower, index});
 }
 
 void Core::send_snapshot(TimePoint now, NodeId follower, const SnapshotMeta& snapshot) {
-  RAFT_ASSERT(snapshot.last.index <= state_->applying.commit, "a snapshot holds committed entries only (§5.1)");
-  auto* const leader = std::get_if<core::Leader>(&state_->role);
-  core::Progress* const progress = leader == nullptr ? nullptr : leader->followers.find(follower);
-  if (progress == nullptr || progress->snapshot() == nullptr) return;
-  progress->become_snapshot(snapshot, state_->options, std::max(state_->timers.now, now));
+  notify(*this, now, SnapshotOffered{follower, snapshot});
 }
 
 void Core::set_snapshot_cost(std::uint64_t bytes) {
-  state_->snapshots.cost = bytes;
+  notify(*this, state_->timers.now, SnapshotCostChanged{bytes});
 }
 
 TimePoint Core::next_deadline() const {
-  return core::next_deadline(*state_);
+  return real_deadline(*state_, core::next_deadline(*state_));
 }
 
 CoreStatus Core::status() const {
@@ -377,7 +429,7 @@ CoreStatus Core::status() const {
                        state.configurations.may_have_had(state.self);
   status.is_removed = state.is_removed || is_left;
   status.founder = state.founder;
-  status.loss = {state.lost_last, state.suspicion.has_value()};
+  status.loss = state.loss();
   status.awaits_cluster = awaits_cluster(state);
   status.is_replication_stalled = is_replication_stalled(state);
   status.health = state.health;

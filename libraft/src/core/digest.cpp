@@ -176,6 +176,30 @@ void add_doubts(Hasher& hasher, const Named& named) {
     hasher.add(entry.first);
 }
 
+/// Adds nothing for a rule that the policy does not enable.
+void add_policy(Hasher& hasher, const Named& named) {
+  const State& state = named.state;
+  if (state.may_quiesce()) {
+    const Quiescence& quiescence = state.quiescence;
+    hasher.add(quiescence.is_quiescent() ? 1 : 0);
+    hasher.add(quiescence.heartbeat ? quiescence.heartbeat->commit.value + 1 : 0);
+    hasher.add(quiescence.unreachable.size());
+    for (const auto& entry : named.by_name(quiescence.unreachable, [](const auto& peer) { return peer.first; })) {
+      hasher.add(entry.first);
+    }
+  }
+  if (state.policy.gates_campaigns) {
+    hasher.add(static_cast<std::uint64_t>(state.gate.phase));
+    hasher.add(state.gate.yielded_election == state.timers.election ? 1 : 0);
+  }
+  if (state.policy.preferred_leader) {
+    const auto* const leader = std::get_if<Leader>(&state.role);
+    hasher.add(named.name(state.policy.preferred_leader));
+    hasher.add(state.preference.first_term ? 1 : 0);
+    hasher.add(leader != nullptr && leader->handover_at != kNever ? 1 : 0);
+  }
+}
+
 void add_log(Hasher& hasher, const Log& log) {
   hasher.add(log.start());
   hasher.add(log.terms().runs().size());
@@ -216,6 +240,7 @@ std::uint64_t protocol_digest(const State& state, const Renaming& names) {
   hasher.add(named.waits_for(state.term_write));
   hasher.add(named.waits_for(state.counters.last_write));
   add_role(hasher, named);
+  add_policy(hasher, named);
   add_log(hasher, state.log);
   hasher.add(state.applying.commit.value);
   hasher.add(state.applying.handed_out.value);

@@ -1,6 +1,7 @@
 #include "core/election.hpp"
 
 #include "base/assert.hpp"
+#include "core/campaign_gate.hpp"
 #include "core/founder.hpp"
 #include "core/impairments.hpp"
 #include "core/lost_entries.hpp"
@@ -162,6 +163,7 @@ void on_pre_vote(Context& context, const Routing& route, const PreVote& request)
   if (!is_up_to_date(context, request.last)) context.mark(Mark::pre_vote_denied_by_newer_log);
   const bool removed = was_removed(state, route, request.last);
   reply(context, route, PreVoteReply{state.term, request.term, is_granted && !is_unfit, removed}, Rests::on_term_write);
+  if (is_granted && !is_unfit) yield_to_candidate(context);
 }
 
 void on_pre_vote_reply(Context& context, const Routing& route, const PreVoteReply& answer) {

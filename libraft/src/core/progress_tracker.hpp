@@ -25,6 +25,10 @@ class ProgressTracker {
     const auto found = peers_.find(id);
     return found == peers_.end() ? nullptr : &found->second;
   }
+  [[nodiscard]] const Progress* find(NodeId id) const {
+    const auto found = peers_.find(id);
+    return found == peers_.end() ? nullptr : &found->second;
+  }
   [[nodiscard]] auto begin() { return peers_.begin(); }
   [[nodiscard]] auto end() { return peers_.end(); }
   [[nodiscard]] auto begin() const { return peers_.begin(); }

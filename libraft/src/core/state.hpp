@@ -2,6 +2,7 @@
 #pragma once
 
 #include "core/configuration_history.hpp"
+#include "core/input.hpp"
 #include "core/log.hpp"
 #include "core/marks.hpp"
 #include "core/progress_tracker.hpp"
@@ -130,12 +131,13 @@ struct Leader {
   CommitWatch commit_watch;
   TimePoint next_offer;              ///< an impaired leader begins no transfer earlier
   std::optional<Founding> founding;  ///< exactly while the log is empty
+  TimePoint handover_at = kNever;    ///< to the preferred leader, if that stays fit; on the clock of the driver
   friend bool operator==(const Leader&, const Leader&) = default;
 };
 
 using RoleState = std::variant<Follower, PreCandidate, Candidate, Leader>;
 
-/// The deadlines of the node.
+/// The deadlines of the node, in the time of the protocol.
 struct Timers {
   TimePoint now;                 ///< of the step
   TimePoint election = kNever;   ///< not on a leader
@@ -233,10 +235,60 @@ struct Suspicion {
   friend bool operator==(const Suspicion&, const Suspicion&) = default;
 };
 
+/// See quiescence.hpp. Invariant: the node is quiescent only while it has a `heartbeat`.
+struct Quiescence {
+  struct Heartbeat {
+    TimePoint at;
+    LogIndex commit;
+    friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
+  };
+  std::optional<Heartbeat> heartbeat;  ///< the last one that was sent or received, unless something has happened since
+  TimePoint probed_at = TimePoint::min();
+  Duration lag{};  ///< of the time of the protocol behind the clock of the driver
+
+  // On the clock of the driver:
+  TimePoint since = kNever;                 ///< kNever while the node is awake
+  TimePoint wake_at = kNever;               ///< likewise
+  std::map<NodeId, TimePoint> unreachable;  ///< since when; a late heartbeat of one of these does not count
+
+  [[nodiscard]] bool is_quiescent() const { return since != kNever; }
+  friend bool operator==(const Quiescence&, const Quiescence&) = default;
+};
+
+/// See campaign_gate.hpp.
+struct CampaignGate {
+  enum class Phase {
+    idle,
+    yielding,     ///< to a node whose pre-vote it has granted
+    waiting,      ///< for a permit
+    permitted,    ///< the next TimeAdvanced begins the campaign
+    campaigning,  ///< with a permit
+  };
+  Phase phase = Phase::idle;
+  TimePoint until = kNever;                       ///< the end of `yielding` or `campaigning`
+  TimePoint election;                             ///< the election timer when the node began to yield or to wait
+  TimePoint yielded_election = TimePoint::min();  ///< the last election timer that a pre-vote has delayed
+
+  /// The election timer does not count meanwhile.
+  [[nodiscard]] bool is_closed() const { return phase == Phase::yielding || phase == Phase::waiting; }
+  friend bool operator==(const CampaignGate&, const CampaignGate&) = default;
+};
+
+/// See preferred_leader.hpp. The times are on the clock of the driver.
+struct Preference {
+  std::optional<Term> first_term;                 ///< the term at the start, while this node may still campaign early
+  int wait_timeouts = 0;                          ///< before the next transfer
+  TimePoint forgiven_at = TimePoint::min();       ///< when the earlier transfers no longer count
+  TimePoint without_entry_since = kNever;         ///< the preferred node leads, but no entry of its term has arrived
+  TimePoint distrusted_until = TimePoint::min();  ///< because it has led like that
+  friend bool operator==(const Preference&, const Preference&) = default;
+};
+
 struct State {
   State(const CoreOptions& core_options, const CoreStart& start);
 
   CoreOptions options;
+  Policy policy;
   NodeId self;
   Incarnation incarnation;
   MemberVersions versions;             ///< of this node
@@ -261,18 +313,23 @@ struct State {
   Applying applying;
   Snapshots snapshots;
   Timers timers;
+  Quiescence quiescence;
+  CampaignGate gate;
+  Preference preference;
   RandomState random;
   Counters counters;
   Marks marks;
 
   [[nodiscard]] Disk disk() const { return {self, incarnation}; }
+  [[nodiscard]] LogLoss loss() const { return {lost_last, suspicion.has_value()}; }
+  [[nodiscard]] bool may_quiesce() const { return policy.quiescence_interval != Duration::zero(); }
   /// The configuration in force.
   [[nodiscard]] const Configuration& configuration() const { return configurations.newest().value; }
 
   friend bool operator==(const State&, const State&) = default;
 };
 
-/// The state of a core, for tests and for the checks of the testkit.
+/// The state of a core, for the core itself, for tests and for the checks of the testkit. The node uses queries.hpp.
 [[nodiscard]] inline const State& state_of(const Core& core) {
   return *core.state_;
 }

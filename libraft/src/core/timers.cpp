@@ -82,8 +82,8 @@ bool is_leader_recent(const Context& context) {
 }
 
 TimePoint next_deadline(const State& state) {
-  TimePoint deadline =
-      std::min({state.timers.election, state.timers.heartbeat, state.timers.quorum, state.timers.news});
+  const TimePoint election = std::min(state.gate.is_closed() ? kNever : state.timers.election, state.gate.until);
+  TimePoint deadline = std::min({election, state.timers.heartbeat, state.timers.quorum, state.timers.news});
   if (is_patience_over(state)) deadline = std::min(deadline, state.timers.now);
   const auto* leader = std::get_if<Leader>(&state.role);
   if (leader == nullptr) return deadline;

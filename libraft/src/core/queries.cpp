@@ -1,0 +1,78 @@
+#include "core/queries.hpp"
+
+#include "base/prefetch.hpp"
+#include "core/impairments.hpp"
+#include "core/quiescence.hpp"
+
+namespace libraft::core {
+
+bool is_quiescent(const Core& core) {
+  return state_of(core).quiescence.is_quiescent();
+}
+
+TimePoint awake_time(const Core& core, TimePoint now) {
+  return protocol_time(state_of(core), now);
+}
+
+bool awaits_voters(const Core& core) {
+  return state_of(core).preference.first_term.has_value();
+}
+
+bool is_in_gated_campaign(const Core& core) {
+  return state_of(core).gate.phase == CampaignGate::Phase::campaigning;
+}
+
+bool is_settled_leader(const Core& core) {
+  const State& state = state_of(core);
+  const auto* const leader = std::get_if<Leader>(&state.role);
+  return leader != nullptr && state.applying.applied >= leader->term_start;
+}
+
+const ConfigurationAt& configuration_at(const Core& core, LogIndex index) {
+  return state_of(core).configurations.at(index);
+}
+
+std::span<const LogId> term_runs(const Core& core) {
+  return state_of(core).log.terms().runs();
+}
+
+std::uint64_t log_bytes(const Core& core, LogIndex after, LogIndex last) {
+  return state_of(core).log.sizes().between(after, last);
+}
+
+SnapshotStatus snapshot_status(const Core& core) {
+  const Snapshots& snapshots = state_of(core).snapshots;
+  return {snapshots.newest, snapshots.incoming ? snapshots.incoming->stored : 0, snapshots.is_wanted,
+          snapshots.is_taking || snapshots.publishing};
+}
+
+std::vector<SnapshotReceiver> snapshot_receivers(const Core& core) {
+  const State& state = state_of(core);
+  const Configuration& members = state.configuration();
+  std::vector<SnapshotReceiver> receivers;
+  const auto* const leader = std::get_if<Leader>(&state.role);
+  if (leader == nullptr) return receivers;
+  for (const auto& [id, progress] : leader->followers) {
+    const SendingSnapshot* const sending = progress.snapshot();
+    if (sending == nullptr || !is_active(state, progress)) continue;
+    const bool votes = find(members.voters, id) != nullptr || find(members.outgoing_voters, id) != nullptr;
+    receivers.push_back({id, sending->stored, state.timers.now < sending->next_part_at,
+                         votes && progress.impairment() == Impairment::none});
+  }
+  return receivers;
+}
+
+bool commits_without_snapshots(const Core& core) {
+  const State& state = state_of(core);
+  const auto* const leader = std::get_if<Leader>(&state.role);
+  const auto takes_entries = [&state](const Progress& progress) {
+    return is_active(state, progress) && progress.snapshot() == nullptr ? 1 : 0;
+  };
+  return leader != nullptr && leader->followers.quorum(state.configuration(), state.disk(), 1, takes_entries) != 0;
+}
+
+void prefetch_state(const Core& core) {
+  base::prefetch(state_of(core));
+}
+
+}  // namespace libraft::core

@@ -1,0 +1,36 @@
+// Quiescence: stops the timers of an idle group. docs/decisions/0033 has the reasons.
+//
+// Safety depends on no clock (thesis §3.9), so the time of the protocol may stand still. Each node decides for itself,
+// and no message says so:
+// - A follower that has everything is quiescent after each heartbeat.
+// - A leader is quiescent when its followers have answered a heartbeat that carried the last commit.
+// - A follower that is awake and misses a heartbeat sends a probe, which wakes its leader.
+//
+// All functions do nothing without Policy::quiescence_interval.
+#pragma once
+
+#include "core/context.hpp"
+
+#include <algorithm>
+
+namespace libraft::core {
+
+/// Returns the time of the protocol at the time `real` of the driver.
+[[nodiscard]] inline TimePoint protocol_time(const State& state, TimePoint real) {
+  return std::min(real, state.quiescence.since) - state.quiescence.lag;
+}
+/// Returns when the driver must pass a TimeAdvanced, if the other timers have the earliest deadline `deadline`.
+[[nodiscard]] TimePoint real_deadline(const State& state, TimePoint deadline);
+
+/// Wakes the node if `event` needs its timers. Call it before the event is handled, because it can move `context.now`.
+void wake_for(Context& context, const Event& event);
+void on_rpc_received(Context& context, const RpcReceived& rpc);
+/// On a follower: probes a leader whose heartbeat is late.
+void probe_silent_leader(Context& context);
+/// On a leader, with each periodic heartbeat.
+void on_heartbeats_sent(Context& context);
+/// The node has stepped down or is closing, and no candidate will wake its followers.
+void wake_followers(Context& context);
+void on_round_ended(Context& context, const RoundEnded& round);
+
+}  // namespace libraft::core
