@@ -34,7 +34,7 @@ BEGIN {
   allow("src:threads", "data interface src:threads asio posix")
   allow("src:runtime", "data interface protocol completion detail node asio src:runtime src:threads src:node src:base fmt")
   allow("src:setup", "data interface node storage transport src:setup src:base fmt")
-  allow("src:host", "data interface node host storage transport src:host src:runtime src:threads src:base fmt asio")
+  allow("src:host", "data interface node host storage transport src:host src:runtime src:node src:threads src:base fmt asio")
   allow("src:storage", "data interface codec storage src:storage src:base fmt posix")
   allow("src:transport", "data interface codec transport src:transport src:base fmt posix")
   allow("src:tcp", "data interface codec transport src:transport src:tls src:threads src:codec src:base fmt posix asio openssl")
@@ -62,7 +62,7 @@ BEGIN {
   group_of_header["storage/json_storage"] = group_of_header["transport/http_transport"] = "readable"
 
   # In the core, a file includes files of its own or a lower level, without circles.
-  split("members quorum term_runs log_sizes entry_cache inflight_window snapshot_window marks announcement", names, " ")
+  split("members quorum term_runs log_sizes entry_cache inflight_window snapshot_window marks announcement input", names, " ")
   for (i in names) core_level[names[i]] = 1
   split("log progress vote_tally address_history", names, " ")
   for (i in names) core_level[names[i]] = 2
@@ -161,6 +161,7 @@ function check_core_arrow(target,   from, to) {
   to = stem(target)
   if (from == to) return
   core_arrow[from, to] = 1
+  if (path ~ /\.hpp$/) header_arrow[from, to] = 1
   core_stem[from] = core_stem[to] = 1
   if (level(to) > level(from)) breach("core/" from " may not include core/" to ", which has a higher level")
 }
@@ -180,7 +181,29 @@ FNR == 1 {
   sub(/[>"].*/, "", target)
   group = group_of(target, quote)
   if (group != "" && !((layer, group) in allowed)) breach(layer " may not include " target " (" group ")")
-  if (layer == "src:core" && group == "src:core") check_core_arrow(target)
+  if (group != "src:core") next
+  if (layer == "src:core") check_core_arrow(target)
+  if (!sees_core_state()) core_header_at[path ":" FNR] = stem(target)
+}
+
+# Only the core and the testkit see the private state of the core. The others have core/queries.hpp.
+function sees_core_state() {
+  return layer == "src:core" || layer == "src:testkit" || path == "libraft/include/libraft/core.hpp"
+}
+
+/core::state_of/ || (layer ~ /^src:/ && /(^|[^a-z_])state_of\(/) {
+  if (!sees_core_state()) breach("only the core and the testkit may call state_of. Add a query to core/queries.hpp")
+}
+
+# Returns whether the header `name` of the core is state.hpp or includes it, also through other headers.
+function shows_state(name,   to) {
+  if (name == "state") return 1
+  if (name in state_is_shown) return state_is_shown[name]
+  state_is_shown[name] = 0
+  for (to in core_stem) {
+    if ((name, to) in header_arrow && shows_state(to)) state_is_shown[name] = 1
+  }
+  return state_is_shown[name]
 }
 
 # Returns whether the files that `at` includes lead back to `home`.
@@ -196,6 +219,11 @@ function leads_home(at, home, seen_key,   to) {
 }
 
 END {
+  for (place in core_header_at) {
+    if (!shows_state(core_header_at[place])) continue
+    print place ": core/" core_header_at[place] ".hpp shows the private state of the core. Use core/queries.hpp"
+    failed = 1
+  }
   for (name in core_stem) {
     if (leads_home(name, name, name)) {
       print "libraft/src/core: " name " includes itself through other files"

@@ -2,7 +2,6 @@
 #include <libraft/group_host.hpp>
 
 #include "base/peer_address.hpp"
-#include "base/shared_budget.hpp"
 #include "host/disk_workers.hpp"
 #include "host/founded_groups.hpp"
 #include "host/group_log.hpp"
@@ -10,6 +9,7 @@
 #include "host/group_table.hpp"
 #include "host/host_summary.hpp"
 #include "host/start_window.hpp"
+#include "node/shared_budget.hpp"
 #include "runtime/node_factory.hpp"
 #include "threads/thread_pool.hpp"
 
@@ -61,8 +61,8 @@ std::unique_ptr<StateMachine> machine_of(GroupId group, const HostSetup& setup, 
   }
 }
 
-std::shared_ptr<base::SharedBudget> shared_budget_of(const HostBudget& budget) {
-  return std::make_shared<base::SharedBudget>(base::SharedBudget::Limits{.groups_max = budget.groups_max,
+std::shared_ptr<node::SharedBudget> shared_budget_of(const HostBudget& budget) {
+  return std::make_shared<node::SharedBudget>(node::SharedBudget::Limits{.groups_max = budget.groups_max,
                                                                          .request_bytes = budget.request_bytes,
                                                                          .transfers_max = budget.transfers_max,
                                                                          .elections_max = budget.elections_max,
@@ -232,7 +232,7 @@ class GroupHost::Impl {
 
   const HostSetup setup;
   const std::shared_ptr<hosting::GroupTable> table = std::make_shared<hosting::GroupTable>(setup.budget);
-  const std::shared_ptr<base::SharedBudget> budget = hosting::shared_budget_of(setup.budget);
+  const std::shared_ptr<node::SharedBudget> budget = hosting::shared_budget_of(setup.budget);
 
  private:
   void log(LogLevel level, std::string_view line) const {

@@ -1,7 +1,6 @@
 #include "node/driver.hpp"
 
 #include "core/members.hpp"
-#include "core/state.hpp"
 #include "node/advice.hpp"
 
 #include <libraft/error.hpp>
@@ -40,17 +39,18 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
       core_listener_(parts.core_listener),
       identity_(start.recovered.identity),
       supports_notes_(start.versions.newest.cluster >= kNotesClusterVersion),
-      clock_(runtime_),
-      core_(options.core, start),
+      core_(core::make_core(options.core, start,
+                            {options.sleep_interval, options.preferred_leader, parts.budget != nullptr})),
       status_(core_.status()),
-      first_members_(core::state_of(core_).configurations.at(applied.index)),
+      first_members_(core::configuration_at(core_, applied.index)),
       addresses_(start.recovered.identity.node, options.bootstrap.value_or(Configuration{})),
       peer_watch_(start.recovered.identity.node, kSilentElectionTimeouts * options.core.election_timeout, reporter_),
       version_watch_(start.versions, reporter_),
       sender_(parts.transport, start.recovered.identity, reporter_.metrics()),
       pending_([this](RequestId id, std::string query) { applier_.query(id, std::move(query)); }),
       requests_(options, start.recovered.identity.node, {pending_, reporter_, status_}),
-      submitter_(options, identity_.node, parts.origin, {core_, status_, sender_, requests_, reporter_, runtime_}),
+      submitter_(options, identity_.node, parts.origin,
+                 {core_, status_, *this, sender_, requests_, reporter_, runtime_}),
       snapshots_(parts.storage, runtime_, {*this, reporter_, parts.machine.area()}),
       log_writer_(options, parts.storage, runtime_, {*this, sender_, reporter_, parts.lane}),
       storage_reader_(options.core, parts.storage, runtime_, {*this, sender_, reporter_, status_}),
@@ -83,9 +83,7 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
                 {core_, status_, applier_, sender_, reporter_, runtime_,
                  [this](std::string reason) { fail(errc::diverged, std::move(reason)); },
                  transport_.limits().message_bytes_max}),
-      sleep_(options, {core_, status_, clock_, sender_, runtime_}),
-      preference_(options, {core_, status_, clock_, reporter_, runtime_}),
-      election_(core_, parts.budget) {
+      campaign_permit_(permit_for(parts.budget, &SharedBudget::elections)) {
   begin(parts, start);
 }
 
@@ -93,10 +91,13 @@ void Driver::begin(const Parts& parts, const CoreStart& start) {
   if (parts.machine.area() != nullptr) {
     captures_.emplace(
         options_.core,
-        Captures::Parts{core_, status_, clock_, applier_, storage_reader_, *this, reporter_, runtime_, first_members_},
+        Captures::Parts{core_, status_, applier_, storage_reader_, *this, reporter_, runtime_, first_members_},
         parts.is_state_stored);
   }
-  if (parts.budget != nullptr) turns_.emplace(TransferTurns::Parts{core_, status_, clock_, *this, *parts.budget});
+  if (parts.budget != nullptr) {
+    transfer_permits_.emplace(
+        FollowerPermits::Parts{core_, status_, *this, *parts.budget, options_.core.election_timeout});
+  }
   parts.machine.settle_for(parts.origin);
   update_members();
   // The first reply to a leader must show a lack of space. The events wait for the first round.
@@ -140,18 +141,17 @@ void Driver::use_members() {
 }
 
 Term Driver::settled_leadership() const {
-  const auto* const leader = std::get_if<core::Leader>(&core::state_of(core_).role);
-  return leader != nullptr && status_.applied >= leader->term_start ? status_.term : Term{};
+  return core::is_settled_leader(core_) ? status_.term : Term{};
 }
 
 void Driver::read_progress(std::vector<PeerProgress>& followers) const {
   core_.read_progress(followers);
   for (PeerProgress& follower : followers) follower.round_trip = round_trips_.of(follower.id);
-  if (turns_) turns_->excuse(followers);
+  if (transfer_permits_) transfer_permits_->excuse(followers);
 }
 
 void Driver::try_other_addresses() {
-  for (const NodeId id : peer_watch_.take_lost(clock_.now())) {
+  for (const NodeId id : peer_watch_.take_lost(core::awake_time(core_, runtime_.now()))) {
     const auto address = addresses_.try_other(id);
     if (!address) continue;
     reporter_.log(LogLevel::info, "trying node {} at {}", id.value, *address);
@@ -182,16 +182,14 @@ void Driver::on_measured(std::optional<std::uint64_t> free_bytes) {
 
 void Driver::update_health() {
   const LaneActivity lanes{log_writer_.busy_since(), storage_reader_.busy_since(), applier_.busy_since(),
-                           log_writer_.is_waiting_for_space(), applier_.restore_turn().is_waiting()};
-  if (!health_watch_.update(lanes, runtime_.now())) return;
-  core_.set_health(health_watch_.health());
-  deliver(TimeAdvanced{});
+                           log_writer_.is_waiting_for_space(), applier_.restore_permit().is_waiting()};
+  if (health_watch_.update(lanes, runtime_.now())) notify(core::HealthChanged{health_watch_.health()});
 }
 
 // Rounds.
 
 void Driver::end_round() {
-  if (preference_.hurry_election(greeter_)) deliver(TimeAdvanced{});
+  if (core::awaits_voters(core_) && greeter_.have_all_answered()) notify(core::VotersAnswered{});
   is_gathering_ = false;
   if (!is_closed_) submitter_.flush();
   requests_.begin_turn(runtime_.now());
@@ -200,8 +198,14 @@ void Driver::end_round() {
 
 void Driver::deliver(Event event) {
   if (is_closed_) return;
-  events_.push_back(std::move(event));
+  events_.emplace_back(std::move(event));
   wake();
+}
+
+void Driver::notify(core::Notice notice) {
+  if (is_closed_) return;
+  Effects none;
+  carry_out(core::step(core_, runtime_.now(), std::move(notice), none));
 }
 
 void Driver::take(Request&& request) {
@@ -258,7 +262,7 @@ void Driver::run_round() noexcept {
   try {
     while (const auto event = next_event()) step(*event);
     if (!is_closed_) submitter_.flush();
-    if (!is_closed_ && sleep_.is_enabled()) sleep_.end_round(sleep_.may_sleep() && is_idle());
+    if (options_.sleep_interval != Duration::zero()) notify(core::RoundEnded{!is_idle()});
     // Messages first: the disks of the others then work at the same time as this one.
     if (!is_closed_) sender_.flush();
     log_writer_.start();
@@ -276,29 +280,25 @@ void Driver::run_round() noexcept {
   }
 }
 
-std::optional<Event> Driver::next_event() {
+std::optional<core::Input> Driver::next_event() {
   if (is_closed_) return std::nullopt;
   if (events_.empty()) return requests_.next_event();
-  std::optional<Event> event = std::move(events_.front());
+  std::optional<core::Input> event = std::move(events_.front());
   events_.pop_front();
   return event;
 }
 
-void Driver::step(const Event& event) {
+void Driver::step(const core::Input& input) {
+  const core::Output output = core::step(core_, runtime_.now(), input, effects_);
+  if (output.is_dropped) return;
+  const auto& event = std::get<Event>(input);
   const auto* const received = std::get_if<MessageReceived>(&event);
-  if (received != nullptr && sleep_.is_rival(received->message, election_)) return;
-  sleep_.before_step(event);
-  const TimePoint core_now = clock_.now();
-  if (election_.holds_back(event, core_now)) return;
-  const CoreStatus before = status_;
-  core_.step(core_now, event, effects_);
-  status_ = core_.status();
-  election_.after_step(event, effects_);
-  sleep_.after_step(before);
+  const CoreStatus before = std::exchange(status_, core_.status());
   if (core_listener_ != nullptr) core_listener_->on_core_step({event, effects_, before, status_});
   reporter_.on_step(event, effects_, before, status_);
   if (captures_) captures_->on_step(event, effects_);
   carry_out(effects_);
+  carry_out(output);
   if (const auto* persisted = std::get_if<Persisted>(&event)) {
     snapshots_.on_persisted(persisted->upto);
     if (health_watch_.space().on_appended(persisted->padding_bytes)) upkeep_.measure();
@@ -308,7 +308,7 @@ void Driver::step(const Event& event) {
   }
   if (received != nullptr) {
     const TimePoint now = runtime_.now();
-    peer_watch_.on_message(received->message.route.from, clock_.at(now));
+    peer_watch_.on_message(received->message.route.from, core::awake_time(core_, now));
     round_trips_.on_received(received->message, now);
   }
   if (const auto* changed = std::get_if<PeerChanged>(&event)) {
@@ -352,7 +352,8 @@ void Driver::carry_out(Effects& effects) {
     sender_.submit(std::move(outgoing));
   }
   for (const ReadLog& read : effects.log_reads) storage_reader_.read(read);
-  if (turns_) turns_->on_step(effects.snapshot_sends, captures_ && captures_->is_capturing());
+  if (transfer_permits_)
+    transfer_permits_->on_step(effects.snapshot_sends, captures_ && captures_->is_capturing(), now);
   for (const SendSnapshotChunk& chunk : effects.snapshot_sends) {
     captures_ ? captures_->send(chunk) : storage_reader_.send(chunk);
   }
@@ -362,13 +363,28 @@ void Driver::carry_out(Effects& effects) {
   if (effects.take_snapshot) applier_.capture(*effects.take_snapshot);
 }
 
+void Driver::carry_out(const core::Output& output) {
+  for (const NodeId peer : output.probes) sender_.submit(probe_of(peer));
+  if (output.permit != core::Output::Permit::keep) campaign_permit_.release();
+  const bool is_urgent = output.permit == core::Output::Permit::request_urgently;
+  if (is_urgent || output.permit == core::Output::Permit::request) {
+    if (!is_closed_ && campaign_permit_.acquire({.is_urgent = is_urgent})) notify(core::CampaignPermitted{});
+  }
+  if (output.handover) {
+    reporter_.log(LogLevel::info, "handing over to node {}, the preferred leader", output.handover->value);
+    const Duration timeout = options_.core.election_timeout;
+    requests_.take(Request(TransferRequest{output.handover, timeout, runtime_.now() + timeout,
+                                           detail::make_completion<std::error_code>([](std::error_code) {})}));
+  }
+  if (output.needs_time) deliver(TimeAdvanced{});
+}
+
 // Time.
 
 void Driver::on_time(TimePoint now) {
   if (is_closed_) return;
   begin_round();
-  sleep_.on_time(now);
-  follow_budget(now);
+  follow_budget();
   requests_.on_time(now);
   submitter_.on_time(now);
   joiner_.on_time(now);
@@ -377,7 +393,7 @@ void Driver::on_time(TimePoint now) {
   storage_reader_.on_time(now, is_sending_snapshot(followers));
   if (captures_) captures_->on_time(followers);
   version_watch_.on_time(core_.committed_configuration().value.versions, followers);
-  peer_watch_.on_time(clock_.at(now), status_, addresses_.in_use());
+  peer_watch_.on_time(core::awake_time(core_, now), status_, addresses_.in_use());
   try_other_addresses();
   upkeep_.on_time(now);
   greeter_.on_time(now, followers);
@@ -386,27 +402,25 @@ void Driver::on_time(TimePoint now) {
   if (auto change = address_poll_.on_time(now)) deliver(*std::move(change));
   update_health();
   if (is_transport_started_) certificate_expiry_ = transport_.certificate_expiry();
-  if (auto transfer = preference_.on_time(followers)) requests_.take(Request(*std::move(transfer)));
-  if (clock_.when(core_.next_deadline()) <= now) deliver(TimeAdvanced{});
+  if (core_.next_deadline() <= now) deliver(TimeAdvanced{});
   if (!is_closed_) comparer_.on_time(now);
   end_round();
 }
 
 TimePoint Driver::next_deadline() {
   if (is_closed_) return kNever;
-  const TimePoint urgent = std::min(
-      {requests_.next_deadline(), log_writer_.next_deadline(), storage_reader_.next_deadline(),
-       address_trial_.next_deadline(), submitter_.next_deadline(), joiner_.next_deadline(), comparer_.next_deadline(),
-       sleep_.next_deadline(), election_.next_deadline(), supplier_.next_deadline(), fail_at_});
+  const TimePoint urgent =
+      std::min({requests_.next_deadline(), log_writer_.next_deadline(), storage_reader_.next_deadline(),
+                address_trial_.next_deadline(), submitter_.next_deadline(), joiner_.next_deadline(),
+                comparer_.next_deadline(), core_.next_deadline(), supplier_.next_deadline(), fail_at_});
   if (is_asleep()) return std::min(urgent, upkeep_.next_deadline_in_sleep());
-  const TimePoint of_core = election_.is_waiting() ? kNever : clock_.when(core_.next_deadline());
-  return std::min({urgent, of_core, upkeep_.next_deadline(), greeter_.next_deadline()});
+  return std::min({urgent, upkeep_.next_deadline(), greeter_.next_deadline()});
 }
 
 /// Returns true if no part beside the core waits for a peer or for the core's timers.
 bool Driver::is_idle() const {
-  return submitter_.size() == 0 && !comparer_.is_polling() && !preference_.is_waiting() && !machine_failure_ &&
-         address_trial_.next_deadline() == kNever && joiner_.next_deadline() == kNever && !election_.is_waiting() &&
+  return submitter_.size() == 0 && !comparer_.is_polling() && !machine_failure_ &&
+         address_trial_.next_deadline() == kNever && joiner_.next_deadline() == kNever &&
          (!captures_ || captures_->is_idle());
 }
 
@@ -443,7 +457,7 @@ void Driver::fail_now(Failure failure) {
 }
 
 void Driver::close() {
-  if (!std::exchange(is_closed_, true)) sleep_.close();
+  if (!std::exchange(is_closed_, true)) close_core();
   events_.clear();
   log_writer_.close();
   storage_reader_.close();
@@ -452,9 +466,19 @@ void Driver::close() {
   upkeep_.close();
   supplies_.close();
   supplier_.end_turns();
-  election_.end();
   if (captures_) captures_->close();
-  if (turns_) turns_->close();
+  if (transfer_permits_) transfer_permits_->close();
+}
+
+void Driver::close_core() {
+  try {
+    Effects none;
+    const core::Output output = core::step(core_, runtime_.now(), core::Closing{}, none);
+    carry_out(output);
+    if (!output.probes.empty()) sender_.flush();
+  } catch (...) {
+    return;  // the node ends anyway, perhaps because its transport throws
+  }
 }
 
 void Driver::end_requests(std::error_code harmless) {

@@ -11,6 +11,8 @@
 // peers, and the Upkeep cares for the storage. The HealthWatch tells the core whether the lanes and the volume work.
 #pragma once
 
+#include "core/input.hpp"
+#include "core/queries.hpp"
 #include "node/address_book.hpp"
 #include "node/address_poll.hpp"
 #include "node/address_trial.hpp"
@@ -19,8 +21,6 @@
 #include "node/client/requests.hpp"
 #include "node/client/submitter.hpp"
 #include "node/comparer.hpp"
-#include "node/core_clock.hpp"
-#include "node/election_turn.hpp"
 #include "node/event_sink.hpp"
 #include "node/greeter.hpp"
 #include "node/health/health_watch.hpp"
@@ -32,15 +32,14 @@
 #include "node/joiner.hpp"
 #include "node/log/log_writer.hpp"
 #include "node/log/storage_reader.hpp"
-#include "node/preference.hpp"
 #include "node/reporter.hpp"
 #include "node/request.hpp"
 #include "node/sender.hpp"
-#include "node/sleep.hpp"
+#include "node/shared_budget.hpp"
 #include "node/snapshot/captures.hpp"
 #include "node/snapshot/snapshots.hpp"
 #include "node/snapshot/supplier.hpp"
-#include "node/snapshot/transfer_turns.hpp"
+#include "node/snapshot/transfer_permits.hpp"
 #include "node/state/saved_state.hpp"
 
 #include <libraft/core.hpp>
@@ -134,7 +133,7 @@ class Driver final : private EventSink {
   [[nodiscard]] std::vector<NodeId> silent() const { return peer_watch_.silent(); }
   [[nodiscard]] const std::string& founding_risk() const { return founding_risk_; }
   [[nodiscard]] Impairment impairment() const;
-  [[nodiscard]] bool is_asleep() const { return clock_.is_stopped(); }
+  [[nodiscard]] bool is_asleep() const { return core::is_quiescent(core_); }
   [[nodiscard]] const std::optional<DiskSpace>& space() const { return health_watch_.space().space(); }
   [[nodiscard]] std::optional<std::chrono::system_clock::time_point> certificate_expiry() const {
     return certificate_expiry_;
@@ -163,6 +162,7 @@ class Driver final : private EventSink {
   [[nodiscard]] std::optional<HeldState> hold_state(StateMachine& machine) const;
 
  private:
+  void notify(core::Notice notice) override;
   void wake() override;
   void settle() override;
   void fail(std::error_code error, std::string reason) override;
@@ -172,8 +172,9 @@ class Driver final : private EventSink {
   [[nodiscard]] bool is_busy() const { return is_running_ || is_gathering_; }
   [[nodiscard]] bool is_idle() const;
   void run_round() noexcept;
-  [[nodiscard]] std::optional<Event> next_event();
-  void step(const Event& event);
+  [[nodiscard]] std::optional<core::Input> next_event();
+  void step(const core::Input& input);
+  void carry_out(const core::Output& output);
   void carry_out(Effects& effects);
   void update_members();
   void use_members();
@@ -184,7 +185,8 @@ class Driver final : private EventSink {
   void open_backup(BackupRequest request);
   void on_measured(std::optional<std::uint64_t> free_bytes);
   void update_health();
-  void follow_budget(TimePoint now);
+  void follow_budget();
+  void close_core();
 
   const NodeOptions& options_;
   Storage& storage_;
@@ -197,7 +199,6 @@ class Driver final : private EventSink {
   const bool supports_notes_;
   const SessionMachine* lazy_machine_ = nullptr;  // null unless the start was lazy
 
-  CoreClock clock_;
   Core core_;
   CoreStatus status_;
   const ConfigurationAt first_members_;  // in force for the state machine when this core started
@@ -209,7 +210,7 @@ class Driver final : private EventSink {
   bool is_replacing_ = false;  // see is_replacing()
   std::optional<std::chrono::system_clock::time_point> certificate_expiry_;
 
-  std::list<Event> events_;
+  std::list<core::Input> events_;
   bool is_running_ = false;
   bool is_gathering_ = false;
   bool is_closed_ = false;
@@ -236,11 +237,9 @@ class Driver final : private EventSink {
   AddressPoll address_poll_;
   Joiner joiner_;
   Comparer comparer_;
-  Sleep sleep_;
-  Preference preference_;
-  ElectionTurn election_;
-  std::optional<Captures> captures_;    // for a DurableState
-  std::optional<TransferTurns> turns_;  // in a host
+  Permit campaign_permit_;
+  std::optional<Captures> captures_;                 // for a DurableState
+  std::optional<FollowerPermits> transfer_permits_;  // in a host
 };
 
 }  // namespace libraft::node

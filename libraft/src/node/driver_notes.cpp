@@ -1,23 +1,20 @@
 // The way of a message from the inbox to the core, and of its note to the parts beside the core.
 #include "node/driver.hpp"
 
-#include "core/state.hpp"
-
 #include <utility>
 
 namespace libraft::node {
 
 void Driver::receive(Message&& message) {
   if (is_closed_) return;
-  sleep_.on_message(message);
+  const bool has_note = !message.note.empty() && supports_notes_;
+  const bool is_for_core = !has_note || !is_note_alone(message);
+  if (!is_for_core) notify(core::RpcReceived{message.route.from, !is_request(message.body)});
   greeter_.on_received(message);
-  if (preference_.awaits_voters()) greeter_.ask_latecomer(message);
+  if (core::awaits_voters(core_)) greeter_.ask_latecomer(message);
   address_trial_.on_received(message);
-  if (!message.note.empty() && supports_notes_) {
-    take_note(message);
-    if (is_note_alone(message)) return;
-  }
-  deliver(MessageReceived{std::move(message)});
+  if (has_note) take_note(message);
+  if (is_for_core) deliver(MessageReceived{std::move(message)});
 }
 
 void Driver::take_note(const Message& message) {
@@ -62,12 +59,11 @@ void Driver::take_note(const Message& message) {
   }
   const auto* const wanted = std::get_if<EntriesWanted>(&note);
   if (wanted == nullptr) return answer(route, Declined{});
-  const core::State& state = core::state_of(core_);
-  const LogTerms terms{status_.log_start, state.log.terms().runs()};
+  const LogTerms terms{status_.log_start, core::term_runs(core_)};
   const bool leads = status_.role == Role::leader;
   // The peer may have the only copy of entries that this node has lost, so the vote waits for it.
-  core_.note_repair(clock_.now(), route.from, route.from_incarnation, wanted->anchor);
-  const auto snapshot = captures_ ? captures_->offer_for(wanted->range.first) : state.snapshots.newest;
+  notify(core::PeerRepairing{route.from, route.from_incarnation, wanted->anchor});
+  const auto snapshot = captures_ ? captures_->offer_for(wanted->range.first) : core::snapshot_status(core_).newest;
   supplier_.serve(route, *wanted, {terms, status_.durable, status_.loss, status_.term, leads, snapshot},
                   runtime_.now());
 }

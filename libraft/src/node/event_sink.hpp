@@ -1,6 +1,8 @@
 // EventSink: the way from the parts of a node back to its core.
 #pragma once
 
+#include "core/input.hpp"
+
 #include <libraft/event.hpp>
 
 #include <string>
@@ -12,6 +14,8 @@ namespace libraft::node {
 struct EventSink {
   /// Hands `event` to the core. If a round is in progress, the core gets it in that round or the next one.
   virtual void deliver(Event event) = 0;
+  /// Hands `notice` to the core at once, also during a round.
+  virtual void notify(core::Notice notice) = 0;
   /// Starts a round without an event, because messages or requests wait. Does nothing if a round is in progress.
   virtual void wake() = 0;
   /// Looks at the deadlines again, without a round.

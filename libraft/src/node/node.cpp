@@ -2,7 +2,7 @@
 #include "node/node.hpp"
 
 #include "base/prefetch.hpp"
-#include "core/state.hpp"
+#include "core/queries.hpp"
 
 #include <libraft/error.hpp>
 
@@ -45,7 +45,7 @@ Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomn
 
 Node::~Node() = default;
 
-void Node::share_budget(std::shared_ptr<base::SharedBudget> budget) {
+void Node::share_budget(std::shared_ptr<SharedBudget> budget) {
   budget_ = std::move(budget);
   inbox_.charge_to(request_share_.emplace(*budget_));
   budget_link_ = std::make_unique<BudgetLink>(*budget_, runtime_, [this] { on_places_changed(); });
@@ -165,7 +165,7 @@ void Node::on_backlog(Duration waited) {
   base::prefetch(*this);
   if (!driver_) return;
   base::prefetch(*driver_);
-  base::prefetch(core::state_of(driver_->core()));
+  core::prefetch_state(driver_->core());
   if (budget_) driver_->on_backlog(waited);
 }
 

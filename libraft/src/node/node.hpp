@@ -14,7 +14,6 @@
 //         '-----> Repair ---------------^
 #pragma once
 
-#include "node/budget_link.hpp"
 #include "node/client/parked_requests.hpp"
 #include "node/driver.hpp"
 #include "node/health/version_watch.hpp"
@@ -24,6 +23,7 @@
 #include "node/recovery/repair.hpp"
 #include "node/reporter.hpp"
 #include "node/request.hpp"
+#include "node/shared_budget.hpp"
 #include "node/state/session_machine.hpp"
 #include "node/status_board.hpp"
 #include "node/storage_lane.hpp"
@@ -100,7 +100,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   /// when the node no longer runs.
   void watch_leadership(std::function<void(Term)> watcher) { leadership_watcher_ = std::move(watcher); }
   /// Call it before the node first runs. Its requests, elections, transfers and restores then count against `budget`.
-  void share_budget(std::shared_ptr<base::SharedBudget> budget);
+  void share_budget(std::shared_ptr<SharedBudget> budget);
 
   /// On the protocol lane, which has `waited` behind many other functions. Begins to load the data of a round into the
   /// cache, and lets the proposals of a node in a host gather longer.
@@ -221,8 +221,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   [[nodiscard]] std::uint64_t draw();
 
   NodeOptions options_;
-  std::shared_ptr<base::SharedBudget> budget_;  // null outside a host
-  std::optional<RequestShare> request_share_;   // outlives all requests
+  std::shared_ptr<SharedBudget> budget_;       // null outside a host
+  std::optional<RequestShare> request_share_;  // outlives all requests
   Components components_;
   SessionMachine machine_;
   StorageLane runtime_;

@@ -1,7 +1,7 @@
 // NodeFactory: creates a RaftNode with the arguments that only the library itself passes.
 #pragma once
 
-#include "base/shared_budget.hpp"
+#include "node/shared_budget.hpp"
 
 #include <libraft/raft_node.hpp>
 
@@ -14,7 +14,7 @@ struct NodeFactory {
   /// Like RaftNode::create(). `budget` is that of the host, or null outside a host.
   [[nodiscard]] static Result<std::unique_ptr<RaftNode>> create(NodeOptions options, Components components,
                                                                 const Executors& executors,
-                                                                std::shared_ptr<base::SharedBudget> budget,
+                                                                std::shared_ptr<node::SharedBudget> budget,
                                                                 std::string* reason);
 };
 

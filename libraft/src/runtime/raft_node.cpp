@@ -102,7 +102,7 @@ struct Nothing {};
 class RaftNode::Impl {
  public:
   Impl(NodeOptions options, Components components, const Executors& executors,
-       std::shared_ptr<base::SharedBudget> budget)
+       std::shared_ptr<node::SharedBudget> budget)
       : runtime(executors, components.logger), node(options, std::move(components), runtime, draw(options)) {
     // In a host, the functions ahead belong to other nodes, so fewer of them empty the cache.
     const std::uint64_t functions_until_cold = budget ? 8 : 32;
@@ -154,7 +154,7 @@ Result<std::unique_ptr<RaftNode>> RaftNode::create(NodeOptions options, Componen
 
 Result<std::unique_ptr<RaftNode>> detail::NodeFactory::create(NodeOptions options, Components components,
                                                               const Executors& executors,
-                                                              std::shared_ptr<base::SharedBudget> budget,
+                                                              std::shared_ptr<node::SharedBudget> budget,
                                                               std::string* reason) {
   const std::string objection = objection_to(options, components);
   if (reason != nullptr) *reason = objection;

@@ -1,6 +1,6 @@
 // The places that the nodes of a host share for elections, for restores, and for the snapshots of repairs.
-#include "base/shared_budget.hpp"
 #include "filtered_transport.hpp"
+#include "node/shared_budget.hpp"
 #include "wal_world.hpp"
 
 #include <functional>
@@ -10,14 +10,14 @@
 namespace libraft::test::places {
 namespace {
 
-using HeldPlace = std::optional<base::Places::Ticket>;
+using HeldPlace = std::optional<node::Permit>;
 
-void ask_for(base::Places& places, HeldPlace& ticket) {
-  ticket.emplace(places, base::Places::Wish{}, [] {});
+void ask_for(node::PermitPool& places, HeldPlace& ticket) {
+  ticket.emplace(&places).acquire();
 }
 
-std::shared_ptr<base::SharedBudget> small_budget() {
-  return std::make_shared<base::SharedBudget>(base::SharedBudget::Limits{1, 1u << 20, 1, 1, 1});
+std::shared_ptr<node::SharedBudget> small_budget() {
+  return std::make_shared<node::SharedBudget>(node::SharedBudget::Limits{1, 1u << 20, 1, 1, 1});
 }
 
 /// Node 1 leads. Each node is on a host of its own, which has one place of each kind.
@@ -36,7 +36,7 @@ struct HostedGroup {
     world.create_and_start(world[id]);
     world[id].node->share_budget(budgets.at(id - 1));
   }
-  base::SharedBudget& host(std::uint64_t id) { return *budgets.at(id - 1); }
+  node::SharedBudget& host(std::uint64_t id) { return *budgets.at(id - 1); }
 
   /// Lets node 3 receive a snapshot while another group restores one.
   void install_beside_other_restore() {
@@ -70,7 +70,7 @@ struct HostedGroup {
     start(3);
   }
 
-  std::vector<std::shared_ptr<base::SharedBudget>> budgets;
+  std::vector<std::shared_ptr<node::SharedBudget>> budgets;
   WalWorld world{3, [](NodeOptions& options) {
                    options.preferred_leader = NodeId{1};
                    options.founds_with_newest_versions = true;

@@ -318,9 +318,10 @@ TEST_CASE("a node under repair offers no placeholder, so two repairs do not wait
 }
 
 TEST_CASE("a leader captures its state only when it has a place, and keeps the place meanwhile") {
-  const auto budget = std::make_shared<base::SharedBudget>(base::SharedBudget::Limits{1, 1u << 20, 1, 3, 1});
-  const base::Places::Wish wish{.peer = NodeId{9}};
-  std::optional<base::Places::Ticket> other(std::in_place, budget->transfers, wish, [] {});
+  const auto budget = std::make_shared<node::SharedBudget>(node::SharedBudget::Limits{1, 1u << 20, 1, 3, 1});
+  const node::PermitPool::Request wish{.peer = NodeId{9}};
+  std::optional<node::Permit> other(std::in_place, &budget->transfers);
+  other->acquire(wish);
   ListWorld world(3, Kind::files);
   for (std::uint64_t id = 1; id <= 3; ++id) {
     world.create_and_start(world[id]);
@@ -333,7 +334,7 @@ TEST_CASE("a leader captures its state only when it has a place, and keeps the p
   world.pass(5s);
   CHECK(world.of(leader).counts->captures == 0);
   leader.runtime->block(Lane::background);
-  other.emplace(budget->transfers, wish, [] {});
+  other.emplace(&budget->transfers).acquire(wish);
   world.pass(5s);
   CHECK_FALSE(other->is_granted());
   leader.runtime->block(Lane::background, false);

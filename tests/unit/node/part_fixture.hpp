@@ -23,6 +23,7 @@ struct RecordingEvents final : node::EventSink {
     events.push_back(std::move(event));
     if (on_event) on_event(events.back());
   }
+  void notify(core::Notice /*notice*/) override {}
   void wake() override { ++wakes; }
   void settle() override { ++settles; }
   void fail(std::error_code what, std::string why) override {

@@ -1,5 +1,5 @@
 // The budget that the nodes of a host share: bytes of requests, and places for sending snapshots.
-#include "base/shared_budget.hpp"
+#include "node/shared_budget.hpp"
 #include "filtered_transport.hpp"
 #include "node/client/request_share.hpp"
 #include "node_world.hpp"
@@ -12,14 +12,22 @@
 namespace libraft::test::sharing {
 namespace {
 
-using Ticket = base::Places::Ticket;
-using Wish = base::Places::Wish;
+using Wish = node::PermitPool::Request;
+
+/// The permit of another group, which has asked for it.
+struct Ticket : node::Permit {
+  Ticket(node::PermitPool& pool, const Wish& wish, std::function<void()> on_changed)
+      : Permit(&pool, &listener), listener(std::move(on_changed)) {
+    acquire(wish);
+  }
+  std::function<void()> listener;
+};
 
 constexpr Wish kUsual{.peer = NodeId{3}};
 
 /// Each of 40 groups has 1000 bytes of its own, and the pool has 40 000.
-std::shared_ptr<base::SharedBudget> small_budget() {
-  return std::make_shared<base::SharedBudget>(base::SharedBudget::Limits{40, 80'000, 1, 8, 1});
+std::shared_ptr<node::SharedBudget> small_budget() {
+  return std::make_shared<node::SharedBudget>(node::SharedBudget::Limits{40, 80'000, 1, 8, 1});
 }
 
 std::string payload_charged_as(std::size_t bytes) {
@@ -29,7 +37,7 @@ std::string payload_charged_as(std::size_t bytes) {
 
 /// A group whose requests never complete.
 struct StuckGroup {
-  explicit StuckGroup(base::SharedBudget& budget) : share(budget) {}
+  explicit StuckGroup(node::SharedBudget& budget) : share(budget) {}
 
   bool accepts(std::size_t bytes) {
     node::Request request =
@@ -51,7 +59,7 @@ struct StuckGroup {
 
 /// Node 1 leads and shares the budget. Node 3 is down, and needs a snapshot that takes 20 s to send.
 struct LaggingGroup {
-  explicit LaggingGroup(const std::shared_ptr<base::SharedBudget>& budget) {
+  explicit LaggingGroup(const std::shared_ptr<node::SharedBudget>& budget) {
     filter(leader, [this](const Message& message) {
       if (!std::holds_alternative<InstallSnapshot>(message.body)) return true;
       ++chunks;
@@ -153,7 +161,7 @@ TEST_CASE("a node refuses commands and queries beyond its share, until earlier o
 }
 
 TEST_CASE("a free place goes to the peer that has the fewest, and then to the oldest ticket") {
-  base::Places places(2);
+  node::PermitPool places(2);
   std::string granted;
   std::map<char, Ticket> tickets;
   for (const char name : std::string("abcdXY")) {
@@ -168,13 +176,13 @@ TEST_CASE("a free place goes to the peer that has the fewest, and then to the ol
 }
 
 TEST_CASE("each urgent ticket displaces the youngest one that gives way, and gets its place") {
-  base::Places places(4);
+  node::PermitPool places(4);
   std::string changed;
   std::map<char, Ticket> tickets;
   const auto add = [&](char name, const Wish& wish) {
     tickets.try_emplace(name, places, wish, [&changed, name] { changed += name; });
   };
-  for (const char name : std::string("abc")) add(name, {.gives_way = true});
+  for (const char name : std::string("abc")) add(name, {.is_preemptible = true});
   add('d', {});
   add('e', {});
   tickets.at('c').set_urgent(true);
@@ -182,7 +190,7 @@ TEST_CASE("each urgent ticket displaces the youngest one that gives way, and get
   CHECK(changed == "b");
   for (const char name : std::string("YZ")) add(name, {.is_urgent = true});
   CHECK(changed == "ba");
-  CHECK((tickets.at('a').is_displaced() && !tickets.at('X').is_granted()));
+  CHECK((tickets.at('a').is_preempted() && !tickets.at('X').is_granted()));
   for (const char name : std::string("abdc")) tickets.erase(name);
   CHECK(changed == "baXYZe");
   CHECK(places.counts().granted == 4);
@@ -301,11 +309,11 @@ TEST_CASE("a needed transfer that is stuck does not starve the others") {
   group.need_follower();
   REQUIRE(group.world.run_until([&] { return group.chunks > 0; }));
   group.world.pass(2s);
-  const Ticket other(budget->transfers, {.peer = NodeId{3}, .gives_way = true}, [] {});
+  const Ticket other(budget->transfers, {.peer = NodeId{3}, .is_preemptible = true}, [] {});
   REQUIRE(group.world.run_until([&] { return other.is_granted(); }));
   group.world.pass(2s);
-  CHECK_FALSE(other.is_displaced());
-  CHECK(group.world.run_until([&] { return other.is_displaced(); }, 2s));
+  CHECK_FALSE(other.is_preempted());
+  CHECK(group.world.run_until([&] { return other.is_preempted(); }, 2s));
 }
 
 }  // namespace libraft::test::sharing

@@ -85,7 +85,7 @@ void Applier::query(RequestId id, std::string request) {
 void Applier::close() {
   is_closed_ = true;
   queue_.clear();
-  if (restore_turn_.is_waiting()) restore_turn_.end();
+  if (restore_permit_.is_waiting()) restore_permit_.release();
 }
 
 void Applier::read(Gauges& gauges) const {
@@ -108,7 +108,7 @@ void Applier::add(Task task) {
 
 void Applier::start() {
   gather();
-  if (restore_turn_.is_waiting()) {
+  if (restore_permit_.is_waiting()) {
     busy_since_ = std::min(busy_since_, runtime_.now());
     return;
   }
@@ -138,8 +138,8 @@ void Applier::gather() {
         continue;
       }
     }
-    const bool needs_place = restore_turn_.is_limited() && std::holds_alternative<Restore>(queue_.front());
-    if (needs_place && (!tasks_.empty() || !restore_turn_.begin())) return;
+    const bool needs_place = restore_permit_.is_limited() && std::holds_alternative<Restore>(queue_.front());
+    if (needs_place && (!tasks_.empty() || !restore_permit_.acquire())) return;
     tasks_.push_back(std::move(queue_.front()));
     queue_.pop_front();
     if (needs_place) return;
@@ -282,7 +282,7 @@ void Applier::carry_out(Examine& task) {
 void Applier::done() noexcept {
   is_running_ = bool(error_);  // after an error nothing more starts
   busy_since_ = kNever;
-  restore_turn_.end();
+  restore_permit_.release();
   if (is_closed_) return;
   std::vector<Task> tasks;
   tasks.swap(tasks_);

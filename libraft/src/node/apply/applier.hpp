@@ -8,7 +8,7 @@
 #include "node/health/version_watch.hpp"
 #include "node/inspection.hpp"
 #include "node/reporter.hpp"
-#include "node/restore_turn.hpp"
+#include "node/shared_budget.hpp"
 #include "node/state/session_machine.hpp"
 
 #include <libraft/effects.hpp>
@@ -67,7 +67,7 @@ class Applier final : private Job {
         storage_(storage),
         runtime_(runtime),
         parts_(std::move(parts)),
-        restore_turn_(parts_.budget),
+        restore_permit_(permit_for(parts_.budget, &SharedBudget::restores)),
         handed_in_(applied.index),
         lane_applied_(applied),
         lane_version_(state_machine_version) {
@@ -93,10 +93,10 @@ class Applier final : private Job {
 
   /// Begins a restore that has got its place. Call it when the BudgetLink reports a change.
   void resume() {
-    if (restore_turn_.is_waiting()) start();
+    if (restore_permit_.is_waiting()) start();
   }
-  void hurry_restore() { restore_turn_.hurry(); }
-  [[nodiscard]] const RestoreTurn& restore_turn() const { return restore_turn_; }
+  void hurry_restore() { restore_permit_.set_urgent(true); }
+  [[nodiscard]] const Permit& restore_permit() const { return restore_permit_; }
 
   /// When the current job was submitted, or a restore began to wait; kNever if there is neither. The wait counts, so
   /// that the node gets no leadership while it cannot apply.
@@ -185,7 +185,7 @@ class Applier final : private Job {
   Runtime& runtime_;
   const Parts parts_;
 
-  RestoreTurn restore_turn_;
+  Permit restore_permit_;
   std::list<Task> queue_;
   LogIndex handed_in_;                    // the last entry that a task covers
   std::optional<CheckpointOrder> order_;  // for a later entry

@@ -1,8 +1,8 @@
 // RequestShare: charges the commands and queries of one group to the budget of its host, until they complete.
 #pragma once
 
-#include "base/shared_budget.hpp"
 #include "node/request.hpp"
+#include "node/shared_budget.hpp"
 
 #include <atomic>
 #include <cstdint>
@@ -14,7 +14,7 @@ namespace libraft::node {
 /// Invariant: while no call runs, the pool has lent this group exactly what it uses beyond its own bytes. Thread-safe.
 class RequestShare {
  public:
-  explicit RequestShare(base::SharedBudget& budget) : budget_(budget) {}
+  explicit RequestShare(SharedBudget& budget) : budget_(budget) {}
 
   /// Returns false if the request does not fit. Otherwise, its completion returns the bytes, and so must not outlive
   /// this object.
@@ -25,7 +25,7 @@ class RequestShare {
   void give_back(std::int64_t bytes);
   [[nodiscard]] std::int64_t beyond_own(std::int64_t used) const;
 
-  base::SharedBudget& budget_;
+  SharedBudget& budget_;
   std::atomic<std::int64_t> used_bytes_ = 0;
 };
 

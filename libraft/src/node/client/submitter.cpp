@@ -207,7 +207,7 @@ void Submitter::on_appended(std::uint64_t number, std::error_code error, bool is
 void Submitter::serve(const Routing& route, const Forwarded& forwarded) {
   const ConfigurationAt& members = parts_.core.configuration();
   auto answer = [this, route, number = forwarded.batch](std::error_code error) {
-    if (!error) parts_.core.hurry_commit(route.from, parts_.status.log_last.index);
+    if (!error) parts_.events.notify(core::CommitAwaited{route.from, parts_.status.log_last.index});
     parts_.sender.submit(answer_to(route, parts_.status.founder, ForwardResult{number, !error}));
   };
   // The sender may know a rise of the version that this leader has overwritten.

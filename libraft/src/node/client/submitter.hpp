@@ -3,6 +3,7 @@
 
 #include "node/client/deadlines.hpp"
 #include "node/client/requests.hpp"
+#include "node/event_sink.hpp"
 #include "node/notes.hpp"
 #include "node/reporter.hpp"
 #include "node/request.hpp"
@@ -35,8 +36,9 @@ namespace libraft::node {
 class Submitter {
  public:
   struct Parts {
-    Core& core;
+    const Core& core;
     const CoreStatus& status;
+    EventSink& events;
     Sender& sender;
     Requests& requests;
     Reporter& reporter;

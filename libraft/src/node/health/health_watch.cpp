@@ -1,6 +1,6 @@
 #include "node/health/health_watch.hpp"
 
-#include "core/state.hpp"
+#include "core/queries.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -87,17 +87,17 @@ void HealthWatch::report(const Health& before, Impairment was_reported) {
 }
 
 SpaceUsage usage_of(const Core& core) {
-  const core::State& state = core::state_of(core);
-  const core::Snapshots& snapshots = state.snapshots;
+  const CoreStatus status = core.status();
+  const core::SnapshotStatus snapshots = core::snapshot_status(core);
   SpaceUsage usage;
   if (snapshots.newest) {
     usage.snapshot_index = snapshots.newest->last.index;
     usage.snapshot = snapshots.newest->size;
   }
-  usage.covered_log = state.log.sizes().between(state.log.start().index, usage.snapshot_index);
-  usage.new_log = state.log.sizes().between(usage.snapshot_index, state.log.last().index);
-  usage.incoming = snapshots.incoming ? snapshots.incoming->stored : 0;
-  usage.is_saving = snapshots.is_taking || snapshots.publishing;
+  usage.covered_log = core::log_bytes(core, status.log_start.index, usage.snapshot_index);
+  usage.new_log = core::log_bytes(core, usage.snapshot_index, status.log_last.index);
+  usage.incoming = snapshots.incoming_bytes;
+  usage.is_saving = snapshots.is_saving;
   return usage;
 }
 

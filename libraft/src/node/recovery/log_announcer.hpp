@@ -4,7 +4,7 @@
 // See core/patience.hpp.
 #pragma once
 
-#include "core/context.hpp"
+#include "core/input.hpp"
 #include "core/members.hpp"
 #include "node/notes.hpp"
 #include "node/sender.hpp"

@@ -30,7 +30,7 @@ void Recovery::cancel() {
 }
 
 void Recovery::on_places_changed() {
-  if (restore_turn_.is_waiting()) turn_to_state_machine();
+  if (restore_permit_.is_waiting()) turn_to_state_machine();
 }
 
 void Recovery::run() noexcept {
@@ -90,7 +90,7 @@ void Recovery::fail_by_exception(std::string_view what) {
 }
 
 void Recovery::done() noexcept {
-  restore_turn_.end();
+  restore_permit_.release();
   if (failure_) {
     snapshot_.reset();
     listener_.on_not_recovered(*std::move(failure_));
@@ -116,10 +116,10 @@ void Recovery::turn_to_state_machine() {
   const auto& snapshot = recovered_.state.snapshot;
   const bool may_restore = snapshot && (plan_.held == nullptr || plan_.held->meta.last.index < snapshot->last.index);
   step_ = Step::state_machine;
-  if (may_restore && !restore_turn_.begin()) {
+  if (may_restore && !restore_permit_.acquire()) {
     // The node does not vote meanwhile, so it goes before the followers that wait.
-    if (!stop_.requested()) return restore_turn_.hurry();
-    restore_turn_.end();
+    if (!stop_.requested()) return restore_permit_.set_urgent(true);
+    restore_permit_.release();
     step_ = Step::cancelled;
   }
   runtime_.submit(Lane::apply, *this);

@@ -11,7 +11,7 @@
 #include "node/health/version_watch.hpp"
 #include "node/inspection.hpp"
 #include "node/memo.hpp"
-#include "node/restore_turn.hpp"
+#include "node/shared_budget.hpp"
 #include "node/state/saved_state.hpp"
 #include "node/state/session_machine.hpp"
 #include "node/storage_lane.hpp"
@@ -80,14 +80,14 @@ class Recovery final : private WriteJob {
         runtime_(runtime),
         plan_(std::move(plan)),
         listener_(listener),
-        restore_turn_(plan_.budget) {}
+        restore_permit_(permit_for(plan_.budget, &SharedBudget::restores)) {}
 
   void start();
   /// Asks a long step to end early. The listener is still called.
   void cancel();
   /// Call it when the BudgetLink reports a change.
   void on_places_changed();
-  [[nodiscard]] PlacesUsed places_used() const { return {.restores = restore_turn_.is_restoring() ? 1U : 0U}; }
+  [[nodiscard]] PlacesUsed places_used() const { return {.restores = restore_permit_.is_held() ? 1U : 0U}; }
 
  private:
   enum class Step { durability, storage, memo, state_machine, late_salvage, cancelled };
@@ -124,7 +124,7 @@ class Recovery final : private WriteJob {
   Runtime& runtime_;
   const Plan plan_;
   Listener& listener_;
-  RestoreTurn restore_turn_;  // protocol lane only
+  Permit restore_permit_;  // protocol lane only
 
   // Used by the lane that runs the current step.
   Step step_ = Step::storage;

@@ -1,6 +1,6 @@
 #include "node/snapshot/captures.hpp"
 
-#include "core/state.hpp"
+#include "core/queries.hpp"
 
 #include <libraft/error.hpp>
 
@@ -39,7 +39,7 @@ void Captures::send(const SendSnapshotChunk& chunk) {
 
 void Captures::serve(const std::vector<PeerProgress>& followers) {
   const TimePoint now = parts_.runtime.now();
-  bool has_offered = false;
+  std::vector<core::SnapshotOffered> offers;
   for (const PeerProgress& follower : followers) {
     const auto found = recipients_.find(follower.id);
     // A follower may be down for days, and would then get an old state.
@@ -53,10 +53,10 @@ void Captures::serve(const std::vector<PeerProgress>& followers) {
       continue;
     }
     recipient.is_waiting = false;
-    parts_.core.send_snapshot(parts_.clock.now(), follower.id, recipient.capture->meta());
-    has_offered = true;
+    offers.push_back({follower.id, recipient.capture->meta()});
   }
-  if (has_offered) parts_.events.deliver(TimeAdvanced{});
+  // Last, because a notice can begin a round, which comes back here.
+  for (core::SnapshotOffered& offer : offers) parts_.events.notify(std::move(offer));
 }
 
 void Captures::open_backup(std::function<void(const Result<Capture>&)> done) {
@@ -119,7 +119,7 @@ void Captures::on_finished(const Result<Capture>& capture) {
                         meta.size);
     set_newest(*capture);
     is_in_use_ = true;
-    parts_.core.set_snapshot_cost(meta.size);
+    parts_.events.notify(core::SnapshotCostChanged{meta.size});
   } else {
     parts_.reporter.log(LogLevel::warning, "could not capture the state: {}", capture.error().message());
     retry_at_ = deadline_after(parts_.runtime.now(), kCaptureRetryAfter * options_.election_timeout);
@@ -175,13 +175,12 @@ void Captures::on_time(const std::vector<PeerProgress>& followers) {
   } else if (newest_ && cost == 0) {
     set_newest(nullptr);
   }
-  parts_.core.set_snapshot_cost(cost);
+  parts_.events.notify(core::SnapshotCostChanged{cost});
   serve(followers);
   // Otherwise, the next placeholder would wait for a multiple of the size of the state.
   if (is_oversized() && parts_.status.applied > oversized_->index) {
-    const core::Snapshots& snapshots = core::state_of(parts_.core).snapshots;
-    if (!snapshots.is_wanted && !snapshots.is_taking && !snapshots.publishing)
-      parts_.events.deliver(SnapshotRequested{});
+    const core::SnapshotStatus snapshots = core::snapshot_status(parts_.core);
+    if (!snapshots.is_wanted && !snapshots.is_saving) parts_.events.deliver(SnapshotRequested{});
   }
 }
 
@@ -193,7 +192,7 @@ bool Captures::needs_log_kept(const PeerProgress& follower) const {
   const LogIndex commit = std::max(parts_.status.commit, follower.match);
   const std::uint64_t entries_max = std::max(options_.trailing_entries, options_.trailing_entries_for_followers_max);
   return commit.value - follower.match.value > entries_max / 2 ||
-         core::state_of(parts_.core).log.sizes().between(follower.match, commit) > options_.trailing_bytes_max / 2;
+         core::log_bytes(parts_.core, follower.match, commit) > options_.trailing_bytes_max / 2;
 }
 
 void Captures::set_newest(Capture capture) {

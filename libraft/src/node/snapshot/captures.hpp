@@ -5,7 +5,6 @@
 #pragma once
 
 #include "node/apply/applier.hpp"
-#include "node/core_clock.hpp"
 #include "node/errands.hpp"
 #include "node/event_sink.hpp"
 #include "node/log/storage_reader.hpp"
@@ -30,9 +29,8 @@ class Captures {
  public:
   using Capture = std::shared_ptr<SnapshotReader>;
   struct Parts {
-    Core& core;
+    const Core& core;
     const CoreStatus& status;  ///< after the last step
-    const CoreClock& clock;
     Applier& applier;
     StorageReader& reader;
     EventSink& events;
@@ -74,7 +72,7 @@ class Captures {
   struct Recipient {
     Capture capture;  ///< that it got last; may be null
     bool is_waiting = false;
-    TimePoint active_at;  ///< by the clock of the node, because that of the core stands still during a sleep
+    TimePoint active_at;  ///< by the clock of the node, because that of the core stands still during quiescence
   };
   struct BackupWaiter {
     LogIndex covered;

@@ -74,9 +74,9 @@ void Supplier::serve(const Routing& route, const EntriesWanted& wanted, Stock st
 void Supplier::serve(const Routing& route, const SnapshotWanted& wanted) {
   if (is_busy()) return parts_.answer(route, Declined{});
   was_asked_ = true;
-  const SupplyTurns::Verdict verdict = turns_.admit({route, wanted});
-  if (verdict == SupplyTurns::Verdict::announce_wait) return parts_.answer(route, SnapshotPart{wanted, {}});
-  if (verdict == SupplyTurns::Verdict::decline) return parts_.answer(route, Declined{});
+  const RepairPermits::Verdict verdict = turns_.admit({route, wanted});
+  if (verdict == RepairPermits::Verdict::announce_wait) return parts_.answer(route, SnapshotPart{wanted, {}});
+  if (verdict == RepairPermits::Verdict::decline) return parts_.answer(route, Declined{});
   errands_.add([this, wanted] { return read_part(wanted); },
                [this, route](const Result<SnapshotPart>& part) {
                  if (!part || part->wanted.offset + part->data.size() == part->wanted.meta.size) turns_.end(route.from);

@@ -5,7 +5,7 @@
 #include "node/log_terms.hpp"
 #include "node/notes.hpp"
 #include "node/reporter.hpp"
-#include "node/snapshot/supply_turns.hpp"
+#include "node/snapshot/transfer_permits.hpp"
 #include "node/state/outgoing_snapshot.hpp"
 
 #include <libraft/options.hpp>
@@ -79,7 +79,7 @@ class Supplier {
   const CoreOptions& options_;
   Errands& errands_;
   const Parts parts_;
-  SupplyTurns turns_;
+  RepairPermits turns_;
   std::map<NodeId, Search> searches_;
   bool is_patient_ = true;
   bool was_asked_ = false;       // for a snapshot, since the last on_time()

@@ -27,12 +27,12 @@ void HostBudgets::crowd() {
   const TimePoint end(settings_.under_faults);
   if (agenda_.now() >= end) return;
   const NodeId host = first_.ids()[random_.below(first_.ids().size())];
-  base::SharedBudget& budget = *budget_of(first_.simulation(), host).shared();
-  base::Places& places = *std::array{&budget.elections, &budget.transfers, &budget.restores}[random_.below(3)];
-  const base::Places::Wish wish{.is_urgent = random_.chance(400000)};
+  node::SharedBudget& budget = *budget_of(first_.simulation(), host).shared();
+  node::PermitPool& places = *std::array{&budget.elections, &budget.transfers, &budget.restores}[random_.below(3)];
+  const node::PermitPool::Request wish{.is_urgent = random_.chance(400000)};
   const auto tickets = crowds_.emplace(crowds_.end());
   while (tickets->size() < places.limit()) {
-    if (!tickets->emplace_back(places, wish, [] {}).is_granted()) ++waits_of_crowds_[&places];
+    if (!tickets->emplace_back(&places).acquire(wish)) ++waits_of_crowds_[&places];
   }
   const Duration timeout = settings_.simulation.core.election_timeout;
   const Duration lasts = random_.between(timeout / 8, &places == &budget.elections ? timeout : 8 * timeout);
@@ -60,16 +60,16 @@ bool HostBudgets::judge_release(Duration timeout_max) {
 }
 
 void HostBudgets::count(std::map<std::string, std::uint64_t>& marks) const {
-  const auto waits_of_nodes = [this](const base::Places& places) {
+  const auto waits_of_nodes = [this](const node::PermitPool& places) {
     const auto found = waits_of_crowds_.find(&places);
     return places.counts().waits - (found == waits_of_crowds_.end() ? 0 : found->second);
   };
   for (const NodeId host : first_.ids()) {
-    const base::SharedBudget& budget = *budget_of(first_.simulation(), host).shared();
+    const node::SharedBudget& budget = *budget_of(first_.simulation(), host).shared();
     marks["host_election_waited"] += waits_of_nodes(budget.elections);
     marks["host_transfer_waited"] += waits_of_nodes(budget.transfers);
     marks["host_restore_waited"] += waits_of_nodes(budget.restores);
-    marks["host_transfer_displaced"] += budget.transfers.counts().displacements;
+    marks["host_transfer_displaced"] += budget.transfers.counts().preemptions;
   }
 }
 

@@ -4,7 +4,7 @@
 //   iB8  once all groups are healthy and idle, the whole budget is free within 30 timeouts
 #pragma once
 
-#include "base/places.hpp"
+#include "node/permit.hpp"
 #include "run/agenda.hpp"
 #include "run/cluster.hpp"
 #include "run/settings.hpp"
@@ -41,8 +41,8 @@ class HostBudgets {
   const Find find_;
   Agenda agenda_;
   Random random_;
-  std::list<std::list<base::Places::Ticket>> crowds_;
-  std::map<const base::Places*, std::uint64_t> waits_of_crowds_;
+  std::list<std::list<node::Permit>> crowds_;
+  std::map<const node::PermitPool*, std::uint64_t> waits_of_crowds_;
   std::optional<TimePoint> free_by_;
 };
 

@@ -16,16 +16,16 @@ constexpr std::uint64_t kBudgetLimits = 50;
 
 struct KindOfPlace {
   std::string_view name;
-  base::Places base::SharedBudget::*places;
+  node::PermitPool node::SharedBudget::*places;
   std::size_t node::PlacesUsed::*used;
 };
 constexpr std::array<KindOfPlace, 3> kKindsOfPlaces{{
-    {"elections", &base::SharedBudget::elections, &node::PlacesUsed::elections},
-    {"transfers", &base::SharedBudget::transfers, &node::PlacesUsed::transfers},
-    {"restores", &base::SharedBudget::restores, &node::PlacesUsed::restores},
+    {"elections", &node::SharedBudget::elections, &node::PlacesUsed::elections},
+    {"transfers", &node::SharedBudget::transfers, &node::PlacesUsed::transfers},
+    {"restores", &node::SharedBudget::restores, &node::PlacesUsed::restores},
 }};
 
-base::SharedBudget::Limits draw_budget_limits(RandomStream random) {
+node::SharedBudget::Limits draw_budget_limits(RandomStream random) {
   const auto places = [&random]() -> std::size_t { return random.chance(700000) ? 1 : 2 + random.below(2); };
   return {.groups_max = 8,
           .request_bytes = std::size_t{16u << 10} << random.below(8),
@@ -37,7 +37,7 @@ base::SharedBudget::Limits draw_budget_limits(RandomStream random) {
 }  // namespace
 
 SimulatedBudget::SimulatedBudget(std::uint64_t seed, NodeId host)
-    : shared_(std::make_shared<base::SharedBudget>(draw_budget_limits({seed, kBudgetLimits, host.value}))) {}
+    : shared_(std::make_shared<node::SharedBudget>(draw_budget_limits({seed, kBudgetLimits, host.value}))) {}
 
 void SimulatedBudget::note(GroupId group, const node::PlacesUsed& used) {
   used_[group] = used;
@@ -45,7 +45,7 @@ void SimulatedBudget::note(GroupId group, const node::PlacesUsed& used) {
     if (used.*kind.used == 0 || !excess_.empty()) continue;
     std::size_t sum = 0;
     for (const auto& [id, each] : used_) sum += each.*kind.used;
-    const base::Places& places = (*shared_).*kind.places;
+    const node::PermitPool& places = (*shared_).*kind.places;
     const std::size_t granted = places.counts().granted;
     if (sum <= granted && granted <= places.limit()) continue;
     excess_ = fmt::format("{} {} run at the same time, with {} of {} places", sum, kind.name, granted, places.limit());
@@ -54,7 +54,7 @@ void SimulatedBudget::note(GroupId group, const node::PlacesUsed& used) {
 
 std::string SimulatedBudget::in_use() const {
   for (const KindOfPlace& kind : kKindsOfPlaces) {
-    const base::Places::Counts counts = ((*shared_).*kind.places).counts();
+    const node::PermitPool::Counts counts = ((*shared_).*kind.places).counts();
     if (counts.granted + counts.waiting == 0) continue;
     return fmt::format("{} places for {} are taken, and {} tickets wait", counts.granted, kind.name, counts.waiting);
   }

@@ -1,8 +1,8 @@
 // SimulatedBudget: the real budget of one host, with limits so small that its few groups often wait.
 #pragma once
 
-#include "base/shared_budget.hpp"
 #include "node/inspection.hpp"
+#include "node/shared_budget.hpp"
 
 #include <libraft/types.hpp>
 
@@ -18,7 +18,7 @@ class SimulatedBudget {
  public:
   SimulatedBudget(std::uint64_t seed, NodeId host);
 
-  [[nodiscard]] const std::shared_ptr<base::SharedBudget>& shared() const { return shared_; }
+  [[nodiscard]] const std::shared_ptr<node::SharedBudget>& shared() const { return shared_; }
 
   /// Notes what the node of `group` does after a job. The nodes report that apart from their tickets.
   void note(GroupId group, const node::PlacesUsed& used);
@@ -30,7 +30,7 @@ class SimulatedBudget {
   [[nodiscard]] std::string in_use() const;
 
  private:
-  const std::shared_ptr<base::SharedBudget> shared_;
+  const std::shared_ptr<node::SharedBudget> shared_;
   std::map<GroupId, node::PlacesUsed> used_;
   std::string excess_;
 };
