@@ -73,7 +73,7 @@ else()
   set(tls tls/none transport/tcp/no_tls)
 endif()
 libraft_library(libraft OUTPUT_NAME raft-cpp EXPORT_NAME libraft
-  DIRS protocol node node/apply node/client node/health node/log node/recovery node/snapshot node/state
+  DIRS protocol protocol/recovery node node/apply node/client node/health node/log node/recovery node/snapshot node/state
        runtime setup storage storage/shared storage/wal threads transport transport/tcp transport/tcp/shared ${tls})
 target_link_libraries(libraft PUBLIC libraft_core Asio::Asio Threads::Threads PRIVATE fmt::fmt)
 if(Asio_VERSION_NUMBER)

@@ -30,7 +30,8 @@ bool is_founding(const CoreStatus& status) {
 }  // namespace
 
 // The parts refer to each other. None of them uses a reference before all are constructed.
-Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& start, LogId applied, Memo memo)
+Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& start, LogId applied,
+               protocol::Metadata metadata)
     : options_(options),
       storage_(parts.storage),
       transport_(parts.transport),
@@ -61,17 +62,21 @@ Driver::Driver(const NodeOptions& options, const Parts& parts, const CoreStart& 
                 },
                 parts.versions, &submitter_, parts.budget},
                first_members_.value.versions.state_machine),
-      upkeep_(options, parts.storage, runtime_, std::move(memo),
+      upkeep_(options, parts.storage, runtime_,
               {*this, reporter_, [this](std::optional<std::uint64_t> free) { on_measured(free); }, parts.lane}),
-      greeter_(options.core, start, {core_, status_, upkeep_.memo(), sender_}),
+      handshake_(options.core, start, std::move(metadata)),
       supplies_(runtime_, Lane::reads, [this](Failure thrown) { fail(thrown.error, std::move(thrown.reason)); }),
       supplier_(options.core, supplies_,
                 {[&storage = parts.storage](LogIndex first, LogIndex last, std::size_t bytes_max) {
                    return storage.read(first, last, bytes_max);
                  },
                  [this] { return captures_ ? captures_->newest() : storage_.newest_snapshot(); },
-                 [this](const Routing& request, const Note& note) { answer(request, note); },
-                 [this](const char* what) { fail(errc::corrupt_data, what); }, reporter_, parts.budget}),
+                 [this](const Routing& request, const rpc::Body& reply) {
+                   protocol::RepairSource::on_supplied(context(runtime_.now()), request, reply);
+                   carry_out_output();
+                   wake();
+                 },
+                 [this](const char* what) { fail(errc::corrupt_data, what); }, parts.budget}),
       health_watch_(options, reporter_),
       address_trial_(options.core, identity_.node,
                      {core_, addresses_, sender_, [this] { use_members(); },
@@ -122,7 +127,6 @@ void Driver::update_members() {
   reporter_.on_members(configuration);
   addresses_.update(configuration.value, core_.address_history());
   use_members();
-  greeter_.hurry(runtime_.now());
   const bool was_safe = founding_risk_.empty();
   founding_risk_ = founding_risk_of(options_, configuration.value);
   if (was_safe && !founding_risk_.empty()) reporter_.log(LogLevel::warning, "{}", founding_risk_);
@@ -191,7 +195,8 @@ void Driver::update_health() {
 // Rounds.
 
 void Driver::end_round() {
-  if (preference_.hurry_election(greeter_)) deliver(TimeAdvanced{});
+  if (preference_.awaits_voters() && preference_.hurry_election(handshake_.have_all_answered(context(runtime_.now()))))
+    deliver(TimeAdvanced{});
   is_gathering_ = false;
   if (!is_closed_) submitter_.flush();
   requests_.begin_turn(runtime_.now());
@@ -304,7 +309,8 @@ void Driver::step(const Event& event) {
     if (health_watch_.space().on_appended(persisted->padding_bytes)) upkeep_.measure();
   }
   if (const auto* saved = std::get_if<SnapshotSaved>(&event); saved != nullptr && lazy_machine_ != nullptr) {
-    if (!saved->error && lazy_machine_->are_snapshots_plain()) upkeep_.set_plain_snapshot(saved->meta.digest[0]);
+    if (!saved->error && lazy_machine_->are_snapshots_plain())
+      handshake_.set_plain_snapshot(context(runtime_.now()), saved->meta.digest[0]);
   }
   if (received != nullptr) {
     const TimePoint now = runtime_.now();
@@ -315,11 +321,9 @@ void Driver::step(const Event& event) {
     const bool is_lost = changed->event == PeerEvent::unreachable;
     if (is_lost || changed->event == PeerEvent::reachable) peer_watch_.on_reachable(changed->peer, !is_lost);
     if (is_lost) try_other_addresses();
-    if (changed->event == PeerEvent::reachable) greeter_.hurry(runtime_.now());
   }
-  if (status_.founder != upkeep_.memo().founder) upkeep_.set_founder(status_.founder);
-  upkeep_.follow_suspicion(status_);
-  if (status_.commit != before.commit) upkeep_.set_members(core_.committed_configuration());
+  handshake_.on_step(context(runtime_.now()), event, before);
+  carry_out_output();
   snapshots_.on_applied(status_.applied);
   if (status_.lacks_space != before.lacks_space) {
     status_.lacks_space ? requests_.pause(runtime_.now() + health_watch_.space_patience()) : requests_.resume();
@@ -348,7 +352,7 @@ void Driver::carry_out(Effects& effects) {
   const TimePoint now = runtime_.now();
   for (Outgoing& outgoing : effects.messages) {
     round_trips_.on_sent(outgoing.message, now);
-    greeter_.attach(outgoing.message);
+    handshake_.attach(context(now), outgoing.message);
     sender_.submit(std::move(outgoing));
   }
   for (const ReadLog& read : effects.log_reads) storage_reader_.read(read);
@@ -380,7 +384,8 @@ void Driver::on_time(TimePoint now) {
   peer_watch_.on_time(clock_.at(now), status_, addresses_.in_use());
   try_other_addresses();
   upkeep_.on_time(now);
-  greeter_.on_time(now, followers);
+  handshake_.on_time(context(now));
+  carry_out_output();
   supplier_.on_time(now);
   address_trial_.on_time(now);
   if (auto change = address_poll_.on_time(now)) deliver(*std::move(change));
@@ -400,7 +405,7 @@ TimePoint Driver::next_deadline() {
        sleep_.next_deadline(), election_.next_deadline(), supplier_.next_deadline(), fail_at_});
   if (is_asleep()) return std::min(urgent, upkeep_.next_deadline_in_sleep());
   const TimePoint of_core = election_.is_waiting() ? kNever : clock_.when(core_.next_deadline());
-  return std::min({urgent, of_core, upkeep_.next_deadline(), greeter_.next_deadline()});
+  return std::min({urgent, of_core, upkeep_.next_deadline(), handshake_.next_deadline()});
 }
 
 /// Returns true if no part beside the core waits for a peer or for the core's timers.

@@ -7,7 +7,7 @@
 //                                 |-> Snapshots      saves and receives snapshots --> events
 //                                 '-> Requests       answers the node's users     --> events
 //
-// Beside the core, the Submitter, the Joiner, the Greeter, the Supplier and the Comparer exchange notes with the
+// Beside the core, the Submitter, the Joiner, the Handshake, the Supplier and the Comparer exchange notes with the
 // peers, and the Upkeep cares for the storage. The HealthWatch tells the core whether the lanes and the volume work.
 #pragma once
 
@@ -22,7 +22,6 @@
 #include "node/core_clock.hpp"
 #include "node/election_turn.hpp"
 #include "node/event_sink.hpp"
-#include "node/greeter.hpp"
 #include "node/health/health_watch.hpp"
 #include "node/health/peer_watch.hpp"
 #include "node/health/round_trips.hpp"
@@ -42,6 +41,8 @@
 #include "node/snapshot/supplier.hpp"
 #include "node/snapshot/transfer_turns.hpp"
 #include "node/state/saved_state.hpp"
+#include "protocol/handshake.hpp"
+#include "protocol/recovery/repair_source.hpp"
 
 #include <libraft/core.hpp>
 #include <libraft/options.hpp>
@@ -67,7 +68,7 @@ class Driver final : private EventSink {
     /// The core or one of the parts failed. The driver is closed.
     virtual void on_driver_failed(Failure failure) = 0;
     /// A peer has shown that this core must not go on. The driver is closed.
-    virtual void on_revelation(const Revelation& revelation) = 0;
+    virtual void on_revelation(const protocol::Revelation& revelation) = 0;
     /// The core made its steps. Requests are not answered yet.
     virtual void on_round() = 0;
     /// Requests wait for end_round(). Take what is in the inbox by then.
@@ -95,13 +96,15 @@ class Driver final : private EventSink {
   };
 
   /// `options` respect the limits of the transport. `applied` is the last entry that the state machine holds.
-  Driver(const NodeOptions& options, const Parts& parts, const CoreStart& start, LogId applied, Memo memo = {});
+  Driver(const NodeOptions& options, const Parts& parts, const CoreStart& start, LogId applied,
+         protocol::Metadata metadata = {});
 
-  /// Lets the scrub verify what the start has skipped, and keeps Memo::plain_snapshot for the next start.
+  /// Lets the scrub verify what the start has skipped, and keeps Metadata::plain_snapshot for the next start.
   void on_lazy_start(const SessionMachine& machine, std::uint64_t verified_plain) {
     lazy_machine_ = &machine;
     upkeep_.scrub_at_once();
-    upkeep_.set_plain_snapshot(verified_plain);
+    handshake_.set_plain_snapshot(context(runtime_.now()), verified_plain);
+    carry_out_output();
   }
   /// Gives the transport its peers, now and after each change.
   void on_transport_started();
@@ -178,6 +181,8 @@ class Driver final : private EventSink {
   void update_members();
   void use_members();
   void try_other_addresses();
+  [[nodiscard]] protocol::Context context(TimePoint now) { return {options_, identity_, core_, status_, now, output_}; }
+  void carry_out_output();
   void take_note(const Message& message);
   void answer(const Routing& request, const Note& note);
   void take_change(ChangeRequest request);
@@ -228,7 +233,9 @@ class Driver final : private EventSink {
   StorageReader storage_reader_;
   Applier applier_;
   Upkeep upkeep_;
-  Greeter greeter_;
+  protocol::Output output_;
+  protocol::Handshake handshake_;
+  protocol::RepairSource repair_source_;
   Errands supplies_;
   Supplier supplier_;
   HealthWatch health_watch_;

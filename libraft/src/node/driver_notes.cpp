@@ -1,7 +1,7 @@
 // The way of a message from the inbox to the core, and of its note to the parts beside the core.
 #include "node/driver.hpp"
 
-#include "core/state.hpp"
+#include "base/overloaded.hpp"
 
 #include <utility>
 
@@ -10,8 +10,10 @@ namespace libraft::node {
 void Driver::receive(Message&& message) {
   if (is_closed_) return;
   sleep_.on_message(message);
-  greeter_.on_received(message);
-  if (preference_.awaits_voters()) greeter_.ask_latecomer(message);
+  const protocol::Context now = context(runtime_.now());
+  if (preference_.awaits_voters() && is_request(message.body)) handshake_.ask_latecomer(now, message.route.from);
+  handshake_.on_message(now, message);
+  carry_out_output();
   address_trial_.on_received(message);
   if (!message.note.empty() && supports_notes_) {
     take_note(message);
@@ -27,14 +29,10 @@ void Driver::take_note(const Message& message) {
   const Note note = decoded ? *std::move(decoded) : Note{};
   const bool is_foreign =
       route.founder != Incarnation{} && status_.founder != Incarnation{} && route.founder != status_.founder;
-  const auto* const greeting = std::get_if<Greeting>(&note);
-  if (greeting != nullptr) {
-    if (const auto revelation = greeter_.examine(route, *greeting)) {
-      close();
-      return host_.on_revelation(*revelation);
-    }
-    if (!is_foreign) upkeep_.see(route.from, route.from_incarnation, greeting->starts);
-  }
+  const rpc::Rpc rpc{route, note, is_request(message.body), !is_note_alone(message)};
+  const bool goes_on = handshake_.on_rpc(context(runtime_.now()), rpc);
+  carry_out_output();
+  if (!goes_on) return;
   if (const auto* addresses = std::get_if<AddressesInUse>(&note); addresses != nullptr && !is_foreign) {
     if (auto change = address_poll_.on_answer(route.from, *addresses)) deliver(*std::move(change));
   }
@@ -44,9 +42,9 @@ void Driver::take_note(const Message& message) {
     return comparer_.on_answer(route, *offer);
   }
   if (!is_note_alone(message) || !is_request(message.body)) return;
-  if (greeting != nullptr) {
+  if (std::holds_alternative<rpc::Handshake>(note)) {
     comparer_.on_greeted(route.from);
-    return answer(route, greeter_.greeting_for(route.from));
+    return wake();
   }
   if (is_foreign) return answer(route, Declined{});
   if (const auto* forwarded = std::get_if<Forwarded>(&note)) return submitter_.serve(route, *forwarded);
@@ -56,26 +54,45 @@ void Driver::take_note(const Message& message) {
     return;
   }
   if (std::holds_alternative<AddressesWanted>(note)) return answer(route, AddressesInUse{addresses_.listed()});
-  if (const auto* wanted = std::get_if<SnapshotWanted>(&note)) {
-    if (captures_) captures_->on_fetched();
-    return supplier_.serve(route, *wanted);
+  if (!protocol::RepairSource::on_rpc(context(runtime_.now()), rpc)) return answer(route, Declined{});
+  carry_out_output();
+  wake();
+}
+
+/// An action may lead to another call of a machine, so the output is taken first.
+void Driver::carry_out_output() {
+  for (Outgoing& outgoing : output_.messages) sender_.submit(std::move(outgoing));
+  output_.messages.clear();
+  for (protocol::Action& action : std::exchange(output_.actions, {})) {
+    std::visit(base::Overloaded{
+                   [&](const protocol::Report& report) { reporter_.log(report.level, "{}", report.text); },
+                   [&](Mark mark) { reporter_.marks().hit(mark); },
+                   [&](protocol::StoreMetadata& store) { upkeep_.store(std::move(store.bytes)); },
+                   [&](const protocol::Revelation& revelation) {
+                     close();
+                     host_.on_revelation(revelation);
+                   },
+                   [&](const protocol::PeerRepairs& peer) {
+                     core_.note_repair(clock_.now(), peer.node, peer.incarnation, peer.entry);
+                   },
+                   [&](protocol::FindSnapshot& find) {
+                     if (captures_) find.snapshot = captures_->offer_for(find.wanted.range.first);
+                     repair_source_.on_found(context(runtime_.now()), find);
+                     carry_out_output();
+                   },
+                   [&](const protocol::SupplyEntries& supply) { supplier_.serve(supply); },
+                   [&](const protocol::SupplySnapshot& supply) {
+                     if (captures_) captures_->on_fetched();
+                     supplier_.serve(supply.route, supply.wanted);
+                   },
+                   [&](const protocol::CopyGivenUp& copy) { reporter_.on_copy_given_up(copy.peer, copy.entry); },
+               },
+               action);
   }
-  const auto* const wanted = std::get_if<EntriesWanted>(&note);
-  if (wanted == nullptr) return answer(route, Declined{});
-  const core::State& state = core::state_of(core_);
-  const LogTerms terms{status_.log_start, state.log.terms().runs()};
-  const bool leads = status_.role == Role::leader;
-  // The peer may have the only copy of entries that this node has lost, so the vote waits for it.
-  core_.note_repair(clock_.now(), route.from, route.from_incarnation, wanted->anchor);
-  const auto snapshot = captures_ ? captures_->offer_for(wanted->range.first) : state.snapshots.newest;
-  supplier_.serve(route, *wanted, {terms, status_.durable, status_.loss, status_.term, leads, snapshot},
-                  runtime_.now());
 }
 
 void Driver::answer(const Routing& request, const Note& note) {
-  // Entries belong to the cluster that the log names, committed or not. A greeting claims only what is certain.
-  const bool is_greeting = std::holds_alternative<Greeting>(note);
-  sender_.submit(answer_to(request, is_greeting ? status_.founder : core_.configuration().value.founder, note));
+  sender_.submit(answer_to(request, core_.configuration().value.founder, note));
   wake();
 }
 

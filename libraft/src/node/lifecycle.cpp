@@ -64,7 +64,7 @@ void Node::on_recovered(Recovered recovered) {
 }
 
 void Node::on_salvaged(Salvage& salvage, const Recovered& recovered) {
-  end_recovery(recovered.state.identity, [&] { begin_to_repair(salvage, recovered.memo); });
+  end_recovery(recovered.state.identity, [&] { begin_to_repair(salvage, recovered.metadata); });
 }
 
 void Node::end_recovery(const Identity& identity, const std::function<void()>& begin) {
@@ -99,7 +99,7 @@ void Node::begin_to_run(const Recovered& recovered) {
   start.versions = versions_.announced;
   if (options_.founds_with_newest_versions) start.founding_version_max = versions_.of_parts;
   start.cluster_exists = options_.cluster_exists;
-  start.founder = recovered.memo.founder;
+  start.founder = recovered.metadata.founder;
   held_.reset();
   announcer_.reset();
   revelation_.reset();
@@ -109,7 +109,7 @@ void Node::begin_to_run(const Recovered& recovered) {
       options_,
       Driver::Parts{*components_.storage, *components_.transport, machine_, runtime_, reporter_, *this, core_listener_,
                     versions_, recovered.free_bytes, origin, &runtime_, recovered.is_state_stored, budget_link_.get()},
-      start, recovered.applied, recovered.memo);
+      start, recovered.applied, recovered.metadata);
   if (recovered.is_unverified) driver_->on_lazy_start(machine_, recovered.verified_plain);
   if (!recovered.repair.empty()) reporter_.log(LogLevel::warning, "{}", recovered.repair);
   reporter_.on_recovered(driver_->status(), identity_);

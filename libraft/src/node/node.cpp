@@ -180,7 +180,7 @@ void Node::on_timer() noexcept {
   take_inbox();
   if (driver_) driver_->on_time(runtime_.now());
   if (repair_) repair_->on_time(runtime_.now());
-  if (announcer_) announcer_->on_time(runtime_.now());
+  if (announcer_) send_announcements();
   parked_.on_time(runtime_.now());
   advance_stop();
   armed_ = kNever;
@@ -288,9 +288,9 @@ void Node::on_settled() {
 }
 
 void Node::arm() {
-  const TimePoint deadline = std::min(
-      {driver_ ? driver_->next_deadline() : kNever, repair_ ? repair_->next_deadline() : kNever,
-       announcer_ ? announcer_->next_deadline() : kNever, parked_.next_deadline(), stop_deadline_, overdue_at_});
+  const TimePoint deadline =
+      std::min({driver_ ? driver_->next_deadline() : kNever, repair_ ? repair_->next_deadline() : kNever,
+                announcer_ ? announcer_->next_at : kNever, parked_.next_deadline(), stop_deadline_, overdue_at_});
   // A timer that fires too early finds nothing due and is armed again. That is cheaper than moving it with each
   // heartbeat, except for a node that sleeps.
   const bool is_asleep = driver_ && driver_->is_asleep();

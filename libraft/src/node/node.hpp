@@ -21,7 +21,7 @@
 #include "node/inbox.hpp"
 #include "node/inspection.hpp"
 #include "node/recovery/recovery.hpp"
-#include "node/recovery/repair.hpp"
+#include "node/recovery/repair_driver.hpp"
 #include "node/reporter.hpp"
 #include "node/request.hpp"
 #include "node/state/session_machine.hpp"
@@ -54,7 +54,7 @@ struct Randomness {
 };
 
 // Exported for the testkit, which runs nodes in virtual time.
-class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener, public Repair::Host {
+class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener, public RepairDriver::Host {
  public:
   /// `options` are valid, and `runtime` outlives the node.
   Node(NodeOptions options, Components components, Runtime& runtime, Randomness randomness);
@@ -207,16 +207,17 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void on_closed() noexcept;
 
   // restart.cpp: from one core to the next.
-  void on_revelation(const Revelation& revelation) override;
+  void on_revelation(const protocol::Revelation& revelation) override;
   void on_damage(const Failure& damage);
   void restart(std::string why);
   void retire_on(Lane lane) noexcept;
   void on_retired() noexcept;
-  void begin_to_repair(Salvage& salvage, const Memo& memo);
+  void begin_to_repair(Salvage& salvage, const protocol::Metadata& metadata);
   void on_repaired() override;
   void on_repair_failed(Failure failure) override { fail(std::move(failure)); }
   void on_repair_step() override;
-  void announce(LogAnnouncer::Log log);
+  void announce(protocol::LogAnnouncer announcer);
+  void send_announcements();
   /// Returns a number other than zero that no other start of this node has drawn.
   [[nodiscard]] std::uint64_t draw();
 
@@ -240,8 +241,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   std::optional<Failure> failure_;
   std::unique_ptr<Recovery> recovery_;
   std::unique_ptr<Driver> driver_;
-  std::unique_ptr<Repair> repair_;
-  std::unique_ptr<LogAnnouncer> announcer_;  // from the finding of damage until the next core
+  std::unique_ptr<RepairDriver> repair_;
+  std::optional<protocol::LogAnnouncer> announcer_;  // from the finding of damage until the next core
   Completion<> started_;
   bool is_recovering_ = false;  // a Recovery or the drain before it runs, and its end continues a stop
   bool has_transport_ = false;  // Transport::start was called
@@ -250,7 +251,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   std::unique_ptr<Driver> retired_;  // closed; its jobs may still run
   std::optional<HeldState> held_;
   std::optional<Failure> damage_;
-  std::optional<Revelation> revelation_;
+  std::optional<protocol::Revelation> revelation_;
   unsigned repairs_in_a_row_ = 0;
   std::uint64_t draws_ = 0;
   ParkedRequests parked_;

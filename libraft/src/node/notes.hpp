@@ -3,13 +3,11 @@
 
 #include "codec/rpc_codec.hpp"
 #include "node/comparison.hpp"
-#include "node/memo.hpp"
 
 #include <libraft/effects.hpp>
 
 namespace libraft::node {
 
-using Greeting = rpc::Handshake;
 using Note = rpc::Body;
 using rpc::AddressesInUse;
 using rpc::AddressesWanted;

@@ -21,14 +21,14 @@ Preference::Preference(const NodeOptions& options, const Parts& parts)
   if (options.preferred_leader == options.id && options.core.pre_vote) first_term_ = parts.status.term;
 }
 
-bool Preference::hurry_election(const Greeter& greeter) {
+bool Preference::hurry_election(bool have_all_answered) {
   if (!first_term_) return false;
   const CoreStatus& status = parts_.status;
   const TimePoint election = core::state_of(parts_.core).timers.election;
   // A jump of the clock would shorten CoreOptions::torn_write_patience.
   const bool is_needless =
       status.leader || status.term != *first_term_ || status.loss != LogLoss{} || election == kNever;
-  if (!is_needless && !greeter.have_all_answered()) return false;
+  if (!is_needless && !have_all_answered) return false;
   first_term_.reset();
   if (!is_needless) parts_.clock.skip_to(election);
   return !is_needless;

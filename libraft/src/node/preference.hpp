@@ -2,7 +2,6 @@
 #pragma once
 
 #include "node/core_clock.hpp"
-#include "node/greeter.hpp"
 #include "node/reporter.hpp"
 #include "node/request.hpp"
 
@@ -30,7 +29,7 @@ class Preference {
 
   /// On the preferred node, once after its start: makes the election timer expire when all voters are up and none
   /// leads. Returns true if it did.
-  [[nodiscard]] bool hurry_election(const Greeter& greeter);
+  [[nodiscard]] bool hurry_election(bool have_all_answered);
   /// Returns true while hurry_election() waits for answers.
   [[nodiscard]] bool awaits_voters() const { return first_term_.has_value(); }
   /// On another leader: returns a transfer once the preferred node has been fit for a while.

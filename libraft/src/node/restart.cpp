@@ -2,6 +2,7 @@
 #include "node/node.hpp"
 
 #include "base/digest.hpp"
+#include "core/members.hpp"
 
 #include <libraft/error.hpp>
 
@@ -9,8 +10,8 @@
 
 namespace libraft::node {
 
-void Node::on_revelation(const Revelation& revelation) {
-  const bool is_old_copy = revelation.kind == Revelation::Kind::old_copy;
+void Node::on_revelation(const protocol::Revelation& revelation) {
+  const bool is_old_copy = revelation.kind == protocol::Revelation::Kind::rolled_back;
   if (is_old_copy) {
     reporter_.on_old_copy(revelation.witness);
   } else {
@@ -31,14 +32,20 @@ void Node::on_damage(const Failure& damage) {
   damage_ = damage;
   const Configuration& members = driver_->core().configuration().value;
   if (members.versions.cluster >= kNotesClusterVersion)
-    announce({identity_, driver_->status().founder, driver_->status().log_last, core::members(members)});
+    announce({identity_.node, driver_->status().founder, driver_->status().log_last, core::members(members)});
   restart(damage.reason);
 }
 
-void Node::announce(LogAnnouncer::Log log) {
-  announcer_ = std::make_unique<LogAnnouncer>(options_.core, *components_.transport, reporter_.metrics(),
-                                              std::move(log), runtime_.now());
+void Node::announce(protocol::LogAnnouncer announcer) {
+  announcer_ = std::move(announcer);
+  announcer_->next_at = runtime_.now() + options_.core.heartbeat_interval;
   arm();
+}
+
+void Node::send_announcements() {
+  Sender sender(*components_.transport, identity_, reporter_.metrics());
+  for (Message& message : announcer_->on_time(options_.core, runtime_.now())) sender.submit({std::move(message), {}});
+  sender.flush();
 }
 
 /// The driver may be on the call stack, so it is only destroyed after the drain.
@@ -73,28 +80,29 @@ void Node::on_retired() noexcept {
   if (stopping_ != Stopping::no || failure_) return advance_stop();
   if (!held_) return fail(damage_.value_or(Failure{errc::state_machine_failed, "the state machine has failed"}));
   // The state machine has no command, or the recovery fails.
-  if (revelation_ && revelation_->kind == Revelation::Kind::second_cluster) held_.reset();
+  if (revelation_ && revelation_->kind == protocol::Revelation::Kind::split_brain) held_.reset();
   recover();
 }
 
-void Node::begin_to_repair(Salvage& salvage, const Memo& memo) {
+void Node::begin_to_repair(Salvage& salvage, const protocol::Metadata& metadata) {
   damage_.reset();
   ++repairs_in_a_row_;
   ++reporter_.metrics().damage_found;
   reporter_.marks().hit(Mark::repair_begun);
-  repair_ = std::make_unique<Repair>(options_, Repair::Self{identity_, memo, versions_.announced, draw()},
-                                     Repair::Parts{salvage, *components_.storage, *components_.transport, runtime_,
-                                                   reporter_, *this, held_ ? &*held_ : nullptr, budget_link_.get()});
-  reporter_.log(LogLevel::warning, "{}", repair_->situation());
+  repair_ = std::make_unique<RepairDriver>(
+      options_, identity_, protocol::Repair::Self{metadata, versions_.announced, draw()},
+      RepairDriver::Parts{salvage, *components_.storage, *components_.transport, runtime_, reporter_, *this,
+                          held_ ? &*held_ : nullptr, budget_link_.get()});
+  reporter_.log(LogLevel::warning, "{}", repair_->repair().situation(options_));
   on_repair_step();
   if (!start_transport()) return;
   if (state_ == NodeState::starting) enter(NodeState::running);
-  announce(repair_->log());
+  announce(repair_->repair().announcer(options_));
   repair_->start();
 }
 
 void Node::on_repair_step() {
-  board_.note_repair(repair_->situation(), &repair_->plan(), reporter_.metrics());
+  board_.note_repair(repair_->repair().situation(options_), &repair_->repair().plan(), reporter_.metrics());
   arm();
 }
 

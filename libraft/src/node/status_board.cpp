@@ -2,7 +2,7 @@
 
 #include "node/advice.hpp"
 #include "node/driver.hpp"
-#include "node/repair_plan.hpp"
+#include "protocol/recovery/repair_plan.hpp"
 
 #include <utility>
 
@@ -21,7 +21,7 @@ void StatusBoard::note_round(const Driver& driver, const Metrics& metrics) {
   note(driver);
 }
 
-void StatusBoard::note_repair(std::string repair, const RepairPlan* plan, const Metrics& metrics) {
+void StatusBoard::note_repair(std::string repair, const protocol::RepairPlan* plan, const Metrics& metrics) {
   const std::lock_guard lock(mutex_);
   metrics_ = metrics;
   repair_ = std::move(repair);
@@ -32,7 +32,7 @@ void StatusBoard::note_repair(std::string repair, const RepairPlan* plan, const 
   impairment_ = Impairment::none;
   is_asleep_ = false;
   if (plan == nullptr) return;
-  const RecoveredState& state = plan->damage().state;
+  const RecoveredState& state = plan->stored();
   core_.term = state.hard_state.term;
   core_.vote = state.hard_state.vote;
   core_.log_start = state.start;

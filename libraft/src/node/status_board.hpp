@@ -13,10 +13,13 @@
 #include <string>
 #include <vector>
 
+namespace libraft::protocol {
+class RepairPlan;
+}
+
 namespace libraft::node {
 
 class Driver;
-class RepairPlan;
 
 /// Thread-safe. A round only notes its numbers, usually without allocating memory. The Status is built by the thread
 /// that asks for it.
@@ -34,7 +37,7 @@ class StatusBoard {
   void note_life(Life life, const Driver* driver, const Metrics& metrics);
   void note_round(const Driver& driver, const Metrics& metrics);
   /// The node has no core. `repair` says why, and `plan` is null until the storage is examined.
-  void note_repair(std::string repair, const RepairPlan* plan, const Metrics& metrics);
+  void note_repair(std::string repair, const protocol::RepairPlan* plan, const Metrics& metrics);
 
   [[nodiscard]] Status status() const;
   [[nodiscard]] Metrics metrics() const;

@@ -3,6 +3,7 @@
 
 #include "codec/rpc.hpp"
 #include "protocol/marks.hpp"
+#include "protocol/recovery/actions.hpp"
 
 #include <libraft/effects.hpp>
 #include <libraft/event.hpp>
@@ -24,7 +25,8 @@ struct Report {
 };
 
 /// New kinds may be added.
-using Action = std::variant<Report, Mark>;
+using Action = std::variant<Report, Mark, StoreMetadata, Revelation, PeerRepairs, FindSnapshot, SupplyEntries,
+                            SupplySnapshot, CopyGivenUp>;
 
 struct Output {
   std::vector<Outgoing> messages;

@@ -28,7 +28,7 @@ struct DriverFixture : PartFixture, node::Driver::Host, node::CoreListener {
     is_in_step = false;
   }
   void on_driver_failed(Failure failure) override { failures.push_back(std::move(failure)); }
-  void on_revelation(const node::Revelation&) override { FAIL("nothing greets this driver"); }
+  void on_revelation(const protocol::Revelation&) override { FAIL("nothing greets this driver"); }
   void on_round() override {
     ++rounds;
     if (after_events) std::exchange(after_events, nullptr)();

@@ -1,14 +1,16 @@
-// Notes and memos, and the decisions that rest on them.
-#include "node/notes.hpp"
-
-#include "node/memo.hpp"
-#include "node/repair_plan.hpp"
+// The metadata of a node, the plan of a repair, and the decisions that rest on them.
+#include "protocol/metadata.hpp"
+#include "protocol/recovery/repair_plan.hpp"
 #include "support/catch.hpp"
 
 #include <vector>
 
-namespace libraft::node {
+namespace libraft::protocol {
 namespace {
+
+using rpc::EntriesWanted;
+using rpc::Holding;
+using rpc::Start;
 
 Entry entry_at(std::uint64_t index, std::uint64_t term) {
   return {{{index}, {term}}, EntryKind::command, Bytes("x")};
@@ -36,35 +38,35 @@ RepairPlan::Answers answers_of(Holding second, Holding third) {
 }  // namespace
 
 TEST_CASE("a memo survives its encoding, and stays within the bound of Storage::write_memo") {
-  Memo memo{{1}, {2}, {3}, {}, {}};
+  Metadata memo{{1}, {2}, {3}, {}, {}};
   for (std::uint64_t i = 1; i <= 1000; ++i) {
     memo.add_start(i);
     memo.see({i}, {i}, memo.starts);
   }
-  std::string of_release_0_3 = encode_memo(memo);
+  std::string of_release_0_3 = encode_metadata(memo);
   of_release_0_3.pop_back();
-  CHECK(decode_memo(of_release_0_3).value() == memo);
+  CHECK(decode_metadata(of_release_0_3).value() == memo);
   memo.members.at = {{7}, {2}};
   memo.members.value.voters.assign(20, {{1}, std::string(250, 'a')});
   for (std::size_t i = 0; i < 20; ++i) memo.members.value.voters[i].id.value += i;
-  const std::string bytes = encode_memo(memo);
+  const std::string bytes = encode_metadata(memo);
   CHECK(bytes.size() <= 16384);
-  CHECK(decode_memo(bytes).value() == memo);
-  CHECK(decode_memo(bytes + "later fields").value() == memo);
-  CHECK(decode_memo("\x05" + bytes.substr(1)).error() == errc::unsupported_version);
+  CHECK(decode_metadata(bytes).value() == memo);
+  CHECK(decode_metadata(bytes + "later fields").value() == memo);
+  CHECK(decode_metadata("\x05" + bytes.substr(1)).error() == errc::unsupported_version);
   memo.plain_snapshot = 7;
-  CHECK(decode_memo(encode_memo(memo) + "later fields").value() == memo);
+  CHECK(decode_metadata(encode_metadata(memo) + "later fields").value() == memo);
 }
 
 TEST_CASE("the starts of an old copy do not replace the start that shows it") {
   const std::vector<Start> original{{1, 10}, {2, 20}};
   const std::vector<Start> copy{{1, 10}, {2, 21}, {3, 31}};
-  Memo memo;
+  Metadata memo;
   CHECK(memo.see({2}, {22}, original));
   CHECK_FALSE(memo.see({2}, {22}, copy));
-  CHECK(is_old_copy(copy, memo.seen.at(0).start));
-  CHECK_FALSE(is_old_copy(original, memo.seen.at(0).start));
-  CHECK_FALSE(is_old_copy(std::vector<Start>{{3, 30}}, memo.seen.at(0).start));
+  CHECK(is_rolled_back(copy, memo.seen.at(0).start));
+  CHECK_FALSE(is_rolled_back(original, memo.seen.at(0).start));
+  CHECK_FALSE(is_rolled_back(std::vector<Start>{{3, 30}}, memo.seen.at(0).start));
 }
 
 TEST_CASE("a repair takes only the entries that its log names") {
@@ -99,4 +101,4 @@ TEST_CASE("a repair drops an entry only if it cannot be committed") {
   CHECK_FALSE(RepairPlan(damage_of_node_1(), {5}).is_refuted_by_leader(answers));
 }
 
-}  // namespace libraft::node
+}  // namespace libraft::protocol

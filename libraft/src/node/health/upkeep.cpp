@@ -10,7 +10,7 @@
 
 namespace libraft::node {
 
-Upkeep::Upkeep(const NodeOptions& options, Storage& storage, Runtime& runtime, Memo memo, Parts parts)
+Upkeep::Upkeep(const NodeOptions& options, Storage& storage, Runtime& runtime, Parts parts)
     : options_(options),
       storage_(storage),
       runtime_(runtime),
@@ -21,50 +21,19 @@ Upkeep::Upkeep(const NodeOptions& options, Storage& storage, Runtime& runtime, M
              [this](Failure thrown) { parts_.events.fail(thrown.error, std::move(thrown.reason)); }),
       reclaims_(runtime, Lane::background,
                 [this](Failure thrown) { parts_.events.fail(thrown.error, std::move(thrown.reason)); }),
-      memo_(std::move(memo)),
       next_at_(runtime.now() + interval()),
       scrub_at_(deadline_after(runtime.now(), options.scrub_pause)) {}  // a whole start has verified it
 
-void Upkeep::set_founder(Incarnation founder) {
-  if (founder == Incarnation{} || std::exchange(memo_.founder, founder) == founder) return;
-  is_memo_stored_ = false;
-  store_memo();
-}
-
-void Upkeep::follow_suspicion(const CoreStatus& status) {
-  if (!memo_.suspects_loss || status.loss.is_suspected) return;
-  caught_up_at_ = std::min(caught_up_at_.value_or(status.log_last.index), status.log_last.index);
-  if (status.durable < *caught_up_at_) return;
-  memo_.suspects_loss = false;
-  is_memo_stored_ = false;
-  store_memo();
-}
-
-void Upkeep::set_members(const ConfigurationAt& committed) {
-  if (committed.at == memo_.members.at || committed.value.versions.cluster < kNotesClusterVersion) return;
-  // After a restart, the core learns again what is committed.
-  if (committed.at.index < memo_.members.at.index && committed.value.founder == memo_.members.value.founder) return;
-  memo_.members = committed;
-  is_memo_stored_ = false;
-  store_memo();
-}
-
-void Upkeep::set_plain_snapshot(std::uint64_t digest) {
-  if (digest == 0 || std::exchange(memo_.plain_snapshot, digest) == digest) return;
-  is_memo_stored_ = false;
-  store_memo();
-}
-
-void Upkeep::see(NodeId node, Incarnation incarnation, std::span<const Start> starts) {
-  if (!memo_.see(node, incarnation, starts)) return;
-  is_memo_stored_ = false;
-  store_memo();
+void Upkeep::store(Bytes metadata) {
+  metadata_ = std::move(metadata);
+  is_metadata_stored_ = false;
+  write_metadata();
 }
 
 void Upkeep::on_time(TimePoint now) {
   if (now < next_at_) return;
   next_at_ = now + interval();
-  store_memo();
+  write_metadata();
   if (writes_.size() == 0) tend();
   // A reader may release a retired snapshot without a write. A node that may sleep frees that with its next scrub.
   const bool is_reclaim_due = may_have_retired_ || options_.sleep_interval == Duration::zero() || now >= scrub_at_;
@@ -77,7 +46,7 @@ void Upkeep::on_time(TimePoint now) {
 
 /// A leader wakes earlier, and needs no timer for this.
 TimePoint Upkeep::next_deadline_in_sleep() const {
-  if (tends_due_ > 0 || !is_memo_stored_ || is_unverified_) return next_at_;
+  if (tends_due_ > 0 || !is_metadata_stored_ || is_unverified_) return next_at_;
   return deadline_after(deadline_after(next_at_, options_.sleep_interval), options_.sleep_interval);
 }
 
@@ -99,15 +68,15 @@ Upkeep::Attempt Upkeep::attempt(std::error_code error) const {
   return {error, detail.empty() ? error.message() : std::move(detail)};
 }
 
-void Upkeep::store_memo() {
+void Upkeep::write_metadata() {
   constexpr std::size_t kWritesMax = 2;  // later changes wait for on_time()
-  if (is_memo_stored_ || writes_.size() >= kWritesMax) return;
-  is_memo_stored_ = true;
-  const Bytes bytes(encode_memo(memo_));
+  if (is_metadata_stored_ || writes_.size() >= kWritesMax) return;
+  is_metadata_stored_ = true;
+  const Bytes bytes = metadata_;
   const auto write = [this, bytes] { return storage_.write_memo(bytes.view()); };
   const auto then = [this](std::error_code error) {
     if (error == errc::no_space) {
-      is_memo_stored_ = false;
+      is_metadata_stored_ = false;
     } else if (error && error != std::errc::not_supported) {
       parts_.events.fail(error, "the storage could not write: " + attempt(error).detail);
     }

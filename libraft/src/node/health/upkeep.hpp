@@ -1,13 +1,12 @@
-// Upkeep: the regular care of the storage: it stores the memo, lets the storage tend its files, measures the free
+// Upkeep: the regular care of the storage: it stores the metadata, lets the storage tend its files, measures the free
 // space, and scrubs the files.
 #pragma once
 
 #include "node/errands.hpp"
 #include "node/event_sink.hpp"
-#include "node/memo.hpp"
 #include "node/reporter.hpp"
 
-#include <libraft/core.hpp>
+#include <libraft/bytes.hpp>
 #include <libraft/options.hpp>
 #include <libraft/runtime.hpp>
 #include <libraft/storage.hpp>
@@ -34,18 +33,10 @@ class Upkeep {
   /// A folder that is gone must be noticed within a second.
   static constexpr Duration kInterval = std::chrono::milliseconds(200);
 
-  /// `memo` is the stored one.
-  Upkeep(const NodeOptions& options, Storage& storage, Runtime& runtime, Memo memo, Parts parts);
+  Upkeep(const NodeOptions& options, Storage& storage, Runtime& runtime, Parts parts);
 
-  [[nodiscard]] const Memo& memo() const { return memo_; }
-  void set_founder(Incarnation founder);
-  /// Ends Memo::suspects_loss once the entries that have ended the suspicion of the core are durable.
-  void follow_suspicion(const CoreStatus& status);
-  void set_members(const ConfigurationAt& committed);
-  /// See Memo::see().
-  void see(NodeId node, Incarnation incarnation, std::span<const Start> starts);
-  /// See Memo::plain_snapshot. Ignores zero.
-  void set_plain_snapshot(std::uint64_t digest);
+  /// Writes these metadata, unless newer ones come first. Tries again if there is no space.
+  void store(Bytes metadata);
   /// Measures the free space before the regular time.
   void measure();
   /// Begins the first pass without a pause, and keeps its speed in sleep, because the start has not verified the data.
@@ -74,7 +65,7 @@ class Upkeep {
 
   [[nodiscard]] Duration interval() const;
   [[nodiscard]] Attempt attempt(std::error_code error) const;
-  void store_memo();
+  void write_metadata();
   [[nodiscard]] std::optional<std::uint64_t> free_bytes();
   void tend();
   void reclaim();
@@ -88,9 +79,8 @@ class Upkeep {
   Errands writes_;
   Errands reads_;
   Errands reclaims_;
-  Memo memo_;
-  std::optional<LogIndex> caught_up_at_;  // the end of the log when the suspicion ended
-  bool is_memo_stored_ = true;            // or on its way
+  Bytes metadata_;
+  bool is_metadata_stored_ = true;  // or on its way
   unsigned tends_due_ = 0;
   bool may_have_retired_ = true;  // the storage may have files to free
   bool is_unverified_ = false;    // until the pass of scrub_at_once() is complete

@@ -1,12 +1,13 @@
 #include "node/recovery/recovery.hpp"
 
 #include "base/index_bump.hpp"
-#include "node/log_terms.hpp"
+#include "core/log_terms.hpp"
 #include "node/recovery/lost_state.hpp"
 #include "node/recovery/recovered_start.hpp"
 #include "node/state/checked_snapshot.hpp"
 #include "node/state/restoring.hpp"
 #include "node/state/snapshot_trailer.hpp"
+#include "protocol/recovery/startup.hpp"
 
 #include <libraft/error.hpp>
 
@@ -40,7 +41,7 @@ void Recovery::run() noexcept {
     } else if (step_ == Step::storage) {
       open_storage();
     } else if (step_ == Step::memo) {
-      end(storage_.write_memo(next_memo_bytes_));
+      end(storage_.write_memo(next_metadata_bytes_));
     } else if (step_ == Step::state_machine) {
       restore_state_machine();
     } else if (step_ == Step::cancelled) {
@@ -59,26 +60,26 @@ void Recovery::run() noexcept {
 
 bool Recovery::begin(WriteListener& listener) noexcept {
   try {
-    return storage_.begin_write_memo(next_memo_bytes_, listener);
+    return storage_.begin_write_memo(next_metadata_bytes_, listener);
   } catch (...) {
     return false;  // the blocking call reports a storage that is broken
   }
 }
 
 void Recovery::end(std::error_code error) noexcept {
-  const bool is_old_copy = plan_.revelation && plan_.revelation->kind == Revelation::Kind::old_copy;
   try {
     // A shared log may have found damage since it opened. The running node repairs that.
     const bool is_repairable = error == errc::corrupt_data && storage_.can_salvage();
     if (!error) {
-      recovered_.memo = *std::move(next_memo_);
-    } else if (is_old_copy || (error != std::errc::not_supported && error != errc::no_space && !is_repairable)) {
+      recovered_.metadata = *std::move(next_metadata_);
+    } else if (is_revealed(Kind::rolled_back) ||
+               (error != std::errc::not_supported && error != errc::no_space && !is_repairable)) {
       fail(error, "the storage could not write");
     }
   } catch (...) {
     failure_ = Failure{error, {}};
   }
-  next_memo_.reset();
+  next_metadata_.reset();
 }
 
 void Recovery::fail_by_exception(std::string_view what) {
@@ -99,7 +100,7 @@ void Recovery::done() noexcept {
     runtime_.submit(Lane::storage, *this);
   } else if (salvage_ != nullptr) {
     listener_.on_salvaged(*salvage_, recovered_);
-  } else if (next_memo_) {
+  } else if (next_metadata_) {
     step_ = Step::memo;
     plan_.lane->write(*this);
   } else if (step_ == Step::storage || step_ == Step::memo) {
@@ -145,9 +146,7 @@ void Recovery::open_storage() {
   if (!failure_) check_versions();
   if (!failure_) save_held_state();
   if (!failure_) find_snapshot();
-  const auto& revelation = plan_.revelation;
-  if (!failure_ && revelation && revelation->kind == Revelation::Kind::second_cluster)
-    leave_second_cluster(*revelation);
+  if (!failure_ && is_revealed(Kind::split_brain)) leave_second_cluster(*plan_.revelation);
   if (!failure_) note_start();
   if (failure_) return;
   if (const auto free = storage_.free_bytes()) recovered_.free_bytes = *free;
@@ -174,15 +173,13 @@ void Recovery::check_versions() {
 }
 
 void Recovery::check_identity() {
-  Identity& found = recovered_.state.identity;
+  const Identity& found = recovered_.state.identity;
   const Identity& meant = plan_.identity;
   if (found.cluster == meant.cluster && found.group == meant.group && found.node == meant.node) {
-    auto memo = decode_memo(recovered_.state.memo);
-    if (!memo) return fail(memo.error(), "the memo in the storage cannot be read");
-    recovered_.memo = *std::move(memo);
-    if (recovered_.memo.suspects_loss && !plan_.is_suspicion_refuted) recovered_.state.loss.is_suspected = true;
-    if (recovered_.memo.incarnation != Incarnation{}) found.incarnation = recovered_.memo.incarnation;
-    if (recovered_.memo.rival != NodeId{}) refuse_second_cluster();
+    auto metadata = protocol::adopt_metadata(recovered_.state, plan_.is_suspicion_refuted);
+    if (!metadata) return fail(metadata.error(), "the memo in the storage cannot be read");
+    recovered_.metadata = *std::move(metadata);
+    if (recovered_.metadata.rival != NodeId{}) refuse_second_cluster();
     return;
   }
   fail(errc::identity_mismatch,
@@ -193,38 +190,15 @@ void Recovery::check_identity() {
 }
 
 void Recovery::find_snapshot() {
-  if (!recovered_.state.snapshot) {
-    // A repair has removed the snapshot that this configuration came from. The log has all of them again.
-    auto& configurations = recovered_.state.configurations;
-    if (!configurations.empty() && configurations.front().at != LogId{}) configurations.front() = {};
-    return;
+  if (recovered_.state.snapshot) {
+    auto newest = storage_.newest_snapshot();
+    if (!newest) return fail(newest.error(), "the newest snapshot could not be opened");
+    snapshot_ = *std::move(newest);
   }
-  auto newest = storage_.newest_snapshot();
-  if (!newest) return fail(newest.error(), "the newest snapshot could not be opened");
-  snapshot_ = *std::move(newest);
-  replace_log_by_snapshot();
-}
-
-/// A crash can fall between publishing an installed snapshot and the write that replaces the log. Then the log ends
-/// before the snapshot or disagrees with it, and the snapshot replaces all of it (figure 5.3).
-void Recovery::replace_log_by_snapshot() {
-  RecoveredState& state = recovered_.state;
-  const LogId covered = state.snapshot->last;
-  const bool is_replaced = covered != LogId{} && !terms_of(state).contains(covered);
-  WriteBatch batch;
-  // The snapshot can be of a term that this node has not stored yet.
-  if (covered.term > state.hard_state.term) batch.hard_state = state.hard_state = {covered.term, std::nullopt};
-  if (is_replaced && state.start.index < state.last.index) batch.truncate_from = next(state.start.index);
-  if (is_replaced) batch.new_start = covered;
-  if (!is_replaced && !batch.hard_state) return;
-  if (const auto error = storage_.write(batch)) {
-    return fail(error, "the log could not be replaced by the snapshot that covers it");
+  const std::optional<WriteBatch> batch = protocol::follow_snapshot(recovered_.state);
+  if (const auto error = batch ? storage_.write(*batch) : std::error_code{}) {
+    fail(error, "the log could not be replaced by the snapshot that covers it");
   }
-  if (!is_replaced) return;
-  state.start = covered;
-  state.last = covered;
-  state.term_runs.clear();
-  state.configurations = {state.snapshot->configuration};
 }
 
 /// A node applies committed entries before its own disk has them, and their writes ended with the last core.
@@ -234,7 +208,8 @@ void Recovery::save_held_state() {
   if (held == nullptr || !held->task) return;
   const std::unique_ptr<SnapshotTask> task = std::move(held->task);
   const LogId applied = held->meta.last;
-  if (terms_of(state).contains(applied) || (state.snapshot && state.snapshot->last.index >= applied.index)) return;
+  if (core::terms_of(state).contains(applied) || (state.snapshot && state.snapshot->last.index >= applied.index))
+    return;
   auto writer = storage_.create_snapshot(held->meta);
   const SaveErrors errors = writer ? save_state(*task, stop_, **writer, held->meta) : SaveErrors{writer.error(), {}};
   std::error_code error = errors.storage ? errors.storage : errors.machine;
@@ -244,27 +219,18 @@ void Recovery::save_held_state() {
 }
 
 /// Without a command, the second cluster has promised nothing, and its log can go.
-void Recovery::leave_second_cluster(const Revelation& revelation) {
-  RecoveredState& state = recovered_.state;
+void Recovery::leave_second_cluster(const protocol::Revelation& revelation) {
   const auto has_served = has_commands();
   if (!has_served) return fail(has_served.error(), "the log could not be read");
   if (*has_served) {
-    recovered_.memo.rival = revelation.witness;
+    recovered_.metadata.rival = revelation.witness;
     // Without the memo, the node serves after its next start until it hears of the other cluster again.
-    static_cast<void>(storage_.write_memo(encode_memo(recovered_.memo)));
+    static_cast<void>(storage_.write_memo(protocol::encode_metadata(recovered_.metadata)));
     return refuse_second_cluster();
   }
-  WriteBatch batch;
-  batch.truncate_from = LogIndex{1};
-  if (const auto error = storage_.write(batch))
-    return fail(error, "the log of the second cluster could not be removed");
-  state.last = {};
-  state.term_runs.clear();
-  state.log_bytes = 0;
-  state.loss = {};
-  state.configurations.resize(1);
-  recovered_.memo.founder = revelation.founder;
-  recovered_.memo.members = {};
+  if (const auto error =
+          storage_.write(protocol::join_older_cluster(recovered_.state, recovered_.metadata, revelation)))
+    fail(error, "the log of the second cluster could not be removed");
 }
 
 Result<bool> Recovery::has_commands() {
@@ -287,25 +253,14 @@ void Recovery::refuse_second_cluster() {
                   "of node {} still lists it as a member. It may have acknowledged writes (its log ends with entry {}) "
                   "that the older cluster does not have. Its data are unchanged. Move them aside, and start the node "
                   "with an empty storage and the setting that the cluster exists (NodeOptions::cluster_exists)",
-                  recovered_.memo.rival.value, recovered_.state.last.index.value)};
+                  recovered_.metadata.rival.value, recovered_.state.last.index.value)};
 }
 
-/// Persist, then promise: a peer must not see a start that the memo lacks.
 void Recovery::note_start() {
-  Memo memo = recovered_.memo;
-  const bool is_old_copy = plan_.revelation && plan_.revelation->kind == Revelation::Kind::old_copy;
-  // The copy may have forgotten any vote and any entry. That is what a new incarnation tells the cluster.
-  if (is_old_copy) {
-    memo.incarnation = recovered_.state.identity.incarnation = Incarnation{plan_.random};
-    memo.starts.clear();
-  }
-  memo.add_start(plan_.random);
-  memo.suspects_loss = recovered_.state.loss.is_suspected;
-  // If this memo finds no space, a later one may end the suspicion of the storage, and must then have it.
-  recovered_.memo.suspects_loss |= memo.suspects_loss;
-  next_memo_bytes_ = encode_memo(memo);
-  next_memo_ = std::move(memo);
-  if (plan_.lane == nullptr) end(storage_.write_memo(next_memo_bytes_));
+  next_metadata_ =
+      protocol::record_start(recovered_.state, recovered_.metadata, is_revealed(Kind::rolled_back), plan_.random);
+  next_metadata_bytes_ = protocol::encode_metadata(*next_metadata_);
+  if (plan_.lane == nullptr) end(storage_.write_memo(next_metadata_bytes_));
 }
 
 void Recovery::restore_state_machine() {
@@ -323,7 +278,7 @@ void Recovery::restore_state_machine() {
   if (plan_.held != nullptr) durable = plan_.held->meta.last.index;
   // The log of the second cluster is gone and had no command, but a durable state machine has stored its last index.
   // After a crash before this point, the node refuses to start, because the state machine is ahead of the empty log.
-  if (plan_.revelation && plan_.revelation->kind == Revelation::Kind::second_cluster && durable > LogIndex{}) {
+  if (is_revealed(Kind::split_brain) && durable > LogIndex{}) {
     machine_.clear();  // so that the snapshot has no sessions
     if (const std::error_code error = rewind_to_start(machine_, stop_)) {
       return fail(stop_.requested() ? errc::cancelled : errc::state_machine_failed,
@@ -360,7 +315,7 @@ void Recovery::restore_state_machine() {
     recovered_.verified_plain = 0;
   } else if (snapshot && snapshot->last.index == applied) {
     recovered_.applied = snapshot->last;
-  } else if (const auto term = terms_of(recovered_.state).at(applied)) {
+  } else if (const auto term = core::terms_of(recovered_.state).at(applied)) {
     recovered_.applied = {applied, *term};
   } else {
     fail(errc::corrupt_data, fmt::format("the storage does not know the term of entry {}, which the state machine "
@@ -393,7 +348,7 @@ void Recovery::examine_snapshot() {
 /// checksum of a trailer or the digest rules that out.
 bool Recovery::has_damaged_ends() {
   const SnapshotMeta& meta = snapshot_->meta();
-  if (meta.digest[0] != 0 && meta.digest[0] == recovered_.memo.plain_snapshot) return false;
+  if (meta.digest[0] != 0 && meta.digest[0] == recovered_.metadata.plain_snapshot) return false;
   const auto trailer = read_trailer(*snapshot_);
   const bool has_state = trailer && !trailer->is_of_placeholder;
   if (has_state && trailer->state_size < meta.size) return false;

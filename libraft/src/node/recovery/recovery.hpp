@@ -7,14 +7,14 @@
 //                    verify and restore it; otherwise bring the sessions up to the state machine
 #pragma once
 
-#include "node/greeter.hpp"
 #include "node/health/version_watch.hpp"
 #include "node/inspection.hpp"
-#include "node/memo.hpp"
 #include "node/restore_turn.hpp"
 #include "node/state/saved_state.hpp"
 #include "node/state/session_machine.hpp"
 #include "node/storage_lane.hpp"
+#include "protocol/metadata.hpp"
+#include "protocol/recovery/actions.hpp"
 
 #include <libraft/configuration.hpp>
 #include <libraft/runtime.hpp>
@@ -34,14 +34,14 @@ namespace libraft::node {
 
 struct Recovered {
   RecoveredState state;  ///< with the incarnation in use
-  Memo memo;
+  protocol::Metadata metadata;
   LogId applied;  ///< the last entry that the state machine holds
   bool apply_durable_only = false;
   std::string repair;  ///< what the storage removed when it was opened; mostly empty
   std::optional<std::uint64_t> free_bytes;
   bool is_state_stored = false;      ///< the state machine is durable, and there is a snapshot that is no placeholder
   bool is_unverified = false;        ///< the storage was opened lazily
-  std::uint64_t verified_plain = 0;  ///< a new value for Memo::plain_snapshot, or zero
+  std::uint64_t verified_plain = 0;  ///< a new value for Metadata::plain_snapshot, or zero
 };
 
 /// Runs once.
@@ -50,7 +50,7 @@ class Recovery final : private WriteJob {
   /// Exactly one of these calls comes, on the protocol lane.
   struct Listener {
     virtual void on_recovered(Recovered recovered) = 0;
-    /// Of `recovered`, only the identity and the memo are set.
+    /// Of `recovered`, only the identity and the metadata are set.
     virtual void on_salvaged(Salvage& salvage, const Recovered& recovered) = 0;
     virtual void on_not_recovered(Failure failure) = 0;
 
@@ -65,10 +65,10 @@ class Recovery final : private WriteJob {
     // If the node has had a core before:
     HeldState* held = nullptr;  ///< null if the state machine has no command
     bool is_damaged = false;    ///< the storage has reported damage
-    std::optional<Revelation> revelation = {};
+    std::optional<protocol::Revelation> revelation = {};
     bool may_salvage = true;
     bool has_scrub = false;             ///< a scrub finds the damage that a lazy start leaves unnoticed
-    bool is_suspicion_refuted = false;  ///< see Repair::is_suspicion_refuted()
+    bool is_suspicion_refuted = false;  ///< see RepairDriver::is_suspicion_refuted()
     /// If set, the memo is a write of its own, for which no thread waits. Many nodes then share its sync.
     StorageLane* lane = nullptr;
     BudgetLink* budget = nullptr;  ///< if set, a restore waits for a place
@@ -90,6 +90,7 @@ class Recovery final : private WriteJob {
   [[nodiscard]] PlacesUsed places_used() const { return {.restores = restore_turn_.is_restoring() ? 1U : 0U}; }
 
  private:
+  using Kind = protocol::Revelation::Kind;
   enum class Step { durability, storage, memo, state_machine, late_salvage, cancelled };
 
   void run() noexcept override;
@@ -102,9 +103,8 @@ class Recovery final : private WriteJob {
   void check_identity();
   void check_versions();
   void find_snapshot();
-  void replace_log_by_snapshot();
   void save_held_state();
-  void leave_second_cluster(const Revelation& revelation);
+  void leave_second_cluster(const protocol::Revelation& revelation);
   [[nodiscard]] Result<bool> has_commands();
   void refuse_second_cluster();
   void note_start();
@@ -114,6 +114,7 @@ class Recovery final : private WriteJob {
   void reach_snapshot(std::optional<LogIndex> durable);
   [[nodiscard]] bool has_received_snapshot();
   void discard_restored_snapshot(LogIndex applied);
+  [[nodiscard]] bool is_revealed(Kind kind) const { return plan_.revelation && plan_.revelation->kind == kind; }
   [[nodiscard]] bool can_salvage() const { return plan_.may_salvage && storage_.can_salvage(); }
   [[nodiscard]] std::error_code recover_sessions(LogIndex upto);
   void fail(std::error_code error, std::string_view what);
@@ -129,8 +130,8 @@ class Recovery final : private WriteJob {
   // Used by the lane that runs the current step.
   Step step_ = Step::storage;
   Recovered recovered_;
-  std::optional<Memo> next_memo_;  // until it is written
-  std::string next_memo_bytes_;
+  std::optional<protocol::Metadata> next_metadata_;  // until it is written
+  std::string next_metadata_bytes_;
   std::shared_ptr<SnapshotReader> snapshot_;
   Salvage* salvage_ = nullptr;
   bool is_snapshot_damaged_ = false;  // since the storage was opened

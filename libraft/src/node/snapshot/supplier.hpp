@@ -1,34 +1,20 @@
-// Supplier: serves entries and snapshots to peers that repair their storage.
+// Supplier: reads entries and snapshots for peers that repair their storage.
 #pragma once
 
 #include "node/errands.hpp"
-#include "node/log_terms.hpp"
-#include "node/notes.hpp"
-#include "node/reporter.hpp"
 #include "node/snapshot/supply_turns.hpp"
 #include "node/state/outgoing_snapshot.hpp"
+#include "protocol/recovery/actions.hpp"
 
 #include <libraft/options.hpp>
 #include <libraft/storage.hpp>
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
 
 namespace libraft::node {
-
-/// What a node knows about its own data when a request arrives.
-struct Stock {
-  LogTerms terms;
-  LogIndex durable;  ///< later entries cannot be read yet
-  LogLoss loss;
-  Term term;
-  bool leads = false;
-  std::optional<SnapshotMeta> snapshot;
-  bool offers_snapshot = true;  ///< if not, `snapshot` only shows which entries are committed
-};
 
 /// Protocol lane only.
 class Supplier {
@@ -37,10 +23,9 @@ class Supplier {
   struct Parts {
     std::function<Result<std::vector<Entry>>(LogIndex first, LogIndex last, std::size_t bytes_max)> read;
     std::function<Result<std::shared_ptr<SnapshotReader>>()> open_snapshot;
-    std::function<void(const Routing& request, const Note& answer)> answer;
+    std::function<void(const Routing& request, const rpc::Body& reply)> answer;
     /// Stored data turned out to be damaged; `what` names them.
     std::function<void(const char* what)> on_damage;
-    Reporter& reporter;
     BudgetLink* budget = nullptr;  ///< null outside a host
   };
 
@@ -50,8 +35,8 @@ class Supplier {
         parts_(std::move(parts)),
         turns_(parts_.budget, options.election_timeout) {}
 
-  void serve(const Routing& route, const EntriesWanted& wanted, Stock stock, TimePoint now);
-  void serve(const Routing& route, const SnapshotWanted& wanted);
+  void serve(const protocol::SupplyEntries& supply);
+  void serve(const Routing& route, const rpc::SnapshotWanted& wanted);
   /// Closes a snapshot that no peer has asked for lately.
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline() const { return turns_.next_deadline(); }
@@ -65,23 +50,13 @@ class Supplier {
   void release() noexcept { snapshot_.reset(); }
 
  private:
-  /// A peer asks again and again for an entry that a torn write may have destroyed here.
-  struct Search {
-    LogId entry;
-    TimePoint asked_at;
-    Duration length{};
-  };
-
   [[nodiscard]] bool is_busy() const;
-  void count_search(NodeId peer, LogId entry, TimePoint now);
-  [[nodiscard]] Result<SnapshotPart> read_part(SnapshotWanted wanted);
+  [[nodiscard]] Result<rpc::SnapshotPart> read_part(rpc::SnapshotWanted wanted);
 
   const CoreOptions& options_;
   Errands& errands_;
   const Parts parts_;
   SupplyTurns turns_;
-  std::map<NodeId, Search> searches_;
-  bool is_patient_ = true;
   bool was_asked_ = false;       // for a snapshot, since the last on_time()
   TimePoint close_at_ = kNever;  // the snapshot
 

@@ -1,6 +1,6 @@
 #include "run/disk_survey.hpp"
 
-#include "node/memo.hpp"
+#include "protocol/metadata.hpp"
 
 #include <libraft/testkit/fault_file_system.hpp>
 
@@ -24,7 +24,8 @@ DiskSurvey survey_from(const RecoveredState& state) {
   survey.log = TermLog(state.start, state.term_runs);
   if (state.snapshot) survey.snapshot = state.snapshot->last;
   survey.loss = state.loss;
-  if (const auto memo = node::decode_memo(state.memo); memo && memo->suspects_loss) survey.loss.is_suspected = true;
+  if (const auto memo = protocol::decode_metadata(state.memo); memo && memo->suspects_loss)
+    survey.loss.is_suspected = true;
   return survey;
 }
 

@@ -1,6 +1,6 @@
 #include "run/fault_limits.hpp"
 
-#include "node/memo.hpp"
+#include "protocol/metadata.hpp"
 #include "simulation/simulated_log.hpp"
 
 #include <algorithm>
@@ -217,16 +217,16 @@ std::optional<Backup> FaultLimits::back_up(NodeId id) const {
 
 bool FaultLimits::can_restore(NodeId id, const Backup& backup) const {
   const ConfigurationAt& members = ledger_.history.committed_configuration();
-  const auto copied = node::decode_memo(backup.memo);
+  const auto copied = protocol::decode_metadata(backup.memo);
   if (!copied || copied->starts.empty() || shadow_of(id).incarnation != backup.incarnation) return false;
   if (!are_members_settled() || members.at != backup.members_at || !ledger_.is_member(id)) return false;
-  const auto is_later = [&](const node::SeenStart& seen) {
+  const auto is_later = [&](const rpc::SeenStart& seen) {
     return seen.node == id && seen.incarnation == backup.incarnation &&
            seen.start.number > copied->starts.back().number;
   };
   for (const NodeId other : cluster_.ids()) {
     if (other == id || !ledger_.is_member(other)) continue;
-    const auto memo = node::decode_memo(memo_of(other));
+    const auto memo = protocol::decode_metadata(memo_of(other));
     if (!memo || !shadow_of(other).log.covers(members.at) || is_impaired(other)) return false;
     if (std::none_of(memo->seen.begin(), memo->seen.end(), is_later)) return false;
   }

@@ -1,6 +1,8 @@
 // LogTerms: looks up the terms of a log that is described as in RecoveredState.
 #pragma once
 
+#include <libraft/core.hpp>
+#include <libraft/export.hpp>
 #include <libraft/storage.hpp>
 #include <libraft/types.hpp>
 
@@ -8,7 +10,7 @@
 #include <optional>
 #include <span>
 
-namespace libraft::node {
+namespace libraft::core {
 
 struct LogTerms {
   LogId start;
@@ -27,5 +29,9 @@ struct LogTerms {
 [[nodiscard]] inline LogTerms terms_of(const RecoveredState& state) {
   return {state.start, state.term_runs};
 }
+/// The result is valid until the next step.
+[[nodiscard]] LIBRAFT_EXPORT LogTerms terms_of(const Core& core);
+/// Returns the newest durable snapshot.
+[[nodiscard]] LIBRAFT_EXPORT const std::optional<SnapshotMeta>& newest_snapshot_of(const Core& core);
 
-}  // namespace libraft::node
+}  // namespace libraft::core

@@ -1,0 +1,187 @@
+#include "protocol/handshake.hpp"
+
+#include "codec/rpc_codec.hpp"
+#include "core/members.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace libraft::protocol {
+namespace {
+
+/// A peer that starts later sends a handshake itself, so the rounds for it can be rare.
+constexpr int kHandshakePauseTimeoutsMax = 10;
+
+bool is_about_votes(const MessageBody& body) {
+  return std::holds_alternative<PreVote>(body) || std::holds_alternative<PreVoteReply>(body) ||
+         std::holds_alternative<RequestVote>(body) || std::holds_alternative<RequestVoteReply>(body);
+}
+
+/// Such a node closes the connection on an RPC, and the leader could not tell it that it is too old.
+bool cannot_read_rpcs(const PeerProgress& follower) {
+  return follower.versions && follower.versions->newest.cluster < kNotesClusterVersion;
+}
+
+bool could_bootstrap(const CoreStatus& status) {
+  return status.log_last == LogId{} && !status.awaits_cluster && !status.leader;
+}
+
+/// Both clusters may list members of the other. The older one has recorded incarnations that are gone.
+bool shows_split_brain(const Context& context, const Routing& route, const rpc::Handshake& handshake) {
+  if (!is_of_other_cluster(route, context.status.founder) || !handshake.is_member) return false;
+  const Configuration& members = context.core.committed_configuration().value;
+  const Peer* const sender = core::find(members, route.from);
+  if (sender != nullptr && !core::is_same(*sender, {route.from, route.from_incarnation})) return false;
+  if (handshake.recorded != Incarnation{}) return handshake.recorded != context.self.incarnation;
+  // The other cluster waits for this node to join, and the node has begun alone instead.
+  return context.status.founder == context.self.incarnation && members.voters.size() == 1 && members.learners.empty();
+}
+
+}  // namespace
+
+Handshake::Handshake(const CoreOptions& options, const CoreStart& start, Metadata stored)
+    : metadata_(std::move(stored)),
+      supports_rpcs_(start.versions.newest.cluster >= kNotesClusterVersion),
+      members_at_(start.recovered.configurations.empty() ? LogId{} : start.recovered.configurations.back().at),
+      next_round_at_(start.now),
+      pause_(options.heartbeat_interval),
+      ask_silent_at_(start.now) {}
+
+bool Handshake::on_rpc(const Context& context, const rpc::Rpc& rpc) {
+  const Routing& route = rpc.route;
+  const bool is_answer = !rpc.is_request && !rpc.is_attached && !std::holds_alternative<rpc::ProbeReply>(rpc.body);
+  // Anybody can send, so only members are remembered.
+  if (is_answer && core::is_member(context.members(), route.from)) greeted_.insert(route.from);
+  const auto* const handshake = std::get_if<rpc::Handshake>(&rpc.body);
+  if (handshake == nullptr) return true;
+  const bool is_split = shows_split_brain(context, route, *handshake);
+  const auto shows_rollback = [&](const rpc::SeenStart& seen) {
+    return seen.incarnation == context.self.incarnation && is_rolled_back(metadata_.starts, seen.start);
+  };
+  if (is_split || std::any_of(handshake->seen.begin(), handshake->seen.end(), shows_rollback)) {
+    const auto kind = is_split ? Revelation::Kind::split_brain : Revelation::Kind::rolled_back;
+    context.out.actions.emplace_back(Revelation{kind, route.from, route.founder});
+    return false;
+  }
+  const bool is_of_cluster = !is_of_other_cluster(route, context.status.founder);
+  if (is_of_cluster && metadata_.see(route.from, route.from_incarnation, handshake->starts)) store(context);
+  if (rpc.is_request && !rpc.is_attached) context.reply(route, handshake_for(context, route.from));
+  return true;
+}
+
+void Handshake::on_message(const Context& context, const Message& message) {
+  const NodeId peer = message.route.from;
+  if (std::holds_alternative<PreVoteReply>(message.body) && core::is_member(context.members(), peer)) {
+    probed_.insert(peer);
+  }
+}
+
+void Handshake::attach(const Context& context, Message& message) const {
+  if (!is_about_votes(message.body) || !has_rpcs(context)) return;
+  codec::attach(handshake_for(context, message.route.to), message);
+}
+
+bool Handshake::has_rpcs(const Context& context) const {
+  return supports_rpcs_ && context.members().versions.cluster >= kNotesClusterVersion;
+}
+
+rpc::Handshake Handshake::handshake_for(const Context& context, NodeId peer) const {
+  return metadata_.handshake_for(peer, context.core.committed_configuration().value);
+}
+
+// Asking.
+
+void Handshake::on_time(const Context& context) {
+  const CoreOptions& options = context.options.core;
+  if (context.now >= next_round_at_) {
+    next_round_at_ = ask_round(context) ? context.now + pause_ : kNever;
+    // The answers to probes must arrive before the first election.
+    if (!could_bootstrap(context.status))
+      pause_ = std::min(2 * pause_, kHandshakePauseTimeoutsMax * options.election_timeout);
+  }
+  if (context.now < ask_silent_at_ || !context.leads() || !has_rpcs(context)) return;
+  // A member of another cluster refuses the leader's messages, and may know no address to which it could send.
+  const Duration silence = 2 * options.heartbeat_interval;
+  ask_silent_at_ = context.now + silence;
+  for (const PeerProgress& follower : context.core.progress()) {
+    if (follower.silent_for < silence || cannot_read_rpcs(follower)) continue;
+    context.request(follower.id, handshake_for(context, follower.id));
+  }
+}
+
+bool Handshake::ask_round(const Context& context) const {
+  const bool probes = could_bootstrap(context.status);
+  if (!probes && !has_rpcs(context)) return false;
+  std::vector<NodeId> asked = core::members(context.members());
+  std::erase_if(asked,
+                [&](NodeId id) { return id == context.self.node || (probes ? probed_ : greeted_).contains(id); });
+  for (const PeerProgress& follower : context.core.progress()) {
+    if (cannot_read_rpcs(follower)) std::erase(asked, follower.id);
+  }
+  for (const NodeId peer : asked) {
+    probes ? context.out.send(rpc::request_to(peer, {}, rpc::Probe{}))
+           : context.request(peer, handshake_for(context, peer));
+  }
+  return !asked.empty();
+}
+
+bool Handshake::have_all_answered(const Context& context) const {
+  const std::vector<Peer>& voters = context.members().voters;
+  return std::all_of(voters.begin(), voters.end(),
+                     [&](const Peer& peer) { return peer.id == context.self.node || has_answered(peer.id); });
+}
+
+void Handshake::ask_latecomer(const Context& context, NodeId peer) {
+  if (has_answered(peer) || core::find(context.members().voters, peer) == nullptr) return;
+  if (!latecomers_.insert(peer).second) return;
+  if (could_bootstrap(context.status)) {
+    context.out.send(rpc::request_to(peer, {}, rpc::Probe{}));
+  } else if (has_rpcs(context)) {
+    context.request(peer, handshake_for(context, peer));
+  }
+}
+
+// The metadata.
+
+void Handshake::on_step(const Context& context, const Event& event, const CoreStatus& before) {
+  const Incarnation founder = context.status.founder;
+  if (founder != Incarnation{} && std::exchange(metadata_.founder, founder) != founder) store(context);
+  if (metadata_.suspects_loss && !context.status.loss.is_suspected) end_suspicion(context);
+  if (context.status.commit != before.commit) follow_members(context);
+
+  const LogId members_at = context.core.configuration().at;
+  const auto* const peer = std::get_if<PeerChanged>(&event);
+  if (members_at == members_at_ && (peer == nullptr || peer->event != PeerEvent::reachable)) return;
+  members_at_ = members_at;
+  pause_ = context.options.core.heartbeat_interval;
+  next_round_at_ = std::min(next_round_at_, context.now + pause_);
+}
+
+/// The suspicion stays stored until the entries that have ended it are durable.
+void Handshake::end_suspicion(const Context& context) {
+  const LogIndex last = context.status.log_last.index;
+  caught_up_at_ = std::min(caught_up_at_.value_or(last), last);
+  if (context.status.durable < *caught_up_at_) return;
+  metadata_.suspects_loss = false;
+  store(context);
+}
+
+void Handshake::follow_members(const Context& context) {
+  const ConfigurationAt& committed = context.core.committed_configuration();
+  ConfigurationAt& known = metadata_.members;
+  if (committed.at == known.at || committed.value.versions.cluster < kNotesClusterVersion) return;
+  // After a restart, the core learns again what is committed.
+  if (committed.at.index < known.at.index && committed.value.founder == known.value.founder) return;
+  known = committed;
+  store(context);
+}
+
+void Handshake::set_plain_snapshot(const Context& context, std::uint64_t digest) {
+  if (digest != 0 && std::exchange(metadata_.plain_snapshot, digest) != digest) store(context);
+}
+
+void Handshake::store(const Context& context) const {
+  context.out.actions.emplace_back(StoreMetadata{Bytes(encode_metadata(metadata_))});
+}
+
+}  // namespace libraft::protocol

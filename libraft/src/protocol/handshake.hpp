@@ -1,0 +1,68 @@
+// Handshake: detects a rolled-back disk or split brain, and keeps the metadata of the node.
+//
+// Raft assumes that no node forgets what it has stored (§3.8). These exchanges find the nodes that have:
+// - A node that could bootstrap a cluster probes its peers first. The answer of an established one is a veto.
+// - Nodes exchange handshakes when they start and with each vote. A leader also sends one to silent members.
+#pragma once
+
+#include "protocol/context.hpp"
+#include "protocol/metadata.hpp"
+
+#include <optional>
+#include <set>
+
+namespace libraft::protocol {
+
+/// Returns true if the sender is known to belong to another cluster than that of `founder`.
+[[nodiscard]] inline bool is_of_other_cluster(const Routing& route, Incarnation founder) {
+  return founder != Incarnation{} && route.founder != Incarnation{} && route.founder != founder;
+}
+
+/// Invariant: each change of the metadata leaves as a StoreMetadata in the same call.
+class Handshake {
+ public:
+  Handshake(const CoreOptions& options, const CoreStart& start, Metadata stored);
+
+  /// Takes every RPC, before the message that it came with. Returns false after a Revelation: nothing may see that
+  /// message, or any later one.
+  [[nodiscard]] bool on_rpc(const Context& context, const rpc::Rpc& rpc);
+  void on_message(const Context& context, const Message& message);
+  void on_step(const Context& context, const Event& event, const CoreStatus& before);
+  void on_time(const Context& context);
+  [[nodiscard]] TimePoint next_deadline() const { return next_round_at_; }
+  /// Adds a handshake to a vote or a request for one, so that the receiver has it before it votes or counts.
+  void attach(const Context& context, Message& message) const;
+
+  /// Returns true if all other voters have answered since the start.
+  [[nodiscard]] bool have_all_answered(const Context& context) const;
+  /// Asks the sender of a request at once if it has not answered, because it has probably started after this node.
+  void ask_latecomer(const Context& context, NodeId peer);
+  /// See Metadata::plain_snapshot. Ignores zero.
+  void set_plain_snapshot(const Context& context, std::uint64_t digest);
+  [[nodiscard]] const Metadata& metadata() const { return metadata_; }
+
+  friend bool operator==(const Handshake&, const Handshake&) = default;
+
+ private:
+  [[nodiscard]] bool has_rpcs(const Context& context) const;
+  [[nodiscard]] bool has_answered(NodeId peer) const { return probed_.contains(peer) || greeted_.contains(peer); }
+  [[nodiscard]] rpc::Handshake handshake_for(const Context& context, NodeId peer) const;
+  /// Asks the members that have not answered yet. Returns false if there are none.
+  bool ask_round(const Context& context) const;
+  void end_suspicion(const Context& context);
+  void follow_members(const Context& context);
+  void store(const Context& context) const;
+
+  Metadata metadata_;
+  std::optional<LogIndex> caught_up_at_;  // the end of the log when the core stopped suspecting a loss
+  bool supports_rpcs_;
+  LogId members_at_;
+  std::set<NodeId> probed_;      // have answered a probe
+  std::set<NodeId> greeted_;     // have answered another RPC
+  std::set<NodeId> latecomers_;  // each is asked once, so that two nodes do not ask each other for ever
+  TimePoint next_round_at_;
+  Duration pause_;
+  TimePoint ask_silent_at_;
+};
+
+}  // namespace libraft::protocol

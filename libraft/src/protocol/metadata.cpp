@@ -1,0 +1,103 @@
+#include "protocol/metadata.hpp"
+
+#include "codec/starts.hpp"
+#include "core/members.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace libraft::protocol {
+namespace {
+
+constexpr std::uint8_t kMetadataVersion = 4;
+
+}  // namespace
+
+bool is_rolled_back(std::span<const rpc::Start> starts, const rpc::Start& seen) {
+  return !starts.empty() && seen.number >= starts.front().number &&
+         std::find(starts.begin(), starts.end(), seen) == starts.end();
+}
+
+void Metadata::add_start(std::uint64_t nonce) {
+  starts.push_back({starts.empty() ? 1 : starts.back().number + 1, nonce});
+  if (starts.size() > kStartsMax) starts.erase(starts.begin());
+}
+
+bool Metadata::see(NodeId node, Incarnation of_node, std::span<const rpc::Start> its_starts) {
+  if (its_starts.empty()) return false;
+  const auto before = std::find_if(seen.begin(), seen.end(), [&](const rpc::SeenStart& each) {
+    return each.node == node && each.incarnation == of_node;
+  });
+  if (before != seen.end()) {
+    // A rolled-back disk must not erase the evidence against it. A late message of an earlier start looks the same.
+    if (before->start == its_starts.back() || is_rolled_back(its_starts, before->start)) return false;
+    seen.erase(before);
+  }
+  seen.push_back({node, of_node, its_starts.back()});
+  if (seen.size() > kSeenMax) seen.erase(seen.begin());
+  return true;
+}
+
+rpc::Handshake Metadata::handshake_for(NodeId peer, const Configuration& committed) const {
+  const Peer* const member = core::find(committed, peer);
+  rpc::Handshake handshake{starts, {}, member != nullptr, member != nullptr ? member->incarnation : Incarnation{}};
+  std::copy_if(seen.begin(), seen.end(), std::back_inserter(handshake.seen),
+               [peer](const rpc::SeenStart& each) { return each.node == peer; });
+  return handshake;
+}
+
+std::string encode_metadata(const Metadata& metadata) {
+  std::string bytes;
+  codec::Writer out(bytes);
+  out.byte(kMetadataVersion);
+  out.fixed(metadata.founder.value);
+  out.fixed(metadata.incarnation.value);
+  out.fixed(metadata.rival.value);
+  write_starts(out, metadata.starts);
+  write_seen(out, metadata.seen);
+  std::string members;
+  if (metadata.members.at != LogId{}) encode(metadata.members.value, members);
+  if (members.size() > Metadata::kMembersBytesMax) members.clear();
+  out.text(members);
+  if (!members.empty()) {
+    out.varint(metadata.members.at.index.value);
+    out.varint(metadata.members.at.term.value);
+  }
+  if (metadata.suspects_loss || metadata.plain_snapshot != 0) out.boolean(metadata.suspects_loss);
+  if (metadata.plain_snapshot == 0) return bytes;
+  out.boolean(true);
+  out.fixed(metadata.plain_snapshot);
+  return bytes;
+}
+
+Result<Metadata> decode_metadata(std::string_view bytes) {
+  if (bytes.empty()) return Metadata{};
+  const Bytes input(bytes);
+  const CodecLimits limits;
+  codec::Reader in(input, limits, nullptr);
+  if (in.byte("the version") != kMetadataVersion) return errc::unsupported_version;
+  Metadata metadata;
+  metadata.founder.value = in.fixed("the founder");
+  metadata.incarnation.value = in.fixed("the incarnation");
+  metadata.rival.value = in.fixed("the rival");
+  metadata.starts = read_starts(in);
+  metadata.seen = read_seen(in);
+  // The metadata of release 0.3.0 end here.
+  const Bytes members = in.at() < input.size() ? in.bytes("the members", Metadata::kMembersBytesMax) : Bytes();
+  if (!members.empty()) {
+    auto configuration = decode_configuration(members);
+    if (!configuration) return configuration.error();
+    metadata.members.value = *std::move(configuration);
+    metadata.members.at.index.value = in.varint("the index of the members");
+    metadata.members.at.term.value = in.varint("the term of the members");
+  }
+  metadata.suspects_loss = in.at() < input.size() && in.byte("the suspicion") == 1;
+  if (in.at() < input.size() && in.byte("the plain snapshot") == 1)
+    metadata.plain_snapshot = in.fixed("the plain snapshot");
+  // A later release may append fields, and a node can return from it while the cluster version is held.
+  if (in.failed()) return in.error();
+  return metadata;
+}
+
+}  // namespace libraft::protocol

@@ -1,0 +1,64 @@
+#include "protocol/recovery/startup.hpp"
+
+#include "core/log_terms.hpp"
+
+namespace libraft::protocol {
+
+Result<Metadata> adopt_metadata(RecoveredState& state, bool is_suspicion_refuted) {
+  Result<Metadata> metadata = decode_metadata(state.memo);
+  if (!metadata) return metadata;
+  if (metadata->suspects_loss && !is_suspicion_refuted) state.loss.is_suspected = true;
+  if (metadata->incarnation != Incarnation{}) state.identity.incarnation = metadata->incarnation;
+  return metadata;
+}
+
+std::optional<WriteBatch> follow_snapshot(RecoveredState& state) {
+  if (!state.snapshot) {
+    // A repair has removed the snapshot that this configuration came from. The log has all of them again.
+    if (!state.configurations.empty() && state.configurations.front().at != LogId{}) state.configurations.front() = {};
+    return std::nullopt;
+  }
+  const LogId covered = state.snapshot->last;
+  WriteBatch batch;
+  // The snapshot can be of a term that this node has not stored yet.
+  if (covered.term > state.hard_state.term) batch.hard_state = state.hard_state = {covered.term, std::nullopt};
+  if (covered == LogId{} || core::terms_of(state).contains(covered)) {
+    return batch.hard_state ? std::optional(batch) : std::nullopt;
+  }
+  // A crash can fall between publishing an installed snapshot and the write that replaces the log. Then the log ends
+  // before the snapshot or disagrees with it, and the snapshot replaces all of it (figure 5.3).
+  if (state.start.index < state.last.index) batch.truncate_from = next(state.start.index);
+  batch.new_start = state.start = state.last = covered;
+  state.term_runs.clear();
+  state.configurations = {state.snapshot->configuration};
+  return batch;
+}
+
+WriteBatch join_older_cluster(RecoveredState& state, Metadata& metadata, const Revelation& revelation) {
+  state.last = {};
+  state.term_runs.clear();
+  state.log_bytes = 0;
+  state.loss = {};
+  state.configurations.resize(1);
+  metadata.founder = revelation.founder;
+  metadata.members = {};
+  WriteBatch batch;
+  batch.truncate_from = LogIndex{1};
+  return batch;
+}
+
+Metadata record_start(RecoveredState& state, Metadata& stored, bool is_rolled_back, std::uint64_t random) {
+  Metadata metadata = stored;
+  // The disk may have forgotten any vote and any entry (§3.8). That is what a new incarnation tells the cluster.
+  if (is_rolled_back) {
+    metadata.incarnation = state.identity.incarnation = Incarnation{random};
+    metadata.starts.clear();
+  }
+  metadata.add_start(random);
+  metadata.suspects_loss = state.loss.is_suspected;
+  // If this write finds no space, a later one may end the suspicion of the storage, and must then have it.
+  stored.suspects_loss |= metadata.suspects_loss;
+  return metadata;
+}
+
+}  // namespace libraft::protocol
