@@ -1,5 +1,5 @@
-# Checks that #include lines follow the layers of docs/architecture.md. Prints each violation, and exits with 1 if there
-# is one.
+# Checks that #include lines follow the layers of docs/internals/architecture.md. Prints each violation, and exits with 1
+# if there is one.
 
 # allow(layer, groups): what the files of a layer may include, besides the standard library.
 function allow(layer, groups,   list, n, i) {
@@ -29,15 +29,17 @@ BEGIN {
   allow("src:base", "data interface src:base xxhash posix")
   allow("src:codec", "data codec src:codec src:base")
   allow("src:core", "data interface protocol codec src:core src:base")
-  allow("src:node", "data interface protocol codec completion src:node src:core src:codec src:base fmt")
+  allow("src:protocol", "data interface protocol codec src:protocol src:core src:codec src:base fmt")
+  allow("src:node", "data interface protocol codec completion src:node src:protocol src:core src:codec src:base fmt")
   allow("src:threads", "data interface src:threads asio posix")
   allow("src:runtime", "data interface protocol completion detail node asio src:runtime src:threads src:node src:base fmt")
-  allow("src:setup", "data interface node host storage transport src:setup src:threads src:base fmt asio")
+  allow("src:setup", "data interface node storage transport src:setup src:base fmt")
+  allow("src:host", "data interface node host storage transport src:host src:runtime src:node src:threads src:base fmt asio")
   allow("src:storage", "data interface codec storage src:storage src:base fmt posix")
   allow("src:transport", "data interface codec transport src:transport src:base fmt posix")
   allow("src:tcp", "data interface codec transport src:transport src:tls src:threads src:codec src:base fmt posix asio openssl")
   allow("src:tls", "data interface src:tls src:threads fmt asio openssl")
-  allow("src:testkit", "data interface protocol codec completion storage testkit src:testkit src:node src:storage src:core src:codec src:base fmt")
+  allow("src:testkit", "data interface protocol codec completion storage testkit src:testkit src:node src:protocol src:storage src:core src:codec src:base fmt")
   allow("src:http", "data interface http src:http src:base src:threads src:tls fmt posix asio openssl rapidjson")
   allow("src:readable", "data interface codec storage http readable src:readable src:http src:base src:storage fmt posix httplib xxhash")
   allow("src:admin", "data interface node host http admin src:admin src:http fmt")
@@ -60,7 +62,7 @@ BEGIN {
   group_of_header["storage/json_storage"] = group_of_header["transport/http_transport"] = "readable"
 
   # In the core, a file includes files of its own or a lower level, without circles.
-  split("members quorum term_runs log_sizes entry_cache inflight_window snapshot_window marks announcement", names, " ")
+  split("members quorum term_runs log_sizes entry_cache inflight_window snapshot_window marks announcement input", names, " ")
   for (i in names) core_level[names[i]] = 1
   split("log progress vote_tally address_history", names, " ")
   for (i in names) core_level[names[i]] = 2
@@ -159,6 +161,7 @@ function check_core_arrow(target,   from, to) {
   to = stem(target)
   if (from == to) return
   core_arrow[from, to] = 1
+  if (path ~ /\.hpp$/) header_arrow[from, to] = 1
   core_stem[from] = core_stem[to] = 1
   if (level(to) > level(from)) breach("core/" from " may not include core/" to ", which has a higher level")
 }
@@ -176,9 +179,52 @@ FNR == 1 {
   quote = substr(line, 1, 1)
   target = substr(line, 2)
   sub(/[>"].*/, "", target)
+  if (layer == "src:codec" && target == "libraft/salvage.hpp") next  # for IndexRange
   group = group_of(target, quote)
   if (group != "" && !((layer, group) in allowed)) breach(layer " may not include " target " (" group ")")
-  if (layer == "src:core" && group == "src:core") check_core_arrow(target)
+  if (layer == "src:node" && group == "src:node") check_node_arrow(target)
+  if (group != "src:core") next
+  if (layer == "src:core") check_core_arrow(target)
+  if (!sees_core_state()) core_header_at[path ":" FNR] = stem(target)
+}
+
+# Returns the folder below node/, or nothing for a file that all of node/ shares.
+function subsystem_of(name) {
+  return match(name, /node\/(apply|client|health|log|snapshot|recovery)\//) ? substr(name, RSTART + 5, RLENGTH - 6) : ""
+}
+
+function is_above_subsystems(name) {
+  return name ~ /node\/(node|lifecycle|restart|driver|inbox|status_board)\.[ch]pp$/
+}
+
+# A subsystem knows neither another one nor the driver. recovery/ runs instead of the driver, and serves snapshots too.
+function check_node_arrow(target,   from, to) {
+  if (is_above_subsystems(path)) return
+  from = subsystem_of(path)
+  to = subsystem_of(target)
+  if (is_above_subsystems(target) || (to != "" && to != from && !(from == "recovery" && to == "snapshot"))) {
+    breach("only the node and its driver may include " target ". Post a notice")
+  }
+}
+
+# Only the core and the testkit see the private state of the core. The others have core/queries.hpp.
+function sees_core_state() {
+  return layer == "src:core" || layer == "src:testkit" || path == "libraft/include/libraft/core.hpp"
+}
+
+/core::state_of/ || (layer ~ /^src:/ && /(^|[^a-z_])state_of\(/) {
+  if (!sees_core_state()) breach("only the core and the testkit may call state_of. Add a query to core/queries.hpp")
+}
+
+# Returns whether the header `name` of the core is state.hpp or includes it, also through other headers.
+function shows_state(name,   to) {
+  if (name == "state") return 1
+  if (name in state_is_shown) return state_is_shown[name]
+  state_is_shown[name] = 0
+  for (to in core_stem) {
+    if ((name, to) in header_arrow && shows_state(to)) state_is_shown[name] = 1
+  }
+  return state_is_shown[name]
 }
 
 # Returns whether the files that `at` includes lead back to `home`.
@@ -194,6 +240,11 @@ function leads_home(at, home, seen_key,   to) {
 }
 
 END {
+  for (place in core_header_at) {
+    if (!shows_state(core_header_at[place])) continue
+    print place ": core/" core_header_at[place] ".hpp shows the private state of the core. Use core/queries.hpp"
+    failed = 1
+  }
   for (name in core_stem) {
     if (leads_home(name, name, name)) {
       print "libraft/src/core: " name " includes itself through other files"

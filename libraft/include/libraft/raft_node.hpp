@@ -28,6 +28,12 @@
 
 namespace libraft {
 
+/// @cond
+namespace detail {
+struct NodeFactory;
+}  // namespace detail
+/// @endcond
+
 /// @addtogroup run_a_node
 /// @{
 
@@ -38,7 +44,7 @@ namespace libraft {
 /// even if they belong to different nodes.
 ///
 /// Keep the executors running for as long as the node exists. On their threads, do not call blocking functions of the
-/// node, such as propose(), and do not wait for its futures. The node may need these threads to answer.
+/// node, such as submit(), and do not wait for its futures. The node may need these threads to answer.
 struct Executors {
   asio::any_io_executor protocol = {};    ///< the protocol, and handlers without an executor; never blocks
   asio::any_io_executor storage = {};     ///< writes the log; blocks on the disk
@@ -54,23 +60,17 @@ struct Executors {
 
 /// A member of a Raft cluster, inside your program.
 ///
-/// Give it a transport, a storage and a state machine. The cluster then keeps the state machine equal on all members. A
-/// command that you propose on the leader is replicated, made durable by a majority, and applied on every member.
+/// Start one with start_node() on each machine. A command that you submit on any member is made durable by a majority,
+/// and executed exactly once by the state machine of every member. To wire the components yourself, use create().
 ///
 /// ```cpp
-/// libraft::NodeOptions options;
-/// options.cluster = {1};
-/// options.id = {1};
-/// options.bootstrap.emplace().voters = {{{1}, "node-1:9081"}};
-///
-/// auto node = libraft::RaftNode::create(options, std::move(components)).value();
-/// if (auto error = node->start()) return error;
-/// if (auto leader = node->wait_leader(std::chrono::seconds(10)); !leader) return leader.error();
-/// libraft::Result<libraft::Applied> done = node->propose(libraft::Bytes("add 5"));
+/// auto node = libraft::start_node({.id = id, .folder = folder, .members = members}, std::make_unique<Bank>()).value();
+/// libraft::Result<libraft::Applied> done = node->submit(libraft::Bytes("transfer alice bob 5"));
+/// libraft::Result<libraft::Applied> balance = node->query("bob");
 /// ```
 ///
-/// **Blocking and asynchronous calls.** Each request has two forms. `propose(...)` waits in the calling thread.
-/// `async_propose(..., token)` returns immediately and accepts any Asio completion token: a callback, `use_future`,
+/// **Blocking and asynchronous calls.** Each request has two forms. `submit(...)` waits in the calling thread.
+/// `async_submit(..., token)` returns immediately and accepts any Asio completion token: a callback, `use_future`,
 /// `use_awaitable`, `deferred`, or one of these with `bind_executor`.
 ///
 /// **Completion handlers.** A handler is called exactly once, and never inside the call that started the request. It
@@ -88,8 +88,8 @@ struct Executors {
 /// node, or in a handler without an executor. There, a blocking call could wait for itself. So it does nothing and
 /// returns `errc::would_deadlock`.
 ///
-/// The embedding guide (docs/embedding.md) shows a whole program. Section numbers such as §3.10 refer to the thesis of
-/// Diego Ongaro, "Consensus: Bridging Theory and Practice".
+/// The embedding guide (docs/using/embedding.md) shows a whole program. Section numbers such as §3.10 refer to the
+/// thesis of Diego Ongaro, "Consensus: Bridging Theory and Practice".
 class LIBRAFT_EXPORT RaftNode {
  public:
   /// The type of the protocol lane's executor.
@@ -167,7 +167,7 @@ class LIBRAFT_EXPORT RaftNode {
   /// executed in any order. After `errc::timeout` or `errc::interrupted`, the outcome is unknown. To settle it, give
   /// the request a SubmitOptions::client and a sequence number, and repeat it on any node: the result is then that of
   /// the first execution. Another command with the same client and number gets `errc::sequence_reused`, and a
-  /// SubmitOptions::since above the commit index gets `errc::invalid_since`. The guide is docs/sessions.md.
+  /// SubmitOptions::since above the commit index gets `errc::invalid_since`. The guide is docs/using/sessions.md.
   ///
   /// Handler: `void(std::error_code, Applied)`
   template <class Token>
@@ -409,7 +409,7 @@ class LIBRAFT_EXPORT RaftNode {
   [[nodiscard]] Result<Backup> backup(BackupOptions options = BackupOptions());
 
   /// Compares the replicas of all members now, after every write that was acknowledged before the call. Call it on the
-  /// leader. The members act on a difference as they do after a periodic comparison; see docs/divergence.md.
+  /// leader. The members act on a difference as they do after a periodic comparison; see docs/using/divergence.md.
   ///
   /// A difference is a result, not an error, and so is a member that does not answer. Returns `errc::not_leader`,
   /// `errc::cluster_too_old`, or `errc::timeout` after `timeout`.
@@ -429,7 +429,7 @@ class LIBRAFT_EXPORT RaftNode {
   ///
   /// **If a client whose session expired before that entry repeats an old request, the cluster executes it again.**
   /// Live sessions are not affected. Returns the errors of async_submit(), and `errc::cluster_too_old` before cluster
-  /// version 7. The guide is docs/sessions.md.
+  /// version 7. The guide is docs/using/sessions.md.
   ///
   /// Handler: `void(std::error_code, Applied)`
   template <class Token>
@@ -464,6 +464,7 @@ class LIBRAFT_EXPORT RaftNode {
   template <class... Results>
   using Completion = detail::Completion<std::error_code, Results...>;
 
+  friend detail::NodeFactory;
   class Impl;
   explicit RaftNode(std::unique_ptr<Impl> impl);
 

@@ -1,23 +1,46 @@
-// EventSink: the way from the parts of a node back to its core.
+// EventSink: the driver, as its subsystems see it. It is their only way to the protocol and to each other.
 #pragma once
 
-#include <libraft/event.hpp>
+#include "node/notice.hpp"
+#include "protocol/input.hpp"
 
+#include <cstdint>
 #include <string>
 #include <system_error>
+#include <utility>
 
 namespace libraft::node {
 
-/// The driver, as its parts see it. Protocol lane only.
+/// What the subsystems are doing. Each time is when the current job was submitted, or kNever.
+struct Activity {
+  TimePoint write = kNever;
+  TimePoint read = kNever;
+  TimePoint apply = kNever;
+  bool is_disk_full = false;           ///< a write waits for space
+  bool is_restore_waiting = false;     ///< `apply` is when it began to wait for a permit
+  bool is_snapshot_oversized = false;  ///< see Captures::is_oversized()
+  std::uint64_t unwritten_bytes = 0;
+};
+
+/// Protocol lane only. No call reaches another subsystem while a round is in progress.
 struct EventSink {
-  /// Hands `event` to the core. If a round is in progress, the core gets it in that round or the next one.
-  virtual void deliver(Event event) = 0;
-  /// Starts a round without an event, because messages or requests wait. Does nothing if a round is in progress.
+  /// Queues `input` for the protocol, and calls wake().
+  virtual void deliver(protocol::Input input) = 0;
+  /// Queues `notice`, ahead of what deliver() has queued. Outside a round, call wake() or deliver() afterwards.
+  virtual void post(Notice notice) = 0;
+  /// Starts a round. Does nothing if one is in progress.
   virtual void wake() = 0;
   /// Looks at the deadlines again, without a round.
   virtual void settle() = 0;
   /// Fails the node. `reason` is a sentence for its operator.
   virtual void fail(std::error_code error, std::string reason) = 0;
+  [[nodiscard]] virtual Activity activity() const = 0;
+
+  /// Calls post() and wake().
+  void notify(Notice notice) {
+    post(std::move(notice));
+    wake();
+  }
 
  protected:
   ~EventSink() = default;

@@ -64,7 +64,7 @@ void Node::on_recovered(Recovered recovered) {
 }
 
 void Node::on_salvaged(Salvage& salvage, const Recovered& recovered) {
-  end_recovery(recovered.state.identity, [&] { begin_to_repair(salvage, recovered.memo); });
+  end_recovery(recovered.state.identity, [&] { begin_to_repair(salvage, recovered.metadata); });
 }
 
 void Node::end_recovery(const Identity& identity, const std::function<void()>& begin) {
@@ -99,18 +99,26 @@ void Node::begin_to_run(const Recovered& recovered) {
   start.versions = versions_.announced;
   if (options_.founds_with_newest_versions) start.founding_version_max = versions_.of_parts;
   start.cluster_exists = options_.cluster_exists;
-  start.founder = recovered.memo.founder;
+  start.founder = recovered.metadata.founder;
   held_.reset();
   announcer_.reset();
   revelation_.reset();
   const bool is_repaired = std::exchange(repairs_in_a_row_, 0) != 0;
-  const std::uint64_t origin = draw();
-  driver_ = std::make_unique<Driver>(
-      options_,
-      Driver::Parts{*components_.storage, *components_.transport, machine_, runtime_, reporter_, *this, core_listener_,
-                    versions_, recovered.free_bytes, origin, &runtime_, recovered.is_state_stored, budget_link_.get()},
-      start, recovered.applied, recovered.memo);
-  if (recovered.is_unverified) driver_->on_lazy_start(machine_, recovered.verified_plain);
+  const Environment environment{options_,
+                                *components_.storage,
+                                *components_.transport,
+                                machine_,
+                                runtime_,
+                                reporter_,
+                                versions_,
+                                &runtime_,
+                                budget_link_.get(),
+                                recovered.applied,
+                                draw(),
+                                recovered.free_bytes,
+                                recovered.is_state_stored,
+                                recovered.is_unverified ? std::optional(recovered.verified_plain) : std::nullopt};
+  driver_ = std::make_unique<Driver>(environment, *this, start, recovered.metadata, core_listener_);
   if (!recovered.repair.empty()) reporter_.log(LogLevel::warning, "{}", recovered.repair);
   reporter_.on_recovered(driver_->status(), identity_);
   if (!versions_.hold.empty()) {

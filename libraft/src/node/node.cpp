@@ -2,7 +2,7 @@
 #include "node/node.hpp"
 
 #include "base/prefetch.hpp"
-#include "core/state.hpp"
+#include "core/queries.hpp"
 
 #include <libraft/error.hpp>
 
@@ -45,7 +45,7 @@ Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomn
 
 Node::~Node() = default;
 
-void Node::share_budget(std::shared_ptr<base::SharedBudget> budget) {
+void Node::share_budget(std::shared_ptr<SharedBudget> budget) {
   budget_ = std::move(budget);
   inbox_.charge_to(request_share_.emplace(*budget_));
   budget_link_ = std::make_unique<BudgetLink>(*budget_, runtime_, [this] { on_places_changed(); });
@@ -67,13 +67,15 @@ void Node::abort(Failure failure) {
 
 void Node::submit(Bytes command, SubmitOptions options, Completion<Applied> done) {
   const TimePoint now = runtime_.now();
-  inbox_.put(SubmitRequest{std::move(command), std::move(options.client), options.sequence, options.since,
-                           deadline_after(now, options.timeout), std::move(done), now});
+  inbox_.put(SubmitRequest{{std::move(command), std::move(options.client), options.sequence, options.since,
+                            deadline_after(now, options.timeout)},
+                           std::move(done),
+                           now});
 }
 
 void Node::forget_expired_clients(Duration timeout, Completion<Applied> done) {
   const TimePoint now = runtime_.now();
-  inbox_.put(SubmitRequest{{}, {}, 0, {}, deadline_after(now, timeout), std::move(done), now, true});
+  inbox_.put(SubmitRequest{{{}, {}, 0, {}, deadline_after(now, timeout), true}, std::move(done), now});
 }
 
 void Node::propose(Bytes command, ProposeOptions options, Completion<Applied> done) {
@@ -165,7 +167,7 @@ void Node::on_backlog(Duration waited) {
   base::prefetch(*this);
   if (!driver_) return;
   base::prefetch(*driver_);
-  base::prefetch(core::state_of(driver_->core()));
+  core::prefetch_state(driver_->core());
   if (budget_) driver_->on_backlog(waited);
 }
 
@@ -180,7 +182,7 @@ void Node::on_timer() noexcept {
   take_inbox();
   if (driver_) driver_->on_time(runtime_.now());
   if (repair_) repair_->on_time(runtime_.now());
-  if (announcer_) announcer_->on_time(runtime_.now());
+  if (announcer_) send_announcements();
   parked_.on_time(runtime_.now());
   advance_stop();
   armed_ = kNever;
@@ -190,7 +192,7 @@ void Node::on_timer() noexcept {
 
 void Node::on_places_changed() noexcept {
   take_inbox();  // a message of another candidate may make the campaign needless
-  if (driver_) driver_->on_places_changed();
+  if (driver_) driver_->on_permits_changed();
   if (repair_) repair_->on_places_changed();
   if (recovery_) recovery_->on_places_changed();
 }
@@ -211,7 +213,7 @@ void Node::take_inbox() noexcept {
 
 /// A process may have thousands of nodes, of which few are awake.
 void Node::shrink_if_asleep() {
-  if (!driver_ || !driver_->is_asleep()) return;
+  if (!driver_ || !core::is_quiescent(driver_->core())) return;
   driver_->shrink();
   inbox_.shrink();
   deliveries_ = std::vector<Delivery>();
@@ -235,7 +237,7 @@ void Node::take(Message message) {
     ++metrics.messages_dropped;
     return;
   }
-  driver_ ? driver_->receive(std::move(message)) : repair_->receive(message);
+  driver_ ? driver_->deliver(MessageReceived{std::move(message)}) : repair_->receive(message);
 }
 
 void Node::take(const PeerNotice& notice) {
@@ -288,12 +290,12 @@ void Node::on_settled() {
 }
 
 void Node::arm() {
-  const TimePoint deadline = std::min(
-      {driver_ ? driver_->next_deadline() : kNever, repair_ ? repair_->next_deadline() : kNever,
-       announcer_ ? announcer_->next_deadline() : kNever, parked_.next_deadline(), stop_deadline_, overdue_at_});
+  const TimePoint deadline =
+      std::min({driver_ ? driver_->next_deadline() : kNever, repair_ ? repair_->next_deadline() : kNever,
+                announcer_ ? announcer_->next_at : kNever, parked_.next_deadline(), stop_deadline_, overdue_at_});
   // A timer that fires too early finds nothing due and is armed again. That is cheaper than moving it with each
   // heartbeat, except for a node that sleeps.
-  const bool is_asleep = driver_ && driver_->is_asleep();
+  const bool is_asleep = driver_ && core::is_quiescent(driver_->core());
   if (is_asleep ? deadline == armed_ : deadline >= armed_) return;
   armed_ = deadline;
   runtime_.arm(deadline, timer_job_);
@@ -305,7 +307,8 @@ void Node::publish_life() {
 }
 
 void Node::publish_leadership() {
-  const Term term = driver_ && state_ == NodeState::running ? driver_->settled_leadership() : Term{};
+  const bool leads = driver_ && state_ == NodeState::running && core::is_settled_leader(driver_->core());
+  const Term term = leads ? driver_->status().term : Term{};
   if (std::exchange(leadership_, term) != term && leadership_watcher_) leadership_watcher_(term);
 }
 
@@ -322,7 +325,7 @@ Gauges Node::gauges() const {
   gauges.requests = requests_taken_;
   gauges.marks = reporter_.marks();
   gauges.marks.add(Mark::inbox_full, inbox_.dropped());
-  if (driver_) driver_->read(gauges);
+  if (driver_) driver_->inspect(gauges);
   return gauges;
 }
 

@@ -1,6 +1,8 @@
 // Request: a call of the node's API on its way to the protocol lane. One struct for each kind.
 #pragma once
 
+#include "protocol/input.hpp"
+
 #include <libraft/backup.hpp>
 #include <libraft/bytes.hpp>
 #include <libraft/components.hpp>
@@ -34,14 +36,9 @@ struct AbortRequest {
   Completion<> done;
 };
 struct SubmitRequest {
-  Bytes command;
-  std::string client;
-  std::uint64_t sequence = 0;
-  LogIndex since;
-  TimePoint deadline;
+  protocol::Submission call;
   Completion<Applied> done;
   TimePoint begun_at = {};
-  bool forgets_clients = false;  ///< see Stamp::forgets_clients
 };
 struct ProposeRequest {
   Bytes command;
@@ -116,6 +113,11 @@ inline void end_with(Request& request, std::error_code error) {
 
 /// The bytes that a request uses of the inbox's bound.
 [[nodiscard]] std::size_t charged_bytes(const Request& request);
+
+/// A snapshot usually frees space within this time. Until then, commands wait instead of being refused.
+[[nodiscard]] inline Duration space_wait_max(const NodeOptions& options) {
+  return 2 * options.core.election_timeout;
+}
 
 /// `now` + `timeout`, or kNever if the sum is out of range.
 [[nodiscard]] inline TimePoint deadline_after(TimePoint now, Duration timeout) {

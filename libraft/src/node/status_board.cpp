@@ -2,7 +2,7 @@
 
 #include "node/advice.hpp"
 #include "node/driver.hpp"
-#include "node/repair_plan.hpp"
+#include "protocol/recovery/repair_plan.hpp"
 
 #include <utility>
 
@@ -21,18 +21,18 @@ void StatusBoard::note_round(const Driver& driver, const Metrics& metrics) {
   note(driver);
 }
 
-void StatusBoard::note_repair(std::string repair, const RepairPlan* plan, const Metrics& metrics) {
+void StatusBoard::note_repair(std::string repair, const protocol::RepairPlan* plan, const Metrics& metrics) {
   const std::lock_guard lock(mutex_);
   metrics_ = metrics;
   repair_ = std::move(repair);
   core_.role = Role::follower;
   core_.leader.reset();
-  followers_.clear();
-  silent_.clear();
-  impairment_ = Impairment::none;
-  is_asleep_ = false;
+  round_.followers.clear();
+  round_.silent.clear();
+  round_.impairment = Impairment::none;
+  round_.is_quiescent = false;
   if (plan == nullptr) return;
-  const RecoveredState& state = plan->damage().state;
+  const RecoveredState& state = plan->stored();
   core_.term = state.hard_state.term;
   core_.vote = state.hard_state.vote;
   core_.log_start = state.start;
@@ -47,17 +47,9 @@ void StatusBoard::note(const Driver& driver) {
   core_ = driver.status();
   const ConfigurationAt& members = driver.core().configuration();
   if (members_ != members) members_ = members;
-  if (founding_risk_ != driver.founding_risk()) founding_risk_ = driver.founding_risk();
   repair_.clear();
   versions_ = driver.core().committed_configuration().value.versions;
-  driver.read_progress(followers_);
-  moved_ = driver.moved();
-  silent_ = driver.silent();
-  impairment_ = driver.impairment();
-  is_asleep_ = driver.is_asleep();
-  space_ = driver.space();
-  certificate_expiry_ = driver.certificate_expiry();
-  divergences_ = driver.divergences();
+  driver.describe(round_);
 }
 
 Status StatusBoard::status() const {
@@ -69,14 +61,14 @@ Status StatusBoard::status() const {
   if (takes_part()) {
     status.role = core_.role;
     status.leader = core_.leader;
-    status.progress = followers_;
+    status.progress = round_.followers;
     status.repair = repair_;
     if (repair_.empty()) status.abstention = abstention_of(core_, members_.value, life_.identity);
-    status.founding_risk = founding_risk_;
-    status.impairment = impairment_;
-    status.is_asleep = is_asleep_;
-    status.space = space_;
-    status.certificate_expiry = certificate_expiry_;
+    status.founding_risk = round_.founding_risk;
+    status.impairment = round_.impairment;
+    status.is_asleep = round_.is_quiescent;
+    status.space = round_.space;
+    status.certificate_expiry = round_.certificate_expiry;
   }
   status.term = core_.term;
   status.voted_for = core_.vote;
@@ -88,12 +80,12 @@ Status StatusBoard::status() const {
   status.is_removed = core_.is_removed;
   status.configuration = members_.value;
   status.configuration_at = members_.at;
-  status.moved = moved_;
-  status.silent = silent_;
+  status.moved = round_.moved;
+  status.silent = round_.silent;
   status.versions = versions_;
   status.own_versions = life_.versions.announced;
   status.version_hold = life_.versions.hold;
-  status.divergences = divergences_;
+  status.divergences = round_.divergences;
   return status;
 }
 

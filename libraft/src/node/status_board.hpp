@@ -1,22 +1,23 @@
 // StatusBoard: lets any thread read the state of a node without waiting for the protocol lane.
 #pragma once
 
-#include "node/version_watch.hpp"
+#include "node/subsystem.hpp"
 
 #include <libraft/configuration.hpp>
 #include <libraft/core.hpp>
 #include <libraft/status.hpp>
 
-#include <chrono>
 #include <mutex>
 #include <optional>
 #include <string>
-#include <vector>
+
+namespace libraft::protocol {
+class RepairPlan;
+}
 
 namespace libraft::node {
 
 class Driver;
-class RepairPlan;
 
 /// Thread-safe. A round only notes its numbers, usually without allocating memory. The Status is built by the thread
 /// that asks for it.
@@ -34,7 +35,7 @@ class StatusBoard {
   void note_life(Life life, const Driver* driver, const Metrics& metrics);
   void note_round(const Driver& driver, const Metrics& metrics);
   /// The node has no core. `repair` says why, and `plan` is null until the storage is examined.
-  void note_repair(std::string repair, const RepairPlan* plan, const Metrics& metrics);
+  void note_repair(std::string repair, const protocol::RepairPlan* plan, const Metrics& metrics);
 
   [[nodiscard]] Status status() const;
   [[nodiscard]] Metrics metrics() const;
@@ -52,16 +53,8 @@ class StatusBoard {
   CoreStatus core_;
   ConfigurationAt members_;
   Versions versions_;
-  std::vector<PeerProgress> followers_;
-  std::vector<Peer> moved_;
-  std::vector<NodeId> silent_;
-  std::vector<Divergence> divergences_;
+  RoundStatus round_;
   std::string repair_;
-  std::string founding_risk_;
-  bool is_asleep_ = false;
-  Impairment impairment_ = Impairment::none;
-  std::optional<DiskSpace> space_;
-  std::optional<std::chrono::system_clock::time_point> certificate_expiry_;
 };
 
 }  // namespace libraft::node

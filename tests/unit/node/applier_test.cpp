@@ -1,4 +1,4 @@
-#include "node/applier.hpp"
+#include "node/apply/applier.hpp"
 
 #include "node_world.hpp"
 #include "part_fixture.hpp"
@@ -29,20 +29,20 @@ struct ApplierFixture : PartFixture {
     told.on_event = [this](const Event& event) {
       log += "applied " + std::to_string(std::get<EntriesApplied>(event).upto.value) + ";";
     };
+    told.on_notice = [this](node::Notice& notice) {
+      if (auto* begun = std::get_if<node::SnapshotBegun>(&notice)) {
+        log += "captured " + std::to_string(begun->what.last.index.value) + ";";
+        captured = std::move(begun->task);
+      } else if (const auto* query = std::get_if<node::QueryAnswered>(&notice)) {
+        const auto& answer = query->answer;
+        log += "answered '" + (answer ? std::string(answer->view()) : answer.error().message()) + "' at " +
+               std::to_string(query->seen.index.value) + ";";
+      } else {
+        advanced = std::get<node::StateAdvanced>(std::move(notice));
+      }
+    };
   }
-  void query(const std::string& text) {
-    auto done =
-        detail::make_completion<std::error_code, Applied>([this](std::error_code error, const Applied& applied) {
-          const std::string answer = error ? error.message() : std::string(applied.reply.view());
-          log += "answered '" + answer + "' at " + std::to_string(applied.index.value) + ";";
-        });
-    pending.add_local_query({text, Consistency::local, kNever, std::move(done)});
-  }
-  Future<Applied> propose(std::uint64_t index) {
-    auto [done, outcome] = make_request<Applied>();
-    pending.add_proposal({{index}, {1}}, {Bytes(), {}, kNever, std::move(done)});
-    return outcome;
-  }
+  void query(const std::string& text) { applier.query({}, text); }
   static CoreOptions make_options() {
     CoreOptions options;
     options.apply_entries_max = 4;
@@ -50,22 +50,14 @@ struct ApplierFixture : PartFixture {
   }
 
   std::string log;
+  node::StateAdvanced advanced;  // the last one
   std::unique_ptr<SnapshotTask> captured;
   std::shared_ptr<ListMachine::State> state = std::make_shared<ListMachine::State>();
   ListMachine list{state};
   node::SessionMachine machine{list, 0};
   std::unique_ptr<Storage> storage = memory_storage();
-  node::PendingRequests pending{[this](RequestId id, std::string text) { applier.query(id, std::move(text)); }};
   const CoreOptions options = make_options();
-  node::Applier applier{options,
-                        machine,
-                        *storage,
-                        runtime,
-                        LogId{},
-                        {told, pending, reporter, [this](const TakeSnapshot& what, std::unique_ptr<SnapshotTask> task) {
-                           log += "captured " + std::to_string(what.last.index.value) + ";";
-                           captured = std::move(task);
-                         }}};
+  node::Applier applier{options, machine, *storage, runtime, LogId{}, {told, reporter}};
 };
 
 }  // namespace
@@ -78,16 +70,13 @@ TEST_CASE_METHOD(ApplierFixture, "only commands reach the state machine") {
   CHECK(log == "applied 1;applied 3;");
 }
 
-TEST_CASE_METHOD(ApplierFixture, "a proposal gets the reply to its own command, but not before answer_proposals()") {
-  const auto first = propose(2);
-  const auto second = propose(3);
-  applier.apply({noop(1)});
-  applier.apply({commands(2, 3)});
+TEST_CASE_METHOD(ApplierFixture, "the report of applied entries has the reply to each command") {
+  applier.apply({noop(1), commands(2, 3)});
   runtime.run_all();
-  CHECK(first->calls == 0);
-  applier.answer_proposals();
-  CHECK(first->value.reply.view() == "1");
-  CHECK(second->value.reply.view() == "2");
+  REQUIRE(advanced.batches.size() == 1);
+  std::vector<std::string> replies;
+  for (AppliedCommand& command : advanced.batches[0]) replies.emplace_back(command.take_reply().view());
+  CHECK(replies == std::vector<std::string>{"1", "2"});
 }
 
 TEST_CASE_METHOD(ApplierFixture,
@@ -113,7 +102,7 @@ TEST_CASE_METHOD(ApplierFixture, "a query sees exactly the entries that arrived 
   query("bad");
   runtime.run_all();
   CHECK(log ==
-        "applied 1;answered 'c1,' at 1;applied 2;answered '" + make_error_code(errc::bad_query).message() + "' at 0;");
+        "applied 1;answered 'c1,' at 1;applied 2;answered '" + make_error_code(errc::bad_query).message() + "' at 2;");
 }
 
 TEST_CASE_METHOD(ApplierFixture, "a snapshot is captured exactly after the entry that it names") {

@@ -1,8 +1,8 @@
 // Comparisons of replicas on whole nodes, and the history of replies on which they rest.
 #include "filtered_transport.hpp"
-#include "node/notes.hpp"
-#include "node/reply_history.hpp"
 #include "node_world.hpp"
+#include "protocol/findings.hpp"
+#include "protocol/reply_history.hpp"
 #include "support/catch.hpp"
 
 #include <libraft/error.hpp>
@@ -14,11 +14,6 @@ using Divergences = std::vector<Divergence>;
 
 void stop_for_replies(NodeOptions& options) {
   options.on_different_replies = OnDivergence::stop;
-}
-
-template <class Kind>
-bool has_note(const Message& message) {
-  return !message.note.empty() && std::holds_alternative<Kind>(*node::decode_note(message.note));
 }
 
 struct ComparedWorld : NodeWorld {
@@ -56,7 +51,7 @@ struct ComparedWorld : NodeWorld {
 };
 
 /// Applies the entries after `history.last()` up to `last`. Each third one has no command.
-void feed(node::ReplyHistory& history, std::uint64_t last, std::uint64_t wrong = 0) {
+void feed(protocol::ReplyHistory& history, std::uint64_t last, std::uint64_t wrong = 0) {
   std::vector<AppliedCommand> commands;
   for (std::uint64_t index = history.last().value + 1; index <= last; ++index) {
     if (index % 3 != 0) commands.emplace_back(LogId{{index}, {1}}, Bytes()).reply(Bytes(index == wrong ? "b" : "a"));
@@ -71,12 +66,12 @@ TEST_CASE("histories of replies agree wherever they begin, and locate a differen
   constexpr std::uint64_t kLast = 70'001;
   const std::uint64_t start = GENERATE(0u, 1u, 4095u, 4096u);
   const std::uint64_t wrong = GENERATE(9001u, 69'002u, 69'989u);
-  node::ReplyHistory whole;
-  node::ReplyHistory late;
+  protocol::ReplyHistory whole;
+  protocol::ReplyHistory late;
   feed(whole, kLast);
   late.begin_after({start});
   for (const std::uint64_t last : {std::uint64_t{5000}, kLast - 1, kLast}) feed(late, last, wrong);
-  const std::vector<LogIndex> points = node::ReplyHistory::points_at({kLast});
+  const std::vector<LogIndex> points = protocol::ReplyHistory::points_at({kLast});
   const std::vector<std::uint64_t> right = whole.sums();
   const std::vector<std::uint64_t> other = late.sums();
   REQUIRE(right.size() == points.size());
@@ -195,9 +190,9 @@ TEST_CASE("a node with a new disk outvotes nobody until it is a voter again") {
   Configuration members;
   members.voters = {{{1}, "", {11}}, {{2}, "", {12}}, {{3}, "", {13}}};
   const std::uint64_t disk = GENERATE(12u, 22u);
-  const std::map<NodeId, node::Checkpoint> checkpoints{
+  const std::map<NodeId, rpc::Checkpoint> checkpoints{
       {{1}, {1, {}, 7, 0, {11}}}, {{2}, {2, {}, 7, 0, {disk}}}, {{3}, {3, {}, 8, 0, {13}}}};
-  const Divergences found = node::Comparison().judge({5}, checkpoints, members).divergences;
+  const Divergences found = protocol::Findings().judge({5}, checkpoints, members).divergences;
   CHECK(found.back() == Divergence{{3}, {1}, {5}, true, disk == 12});
 }
 
@@ -275,7 +270,7 @@ TEST_CASE("members are compared at the same entry under load, although notes get
   ComparedWorld world(3, stop_for_replies);
   int offers = 0;
   filter(world[3],
-         [&](const Message& message) { return !has_note<node::CheckpointOffer>(message) || ++offers % 3 == 0; });
+         [&](const Message& message) { return !carries<rpc::CheckpointOffer>(message) || ++offers % 3 == 0; });
   world.begin();
   world.offer_digests(3);
   world[3].runtime->block(Lane::apply, true);
@@ -317,7 +312,7 @@ TEST_CASE("an idle cluster compares nothing, and verify names the members that i
 TEST_CASE("nothing is compared before the cluster version allows it") {
   ComparedWorld world(3);
   int notes = 0;
-  filter(world[1], [&](const Message& message) { return (notes += has_note<node::CheckpointWanted>(message)) >= 0; });
+  filter(world[1], [&](const Message& message) { return (notes += carries<rpc::CheckpointWanted>(message)) >= 0; });
   for (const std::uint64_t id : {1u, 2u, 3u}) {
     world[id].create();
     if (id == 3) world[id].node->act_as_release(kSessionsClusterVersion);

@@ -28,7 +28,7 @@ struct DriverFixture : PartFixture, node::Driver::Host, node::CoreListener {
     is_in_step = false;
   }
   void on_driver_failed(Failure failure) override { failures.push_back(std::move(failure)); }
-  void on_revelation(const node::Revelation&) override { FAIL("nothing greets this driver"); }
+  void on_revelation(const protocol::Revelation&) override { FAIL("nothing greets this driver"); }
   void on_round() override {
     ++rounds;
     if (after_events) std::exchange(after_events, nullptr)();
@@ -57,7 +57,7 @@ struct DriverFixture : PartFixture, node::Driver::Host, node::CoreListener {
   node::SessionMachine machine{list, 0};
   std::unique_ptr<Storage> storage = memory_storage();
   const NodeOptions options;
-  node::Driver driver{options, {*storage, transport, machine, runtime, reporter, *this, this}, core_start(), LogId{}};
+  node::Driver driver{{options, *storage, transport, machine, runtime, reporter}, *this, core_start(), {}, this};
 };
 
 using Numbers = std::vector<std::uint64_t>;

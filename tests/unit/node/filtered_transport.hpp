@@ -1,8 +1,10 @@
 // A transport that loses the messages that a test chooses.
 #pragma once
 
+#include "codec/rpc_codec.hpp"
 #include "node_world.hpp"
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -38,6 +40,14 @@ class FilteredTransport final : public Transport {
   Passes passes_;
   std::map<NodeId, std::string> addresses_;
 };
+
+/// Returns true if the message has an RPC of this kind.
+template <class Kind>
+bool carries(const Message& message) {
+  const std::vector<rpc::Rpc> rpcs = codec::unpack(message).rpcs;
+  return std::any_of(rpcs.begin(), rpcs.end(),
+                     [](const rpc::Rpc& rpc) { return std::holds_alternative<Kind>(rpc.body); });
+}
 
 /// Applies from the next start of the node on.
 inline void filter_by_address(Member& member, FilteredTransport::Passes passes) {

@@ -19,10 +19,18 @@ namespace libraft::test {
 
 /// Records the events and failures that a part reports.
 struct RecordingEvents final : node::EventSink {
-  void deliver(Event event) override {
-    events.push_back(std::move(event));
+  void deliver(protocol::Input input) override {
+    const auto* const for_core = std::get_if<core::Input>(&input);
+    const auto* const event = for_core == nullptr ? nullptr : std::get_if<Event>(for_core);
+    if (event == nullptr) return;
+    events.push_back(*event);
     if (on_event) on_event(events.back());
   }
+  void post(node::Notice notice) override {
+    if (auto* input = std::get_if<protocol::Input>(&notice)) return deliver(std::move(*input));
+    if (on_notice) on_notice(notice);
+  }
+  [[nodiscard]] node::Activity activity() const override { return {}; }
   void wake() override { ++wakes; }
   void settle() override { ++settles; }
   void fail(std::error_code what, std::string why) override {
@@ -41,6 +49,7 @@ struct RecordingEvents final : node::EventSink {
   }
 
   std::function<void(const Event&)> on_event;
+  std::function<void(node::Notice&)> on_notice;
   std::vector<Event> events;
   int wakes = 0;
   int settles = 0;

@@ -1,6 +1,5 @@
 // Whole nodes after two faults: the power fails, and corruption takes the last write from all disks but one.
 #include "filtered_transport.hpp"
-#include "node/notes.hpp"
 #include "wal_world.hpp"
 
 #include <libraft/storage/shared_log.hpp>
@@ -90,9 +89,7 @@ TEST_CASE("the patience after a torn write does not run while the voter with the
   bool has_room = false;
   bool is_slow = !is_disk_slow;
   filter(*test.holder, [&](const Message& message) {
-    const Result<node::Note> note = node::decode_note(message.note);
-    const bool wants_chunk = note && std::holds_alternative<node::SnapshotWanted>(*note);
-    return !wants_chunk || !is_slow || std::exchange(has_room, false);
+    return !carries<rpc::SnapshotWanted>(message) || !is_slow || std::exchange(has_room, false);
   });
   test.boot({test.holder});
   test.holder->runtime->block(Lane::storage, is_disk_slow);

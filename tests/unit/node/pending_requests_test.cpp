@@ -1,4 +1,4 @@
-#include "node/pending_requests.hpp"
+#include "node/client/pending_requests.hpp"
 
 #include "node_world.hpp"
 #include "support/catch.hpp"
@@ -204,7 +204,7 @@ TEST_CASE_METHOD(PendingFixture, "an accepted transfer fails if this node leads 
 }
 
 TEST_CASE("deadlines of ended requests are removed") {
-  node::Deadlines<int> deadlines;
+  base::Deadlines<int> deadlines;
   int alive_from = 0;
   const auto is_alive = [&](int key, TimePoint) { return key >= alive_from; };
   for (int key = 0; key < 100000; ++key) {

@@ -1,8 +1,8 @@
 // The parts that keep sessions: envelopes, the table, the cache of replies, and the trailer of a snapshot.
-#include "node/reply_cache.hpp"
-#include "node/session_machine.hpp"
-#include "node/session_table.hpp"
-#include "node/snapshot_trailer.hpp"
+#include "node/state/reply_cache.hpp"
+#include "node/state/session_machine.hpp"
+#include "node/state/session_table.hpp"
+#include "node/state/snapshot_trailer.hpp"
 #include "node_world.hpp"
 #include "support/catch.hpp"
 
@@ -19,10 +19,10 @@ namespace {
 
 using node::Verdict;
 
-node::Envelope envelope_of(const std::string& client, std::uint64_t sequence, std::uint64_t sessions_max = 100) {
+protocol::Envelope envelope_of(const std::string& client, std::uint64_t sequence, std::uint64_t sessions_max = 100) {
   std::string entry;
-  node::append_envelope({7, 1, 1, {}, sessions_max, sequence}, client, "", entry);
-  return *node::open_envelope(Bytes(entry));
+  protocol::append_envelope({7, 1, 1, {}, sessions_max, sequence}, client, "", entry);
+  return *protocol::open_envelope(Bytes(entry));
 }
 
 /// Returns a copy that was written and read.
@@ -63,25 +63,25 @@ struct TextSnapshot final : SnapshotSink, SnapshotReader {
 TEST_CASE("an envelope has the documented bytes, and no prefix of its head is valid") {
   using namespace std::string_literals;
   std::string entry;
-  node::append_envelope({0x0102, 9, 7, {5}, 128, 3}, "ann", "up", entry);
+  protocol::append_envelope({0x0102, 9, 7, {5}, 128, 3}, "ann", "up", entry);
   CHECK(entry == "\xffsub\4\2ann\2\1\0\0\0\0\0\0\3\11\2\5\x80\1up"s);
-  const auto envelope = node::open_envelope(Bytes(entry));
+  const auto envelope = protocol::open_envelope(Bytes(entry));
   REQUIRE(envelope);
-  const node::Stamp& stamp = envelope->stamp;
+  const protocol::Stamp& stamp = envelope->stamp;
   CHECK(std::vector{stamp.origin, stamp.ticket, stamp.oldest_open, stamp.since.value, stamp.sessions_max,
                     stamp.sequence} == std::vector<std::uint64_t>{0x0102, 9, 7, 5, 128, 3});
   CHECK(envelope->command.view() == "up");
   for (std::size_t size = 0; size < entry.size() - 2; ++size)
-    CHECK_FALSE(node::open_envelope(Bytes(entry.substr(0, size))));
+    CHECK_FALSE(protocol::open_envelope(Bytes(entry.substr(0, size))));
 }
 
 TEST_CASE("the largest envelope fits into the documented overhead") {
   constexpr std::uint64_t kMost = std::numeric_limits<std::uint64_t>::max();
   const std::string client(SubmitOptions::kClientBytesMax, 'x');
   std::string entry;
-  node::append_envelope({kMost, kMost, 1, {kMost}, node::kSessionsMax, kMost}, client, "", entry);
+  protocol::append_envelope({kMost, kMost, 1, {kMost}, protocol::kSessionsMax, kMost}, client, "", entry);
   CHECK(entry.size() <= client.size() + SubmitOptions::kOverheadBytes);
-  CHECK(node::open_envelope(Bytes(entry)));
+  CHECK(protocol::open_envelope(Bytes(entry)));
 }
 
 TEST_CASE("the table executes each request at most once, in any order, and knows all of a small session") {
@@ -159,20 +159,20 @@ TEST_CASE("the envelope that clears the filter has the documented bytes, and nei
   using namespace std::string_literals;
   const auto entry_of = [](std::string_view client, std::string_view command) {
     std::string entry;
-    node::append_envelope({0x0102, 9, 7, {5}, 100, 3, true}, client, command, entry);
+    protocol::append_envelope({0x0102, 9, 7, {5}, 100, 3, true}, client, command, entry);
     return Bytes(entry);
   };
   CHECK(entry_of("", "").view() == "\xffsub\1\3\11\1\2\1\0\0\0\0\0\0\11\2\5\144"s);
-  const auto envelope = node::open_envelope(entry_of("", ""));
+  const auto envelope = protocol::open_envelope(entry_of("", ""));
   CHECK((envelope && envelope->stamp.forgets_clients));
-  CHECK_FALSE(node::open_envelope(entry_of("ann", "")));
-  CHECK_FALSE(node::open_envelope(entry_of("", "up")));
+  CHECK_FALSE(protocol::open_envelope(entry_of("ann", "")));
+  CHECK_FALSE(protocol::open_envelope(entry_of("", "up")));
 }
 
 TEST_CASE("the cache never answers with the reply of an earlier execution of the same number") {
   constexpr std::size_t kBytes = 1000;
   node::ReplyCache cache(kBytes);
-  const node::Envelope request = envelope_of("ann", 1);
+  const protocol::Envelope request = envelope_of("ann", 1);
   cache.add(request, {{1}, {1}, {}});
   cache.add(request, {{2}, {1}, {}});
   CHECK(cache.find(request)->index == LogIndex{2});
@@ -215,7 +215,7 @@ TEST_CASE("each cluster version notices a reused number, but only snapshots of v
   LogId last{{1}, {1}};
   const auto error_of = [&](std::string_view command) {
     std::string entry;
-    node::append_envelope({7, 1, 1, {}, 100, 1}, "ann", command, entry);
+    protocol::append_envelope({7, 1, 1, {}, 100, 1}, "ann", command, entry);
     last.index = next(last.index);
     std::vector<AppliedCommand> commands;
     commands.emplace_back(last, Bytes(entry));

@@ -1,8 +1,7 @@
 // submit() on whole nodes: forwarding, retries, and sessions over restarts and snapshots.
 #include "filtered_transport.hpp"
-#include "node/envelope.hpp"
-#include "node/notes.hpp"
 #include "node_world.hpp"
+#include "protocol/envelope.hpp"
 #include "support/catch.hpp"
 
 #include <libraft/error.hpp>
@@ -18,11 +17,6 @@ SubmitOptions request_of(const std::string& client, std::uint64_t sequence, LogI
   options.sequence = sequence;
   options.since = since;
   return options;
-}
-
-template <class Kind>
-bool carries(const Message& message) {
-  return !message.note.empty() && std::holds_alternative<Kind>(*node::decode_note(message.note));
 }
 
 struct SubmitWorld : NodeWorld {
@@ -75,7 +69,7 @@ TEST_CASE("commands that are submitted together travel in one message") {
   int batches = 0;
   for (const std::uint64_t id : {1u, 2u, 3u}) {
     filter(world[id], [&](const Message& message) {
-      batches += carries<node::Forwarded>(message) ? 1 : 0;
+      batches += carries<rpc::Forwarded>(message) ? 1 : 0;
       return true;
     });
   }
@@ -92,9 +86,9 @@ TEST_CASE("a command is executed once if its batch, or the answer and the entrie
   NodeId cut_off;
   for (const std::uint64_t id : {1u, 2u, 3u}) {
     filter(world[id], [&](const Message& message) {
-      if (loses_batch) return message.route.from != cut_off || !carries<node::Forwarded>(message);
+      if (loses_batch) return message.route.from != cut_off || !carries<rpc::Forwarded>(message);
       const auto* append = std::get_if<AppendEntries>(&message.body);
-      const bool is_news = carries<node::ForwardResult>(message) || (append != nullptr && !append->entries.empty());
+      const bool is_news = carries<rpc::ForwardResult>(message) || (append != nullptr && !append->entries.empty());
       return message.route.to != cut_off || !is_news;
     });
   }
@@ -116,7 +110,7 @@ TEST_CASE("calls of clients leave no gaps in the session of the others, whose fi
   SubmitWorld world(3);
   int batches = 0;
   for (const std::uint64_t id : {1u, 2u, 3u}) {
-    filter(world[id], [&](const Message& message) { return !carries<node::Forwarded>(message) || ++batches > 1; });
+    filter(world[id], [&](const Message& message) { return !carries<rpc::Forwarded>(message) || ++batches > 1; });
   }
   Member& follower = world.follower_of(world.begin());
   const auto late = follower.submit("late");
@@ -146,7 +140,7 @@ TEST_CASE("a command whose entry a snapshot has replaced gets its reply from tha
   });
   NodeId deaf;
   for (const std::uint64_t id : {1u, 2u, 3u}) {
-    filter(world[id], [&](const Message& m) { return m.route.to != deaf || carries<node::ForwardResult>(m); });
+    filter(world[id], [&](const Message& m) { return m.route.to != deaf || carries<rpc::ForwardResult>(m); });
   }
   Member& leader = world.begin();
   Member& follower = world.follower_of(leader);
@@ -308,8 +302,8 @@ TEST_CASE("a proposed command and a state that look like those of a session stay
   world.create_and_start_all();
   Member& only = world.elect();
   std::string lookalike;
-  node::append_envelope({1, 1, 1, {}, 1, 1}, "ann", "inner", lookalike);
-  const Commands commands{lookalike, lookalike, std::string(node::kEnvelopeMagic)};
+  protocol::append_envelope({1, 1, 1, {}, 1, 1}, "ann", "inner", lookalike);
+  const Commands commands{lookalike, lookalike, std::string(protocol::kEnvelopeMagic)};
   for (const std::string& command : commands) CHECK(world.await(only.propose(command)).is_done());
   CHECK(only.machine->commands == commands);
   world.restart(only);
@@ -376,7 +370,7 @@ TEST_CASE("a joiner that dies after its request does not keep the next one out")
   options.bootstrap.reset();
   options.join = Joining{{leader.id, ""}, ""};
   Member& doomed = world.add({4}, options);
-  filter(doomed, carries<node::JoinWanted>);
+  filter(doomed, carries<rpc::JoinWanted>);
   world.create_and_start(doomed);
   REQUIRE(world.run_until([&] { return leader.status().configuration.goal.has_value(); }));
   doomed.crash();

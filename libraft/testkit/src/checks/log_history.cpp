@@ -1,7 +1,7 @@
 #include "checks/log_history.hpp"
 
 #include "base/digest.hpp"
-#include "node/envelope.hpp"
+#include "protocol/envelope.hpp"
 
 #include <libraft/codec.hpp>
 #include <libraft/options.hpp>
@@ -47,9 +47,9 @@ bool LogHistory::add(LogId before, const Entry& entry, bool& is_new) {
     if (other != others_.end()) return other->second.chain == made.chain;
   }
   is_new = true;
-  const bool may_have_envelope = node::allows_envelopes(configurations_[made.configuration].made);
-  if (made.kind == EntryKind::command && may_have_envelope && node::has_envelope(entry.data.view())) {
-    if (const auto envelope = node::open_envelope(entry.data)) {
+  const bool may_have_envelope = protocol::allows_envelopes(configurations_[made.configuration].made);
+  if (made.kind == EntryKind::command && may_have_envelope && protocol::has_envelope(entry.data.view())) {
+    if (const auto envelope = protocol::open_envelope(entry.data)) {
       made.command = content_hash(envelope->command.view());
       if (!envelope->session.empty()) made.request = base::digest64(envelope->session, envelope->stamp.sequence) | 1;
       made.has_false_since = envelope->stamp.since >= entry.id.index;

@@ -1,0 +1,57 @@
+// ApplySubsystem: runs the state machine.
+#pragma once
+
+#include "core/queries.hpp"
+#include "node/apply/applier.hpp"
+#include "node/subsystem.hpp"
+
+#include <utility>
+
+namespace libraft::node {
+
+class ApplySubsystem : public Subsystem {
+ public:
+  explicit ApplySubsystem(const Services& node)
+      : Subsystem(node),
+        applier_(node.options.core, node.machine, node.storage, node.runtime, node.applied,
+                 {node.events, node.reporter, node.versions, node.budget},
+                 core::configuration_at(node.core, node.applied.index)) {
+    node.machine.settle_for(node.origin);
+  }
+
+  void on_step(Step& step) {
+    Effects& effects = step.effects;
+    if (effects.restore) applier_.restore(effects.restore->meta);
+    applier_.apply(std::move(effects.apply));
+    if (effects.take_snapshot) applier_.capture(*effects.take_snapshot);
+  }
+  void on_action(protocol::Action& action) {
+    if (const auto* order = std::get_if<protocol::TakeCheckpoint>(&action)) applier_.checkpoint(*order);
+  }
+  void on_notice(Notice& notice) {
+    if (auto* query = std::get_if<RunQuery>(&notice)) applier_.query(query->id, std::move(query->request));
+    if (std::holds_alternative<BeginCapture>(notice)) applier_.capture_state();
+    if (std::holds_alternative<PermitsChanged>(notice)) applier_.resume();
+  }
+  void on_time(TimePoint) {
+    // The group may serve nothing until this node has its state.
+    if (node_.status.role == Role::leader || !node_.status.leader) applier_.hurry_restore();
+  }
+
+  void measure(Activity& activity) const {
+    activity.apply = applier_.busy_since();
+    activity.is_restore_waiting = applier_.restore_permit().is_waiting();
+  }
+  void inspect(Gauges& gauges) const { applier_.read(gauges); }
+  void count_permits(PlacesUsed& used) const { used.restores = applier_.restore_permit().is_held() ? 1 : 0; }
+
+  void close() { applier_.close(); }
+  /// See the functions of Driver with these names.
+  void cancel_restore() { applier_.cancel_restore(); }
+  [[nodiscard]] std::optional<HeldState> hold_state() const { return applier_.hold_state(); }
+
+ private:
+  Applier applier_;
+};
+
+}  // namespace libraft::node

@@ -1,0 +1,192 @@
+#include "node/client/subsystem.hpp"
+
+#include "base/overloaded.hpp"
+#include "core/members.hpp"
+
+#include <libraft/error.hpp>
+
+#include <utility>
+
+namespace libraft::node {
+namespace {
+
+bool is_founding(const CoreStatus& status) {
+  return status.role == Role::leader && status.log_last == LogId{};
+}
+
+}  // namespace
+
+ClientSubsystem::ClientSubsystem(const Services& node)
+    : Subsystem(node),
+      pending_([&node](RequestId id, std::string query) {
+        node.events.post(RunQuery{id, std::move(query)});
+      }),
+      requests_(node.options, node.protocol.self().node, {pending_, node.reporter, node.status}),
+      submissions_(node.options) {}
+
+// From the users to the protocol.
+
+void ClientSubsystem::take(Request&& request) {
+  if (auto* submission = std::get_if<SubmitRequest>(&request)) {
+    submissions_.take(std::move(*submission), requests_.size());
+  } else if (auto* change = std::get_if<ChangeRequest>(&request)) {
+    take_change(std::move(*change));
+  } else if (auto* backup = std::get_if<BackupRequest>(&request)) {
+    node_.events.post(OpenBackup{pending_.add_backup(std::move(*backup))});
+  } else if (auto* verification = std::get_if<VerifyRequest>(&request)) {
+    if (verifications_.size() >= node_.options.inbox_messages_max) return end_with(request, errc::overloaded);
+    verifications_.emplace(++last_number_, std::move(verification->done));
+    node_.events.post(protocol::VerifyWanted{last_number_, verification->deadline});
+  } else {
+    requests_.take(std::move(request));
+  }
+}
+
+void ClientSubsystem::take_change(ChangeRequest request) {
+  if (request.is_cancellation) {
+    if (node_.status.role != Role::leader) return end_with(request.done, errc::not_leader);
+    const auto& [at, members] = node_.core.configuration();
+    auto goal = core::goal_that_cancels(members);
+    if (!goal || request.only_after.value_or(at) != at) return end_with(request.done, errc::membership_changed);
+    request.goal = *std::move(goal);
+    request.only_after = at;  // after another step of the change, this goal could remove a new voter
+  }
+  if (request.allow_silent_majority) return requests_.take(Request(std::move(request)));
+  node_.events.post(protocol::ChangeWanted{++last_number_, request.goal, request.deadline});
+  changes_.emplace(last_number_, std::move(request));
+}
+
+std::optional<protocol::Input> ClientSubsystem::next_input() {
+  // Submitted commands come back as a batch, which then counts for the turn.
+  if (submissions_.has_new()) return submissions_.take_new();
+  if (std::exchange(is_turn_new_, false)) requests_.begin_turn(node_.runtime.now());
+  if (auto event = requests_.next_event()) return *std::move(event);
+  return std::nullopt;
+}
+
+// What the protocol decides.
+
+void ClientSubsystem::on_step(Step& step) {
+  const CoreStatus& status = node_.status;
+  if (status.lacks_space != step.before.lacks_space) {
+    status.lacks_space ? requests_.pause(step.now + space_wait_max(node_.options)) : requests_.resume();
+  }
+  // The core refuses proposals until it has founded the cluster. The deadline of one of them ends the pause.
+  if (is_founding(status) && (!is_founding(step.before) || step.effects.proposal)) requests_.pause(kNever);
+  if (is_founding(step.before) && !is_founding(status)) requests_.resume();
+  requests_.on_step(step.event, step.effects, step.before);
+  requests_.on_members(node_.core.configuration(), node_.core.committed_configuration());
+}
+
+void ClientSubsystem::on_action(protocol::Action& action) {
+  std::visit(base::Overloaded{
+                 [this](protocol::AppendBatch& batch) { append(std::move(batch)); },
+                 [this](protocol::ReadCommit&) { read_commit(); },
+                 [this](protocol::CallsApplied& calls) { settled_.push_back(std::move(calls)); },
+                 [this](protocol::CallFailed& call) { submissions_.end(call.ticket, call.error); },
+                 [this](protocol::HandOver& order) {
+                   hand_over(order.successor, kNever, detail::make_completion<std::error_code>([](std::error_code) {}));
+                 },
+                 [this](protocol::ChangeJudged& verdict) { on_judged(verdict); },
+                 [this](protocol::ChangeHandedOver& verdict) { on_handed_over(verdict); },
+                 [this](protocol::Verified& verified) { on_verified(std::move(verified)); },
+                 [](auto&) {},
+             },
+             action);
+}
+
+void ClientSubsystem::append(protocol::AppendBatch batch) {
+  requests_.take({std::move(batch.entries), [this, id = batch.batch](std::error_code error) {
+                    node_.events.post(protocol::BatchAppended{id, error});
+                  }});
+}
+
+void ClientSubsystem::read_commit() {
+  auto done = detail::make_completion<std::error_code, LogIndex>([this](std::error_code error, LogIndex index) {
+    node_.events.post(protocol::CommitRead{error, index});
+  });
+  const TimePoint deadline = node_.runtime.now() + node_.options.core.election_timeout;
+  requests_.take(Request(ReadIndexRequest{Consistency::linearizable, deadline, std::move(done)}));
+}
+
+void ClientSubsystem::hand_over(std::optional<NodeId> successor, TimePoint deadline, Completion<> done) {
+  const Duration timeout = node_.options.core.election_timeout;
+  deadline = std::min(node_.runtime.now() + timeout, deadline);
+  requests_.take(Request(TransferRequest{successor, timeout, deadline, std::move(done)}));
+}
+
+void ClientSubsystem::on_judged(const protocol::ChangeJudged& verdict) {
+  Request request(std::move(changes_.extract(verdict.number).mapped()));
+  verdict.error ? end_with(request, verdict.error) : requests_.take(std::move(request));
+}
+
+void ClientSubsystem::on_handed_over(const protocol::ChangeHandedOver& verdict) {
+  ChangeRequest request = std::move(changes_.extract(verdict.number).mapped());
+  auto refuse = [done = std::move(request.done)](std::error_code error) mutable {
+    done(error && error != errc::not_leader ? errc::no_majority : errc::not_leader);
+  };
+  hand_over(verdict.successor, request.deadline, detail::make_completion<std::error_code>(std::move(refuse)));
+}
+
+void ClientSubsystem::on_verified(protocol::Verified verified) {
+  Completion<Verification> done = std::move(verifications_.extract(verified.number).mapped());
+  verified.result ? done({}, *std::move(verified.result)) : end_with(done, verified.result.error());
+}
+
+// Results.
+
+void ClientSubsystem::on_notice(Notice& notice) {
+  if (auto* applied = std::get_if<StateAdvanced>(&notice)) {
+    applied_.push_back(std::move(*applied));
+  } else if (auto* query = std::get_if<QueryAnswered>(&notice)) {
+    pending_.on_query_answered(query->id, std::move(query->answer), query->seen);
+  } else if (const auto* backup = std::get_if<BackupOpened>(&notice)) {
+    const auto& snapshot = backup->snapshot;
+    pending_.on_backup_opened(backup->id,
+                              snapshot ? Result<Backup>(Backup(node_.protocol.self(), *snapshot)) : snapshot.error());
+  }
+}
+
+void ClientSubsystem::end_round() {
+  answer_commands();
+  requests_.end_round();
+}
+
+void ClientSubsystem::answer_commands() {
+  if (applied_.empty() && settled_.empty()) return;
+  const TimePoint now = node_.runtime.now();
+  for (protocol::CallsApplied& calls : std::exchange(settled_, {})) {
+    for (protocol::Settled& call : calls.results) {
+      node_.reporter.metrics().commit_times.add(now -
+                                                submissions_.end(call.ticket, call.error, std::move(call.result)));
+    }
+  }
+  for (StateAdvanced& applied : std::exchange(applied_, {})) {
+    applied.runs.empty() ? pending_.on_entries_skipped(applied.last) : answer_proposals(applied, now);
+    pending_.on_applied(applied.last);
+  }
+}
+
+void ClientSubsystem::answer_proposals(StateAdvanced& applied, TimePoint now) {
+  if (!pending_.has_proposals()) return;
+  auto batch = applied.batches.begin();
+  auto command = batch->begin();
+  for (const Entries& run : applied.runs) {
+    for (const Entry& entry : run) {
+      if (entry.id.index > batch->last().index) command = (++batch)->begin();
+      const bool is_command = entry.kind == EntryKind::command;
+      const auto begun_at = pending_.on_entry_applied(entry.id, is_command ? (command++)->take_reply() : Bytes());
+      if (begun_at) node_.reporter.metrics().commit_times.add(now - *begun_at);
+    }
+  }
+}
+
+void ClientSubsystem::end_all(std::error_code harmless) {
+  answer_commands();  // these are applied, although their round did not end
+  for (auto& [number, change] : std::exchange(changes_, {})) end_with(change.done, harmless);
+  requests_.end_all(harmless);
+  submissions_.end_all(node_.protocol.forwarding(), harmless);
+  for (auto& [number, done] : std::exchange(verifications_, {})) end_with(done, harmless);
+}
+
+}  // namespace libraft::node

@@ -1,0 +1,43 @@
+// HealthWatch: finds out whether the lanes and the volume let this node do its job, and logs each change.
+#pragma once
+
+#include "node/event_sink.hpp"
+#include "node/health/space_watch.hpp"
+#include "node/reporter.hpp"
+
+#include <libraft/core.hpp>
+#include <libraft/options.hpp>
+
+#include <optional>
+
+namespace libraft::node {
+
+/// Protocol lane only.
+class HealthWatch {
+ public:
+  HealthWatch(const NodeOptions& options, Reporter& reporter);
+
+  [[nodiscard]] SpaceWatch& space() { return space_; }
+  [[nodiscard]] const SpaceWatch& space() const { return space_; }
+
+  /// Returns true if health() has changed.
+  [[nodiscard]] bool update(const Activity& lanes, TimePoint now);
+  [[nodiscard]] const Health& health() const { return health_; }
+  /// Returns Status::impairment, without the part that the core detects.
+  [[nodiscard]] Impairment reported() const;
+
+ private:
+  void report(const Health& before, Impairment was_reported);
+
+  const NodeOptions& options_;
+  Reporter& reporter_;
+  SpaceWatch space_;
+  std::optional<TimePoint> full_since_;
+  Health health_;
+  bool is_restore_waiting_ = false;
+};
+
+/// Returns the usage of the storage of `core`, except SpaceUsage::unwritten.
+[[nodiscard]] SpaceUsage usage_of(const Core& core);
+
+}  // namespace libraft::node

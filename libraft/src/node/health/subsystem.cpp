@@ -1,0 +1,141 @@
+#include "node/health/subsystem.hpp"
+
+#include "core/members.hpp"
+#include "core/queries.hpp"
+#include "node/advice.hpp"
+
+#include <utility>
+
+namespace libraft::node {
+namespace {
+
+/// A restarted node answers within this many election timeouts, so it causes no warning.
+constexpr int kSilentElectionTimeouts = 3;
+
+}  // namespace
+
+HealthSubsystem::HealthSubsystem(const Services& node)
+    : Subsystem(node),
+      health_(node.options, node.reporter),
+      upkeep_(
+          node.options, node.storage, node.runtime,
+          {node.events, node.reporter, [this](std::optional<std::uint64_t> free) { on_measured(free); }, node.lane}),
+      peers_(node.protocol.self().node, kSilentElectionTimeouts * node.options.core.election_timeout, node.reporter),
+      versions_(node.versions.announced, node.reporter) {}
+
+void HealthSubsystem::begin() {
+  watch_members();
+  on_measured(node_.free_bytes);  // the first reply to a leader must show a lack of space
+  if (!node_.verified_plain) return;
+  // The scrub verifies what the lazy start has skipped.
+  upkeep_.scrub_at_once();
+  node_.events.post(protocol::PlainSnapshotSaved{*node_.verified_plain});
+}
+
+void HealthSubsystem::on_step(Step& step) {
+  watch_space(step);
+  watch_peers(step);
+  watch_members();
+  const auto* const saved = std::get_if<SnapshotSaved>(&step.event);
+  if (saved != nullptr && !saved->error && node_.verified_plain && node_.machine.are_snapshots_plain()) {
+    node_.events.post(protocol::PlainSnapshotSaved{saved->meta.digest[0]});
+  }
+}
+
+void HealthSubsystem::on_notice(Notice& notice) {
+  if (!std::holds_alternative<TransportStarted>(notice)) return;
+  has_transport_ = true;
+  certificate_expiry_ = node_.transport.certificate_expiry();
+}
+
+void HealthSubsystem::on_time(TimePoint now) {
+  versions_.on_time(node_.core.committed_configuration().value.versions, node_.core.progress());
+  peers_.on_time(core::awake_time(node_.core, now), node_.status, node_.protocol.addresses().in_use());
+  report_lost_peers(now);
+  upkeep_.on_time(now);
+  update_health();
+  if (has_transport_) certificate_expiry_ = node_.transport.certificate_expiry();
+}
+
+TimePoint HealthSubsystem::next_deadline() const {
+  return core::is_quiescent(node_.core) ? upkeep_.next_deadline_in_sleep() : upkeep_.next_deadline();
+}
+
+void HealthSubsystem::describe(RoundStatus& status) const {
+  for (PeerProgress& follower : status.followers) follower.round_trip = round_trips_.of(follower.id);
+  status.silent = peers_.silent();
+  if (status.founding_risk != founding_risk_) status.founding_risk = founding_risk_;
+  const Impairment own = health_.reported();
+  const bool is_stalled = own == Impairment::none && node_.status.is_replication_stalled;
+  status.impairment = is_stalled ? Impairment::stalled_replication : own;
+  status.space = health_.space().space();
+  status.certificate_expiry = certificate_expiry_;
+}
+
+// The lanes and the volume.
+
+void HealthSubsystem::watch_space(const Step& step) {
+  SpaceWatch& space = health_.space();
+  if (const auto& batch = step.effects.persist) {
+    if (space.on_appended(charged_bytes(batch->entries))) upkeep_.measure();
+    upkeep_.on_written();
+    if (space.is_exhausted()) update_health();
+  }
+  const auto* const persisted = std::get_if<Persisted>(&step.event);
+  if (persisted != nullptr && space.on_appended(persisted->padding_bytes)) upkeep_.measure();
+  const CoreStatus& status = node_.status;
+  const bool has_compacted = status.log_start != step.before.log_start || status.snapshot != step.before.snapshot;
+  if (has_compacted && health_.health().trailing_bytes_max) upkeep_.measure();
+}
+
+void HealthSubsystem::on_measured(std::optional<std::uint64_t> free_bytes) {
+  if (!free_bytes) return health_.space().forget();
+  const Activity activity = node_.events.activity();
+  SpaceUsage usage = usage_of(node_.core);
+  usage.unwritten = activity.unwritten_bytes;
+  // The storage gets no received snapshot of a DurableState, and the next one of its own is a placeholder.
+  if (node_.machine.area() != nullptr) usage.incoming = 0;
+  if (activity.is_snapshot_oversized) usage.snapshot = 0;
+  const bool wants_snapshot = health_.space().on_measured(*free_bytes, usage, node_.runtime.now());
+  update_health();
+  if (wants_snapshot) node_.events.deliver(SnapshotRequested{});
+}
+
+void HealthSubsystem::update_health() {
+  if (health_.update(node_.events.activity(), node_.runtime.now()))
+    node_.events.notify(core::HealthChanged{health_.health()});
+}
+
+// The peers and the members.
+
+void HealthSubsystem::watch_peers(const Step& step) {
+  for (const Outgoing& outgoing : step.effects.messages) round_trips_.on_sent(outgoing.message, step.now);
+  if (const auto* received = std::get_if<MessageReceived>(&step.event)) {
+    peers_.on_message(received->message.route.from, core::awake_time(node_.core, step.now));
+    round_trips_.on_received(received->message, step.now);
+  } else if (const auto* changed = std::get_if<PeerChanged>(&step.event)) {
+    const bool is_lost = changed->event == PeerEvent::unreachable;
+    if (is_lost || changed->event == PeerEvent::reachable) peers_.on_reachable(changed->peer, !is_lost);
+    if (is_lost) report_lost_peers(step.now);
+  }
+}
+
+void HealthSubsystem::report_lost_peers(TimePoint now) {
+  for (const NodeId id : peers_.take_lost(core::awake_time(node_.core, now))) node_.events.post(protocol::PeerLost{id});
+}
+
+void HealthSubsystem::watch_members() {
+  const ConfigurationAt& members = node_.core.configuration();
+  if (std::exchange(members_at_, members.at) == members.at) return;
+  node_.reporter.on_members(members);
+  const bool was_safe = founding_risk_.empty();
+  founding_risk_ = founding_risk_of(node_.options, members.value);
+  if (was_safe && !founding_risk_.empty()) node_.reporter.log(LogLevel::warning, "{}", founding_risk_);
+  const Identity& self = node_.protocol.self();
+  const bool was_replacing = std::exchange(is_replacing_, is_replacing(members.value, self));
+  if (was_replacing && !is_replacing_ && core::find(members.value.voters, self.node) != nullptr) {
+    node_.reporter.on_readmitted();
+  }
+}
+
+}  // namespace libraft::node

@@ -1,0 +1,53 @@
+// HealthSubsystem: watches the lanes, the volume, the peers and the members, and maintains the storage.
+#pragma once
+
+#include "node/health/health_watch.hpp"
+#include "node/health/peer_watch.hpp"
+#include "node/health/round_trips.hpp"
+#include "node/health/upkeep.hpp"
+#include "node/health/version_watch.hpp"
+#include "node/subsystem.hpp"
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+namespace libraft::node {
+
+class HealthSubsystem : public Subsystem {
+ public:
+  explicit HealthSubsystem(const Services& node);
+
+  void begin();
+  void on_step(Step& step);
+  void on_action(protocol::Action& action) {
+    if (auto* metadata = std::get_if<protocol::StoreMetadata>(&action)) upkeep_.store(std::move(metadata->bytes));
+  }
+  void on_notice(Notice& notice);
+  void on_time(TimePoint now);
+
+  [[nodiscard]] TimePoint next_deadline() const;
+  void describe(RoundStatus& status) const;
+  void close() { upkeep_.close(); }
+
+ private:
+  void watch_space(const Step& step);
+  void watch_peers(const Step& step);
+  void report_lost_peers(TimePoint now);
+  void watch_members();
+  void on_measured(std::optional<std::uint64_t> free_bytes);
+  void update_health();
+
+  HealthWatch health_;
+  Upkeep upkeep_;
+  PeerWatch peers_;
+  RoundTrips round_trips_;
+  VersionWatch versions_;
+  std::optional<LogId> members_at_;  // the entry with the members that were reported last
+  std::string founding_risk_;
+  bool is_replacing_ = false;  // see is_replacing()
+  bool has_transport_ = false;
+  std::optional<std::chrono::system_clock::time_point> certificate_expiry_;
+};
+
+}  // namespace libraft::node

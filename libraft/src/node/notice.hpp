@@ -1,0 +1,85 @@
+// Notice: what one subsystem tells another one, through the driver.
+#pragma once
+
+#include "node/state/transfer_area.hpp"
+#include "protocol/input.hpp"
+
+#include <libraft/effects.hpp>
+#include <libraft/result.hpp>
+#include <libraft/state_machine.hpp>
+#include <libraft/storage.hpp>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace libraft::node {
+
+// From the driver.
+
+struct TransportStarted {};
+/// The host has granted or preempted a permit of this node.
+struct PermitsChanged {};
+
+// Between client and apply.
+
+struct RunQuery {
+  RequestId id;
+  std::string request;
+};
+struct QueryAnswered {
+  RequestId id;
+  Result<Bytes> answer;
+  LogId seen;
+};
+/// The state machine has come as far as `last`.
+struct StateAdvanced {
+  LogIndex last;
+  std::vector<Entries> runs = {};        ///< contiguous; empty if a snapshot has replaced the entries
+  std::vector<ApplyBatch> batches = {};  ///< the commands among them, and their replies
+};
+
+// Between snapshot and apply.
+
+/// The state machine has begun the snapshot that the core wants.
+struct SnapshotBegun {
+  TakeSnapshot what;
+  std::unique_ptr<SnapshotTask> task;
+};
+/// Captures a DurableState, after the entries that wait.
+struct BeginCapture {};
+struct CaptureBegun {
+  Result<BegunCapture> capture = errc::cancelled;
+  LogId last;
+  ConfigurationAt members;
+};
+
+// From snapshot to log.
+
+/// Reads a chunk of a capture instead of the stored snapshot, and sends it.
+struct SendCapture {
+  SendSnapshotChunk chunk;
+  std::weak_ptr<SnapshotReader> capture;
+};
+struct CloseCapture {
+  SnapshotMeta meta;
+};
+
+// Between client and snapshot.
+
+struct OpenBackup {
+  RequestId id;
+};
+struct BackupOpened {
+  RequestId id;
+  Result<std::shared_ptr<SnapshotReader>> snapshot;
+};
+
+/// An input goes to the protocol, and each other kind to all subsystems.
+using Notice =
+    std::variant<protocol::Input, TransportStarted, PermitsChanged, RunQuery, QueryAnswered, StateAdvanced,
+                 SnapshotBegun, BeginCapture, CaptureBegun, SendCapture, CloseCapture, OpenBackup, BackupOpened>;
+
+}  // namespace libraft::node

@@ -1,0 +1,96 @@
+#include "node/snapshot/subsystem.hpp"
+
+#include <libraft/error.hpp>
+
+#include <utility>
+
+namespace libraft::node {
+
+SnapshotSubsystem::SnapshotSubsystem(const Services& node)
+    : Subsystem(node),
+      snapshots_(node.storage, node.runtime, {node.events, node.reporter, node.machine.area()}),
+      reads_(node.runtime, Lane::reads,
+             [&node](Failure thrown) { node.events.fail(thrown.error, std::move(thrown.reason)); }),
+      supplier_(node.options.core, reads_,
+                {[&node](LogIndex first, LogIndex last, std::size_t bytes_max) {
+                   return node.storage.read(first, last, bytes_max);
+                 },
+                 [this] { return captures_ ? captures_->newest() : node_.storage.newest_snapshot(); },
+                 [&node](const Routing& request, const rpc::Body& reply) {
+                   node.events.notify(protocol::Supplied{request, reply});
+                 },
+                 [&node](const char* what) { node.events.fail(errc::corrupt_data, what); }, node.budget}) {
+  if (node.machine.area() != nullptr) {
+    captures_.emplace(node.options.core,
+                      Captures::Parts{node.core, node.status, node.events, node.reporter, node.runtime},
+                      node.is_state_stored);
+  }
+  if (node.budget != nullptr) {
+    permits_.emplace(
+        FollowerPermits::Parts{node.core, node.status, node.events, *node.budget, node.options.core.election_timeout});
+  }
+}
+
+void SnapshotSubsystem::on_step(Step& step) {
+  Effects& effects = step.effects;
+  if (captures_) captures_->on_step(step.event, effects);
+  if (effects.persist && effects.persist->publish) {
+    step.to_publish = snapshots_.take_finished(*effects.persist->publish, effects.persist->id);
+  }
+  if (permits_) permits_->on_step(effects.snapshot_sends, captures_ && captures_->is_capturing(), step.now);
+  if (captures_) {
+    for (const SendSnapshotChunk& chunk : effects.snapshot_sends) captures_->send(chunk);
+    effects.snapshot_sends.clear();
+  }
+  if (effects.snapshot_store) snapshots_.store(*std::move(effects.snapshot_store));
+  if (const auto* persisted = std::get_if<Persisted>(&step.event)) snapshots_.on_persisted(persisted->upto);
+  snapshots_.on_applied(node_.status.applied);
+}
+
+void SnapshotSubsystem::on_action(protocol::Action& action) {
+  if (auto* find = std::get_if<protocol::FindSnapshot>(&action)) {
+    if (captures_) find->snapshot = captures_->offer_for(find->wanted.range.first);
+    node_.events.post(protocol::SnapshotFound{std::move(*find)});
+  } else if (const auto* entries = std::get_if<protocol::SupplyEntries>(&action)) {
+    supplier_.serve(*entries);
+  } else if (const auto* part = std::get_if<protocol::SupplySnapshot>(&action)) {
+    if (captures_) captures_->on_fetched();
+    supplier_.serve(part->route, part->wanted);
+  }
+}
+
+void SnapshotSubsystem::on_notice(Notice& notice) {
+  if (auto* begun = std::get_if<SnapshotBegun>(&notice)) snapshots_.save(begun->what, std::move(begun->task));
+  if (auto* begun = std::get_if<CaptureBegun>(&notice)) captures_->on_begun(std::move(*begun));
+  if (const auto* backup = std::get_if<OpenBackup>(&notice)) open_backup(backup->id);
+  if (std::holds_alternative<PermitsChanged>(notice)) supplier_.resume();
+}
+
+void SnapshotSubsystem::open_backup(RequestId id) {
+  if (captures_) return captures_->open_backup(id);
+  reads_.add([this] { return node_.storage.newest_snapshot(); },
+             [this, id](Result<std::shared_ptr<SnapshotReader>> newest) {
+               node_.events.notify(BackupOpened{id, std::move(newest)});
+             });
+}
+
+void SnapshotSubsystem::on_time(TimePoint now) {
+  if (captures_) captures_->on_time(node_.core.progress());
+  supplier_.on_time(now);
+}
+
+void SnapshotSubsystem::close() {
+  snapshots_.close();
+  reads_.close();
+  supplier_.end_turns();
+  if (captures_) captures_->close();
+  if (permits_) permits_->close();
+}
+
+void SnapshotSubsystem::release() noexcept {
+  snapshots_.release();
+  supplier_.release();
+  if (captures_) captures_->release();
+}
+
+}  // namespace libraft::node

@@ -1,0 +1,50 @@
+// SnapshotSubsystem: saves and receives snapshots, and provides the state to followers, to peers under repair and to
+// backups.
+#pragma once
+
+#include "node/errands.hpp"
+#include "node/snapshot/captures.hpp"
+#include "node/snapshot/snapshots.hpp"
+#include "node/snapshot/supplier.hpp"
+#include "node/snapshot/transfer_permits.hpp"
+#include "node/subsystem.hpp"
+
+#include <optional>
+
+namespace libraft::node {
+
+class SnapshotSubsystem : public Subsystem {
+ public:
+  explicit SnapshotSubsystem(const Services& node);
+
+  /// Leaves only those chunks in the effects that may go now and are of the stored snapshot.
+  void on_step(Step& step);
+  void on_action(protocol::Action& action);
+  void on_notice(Notice& notice);
+  void on_time(TimePoint now);
+
+  [[nodiscard]] TimePoint next_deadline() const { return supplier_.next_deadline(); }
+  [[nodiscard]] bool is_idle() const { return !captures_ || captures_->is_idle(); }
+  void describe(RoundStatus& status) const {
+    if (permits_) permits_->excuse(status.followers);
+  }
+  void measure(Activity& activity) const { activity.is_snapshot_oversized = captures_ && captures_->is_oversized(); }
+  void inspect(Gauges& gauges) const { snapshots_.read(gauges); }
+  void count_permits(PlacesUsed& used) const {
+    used.transfers = (permits_ ? permits_->sending() : 0) + supplier_.sending();
+  }
+
+  void close();
+  void release() noexcept;
+
+ private:
+  void open_backup(RequestId id);
+
+  Snapshots snapshots_;
+  Errands reads_;
+  Supplier supplier_;
+  std::optional<Captures> captures_;        // for a DurableState
+  std::optional<FollowerPermits> permits_;  // in a host
+};
+
+}  // namespace libraft::node

@@ -1,0 +1,103 @@
+// Forwarding: brings submitted commands to the leader, again and again, until this node has applied them (§6.2, §6.3).
+#pragma once
+
+#include "base/deadlines.hpp"
+#include "protocol/context.hpp"
+#include "protocol/input.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <list>
+#include <optional>
+#include <system_error>
+#include <vector>
+
+namespace libraft::protocol {
+
+/// A copy in the log does no harm, because the sessions let only the first one through.
+///
+/// The leader only confirms that it has appended a batch. Results come from the state machine of this node, so a read
+/// here sees the write. A confirmed batch is sent again if the leader changes, or if a snapshot replaces its entries.
+///
+/// A call is held back until this node knows that its `since` is committed. So each copy lies behind that index, which
+/// the sessions rely on. A read index (§6.4) tells a `since` that cannot be true from one that this node lacks.
+///
+/// Invariant: each open call with a ticket below `next_` is held back or belongs to a batch.
+class Forwarding {
+ public:
+  /// `origin` is a random number that no other core has used.
+  explicit Forwarding(std::uint64_t origin) : origin_(origin), last_batch_(origin >> 1) {}
+
+  void take(const Context& context, Submitted&& submitted);
+  void take(const Context& context, const BatchAppended& appended);
+  void take(const Context& context, const CommitRead& read);
+  void take(const Context& context, CommandsSettled&& settled);
+  /// All calls are sent again.
+  void take(const Context&, const StateRestored&) { start_over(); }
+  void on_rpc(const Context& context, const rpc::Rpc& rpc);
+  /// Sends what waits.
+  void flush(const Context& context);
+  void on_time(const Context& context);
+  [[nodiscard]] TimePoint next_deadline() const;
+  [[nodiscard]] bool is_idle() const { return open_ == 0; }
+
+  /// Returns true if a log may have the command of this open call.
+  [[nodiscard]] bool may_be_appended(std::uint64_t ticket) const;
+
+ private:
+  struct Call {
+    Submission submission;     ///< from the first batch on, its command has the envelope
+    std::size_t bytes = 0;     ///< with the envelope, at most
+    std::uint64_t number = 0;  ///< its Stamp::ticket
+    bool is_held = false;      ///< it is in `held_`
+    bool is_open = true;
+    bool is_wrapped = false;
+    std::uint32_t copies = 0;  ///< that may be in a log
+    std::uint64_t batch = 0;   ///< zero while it waits to be sent
+  };
+  /// A batch that the leader has not answered.
+  struct Batch {
+    std::uint64_t number = 0;
+    std::uint64_t first = 0;  ///< its calls are among the tickets from `first` to before `end`
+    std::uint64_t end = 0;
+    TimePoint overdue_at;
+  };
+
+  [[nodiscard]] std::uint64_t end_ticket() const { return first_ + calls_.size(); }
+  /// Returns null if the call has ended.
+  [[nodiscard]] Call* find(std::uint64_t ticket);
+  /// Releases or refuses the held calls, or asks for a read index.
+  void review_held(const Context& context);
+  [[nodiscard]] std::vector<Bytes> gather(const Context& context, Batch& batch);
+  void wrap(const Context& context, const std::vector<std::uint64_t>& tickets, std::size_t bytes);
+  void start_over();
+  void on_appended(const Context& context, std::uint64_t number, std::error_code error, bool is_certain);
+  void end(const Context& context, std::uint64_t ticket, std::error_code error);
+  void forget(std::uint64_t ticket);
+  [[nodiscard]] std::error_code reason_of_delay(const Context& context) const;
+
+  std::uint64_t origin_;
+  std::deque<Call> calls_;   // by ticket; the first one is open
+  std::uint64_t first_ = 1;  // the ticket of the first call
+  std::uint64_t next_ = 1;
+  // The calls without a client have numbers of their own, because their session must have few gaps.
+  std::deque<std::uint64_t> unnamed_;  // their tickets, by number; the first one is open
+  std::uint64_t first_unnamed_ = 1;
+  std::size_t open_ = 0;
+  base::Deadlines<std::uint64_t> deadlines_;
+
+  std::vector<std::uint64_t> held_;          // tickets; some may have ended
+  std::optional<std::uint64_t> read_after_;  // a read index is on its way for the tickets below this one
+  std::optional<TimePoint> read_again_at_;   // the next one waits until then
+
+  std::optional<NodeId> leader_;  // that the batches went to,
+  Term term_;                     // in this term
+  std::list<Batch> unanswered_;
+  std::uint64_t last_batch_;
+  unsigned silences_ = 0;  // batches in a row without an answer
+  std::optional<TimePoint> paused_until_;
+  std::error_code last_refusal_;
+};
+
+}  // namespace libraft::protocol

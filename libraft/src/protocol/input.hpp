@@ -1,0 +1,120 @@
+// Input: all that can happen to the protocol of a node. New kinds may be added.
+#pragma once
+
+#include "codec/rpc.hpp"
+#include "core/input.hpp"
+#include "protocol/recovery/actions.hpp"
+
+#include <libraft/components.hpp>
+#include <libraft/options.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <system_error>
+#include <variant>
+#include <vector>
+
+namespace libraft::protocol {
+
+/// Protocol::next_deadline() may have passed.
+struct Tick {};
+/// No other input waits. So what has gathered can leave.
+struct Flush {};
+
+// Forwarding.
+
+/// One call of submit(). The calls have the tickets 1, 2, 3 and so on.
+struct Submission {
+  Bytes command;
+  std::string client;
+  std::uint64_t sequence = 0;
+  LogIndex since;
+  TimePoint deadline;
+  bool forgets_clients = false;  ///< see Stamp::forgets_clients
+
+  /// With the envelope, at most.
+  [[nodiscard]] std::size_t bytes() const { return command.size() + client.size() + SubmitOptions::kOverheadBytes; }
+};
+struct Submitted {
+  std::vector<Submission> calls;
+};
+
+struct BatchId {
+  std::uint64_t number = 0;
+  std::optional<Routing> sender;  ///< nullopt for this node
+};
+/// Answers AppendBatch.
+struct BatchAppended {
+  BatchId batch;
+  std::error_code error;
+};
+/// Answers ReadCommit.
+struct CommitRead {
+  std::error_code error;
+  LogIndex index;
+};
+
+/// The result of a call of submit() on this node.
+struct Settled {
+  bool has_client = false;
+  std::uint64_t ticket = 0;  ///< that of the envelope
+  std::error_code error;
+  Applied result;
+};
+struct CommandsSettled {
+  std::vector<Settled> results;
+};
+/// A snapshot has replaced entries, so no Settled will come for them.
+struct StateRestored {};
+
+// Addresses.
+
+/// A member does not answer.
+struct PeerLost {
+  NodeId peer;
+};
+/// A user wants to change the members. ChangeJudged or ChangeHandedOver repeats the number.
+struct ChangeWanted {
+  std::uint64_t number = 0;
+  Membership goal;
+  TimePoint deadline;
+};
+
+// The comparison of replicas.
+
+/// A user wants a comparison. Verified repeats the number.
+struct VerifyWanted {
+  std::uint64_t number = 0;
+  TimePoint deadline;
+};
+/// Answers TakeCheckpoint.
+struct CheckpointTaken {
+  rpc::RoundId round;
+  /// Nullopt if the state machine has passed the entry. Its `replica` is the number of restores before the entry.
+  std::optional<rpc::Checkpoint> checkpoint;
+  Duration took{};
+};
+
+// The metadata, and peers under repair.
+
+/// See Metadata::plain_snapshot.
+struct PlainSnapshotSaved {
+  std::uint64_t digest = 0;
+};
+/// Answers FindSnapshot.
+struct SnapshotFound {
+  FindSnapshot result;
+};
+/// Answers SupplyEntries and SupplySnapshot.
+struct Supplied {
+  Routing route;
+  rpc::Body reply;
+};
+
+using Input =
+    std::variant<core::Input, Tick, Flush, Submitted, BatchAppended, CommitRead, CommandsSettled, StateRestored,
+                 PeerLost, ChangeWanted, VerifyWanted, CheckpointTaken, PlainSnapshotSaved, SnapshotFound, Supplied>;
+
+}  // namespace libraft::protocol

@@ -1,0 +1,112 @@
+// Output: what the state machines of the protocol want done. They do no input or output themselves.
+#pragma once
+
+#include "codec/rpc.hpp"
+#include "core/input.hpp"
+#include "protocol/input.hpp"
+#include "protocol/marks.hpp"
+#include "protocol/recovery/actions.hpp"
+
+#include <libraft/divergence.hpp>
+#include <libraft/effects.hpp>
+#include <libraft/event.hpp>
+#include <libraft/logger.hpp>
+#include <libraft/status.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace libraft::protocol {
+
+/// A line for the logger.
+struct Report {
+  LogLevel level = LogLevel::info;
+  std::string text;
+};
+/// An RPC could not be decoded.
+struct RpcUnreadable {};
+/// Protocol::peers() may have changed.
+struct PeersChanged {};
+
+/// See core::Output::permit.
+struct CampaignPermit {
+  core::Output::Permit wish;
+};
+/// Transfers leadership, after the proposals that wait.
+struct HandOver {
+  NodeId successor;
+};
+
+/// Proposes these entries together, in the current term. Each has its envelope.
+struct AppendBatch {
+  BatchId batch;
+  std::vector<Bytes> entries;
+};
+/// Asks for a read index.
+struct ReadCommit {};
+/// These calls of submit() have ended. Each Settled has the ticket of its Submission.
+struct CallsApplied {
+  std::vector<Settled> results;
+};
+struct CallFailed {
+  std::uint64_t ticket = 0;
+  std::error_code error;
+};
+
+/// Without an error, the change can go to the core.
+struct ChangeJudged {
+  std::uint64_t number = 0;
+  std::error_code error;
+};
+/// Only another leader can judge the change. Transfers leadership, and then refuses the change.
+struct ChangeHandedOver {
+  std::uint64_t number = 0;
+  std::optional<NodeId> successor;
+};
+
+/// Takes a checkpoint when the state machine has applied the entry `at`. Replaces an order that has not begun.
+struct TakeCheckpoint {
+  rpc::RoundId round;
+  LogIndex at;
+  bool has_digest = false;
+};
+struct Verified {
+  std::uint64_t number = 0;
+  Result<Verification> result;
+};
+
+/// New kinds may be added. A Failure fails the node, after the messages have left.
+using Action =
+    std::variant<Report, Mark, Failure, RpcUnreadable, PeersChanged, CampaignPermit, HandOver, AppendBatch, ReadCommit,
+                 CallsApplied, CallFailed, ChangeJudged, ChangeHandedOver, TakeCheckpoint, Verified, StoreMetadata,
+                 Revelation, FindSnapshot, SupplyEntries, SupplySnapshot, CopyGivenUp>;
+
+struct Output {
+  std::vector<Outgoing> messages;
+  std::vector<Event> events;    ///< for later steps
+  std::vector<Action> actions;  ///< in the order in which they are due
+  /// For the core, within this step. Protocol::step() leaves none.
+  std::vector<core::Notice> notices;
+
+  void send(const rpc::Rpc& rpc);
+  void mark(Mark mark) { actions.emplace_back(mark); }
+  template <class... Args>
+  void log(LogLevel level, fmt::format_string<Args...> text, Args&&... args) {
+    actions.emplace_back(Report{level, fmt::format(text, std::forward<Args>(args)...)});
+  }
+  void clear();
+};
+
+/// The core appends or refuses a Propose as a whole. Those of at most this size let it use the room for uncommitted
+/// bytes almost up to its bound.
+[[nodiscard]] inline std::size_t proposal_bytes_max(const CoreOptions& options) {
+  constexpr std::size_t kFraction = 16;
+  return std::min(options.append_bytes_max, options.uncommitted_bytes_max / kFraction);
+}
+
+}  // namespace libraft::protocol

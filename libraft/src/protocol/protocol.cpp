@@ -1,0 +1,171 @@
+#include "protocol/protocol.hpp"
+
+#include "base/overloaded.hpp"
+#include "codec/rpc_codec.hpp"
+#include "core/queries.hpp"
+
+#include <algorithm>
+#include <type_traits>
+#include <utility>
+
+namespace libraft::protocol {
+namespace {
+
+static_assert(std::is_copy_constructible_v<Protocol> && std::is_copy_assignable_v<Protocol>);
+
+template <class... Kinds>
+bool is_one_of(const rpc::Body& body) {
+  return (std::holds_alternative<Kinds>(body) || ...);
+}
+
+bool is_kind_of_request(const rpc::Body& body) {
+  return is_one_of<rpc::Handshake, rpc::EntriesWanted, rpc::SnapshotWanted, rpc::AddressesWanted, rpc::Forwarded,
+                   rpc::JoinWanted, rpc::CheckpointWanted>(body);
+}
+
+void pass_on(const core::Output& wanted, Output& out) {
+  for (const NodeId peer : wanted.probes) out.send(rpc::request_to(peer, {}, rpc::Probe{}));
+  if (wanted.permit != core::Output::Permit::keep) out.actions.emplace_back(CampaignPermit{wanted.permit});
+  if (wanted.handover) {
+    out.log(LogLevel::info, "handing over to node {}, the preferred leader", wanted.handover->value);
+    out.actions.emplace_back(HandOver{*wanted.handover});
+  }
+  if (wanted.needs_time) out.events.emplace_back(TimeAdvanced{});
+}
+
+}  // namespace
+
+Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup setup)
+    : options_(&options),
+      self_(start.recovered.identity),
+      reads_rpcs_(start.versions.newest.cluster >= kNotesClusterVersion),
+      core_(core::make_core(options.core, start,
+                            {options.sleep_interval, options.preferred_leader, setup.gates_campaigns})),
+      status_(core_.status()),
+      handshake_(options.core, start, std::move(setup.metadata)),
+      forwarding_(setup.origin),
+      joining_(options, status_),
+      addresses_(self_.node, options.bootstrap.value_or(Configuration{})),
+      comparison_(setup.origin, setup.rpc_bytes_max, start.now) {
+  follow_members();
+}
+
+const Event* Protocol::step(TimePoint now, Input& input, Effects& effects, Output& out) {
+  const Context context{*options_, self_, core_, status_, now, out};
+  const Event* handled = nullptr;
+  std::visit(base::Overloaded{
+                 [&](core::Input& for_core) { handled = step_core(context, for_core, effects); },
+                 [&](Tick&) { on_tick(context); },
+                 [&](Flush&) { on_flush(context); },
+                 [&](Submitted& calls) { forwarding_.take(context, std::move(calls)); },
+                 [&](BatchAppended& batch) { forwarding_.take(context, batch); },
+                 [&](CommitRead& read) { forwarding_.take(context, read); },
+                 [&](CommandsSettled& settled) { forwarding_.take(context, std::move(settled)); },
+                 [&](StateRestored& restored) { forwarding_.take(context, restored); },
+                 [&](PeerLost& lost) { addresses_.take(context, lost); },
+                 [&](ChangeWanted& change) { addresses_.take(context, std::move(change)); },
+                 [&](VerifyWanted& request) { comparison_.take(context, request); },
+                 [&](CheckpointTaken& taken) { comparison_.take(context, std::move(taken)); },
+                 [&](PlainSnapshotSaved& saved) { handshake_.set_plain_snapshot(context, saved.digest); },
+                 [&](SnapshotFound& found) { repair_source_.on_found(context, found.result); },
+                 [&](Supplied& data) { RepairSource::on_supplied(context, data.route, std::move(data.reply)); },
+             },
+             input);
+  for (core::Notice& notice : out.notices) {
+    Effects none;
+    pass_on(core::step(core_, now, std::move(notice), none), out);
+  }
+  out.notices.clear();
+  return handled;
+}
+
+const Event* Protocol::step_core(const Context& context, core::Input& input, Effects& effects) {
+  const Event* const event = std::get_if<Event>(&input);
+  if (event == nullptr) {
+    auto* const round = std::get_if<core::RoundEnded>(&std::get<core::Notice>(input));
+    if (round != nullptr && !is_idle()) round->is_busy = true;
+  } else if (const auto* received = std::get_if<MessageReceived>(event)) {
+    if (!on_message(context, received->message)) return nullptr;
+  }
+  const core::Output wanted = core::step(core_, context.now, input, effects);
+  pass_on(wanted, context.out);
+  if (event == nullptr || wanted.is_dropped) return nullptr;
+  const CoreStatus before = std::exchange(status_, core_.status());
+  if (members_at_ != core_.configuration().at) {
+    follow_members();
+    context.out.actions.emplace_back(PeersChanged{});
+  }
+  for (Outgoing& outgoing : effects.messages) handshake_.attach(context, outgoing.message);
+  handshake_.on_step(context, *event, before);
+  if (effects.restore) comparison_.on_restore();
+  return event;
+}
+
+bool Protocol::on_message(const Context& context, const Message& message) {
+  const NodeId peer = message.route.from;
+  const codec::Unpacked unpacked = codec::unpack(message, reads_rpcs_);
+  if (unpacked.error) context.out.actions.emplace_back(RpcUnreadable{});
+  if (!unpacked.is_for_core) context.out.notices.emplace_back(core::RpcReceived{peer, !is_request(message.body)});
+  if (core::awaits_voters(core_) && is_request(message.body)) handshake_.ask_latecomer(context, peer);
+  handshake_.on_message(context, message);
+  for (const rpc::Rpc& rpc : unpacked.rpcs) {
+    if (!handshake_.on_rpc(context, rpc)) return false;
+    // Only a handshake is attached, and the core answers a probe.
+    if (!rpc.is_attached && !is_one_of<rpc::Probe>(rpc.body)) on_rpc(context, rpc);
+  }
+  return unpacked.is_for_core;
+}
+
+void Protocol::on_rpc(const Context& context, const rpc::Rpc& rpc) {
+  if (rpc.is_request != is_kind_of_request(rpc.body) || is_of_other_cluster(rpc.route, status_.founder)) {
+    const bool lacks_reply = rpc.is_request && !is_one_of<rpc::Handshake>(rpc.body);
+    if (lacks_reply) context.out.send(rpc::reply_to(rpc.route, context.members().founder, rpc::Declined{}));
+    return;
+  }
+  RepairSource::on_rpc(context, rpc);
+  forwarding_.on_rpc(context, rpc);
+  joining_.on_rpc(context, rpc, addresses_.in_use());
+  addresses_.on_rpc(context, rpc);
+  comparison_.on_rpc(context, rpc);
+}
+
+void Protocol::on_tick(const Context& context) {
+  handshake_.on_time(context);
+  forwarding_.on_time(context);
+  joining_.on_time(context);
+  addresses_.on_time(context);
+  comparison_.on_time(context);
+  if (core_.next_deadline() <= context.now) context.out.events.emplace_back(TimeAdvanced{});
+}
+
+void Protocol::on_flush(const Context& context) {
+  forwarding_.flush(context);
+  if (core::awaits_voters(core_) && handshake_.have_all_answered(context)) {
+    context.out.notices.emplace_back(core::VotersAnswered{});
+  }
+}
+
+TimePoint Protocol::next_deadline() const {
+  // A peer that is down does not wake a quiescent node. It sends a handshake itself when it starts.
+  const TimePoint of_handshake = core::is_quiescent(core_) ? kNever : handshake_.next_deadline();
+  return std::min({core_.next_deadline(), of_handshake, forwarding_.next_deadline(), joining_.next_deadline(),
+                   addresses_.next_deadline(), comparison_.next_deadline()});
+}
+
+/// Returns true if no machine waits for a peer or for the timers of the core.
+bool Protocol::is_idle() const {
+  return forwarding_.is_idle() && joining_.is_idle() && addresses_.is_idle() && comparison_.is_idle();
+}
+
+void Protocol::follow_members() {
+  members_at_ = core_.configuration().at;
+  addresses_.update(core_.configuration().value, core_.address_history());
+}
+
+Configuration Protocol::peers() const {
+  Configuration peers = addresses_.in_use();
+  if (joining_.contact()) peers.learners.push_back(*joining_.contact());
+  return peers;
+}
+
+}  // namespace libraft::protocol

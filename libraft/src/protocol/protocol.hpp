@@ -1,0 +1,79 @@
+// Protocol: all rules of a running node, as one value without a clock, threads or I/O.
+//
+// The core is Raft. The state machines beside it talk to their peers by auxiliary RPCs. They read the core, and change
+// it only through its inputs. None of them calls another one. This class gives each input to those that need it.
+#pragma once
+
+#include "protocol/addresses.hpp"
+#include "protocol/comparison.hpp"
+#include "protocol/context.hpp"
+#include "protocol/forwarding.hpp"
+#include "protocol/handshake.hpp"
+#include "protocol/input.hpp"
+#include "protocol/joining.hpp"
+#include "protocol/recovery/repair_source.hpp"
+
+#include <libraft/core.hpp>
+#include <libraft/export.hpp>
+
+#include <cstddef>
+#include <cstdint>
+
+namespace libraft::protocol {
+
+/// The same inputs give the same effects and output, also in a copy.
+class LIBRAFT_EXPORT Protocol {
+ public:
+  struct Setup {
+    Metadata metadata;              ///< the stored ones
+    std::uint64_t origin = 0;       ///< a random number that no other core has used
+    std::size_t rpc_bytes_max = 0;  ///< of the transport
+    bool gates_campaigns = false;   ///< see core::Policy
+  };
+
+  /// `options` outlive the protocol and its copies.
+  Protocol(const NodeOptions& options, const CoreStart& start, Setup setup);
+
+  /// Handles one input, whose data it may take, and adds to `out`. If the core has handled an event, it replaces the
+  /// contents of `effects` and returns the event, which lies in `input`. Otherwise it returns null.
+  const Event* step(TimePoint now, Input& input, Effects& effects, Output& out);
+  /// Returns when to pass the next Tick.
+  [[nodiscard]] TimePoint next_deadline() const;
+
+  [[nodiscard]] const Identity& self() const { return self_; }
+  [[nodiscard]] const Core& core() const { return core_; }
+  /// That of the core after its last event.
+  [[nodiscard]] const CoreStatus& status() const { return status_; }
+  /// Returns the nodes that the transport must reach, with their addresses.
+  [[nodiscard]] Configuration peers() const;
+  [[nodiscard]] const Addresses& addresses() const { return addresses_; }
+  [[nodiscard]] const Comparison& comparison() const { return comparison_; }
+  [[nodiscard]] const Forwarding& forwarding() const { return forwarding_; }
+  [[nodiscard]] const Handshake& handshake() const { return handshake_; }
+
+ private:
+  const Event* step_core(const Context& context, core::Input& input, Effects& effects);
+  /// Returns true if the core gets the message too.
+  [[nodiscard]] bool on_message(const Context& context, const Message& message);
+  void on_rpc(const Context& context, const rpc::Rpc& rpc);
+  void on_tick(const Context& context);
+  void on_flush(const Context& context);
+  void follow_members();
+  [[nodiscard]] bool is_idle() const;
+
+  const NodeOptions* options_;
+  Identity self_;
+  bool reads_rpcs_;
+  Core core_;
+  CoreStatus status_;
+  LogId members_at_;  // of the configuration that `addresses_` has
+
+  Handshake handshake_;
+  RepairSource repair_source_;
+  Forwarding forwarding_;
+  Joining joining_;
+  Addresses addresses_;
+  Comparison comparison_;
+};
+
+}  // namespace libraft::protocol
