@@ -73,7 +73,7 @@ else()
   set(tls tls/none transport/tcp/no_tls)
 endif()
 libraft_library(libraft OUTPUT_NAME raft-cpp EXPORT_NAME libraft
-  DIRS node runtime setup storage storage/shared storage/wal threads transport transport/tcp transport/tcp/shared ${tls})
+  DIRS node runtime setup storage storage/segment storage/shared storage/wal threads transport transport/tcp transport/tcp/shared ${tls})
 target_link_libraries(libraft PUBLIC libraft_core Asio::Asio Threads::Threads PRIVATE fmt::fmt)
 if(Asio_VERSION_NUMBER)
   configure_file(${PROJECT_SOURCE_DIR}/cmake/asio_version.hpp.in generated/libraft/detail/asio_version.hpp @ONLY)

@@ -40,6 +40,7 @@ if(LIBRAFT_BUILD_FUZZERS AND TARGET kvserver_lib)
     ${readable}/src/http_transport/message_json_*.cpp ${readable}/src/http_transport/wire_names.cpp
     ${http}/src/http/*.cpp ${http}/src/http/no_tls/*.cpp
     ${testkit}/disk/fault_*.cpp ${PROJECT_SOURCE_DIR}/libraft/src/storage/*.cpp
+    ${PROJECT_SOURCE_DIR}/libraft/src/storage/segment/*.cpp
     ${PROJECT_SOURCE_DIR}/libraft/src/storage/wal/*.cpp ${PROJECT_SOURCE_DIR}/libraft/src/threads/*.cpp
     ${PROJECT_SOURCE_DIR}/libraft/admin/src/admin/labels.cpp)
   add_library(fuzzed_kvserver STATIC ${fuzzed})
@@ -65,7 +66,7 @@ endif()
 
 if(LIBRAFT_BUILD_FUZZERS)
   file(GLOB storage CONFIGURE_DEPENDS
-    ${PROJECT_SOURCE_DIR}/libraft/src/storage/wal/*.cpp ${PROJECT_SOURCE_DIR}/libraft/src/storage/wal_storage.cpp
+    ${PROJECT_SOURCE_DIR}/libraft/src/storage/wal/*.cpp ${PROJECT_SOURCE_DIR}/libraft/src/storage/segment/*.cpp
     ${PROJECT_SOURCE_DIR}/libraft/src/storage/posix_file_system.cpp
     ${PROJECT_SOURCE_DIR}/libraft/testkit/src/disk/*.cpp
     ${PROJECT_SOURCE_DIR}/libraft/testkit/src/conformance/storage_model.cpp)

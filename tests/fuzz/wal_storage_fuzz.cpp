@@ -19,7 +19,7 @@
 
 #include "conformance/storage_model.hpp"
 #include "fuzz/fuzz.hpp"
-#include "storage/wal/record.hpp"
+#include "storage/segment/record.hpp"
 
 namespace {
 

@@ -6,8 +6,8 @@
 
 #include <libraft/salvage.hpp>
 
+#include "storage/segment/manifest.hpp"
 #include "storage/wal/intact_records.hpp"
-#include "storage/wal/mark.hpp"
 
 namespace libraft::test::shared_logs {
 

@@ -5,7 +5,7 @@
 #include <libraft/testkit/fault_file_system.hpp>
 
 #include "conformance/storage_model.hpp"
-#include "storage/wal/record.hpp"
+#include "storage/segment/record.hpp"
 #include "support/catch.hpp"
 #include "support/hex.hpp"
 #include "support/temporary_directory.hpp"

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "storage/wal/file_errors.hpp"
+#include "storage/segment/fault.hpp"
 
 namespace libraft::shared {
 

@@ -11,8 +11,8 @@
 #include <unordered_map>
 #include <vector>
 
+#include "storage/segment/record.hpp"
 #include "storage/shared/records.hpp"
-#include "storage/wal/record.hpp"
 
 namespace libraft::shared {
 

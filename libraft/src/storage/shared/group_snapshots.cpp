@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "storage/wal/file_errors.hpp"
-#include "storage/wal/snapshot_files.hpp"
+#include "storage/segment/fault.hpp"
+#include "storage/segment/snapshots.hpp"
 
 namespace libraft::shared {
 

@@ -6,8 +6,8 @@
 
 #include <utility>
 
+#include "storage/segment/fault.hpp"
 #include "storage/shared/log_salvage.hpp"
-#include "storage/wal/file_errors.hpp"
 
 namespace libraft::shared {
 namespace {

@@ -11,16 +11,16 @@
 #include <string_view>
 #include <system_error>
 
+#include "storage/segment/manifest_files.hpp"
+#include "storage/segment/retired_files.hpp"
+#include "storage/segment/writer.hpp"
 #include "storage/shared/faults.hpp"
 #include "storage/shared/group_index.hpp"
+#include "storage/shared/group_manifest.hpp"
+#include "storage/shared/hint_files.hpp"
 #include "storage/shared/log_replay.hpp"
 #include "storage/shared/records.hpp"
-#include "storage/shared/roster.hpp"
-#include "storage/shared/summaries.hpp"
 #include "storage/wal/log_scan.hpp"
-#include "storage/wal/mark_files.hpp"
-#include "storage/wal/retired_files.hpp"
-#include "storage/wal/segment_writer.hpp"
 
 namespace libraft::shared {
 

@@ -8,10 +8,10 @@
 #include <memory>
 #include <utility>
 
+#include "storage/shared/group_manifest.hpp"
 #include "storage/shared/group_snapshots.hpp"
 #include "storage/shared/log_replay.hpp"
 #include "storage/shared/log_salvage.hpp"
-#include "storage/shared/roster.hpp"
 #include "storage/shared/stored_group.hpp"
 
 namespace libraft {

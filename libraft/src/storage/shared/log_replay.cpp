@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "base/little_endian.hpp"
-#include "storage/shared/roster.hpp"
-#include "storage/wal/file_errors.hpp"
+#include "storage/segment/fault.hpp"
+#include "storage/shared/group_manifest.hpp"
 #include "storage/wal/log_scan.hpp"
 
 namespace libraft::shared {

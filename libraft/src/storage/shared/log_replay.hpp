@@ -9,11 +9,11 @@
 #include <string>
 #include <vector>
 
+#include "storage/segment/manifest_files.hpp"
+#include "storage/segment/reader.hpp"
+#include "storage/segment/salvage.hpp"
 #include "storage/shared/group_index.hpp"
-#include "storage/shared/summaries.hpp"
-#include "storage/wal/damaged_files.hpp"
-#include "storage/wal/mark_files.hpp"
-#include "storage/wal/segment_reader.hpp"
+#include "storage/shared/hint_files.hpp"
 
 namespace libraft::shared {
 

@@ -13,10 +13,10 @@
 #include <vector>
 
 #include "base/little_endian.hpp"
+#include "storage/segment/fault.hpp"
+#include "storage/segment/salvage.hpp"
+#include "storage/shared/group_manifest.hpp"
 #include "storage/shared/late_states.hpp"
-#include "storage/shared/roster.hpp"
-#include "storage/wal/damaged_files.hpp"
-#include "storage/wal/file_errors.hpp"
 #include "storage/wal/intact_records.hpp"
 #include "storage/wal/log_scan.hpp"
 

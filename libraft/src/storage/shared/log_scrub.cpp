@@ -7,10 +7,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/segment/fault.hpp"
+#include "storage/segment/reader.hpp"
+#include "storage/segment/snapshots.hpp"
 #include "storage/wal/device_file.hpp"
-#include "storage/wal/file_errors.hpp"
-#include "storage/wal/segment_reader.hpp"
-#include "storage/wal/snapshot_files.hpp"
 
 namespace libraft::shared {
 namespace {

@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/wal/record.hpp"
+#include "storage/segment/record.hpp"
 
 namespace libraft::shared {
 

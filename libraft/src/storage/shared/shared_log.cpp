@@ -10,9 +10,9 @@
 #include <thread>
 #include <utility>
 
-#include "storage/shared/driven_log.hpp"
 #include "storage/shared/group_storage.hpp"
 #include "storage/shared/open_log.hpp"
+#include "storage/shared/shared_log.hpp"
 
 namespace libraft {
 namespace shared {

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "storage/wal/snapshot_files.hpp"
+#include "storage/segment/snapshots.hpp"
 
 namespace libraft::shared {
 namespace {

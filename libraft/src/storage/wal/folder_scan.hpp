@@ -7,9 +7,9 @@
 #include <optional>
 #include <string>
 
+#include "storage/segment/manifest_files.hpp"
+#include "storage/segment/snapshots.hpp"
 #include "storage/wal/log_scan.hpp"
-#include "storage/wal/mark_files.hpp"
-#include "storage/wal/snapshot_files.hpp"
 
 namespace libraft::wal {
 

@@ -7,10 +7,10 @@
 
 #include <utility>
 
-#include "storage/wal/damaged_files.hpp"
-#include "storage/wal/file_errors.hpp"
+#include "storage/segment/fault.hpp"
+#include "storage/segment/reader.hpp"
+#include "storage/segment/salvage.hpp"
 #include "storage/wal/log_scan.hpp"
-#include "storage/wal/segment_reader.hpp"
 
 namespace libraft::wal {
 namespace {

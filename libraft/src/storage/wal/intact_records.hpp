@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/wal/record.hpp"
+#include "storage/segment/record.hpp"
 
 namespace libraft::wal {
 

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "storage/batch_rules.hpp"
-#include "storage/wal/file_errors.hpp"
+#include "storage/segment/fault.hpp"
 
 namespace libraft::wal {
 namespace {

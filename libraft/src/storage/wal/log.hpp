@@ -14,11 +14,11 @@
 #include <system_error>
 #include <vector>
 
-#include "storage/wal/log_outline.hpp"
+#include "storage/segment/retired_files.hpp"
+#include "storage/segment/writer.hpp"
 #include "storage/wal/log_scan.hpp"
 #include "storage/wal/log_state.hpp"
-#include "storage/wal/retired_files.hpp"
-#include "storage/wal/segment_writer.hpp"
+#include "storage/wal/segment_index.hpp"
 
 namespace libraft::wal {
 

@@ -9,8 +9,8 @@
 #include <memory>
 #include <utility>
 
-#include "storage/wal/file_errors.hpp"
-#include "storage/wal/log_outline.hpp"
+#include "storage/segment/fault.hpp"
+#include "storage/wal/segment_index.hpp"
 
 namespace libraft::wal {
 namespace {

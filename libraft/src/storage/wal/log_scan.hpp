@@ -16,10 +16,10 @@
 #include <string_view>
 #include <vector>
 
+#include "storage/segment/manifest.hpp"
+#include "storage/segment/reader.hpp"
+#include "storage/segment/record.hpp"
 #include "storage/wal/log_state.hpp"
-#include "storage/wal/mark.hpp"
-#include "storage/wal/record.hpp"
-#include "storage/wal/segment_reader.hpp"
 
 namespace libraft::wal {
 

@@ -8,7 +8,7 @@
 
 #include "storage/configurations_in_log.hpp"
 #include "storage/entry_marks.hpp"
-#include "storage/wal/record.hpp"
+#include "storage/segment/record.hpp"
 
 namespace libraft::wal {
 

@@ -8,8 +8,8 @@
 #include <optional>
 #include <vector>
 
+#include "storage/segment/manifest_files.hpp"
 #include "storage/wal/intact_records.hpp"
-#include "storage/wal/mark_files.hpp"
 
 namespace libraft::wal {
 

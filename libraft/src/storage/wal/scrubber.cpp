@@ -7,9 +7,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/segment/fault.hpp"
+#include "storage/segment/reader.hpp"
 #include "storage/wal/device_file.hpp"
-#include "storage/wal/file_errors.hpp"
-#include "storage/wal/segment_reader.hpp"
 
 namespace libraft::wal {
 

@@ -5,7 +5,7 @@
 #include "simulation/hosts.hpp"
 #include "simulation/simulated_disk.hpp"
 #include "simulation/simulated_runtime.hpp"
-#include "storage/shared/driven_log.hpp"
+#include "storage/shared/shared_log.hpp"
 
 #include <libraft/testkit/fault_file_system.hpp>
 

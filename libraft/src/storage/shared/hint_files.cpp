@@ -1,4 +1,4 @@
-#include "storage/shared/summaries.hpp"
+#include "storage/shared/hint_files.hpp"
 
 #include <fmt/format.h>
 

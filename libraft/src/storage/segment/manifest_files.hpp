@@ -13,7 +13,7 @@
 #include <string_view>
 #include <system_error>
 
-#include "storage/wal/mark.hpp"
+#include "storage/segment/manifest.hpp"
 
 namespace libraft::wal {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/wal/record.hpp"
+#include "storage/segment/record.hpp"
 
 namespace libraft::wal {
 

@@ -1,4 +1,4 @@
-#include "storage/wal/mark_files.hpp"
+#include "storage/segment/manifest_files.hpp"
 
 #include <libraft/error.hpp>
 
@@ -7,8 +7,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/segment/fault.hpp"
 #include "storage/wal/device_file.hpp"
-#include "storage/wal/file_errors.hpp"
 #include "storage/wal/log_scan.hpp"
 
 namespace libraft::wal {

@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include "storage/segment/record.hpp"
 #include "storage/wal/log_state.hpp"
-#include "storage/wal/record.hpp"
 
 namespace libraft::wal {
 

@@ -1,4 +1,4 @@
-#include "storage/wal/folder_salvage.hpp"
+#include "storage/wal/wal_salvage.hpp"
 
 #include <libraft/error.hpp>
 
@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "storage/batch_rules.hpp"
-#include "storage/wal/damaged_files.hpp"
-#include "storage/wal/file_errors.hpp"
+#include "storage/segment/fault.hpp"
+#include "storage/segment/salvage.hpp"
 #include "storage/wal/intact_records.hpp"
 #include "storage/wal/reconstruction.hpp"
 

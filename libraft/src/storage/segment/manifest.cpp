@@ -1,4 +1,4 @@
-#include "storage/wal/mark.hpp"
+#include "storage/segment/manifest.hpp"
 
 #include <libraft/codec.hpp>
 #include <libraft/error.hpp>

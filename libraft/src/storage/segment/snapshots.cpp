@@ -1,4 +1,4 @@
-#include "storage/wal/snapshot_files.hpp"
+#include "storage/segment/snapshots.hpp"
 
 #include <libraft/codec.hpp>
 #include <libraft/error.hpp>
@@ -14,8 +14,8 @@
 
 #include "base/digest.hpp"
 #include "base/little_endian.hpp"
+#include "storage/segment/fault.hpp"
 #include "storage/wal/device_file.hpp"
-#include "storage/wal/file_errors.hpp"
 
 namespace libraft::wal {
 namespace {

@@ -1,9 +1,9 @@
-#include "storage/wal/retired_files.hpp"
+#include "storage/segment/retired_files.hpp"
 
 #include <algorithm>
 #include <utility>
 
-#include "storage/wal/file_errors.hpp"
+#include "storage/segment/fault.hpp"
 #include "storage/wal/log_scan.hpp"
 
 namespace libraft::wal {

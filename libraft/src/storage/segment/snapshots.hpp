@@ -18,8 +18,8 @@
 #include <string_view>
 #include <system_error>
 
+#include "storage/segment/retired_files.hpp"
 #include "storage/wal/log_scan.hpp"
-#include "storage/wal/retired_files.hpp"
 
 namespace libraft::wal {
 

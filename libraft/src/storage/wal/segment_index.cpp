@@ -1,4 +1,4 @@
-#include "storage/wal/log_outline.hpp"
+#include "storage/wal/segment_index.hpp"
 
 #include "storage/varint.hpp"
 

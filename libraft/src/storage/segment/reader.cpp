@@ -1,4 +1,4 @@
-#include "storage/wal/segment_reader.hpp"
+#include "storage/segment/reader.hpp"
 
 #include <libraft/error.hpp>
 

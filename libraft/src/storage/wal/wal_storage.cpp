@@ -15,14 +15,14 @@
 #include <utility>
 
 #include "storage/batch_rules.hpp"
-#include "storage/wal/file_errors.hpp"
-#include "storage/wal/folder_salvage.hpp"
+#include "storage/segment/fault.hpp"
+#include "storage/segment/manifest_files.hpp"
+#include "storage/segment/retired_files.hpp"
+#include "storage/segment/snapshots.hpp"
 #include "storage/wal/folder_scan.hpp"
 #include "storage/wal/log.hpp"
-#include "storage/wal/mark_files.hpp"
-#include "storage/wal/retired_files.hpp"
 #include "storage/wal/scrubber.hpp"
-#include "storage/wal/snapshot_files.hpp"
+#include "storage/wal/wal_salvage.hpp"
 
 namespace libraft {
 namespace {

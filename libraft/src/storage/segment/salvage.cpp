@@ -1,4 +1,4 @@
-#include "storage/wal/damaged_files.hpp"
+#include "storage/segment/salvage.hpp"
 
 #include <libraft/error.hpp>
 
@@ -10,7 +10,7 @@
 #include <string_view>
 #include <utility>
 
-#include "storage/wal/file_errors.hpp"
+#include "storage/segment/fault.hpp"
 
 namespace libraft::wal {
 namespace {

@@ -10,8 +10,8 @@
 #include <system_error>
 #include <utility>
 
-#include "storage/wal/record.hpp"
-#include "storage/wal/retired_files.hpp"
+#include "storage/segment/record.hpp"
+#include "storage/segment/retired_files.hpp"
 
 namespace libraft::wal {
 

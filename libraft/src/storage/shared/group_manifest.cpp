@@ -1,4 +1,4 @@
-#include "storage/shared/roster.hpp"
+#include "storage/shared/group_manifest.hpp"
 
 #include <libraft/error.hpp>
 
@@ -9,8 +9,8 @@
 #include <charconv>
 
 #include "base/little_endian.hpp"
+#include "storage/segment/fault.hpp"
 #include "storage/wal/device_file.hpp"
-#include "storage/wal/file_errors.hpp"
 
 namespace libraft::shared {
 namespace {

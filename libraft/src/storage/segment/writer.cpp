@@ -1,11 +1,11 @@
-#include "storage/wal/segment_writer.hpp"
+#include "storage/segment/writer.hpp"
 
 #include <libraft/error.hpp>
 
 #include <algorithm>
 #include <utility>
 
-#include "storage/wal/file_errors.hpp"
+#include "storage/segment/fault.hpp"
 #include "storage/wal/log_scan.hpp"
 
 namespace libraft::wal {

@@ -1,4 +1,4 @@
-#include "storage/wal/record.hpp"
+#include "storage/segment/record.hpp"
 
 #include <libraft/codec.hpp>
 #include <libraft/error.hpp>
