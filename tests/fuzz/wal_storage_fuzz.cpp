@@ -19,7 +19,7 @@
 
 #include "conformance/storage_model.hpp"
 #include "fuzz/fuzz.hpp"
-#include "storage/segment/record.hpp"
+#include "storage/segment/manifest.hpp"
 
 namespace {
 
@@ -202,12 +202,12 @@ std::uint64_t some_number(Choices& choices) {
 }
 
 void try_made(Choices choices) {
-  constexpr std::array kTypes{wal::RecordType::noop,          wal::RecordType::command,
-                              wal::RecordType::hard_state,    wal::RecordType::truncation,
-                              wal::RecordType::start,         wal::RecordType::segment,
-                              wal::RecordType::configuration, static_cast<wal::RecordType>(99)};
+  constexpr std::array kTypes{storage::RecordType::noop,          storage::RecordType::command,
+                              storage::RecordType::hard_state,    storage::RecordType::truncation,
+                              storage::RecordType::start,         storage::RecordType::segment,
+                              storage::RecordType::configuration, static_cast<storage::RecordType>(99)};
   const Entry configuration = testkit::configuration_entry(1, 1);
-  wal::SegmentHead head;
+  storage::SegmentHead head;
   head.identity = testkit::sample_identity();
   head.start = {{some_number(choices)}, {some_number(choices)}};
   head.last = choices.below(4) != 0 ? head.start : LogId{{some_number(choices)}, {some_number(choices)}};
@@ -216,8 +216,8 @@ void try_made(Choices choices) {
   std::uint64_t index = head.last.index.value;
   std::string write;
   for (bool is_first = true; is_first || !choices.at_end(); is_first = false) {
-    wal::WriteEncoder encoder({1, log.size()}, checksum, write);
-    if (is_first) encoder.add(wal::RecordType::segment, {{1}, {}}, wal::encode_head(head));
+    storage::WriteEncoder encoder({1, log.size()}, checksum, write);
+    if (is_first) encoder.add(storage::RecordType::segment, {{1}, {}}, storage::encode_head(head));
     for (std::size_t records = choices.below(4); records > 0; --records) {
       const auto type = kTypes[choices.below(kTypes.size())];
       // Often choose the right next number. Otherwise the storage would refuse everything.
@@ -225,7 +225,7 @@ void try_made(Choices choices) {
       const LogId id{{index}, {1 + choices.below(3)}};
       const std::string_view data = choices.bytes(choices.below(12));
       // No fuzzer guesses a valid configuration.
-      const bool is_valid = type == wal::RecordType::configuration && data.size() < 6;
+      const bool is_valid = type == storage::RecordType::configuration && data.size() < 6;
       encoder.add(type, id, is_valid ? configuration.data.view() : data);
     }
     if (choices.below(16) != 0) checksum = encoder.checksum();

@@ -163,6 +163,18 @@ function check_core_arrow(target,   from, to) {
   if (level(to) > level(from)) breach("core/" from " may not include core/" to ", which has a higher level")
 }
 
+# Returns "wal" for "storage/wal/log.hpp", and "" for a file that is directly in storage/.
+function storage_part(name,   steps) {
+  return split(name, steps, "/") > 2 ? steps[2] : ""
+}
+
+# wal/ and shared/ stand on segment/, and do not know each other. The files beside these folders know none of them.
+function check_storage_arrow(target,   from, to) {
+  from = storage_part(substr(path, 13))
+  to = storage_part(target)
+  if (to != "" && to != from && (to != "segment" || from == "")) breach("storage/" from " may not include " target)
+}
+
 FNR == 1 {
   path = FILENAME
   sub(root "/", "", path)
@@ -179,6 +191,7 @@ FNR == 1 {
   group = group_of(target, quote)
   if (group != "" && !((layer, group) in allowed)) breach(layer " may not include " target " (" group ")")
   if (layer == "src:core" && group == "src:core") check_core_arrow(target)
+  if (layer == "src:storage" && group == "src:storage") check_storage_arrow(target)
 }
 
 # Returns whether the files that `at` includes lead back to `home`.

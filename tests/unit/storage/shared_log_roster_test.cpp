@@ -153,9 +153,10 @@ TEST_CASE("a shared log whose mark has no roster opens and gets one") {
   Survivors groups;
   groups.begin_with_votes();
   groups.close();
-  wal::Mark older = groups.mark();
+  storage::Manifest older = groups.mark();
   older.appendix.clear();
-  for (const std::string& path : kMarkPaths) groups.disk.put(path, wal::encode_mark_file({99, older, std::nullopt}));
+  for (const std::string& path : kMarkPaths)
+    groups.disk.put(path, storage::encode_manifest_file({99, older, std::nullopt}));
   const testkit::DiskImage whole = groups.disk.image();
   groups.damage(text_of(1, 1));
   groups.require_refusal("The mark has no roster");

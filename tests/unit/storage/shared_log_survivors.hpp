@@ -7,7 +7,7 @@
 #include <libraft/salvage.hpp>
 
 #include "storage/segment/manifest.hpp"
-#include "storage/wal/intact_records.hpp"
+#include "storage/segment/salvage.hpp"
 
 namespace libraft::test::shared_logs {
 
@@ -71,18 +71,17 @@ struct Survivors : Groups {
   [[nodiscard]] std::vector<RecordPlace> records() {
     std::vector<RecordPlace> found;
     for (const std::string& path : segments()) {
-      const auto file = disk.open(path, OpenMode::read).value();
-      const auto note = [&](const wal::Place& place, const wal::Record& record) {
+      const auto note = [&](const storage::Place& place, const storage::Record& record) {
         found.push_back({path, place.offset, record.bytes});
-        return std::error_code{};
+        return storage::Fault{};
       };
-      REQUIRE(!wal::visit_intact_records(*file, file->size().value(), std::stoull(path.substr(5), nullptr, 16), note));
+      REQUIRE(!storage::visit_intact_records({&disk, "data"}, std::stoull(path.substr(5)), note));
     }
     return found;
   }
-  [[nodiscard]] wal::Mark mark() const {
+  [[nodiscard]] storage::Manifest mark() const {
     const std::string bytes = *disk.contents(kMarkPaths[0]);
-    return *wal::decode_mark_file(bytes.substr(0, wal::mark_file_bytes(bytes))).value().current;
+    return *storage::decode_manifest_file(bytes.substr(0, storage::manifest_file_bytes(bytes))).value().current;
   }
 
   /// Requires that no group has forgotten a vote, or an entry without saying so, and that all it reads is right.

@@ -5,7 +5,8 @@
 #include <libraft/testkit/fault_file_system.hpp>
 
 #include "conformance/storage_model.hpp"
-#include "storage/segment/record.hpp"
+#include "storage/segment/manifest.hpp"
+#include "storage/segment/snapshot_format.hpp"
 #include "support/catch.hpp"
 #include "support/hex.hpp"
 #include "support/temporary_directory.hpp"
@@ -73,7 +74,7 @@ std::string error_of(FileSystem& files, std::error_code expected) {
 }
 
 struct MadeRecord {
-  wal::RecordType type;
+  storage::RecordType type;
   LogId id;
   std::string data;
 };
@@ -81,7 +82,7 @@ struct MadeRecord {
 /// Returns the first log file, with these records as one write.
 std::string file_of(const std::vector<MadeRecord>& records) {
   std::string file;
-  wal::WriteEncoder encoder({1, 0}, 0, file);
+  storage::WriteEncoder encoder({1, 0}, 0, file);
   for (const MadeRecord& record : records) encoder.add(record.type, record.id, record.data);
   return file;
 }
@@ -250,9 +251,9 @@ TEST_CASE("entries of removed files may have been truncated before") {
 TEST_CASE("files of an older or newer release are refused with advice") {
   const auto with_version = [](char version) {
     FaultFileSystem disk;
-    std::string data = wal::encode_head({});
+    std::string data = storage::encode_head({});
     data[0] = version;
-    disk.put("data/0000000000000001.wal", file_of({{wal::RecordType::segment, {{1}, {}}, data}}));
+    disk.put("data/0000000000000001.wal", file_of({{storage::RecordType::segment, {{1}, {}}, data}}));
     return error_of(disk, errc::unsupported_version);
   };
   CHECK(with_version(1) ==
@@ -264,10 +265,47 @@ TEST_CASE("files of an older or newer release are refused with advice") {
         "again");
 }
 
+TEST_CASE("a newer cluster version in any file is refused with advice, and is not salvaged") {
+  Configuration newer;
+  newer.versions.cluster = kNewestClusterVersion + 1;
+  storage::SegmentHead head;
+  std::vector<MadeRecord> records{{storage::RecordType::segment, {{1}, {}}, storage::encode_head(head)}};
+  FaultFileSystem disk;
+  std::string path = "data/0000000000000001.wal";
+  SECTION("the first record of a segment") {
+    head.configuration.value = newer;
+    records[0].data = storage::encode_head(head);
+  }
+  SECTION("an entry") {
+    records.push_back({storage::RecordType::configuration, {{1}, {1}}, {}});
+    encode(newer, records[1].data);
+  }
+  SECTION("the manifest") {
+    storage::Manifest manifest;
+    manifest.side.genesis = newer;
+    path = "data/mark.1";
+    disk.put(path, storage::encode_manifest_file({1, manifest, std::nullopt}));
+  }
+  SECTION("the snapshot") {
+    SnapshotMeta meta;
+    meta.last = {{1}, {1}};
+    meta.configuration.value = newer;
+    path = "data/snapshot";
+    disk.put(path, storage::encode_trailer({}, meta));
+  }
+  disk.put("data/0000000000000001.wal", file_of(records));
+  const std::string advice = error_of(disk, errc::unsupported_version);
+  CHECK_THAT(advice, StartsWith(path + ": "));
+  CHECK_THAT(advice, Catch::Matchers::EndsWith("Use that release again"));
+  const auto salvaged = small_wal(disk);
+  CHECK(salvaged->salvage().error() == errc::unsupported_version);
+  CHECK(salvaged->error_detail() == advice);
+}
+
 TEST_CASE("an invalid configuration in the log is damage") {
   FaultFileSystem disk;
-  disk.put("data/0000000000000001.wal", file_of({{wal::RecordType::segment, {{1}, {}}, wal::encode_head({})},
-                                                 {wal::RecordType::configuration, {{1}, {1}}, "no members"}}));
+  disk.put("data/0000000000000001.wal", file_of({{storage::RecordType::segment, {{1}, {}}, storage::encode_head({})},
+                                                 {storage::RecordType::configuration, {{1}, {1}}, "\x01no members"}}));
   CHECK(error_of(disk, errc::corrupt_data) == "data/0000000000000001.wal: byte 168: the configuration is invalid");
 }
 

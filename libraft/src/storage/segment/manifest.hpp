@@ -1,8 +1,7 @@
-// Mark: what a storage records about its log outside of the log. docs/formats.md describes the layout.
+// Manifest: what the files `mark.1` and `mark.2` record about a log. docs/formats.md describes their layout.
 #pragma once
 
 #include <libraft/configuration.hpp>
-#include <libraft/result.hpp>
 #include <libraft/storage.hpp>
 
 #include <cstdint>
@@ -11,10 +10,23 @@
 #include <string_view>
 #include <vector>
 
+#include "storage/segment/fault.hpp"
 #include "storage/segment/record.hpp"
-#include "storage/wal/log_state.hpp"
 
-namespace libraft::wal {
+namespace libraft::storage {
+
+/// The state of a log with one group. Each segment of such a log begins with it, so that older ones can be removed.
+struct SegmentHead {
+  Identity identity;
+  HardState hard_state;
+  LogId start;  ///< the log starts after this entry
+  LogId last;   ///< the last entry in the segments before
+  ConfigurationAt configuration;
+};
+
+[[nodiscard]] std::string encode_head(const SegmentHead& head, Layout layout = Layout::packed);
+/// Returns errc::corrupt_data or errc::unsupported_version if `data` is not what encode_head() returned.
+[[nodiscard]] Outcome<SegmentHead> decode_head(std::string_view data);
 
 /// The facts of a storage that no record of the log contains.
 struct SideState {
@@ -23,8 +35,9 @@ struct SideState {
   std::string memo;
 };
 
-/// A state that the log had durably. It names each entry up to `head.last`, whatever happens to the segments.
-struct Mark {
+/// A state that the log had durably. It names each entry up to `head.last`, whatever happens to the segments. The
+/// shared log has the states of its groups in the appendix instead.
+struct Manifest {
   SegmentHead head;
   std::vector<LogId> term_runs;
   std::vector<ConfigurationAt> configurations;  ///< of the entries in the log
@@ -32,28 +45,21 @@ struct Mark {
   Place end;                                    ///< behind the last record
   std::uint64_t checksum = 0;                   ///< of the last record
   SideState side;
-  std::string appendix = {};  ///< of the current mark: a roster or a LogOutline; older releases ignore it
+  std::string appendix = {};  ///< only the current manifest has one; older releases ignore it
 };
 
-[[nodiscard]] Mark mark_of(const LogState& log, const Place& end, std::uint64_t checksum, const SideState& side);
-
-/// The contents of a mark file.
-struct MarkFile {
+/// The contents of one copy.
+struct ManifestFile {
   std::uint64_t sequence = 0;  ///< of two files, the one with the higher number is newer
-  std::optional<Mark> current;
-  /// The mark of a rebuilt log. It replaces `current` as soon as its segment exists.
-  std::optional<Mark> rebuilt;
+  std::optional<Manifest> current;
+  /// The manifest of a rebuilt log. It replaces `current` as soon as its segment exists.
+  std::optional<Manifest> rebuilt;
 };
 
-[[nodiscard]] std::string encode_mark_file(const MarkFile& file);
-/// Returns how many bytes at the beginning of a mark file count, according to the first eight.
-[[nodiscard]] std::uint64_t mark_file_bytes(std::string_view beginning);
-/// Returns errc::corrupt_data or errc::unsupported_version if `bytes` is not what encode_mark_file() returned.
-[[nodiscard]] Result<MarkFile> decode_mark_file(std::string_view bytes);
+[[nodiscard]] std::string encode_manifest_file(const ManifestFile& file);
+/// Returns how many bytes at the beginning of the file count, according to the first eight.
+[[nodiscard]] std::uint64_t manifest_file_bytes(std::string_view beginning);
+/// Returns errc::corrupt_data or errc::unsupported_version if `bytes` is not what encode_manifest_file() returned.
+[[nodiscard]] Result<ManifestFile> decode_manifest_file(std::string_view bytes);
 
-/// Returns true if both are the same node, perhaps in different incarnations.
-[[nodiscard]] inline bool is_same_node(const Identity& a, const Identity& b) {
-  return a.cluster == b.cluster && a.group == b.group && a.node == b.node;
-}
-
-}  // namespace libraft::wal
+}  // namespace libraft::storage

@@ -1,39 +1,40 @@
 #include "storage/segment/manifest_files.hpp"
 
-#include <libraft/error.hpp>
-
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "storage/segment/fault.hpp"
-#include "storage/wal/device_file.hpp"
-#include "storage/wal/log_scan.hpp"
-
-namespace libraft::wal {
+namespace libraft::storage {
 namespace {
 
 /// A file grows in these steps, so that most updates need no new space.
-constexpr std::uint64_t kMarkStepBytes = 4096;
+constexpr std::uint64_t kManifestStepBytes = 4096;
 
 }  // namespace
 
-MarkFiles::MarkFiles(FileSystem& files, const std::string& folder) : files_(files), folder_(folder) {
-  for (std::size_t i = 0; i < copies_.size(); ++i) copies_[i].path = fmt::format("{}/{}{}", folder, kMarkPrefix, i + 1);
+std::string FoundManifest::remark() const {
+  if (problem.empty()) return {};
+  return problem + (is_lost ? ". So nothing confirms where the log ended, and it may lack entries."
+                            : ". A start restores it from the other copy.");
+}
+
+ManifestFiles::ManifestFiles(const Directory& directory) : directory_(directory) {
+  for (std::size_t i = 0; i < copies_.size(); ++i) copies_[i].name = fmt::format("{}{}", kManifestPrefix, i + 1);
 }
 
 // --- Reading -------------------------------------------------------------------------------------------------------
 
-Result<FoundMark> MarkFiles::read(std::string& why) {
+Outcome<FoundManifest> ManifestFiles::read() {
   close();
   const std::lock_guard lock(mutex_);
-  FoundMark found;
-  std::optional<MarkFile> newest;
+  FoundManifest found;
+  std::optional<ManifestFile> newest;
   std::size_t missing = 0;
   for (Copy& copy : copies_) {
-    auto bytes = load(copy.path, false);
-    auto contents = bytes ? decode_mark_file(*bytes) : bytes.error();
+    const std::string path = directory_.path(copy.name);
+    auto bytes = load(copy, Access::cached);
+    auto contents = bytes ? decode_manifest_file(*bytes) : bytes.error();
     if (contents) {
       copy.bytes = *std::move(bytes);
       if (newest && newest->sequence >= contents->sequence) continue;
@@ -43,56 +44,44 @@ Result<FoundMark> MarkFiles::read(std::string& why) {
     } else if (as_damage(contents.error()) == errc::corrupt_data) {
       const bool is_missing = contents.error() == std::errc::no_such_file_or_directory;
       missing += is_missing ? 1 : 0;
-      found.problem += fmt::format("{}{}: the file is {}", found.problem.empty() ? "" : "; ", copy.path,
-                                   is_missing ? "missing" : "damaged");
+      add_text(found.problem, "; ", path + (is_missing ? ": the file is missing" : ": the file is damaged"));
+    } else if (contents.error() == errc::unsupported_version) {
+      return Fault{contents.error(), path + ": a newer release of libraft wrote this file. Use that release again"};
     } else {
-      why = copy.path + ": " +
-            (contents.error() == errc::unsupported_version
-                 ? "a newer release of libraft wrote this file. Use that release again"
-                 : contents.error().message());
-      return contents.error();
+      return fault_in(path, contents.error());
     }
   }
-  if (missing == copies_.size()) return FoundMark{};  // a new folder, or one of an older release
-  if (newest) {
-    const auto is_rebuilt = newest->rebuilt ? has_segment_from(newest->rebuilt->end.segment) : false;
-    if (!is_rebuilt) {
-      why = folder_ + ": " + is_rebuilt.error().message();
-      return is_rebuilt.error();
-    }
-    found.mark = std::move(*is_rebuilt ? newest->rebuilt : newest->current);
+  if (missing == copies_.size()) return FoundManifest{};  // a new directory, or one of an older release
+  if (newest && newest->rebuilt) {
+    const auto segments = directory_.segments();
+    if (!segments) return segments.fault();
+    if (!segments->empty() && segments->back() >= newest->rebuilt->end.segment) newest->current = newest->rebuilt;
   }
-  found.is_lost = !found.mark;
-  if (found.is_lost && found.problem.empty()) found.problem = folder_ + ": a repair was interrupted";
+  if (newest) found.manifest = std::move(newest->current);
+  found.is_lost = !found.manifest;
+  if (found.is_lost && found.problem.empty()) found.problem = directory_.path() + ": a repair was interrupted";
   return found;
 }
 
 /// Returns the bytes of a file that count.
-Result<std::string> MarkFiles::load(const std::string& path, bool from_device) {
-  const auto file = from_device ? open_on_device(files_, path) : files_.open(path, OpenMode::read);
-  const auto size = file ? (*file)->size() : file.error();
-  if (!size) return size.error();
+Result<std::string> ManifestFiles::load(const Copy& copy, Access access) const {
+  auto file = directory_.open(copy.name, access);
+  if (!file) return file.error();
   std::string bytes(8, '\0');
-  if (const auto got = (*file)->read_at(0, bytes); !got) return got.error();
-  if (mark_file_bytes(bytes) > *size) return errc::corrupt_data;
-  bytes.resize(mark_file_bytes(bytes));
-  if (const auto got = (*file)->read_at(0, bytes); !got) return got.error();
+  if (const auto error = file->read_exactly(0, bytes)) return error;
+  if (manifest_file_bytes(bytes) > file->size) return errc::corrupt_data;
+  bytes.resize(manifest_file_bytes(bytes));
+  if (const auto error = file->read_exactly(0, bytes)) return error;
   return bytes;
 }
 
-Result<bool> MarkFiles::has_segment_from(std::uint64_t number) {
-  const auto numbers = list_segments(files_, folder_);
-  if (!numbers) return numbers.error();
-  return !numbers->empty() && numbers->back() >= number;
-}
-
-std::uint64_t MarkFiles::verify() {
+std::uint64_t ManifestFiles::verify() {
   const std::lock_guard lock(mutex_);
   std::uint64_t verified = 0;
   for (Copy& copy : copies_) {
     if (copy.bytes.empty()) continue;
     verified += copy.bytes.size();
-    const auto bytes = load(copy.path, true);
+    const auto bytes = load(copy, Access::device);
     if (bytes ? *bytes == copy.bytes : as_damage(bytes.error()) != errc::corrupt_data) continue;
     copy.bytes.clear();
     copy.file.reset();
@@ -100,7 +89,7 @@ std::uint64_t MarkFiles::verify() {
   return verified;
 }
 
-bool MarkFiles::needs_repair() const {
+bool ManifestFiles::needs_repair() const {
   const std::lock_guard lock(mutex_);
   return copies_[0].bytes.empty() || copies_[0].bytes != copies_[1].bytes;
 }
@@ -110,11 +99,11 @@ bool MarkFiles::needs_repair() const {
 /// After a failed sync or a killed process, a copy can be readable but torn on the disk. An update of the other copy
 /// would then put both at risk. So each copy is first written again with its own bytes. A power failure can garble the
 /// copy that is being written, so the other one is synced or restored before that.
-void MarkFiles::resume() {
+void ManifestFiles::resume() {
   const std::lock_guard lock(mutex_);
   for (Copy& copy : copies_) {
     if (copy.bytes.empty()) continue;
-    auto file = files_.open(copy.path, OpenMode::write);
+    auto file = directory_.files().open(directory_.path(copy.name), OpenMode::write);
     const auto size = file ? (*file)->size() : file.error();
     if (!size || (*file)->sync()) {
       copy.bytes.clear();
@@ -134,7 +123,7 @@ void MarkFiles::resume() {
   }
 }
 
-void MarkFiles::close() {
+void ManifestFiles::close() {
   const std::lock_guard lock(mutex_);
   for (Copy& copy : copies_) {
     copy.bytes.clear();
@@ -144,30 +133,30 @@ void MarkFiles::close() {
   newest_.clear();
 }
 
-std::error_code MarkFiles::write(std::optional<Mark> current, std::optional<Mark> rebuilt) {
+Fault ManifestFiles::write(std::optional<Manifest> current, std::optional<Manifest> rebuilt) {
   const std::lock_guard lock(mutex_);
-  return update({0, std::move(current), std::move(rebuilt)});
+  return fault(update({0, std::move(current), std::move(rebuilt)}));
 }
 
-std::error_code MarkFiles::reserve(Mark current, std::uint64_t more_bytes) {
+Fault ManifestFiles::reserve(Manifest current, std::uint64_t more_bytes) {
   const std::lock_guard lock(mutex_);
-  MarkFile contents{0, std::move(current), std::nullopt};
-  const std::uint64_t bytes = encode_mark_file(contents).size() + more_bytes;
+  ManifestFile contents{0, std::move(current), std::nullopt};
+  const std::uint64_t bytes = encode_manifest_file(contents).size() + more_bytes;
   const auto has_file = [](const Copy& copy) { return copy.file && !copy.file->is_removed(); };
   if (!std::all_of(copies_.begin(), copies_.end(), has_file)) {
-    if (const auto error = update(std::move(contents))) return error;
+    if (const auto error = update(std::move(contents))) return fault(error);
   }
   for (Copy& copy : copies_) {
-    if (const auto error = copy.file ? grow(copy, bytes) : make_error_code(errc::no_space)) return error;
+    if (const auto error = copy.file ? grow(copy, bytes) : make_error_code(errc::no_space)) return fault(error);
   }
   return {};
 }
 
-std::error_code MarkFiles::update(MarkFile contents) {
+std::error_code ManifestFiles::update(ManifestFile contents) {
   contents.sequence = sequence_;
-  if (encode_mark_file(contents) != newest_) {
+  if (encode_manifest_file(contents) != newest_) {
     contents.sequence = ++sequence_;
-    newest_ = encode_mark_file(contents);
+    newest_ = encode_manifest_file(contents);
   }
   for (Copy& copy : copies_) {
     if (!copy.file || !copy.file->is_removed()) continue;
@@ -184,7 +173,7 @@ std::error_code MarkFiles::update(MarkFile contents) {
   return {};
 }
 
-std::error_code MarkFiles::overwrite(Copy& copy, const std::string& bytes) {
+std::error_code ManifestFiles::overwrite(Copy& copy, const std::string& bytes) {
   if (const auto error = grow(copy, bytes.size())) return error;
   copy.bytes.clear();
   auto error = copy.file->write_at(0, bytes);
@@ -194,30 +183,29 @@ std::error_code MarkFiles::overwrite(Copy& copy, const std::string& bytes) {
   return error;
 }
 
-/// A new file has a temporary name until it is complete, so that a crash cannot leave a damaged first mark.
-std::error_code MarkFiles::replace(Copy& copy, const std::string& bytes) {
-  Copy made{copy.path + std::string(kTemporarySuffix), {}, nullptr, 0};
-  auto file = files_.open(made.path, OpenMode::create_or_truncate);
-  if (!file) return is_too_many_files(file.error()) ? make_error_code(errc::no_space) : file.error();
-  made.file = *std::move(file);
+/// A new file has a temporary name until it is complete, so that a crash cannot leave a damaged first manifest.
+std::error_code ManifestFiles::replace(Copy& copy, const std::string& bytes) {
+  const std::string temporary = copy.name + std::string(kTemporarySuffix);
+  auto file = directory_.files().open(directory_.path(temporary), OpenMode::create_or_truncate);
+  if (!file) return as_no_space(file.error());
+  Copy made{copy.name, {}, *std::move(file), 0};
   auto error = overwrite(made, bytes);
-  if (!error) error = files_.rename(made.path, copy.path);
+  if (!error) error = directory_.files().rename(directory_.path(temporary), directory_.path(copy.name));
   if (error) {
-    static_cast<void>(files_.remove(made.path));  // if this fails, the next open() removes the file
+    directory_.discard(temporary);
     return error;
   }
-  if (const auto failure = files_.sync_directory(folder_)) return final_error(failure);
-  made.path = copy.path;
+  if (const auto failure = directory_.sync()) return failure;
   copy = std::move(made);
   return {};
 }
 
-std::error_code MarkFiles::grow(Copy& copy, std::uint64_t bytes) {
+std::error_code ManifestFiles::grow(Copy& copy, std::uint64_t bytes) {
   if (bytes <= copy.size) return {};
-  const std::uint64_t size = (bytes / kMarkStepBytes + 1) * kMarkStepBytes;
+  const std::uint64_t size = (bytes / kManifestStepBytes + 1) * kManifestStepBytes;
   if (const auto error = copy.file->truncate(size)) return error;
   copy.size = size;
   return {};
 }
 
-}  // namespace libraft::wal
+}  // namespace libraft::storage

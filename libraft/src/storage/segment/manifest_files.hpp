@@ -1,8 +1,5 @@
-// MarkFiles: the two copies of the mark.
+// ManifestFiles: the two copies of the manifest.
 #pragma once
-
-#include <libraft/file_system.hpp>
-#include <libraft/result.hpp>
 
 #include <array>
 #include <cstdint>
@@ -10,40 +7,40 @@
 #include <mutex>
 #include <optional>
 #include <string>
-#include <string_view>
-#include <system_error>
 
+#include "storage/segment/directory.hpp"
 #include "storage/segment/manifest.hpp"
 
-namespace libraft::wal {
+namespace libraft::storage {
 
-inline constexpr std::string_view kMarkPrefix = "mark.";
-
-struct FoundMark {
-  std::optional<Mark> mark;
-  bool is_lost = false;  ///< the folder had a mark, but no copy is left
+struct FoundManifest {
+  std::optional<Manifest> manifest;
+  bool is_lost = false;  ///< the directory had a manifest, but no copy is left
   std::string problem;   ///< names the damaged or missing copies; mostly empty
+
+  /// Returns sentences about `problem` for a start that goes on.
+  [[nodiscard]] std::string remark() const;
 };
 
 /// Invariant: an update overwrites one copy after the other, and a bad copy first. So a crash or an error leaves at
-/// least one intact copy, with the old mark or the new one.
+/// least one intact copy, with the old manifest or the new one.
 ///
 /// Threads: verify() may run beside the other functions.
-class MarkFiles {
+class ManifestFiles {
  public:
-  MarkFiles(FileSystem& files, const std::string& folder);
+  explicit ManifestFiles(const Directory& directory);
 
-  /// Returns the newest intact mark, and changes nothing. After an error, `why` names the file.
-  [[nodiscard]] Result<FoundMark> read(std::string& why);
+  /// Returns the newest intact manifest, and changes nothing.
+  [[nodiscard]] Outcome<FoundManifest> read();
   /// Opens the copies that read() found, and makes them durable. Call it before the first write().
   void resume();
   void close();
 
-  /// Stores a mark. After errc::no_space, the old one still counts. If only the second copy finds no space, it
+  /// Stores a manifest. After errc::no_space, the old one still counts. If only the second copy finds no space, it
   /// succeeds, and needs_repair() is true.
-  [[nodiscard]] std::error_code write(std::optional<Mark> current, std::optional<Mark> rebuilt = std::nullopt);
-  /// Reserves the space for a mark that has `more_bytes` more than `current`.
-  [[nodiscard]] std::error_code reserve(Mark current, std::uint64_t more_bytes);
+  [[nodiscard]] Fault write(std::optional<Manifest> current, std::optional<Manifest> rebuilt = std::nullopt);
+  /// Reserves the space for a manifest that has `more_bytes` more than `current`.
+  [[nodiscard]] Fault reserve(Manifest current, std::uint64_t more_bytes);
   /// Returns true if a copy is missing, damaged or old. write() restores it.
   [[nodiscard]] bool needs_repair() const;
   /// Compares the copies on the device with what was written. Returns the number of bytes read.
@@ -51,21 +48,20 @@ class MarkFiles {
 
  private:
   struct Copy {
-    std::string path;
+    std::string name;
     std::string bytes;           ///< the valid contents; empty if the copy is bad
     std::unique_ptr<File> file;  ///< null if the next update must create a new file
     std::uint64_t size = 0;      ///< of `file`
   };
 
-  [[nodiscard]] Result<std::string> load(const std::string& path, bool from_device);
-  [[nodiscard]] Result<bool> has_segment_from(std::uint64_t number);
-  [[nodiscard]] std::error_code update(MarkFile contents);
+  [[nodiscard]] Result<std::string> load(const Copy& copy, Access access) const;
+  [[nodiscard]] Fault fault(std::error_code error) const { return fault_in(directory_.path("mark.*"), error); }
+  [[nodiscard]] std::error_code update(ManifestFile contents);
   [[nodiscard]] static std::error_code overwrite(Copy& copy, const std::string& bytes);
   [[nodiscard]] std::error_code replace(Copy& copy, const std::string& bytes);
   [[nodiscard]] static std::error_code grow(Copy& copy, std::uint64_t bytes);
 
-  FileSystem& files_;
-  const std::string folder_;
+  const Directory& directory_;
 
   mutable std::mutex mutex_;  // guards the members below
   std::array<Copy, 2> copies_;
@@ -73,4 +69,4 @@ class MarkFiles {
   std::string newest_;          // the bytes with this sequence number
 };
 
-}  // namespace libraft::wal
+}  // namespace libraft::storage

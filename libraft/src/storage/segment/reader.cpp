@@ -1,11 +1,9 @@
 #include "storage/segment/reader.hpp"
 
-#include <libraft/error.hpp>
-
 #include <algorithm>
 #include <span>
 
-namespace libraft::wal {
+namespace libraft::storage {
 
 /// Returns the bytes at place(), or fewer at the end of the file.
 Result<std::string_view> SegmentReader::peek(std::uint64_t bytes) {
@@ -25,17 +23,17 @@ Result<std::string_view> SegmentReader::peek(std::uint64_t bytes) {
   return std::string_view(buffer_).substr(skip, bytes);
 }
 
-Result<std::optional<Record>> SegmentReader::next() {
+Result<Record> SegmentReader::next() {
   const auto header = peek(kHeaderBytes);
   if (!header) return header.error();
   const std::uint64_t claimed = claimed_bytes(*header, place_);
-  if (claimed == 0 || claimed > size_ - place_.offset) return std::optional<Record>{};
+  if (claimed == 0 || claimed > size_ - place_.offset) return errc::corrupt_data;
   const auto bytes = peek(claimed);
   if (!bytes) return bytes.error();
-  auto record = parse_record(*bytes, place_);
-  if (!record || record->type == kEndMarker) return std::optional<Record>{};
+  const auto record = parse_record(*bytes, place_);
+  if (!record || record->type == kEndMarker) return errc::corrupt_data;
   place_.offset += record->bytes;
-  return record;
+  return *record;
 }
 
 Result<bool> SegmentReader::skip_damage() {
@@ -59,13 +57,13 @@ void clear_markers(std::string& block, const Place& place) {
 }
 
 /// Judges the bytes behind the last intact record as if zeros followed each write.
-Result<Tail> search_tail(File& file, std::uint64_t size, const Place& from) {
+Result<Tail> search_tail(InputFile& file, const Place& from) {
   Tail tail{Tail::Kind::unused, 0, from.offset};
   std::string block;
-  SegmentReader records(file, size, from);
-  for (std::uint64_t at = from.offset; at < size; at += kBlockBytes) {
+  SegmentReader records(file, from);
+  for (std::uint64_t at = from.offset; at < file.size; at += kBlockBytes) {
     // Blocks overlap by a header, so that each header lies in one of them.
-    block.resize(std::min(kBlockBytes + kHeaderBytes, size - at));
+    block.resize(std::min(kBlockBytes + kHeaderBytes, file.size - at));
     const auto got = file.read_at(at, block);
     if (!got) return got.error();
     block.resize(*got);
@@ -79,9 +77,9 @@ Result<Tail> search_tail(File& file, std::uint64_t size, const Place& from) {
       if (at + i < records.place().offset) continue;  // within the record before
       records.skip_to(at + i);
       const auto record = records.next();
+      if (record.error() == errc::corrupt_data) continue;
       if (!record) return record.error();
-      if (!*record) continue;
-      tail.kind = (*record)->begins_write ? Tail::Kind::damaged : Tail::Kind::torn;
+      tail.kind = record->begins_write ? Tail::Kind::damaged : Tail::Kind::torn;
       if (tail.kind == Tail::Kind::damaged) return tail;
     }
   }
@@ -89,12 +87,12 @@ Result<Tail> search_tail(File& file, std::uint64_t size, const Place& from) {
 }
 
 /// Returns true if a sector of the broken record at `place` still has its end marker. No damage can restore a marker.
-Result<bool> was_never_written(File& file, std::uint64_t size, const Place& place) {
+Result<bool> was_never_written(InputFile& file, const Place& place) {
   std::string header(kHeaderBytes, '\0');
   if (const auto got = file.read_at(place.offset, header); !got) return got.error();
   const std::uint64_t bytes = may_begin_record(header, place) ? claimed_bytes(header, place) : kHeaderBytes;
   const std::uint64_t first = (place.offset + kMarkerDistanceBytes - 1) / kMarkerDistanceBytes * kMarkerDistanceBytes;
-  for (std::uint64_t at = first; at < std::min(place.offset + bytes, size); at += kMarkerDistanceBytes) {
+  for (std::uint64_t at = first; at < std::min(place.offset + bytes, file.size); at += kMarkerDistanceBytes) {
     const auto has_marker = is_clean_end(file, {place.segment, at}, Layout::aligned);
     if (!has_marker || *has_marker) return has_marker;
   }
@@ -103,17 +101,15 @@ Result<bool> was_never_written(File& file, std::uint64_t size, const Place& plac
 
 }  // namespace
 
-Result<Tail> examine_tail(File& file, std::uint64_t size, const Place& from, Layout layout) {
-  if (layout == Layout::packed) return search_tail(file, size, from);
-  SegmentReader reader(file, size, from);
-  for (bool is_intact = true; is_intact;) {
-    const auto record = reader.next();
-    if (!record) return record.error();
-    is_intact = record->has_value();
-  }
-  auto tail = search_tail(file, size, reader.place());
+Result<Tail> examine_tail(InputFile& file, const Place& from, Layout layout) {
+  if (layout == Layout::packed) return search_tail(file, from);
+  SegmentReader reader(file, from);
+  std::error_code error;
+  while (!error) error = reader.next().error();
+  if (error != errc::corrupt_data) return error;
+  auto tail = search_tail(file, reader.place());
   if (!tail || tail->kind == Tail::Kind::damaged) return tail;
-  const auto is_unwritten = was_never_written(file, size, reader.place());
+  const auto is_unwritten = was_never_written(file, reader.place());
   if (!is_unwritten) return is_unwritten.error();
   if (*is_unwritten && reader.place() == from && tail->kind == Tail::Kind::unused) return Tail{{}, 0, from.offset};
   // Zeros are no clean end here. A page that damage has zeroed can have held a whole write.
@@ -122,17 +118,17 @@ Result<Tail> examine_tail(File& file, std::uint64_t size, const Place& from, Lay
   return tail;
 }
 
-Result<std::uint64_t> end_of_writes(File& file, std::uint64_t size, const Place& from) {
-  SegmentReader reader(file, size, from);
+Result<std::uint64_t> end_of_writes(InputFile& file, const Place& from) {
+  SegmentReader reader(file, from);
   for (std::uint64_t end = from.offset;;) {
     const auto record = reader.next();
+    if (record.error() == errc::corrupt_data) return end;
     if (!record) return record.error();
-    if (!*record) return end;
-    if ((*record)->type == kPaddingRecord) end = reader.place().offset;
+    if (record->type == kPaddingRecord) end = reader.place().offset;
   }
 }
 
-Result<bool> is_clean_end(File& file, const Place& end, Layout layout) {
+Result<bool> is_clean_end(InputFile& file, const Place& end, Layout layout) {
   std::string after(kHeaderBytes, '\0');
   const auto got = file.read_at(end.offset, after);
   if (!got) return got.error();
@@ -140,4 +136,4 @@ Result<bool> is_clean_end(File& file, const Place& end, Layout layout) {
   return layout == Layout::aligned ? is_end_marker(after, end) : after.find_first_not_of('\0') == std::string::npos;
 }
 
-}  // namespace libraft::wal
+}  // namespace libraft::storage

@@ -1,40 +1,27 @@
-// SegmentReader: reads the records of a log file, and distinguishes a torn write from other damage.
+// SegmentReader: reads the records of a segment, and distinguishes a torn write from other damage.
 #pragma once
 
-#include <libraft/file_system.hpp>
-#include <libraft/result.hpp>
-#include <libraft/types.hpp>
-
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
-#include "storage/segment/record.hpp"
+#include "storage/segment/directory.hpp"
 
-namespace libraft::wal {
+namespace libraft::storage {
 
 /// By default, a reader fetches at least this many bytes at once.
 inline constexpr std::uint64_t kBlockBytes = 256u << 10;
 
-/// How much of the stored data a start verifies; see Storage::open_lazily.
-enum class Opening {
-  whole,
-  lazy,
-  /// A salvage keeps an intact snapshot in its file, so an intact copy in the cache is not enough.
-  whole_on_device,
-};
-
 class SegmentReader {
  public:
-  /// Reads the records from `from` on. The file has `size` bytes and must outlive this object. To read a single
-  /// record, pass 0 for `block_bytes`.
-  SegmentReader(File& file, std::uint64_t size, const Place& from, std::uint64_t block_bytes = kBlockBytes)
-      : file_(&file), size_(size), block_bytes_(block_bytes), place_(from), buffer_at_(from.offset) {}
+  /// Reads the records from `from` on. The file must outlive this object. To read a single record, pass 0 for
+  /// `block_bytes`.
+  SegmentReader(InputFile& file, const Place& from, std::uint64_t block_bytes = kBlockBytes)
+      : file_(&file), size_(file.size), block_bytes_(block_bytes), place_(from), buffer_at_(from.offset) {}
 
-  /// Returns the next record, or nullopt if there is no intact record at place(). An end marker is none. The
-  /// record is valid until the next call.
-  [[nodiscard]] Result<std::optional<Record>> next();
+  /// Returns the next record, which is valid until the next call. Returns errc::corrupt_data if there is no intact
+  /// record at place(), and for no other reason. An end marker is no record.
+  [[nodiscard]] Result<Record> next();
   /// The place of the next record.
   [[nodiscard]] const Place& place() const { return place_; }
   /// Skips the records before `offset`.
@@ -45,7 +32,7 @@ class SegmentReader {
  private:
   [[nodiscard]] Result<std::string_view> peek(std::uint64_t bytes);
 
-  File* file_;
+  InputFile* file_;
   std::uint64_t size_;
   std::uint64_t block_bytes_;
   Place place_;
@@ -69,13 +56,13 @@ struct Tail {
 
 /// A write begins only after the one before it was synced. So if no intact write begins in the tail, a crash can have
 /// caused it.
-[[nodiscard]] Result<Tail> examine_tail(File& file, std::uint64_t size, const Place& from, Layout layout);
+[[nodiscard]] Result<Tail> examine_tail(InputFile& file, const Place& from, Layout layout);
 
 /// Returns the end of the last complete write of an aligned segment. A write begins at `from`. The intact records of an
 /// incomplete write cannot stay, because the next write would share their last page.
-[[nodiscard]] Result<std::uint64_t> end_of_writes(File& file, std::uint64_t size, const Place& from);
+[[nodiscard]] Result<std::uint64_t> end_of_writes(InputFile& file, const Place& from);
 
 /// Returns true if the bytes at `end` are those that follow the last write of a segment.
-[[nodiscard]] Result<bool> is_clean_end(File& file, const Place& end, Layout layout);
+[[nodiscard]] Result<bool> is_clean_end(InputFile& file, const Place& end, Layout layout);
 
-}  // namespace libraft::wal
+}  // namespace libraft::storage

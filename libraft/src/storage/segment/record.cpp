@@ -1,8 +1,5 @@
 #include "storage/segment/record.hpp"
 
-#include <libraft/codec.hpp>
-#include <libraft/error.hpp>
-
 #include <fmt/format.h>
 
 #include <array>
@@ -10,7 +7,7 @@
 #include "base/digest.hpp"
 #include "base/little_endian.hpp"
 
-namespace libraft::wal {
+namespace libraft::storage {
 namespace {
 
 using base::get_number;
@@ -120,8 +117,7 @@ void fill_unused(std::string& buffer, const Place& place, std::uint64_t size, La
 std::optional<std::string_view> WriteEncoder::finish(Layout layout) {
   if (layout == Layout::packed) return std::nullopt;
   static constexpr std::array<char, kPageBytes> kZeros{};
-  const std::uint64_t end = place_.offset + bytes_.size();
-  const std::string_view data(kZeros.data(), padded_end(end, layout) - end - kHeaderBytes);
+  const std::string_view data(kZeros.data(), padded_end(end().offset, layout) - end().offset - kHeaderBytes);
   add(kPaddingRecord, {}, data);
   return data;
 }
@@ -130,11 +126,11 @@ std::optional<std::string_view> WriteEncoder::finish(Layout layout) {
 void WriteEncoder::add(RecordType type, const LogId& id, std::string_view data) {
   const std::size_t at = bytes_.size();
   const Place place{place_.segment, place_.offset + at};
-  const std::size_t end = at + record_bytes(data.size());
+  const std::size_t size = at + record_bytes(data.size());
   if (data.size() >= kAppendedBytesMin) {
-    bytes_.append(kHeaderBytes, '\0').append(data).resize(end, '\0');
+    bytes_.append(kHeaderBytes, '\0').append(data).resize(size, '\0');
   } else {
-    bytes_.resize(end, '\0');
+    bytes_.resize(size, '\0');
     data.copy(bytes_.data() + at + kHeaderBytes, data.size());
   }
   char* const record = bytes_.data() + at;
@@ -147,82 +143,11 @@ void WriteEncoder::add(RecordType type, const LogId& id, std::string_view data) 
   put_number(record + kLengthAt, fields | field(kHeaderChecksumAt, checksum_of_blank({record, kHeaderBytes}, place)));
   checksum_ = checksum_of(std::string_view(bytes_).substr(at), place);
   put_number(record, checksum_);
-}
-
-namespace {
-
-/// Reads and writes the fixed part of a segment's head. `visit` gets each number in turn.
-template <class Head, class Visit>
-void for_each_field(Head& head, std::uint64_t& version, std::uint64_t& has_vote, std::uint64_t& vote, Visit visit) {
-  visit(version);
-  visit(head.identity.cluster.value);
-  visit(head.identity.group.value);
-  visit(head.identity.node.value);
-  visit(head.identity.incarnation.value);
-  visit(head.hard_state.term.value);
-  visit(has_vote);
-  visit(vote);
-  for (auto* const id : {&head.start, &head.last, &head.configuration.at}) {
-    visit(id->index.value);
-    visit(id->term.value);
-  }
-}
-
-constexpr std::size_t kHeadFields = 14;
-
-}  // namespace
-
-std::string encode_head(const SegmentHead& head, Layout layout) {
-  std::string data;
-  std::uint64_t version = layout == Layout::aligned ? kAlignedFormatVersion : kFormatVersion;
-  std::uint64_t has_vote = head.hard_state.vote ? 1 : 0;
-  std::uint64_t vote = head.hard_state.vote.value_or(NodeId{}).value;
-  for_each_field(head, version, has_vote, vote, [&data](const std::uint64_t& value) {
-    data.resize(data.size() + 8);
-    put_number(data.data() + data.size() - 8, value);
-  });
-  encode(head.configuration.value, data);
-  return data;
+  last_record_ = place.offset;
 }
 
 Layout layout_in_head(std::string_view data) {
   return data.size() >= 8 && get_number(data, 0) >= kAlignedFormatVersion ? Layout::aligned : Layout::packed;
 }
 
-Result<SegmentHead> decode_head(std::string_view data, std::string& why) {
-  why = "the state at the beginning of the file is invalid";
-  if (data.size() < 8) return errc::corrupt_data;
-  if (const std::uint64_t found = get_number(data, 0); found != kFormatVersion && found != kAlignedFormatVersion) {
-    why = explain_version(found);
-    return errc::unsupported_version;
-  }
-  if (data.size() < kHeadFields * 8) return errc::corrupt_data;
-  SegmentHead head;
-  std::uint64_t version = 0;
-  std::uint64_t has_vote = 0;
-  std::uint64_t vote = 0;
-  std::size_t at = 0;
-  for_each_field(head, version, has_vote, vote, [&](std::uint64_t& value) {
-    value = get_number(data, at);
-    at += 8;
-  });
-  if (has_vote != 0) head.hard_state.vote = NodeId{vote};
-  auto configuration = decode_configuration(Bytes(data.substr(at)));
-  if (!configuration) return errc::corrupt_data;
-  head.configuration.value = *std::move(configuration);
-  return head;
-}
-
-std::string encode_vote(const std::optional<NodeId>& vote) {
-  std::string data(vote ? 8 : 0, '\0');
-  if (vote) put_number(data.data(), vote->value);
-  return data;
-}
-
-Result<std::optional<NodeId>> decode_vote(std::string_view data) {
-  if (data.empty()) return std::optional<NodeId>{};
-  if (data.size() != 8) return errc::malformed;
-  return std::optional(NodeId{get_number(data, 0)});
-}
-
-}  // namespace libraft::wal
+}  // namespace libraft::storage

@@ -1,9 +1,6 @@
-// The records of the log files. docs/formats.md describes their layout.
+// The records of segments. docs/formats.md describes their layout.
 #pragma once
 
-#include <libraft/configuration.hpp>
-#include <libraft/result.hpp>
-#include <libraft/storage.hpp>
 #include <libraft/storage/wal_storage.hpp>
 #include <libraft/types.hpp>
 
@@ -14,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-namespace libraft::wal {
+namespace libraft::storage {
 
 /// The version of the log files and of the snapshot file. The configurations in them have versions of their
 /// own.
@@ -108,36 +105,24 @@ class WriteEncoder {
   }
 
   void add(RecordType type, const LogId& id, std::string_view data);
+  /// Adds the first record of a segment.
+  void add_head(std::string_view data) { add(RecordType::segment, {LogIndex{place_.segment}, {}}, data); }
   /// Ends the write. Returns the data of its padding record, if the layout has one.
   std::optional<std::string_view> finish(Layout layout);
 
-  [[nodiscard]] std::uint64_t checksum() const { return checksum_; }  ///< of the last record
+  [[nodiscard]] Place end() const { return {place_.segment, place_.offset + bytes_.size()}; }
+  // Of the last record.
+  [[nodiscard]] std::uint64_t checksum() const { return checksum_; }
+  [[nodiscard]] std::uint64_t last_record() const { return last_record_; }
 
  private:
   Place place_;
   std::uint64_t checksum_;
+  std::uint64_t last_record_ = 0;
   std::string& bytes_;
 };
 
-/// The state of the storage at the beginning of a segment, so that older segments can be removed.
-struct SegmentHead {
-  Identity identity;
-  HardState hard_state;
-  LogId start;  ///< the log starts after this entry
-  LogId last;   ///< the last entry in the segments before
-  ConfigurationAt configuration;
-
-  friend bool operator==(const SegmentHead&, const SegmentHead&) = default;
-};
-
-[[nodiscard]] std::string encode_head(const SegmentHead& head, Layout layout = Layout::packed);
-/// Returns the layout of the segment whose first record has this data.
+/// Returns the layout of the segment whose first record has this data. It begins with the version.
 [[nodiscard]] Layout layout_in_head(std::string_view data);
-/// After an error, `why` says what is wrong.
-[[nodiscard]] Result<SegmentHead> decode_head(std::string_view data, std::string& why);
 
-[[nodiscard]] std::string encode_vote(const std::optional<NodeId>& vote);
-/// Returns errc::malformed for data that encode_vote() never writes.
-[[nodiscard]] Result<std::optional<NodeId>> decode_vote(std::string_view data);
-
-}  // namespace libraft::wal
+}  // namespace libraft::storage

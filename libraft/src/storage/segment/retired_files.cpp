@@ -3,10 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "storage/segment/fault.hpp"
-#include "storage/wal/log_scan.hpp"
-
-namespace libraft::wal {
+namespace libraft::storage {
 namespace {
 
 /// As many files as a snapshot of a small state makes superfluous. The first write to new space takes longer than the
@@ -17,13 +14,14 @@ constexpr std::uint64_t kShrinkBytes = 1u << 20;
 
 }  // namespace
 
-void RetiredFiles::add_segment(const std::string& path) {
+void RetiredFiles::add_segment(std::uint64_t number) {
+  const std::string path = directory_.segment_path(number);
   std::unique_lock lock(mutex_);
   const bool is_kept = is_attended_ || segments_.size() < kSparesMax;
   lock.unlock();
   std::string spare = path + std::string(kTemporarySuffix);
-  if (is_kept && !files_->rename(path, spare)) return put_back(std::move(spare));
-  static_cast<void>(files_->remove(path));
+  if (is_kept && !directory_.files().rename(path, spare)) return put_back(std::move(spare));
+  static_cast<void>(directory_.files().remove(path));
 }
 
 std::optional<std::string> RetiredFiles::take_spare() {
@@ -44,7 +42,7 @@ void RetiredFiles::add_snapshot(std::unique_ptr<File> file, bool is_private) {
   if (is_attended_) unnamed_.push_back({std::move(file), is_private});
 }
 
-Result<bool> RetiredFiles::reclaim() {
+Outcome<bool> RetiredFiles::reclaim() {
   {
     const std::lock_guard lock(mutex_);
     is_attended_ = true;
@@ -76,18 +74,18 @@ bool RetiredFiles::shrink_unnamed() {
   return true;
 }
 
-Result<bool> RetiredFiles::unname_segment() {
+Outcome<bool> RetiredFiles::unname_segment() {
   std::unique_lock lock(mutex_);
   if (segments_.size() <= kSparesMax) return false;
   const std::string path = std::move(segments_.back());
   segments_.pop_back();
   lock.unlock();
-  auto file = files_->open(path, OpenMode::write);
-  if (files_->remove(path) || !file) return true;
+  auto file = directory_.files().open(path, OpenMode::write);
+  if (directory_.files().remove(path) || !file) return true;
   const auto size = (*file)->size();
   if (!size || *size <= kShrinkBytes) return true;
-  // A crash could give the file its old name back, unless the folder is synced. So its content must stay until then.
-  if (const auto error = files_->sync_directory(folder_)) return final_error(error);
+  // A crash could give the file its old name back, unless the directory is synced. So its content must stay until then.
+  if (Fault fault = fault_in(directory_.path(), directory_.sync())) return fault;
   lock.lock();
   unnamed_.push_back({*std::move(file), true});
   return true;
@@ -100,11 +98,11 @@ void RetiredFiles::remove_surplus() {
   const std::vector<std::string> surplus(spares_end, segments_.end());
   segments_.erase(spares_end, segments_.end());
   lock.unlock();
-  for (const std::string& path : surplus) static_cast<void>(files_->remove(path));
+  for (const std::string& path : surplus) static_cast<void>(directory_.files().remove(path));
 }
 
 void RetiredFiles::remove_spares() {
-  while (const auto path = take_spare()) static_cast<void>(files_->remove(*path));
+  while (const auto path = take_spare()) static_cast<void>(directory_.files().remove(*path));
 }
 
 void RetiredFiles::close() {
@@ -115,4 +113,4 @@ void RetiredFiles::close() {
   is_attended_ = false;
 }
 
-}  // namespace libraft::wal
+}  // namespace libraft::storage

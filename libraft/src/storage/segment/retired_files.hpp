@@ -3,8 +3,6 @@
 // To free 16 MiB at once can stop a disk for 10 ms, and a large snapshot for hundreds. The syncs of the log would wait.
 #pragma once
 
-#include <libraft/file_system.hpp>
-
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -13,7 +11,9 @@
 #include <string>
 #include <vector>
 
-namespace libraft::wal {
+#include "storage/segment/directory.hpp"
+
+namespace libraft::storage {
 
 /// Invariant: until the first reclaim(), only the spare segments wait here, so a storage without a node keeps nothing
 /// more. A file that cannot be removed costs only space, until the next open() of the storage.
@@ -21,20 +21,21 @@ namespace libraft::wal {
 /// Thread-safe, except that calls of reclaim() do not overlap.
 class RetiredFiles {
  public:
-  RetiredFiles(std::shared_ptr<FileSystem> files, std::string folder)
-      : files_(std::move(files)), folder_(std::move(folder)) {}
+  explicit RetiredFiles(Directory directory) : directory_(std::move(directory)) {}
 
   /// Takes the file of a segment that the log no longer needs.
-  void add_segment(const std::string& path);
-  /// Returns the path of a file for a new segment. Until the folder is synced, a crash can give it its old name back.
+  void add_segment(std::uint64_t number);
+  /// Returns the path of a file for a new segment. Until the directory is synced, a crash can give it its old name
+  /// back.
   [[nodiscard]] std::optional<std::string> take_spare();
   /// Returns a file of take_spare() that could not be opened now.
   void put_back(std::string spare);
   /// Takes a snapshot that was durably replaced. It is shortened only if `is_private`: nobody else can have it open.
   void add_snapshot(std::unique_ptr<File> file, bool is_private);
 
-  /// Frees a little space. Returns false if there was nothing to free, and an error if the folder could not be synced.
-  [[nodiscard]] Result<bool> reclaim();
+  /// Frees a little space. Returns false if there was nothing to free, and an error if the directory could not be
+  /// synced.
+  [[nodiscard]] Outcome<bool> reclaim();
   /// Frees at once the replaced snapshots, so that the volume needs no room for a third one.
   void close_unnamed();
   /// Frees at once everything except the spare segments.
@@ -50,10 +51,9 @@ class RetiredFiles {
   };
 
   [[nodiscard]] bool shrink_unnamed();
-  [[nodiscard]] Result<bool> unname_segment();
+  [[nodiscard]] Outcome<bool> unname_segment();
 
-  const std::shared_ptr<FileSystem> files_;
-  const std::string folder_;
+  const Directory directory_;
 
   std::mutex mutex_;  // guards the members below; never held during input or output
   bool is_attended_ = false;
@@ -61,4 +61,4 @@ class RetiredFiles {
   std::deque<Unnamed> unnamed_;
 };
 
-}  // namespace libraft::wal
+}  // namespace libraft::storage

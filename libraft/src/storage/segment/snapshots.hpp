@@ -1,12 +1,9 @@
-// SnapshotFiles: the newest snapshot of a storage and the one that is being written, each in a file of its own.
+// Snapshots: the newest snapshot of a group and the one that is being written, each in a file of its own.
 //
-// A snapshot from a leader has a file whose name identifies it. If the transfer is interrupted, the file stays, and the
-// next transfer of the same snapshot continues it.
+// A snapshot from a leader has a file whose name identifies it. If the transfer is interrupted, this part stays, and
+// the next transfer of the same snapshot continues it.
 #pragma once
 
-#include <libraft/file_system.hpp>
-#include <libraft/message.hpp>
-#include <libraft/result.hpp>
 #include <libraft/storage.hpp>
 
 #include <atomic>
@@ -15,62 +12,60 @@
 #include <mutex>
 #include <optional>
 #include <string>
-#include <string_view>
-#include <system_error>
+#include <vector>
 
-#include "storage/segment/retired_files.hpp"
-#include "storage/wal/log_scan.hpp"
+#include "storage/segment/snapshot_format.hpp"
 
-namespace libraft::wal {
+namespace libraft::storage {
 
-inline constexpr std::string_view kSnapshotName = "snapshot";
-inline constexpr std::string_view kPartSuffix = ".part";
-
-/// Reads the description at the end of a snapshot file. If it is damaged or foreign, `why` says so.
-[[nodiscard]] Result<SnapshotMeta> read_trailer(File& file, const Identity& identity, std::string& why);
-
-/// Threads: create(), newest() and the writers and readers may be used beside publish().
-class SnapshotFiles {
+/// Writes and replaces the files. The derived class decides what stays open, and how it learns which files exist.
+///
+/// Threads: create(), receive(), newest() and the writers and readers may be used beside publish().
+class Snapshots {
  public:
-  /// `retired` gets each replaced snapshot when its last reader ends.
-  SnapshotFiles(std::shared_ptr<FileSystem> files, const std::string& folder, std::weak_ptr<RetiredFiles> retired = {});
+  virtual ~Snapshots() = default;
 
-  /// Opens the newest snapshot, if there is one, and verifies all of it or only its description. After an error, `why`
-  /// names the file.
-  [[nodiscard]] std::error_code open(const Identity& identity, std::string& why, Opening opening = Opening::whole);
-  /// Gives up the snapshot that is being written. Readers stay valid.
-  void close();
-
-  [[nodiscard]] std::unique_ptr<SnapshotWriter> create(const Identity& identity);
-  /// Continues the snapshot `meta` of a leader, or begins it. Removes all other unfinished snapshots of leaders.
-  [[nodiscard]] Result<std::unique_ptr<SnapshotWriter>> receive(const Identity& identity, const SnapshotMeta& meta);
-  /// Removes the unfinished snapshots of leaders that cover no more than `covered`, except for the file `kept`.
-  void remove_parts(LogIndex covered, std::string_view kept = {});
-  /// Returns errc::invalid_argument if the snapshot was given up or is not finished.
-  [[nodiscard]] Result<SnapshotMeta> finished(const SnapshotWriter* writer) const;
-  /// Returns the last entry that a finished() snapshot covers, or errc::snapshot_stale if it is not newer than
-  /// newest().
-  [[nodiscard]] Result<LogIndex> check(const SnapshotWriter* writer) const;
+  /// Returns errc::no_snapshot if there is none.
+  [[nodiscard]] virtual Outcome<std::shared_ptr<SnapshotReader>> newest() = 0;
   /// Makes a finished() snapshot the newest one, durably.
-  [[nodiscard]] std::error_code publish(SnapshotWriter& writer);
+  [[nodiscard]] virtual Fault publish(SnapshotWriter& writer) = 0;
+  /// Removes the newest snapshot, which is damaged, durably.
+  [[nodiscard]] virtual Fault remove_damaged();
+  /// The name of the newest snapshot. The names of all other files begin with it.
+  [[nodiscard]] virtual std::string name() const = 0;
+  [[nodiscard]] std::string path() const { return directory_.path(name()); }
 
-  /// Null if there is no snapshot.
-  [[nodiscard]] std::shared_ptr<SnapshotReader> newest() const;
+  [[nodiscard]] std::unique_ptr<SnapshotWriter> create();
+  /// Continues the snapshot `meta` of a leader, or begins it. Removes all other parts.
+  [[nodiscard]] Result<std::unique_ptr<SnapshotWriter>> receive(const SnapshotMeta& meta);
+  /// Returns errc::invalid_argument if the snapshot was given up or is not finished.
+  [[nodiscard]] Outcome<SnapshotMeta> finished(const SnapshotWriter* writer) const;
+  /// Removes the parts that cover no more than `covered`, except for the file `kept`.
+  void remove_parts(LogIndex covered, std::string_view kept = {});
+
+ protected:
+  explicit Snapshots(const Directory& directory) : directory_(directory) {}
+
+  /// Precedes each new writer. Returns a number that no temporary file has, because a writer removes its file late.
+  virtual std::uint64_t begin_writer() = 0;
+  /// Returns names of files, among them those of all parts.
+  [[nodiscard]] virtual std::vector<std::string> list_parts() const = 0;
+  virtual void note_part(const std::string& /*part*/) {}
+
+  /// Gives the file of a finished() snapshot the name of the newest one, durably.
+  [[nodiscard]] Outcome<SnapshotFile> install(SnapshotWriter& writer);
+  /// Gives up the snapshot that is being written.
+  void cancel_writer();
+
+  const Directory& directory_;
+  Identity identity_;  // the derived class sets it when it opens the files
 
  private:
   class Writer;
-  class Reader;
-  /// Shared with the writers, which may outlive this object.
-  struct Shared {
-    std::shared_ptr<FileSystem> files;
-    std::string folder;
-    std::atomic<std::uint64_t> newest_writer{0};
-  };
+  [[nodiscard]] std::unique_ptr<Writer> make_writer(std::string file);
 
-  std::shared_ptr<Shared> shared_;
-  const std::weak_ptr<RetiredFiles> retired_;
-  mutable std::mutex mutex_;  // guards newest_
-  std::shared_ptr<Reader> newest_;
+  mutable std::mutex writer_mutex_;                  // guards is_cancelled_
+  std::shared_ptr<std::atomic<bool>> is_cancelled_;  // of the only writer that may still publish
 };
 
-}  // namespace libraft::wal
+}  // namespace libraft::storage

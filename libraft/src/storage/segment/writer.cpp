@@ -1,14 +1,9 @@
 #include "storage/segment/writer.hpp"
 
-#include <libraft/error.hpp>
-
 #include <algorithm>
 #include <utility>
 
-#include "storage/segment/fault.hpp"
-#include "storage/wal/log_scan.hpp"
-
-namespace libraft::wal {
+namespace libraft::storage {
 namespace {
 
 constexpr std::size_t kBufferBytesKept = 8u << 20;
@@ -28,17 +23,39 @@ std::error_code read_exactly(File& file, std::uint64_t offset, std::uint64_t byt
 
 }  // namespace
 
+Fault SegmentWriter::fault(std::error_code error) const {
+  if (!error) return {};
+  const std::string path = directory_.segment_path(end_.segment);
+  if (error == errc::corrupt_data) return {error, path + ": the file was deleted while the log was open"};
+  return fault_in(path, error);
+}
+
 // --- Opening -------------------------------------------------------------------------------------------------------
+
+Fault SegmentWriter::resume(const ScannedLog& log) {
+  end_ = log.end;
+  checksum_ = log.checksum;
+  last_record_ = log.last_record;
+  layout_ = log.layout;
+  file_size_ = log.file_size;
+  return fault(reopen(log));
+}
+
+Fault SegmentWriter::remove_remains(const ScannedLog& log) {
+  if (log.tail.bytes != 0) {
+    if (const auto error = remove_tail(end_.offset)) return fault(error);
+  }
+  if (log.leftovers.empty()) return {};
+  if (Fault failure = directory_.remove(log.leftovers)) return failure;
+  return fault_in(directory_.path(), files_.sync_directory(directory_.path()));
+}
 
 /// If a sync of an earlier process failed, its last write may be readable but not on the disk. Another sync alone would
 /// not help: after the error, the kernel may treat the unwritten pages as clean. But to write them again puts a write
 /// at risk that may have been acknowledged. So in an aligned segment, the process that sees a sync fail hands the pages
 /// to the kernel again. If it was killed before that, the device shows it.
-std::error_code SegmentWriter::resume(const LastSegment& last) {
-  segment_ = last.end.segment;
-  layout_ = last.layout;
-  file_size_ = last.file_size;
-  auto file = files_.open(folder_ + "/" + segment_name(segment_), OpenMode::write);
+std::error_code SegmentWriter::reopen(const ScannedLog& last) {
+  auto file = files_.open(directory_.segment_path(end_.segment), OpenMode::write);
   if (!file) return file.error();
   file_ = *std::move(file);
   const std::uint64_t from = last.unsure_from;
@@ -53,9 +70,10 @@ std::error_code SegmentWriter::resume(const LastSegment& last) {
   if (layout_ == Layout::aligned && from < to) {
     if (const auto error = restore_unwritten(from, to)) return error;
   }
-  return files_.sync_directory(folder_);
+  return files_.sync_directory(directory_.path());
 }
 
+/// Removes the remains of a torn write, or of an older segment, and reserves their space again.
 std::error_code SegmentWriter::remove_tail(std::uint64_t end) {
   const std::uint64_t size = file_size_;
   if (const auto error = cut(end)) return error;
@@ -73,7 +91,7 @@ std::error_code SegmentWriter::cut(std::uint64_t end) {
   filled_ = 0;
   if (layout_ == Layout::aligned) {
     buffer_.clear();
-    fill_unused(buffer_, {segment_, end}, kPageBytes, layout_);
+    fill_unused(buffer_, {end_.segment, end}, kPageBytes, layout_);
     const auto error = file_->write_at(end, buffer_);
     if (error && error != errc::no_space) return error;
     if (const auto failure = file_->sync()) return final_error(failure);
@@ -104,7 +122,17 @@ std::error_code SegmentWriter::restore_unwritten(std::uint64_t from, std::uint64
 
 // --- Writing -------------------------------------------------------------------------------------------------------
 
-std::error_code SegmentWriter::append(std::uint64_t offset) {
+Fault SegmentWriter::append(const AddRecords& add_records) {
+  WriteEncoder encoder(end_, checksum_, buffer_);
+  add_records(encoder);
+  padding_ = encoder.finish(layout_);
+  const Place end = encoder.end();
+  if (const auto error = write_buffer(end_.offset)) return fault(error);
+  advance(end, encoder);
+  return {};
+}
+
+std::error_code SegmentWriter::write_buffer(std::uint64_t offset) {
   end_write(offset);
   if (const auto error = file_->write_at(offset, buffer_)) {
     if (error != errc::no_space) return error;
@@ -113,29 +141,36 @@ std::error_code SegmentWriter::append(std::uint64_t offset) {
     return errc::no_space;
   }
   if (const auto error = file_->sync()) {
-    if (layout_ == Layout::aligned) static_cast<void>(file_->write_at(offset, buffer_));  // see resume()
+    if (layout_ == Layout::aligned) static_cast<void>(file_->write_at(offset, buffer_));  // see reopen()
     return final_error(error);
   }
   if (file_->is_removed()) return errc::corrupt_data;
-  trim_buffer();
   return {};
 }
 
-std::error_code SegmentWriter::create(std::uint64_t segment, Layout layout) {
+Fault SegmentWriter::create(std::uint64_t segment, std::string_view head, Layout layout,
+                            const AddRecords& add_records) {
+  WriteEncoder encoder({segment, 0}, checksum_, buffer_);
+  encoder.add_head(head);
+  add_records(encoder);
+  padding_ = encoder.finish(layout);
+  const Place end = encoder.end();
   fill_unused(buffer_, {segment, 0}, buffer_.size() + unused_bytes_min(layout), layout);
-  auto created = create_file(folder_ + "/" + segment_name(segment), layout);
-  if (!created) return created.error();
+  auto created = create_file(directory_.segment_path(segment), layout);
+  if (!created) return fault_in(directory_.segment_path(segment), created.error());
   file_ = std::move(created->file);
-  segment_ = segment;
   layout_ = layout;
   file_size_ = created->size;
   prepared_ = created->is_reused ? file_size_ : 0;
   filled_ = 0;
-  trim_buffer();
+  advance(end, encoder);
   return {};
 }
 
-void SegmentWriter::trim_buffer() {
+void SegmentWriter::advance(const Place& end, const WriteEncoder& written) {
+  end_ = end;
+  checksum_ = written.checksum();
+  last_record_ = written.last_record();
   if (buffer_.capacity() > kBufferBytesKept) std::string().swap(buffer_);
 }
 
@@ -152,14 +187,15 @@ void SegmentWriter::end_write(std::uint64_t write_at) {
     prepared_ = end;
   }
   if (layout_ == Layout::aligned) filled_ = end;
-  fill_unused(buffer_, {segment_, write_at}, end - write_at, layout_);
+  fill_unused(buffer_, {end_.segment, write_at}, end - write_at, layout_);
 }
 
 /// Opens a new file, or one that can be used again, and sets `path` to its name.
 Result<SegmentWriter::NewFile> SegmentWriter::open_file(std::string& path) {
   while (auto spare = retired_.take_spare()) {
-    // A crash could give the file its old name back, unless the folder is synced. So its content must stay until then.
-    if (const auto error = files_.sync_directory(folder_)) return final_error(error);
+    // A crash could give the file its old name back, unless the directory is synced. So its content must stay until
+    // then.
+    if (const auto error = directory_.sync()) return error;
     auto file = files_.open(*spare, OpenMode::write);
     if (!file && is_too_many_files(file.error())) {
       retired_.put_back(*std::move(spare));
@@ -175,7 +211,7 @@ Result<SegmentWriter::NewFile> SegmentWriter::open_file(std::string& path) {
 }
 
 std::uint64_t SegmentWriter::next_file_bytes(Layout layout) {
-  const auto free = files_.free_bytes(folder_);
+  const auto free = files_.free_bytes(directory_.path());
   const std::uint64_t bytes =
       free ? std::min(segment_bytes_, std::max(*free / kFilesInFreeSpace, kShortFileBytesMin)) : segment_bytes_;
   return layout == Layout::aligned ? std::max(bytes, kAlignedFileBytesMin) : bytes;
@@ -185,10 +221,7 @@ std::uint64_t SegmentWriter::next_file_bytes(Layout layout) {
 Result<SegmentWriter::NewFile> SegmentWriter::create_file(const std::string& path, Layout layout) {
   std::string temporary = path + std::string(kTemporarySuffix);
   auto opened = open_file(temporary);
-  if (!opened) {
-    // Nothing has changed, so the node may retry.
-    return is_too_many_files(opened.error()) ? make_error_code(errc::no_space) : opened.error();
-  }
+  if (!opened) return as_no_space(opened.error());
   NewFile created = *std::move(opened);
   created.size = std::max<std::uint64_t>(next_file_bytes(layout), buffer_.size());
   File& file = *created.file;
@@ -206,8 +239,8 @@ Result<SegmentWriter::NewFile> SegmentWriter::create_file(const std::string& pat
     static_cast<void>(files_.remove(temporary));  // if this fails, the next open() removes the file
     return error;
   }
-  if (const auto failure = files_.sync_directory(folder_)) return final_error(failure);
+  if (const auto failure = directory_.sync()) return failure;
   return created;
 }
 
-}  // namespace libraft::wal
+}  // namespace libraft::storage

@@ -1,58 +1,54 @@
 // SegmentWriter: makes writes durable in the last file of a log, and begins new files.
 #pragma once
 
-#include <libraft/file_system.hpp>
-#include <libraft/result.hpp>
-
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
-#include <system_error>
-#include <utility>
+#include <string_view>
 
-#include "storage/segment/record.hpp"
 #include "storage/segment/retired_files.hpp"
+#include "storage/segment/scan.hpp"
 
-namespace libraft::wal {
+namespace libraft::storage {
 
 /// Reserved space is of no use to a snapshot. So a file takes at most this part of the free space, and files are kept
 /// for reuse only while the space is sufficient for as many.
 inline constexpr std::uint64_t kFilesInFreeSpace = 32;
 
-/// The last segment of a log, as a start has found it.
-struct LastSegment {
-  Place end;
-  std::uint64_t file_size = 0;
-  /// The records from here to `end` may be only in the cache of the system.
-  std::uint64_t unsure_from = 0;
-  Layout layout = Layout::packed;
-};
-
 /// Invariant: a write that finds no space leaves no trace. After any other error, the object must not be used any more.
 /// In an aligned segment, no call writes to a page of a write that has succeeded, unless a sync has failed.
 class SegmentWriter {
  public:
-  SegmentWriter(FileSystem& files, RetiredFiles& retired, std::string folder, std::uint64_t segment_bytes)
-      : files_(files), retired_(retired), folder_(std::move(folder)), segment_bytes_(segment_bytes) {}
+  using AddRecords = std::function<void(WriteEncoder&)>;
+
+  SegmentWriter(const Directory& directory, RetiredFiles& retired, std::uint64_t segment_bytes)
+      : directory_(directory), files_(directory.files()), retired_(retired), segment_bytes_(segment_bytes) {}
 
   /// Continues a log, and makes its last write durable.
-  [[nodiscard]] std::error_code resume(const LastSegment& last);
-  /// Removes the remains of a torn write, or of an older segment, and reserves their space again.
-  [[nodiscard]] std::error_code remove_tail(std::uint64_t end);
+  [[nodiscard]] Fault resume(const ScannedLog& log);
+  /// Removes a torn write and the leftovers. They are evidence, so the manifest must have recorded them before.
+  [[nodiscard]] Fault remove_remains(const ScannedLog& log);
 
-  /// The records of the next write.
-  [[nodiscard]] std::string& buffer() { return buffer_; }
-  /// The layout of the last segment.
-  [[nodiscard]] Layout layout() const { return layout_; }
-  /// Returns true if the file has room for records up to the position `end`, and for their padding.
-  [[nodiscard]] bool fits(std::uint64_t end) const {
-    return padded_end(end, layout_) + unused_bytes_min(layout_) <= file_size_;
+  /// Returns true if the file has room for this many bytes of records, and for their padding.
+  [[nodiscard]] bool fits(std::uint64_t bytes) const {
+    return padded_end(end_.offset + bytes, layout_) + unused_bytes_min(layout_) <= file_size_;
   }
-  /// Makes the buffer durable at `offset`. Returns errc::corrupt_data if the file was deleted.
-  [[nodiscard]] std::error_code append(std::uint64_t offset);
-  /// Makes the buffer durable as the beginning of a new file.
-  [[nodiscard]] std::error_code create(std::uint64_t segment, Layout layout);
-  [[nodiscard]] bool is_removed() { return file_->is_removed(); }
+  /// Makes the records durable in the last segment. Returns errc::corrupt_data if the file was deleted.
+  [[nodiscard]] Fault append(const AddRecords& add_records);
+  /// Makes the records durable in a new segment, behind a first record with the data `head`.
+  [[nodiscard]] Fault create(std::uint64_t segment, std::string_view head, Layout layout,
+                             const AddRecords& add_records);
+  /// Returns errc::corrupt_data if the last segment was deleted.
+  [[nodiscard]] Fault check_file() { return file_->is_removed() ? fault(errc::corrupt_data) : Fault{}; }
+
+  [[nodiscard]] const Place& end() const { return end_; }
+  [[nodiscard]] Layout layout() const { return layout_; }                   ///< of the last segment
+  [[nodiscard]] std::uint64_t checksum() const { return checksum_; }        ///< of the last record
+  [[nodiscard]] std::uint64_t last_record() const { return last_record_; }  ///< its position in the last segment
+  /// The data of the record that has padded the last write.
+  [[nodiscard]] std::optional<std::string_view> padding() const { return padding_; }
   /// Lets the system drop the beginning of the file from its cache.
   void forget_cache(std::uint64_t bytes) { file_->forget_cache(0, bytes); }
 
@@ -63,22 +59,29 @@ class SegmentWriter {
     bool is_reused = false;
   };
 
+  [[nodiscard]] Fault fault(std::error_code error) const;
+  [[nodiscard]] std::error_code reopen(const ScannedLog& last);
+  [[nodiscard]] std::error_code remove_tail(std::uint64_t end);
+  [[nodiscard]] std::error_code write_buffer(std::uint64_t offset);
   [[nodiscard]] std::error_code write_again(std::uint64_t from, std::uint64_t to);
   [[nodiscard]] std::error_code restore_unwritten(std::uint64_t from, std::uint64_t to);
   [[nodiscard]] std::error_code cut(std::uint64_t end);
-  void trim_buffer();
+  void advance(const Place& end, const WriteEncoder& written);
   void end_write(std::uint64_t write_at);
   [[nodiscard]] Result<NewFile> open_file(std::string& path);
   [[nodiscard]] std::uint64_t next_file_bytes(Layout layout);
   [[nodiscard]] Result<NewFile> create_file(const std::string& path, Layout layout);
 
+  const Directory& directory_;
   FileSystem& files_;
   RetiredFiles& retired_;
-  const std::string folder_;
   const std::uint64_t segment_bytes_;
 
   std::unique_ptr<File> file_;
-  std::uint64_t segment_ = 0;
+  Place end_;
+  std::uint64_t checksum_ = 0;
+  std::uint64_t last_record_ = 0;
+  std::optional<std::string_view> padding_;
   Layout layout_ = Layout::packed;
   std::uint64_t file_size_ = 0;
   std::uint64_t prepared_ = 0;  // up to here, the file needs no new space on the disk
@@ -86,4 +89,4 @@ class SegmentWriter {
   std::string buffer_;
 };
 
-}  // namespace libraft::wal
+}  // namespace libraft::storage

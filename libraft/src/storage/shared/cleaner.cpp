@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 namespace {
 
 /// More than the first records of the segments that a rewrite fills, so that rewriting ends.
@@ -26,7 +26,7 @@ bool Cleaner::has_work() const {
   std::uint64_t live = 0;
   std::uint64_t garbage = 0;
   // The copies get padding too. If that counted as garbage, rewriting might never end.
-  const std::uint64_t padding = journal_.layout() == wal::Layout::aligned ? wal::kPageBytes : 0;
+  const std::uint64_t padding = journal_.layout() == Layout::aligned ? kPageBytes : 0;
   for (auto segment = segments.begin(); segment + 1 != segments.end(); ++segment) {
     live += segment->live;
     garbage += segment->end - std::min(segment->end, segment->live + padding);
@@ -55,10 +55,9 @@ bool Cleaner::copy_group(GroupId id, ExtentReader& reader, Draft& draft, std::ui
   for (const Extent& extent : group->extents) {
     if (extent.segment != segment_) continue;
     if (draft.bytes() >= bytes) return false;
-    std::string why;
-    const auto entries = reader.read(id, extent, why);
+    const auto entries = reader.read(id, extent);
     if (!entries) {
-      if (entries.error() == errc::corrupt_data) faults_.report_damage(owner, why);
+      if (entries.error() == errc::corrupt_data) faults_.report_damage(owner, entries.fault().detail);
       is_blocked_ = true;
       return true;
     }
@@ -120,4 +119,4 @@ void Cleaner::evacuate(std::uint64_t segment) {
   }
 }
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

@@ -1,7 +1,7 @@
 // Cleaner: copies what the groups still need out of the oldest segment, so that the segment can be deleted.
 //
 // Each record that it writes stands alone and changes no contents, only a place. So a crash may keep any prefix of
-// them, and no record marks the beginning or the end of a rewrite. The records are made from the index, in the same
+// them, and no record manifest the beginning or the end of a rewrite. The records are made from the index, in the same
 // thread as all other records, so they cannot overtake a truncation or a tombstone.
 #pragma once
 
@@ -15,10 +15,9 @@
 #include <vector>
 
 #include "storage/shared/extent_reader.hpp"
-#include "storage/shared/faults.hpp"
 #include "storage/shared/journal.hpp"
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 
 /// Invariant: the cleaner works only while the old segments contain more garbage than live records. So on average, it
 /// copies at most one byte for each byte that it frees. Damage and a shortage of space are exceptions.
@@ -74,4 +73,4 @@ class Cleaner {
   std::set<GroupId> newcomers_;
 };
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

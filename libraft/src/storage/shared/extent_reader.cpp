@@ -1,31 +1,24 @@
 #include "storage/shared/extent_reader.hpp"
 
-#include <libraft/error.hpp>
-
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdint>
 #include <utility>
 
-#include "storage/segment/fault.hpp"
+namespace libraft::storage::shared {
 
-namespace libraft::shared {
-
-Result<std::span<const EntryView>> ExtentReader::read(GroupId group, const Extent& extent, std::string& why) {
+Outcome<std::span<const EntryView>> ExtentReader::read(GroupId group, const Extent& extent) {
+  const Directory& directory = journal_.directory();
   const auto fail = [&](std::error_code error) {
-    why = fmt::format("{}: byte {}: entry {} of group {} {}", journal_.path(extent.segment), extent.offset,
-                      extent.first.value, group.value,
-                      error == errc::corrupt_data ? "is damaged" : "cannot be read: " + error.message());
-    return wal::as_damage(error);
+    const std::string what = error == errc::corrupt_data ? "is damaged" : "cannot be read: " + error.message();
+    return directory.at(extent.place(), {as_damage(error), fmt::format("entry {} of group {} {}", extent.first.value,
+                                                                       group.value, what)});
   };
-  if (extent.is_lost()) {
-    why = journal_.folder() + ": " + describe_lost(group, extent);
-    return errc::corrupt_data;
-  }
+  if (extent.is_lost()) return Fault{errc::corrupt_data, directory.path() + ": " + describe_lost(group, extent)};
   if (!file_ || segment_ != extent.segment) {
     file_.reset();
-    auto file = journal_.files().open(journal_.path(extent.segment), OpenMode::read);
+    auto file = directory.files().open(directory.segment_path(extent.segment), OpenMode::read);
     if (!file) return fail(file.error());
     file_ = *std::move(file);
     segment_ = extent.segment;
@@ -33,7 +26,7 @@ Result<std::span<const EntryView>> ExtentReader::read(GroupId group, const Exten
   record_.resize(extent.bytes);
   const auto got = file_->read_at(extent.offset, record_);
   if (!got) return fail(got.error());
-  const auto record = wal::parse_record(std::string_view(record_).substr(0, *got), extent.place());
+  const auto record = parse_record(std::string_view(record_).substr(0, *got), extent.place());
   if (!record || record->id.index.value != group.value || !decode_change(record->data, change_)) {
     return fail(errc::corrupt_data);
   }
@@ -59,21 +52,19 @@ bool ExtentReader::is_outdated(GroupId group, const Extent& extent, const LogId&
   });
 }
 
-Result<std::vector<Entry>> ExtentReader::read(GroupId group, LogIndex first, LogIndex last, std::size_t bytes_max,
-                                              std::string& why) {
+Outcome<std::vector<Entry>> ExtentReader::read(GroupId group, LogIndex first, LogIndex last, std::size_t bytes_max) {
   auto extents = locate(group, first, last, bytes_max);
   if (!extents) return extents.error();
   std::vector<Entry> entries;
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < extents->size();) {
     const Extent extent = (*extents)[i++];
-    const auto found = read(group, extent, why);
+    const auto found = read(group, extent);
     if (!found) {
       // Since we looked, the entries may have been copied or compacted, and their file deleted or used again.
       extents = locate(group, first, last, bytes_max);
       const auto is_same = [&extent](const Extent& each) { return each.place() == extent.place(); };
-      if (extents && std::any_of(extents->begin(), extents->end(), is_same)) return found.error();
-      why.clear();
+      if (extents && std::any_of(extents->begin(), extents->end(), is_same)) return found.fault();
       if (!extents) return extents.error();
       entries.clear();
       bytes = i = 0;
@@ -89,7 +80,7 @@ Result<std::vector<Entry>> ExtentReader::read(GroupId group, LogIndex first, Log
   return entries;
 }
 
-std::error_code ExtentReader::verify_skipped(GroupId group, std::string& why) {
+Fault ExtentReader::verify_skipped(GroupId group) {
   std::vector<std::pair<LogIndex, LogIndex>> skipped;
   journal_.inspect([&](const GroupIndex& index) {
     const Group* const found = index.find(group);
@@ -101,7 +92,7 @@ std::error_code ExtentReader::verify_skipped(GroupId group, std::string& why) {
     }
   });
   for (const auto& [first, last] : skipped) {
-    if (const auto entries = read(group, first, last, SIZE_MAX, why); !entries) return entries.error();
+    if (const auto entries = read(group, first, last, SIZE_MAX); !entries) return entries.fault();
   }
   return {};
 }
@@ -123,4 +114,4 @@ Result<std::vector<Extent>> ExtentReader::locate(GroupId group, LogIndex first, 
   });
 }
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

@@ -2,8 +2,6 @@
 #pragma once
 
 #include <libraft/entry.hpp>
-#include <libraft/file_system.hpp>
-#include <libraft/result.hpp>
 
 #include <cstddef>
 #include <cstdint>
@@ -14,20 +12,19 @@
 
 #include "storage/shared/journal.hpp"
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 
-/// Has at most one file open, until it is destroyed. After an error, `why` names the file and the position.
+/// Has at most one file open, until it is destroyed.
 class ExtentReader {
  public:
   explicit ExtentReader(const Journal& journal) : journal_(journal) {}
 
   /// Returns the entries of `extent`. They are valid until the next call.
-  [[nodiscard]] Result<std::span<const EntryView>> read(GroupId group, const Extent& extent, std::string& why);
+  [[nodiscard]] Outcome<std::span<const EntryView>> read(GroupId group, const Extent& extent);
   /// See Storage::read(). It may run beside the writes of the log.
-  [[nodiscard]] Result<std::vector<Entry>> read(GroupId group, LogIndex first, LogIndex last, std::size_t bytes_max,
-                                                std::string& why);
-  /// Verifies the entries of a claimed group in the segments of which the start has read only the summaries.
-  [[nodiscard]] std::error_code verify_skipped(GroupId group, std::string& why);
+  [[nodiscard]] Outcome<std::vector<Entry>> read(GroupId group, LogIndex first, LogIndex last, std::size_t bytes_max);
+  /// Verifies the entries of a claimed group in the segments of which the start has read only the hint files.
+  [[nodiscard]] Fault verify_skipped(GroupId group);
 
  private:
   [[nodiscard]] bool is_outdated(GroupId group, const Extent& extent, const LogId& last) const;
@@ -41,4 +38,4 @@ class ExtentReader {
   Change change_;
 };
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

@@ -8,9 +8,8 @@
 #include <utility>
 
 #include "storage/batch_rules.hpp"
-#include "storage/segment/fault.hpp"
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 namespace {
 
 /// Bounds how long the other groups wait behind the busy ones. Larger turns would save hardly any time.
@@ -21,7 +20,7 @@ constexpr std::uint64_t kCopiedBytesMin = 256u << 10;
 constexpr std::size_t kGroupMemoBytesMax = 16u << 10;
 
 std::uint64_t weight_of(const Request& request) {
-  std::uint64_t bytes = wal::kHeaderBytes + request.memo.size();
+  std::uint64_t bytes = kHeaderBytes + request.memo.size();
   for (const Entry& entry : request.batch.entries) bytes += charged_bytes(entry);
   return bytes;
 }
@@ -74,7 +73,7 @@ std::uint64_t GroupCommit::select(std::vector<Request*>& waiting, std::vector<Re
 
 /// Returns only errors that are final for the log. The others go to their requests.
 Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_t bytes) {
-  must_mark_ = should_mark_ = false;
+  needs_manifest_ = wants_manifest_ = false;
   const auto is_tend = [](const Request* request) { return request->kind == Request::Kind::tend; };
   if (std::any_of(requests.begin(), requests.end(), is_tend)) {
     if (Fault fault = tend()) return fault;
@@ -87,8 +86,8 @@ Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_
   const std::uint64_t segment = journal_.index().end().segment;
   // One group decides for all, because the writes of the others would share its pages.
   const auto needs_alignment = [](const Request* request) { return request->needs_alignment && !request->result; };
-  const wal::Layout layout =
-      std::any_of(requests.begin(), requests.end(), needs_alignment) ? wal::Layout::aligned : journal_.layout();
+  const Layout layout =
+      std::any_of(requests.begin(), requests.end(), needs_alignment) ? Layout::aligned : journal_.layout();
   Fault fault;
   if (cleaner_.needs_new_segment() || layout != journal_.layout()) {
     fault = journal_.begin_segment(draft_, layout);
@@ -98,12 +97,13 @@ Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_
   if (fault.error == errc::no_space) fault = write_what_fits(requests, fault);
   if (fault) return fault;
 
-  should_mark_ |= journal_.index().end().segment != segment || (journal_.has_unused_segment() && !is_mark_stuck_);
-  if (must_mark_ || should_mark_) {
-    fault = journal_.write_mark();
-    is_mark_stuck_ = static_cast<bool>(fault);
+  wants_manifest_ |=
+      journal_.index().end().segment != segment || (journal_.has_unused_segment() && !is_manifest_stuck_);
+  if (needs_manifest_ || wants_manifest_) {
+    fault = journal_.write_manifest();
+    is_manifest_stuck_ = static_cast<bool>(fault);
     // Once a vote or a truncation is in the log, it is too late for errc::no_space.
-    if (fault && (must_mark_ || fault.error != errc::no_space)) return {wal::final_error(fault.error), fault.detail};
+    if (fault && (needs_manifest_ || fault.error != errc::no_space)) return {final_error(fault.error), fault.detail};
   }
   cleaner_.ask_for_snapshots();
   return {};
@@ -113,20 +113,20 @@ Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_
 Fault GroupCommit::write_what_fits(const std::vector<Request*>& requests, const Fault& no_space) {
   cleaner_.pause();
   draft_.clear();
-  must_mark_ = false;
+  needs_manifest_ = false;
   for (Request* const request : requests) {
     const std::size_t records = draft_.records().size();
-    const bool must_mark = must_mark_;
+    const bool needs_manifest = needs_manifest_;
     add(*request);
-    const bool has_layout = !request->needs_alignment || journal_.layout() == wal::Layout::aligned;
+    const bool has_layout = !request->needs_alignment || journal_.layout() == Layout::aligned;
     if (draft_.records().size() == records || (has_layout && journal_.fits(draft_.bytes()))) continue;
     draft_.keep_first(records);
-    must_mark_ = must_mark;
+    needs_manifest_ = needs_manifest;
     request->result = no_space;
   }
   Fault fault = draft_.records().empty() ? Fault{} : journal_.append(draft_);
   if (fault.error != errc::no_space) return fault;
-  must_mark_ = false;
+  needs_manifest_ = false;
   for (Request* const request : requests) {
     if (!request->result) request->result = no_space;
   }
@@ -149,10 +149,10 @@ void GroupCommit::add(Request& request) {
     const Owner owner{request.group, group->generation};
     for (const Entry& entry : request.batch.entries) draft_.add_copy(owner, {entry.id, entry.kind, entry.data.view()});
     draft_.add_state(owner, *request.state);
-    must_mark_ = true;
+    needs_manifest_ = true;
   } else if (request.kind == Request::Kind::removal) {
     draft_.add_removal({request.group, group->generation});
-    should_mark_ = true;
+    wants_manifest_ = true;
   } else if (request.memo.size() > kGroupMemoBytesMax) {
     request.result = {errc::invalid_argument, "the memo has more than 16 KiB"};
   } else {
@@ -164,13 +164,13 @@ void GroupCommit::add(Request& request) {
   }
 }
 
-/// Most writes need no mark. It is needed where damage could otherwise hide a vote, or the removal of entries from the
-/// end of the log.
+/// Most writes need no manifest. It is needed where damage could otherwise hide a vote, or the removal of entries from
+/// the end of the log.
 void GroupCommit::add_write(Request& request, const Group& group) {
   const GroupState& state = group.state;
   const LogIndex last = state.last().index;
   WriteBatch batch = request.batch;
-  const std::string_view rule = storage::broken_rule(batch, state.start.index, last, request.covered);
+  const std::string_view rule = broken_rule(batch, state.start.index, last, request.covered);
   if (!rule.empty()) {
     request.result = {errc::invalid_argument, std::string(rule)};
     return;
@@ -178,32 +178,31 @@ void GroupCommit::add_write(Request& request, const Group& group) {
   if (batch.hard_state == state.hard_state) batch.hard_state.reset();
   if (batch.truncate_from == next(last)) batch.truncate_from.reset();
   if (batch.new_start == state.start) batch.new_start.reset();
-  must_mark_ |= batch.hard_state.has_value();
-  must_mark_ |= batch.truncate_from.has_value();
-  should_mark_ |= batch.new_start && batch.new_start->index > last;
+  needs_manifest_ |= batch.hard_state.has_value();
+  needs_manifest_ |= batch.truncate_from.has_value();
+  wants_manifest_ |= batch.new_start && batch.new_start->index > last;
   draft_.add_change({request.group, group.generation}, batch);
 }
 
 Fault GroupCommit::tend() {
   cleaner_.resume();
-  is_mark_stuck_ = false;
-  const wal::Place end = journal_.index().end();
+  is_manifest_stuck_ = false;
+  const Place end = journal_.index().end();
   const bool is_idle = std::exchange(tended_, end) == end;
-  should_mark_ = (is_idle && journal_.mark_is_behind()) || journal_.mark_needs_repair();
-  should_mark_ |= std::exchange(has_new_state_, false) && journal_.mark_is_behind();
+  wants_manifest_ = (is_idle && journal_.manifest_is_behind()) || journal_.manifest_needs_repair();
+  wants_manifest_ |= std::exchange(has_new_state_, false) && journal_.manifest_is_behind();
   return journal_.check_files();
 }
 
 bool GroupCommit::has_chores() const {
   if (faults_.of_log()) return false;
   if (cleaner_.needs_new_segment()) return true;
-  return journal_.has_unused_segment() ? !is_mark_stuck_ : cleaner_.is_due();
+  return journal_.has_unused_segment() ? !is_manifest_stuck_ : cleaner_.is_due();
 }
 
 void GroupCommit::settle() noexcept {
-  if (!mark_is_behind()) return;
-  const Fault fault = without_exception([this] { return journal_.write_mark(); });
-  if (fault && fault.error != errc::no_space) faults_.fail(fault);
+  if (!manifest_is_behind()) return;
+  if (Fault fault = unless_full(without_exception([this] { return journal_.write_manifest(); }))) faults_.fail(fault);
 }
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

@@ -9,10 +9,9 @@
 #include <vector>
 
 #include "storage/shared/cleaner.hpp"
-#include "storage/shared/faults.hpp"
 #include "storage/shared/journal.hpp"
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 
 /// A call that needs the writer. A group has at most one request at a time, apart from `tend`.
 struct Request {
@@ -25,7 +24,7 @@ struct Request {
   std::string_view memo = {};
   const GroupState* state = nullptr;  ///< for a format or a rebuild
   WriteListener* listener = nullptr;  ///< null if a thread waits for the request
-  bool needs_alignment = false;       ///< the cluster version of the group allows and demands wal::Layout::aligned
+  bool needs_alignment = false;       ///< the cluster version of the group allows and demands Layout::aligned
 
   Fault result = {};
   bool is_done = false;  ///< only without a listener
@@ -45,7 +44,7 @@ class GroupCommit {
   void turn(std::vector<Request*>& waiting, std::vector<Request*>& done) noexcept;
   /// Returns true if a turn without requests would bring the deletion of a segment nearer.
   [[nodiscard]] bool has_chores() const;
-  [[nodiscard]] bool mark_is_behind() const { return journal_.mark_is_behind() && !faults_.of_log(); }
+  [[nodiscard]] bool manifest_is_behind() const { return journal_.manifest_is_behind() && !faults_.of_log(); }
   /// Records the end of an idle log.
   void settle() noexcept;
 
@@ -62,11 +61,11 @@ class GroupCommit {
   Faults& faults_;
   const bool memo_keeps_suspicion_;
   Draft draft_;
-  bool must_mark_ = false;      // the draft contains a vote or removes entries, which counts only with its mark
-  bool should_mark_ = false;    // the mark may wait for free space
-  bool is_mark_stuck_ = false;  // it has found no space; tend() tries again
-  bool has_new_state_ = false;  // a format or a memo since the last tend(); a busy log must mark those too
-  wal::Place tended_;           // the end of the log at the last tend()
+  bool needs_manifest_ = false;     // the draft contains a vote or removes entries, which counts only with its manifest
+  bool wants_manifest_ = false;     // the manifest may wait for free space
+  bool is_manifest_stuck_ = false;  // it has found no space; tend() tries again
+  bool has_new_state_ = false;      // a format or a memo since the last tend(); a busy log must record those too
+  Place tended_;                    // the end of the log at the last tend()
 };
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

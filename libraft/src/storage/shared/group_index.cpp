@@ -6,7 +6,9 @@
 #include <string>
 #include <utility>
 
-namespace libraft::shared {
+#include "storage/configurations_in_log.hpp"
+
+namespace libraft::storage::shared {
 namespace {
 
 std::vector<Extent>::iterator extent_at(Group& group, LogIndex index) {
@@ -21,35 +23,34 @@ void release_memory(std::vector<Extent>& extents) {
 
 }  // namespace
 
-std::string_view GroupIndex::apply(wal::RecordType type, const Owner& owner, std::string_view data,
-                                   std::string* summary) {
+std::string_view GroupIndex::apply(RecordType type, const Owner& owner, std::string_view data, std::string* hints) {
   RecordFacts facts{type, owner, data.size(), data};
   if (facts.has_change()) {
     if (!decode_change(data, change_)) return kInvalidRecord;
     if (!change_.entries.empty()) facts.first = change_.entries.front().id.index;
     facts.count = change_.entries.size();
   }
-  if (summary != nullptr) summarize(facts, change_, *summary);
+  if (hints != nullptr) add_hint(facts, change_, *hints);
   return apply_decoded(facts);
 }
 
-std::string_view GroupIndex::apply_summarized(std::string_view& summary, Owner& owner) {
+std::string_view GroupIndex::apply_hint(std::string_view& hints, Owner& owner) {
   RecordFacts facts;
-  if (!take_summarized(summary, facts, change_)) return kInvalidRecord;
+  if (!take_hint(hints, facts, change_)) return kInvalidRecord;
   owner = facts.owner;
   return apply_decoded(facts);
 }
 
 std::string_view GroupIndex::apply_decoded(const RecordFacts& facts) {
-  const wal::RecordType type = facts.type;
+  const RecordType type = facts.type;
   const Owner& owner = facts.owner;
   SegmentUse& segment = segments_.back();
-  const std::uint64_t bytes = wal::record_bytes(facts.data_bytes);
+  const std::uint64_t bytes = record_bytes(facts.data_bytes);
   const Extent record{facts.first, segment.number, static_cast<std::uint32_t>(segment.end),
                       static_cast<std::uint32_t>(bytes), static_cast<std::uint32_t>(facts.count)};
   segment.end += bytes;
   if (segment.end > UINT32_MAX) return "the file is too long";
-  if (type == wal::kPaddingRecord) return {};
+  if (type == kPaddingRecord) return {};
 
   const auto [found, is_new] = groups_.try_emplace(owner.group);
   Group& group = found->second;
@@ -172,11 +173,11 @@ void GroupIndex::suspect_all() {
 // --- After damage --------------------------------------------------------------------------------------------------
 
 void GroupIndex::restore(const Owner& owner, GroupState state) {
-  groups_[owner.group] = {owner.generation, segments_.back().number, wal::kHeaderBytes, std::move(state), {}};
-  segments_.back().live += wal::kHeaderBytes;
+  groups_[owner.group] = {owner.generation, segments_.back().number, kHeaderBytes, std::move(state), {}};
+  segments_.back().live += kHeaderBytes;
 }
 
-void GroupIndex::locate(const wal::Place& place, const wal::Record& record) {
+void GroupIndex::locate(const Place& place, const Record& record) {
   const Owner owner = owner_of(record);
   const auto found = groups_.find(owner.group);
   if (found == groups_.end() || found->second.generation != owner.generation) return;
@@ -202,8 +203,8 @@ std::vector<Owner> GroupIndex::fill_holes() {
     const auto fill_up_to = [&](LogIndex end) {
       while (expected < end) {
         const auto count = static_cast<std::uint32_t>(std::min<std::uint64_t>(end.value - expected.value, UINT32_MAX));
-        expected = extents.emplace_back(Extent{expected, segment.number, 0, wal::kHeaderBytes, count}).end();
-        segment.live += wal::kHeaderBytes;
+        expected = extents.emplace_back(Extent{expected, segment.number, 0, kHeaderBytes, count}).end();
+        segment.live += kHeaderBytes;
       }
     };
     for (const Extent& extent : group.extents) {
@@ -241,4 +242,28 @@ std::uint64_t entry_bytes(const Group& group) {
   return bytes;
 }
 
-}  // namespace libraft::shared
+Outcome<RecoveredState> recovered_state(GroupId id, const Group& group, const std::optional<SnapshotMeta>& snapshot) {
+  const GroupState& state = group.state;
+  auto genesis = decode_configuration(Bytes(state.genesis));
+  std::error_code error = genesis.error();
+  ConfigurationsInLog configurations;
+  for (const StoredConfiguration& each : state.configurations) {
+    if (!error) error = configurations.add(each.at, Bytes(each.encoded));
+  }
+  if (error) return fault_in(fmt::format("a configuration of group {} cannot be read", id.value), error);
+  RecoveredState found;
+  found.identity = state.identity;
+  found.hard_state = state.hard_state;
+  found.start = state.start;
+  found.last = state.last();
+  found.term_runs = state.term_runs;
+  found.log_bytes = entry_bytes(group);
+  found.configurations = snapshot ? configurations.after(snapshot->configuration, snapshot->last.index)
+                                  : configurations.after({{}, *std::move(genesis)}, {});
+  found.snapshot = snapshot;
+  found.loss = state.loss;
+  found.memo = state.memo;
+  return found;
+}
+
+}  // namespace libraft::storage::shared

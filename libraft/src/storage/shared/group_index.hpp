@@ -11,10 +11,10 @@
 #include <unordered_map>
 #include <vector>
 
-#include "storage/segment/record.hpp"
+#include "storage/segment/fault.hpp"
 #include "storage/shared/records.hpp"
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 
 /// The entries of one record that are still in the log of their group.
 struct Extent {
@@ -25,7 +25,7 @@ struct Extent {
   std::uint32_t count = 0;
 
   [[nodiscard]] LogIndex end() const { return {first.value + count}; }
-  [[nodiscard]] wal::Place place() const { return {segment, offset}; }
+  [[nodiscard]] Place place() const { return {segment, offset}; }
   /// Returns true if a start has found no intact record of the entries. They keep `segment` alive until their repair.
   [[nodiscard]] bool is_lost() const { return offset == 0; }
 };
@@ -53,12 +53,11 @@ class GroupIndex {
   void add_segment(std::uint64_t number, std::uint64_t end) { segments_.push_back({number, end, 0}); }
   /// The oldest segment must have no live records.
   void drop_oldest_segment() { segments_.pop_front(); }
-  /// Applies the next record of the last segment. Returns what is wrong with it, or an empty string. If `summary` is
+  /// Applies the next record of the last segment. Returns what is wrong with it, or an empty string. If `hints` is
   /// not null, it gets an item for the record.
-  [[nodiscard]] std::string_view apply(wal::RecordType type, const Owner& owner, std::string_view data,
-                                       std::string* summary);
-  /// Does the same with the first item of `summary`, and removes the item. `owner` gets that of the record.
-  [[nodiscard]] std::string_view apply_summarized(std::string_view& summary, Owner& owner);
+  [[nodiscard]] std::string_view apply(RecordType type, const Owner& owner, std::string_view data, std::string* hints);
+  /// Does the same with the first item of `hints`, and removes the item. `owner` gets that of the record.
+  [[nodiscard]] std::string_view apply_hint(std::string_view& hints, Owner& owner);
   /// Notes that each group may have lost entries.
   void suspect_all();
   /// Forgets the entries before the start of each group. A repair that a crash has interrupted leaves such copies.
@@ -69,7 +68,7 @@ class GroupIndex {
   /// Adds a group without extents. Its state counts as a record of the last segment.
   void restore(const Owner& owner, GroupState state);
   /// Takes the next intact change or copy as the place of those entries that the state of its group names.
-  void locate(const wal::Place& place, const wal::Record& record);
+  void locate(const Place& place, const Record& record);
   /// Gives all other entries a lost extent, and returns their groups.
   [[nodiscard]] std::vector<Owner> fill_holes();
 
@@ -77,7 +76,7 @@ class GroupIndex {
   [[nodiscard]] const Group* find(GroupId group) const;
   [[nodiscard]] const std::unordered_map<GroupId, Group>& groups() const { return groups_; }
   [[nodiscard]] const std::deque<SegmentUse>& segments() const { return segments_; }
-  [[nodiscard]] wal::Place end() const { return {segments_.back().number, segments_.back().end}; }
+  [[nodiscard]] Place end() const { return {segments_.back().number, segments_.back().end}; }
 
  private:
   [[nodiscard]] std::string_view apply_decoded(const RecordFacts& facts);
@@ -106,5 +105,8 @@ class GroupIndex {
 [[nodiscard]] std::string describe_lost(GroupId group, const Extent& extent);
 /// Returns about how many bytes the entries of the group take in the log.
 [[nodiscard]] std::uint64_t entry_bytes(const Group& group);
+/// Returns what a storage reports of the group after open() or salvage().
+[[nodiscard]] Outcome<RecoveredState> recovered_state(GroupId id, const Group& group,
+                                                      const std::optional<SnapshotMeta>& snapshot);
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

@@ -1,49 +1,47 @@
-// Roster: a second copy of the state of each group, outside of the log. It is to a shared log what the mark is to a
-// wal_storage: it has each vote and names each entry, whatever happens to the segments.
+// GroupManifest: a second copy of the state of each group, outside of the log. Like the manifest of a wal_storage, it
+// has each vote and names each entry, whatever happens to the segments.
 //
-// A mark cannot repeat thousands of groups with each vote. So its appendix has only the latest changes, and names two
-// equal files with the earlier ones. docs/formats.md has the grammar.
+// The manifest cannot repeat thousands of groups with each vote. So its appendix has only the latest changes, and names
+// two equal files `roster.*` with the earlier ones. docs/formats.md has the grammar.
 #pragma once
-
-#include <libraft/file_system.hpp>
-#include <libraft/result.hpp>
 
 #include <cstdint>
 #include <mutex>
 #include <string>
 #include <string_view>
 #include <unordered_set>
-#include <utility>
 #include <vector>
 
 #include "base/digest.hpp"
+#include "storage/segment/directory.hpp"
 #include "storage/shared/group_index.hpp"
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 
-/// The part of the roster files that a mark counts.
-struct RosterPart {
+/// The part of the files that a manifest counts.
+struct CountedPart {
   std::uint64_t number = 0;  ///< in the names of the files; zero if there are none
   std::uint64_t bytes = 0;
   base::Digest128 digest{};
 };
 
-/// Invariant: the part that the newest mark counts is never changed or removed. The two files are written one after the
-/// other, so a crash can garble only one of them.
+/// Invariant: the part that the newest manifest counts is never changed or removed. The two files are written one after
+/// the other, so a crash can garble only one of them.
 ///
 /// Threads: the one that writes the log; verify() may run beside it.
-class Roster {
+class GroupManifest {
  public:
-  Roster(FileSystem& files, std::string folder) : files_(files), folder_(std::move(folder)) {}
+  explicit GroupManifest(const Directory& directory) : directory_(directory) {}
 
   /// Finds the files of earlier starts. The first prepare() replaces them, because they may not be durable.
-  [[nodiscard]] std::error_code survey();
+  [[nodiscard]] Fault survey();
   /// Notes that the state of a group has changed, or that the group is gone.
   void note(GroupId group) { changed_.insert(group); }
-  /// Returns the appendix for a mark at the end of `index`, after it has made the files durable that the appendix
-  /// names. After errc::no_space, the mark must do without an appendix.
+  /// Returns the appendix for a manifest at the end of `index`, after it has made the files durable that the appendix
+  /// names. After errc::no_space, the manifest must do without an appendix.
   [[nodiscard]] Result<std::string> prepare(const GroupIndex& index, std::uint64_t next_generation);
-  /// Call it when both copies of the mark have the result of the last prepare(). Returns true if it has freed space.
+  /// Call it when both copies of the manifest have the result of the last prepare(). Returns true if it has freed
+  /// space.
   bool remove_replaced();
 
   /// Returns true if the last prepare() has failed, or a file is damaged. prepare() then writes new files.
@@ -58,30 +56,29 @@ class Roster {
   void add_to_part(std::uint64_t number, std::string_view items);
   void give_up_files();
 
-  FileSystem& files_;
-  const std::string folder_;
+  const Directory& directory_;
   std::unordered_set<GroupId> changed_;  // the files lack the state of these groups
-  std::vector<std::string> replaced_;    // paths
+  std::vector<std::string> replaced_;    // names
   std::uint64_t last_number_ = 0;
   std::uint64_t reserved_ = 0;  // the size of each file
   base::Digest digest_;
 
   mutable std::mutex mutex_;  // guards changes of part_, and is_whole_
-  RosterPart part_;
+  CountedPart part_;
   bool is_whole_ = false;  // the files and `changed_` together have all groups
 };
 
-/// The groups at the end of a mark.
-struct RosterContents {
+/// The groups at the end of a manifest.
+struct ListedLog {
   std::uint64_t next_generation = 1;
   ListedGroups groups;
 };
 
-/// Reads the roster of a mark with this appendix. After an error, `why` is a sentence about it.
-[[nodiscard]] Result<RosterContents> read_roster(FileSystem& files, const std::string& folder,
-                                                 std::string_view appendix, std::string& why);
-/// Returns a sentence for each damaged copy of that roster.
-[[nodiscard]] std::string roster_problems(FileSystem& files, const std::string& folder, std::string_view appendix);
-[[nodiscard]] Result<bool> has_roster_files(FileSystem& files, const std::string& folder);
+/// `appendix` is that of the manifest.
+[[nodiscard]] Outcome<ListedLog> read_group_manifest(const Directory& directory, std::string_view appendix);
+/// Returns a sentence for each damaged copy.
+[[nodiscard]] std::string group_manifest_problems(const Directory& directory, std::string_view appendix);
+/// Returns true if any of its files exists.
+[[nodiscard]] Outcome<bool> has_group_manifest(const Directory& directory);
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

@@ -1,256 +1,192 @@
 #include "storage/shared/group_snapshots.hpp"
 
-#include <libraft/error.hpp>
-
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <span>
+#include <charconv>
+#include <string_view>
 #include <utility>
-#include <vector>
 
-#include "storage/segment/fault.hpp"
-#include "storage/segment/snapshots.hpp"
+namespace libraft::storage::shared {
+namespace {
 
-namespace libraft::shared {
+/// Removes a number and a dot from the beginning of `name`.
+bool take_field(std::string_view& name, std::uint64_t& number) {
+  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), number);
+  name.remove_prefix(static_cast<std::size_t>(end - name.data()));
+  if (error != std::errc{} || !name.starts_with('.')) return false;
+  name.remove_prefix(1);
+  return true;
+}
 
-/// Shows the files of one group as if they had a folder of their own, whose path is their prefix.
-class GroupSnapshots::View final : public FileSystem {
- public:
-  View(SnapshotFolder& folder, const Owner& owner)
-      : files_(folder.files()),
-        folder_(folder.path()),
-        prefix_(folder.prefix(owner)),
-        known_part_(folder.files_of(owner).part),
-        number_(folder.take_number()) {}
+}  // namespace
 
-  [[nodiscard]] const std::string& prefix() const { return prefix_; }
-  /// The name of the unfinished snapshot of a leader that was opened through this view.
-  [[nodiscard]] const std::string& opened_part() const { return opened_part_; }
+std::string snapshot_name(const Owner& owner) {
+  return fmt::format("{}.{}.{}", owner.group.value, owner.generation, kSnapshotName);
+}
 
-  Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
-    if (path.ends_with(wal::kPartSuffix)) opened_part_ = path.substr(prefix_.size() + 1);
-    return files_->open(real(path), mode);
-  }
-  Result<bool> exists(const std::string& path) override { return files_->exists(real(path)); }
-  std::error_code rename(const std::string& from, const std::string& to) override {
-    return files_->rename(real(from), real(to));
-  }
-  std::error_code remove(const std::string& path) override { return files_->remove(real(path)); }
-  std::error_code create_directories(const std::string&) override { return files_->create_directories(folder_); }
-  /// wal::SnapshotFiles lists its folder only to find unfinished snapshots of leaders.
-  Result<std::vector<std::string>> list(const std::string&) override {
-    return known_part_.empty() ? std::vector<std::string>{} : std::vector{known_part_};
-  }
-  std::error_code sync_directory(const std::string&) override { return files_->sync_directory(folder_); }
-  Result<std::unique_ptr<FileLock>> lock(const std::string& path) override { return files_->lock(real(path)); }
+// --- All groups ----------------------------------------------------------------------------------------------------
 
- private:
-  /// A writer that was given up removes its temporary file later, so each view needs a name of its own for it.
-  [[nodiscard]] std::string real(std::string path) const {
-    if (path.ends_with(wal::kTemporarySuffix)) {
-      return fmt::format("{}.{}.{}{}", prefix_, wal::kSnapshotName, number_, wal::kTemporarySuffix);
+Fault SnapshotDirectory::survey(Replayed& log) {
+  const auto names = directory_.list();
+  if (names.error() == std::errc::no_such_file_or_directory) return {};
+  if (!names) return names.fault();
+  const std::lock_guard lock(mutex_);
+  for (const std::string& whole : *names) {
+    std::string_view name = whole;
+    Owner owner;
+    if (!take_field(name, owner.group.value) || !take_field(name, owner.generation)) continue;
+    const bool is_snapshot = name == kSnapshotName;
+    const bool is_part = name.ends_with(kPartSuffix);
+    if (!name.starts_with(kSnapshotName) || !(is_snapshot || is_part || name.ends_with(kTemporarySuffix))) {
+      continue;
     }
-    path[prefix_.size()] = '.';
-    return path;
+    if (log.is_salvaged) log.next_generation = std::max(log.next_generation, owner.generation + 1);
+    if (owner.generation >= log.next_generation) {
+      return {errc::corrupt_data,
+              directory_.path(whole) + ": the log has never had this group, so log files are missing or old"};
+    }
+    const Group* const group = log.index.find(owner.group);
+    const bool is_alive = group != nullptr && group->generation == owner.generation;
+    if (is_alive && is_snapshot) {
+      groups_[owner].version = ++numbers_;
+    } else if (is_alive && is_part && groups_[owner].part.empty()) {
+      groups_[owner].part = whole;
+    } else {
+      leftovers_.push_back(whole);
+    }
   }
+  return {};
+}
 
-  const std::shared_ptr<FileSystem> files_;
-  const std::string folder_;
-  const std::string prefix_;
-  const std::string known_part_;
-  const std::uint64_t number_;
-  std::string opened_part_;
-};
+Fault SnapshotDirectory::resume() {
+  if (Fault fault = fault_in(directory_.path(), directory_.files().create_directories(directory_.path()))) return fault;
+  if (Fault fault = directory_.remove(std::exchange(leftovers_, {}))) return fault;
+  // The last process may have ended between a rename and its sync.
+  return fault_in(directory_.path(), directory_.files().sync_directory(directory_.path()));
+}
 
-/// Exists only while a snapshot is verified or written, so that a group at rest needs neither its memory nor its file.
-class GroupSnapshots::Session {
- public:
-  Session(SnapshotFolder& folder, const Owner& owner)
-      : view(std::make_shared<View>(folder, owner)), files(view, view->prefix()) {}
+SnapshotDirectory::Files SnapshotDirectory::files_of(const Owner& owner) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = groups_.find(owner);
+  return found == groups_.end() ? Files{} : found->second;
+}
 
-  const std::shared_ptr<View> view;
-  wal::SnapshotFiles files;
-};
+std::optional<Owner> SnapshotDirectory::next_with_snapshot(const Owner& owner) const {
+  const std::lock_guard lock(mutex_);
+  for (auto found = groups_.upper_bound(owner); found != groups_.end(); ++found) {
+    if (found->second.version != 0) return found->first;
+  }
+  return std::nullopt;
+}
 
-class GroupSnapshots::Writer final : public SnapshotWriter {
- public:
-  Writer(std::shared_ptr<Session> of, std::unique_ptr<SnapshotWriter> to)
-      : session(std::move(of)), file(std::move(to)) {}
+Outcome<std::optional<SnapshotMeta>> SnapshotDirectory::verify(const Owner& owner, const Identity& identity,
+                                                               Opening opening) const {
+  if (files_of(owner).version == 0) return std::nullopt;
+  auto file = load_snapshot(directory_, snapshot_name(owner), identity, opening);
+  if (!file) return file.fault();
+  return std::move(file->meta);
+}
 
-  [[nodiscard]] std::uint64_t size() const override { return file->size(); }
-  std::error_code write(std::string_view bytes) override { return file->write(bytes); }
-  std::error_code finish(const SnapshotMeta& meta) override { return file->finish(meta); }
-  void discard() noexcept override { file->discard(); }
+void SnapshotDirectory::remove(const Owner& owner) {
+  std::unique_lock lock(mutex_);
+  const auto removed = groups_.extract(owner);
+  lock.unlock();
+  if (removed.empty()) return;
+  directory_.discard(snapshot_name(owner));
+  if (!removed.mapped().part.empty()) directory_.discard(removed.mapped().part);
+}
 
-  const std::shared_ptr<Session> session;
-  const std::unique_ptr<SnapshotWriter> file;
-};
+// --- One group -----------------------------------------------------------------------------------------------------
 
 /// Opens the file for each read, because thousands of nodes may hold a reader while they wait for a thread.
 class GroupSnapshots::Reader final : public SnapshotReader {
  public:
-  Reader(std::shared_ptr<FileSystem> files, std::string path, SnapshotMeta meta)
-      : files_(std::move(files)), path_(std::move(path)), meta_(std::move(meta)) {}
+  Reader(Directory directory, std::string name, SnapshotMeta meta)
+      : directory_(std::move(directory)), name_(std::move(name)), meta_(std::move(meta)) {}
 
   [[nodiscard]] const SnapshotMeta& meta() const override { return meta_; }
-
   Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
     if (offset >= meta_.size) return std::size_t{0};
-    into = into.first(std::min<std::uint64_t>(into.size(), meta_.size - offset));
     const std::lock_guard lock(mutex_);
-    if (lost_) return lost_;
-    const auto opened = kept_ ? std::unique_ptr<File>() : files_->open(path_, OpenMode::read);
-    if (!opened) return wal::as_damage(opened.error());
-    const auto got = (kept_ ? kept_ : *opened)->read_at(offset, into);
-    if (!got) return wal::as_damage(got.error());
-    if (*got != into.size()) return errc::corrupt_data;  // the file was cut
-    return got;
+    Result<InputFile> opened = kept_ ? InputFile{} : open();
+    Result<InputFile>& file = kept_ ? *kept_ : opened;
+    return file ? read_snapshot(*file, meta_, offset, into) : as_damage(file.error());
   }
 
-  /// Keeps the file open from now on. Call it before the name can lead to another snapshot.
-  std::error_code keep_file() {
+  [[nodiscard]] Result<InputFile> open() const { return directory_.open(name_); }
+  /// All further reads use this file, or fail with its error. Call it before the name can lead to another snapshot.
+  void keep(Result<InputFile> file) {
     const std::lock_guard lock(mutex_);
-    auto file = files_->open(path_, OpenMode::read);
-    if (!file) return file.error();
-    kept_ = *std::move(file);
-    return {};
-  }
-  /// Makes all reads fail, because keep_file() has failed.
-  void lose_file(std::error_code error) {
-    const std::lock_guard lock(mutex_);
-    lost_ = wal::as_damage(error);
+    kept_ = std::move(file);
   }
 
  private:
-  const std::shared_ptr<FileSystem> files_;
-  const std::string path_;
+  const Directory directory_;
+  const std::string name_;
   const SnapshotMeta meta_;
-  std::mutex mutex_;  // guards the members below
-  std::unique_ptr<File> kept_;
-  std::error_code lost_;
+  std::mutex mutex_;  // guards kept_
+  std::optional<Result<InputFile>> kept_;
 };
 
-Result<std::optional<SnapshotMeta>> GroupSnapshots::open(const Owner& owner, const Identity& identity, std::string& why,
-                                                         wal::Opening opening) {
+Outcome<std::optional<SnapshotMeta>> GroupSnapshots::open(const Owner& owner, const Identity& identity,
+                                                          Opening opening) {
   owner_ = owner;
   identity_ = identity;
-  newest_.reset();
-  if (folder_.files_of(owner).version == 0) return std::optional<SnapshotMeta>{};
-  Session session(folder_, owner);
-  if (const auto error = session.files.open(identity, why, opening)) {
-    if (why.starts_with(session.view->prefix() + "/")) why[session.view->prefix().size()] = '.';
-    return error;
-  }
-  const auto reader = session.files.newest();
-  if (!reader) {
-    why = folder_.snapshot_path(owner) + ": the file is missing";
-    return errc::corrupt_data;
-  }
-  newest_ = reader->meta().last;
-  session.files.remove_parts(newest_->index);
-  return std::optional(reader->meta());
+  auto meta = all_.verify(owner, identity, opening);
+  newest_ = meta && *meta ? std::optional((*meta)->last) : std::nullopt;
+  if (newest_) remove_parts(newest_->index);
+  return meta;
 }
 
 void GroupSnapshots::close() {
+  cancel_writer();
   const std::lock_guard lock(mutex_);
-  if (const auto session = std::exchange(session_, {}).lock()) session->files.close();
-  if (const auto reader = std::exchange(reader_, {}).lock()) {
-    if (const auto error = reader->keep_file()) reader->lose_file(error);
-  }
+  if (const auto reader = std::exchange(reader_, {}).lock()) reader->keep(reader->open());
 }
 
-std::shared_ptr<GroupSnapshots::Session> GroupSnapshots::begin_session() {
-  if (const auto older = session_.lock()) older->files.close();
-  // Not make_shared, whose memory session_ would keep.
-  std::shared_ptr<Session> session = std::make_unique<Session>(folder_, owner_);
-  session_ = session;
-  return session;
-}
-
-std::unique_ptr<SnapshotWriter> GroupSnapshots::create() {
-  const std::lock_guard lock(mutex_);
-  const auto session = begin_session();
-  return std::make_unique<Writer>(session, session->files.create(identity_));
-}
-
-Result<std::unique_ptr<SnapshotWriter>> GroupSnapshots::receive(const SnapshotMeta& meta) {
-  std::unique_lock lock(mutex_);
-  const auto session = begin_session();
-  lock.unlock();  // to continue a transfer, all its bytes are read
-  auto file = session->files.receive(identity_, meta);
-  if (!session->view->opened_part().empty()) folder_.note_part(owner_, session->view->opened_part());
-  if (!file) return file.error();
-  return std::make_unique<Writer>(session, *std::move(file));
-}
-
-Result<SnapshotMeta> GroupSnapshots::finished(const SnapshotWriter* writer) const {
-  const auto* const own = dynamic_cast<const Writer*>(writer);
-  const std::lock_guard lock(mutex_);
-  if (own == nullptr || own->session != session_.lock()) return errc::invalid_argument;
-  return own->session->files.finished(own->file.get());
-}
-
-bool GroupSnapshots::covers(LogIndex last) const {
-  const std::lock_guard lock(mutex_);
-  return newest_ && last <= newest_->index;
-}
-
-Fault GroupSnapshots::publish(SnapshotWriter& writer) {
-  auto& own = dynamic_cast<Writer&>(writer);
-  const std::lock_guard lock(mutex_);
-  if (const auto error = detach_reader()) return fail_to_replace(error);
-  if (const auto error = own.session->files.publish(*own.file)) return fail_to_replace(error);
-  newest_ = own.session->files.newest()->meta().last;
-  folder_.note_snapshot(owner_);
-  return {};
-}
-
-Fault GroupSnapshots::remove_damaged() {
-  if (folder_.files_of(owner_).version == 0) return {};
-  if (const auto error = folder_.files()->remove(folder_.snapshot_path(owner_))) return fail_to_replace(error);
-  if (const auto error = folder_.files()->sync_directory(folder_.path()))
-    return fail_to_replace(wal::final_error(error));
-  folder_.forget_snapshot(owner_);
-  return {};
-}
-
-/// A failed change of the folder leaves the names of all groups in doubt.
-Fault GroupSnapshots::fail_to_replace(std::error_code error) {
-  Fault fault{error, folder_.snapshot_path(owner_) + ": " + error.message()};
-  if (error != errc::no_space && error != std::errc::no_such_file_or_directory) faults_.fail(fault);
-  return fault;
-}
-
-std::error_code GroupSnapshots::detach_reader() {
-  if (const auto reader = reader_.lock()) {
-    const auto error = reader->keep_file();
-    if (wal::is_too_many_files(error)) return errc::no_space;  // nothing has changed, so the node may retry
-    if (error) reader->lose_file(error);
-  }
-  reader_.reset();
-  return {};
-}
-
-Result<std::shared_ptr<SnapshotReader>> GroupSnapshots::newest(std::string& why) {
+Outcome<std::shared_ptr<SnapshotReader>> GroupSnapshots::newest() {
   const std::lock_guard lock(mutex_);
   if (!newest_) return errc::no_snapshot;
   if (auto reader = reader_.lock()) return reader;
-  const std::string path = folder_.snapshot_path(owner_);
-  const auto file = folder_.files()->open(path, OpenMode::read);
-  auto meta = file ? wal::read_trailer(**file, identity_, why) : file.error();
-  if (!meta || meta->last != *newest_) {
-    const std::error_code error = meta ? make_error_code(errc::corrupt_data) : meta.error();
-    if (meta) why = "another snapshot has replaced the file";
-    const bool is_explained =
-        error == errc::corrupt_data || error == errc::unsupported_version || error == errc::identity_mismatch;
-    why = path + ": " + (is_explained ? why : error.message());
-    return wal::as_damage(error);
-  }
-  why.clear();
-  std::shared_ptr<Reader> reader = std::make_unique<Reader>(folder_.files(), path, *std::move(meta));
+  auto file = open_snapshot(directory_, name(), identity_);
+  if (!file) return file.fault();
+  if (file->meta.last != *newest_)
+    return Fault{errc::corrupt_data, path() + ": another snapshot has replaced the file"};
+  // Not make_shared, whose memory reader_ would keep.
+  std::shared_ptr<Reader> reader = std::make_unique<Reader>(directory_, name(), std::move(file->meta));
   reader_ = reader;
   return reader;
 }
 
-}  // namespace libraft::shared
+Fault GroupSnapshots::publish(SnapshotWriter& writer) {
+  const std::lock_guard lock(mutex_);
+  if (const auto reader = reader_.lock()) {
+    auto file = reader->open();
+    if (is_too_many_files(file.error())) return fault_in(path(), as_no_space(file.error()));
+    reader->keep(std::move(file));
+  }
+  reader_.reset();
+  const auto file = install(writer);
+  if (file) newest_ = file->meta.last;
+  return note_version(++all_.numbers_, file.fault());
+}
+
+Fault GroupSnapshots::remove_damaged() {
+  return all_.files_of(owner_).version == 0 ? Fault{} : note_version(0, Snapshots::remove_damaged());
+}
+
+/// Takes the result of a change of the directory. A failed one leaves the names of all groups in doubt.
+Fault GroupSnapshots::note_version(std::uint64_t version, Fault change) {
+  if (unless_full(change) && change.error != std::errc::no_such_file_or_directory) faults_.fail(change);
+  const std::lock_guard lock(all_.mutex_);
+  if (!change) all_.groups_[owner_].version = version;
+  return change;
+}
+
+void GroupSnapshots::note_part(const std::string& part) {
+  const std::lock_guard lock(all_.mutex_);
+  all_.groups_[owner_].part = part;
+}
+
+}  // namespace libraft::storage::shared

@@ -1,65 +1,94 @@
-// GroupSnapshots: the snapshots of one group of a shared log. wal::SnapshotFiles writes and verifies them.
+// The snapshots of the groups of a shared log. All their files are in one directory.
 #pragma once
 
-#include <libraft/identity.hpp>
-#include <libraft/result.hpp>
-#include <libraft/storage.hpp>
-
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
+#include <vector>
 
-#include "storage/shared/snapshot_folder.hpp"
+#include "storage/segment/snapshots.hpp"
+#include "storage/shared/journal.hpp"
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 
-/// Invariant: only a writer, or a reader whose file may lose its name, has a file open between two calls. After an
-/// error, `why` names the file.
+/// The name of a file begins with its group and generation, so a group that is created again never finds an old file.
+[[nodiscard]] std::string snapshot_name(const Owner& owner);
+
+/// Invariant: after survey(), it knows the files of each group, so that no call has to list those of all groups.
+///
+/// Thread-safe.
+class SnapshotDirectory {
+ public:
+  struct Files {
+    std::uint64_t version = 0;  ///< zero without a snapshot; each new one gets another number
+    std::string part;           ///< the name of an unfinished snapshot of a leader; the file may be gone
+  };
+
+  explicit SnapshotDirectory(const Directory& of_log) : directory_(of_log.child("snapshots")) {}
+
+  /// Finds the files of the groups in `log`, and changes none. A salvaged log learns the generations that it has lost.
+  [[nodiscard]] Fault survey(Replayed& log);
+  /// Creates the directory, makes its names durable, and removes the files that belong to no group.
+  [[nodiscard]] Fault resume();
+
+  [[nodiscard]] Files files_of(const Owner& owner) const;
+  /// Returns the next group after `owner` that has a snapshot.
+  [[nodiscard]] std::optional<Owner> next_with_snapshot(const Owner& owner) const;
+  /// Returns the description of the group's snapshot, if it has one. Changes nothing.
+  [[nodiscard]] Outcome<std::optional<SnapshotMeta>> verify(const Owner& owner, const Identity& identity,
+                                                            Opening opening) const;
+  /// Removes the files of a group whose tombstone is durable. If that fails, the next start removes them.
+  void remove(const Owner& owner);
+  [[nodiscard]] const Directory& directory() const { return directory_; }
+
+ private:
+  friend class GroupSnapshots;
+
+  const Directory directory_;
+  std::vector<std::string> leftovers_;     // from survey() to resume()
+  std::atomic<std::uint64_t> numbers_{0};  // for versions and temporary files
+
+  mutable std::mutex mutex_;  // guards groups_
+  std::map<Owner, Files> groups_;
+};
+
+/// Invariant: only a writer, or a reader whose file may lose its name, has a file open between two calls. So a group at
+/// rest needs no descriptor.
 ///
 /// Thread-safe, except for open() and close().
-class GroupSnapshots {
+class GroupSnapshots final : public Snapshots {
  public:
-  GroupSnapshots(SnapshotFolder& folder, Faults& faults) : folder_(folder), faults_(faults) {}
+  GroupSnapshots(SnapshotDirectory& all, Faults& faults) : Snapshots(all.directory()), all_(all), faults_(faults) {}
 
-  /// Returns the description of the newest snapshot, if there is one. Verifies its data, unless `opening` is lazy.
-  [[nodiscard]] Result<std::optional<SnapshotMeta>> open(const Owner& owner, const Identity& identity, std::string& why,
-                                                         wal::Opening opening = wal::Opening::whole);
+  /// Returns the description of the newest snapshot, if there is one.
+  [[nodiscard]] Outcome<std::optional<SnapshotMeta>> open(const Owner& owner, const Identity& identity,
+                                                          Opening opening);
   /// Gives up the snapshot that is being written. Readers stay valid.
   void close();
 
-  [[nodiscard]] std::unique_ptr<SnapshotWriter> create();
-  [[nodiscard]] Result<std::unique_ptr<SnapshotWriter>> receive(const SnapshotMeta& meta);
-  /// Returns errc::invalid_argument if the snapshot was given up or is not finished.
-  [[nodiscard]] Result<SnapshotMeta> finished(const SnapshotWriter* writer) const;
-  /// Returns true if the newest snapshot covers `last`.
-  [[nodiscard]] bool covers(LogIndex last) const;
-  /// Makes a finished() snapshot the newest one, durably.
-  [[nodiscard]] Fault publish(SnapshotWriter& writer);
-  /// Removes a snapshot that open() has refused, durably.
-  [[nodiscard]] Fault remove_damaged();
-  [[nodiscard]] Result<std::shared_ptr<SnapshotReader>> newest(std::string& why);
+  Outcome<std::shared_ptr<SnapshotReader>> newest() override;
+  Fault publish(SnapshotWriter& writer) override;
+  Fault remove_damaged() override;
+  [[nodiscard]] std::string name() const override { return snapshot_name(owner_); }
 
  private:
-  class View;
-  class Session;
-  class Writer;
   class Reader;
 
-  [[nodiscard]] std::shared_ptr<Session> begin_session();
-  [[nodiscard]] std::error_code detach_reader();
-  [[nodiscard]] Fault fail_to_replace(std::error_code error);
+  std::uint64_t begin_writer() override { return ++all_.numbers_; }
+  [[nodiscard]] std::vector<std::string> list_parts() const override { return {all_.files_of(owner_).part}; }
+  void note_part(const std::string& part) override;
+  [[nodiscard]] Fault note_version(std::uint64_t version, Fault change);
 
-  SnapshotFolder& folder_;
+  SnapshotDirectory& all_;
   Faults& faults_;
   Owner owner_;
-  Identity identity_;
 
-  mutable std::mutex mutex_;        // guards the members below; held while the file is replaced
-  std::optional<LogId> newest_;     // the last entry that it covers
-  std::weak_ptr<Reader> reader_;    // of the newest snapshot
-  std::weak_ptr<Session> session_;  // of the only writer that may still publish
+  std::mutex mutex_;              // guards the members below; held while the file is replaced
+  std::optional<LogId> newest_;   // the last entry that it covers
+  std::weak_ptr<Reader> reader_;  // of the newest snapshot
 };
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

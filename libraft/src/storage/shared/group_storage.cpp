@@ -1,27 +1,135 @@
 #include "storage/shared/group_storage.hpp"
 
 #include <libraft/codec.hpp>
-#include <libraft/error.hpp>
 
 #include <fmt/format.h>
 
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "storage/batch_rules.hpp"
-#include "storage/shared/extent_reader.hpp"
-#include "storage/shared/group_salvage.hpp"
-#include "storage/shared/group_snapshots.hpp"
-#include "storage/shared/stored_group.hpp"
+#include "storage/segment/segment_storage.hpp"
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 namespace {
+
+/// Returns a copy. It has no generation if the log lacks the group.
+Group stored_group(const Journal& journal, GroupId id) {
+  return journal.inspect(
+      [id](const GroupIndex& index) { return index.find(id) != nullptr ? *index.find(id) : Group{}; });
+}
+
+// --- The salvage ---------------------------------------------------------------------------------------------------
+
+/// The Salvage of a claimed group whose entries or snapshot are damaged. The index has its state and the id of each
+/// entry, so only data can be missing. The cleaner may move its intact records meanwhile.
+class GroupSalvage final : public SegmentSalvage {
+ public:
+  GroupSalvage(OpenLog& log, GroupSnapshots& snapshots, GroupId id, Explain explain)
+      : SegmentSalvage(fmt::format("group {}", id.value), snapshots, std::move(explain)), log_(log), owner_{id, 0} {}
+
+  Fault examine(GroupSnapshots& snapshots);
+
+ private:
+  Fault examine_entries();
+  Outcome<std::vector<Entry>> read_intact(LogIndex first, LogIndex last, std::size_t bytes_max) override {
+    return ExtentReader(log_.journal()).read(owner_.group, first, last, bytes_max);
+  }
+  Fault replace(const Rebuild& contents, const std::optional<SnapshotMeta>& snapshot) override;
+  Fault collect(const Rebuild& contents, GroupState& state, std::vector<Entry>& copies) const;
+
+  OpenLog& log_;
+  Owner owner_;
+  GroupState old_;
+};
+
+Fault GroupSalvage::examine(GroupSnapshots& snapshots) {
+  const Group group = stored_group(log_.journal(), owner_.group);
+  if (Fault fault = log_.faults().of_log()) return fault;
+  if (group.generation == 0) return {errc::corrupt_data, "the log does not contain this group"};
+  owner_.generation = group.generation;
+  old_ = group.state;
+  const auto snapshot = snapshots.open(owner_, old_.identity, Opening::whole_on_device);
+  if (Fault fault = unless_damage(snapshot.fault())) return fault;
+  describe(snapshot ? snapshot_problem(snapshots.path(), *snapshot, old_.start) : snapshot.fault().detail);
+  auto state = recovered_state(owner_.group, group, snapshot ? *snapshot : std::nullopt);
+  if (!state) return state.fault();
+  damage_.state = *std::move(state);
+  return examine_entries();
+}
+
+Fault GroupSalvage::examine_entries() {
+  const GroupId id = owner_.group;
+  const auto locate = [this, id](LogIndex entry) {
+    return log_.journal().inspect([id, entry](const GroupIndex& index) {
+      const Group& group = *index.find(id);
+      return group.extents[extent_from(group, entry)];
+    });
+  };
+  ExtentReader reader(log_.journal());
+  std::vector<IndexRange>& holes = damage_.unreadable;
+  for (LogIndex index = next(damage_.state.start.index); index <= damage_.state.last.index;) {
+    const Extent extent = locate(index);
+    const Fault fault = reader.read(id, extent).fault();
+    if (fault && locate(index).place() != extent.place()) continue;  // the cleaner has moved it meanwhile
+    if (Fault other = unless_damage(fault)) return other;
+    if (fault) {
+      if (holes.empty()) describe(fault.detail);
+      if (holes.empty() || next(holes.back().last) != index) holes.push_back({index, index});
+      holes.back().last = previous(extent.end());
+      log_.cleaner().evacuate(extent.segment);
+    }
+    index = extent.end();
+  }
+  return {};
+}
+
+/// The new state record replaces the log.
+Fault GroupSalvage::replace(const Rebuild& contents, const std::optional<SnapshotMeta>&) {
+  GroupState state = old_;
+  std::vector<Entry> copies;
+  if (Fault fault = collect(contents, state, copies)) return fault;
+  Request request{.kind = Request::Kind::rebuild, .group = owner_.group, .state = &state};
+  request.batch.entries = copies;
+  request.needs_alignment = needs_alignment(damage_.state.configurations);
+  Fault fault = install(contents, [&] { return log_.queue().run(request); });
+  if (!fault) log_.faults().forget(owner_);
+  return fault;
+}
+
+/// Makes the state of the new log, and finds the entries that the old one cannot supply. A copy must not change the old
+/// log, because a crash may keep it without the state.
+Fault GroupSalvage::collect(const Rebuild& contents, GroupState& state, std::vector<Entry>& copies) const {
+  state.start = contents.start;
+  state.term_runs.clear();
+  state.configurations.clear();
+  while (contents.next_entries) {
+    auto entries = contents.next_entries();
+    if (!entries) return {entries.error()};
+    if (entries->empty()) break;
+    for (Entry& entry : *entries) {
+      const bool was_compacted = entry.id.index <= old_.start.index;
+      if (entry.id.index != next(state.last().index) || entry.id.term < state.last().term ||
+          !(was_compacted || old_.has_entry(entry.id)) ||
+          (entry.kind == EntryKind::configuration && !decode_configuration(entry.data))) {
+        return refuse(errc::invalid_argument, fmt::format("entry {} does not belong to the log", entry.id.index.value));
+      }
+      state.append({entry.id, entry.kind, entry.data.view()});
+      const IndexRange* const hole = hole_from(entry.id.index);
+      if (was_compacted || (hole != nullptr && hole->first <= entry.id.index)) copies.push_back(std::move(entry));
+    }
+  }
+  state.loss = contents.loss;
+  if (state.last() >= state.loss.last) state.loss.last = {};
+  return {};
+}
+
+// --- The storage ---------------------------------------------------------------------------------------------------
 
 /// Invariant: the group is claimed from a successful open(), or from salvage(), to close(). `owner_` has a generation
 /// while the group is open and formatted.
-class GroupStorage final : public Storage, private WriteListener {
+class GroupStorage final : public SegmentStorage, private WriteListener {
  public:
   GroupStorage(std::shared_ptr<OpenLog> log, GroupId group)
       : log_(std::move(log)), owner_{group, 0}, snapshots_(log_->snapshots(), log_->faults()) {}
@@ -29,12 +137,10 @@ class GroupStorage final : public Storage, private WriteListener {
   GroupStorage& operator=(const GroupStorage&) = delete;
   ~GroupStorage() override { close(); }
 
-  Result<std::optional<RecoveredState>> open() override { return open_as(wal::Opening::whole); }
+  Result<std::optional<RecoveredState>> open() override { return open_as(Opening::whole); }
   Result<std::optional<RecoveredState>> open_lazily() override { return open_as(log_->ask_for_lazy_opening()); }
   std::error_code format(const Identity& identity, const Configuration& genesis) override;
   void close() noexcept override;
-  [[nodiscard]] std::string error_detail() const override;
-  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
 
   std::error_code write(const WriteBatch& batch) override { return run(write_request(batch)); }
   std::error_code write_memo(std::string_view memo) override { return run(memo_request(memo)); }
@@ -46,29 +152,32 @@ class GroupStorage final : public Storage, private WriteListener {
   }
   Result<std::vector<Entry>> read(LogIndex first, LogIndex last, std::size_t bytes_max) override;
 
-  Result<std::unique_ptr<SnapshotWriter>> create_snapshot(const SnapshotMeta& meta) override;
-  Result<std::unique_ptr<SnapshotWriter>> receive_snapshot(const SnapshotMeta& meta) override;
-  std::error_code publish(std::unique_ptr<SnapshotWriter> snapshot, const WriteBatch& batch) override;
-  Result<std::shared_ptr<SnapshotReader>> newest_snapshot() override;
-
   std::error_code tend() override;
   Result<Scrubbed> scrub(std::size_t bytes) override;
-  [[nodiscard]] bool can_salvage() const override { return true; }
   Result<Salvage*> salvage() override;
   Result<std::uint64_t> free_bytes() override;
   Result<bool> reclaim() override;
 
  private:
-  [[nodiscard]] Result<std::optional<RecoveredState>> open_as(wal::Opening opening);
-  [[nodiscard]] Result<std::optional<RecoveredState>> load(wal::Opening opening);
+  Snapshots& snapshots() override { return snapshots_; }
+  [[nodiscard]] Fault obstacle() const override {
+    return owner_.generation == 0 ? Fault{errc::not_formatted} : log_->faults().of(owner_);
+  }
+  [[nodiscard]] std::string_view rule_broken_by(const WriteBatch& batch, LogIndex snapshot) const override;
+  void on_published(const SnapshotMeta& meta) override {
+    needs_alignment_ = needs_alignment_ || needs_alignment(meta.configuration.value);
+  }
+
+  [[nodiscard]] Result<std::optional<RecoveredState>> open_as(Opening opening);
+  [[nodiscard]] Outcome<std::optional<RecoveredState>> load(Opening opening);
   [[nodiscard]] std::error_code claim();
 
   [[nodiscard]] Request write_request(const WriteBatch& batch) {
-    needs_alignment_ = needs_alignment_ || storage::needs_alignment(batch);
+    needs_alignment_ = needs_alignment_ || needs_alignment(batch);
     return {.kind = Request::Kind::write,
             .group = owner_.group,
             .batch = batch,
-            .covered = covered_,
+            .covered = covered(),
             .needs_alignment = needs_alignment_};
   }
   [[nodiscard]] Request memo_request(std::string_view memo) const {
@@ -78,10 +187,6 @@ class GroupStorage final : public Storage, private WriteListener {
   bool begin(Request request, WriteListener& listener);
   void on_written(std::error_code error) noexcept override;
 
-  [[nodiscard]] std::error_code usable();
-  std::error_code fail(Fault fault);
-  std::error_code end_write(Fault result);
-
   const std::shared_ptr<OpenLog> log_;
   Owner owner_;
   bool is_claimed_ = false;
@@ -90,46 +195,11 @@ class GroupStorage final : public Storage, private WriteListener {
   OpenLog::Seen seen_;
 
   // Used by the one call that writes.
-  LogIndex covered_;         // the last entry of the newest snapshot
   bool was_tended_ = false;  // since it was opened
   bool needs_alignment_ = false;
   Request begun_;
   WriteListener* listener_ = nullptr;
-
-  mutable std::mutex mutex_;  // guards the members below
-  std::error_code final_error_;
-  std::string detail_;
 };
-
-// --- Errors --------------------------------------------------------------------------------------------------------
-
-std::error_code GroupStorage::usable() {
-  if (owner_.generation == 0) return errc::not_formatted;
-  if (Fault fault = log_->faults().of(owner_)) return fail(std::move(fault));
-  const std::lock_guard lock(mutex_);
-  return final_error_;
-}
-
-std::error_code GroupStorage::fail(Fault fault) {
-  const std::lock_guard lock(mutex_);
-  if (!final_error_) detail_ = std::move(fault.detail);
-  return fault.error;
-}
-
-std::error_code GroupStorage::end_write(Fault result) {
-  if (!result) return {};
-  const std::lock_guard lock(mutex_);
-  detail_ = std::move(result.detail);
-  if (result.error != errc::no_space) final_error_ = result.error;
-  return result.error;
-}
-
-std::string GroupStorage::error_detail() const {
-  const std::lock_guard lock(mutex_);
-  return detail_;
-}
-
-// --- Opening -------------------------------------------------------------------------------------------------------
 
 std::error_code GroupStorage::claim() {
   close();
@@ -139,42 +209,37 @@ std::error_code GroupStorage::claim() {
                fmt::format("another storage of group {} is open, or the group is being removed", owner_.group.value)});
 }
 
-Result<std::optional<RecoveredState>> GroupStorage::open_as(wal::Opening opening) {
+Result<std::optional<RecoveredState>> GroupStorage::open_as(Opening opening) {
   if (const auto error = claim()) return error;
-  auto loaded = load(opening);
-  if (loaded) return loaded;
-  std::string detail = error_detail();
-  close();
-  return fail({loaded.error(), std::move(detail)});
+  return opened(load(opening));
 }
 
-Result<std::optional<RecoveredState>> GroupStorage::load(wal::Opening opening) {
-  const StoredGroup group = stored_group(log_->journal(), owner_.group);
-  if (Fault fault = log_->faults().of(group.owner)) return fail(std::move(fault));
-  if (group.owner.generation == 0) return std::optional<RecoveredState>{};
-  std::string why;
-  if (opening == wal::Opening::whole) {
-    if (const auto error = ExtentReader(log_->journal()).verify_skipped(owner_.group, why)) return fail({error, why});
+Outcome<std::optional<RecoveredState>> GroupStorage::load(Opening opening) {
+  const Group group = stored_group(log_->journal(), owner_.group);
+  const Owner owner{owner_.group, group.generation};
+  if (Fault fault = log_->faults().of(owner)) return fault;
+  if (owner.generation == 0) return std::nullopt;
+  if (opening == Opening::whole) {
+    if (Fault fault = ExtentReader(log_->journal()).verify_skipped(owner.group)) return fault;
   }
-  const auto snapshot = snapshots_.open(group.owner, group.state.identity, why, opening);
-  if (!snapshot) return fail({snapshot.error(), why});
-  why = snapshot_problem(log_->snapshots(), group, *snapshot);
-  if (!why.empty()) return fail({errc::corrupt_data, why});
-  auto found = recovered_state(group, *snapshot, why);
-  if (!found) return fail({found.error(), why});
-  owner_ = group.owner;
+  const auto snapshot = snapshots_.open(owner, group.state.identity, opening);
+  if (!snapshot) return snapshot.fault();
+  const std::string problem = snapshot_problem(snapshots_.path(), *snapshot, group.state.start);
+  if (!problem.empty()) return Fault{errc::corrupt_data, problem};
+  auto found = recovered_state(owner.group, group, *snapshot);
+  if (!found) return found.fault();
+  owner_ = owner;
   was_tended_ = false;
-  needs_alignment_ = storage::needs_alignment(found->configurations);
-  covered_ = *snapshot ? (*snapshot)->last.index : LogIndex{};
+  needs_alignment_ = needs_alignment(found->configurations);
   return std::optional(*std::move(found));
 }
 
 Result<Salvage*> GroupStorage::salvage() {
   if (const auto error = claim()) return error;
   const auto explain = [this](Fault fault) { return fail(std::move(fault)); };
-  auto salvage = salvage_group(*log_, snapshots_, owner_.group, explain);
-  if (!salvage) return salvage.error();
-  salvage_ = *std::move(salvage);
+  auto salvage = std::make_unique<GroupSalvage>(*log_, snapshots_, owner_.group, explain);
+  if (Fault fault = salvage->examine(snapshots_)) return fail(fault);
+  salvage_ = std::move(salvage);
   return salvage_.get();
 }
 
@@ -184,9 +249,9 @@ std::error_code GroupStorage::format(const Identity& identity, const Configurati
   first.identity = identity;
   encode(genesis, first.genesis);
   Request request{.kind = Request::Kind::format, .group = owner_.group, .state = &first};
-  request.needs_alignment = storage::needs_alignment(genesis);
+  request.needs_alignment = needs_alignment(genesis);
   if (Fault fault = log_->queue().run(std::move(request))) return fail(std::move(fault));
-  return load(wal::Opening::whole).error();
+  return fail(load(Opening::whole).fault());
 }
 
 void GroupStorage::close() noexcept {
@@ -197,9 +262,7 @@ void GroupStorage::close() noexcept {
   }
   if (std::exchange(is_claimed_, false)) log_->release(owner_.group);
   owner_.generation = 0;
-  const std::lock_guard lock(mutex_);
-  final_error_.clear();
-  detail_.clear();
+  clear_errors();
 }
 
 // --- Writing and reading -------------------------------------------------------------------------------------------
@@ -224,49 +287,15 @@ void GroupStorage::on_written(std::error_code error) noexcept {
 
 Result<std::vector<Entry>> GroupStorage::read(LogIndex first, LogIndex last, std::size_t bytes_max) {
   if (const auto error = usable()) return error;
-  std::string why;
-  auto entries = ExtentReader(log_->journal()).read(owner_.group, first, last, bytes_max, why);
-  if (!entries && !why.empty()) return fail({entries.error(), why});
-  return entries;
+  return report(ExtentReader(log_->journal()).read(owner_.group, first, last, bytes_max));
 }
 
-// --- Snapshots -----------------------------------------------------------------------------------------------------
-
-Result<std::unique_ptr<SnapshotWriter>> GroupStorage::create_snapshot(const SnapshotMeta&) {
-  if (const auto error = usable()) return error;
-  return snapshots_.create();
-}
-
-Result<std::unique_ptr<SnapshotWriter>> GroupStorage::receive_snapshot(const SnapshotMeta& meta) {
-  if (const auto error = usable()) return error;
-  return snapshots_.receive(meta);
-}
-
-std::error_code GroupStorage::publish(std::unique_ptr<SnapshotWriter> snapshot, const WriteBatch& batch) {
-  if (const auto error = usable()) return error;
-  const auto meta = snapshots_.finished(snapshot.get());
-  if (!meta) return fail({meta.error(), "the snapshot is not finished, or a newer one was begun"});
-  const LogIndex covered = meta->last.index;
-  if (snapshots_.covers(covered)) return fail({errc::snapshot_stale, "the newest snapshot already covers as much"});
+std::string_view GroupStorage::rule_broken_by(const WriteBatch& batch, LogIndex snapshot) const {
   const auto [start, last] = log_->journal().inspect([this](const GroupIndex& index) {
     const GroupState& state = index.find(owner_.group)->state;
     return std::pair(state.start.index, state.last().index);
   });
-  const std::string_view rule = storage::broken_rule(batch, start, last, covered);
-  if (!rule.empty()) return end_write({errc::invalid_argument, std::string(rule)});
-  if (const auto error = end_write(snapshots_.publish(*snapshot))) return error;
-  snapshot.reset();
-  covered_ = covered;
-  needs_alignment_ = needs_alignment_ || storage::needs_alignment(meta->configuration.value);
-  return write(batch);
-}
-
-Result<std::shared_ptr<SnapshotReader>> GroupStorage::newest_snapshot() {
-  if (const auto error = usable()) return error;
-  std::string why;
-  auto newest = snapshots_.newest(why);
-  if (!newest && !why.empty()) return fail({newest.error(), why});
-  return newest;
+  return broken_rule(batch, start, last, snapshot);
 }
 
 // --- The work for the whole log ------------------------------------------------------------------------------------
@@ -281,11 +310,10 @@ std::error_code GroupStorage::tend() {
 
 Result<Scrubbed> GroupStorage::scrub(std::size_t bytes) {
   if (const auto error = usable()) return error;
-  std::string why;
-  const auto scrubbed = log_->scrub(seen_, bytes, why);
-  if (scrubbed) return scrubbed;
+  const auto scrubbed = log_->scrub(seen_, bytes);
+  if (scrubbed) return *scrubbed;
   if (const auto error = usable()) return error;  // the damage is that of this group
-  return fail({scrubbed.error(), why});
+  return fail(scrubbed.fault());
 }
 
 Result<std::uint64_t> GroupStorage::free_bytes() {
@@ -328,4 +356,4 @@ std::unique_ptr<Storage> refusing_storage(Fault fault) {
   return std::make_unique<RefusingStorage>(std::move(fault));
 }
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

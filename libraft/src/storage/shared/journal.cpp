@@ -1,15 +1,12 @@
 #include "storage/shared/journal.hpp"
 
-#include <libraft/error.hpp>
-
 #include <fmt/format.h>
 
 #include <utility>
 
-#include "storage/segment/fault.hpp"
 #include "storage/shared/log_salvage.hpp"
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 namespace {
 
 /// The log keeps one to two such steps of the newest file in the cache of the system. The next writes reuse the memory
@@ -21,195 +18,142 @@ constexpr std::size_t kDroppedSegmentsMax = 4;
 /// The size of all copies of damaged files, as by default in a wal_storage.
 constexpr std::uint64_t kKeptDamageBytesMax = 64u << 20;
 
-/// Returns the data of the padding record, if there is one.
-std::optional<std::string_view> add_records(wal::WriteEncoder& encoder, const Draft& draft, wal::Layout layout) {
-  for (const Draft::Record& record : draft.records()) {
-    encoder.add(record.type, {LogIndex{record.owner.group.value}, Term{record.owner.generation}}, draft.data(record));
-  }
-  return encoder.finish(layout);
+SegmentWriter::AddRecords records_of(const Draft& draft) {
+  return [&draft](WriteEncoder& encoder) {
+    for (const Draft::Record& record : draft.records()) {
+      encoder.add(record.type, {LogIndex{record.owner.group.value}, Term{record.owner.generation}}, draft.data(record));
+    }
+  };
 }
 
 }  // namespace
 
-Journal::Journal(const std::shared_ptr<FileSystem>& files, std::string folder, std::uint64_t segment_bytes,
-                 bool may_open_lazily)
-    : files_(*files),
-      folder_(std::move(folder)),
-      segment_bytes_(segment_bytes),
-      retired_(files, folder_),
-      marks_(files_, folder_),
-      roster_(files_, folder_),
-      summaries_(files_, folder_, may_open_lazily),
-      writer_(files_, retired_, folder_, segment_bytes) {}
-
 // --- Opening -------------------------------------------------------------------------------------------------------
 
-Result<Replayed> Journal::replay(std::string& why) {
-  if (const auto error = files_.create_directories(folder_)) {
-    why = folder_ + ": " + error.message();
-    return error;
-  }
-  auto lock = files_.lock(folder_ + "/lock");
-  if (!lock) {
-    why = folder_ + "/lock: " +
-          (lock.error() == errc::locked ? "another log uses this folder. Stop its process, or choose another folder"
-                                        : lock.error().message());
-    return lock.error();
-  }
-  lock_ = *std::move(lock);
-  summaries_.survey();
-  auto log = replay_log(files_, folder_, marks_, why, &summaries_);
-  if (log.error() != errc::corrupt_data) return log;
-  return salvage_log(files_, folder_, marks_, why);
+Outcome<Replayed> Journal::replay() {
+  if (Fault fault = fault_in(directory_.path(), directory_.files().create_directories(directory_.path()))) return fault;
+  if (Fault fault = lock_.take("another log uses this folder. Stop its process, or choose another folder"))
+    return fault;
+  hint_files_.survey();
+  const auto found = manifest_.read();
+  if (!found) return found.fault();
+  return replay_or_salvage(directory_, *found, hint_files_.are_in_use() ? &hint_files_ : nullptr);
 }
 
 Fault Journal::resume(Replayed log) {
   index_ = std::move(log.index);
   bounds_ = log.bounds;
   next_generation_ = log.next_generation;
-  summary_ = std::move(log.summary);
+  hints_ = std::move(log.hints);
   last_skipped_ = log.last_skipped;
-  const bool has_last_file = bounds_.end.offset != 0;
-  if (has_last_file) {
-    if (const auto error = writer_.resume({bounds_.end, log.file_size, log.last_write, log.layout})) {
-      return explained(error, path(bounds_.end.segment));
-    }
-  }
-  if (const wal::Place& end = log.last_write_end; end != wal::Place{}) {
-    // After a crash or a failed sync, the last write may be only in the cache. The nodes promise what they find.
-    if (const auto error = writer_.resume({end, end.offset, log.last_write, log.layout})) {
-      return explained(error, path(end.segment));
-    }
-  }
-  if (const auto error = roster_.survey()) return explained(error, folder_);
-  // The mark must record a torn write, and which segments are leftovers, before the evidence is removed. After a
-  // salvage, it must have the states of the groups before a new write hides where the log ended.
-  marks_.resume();
-  if (Fault fault = store_mark(bounds_, log.is_salvaged)) return fault;
-  if (log.tail.bytes != 0) {
-    if (const auto error = writer_.remove_tail(bounds_.end.offset)) return explained(error, path(bounds_.end.segment));
-  }
-  for (const std::string& name : log.leftovers) {
-    if (const auto error = files_.remove(folder_ + "/" + name)) return explained(error, folder_ + "/" + name);
-  }
-  if (!log.leftovers.empty()) {
-    if (const auto error = files_.sync_directory(folder_)) return explained(error, folder_);
-  }
-  summaries_.keep_only(bounds_.first, bounds_.end.segment);
-  for (const Summary& summary : log.missing_summaries) summaries_.write(summary);
-  if (has_last_file) return {};
-  if (Fault fault = begin_segment({}, log.layout)) return fault;
-  if (log.is_salvaged) wal::keep_aside(files_, folder_, log.damaged_files, kKeptDamageBytesMax);
-  return write_mark();
+  if (Fault fault = lock_.explain(take_over(log))) return fault;
+  hint_files_.keep_only(bounds_.first, bounds_.end.segment);
+  for (const Hints& hints : log.missing_hints) hint_files_.write(hints);
+  if (bounds_.end.offset != 0) return {};
+  if (Fault fault = begin_segment({}, log.scanned.layout)) return fault;
+  if (log.is_salvaged) keep_aside(directory_, log.damaged_files, kKeptDamageBytesMax);
+  return write_manifest();
+}
+
+/// After a crash or a failed sync, the last write may be only in the cache. The nodes promise what they find.
+Fault Journal::take_over(const Replayed& log) {
+  if (Fault fault = log.scanned.end != Place{} ? writer_.resume(log.scanned) : Fault{}) return fault;
+  if (Fault fault = groups_.survey()) return fault;
+  // After a salvage, the manifest must have the states of the groups before a new write hides where the log ended.
+  manifest_.resume();
+  if (Fault fault = store_manifest(bounds_, log.is_salvaged)) return fault;
+  return writer_.remove_remains(log.scanned);
 }
 
 // --- Writing -------------------------------------------------------------------------------------------------------
 
 Fault Journal::append(const Draft& draft) {
   if (!fits(draft.bytes())) return begin_segment(draft, layout());
-  wal::WriteEncoder encoder(bounds_.end, bounds_.checksum, writer_.buffer());
-  const auto padding = add_records(encoder, draft, layout());
-  const std::uint64_t steps = (bounds_.end.offset + writer_.buffer().size()) / kCacheStepBytes;
-  if (const auto error = writer_.append(bounds_.end.offset)) return explained(error, path(bounds_.end.segment));
+  if (Fault fault = lock_.explain(writer_.append(records_of(draft)))) return fault;
+  const std::uint64_t steps = writer_.end().offset / kCacheStepBytes;
   if (steps > 1 && steps != bounds_.end.offset / kCacheStepBytes) writer_.forget_cache((steps - 1) * kCacheStepBytes);
   const std::lock_guard lock(mutex_);
-  return commit(draft, padding, encoder.checksum());
+  return commit(draft);
 }
 
-Fault Journal::begin_segment(const Draft& draft, wal::Layout layout) {
+Fault Journal::begin_segment(const Draft& draft, Layout layout) {
   const std::uint64_t number = index_.segments().empty() ? 1 : index_.end().segment + 1;
   if (Fault fault = bounds_.end.offset != 0 ? check_files() : Fault{}) return fault;
-  wal::WriteEncoder encoder({number, 0}, bounds_.checksum, writer_.buffer());
-  encoder.add(wal::RecordType::segment, {LogIndex{number}, {}}, encode_segment_head(next_generation_, layout));
-  const std::uint64_t head_bytes = writer_.buffer().size();
-  const auto padding = add_records(encoder, draft, layout);
-  if (const auto error = writer_.create(number, layout)) return explained(error, path(number));
-  begin_summary(number);
+  const std::string head = encode_segment_head(next_generation_, layout);
+  if (Fault fault = lock_.explain(writer_.create(number, head, layout, records_of(draft)))) return fault;
+  begin_hints(number);
   const std::lock_guard lock(mutex_);
-  index_.add_segment(number, head_bytes);
-  return commit(draft, padding, encoder.checksum());
+  index_.add_segment(number, record_bytes(head.size()));
+  return commit(draft);
 }
 
-/// The groups open after the log, so a new log begins a summary before anybody wants it. commit() may give it up.
-void Journal::begin_summary(std::uint64_t segment) {
-  if (summary_ && summaries_.are_wanted()) summaries_.write(*summary_);
-  summary_.reset();
-  if (bounds_.end.offset == 0 || summaries_.are_wanted()) summary_ = Summary{segment};
+/// The groups open after the log, so a new log begins a hint file before anybody wants it. commit() may give it up.
+void Journal::begin_hints(std::uint64_t segment) {
+  if (hints_ && hint_files_.are_wanted()) hint_files_.write(*hints_);
+  hints_.reset();
+  if (bounds_.end.offset == 0 || hint_files_.are_wanted()) hints_ = Hints{segment};
 }
 
-Fault Journal::commit(const Draft& draft, std::optional<std::string_view> padding, std::uint64_t checksum) {
-  if (!draft.records().empty() && !summaries_.are_wanted() && !summaries_.are_in_use()) summary_.reset();
-  if (summary_) summary_->checksum = checksum;
-  const auto apply = [this](wal::RecordType type, const Owner& owner, std::string_view data) {
-    if (summary_) summary_->last_record = index_.end().offset;
-    return index_.apply(type, owner, data, summary_ ? &summary_->items : nullptr);
+Fault Journal::commit(const Draft& draft) {
+  if (!draft.records().empty() && !hint_files_.are_wanted() && !hint_files_.are_in_use()) hints_.reset();
+  if (hints_) hints_->checksum = writer_.checksum();
+  const auto apply = [this](RecordType type, const Owner& owner, std::string_view data) {
+    if (hints_) hints_->last_record = index_.end().offset;
+    return index_.apply(type, owner, data, hints_ ? &hints_->items : nullptr);
   };
   for (const Draft::Record& record : draft.records()) {
     const std::string_view problem = apply(record.type, record.owner, draft.data(record));
     if (!problem.empty()) {
       return {errc::invariant_violated, fmt::format("a write of group {}: {}", record.owner.group.value, problem)};
     }
-    if (record.type != kCopyRecord) roster_.note(record.owner.group);
+    if (record.type != kCopyRecord) groups_.note(record.owner.group);
   }
-  if (const std::string_view problem = padding ? apply(wal::kPaddingRecord, {}, *padding) : ""; !problem.empty()) {
+  const auto padding = writer_.padding();
+  if (const std::string_view problem = padding ? apply(kPaddingRecord, {}, *padding) : ""; !problem.empty()) {
     return {errc::invariant_violated, std::string(problem)};
   }
   bounds_.end = index_.end();
-  bounds_.checksum = checksum;
+  bounds_.checksum = writer_.checksum();
   return {};
 }
 
-/// A crash can bring back any of the deleted files. The mark says that they are leftovers, so the log always loses its
-/// oldest segments first, and a tombstone never goes before the records that it cancels.
-Fault Journal::write_mark() {
+/// A crash can bring back any of the deleted files. The manifest says that they are leftovers, so the log always loses
+/// its oldest segments first, and a tombstone never goes before the records that it cancels.
+Fault Journal::write_manifest() {
   if (Fault fault = check_files()) return fault;
   const std::deque<SegmentUse>& segments = index_.segments();
   std::size_t unused = 0;
   while (unused < kDroppedSegmentsMax && unused + 1 < segments.size() && segments[unused].live == 0) ++unused;
   Bounds wanted = bounds_;
   wanted.first += unused;
-  if (Fault fault = store_mark(wanted, false)) return fault;
+  if (Fault fault = lock_.explain(store_manifest(wanted, false))) return fault;
   for (; bounds_.first < wanted.first; ++bounds_.first) {
     {
       const std::lock_guard lock(mutex_);
       index_.drop_oldest_segment();  // first, so that a reader that misses the file knows why
     }
-    retired_.add_segment(path(bounds_.first));
+    retired_.add_segment(bounds_.first);
   }
-  if (unused != 0) summaries_.keep_only(bounds_.first, bounds_.end.segment);
+  if (unused != 0) hint_files_.keep_only(bounds_.first, bounds_.end.segment);
   return {};
 }
 
-/// A full disk must not stop the votes. An outdated roster would hide them, so the mark then has none. The files of the
-/// old roster mostly make room for a new one.
-Fault Journal::store_mark(const Bounds& bounds, bool needs_roster) {
-  auto appendix = roster_.prepare(index_, next_generation_);
-  if (!appendix && (needs_roster || appendix.error() != errc::no_space)) {
-    return explained(appendix.error(), folder_ + "/roster.*");
+/// A full disk must not stop the votes. An outdated group manifest would hide them, so the manifest then has none. The
+/// files of the old group manifest mostly make room for a new one.
+Fault Journal::store_manifest(const Bounds& bounds, bool needs_groups) {
+  auto appendix = groups_.prepare(index_, next_generation_);
+  if (!appendix && (needs_groups || appendix.error() != errc::no_space)) {
+    return fault_in(directory_.path("roster.*"), appendix.error());
   }
-  if (const auto error = marks_.write(mark_of(bounds, appendix ? *appendix : std::string()))) {
-    return explained(error, folder_ + "/mark.*");
-  }
-  marked_ = bounds;
-  const bool has_freed = !marks_.needs_repair() && roster_.remove_replaced();
-  if (appendix || !has_freed) return {};
-  Fault fault = store_mark(bounds, true);
-  return fault.error == errc::no_space ? Fault{} : fault;
+  if (Fault fault = manifest_.write(manifest_of(bounds, appendix ? *appendix : std::string()))) return fault;
+  recorded_ = bounds;
+  const bool has_freed = !manifest_.needs_repair() && groups_.remove_replaced();
+  return appendix || !has_freed ? Fault{} : unless_full(store_manifest(bounds, true));
 }
 
 Fault Journal::check_files() {
-  if (!writer_.is_removed() && !lock_->is_lost()) return {};
-  return explained(errc::corrupt_data, path(bounds_.end.segment));
+  if (Fault lost = lock_.check()) return lost;
+  return writer_.check_file();
 }
 
-Fault Journal::explained(std::error_code error, const std::string& file) {
-  if (!lock_->is_lost()) {
-    const bool is_deleted = error == errc::corrupt_data;
-    return {error, file + ": " + (is_deleted ? "the file was deleted while the log was open" : error.message())};
-  }
-  return {errc::io_error, folder_ +
-                              ": the folder or its file 'lock' was deleted, moved or unmounted while the log was open. "
-                              "No group can store anything any more"};
-}
-
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

@@ -1,176 +1,231 @@
 // The salvage reads the segments three times: to find the damage, to learn the states of the groups from the records
-// behind the mark, and to find an intact record for each entry that these states name.
+// behind the manifest, and to find an intact record for each entry that these states name.
 #include "storage/shared/log_salvage.hpp"
-
-#include <libraft/error.hpp>
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <functional>
-#include <optional>
+#include <map>
 #include <utility>
-#include <vector>
 
-#include "base/little_endian.hpp"
-#include "storage/segment/fault.hpp"
-#include "storage/segment/salvage.hpp"
 #include "storage/shared/group_manifest.hpp"
-#include "storage/shared/late_states.hpp"
-#include "storage/wal/intact_records.hpp"
-#include "storage/wal/log_scan.hpp"
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 namespace {
 
 /// The index has an element for each number up to that of the last file, whose name may be garbage.
 constexpr std::uint64_t kSalvagedSegmentsMax = 1u << 22;
 
-class LogSalvage {
- public:
-  LogSalvage(FileSystem& files, const std::string& folder) : files_(files), folder_(folder) {}
+// --- The states behind the manifest --------------------------------------------------------------------------------
 
-  Result<Replayed> run(wal::MarkFiles& marks);
-  /// A sentence about the error of run(). Empty if that of replay_log() says everything.
-  [[nodiscard]] const std::string& obstacle() const { return obstacle_; }
+/// Carries the states of the group manifest through the intact records behind it. It reads no files.
+///
+/// A gap between these records has no vote, no truncation and no rebuild, because the log writes its manifest before it
+/// acknowledges those. But a gap can hide entries of any group. By Log Matching (§3.5), two entries of one term have
+/// only entries of this term between them. So the next intact record of a group mostly tells what the group has lost.
+///
+/// Invariant: the log of each group is a prefix of its real log. If it is shorter, its loss says so.
+class LateStates {
+ public:
+  explicit LateStates(ListedGroups at_manifest) : groups_(std::move(at_manifest)) {}
+
+  /// Notes that records may be missing here.
+  void add_gap() { ++gaps_; }
+  /// Applies the next intact record. Returns what is wrong with it, or an empty string.
+  [[nodiscard]] std::string_view apply(RecordType type, const Owner& owner, std::string_view data);
+  [[nodiscard]] ListedGroups finish() &&;
 
  private:
-  std::error_code find_files();
-  std::error_code find_damage();
-  std::error_code examine(const wal::Place& place, const wal::Record& record);
-  void note_damage(const wal::Place& from);
-  Result<bool> ends_cleanly();
-  Result<ListedGroups> follow_states(ListedGroups at_mark);
-  std::error_code locate_entries(ListedGroups& groups);
+  struct Evidence {
+    std::uint64_t gaps = 0;  ///< before the last record that has shown where the log of the group ends
+    std::vector<StoredConfiguration> configurations;  ///< of all intact entries, also of those without a known place
+  };
 
-  /// Visits the intact records of one segment. A missing file has none.
-  std::error_code walk(std::uint64_t segment, const wal::IntactVisitor& visit);
-  /// Visits the intact records of groups, and the first ones of segments, from `from` up to a torn write.
-  std::error_code walk_log(const wal::Place& from, const wal::IntactVisitor& visit);
+  [[nodiscard]] std::string_view apply_state(const Owner& owner, std::string_view data);
+  [[nodiscard]] std::string_view apply_change(GroupState& state, Evidence& evidence);
 
-  [[nodiscard]] std::string path(std::uint64_t segment) const { return folder_ + "/" + wal::segment_name(segment); }
-  std::error_code fail(const wal::Place& place, std::error_code error, std::string_view what) {
-    obstacle_ = fmt::format("{}: byte {}: {}", path(place.segment), place.offset, what);
-    return error;
+  ListedGroups groups_;
+  std::map<GroupId, Evidence> evidence_;
+  std::uint64_t gaps_ = 0;
+  Change change_;  // of the current record
+};
+
+std::string_view LateStates::apply(RecordType type, const Owner& owner, std::string_view data) {
+  if (type == kStateRecord) return apply_state(owner, data);
+  const auto found = groups_.find(owner.group);
+  // A gap has the format of this group. It has never stored a term, so it has promised nothing.
+  if (found == groups_.end() || found->second.generation != owner.generation) return {};
+  if (type == kRemovalRecord) {
+    groups_.erase(found);
+    return {};
   }
+  if (!decode_change(data, change_)) return kInvalidRecord;
+  Evidence& evidence = evidence_[owner.group];
+  for (const EntryView& entry : change_.entries) {
+    if (entry.kind == EntryKind::configuration) evidence.configurations.push_back({entry.id, std::string(entry.data)});
+  }
+  return type == kCopyRecord ? std::string_view() : apply_change(found->second.state, evidence);
+}
 
-  FileSystem& files_;
-  const std::string& folder_;
-  std::string obstacle_;
+std::string_view LateStates::apply_state(const Owner& owner, std::string_view data) {
+  GroupState state;
+  if (!decode_state(data, state)) return kInvalidRecord;
+  ListedGroup& group = groups_[owner.group];
+  if (group.generation > owner.generation ||
+      (group.generation == owner.generation && group.state.identity != state.identity)) {
+    return "the record belongs to another log than the mark";
+  }
+  group = {owner.generation, std::move(state)};
+  evidence_[owner.group] = {gaps_, {}};
+  return {};
+}
+
+std::string_view LateStates::apply_change(GroupState& state, Evidence& evidence) {
+  if (change_.hard_state) state.hard_state = *change_.hard_state;
+  if (change_.truncate_from) state.truncate(*change_.truncate_from);
+  if (change_.new_start) state.start_after(*change_.new_start);
+  if (!change_.entries.empty()) {
+    const LogId first = change_.entries.front().id;
+    const LogId last = state.last();
+    if (first.index <= last.index) return "the entries do not continue the log of their group";
+    if (first.index == next(last.index) || first.term == last.term) {
+      for (const EntryView& entry : change_.entries) state.append(entry);
+    } else {
+      state.loss.last = std::max(state.loss.last, change_.entries.back().id);
+    }
+    evidence.gaps = gaps_;
+    // Behind a gap, the memo that has taken an earlier suspicion over may be lost.
+    if (gaps_ == 0) state.loss.is_suspected = false;
+  }
+  if (state.last() >= state.loss.last) state.loss.last = {};
+  return {};
+}
+
+ListedGroups LateStates::finish() && {
+  for (auto& [id, group] : groups_) {
+    GroupState& state = group.state;
+    Evidence& evidence = evidence_[id];
+    if (evidence.gaps != gaps_) state.loss.is_suspected = true;
+    for (StoredConfiguration& seen : evidence.configurations) {
+      const auto is_before = [&seen](const StoredConfiguration& each) { return each.at.index < seen.at.index; };
+      const auto at = std::partition_point(state.configurations.begin(), state.configurations.end(), is_before);
+      const bool is_listed = at != state.configurations.end() && at->at == seen.at;
+      if (!is_listed && state.has_entry(seen.at)) state.configurations.insert(at, std::move(seen));
+    }
+  }
+  return std::move(groups_);
+}
+
+// --- The log -------------------------------------------------------------------------------------------------------
+
+class LogSalvage {
+ public:
+  LogSalvage(const Directory& directory, const Bounds& recorded) : directory_(directory), recorded_(recorded) {}
+
+  /// `appendix` is that of the manifest.
+  Outcome<Replayed> run(std::string_view appendix);
+
+ private:
+  Fault find_damage();
+  Fault examine(const Place& place, const Record& record);
+  void note_damage(const Place& from);
+  Outcome<ListedGroups> follow_states(ListedGroups at_manifest);
+  Fault locate_entries(ListedGroups& groups);
+  /// Visits the intact records from `from` up to a torn write.
+  Fault walk_log(const Place& from, const IntactVisitor& visit);
+
+  const Directory& directory_;
+  const Bounds recorded_;
   Replayed log_;
-  Bounds marked_;
   std::vector<std::uint64_t> segments_;  // that exist
   std::uint64_t last_segment_ = 0;
 
   // The results of find_damage().
-  wal::Place end_;                         // behind the last intact record
+  Place end_;                              // behind the last intact record
   std::optional<std::uint64_t> checksum_;  // of that record
-  std::optional<wal::Place> torn_from_;    // the first record behind damage in the last write
+  std::optional<Place> torn_from_;         // the first record behind damage in the last write
 };
 
-Result<Replayed> LogSalvage::run(wal::MarkFiles& marks) {
-  const auto found = marks.read(obstacle_);
-  if (!found) return found.error();
-  const std::optional<Bounds> marked = found->mark ? bounds_of(*found->mark) : std::nullopt;
-  if (!marked) return errc::corrupt_data;
-  marked_ = *marked;
-  auto roster = read_roster(files_, folder_, found->mark->appendix, obstacle_);
-  if (!roster) return roster.error();
-  log_.next_generation = roster->next_generation;
+Outcome<Replayed> LogSalvage::run(std::string_view appendix) {
+  auto listed = read_group_manifest(directory_, appendix);
+  if (!listed) return listed.fault();
+  log_.next_generation = listed->next_generation;
+  auto segments = directory_.segments();
+  auto leftovers = segments ? find_leftovers(directory_, *segments, recorded_.first) : segments.fault();
+  if (!leftovers) return leftovers.fault();
+  log_.scanned.leftovers = *std::move(leftovers);
+  segments_ = *std::move(segments);
 
-  if (const auto error = find_files()) return error;
-  if (const auto error = find_damage()) return error;
-  auto groups = follow_states(std::move(roster->groups));
-  if (!groups) return groups.error();
-  if (const auto error = locate_entries(*groups)) return error;
+  if (Fault fault = find_damage()) return fault;
+  auto groups = follow_states(std::move(listed->groups));
+  if (!groups) return groups.fault();
+  if (Fault fault = locate_entries(*groups)) return fault;
+  log_.scanned.file_size = log_.scanned.end.offset;
   // No record has the checksum zero. So each start comes here again until the old segments are gone, even if the
   // damage has vanished, and never takes the records of a torn write for valid ones.
-  log_.bounds = {marked_.first, {last_segment_ + 1, 0}, 0, marked_.torn_at};
+  log_.bounds = {recorded_.first, {last_segment_ + 1, 0}, 0, recorded_.torn_at};
   log_.is_salvaged = true;
   return std::move(log_);
 }
 
-std::error_code LogSalvage::find_files() {
-  auto segments = wal::list_segments(files_, folder_);
-  auto leftovers = segments ? find_leftovers(files_, folder_, marked_.first) : segments.error();
-  if (!leftovers) {
-    obstacle_ = folder_ + ": " + leftovers.error().message();
-    return leftovers.error();
+Fault LogSalvage::find_damage() {
+  last_segment_ = std::max({recorded_.first, recorded_.end.segment, segments_.empty() ? 0 : segments_.back()});
+  if (last_segment_ - recorded_.first >= kSalvagedSegmentsMax) {
+    return directory_.at({last_segment_, 0}, {errc::corrupt_data, "the log cannot have reached this file"});
   }
-  log_.leftovers = *std::move(leftovers);
-  segments_ = *std::move(segments);
-  last_segment_ = std::max({marked_.first, marked_.end.segment, segments_.empty() ? 0 : segments_.back()});
-  if (last_segment_ - marked_.first < kSalvagedSegmentsMax) return {};
-  return fail({last_segment_, 0}, errc::corrupt_data, "the log cannot have reached this file");
-}
-
-// --- The damage ----------------------------------------------------------------------------------------------------
-
-std::error_code LogSalvage::find_damage() {
-  for (std::uint64_t number = marked_.first; number <= last_segment_; ++number) {
-    const auto error = walk(number, [this](const auto& place, const auto& record) { return examine(place, record); });
-    if (error) return error;
+  const auto visit = [this](const Place& place, const Record& record) { return examine(place, record); };
+  for (std::uint64_t number = recorded_.first; number <= last_segment_; ++number) {
+    const bool exists = std::binary_search(segments_.begin(), segments_.end(), number);
+    if (Fault fault = exists ? visit_intact_records(directory_, number, visit) : Fault{}) return fault;
     log_.index.add_segment(number, end_.segment == number ? end_.offset : 0);
   }
   return {};
 }
 
-std::error_code LogSalvage::examine(const wal::Place& place, const wal::Record& record) {
-  const wal::Place end{place.segment, place.offset + record.bytes};
-  if (std::string problem = version_problem(place, record); !problem.empty()) {
-    return fail(place, errc::unsupported_version, problem);
+Fault LogSalvage::examine(const Place& place, const Record& record) {
+  const Place end{place.segment, place.offset + record.bytes};
+  if (Fault fault = check_version(place, record)) return fault;
+  if (place < recorded_.end && end >= recorded_.end &&
+      (end != recorded_.end || record.checksum != recorded_.checksum)) {
+    return {errc::corrupt_data, "the record belongs to another log than the mark"};
   }
-  if (place < marked_.end && end >= marked_.end && (end != marked_.end || record.checksum != marked_.checksum)) {
-    return fail(place, errc::corrupt_data, "the record belongs to another log than the mark");
-  }
-  const std::uint64_t unused = place.offset == 0 ? base::get_number(record.data, 8) : record.id.term.value + 1;
-  log_.next_generation = std::max(log_.next_generation, unused);
+  log_.next_generation = std::max(log_.next_generation, unused_generation(place, record));
 
-  const bool follows = checksum_ ? record.previous == *checksum_ : place == wal::Place{marked_.first, 0};
-  if (!follows) note_damage(end_.segment == place.segment || place.offset == 0 ? end_ : wal::Place{place.segment, 0});
-  if (wal::shows_alignment(record)) log_.layout = wal::Layout::aligned;
+  const bool follows = checksum_ ? record.previous == *checksum_ : place == Place{recorded_.first, 0};
+  if (!follows) note_damage(end_.segment == place.segment || place.offset == 0 ? end_ : Place{place.segment, 0});
+  if (shows_alignment(record)) log_.scanned.layout = Layout::aligned;
   // As after a crash, the records behind damage in the last write do not count. It may never have been acknowledged.
   if (record.begins_write) {
     torn_from_.reset();
-  } else if (!follows && !torn_from_ && place > marked_.end) {
+  } else if (!follows && !torn_from_ && place > recorded_.end) {
     torn_from_ = place;
   }
-  if (record.begins_write) log_.last_write = place.offset;
-  if (record.begins_write || place == log_.last_write_end) log_.last_write_end = end;
+  if (record.begins_write) log_.scanned.unsure_from = place.offset;
+  if (record.begins_write || place == log_.scanned.end) log_.scanned.end = end;
   end_ = end;
   checksum_ = record.checksum;
   return {};
 }
 
-void LogSalvage::note_damage(const wal::Place& from) {
-  std::string name = wal::segment_name(from.segment);
-  std::vector<wal::DamagedFile>& damaged = log_.damaged_files;
+void LogSalvage::note_damage(const Place& from) {
+  std::string name = segment_name(from.segment);
+  std::vector<DamagedFile>& damaged = log_.damaged_files;
   if (damaged.empty() || damaged.back().name != name) damaged.push_back({std::move(name), from.offset});
 }
 
-/// Zeros or end markers follow each write. Any other end, and one before the mark, may have destroyed later writes.
-Result<bool> LogSalvage::ends_cleanly() {
-  if (torn_from_ || end_ < marked_.end || end_.segment != last_segment_) return false;
-  const auto file = wal::open_damaged(files_, path(end_.segment));
-  const auto is_clean = file ? wal::is_clean_end(**file, end_, log_.layout) : file.error();
-  if (!is_clean) return fail(end_, is_clean.error(), is_clean.error().message());
-  return is_clean;
-}
-
-// --- The groups ----------------------------------------------------------------------------------------------------
-
-Result<ListedGroups> LogSalvage::follow_states(ListedGroups at_mark) {
-  LateStates states(std::move(at_mark));
-  std::uint64_t checksum = marked_.checksum;
-  const auto error = walk_log(marked_.end, [&](const wal::Place& place, const wal::Record& record) {
+Outcome<ListedGroups> LogSalvage::follow_states(ListedGroups at_manifest) {
+  LateStates states(std::move(at_manifest));
+  std::uint64_t checksum = recorded_.checksum;
+  const Fault fault = walk_log(recorded_.end, [&](const Place& place, const Record& record) {
     if (record.previous != std::exchange(checksum, record.checksum)) states.add_gap();
-    if (place.offset == 0 || record.type == wal::kPaddingRecord) return std::error_code{};
+    if (place.offset == 0 || record.type == kPaddingRecord) return Fault{};
     const std::string_view problem = states.apply(record.type, owner_of(record), record.data);
-    return problem.empty() ? std::error_code{} : fail(place, errc::corrupt_data, problem);
+    return problem.empty() ? Fault{} : Fault{errc::corrupt_data, std::string(problem)};
   });
-  if (error) return error;
-  const auto is_clean = ends_cleanly();
-  if (!is_clean) return is_clean.error();
+  if (fault) return fault;
+  const bool lacks_end = torn_from_ || end_ < recorded_.end || end_.segment != last_segment_;
+  const auto is_clean = lacks_end ? false : ends_cleanly(directory_, end_, log_.scanned.layout);
+  if (!is_clean) return is_clean.fault();
   if (!*is_clean) {
     note_damage(end_);
     states.add_gap();
@@ -178,56 +233,47 @@ Result<ListedGroups> LogSalvage::follow_states(ListedGroups at_mark) {
   return std::move(states).finish();
 }
 
-std::error_code LogSalvage::locate_entries(ListedGroups& groups) {
+Fault LogSalvage::locate_entries(ListedGroups& groups) {
   for (auto& [id, group] : groups) log_.index.restore({id, group.generation}, std::move(group.state));
-  const auto error = walk_log({marked_.first, 0}, [this](const wal::Place& place, const wal::Record& record) {
+  Fault fault = walk_log({recorded_.first, 0}, [this](const Place& place, const Record& record) {
     if (record.type == kChangeRecord || record.type == kCopyRecord) log_.index.locate(place, record);
-    return std::error_code{};
+    return Fault{};
   });
-  if (!error) log_.damaged_groups = log_.index.fill_holes();
-  return error;
+  if (!fault) log_.damaged_groups = log_.index.fill_holes();
+  return fault;
 }
 
-// --- Reading -------------------------------------------------------------------------------------------------------
-
-std::error_code LogSalvage::walk(std::uint64_t segment, const wal::IntactVisitor& visit) {
-  if (!std::binary_search(segments_.begin(), segments_.end(), segment)) return {};
-  const auto file = wal::open_damaged(files_, path(segment));
-  const auto size = file ? (*file)->size() : file.error();
-  if (wal::as_damage(size.error()) == errc::corrupt_data) return {};
-  const std::error_code error = size ? wal::visit_intact_records(**file, *size, segment, visit) : size.error();
-  if (error && obstacle_.empty()) obstacle_ = path(segment) + ": " + error.message();
-  return error;
-}
-
-std::error_code LogSalvage::walk_log(const wal::Place& from, const wal::IntactVisitor& visit) {
-  const wal::Place to = torn_from_.value_or(end_);
-  for (std::uint64_t number = std::max(from.segment, marked_.first); number <= to.segment; ++number) {
-    const auto error = walk(number, [&](const wal::Place& place, const wal::Record& record) {
-      return place >= from && place < to ? visit(place, record) : std::error_code{};
-    });
-    if (error) return error;
+Fault LogSalvage::walk_log(const Place& from, const IntactVisitor& visit) {
+  const Place to = torn_from_.value_or(end_);
+  const auto visit_between = [&](const Place& place, const Record& record) {
+    return place >= from && place < to ? visit(place, record) : Fault{};
+  };
+  for (const std::uint64_t number : segments_) {
+    if (number < std::max(from.segment, recorded_.first) || number > to.segment) continue;
+    if (Fault fault = visit_intact_records(directory_, number, visit_between)) return fault;
   }
   return {};
 }
 
 }  // namespace
 
-Result<Replayed> salvage_log(FileSystem& files, const std::string& folder, wal::MarkFiles& marks, std::string& why) {
-  LogSalvage salvage(files, folder);
-  auto log = salvage.run(marks);
-  if (!log) {
-    if (!salvage.obstacle().empty()) why += ". The log cannot be salvaged. " + salvage.obstacle();
-    return log;
-  }
+Outcome<Replayed> replay_or_salvage(const Directory& directory, const FoundManifest& found,
+                                    const HintFiles* hint_files) {
+  auto log = replay_log(directory, found, hint_files);
+  const std::optional<Bounds> recorded = bounds_of(found);
+  if (log.error() != errc::corrupt_data || !recorded) return log;
+  const std::string damage = log.fault().detail;
+  log = LogSalvage(directory, *recorded).run(found.manifest->appendix);
+  if (!log) return Fault{log.error(), damage + ". The log cannot be salvaged. " + log.fault().detail};
   const auto& groups = log->index.groups();
   const auto unsure =
       std::count_if(groups.begin(), groups.end(), [](const auto& each) { return each.second.state.loss != LogLoss{}; });
-  log->remarks = fmt::format(
+  log->damage = damage;
+  log->scanned.remarks = fmt::format(
       "{}. The log keeps what is intact. Of {} groups, {} must repair entries, and {} may have lost the end of their "
       "log. Check the disk.",
-      why, groups.size(), log->damaged_groups.size(), unsure);
+      damage, groups.size(), log->damaged_groups.size(), unsure);
   return log;
 }
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

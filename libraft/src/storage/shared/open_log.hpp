@@ -12,15 +12,11 @@
 #include <string>
 #include <unordered_set>
 
-#include "storage/shared/cleaner.hpp"
-#include "storage/shared/faults.hpp"
-#include "storage/shared/group_commit.hpp"
-#include "storage/shared/journal.hpp"
-#include "storage/shared/log_scrub.hpp"
-#include "storage/shared/snapshot_folder.hpp"
+#include "storage/segment/scrub.hpp"
+#include "storage/shared/group_snapshots.hpp"
 #include "storage/shared/write_queue.hpp"
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 
 /// Lets the calls of all storages do a periodic job once, without a clock. A call does the job if its storage has
 /// already called since the job was last done. So the job is done as often as the most active node asks for it.
@@ -36,6 +32,32 @@ class Rounds {
 
  private:
   std::atomic<std::uint64_t> round_{0};
+};
+
+/// Verifies the segments, the snapshots and the manifests. Damage stops only the groups that need the damaged bytes.
+/// For a segment, the cleaner finds them while it moves the others out.
+///
+/// Threads: one at a time, beside the writes of the log.
+class LogScrub {
+ public:
+  LogScrub(Journal& journal, SnapshotDirectory& snapshots, Cleaner& cleaner, Faults& faults)
+      : journal_(journal), snapshots_(snapshots), cleaner_(cleaner), faults_(faults) {}
+
+  /// See Storage::scrub(). After an error, the next step continues with the next file.
+  [[nodiscard]] Outcome<Scrubbed> step(std::size_t bytes);
+
+ private:
+  [[nodiscard]] Outcome<bool> verify_segments(ScrubBudget& budget);
+  [[nodiscard]] Fault verify_snapshot(ScrubBudget& budget);
+
+  Journal& journal_;
+  SnapshotDirectory& snapshots_;
+  Cleaner& cleaner_;
+  Faults& faults_;
+  SegmentScrub segments_{SegmentScrub::Chain::within_segments};
+  Owner owner_;                           // of the current or the last snapshot
+  std::optional<std::uint64_t> version_;  // of the current snapshot
+  std::optional<SnapshotFile> snapshot_;
 };
 
 /// Thread-safe after open().
@@ -59,9 +81,7 @@ class OpenLog {
   [[nodiscard]] bool was_salvaged() const { return was_salvaged_; }
 
   /// Says that a group is opened lazily. Returns how much of its snapshot the group must verify.
-  [[nodiscard]] wal::Opening ask_for_lazy_opening() {
-    return journal_.want_summaries() ? wal::Opening::lazy : wal::Opening::whole;
-  }
+  [[nodiscard]] Opening ask_for_lazy_opening() { return journal_.want_hints() ? Opening::lazy : Opening::whole; }
   /// Reserves a group for one storage, or for its removal. Returns false if it is in use.
   [[nodiscard]] bool claim(GroupId group);
   void release(GroupId group);
@@ -70,13 +90,13 @@ class OpenLog {
 
   // See Storage.
   [[nodiscard]] Fault tend(Seen& seen);
-  [[nodiscard]] Result<Scrubbed> scrub(Seen& seen, std::size_t bytes, std::string& why);
+  [[nodiscard]] Outcome<Scrubbed> scrub(Seen& seen, std::size_t bytes);
   [[nodiscard]] Result<std::uint64_t> free_bytes(Seen& seen);
   [[nodiscard]] Result<bool> reclaim(Seen& seen);
 
   [[nodiscard]] Faults& faults() { return faults_; }
   [[nodiscard]] const Journal& journal() const { return journal_; }
-  [[nodiscard]] SnapshotFolder& snapshots() { return snapshots_; }
+  [[nodiscard]] SnapshotDirectory& snapshots() { return snapshots_; }
   [[nodiscard]] Cleaner& cleaner() { return cleaner_; }
   [[nodiscard]] WriteQueue& queue() { return queue_; }
 
@@ -84,10 +104,10 @@ class OpenLog {
   [[nodiscard]] bool is_due(Rounds& rounds, std::uint64_t& seen) { return rounds.is_due(seen) || claims_ == 1; }
   Result<std::uint64_t> measure();
 
-  const std::shared_ptr<FileSystem> files_;
+  const Directory directory_;
   Faults faults_;
   Journal journal_;
-  SnapshotFolder snapshots_;
+  SnapshotDirectory snapshots_;
   Cleaner cleaner_;
   GroupCommit commit_;
   WriteQueue queue_;
@@ -109,4 +129,4 @@ class OpenLog {
   Result<std::uint64_t> free_bytes_ = std::make_error_code(std::errc::not_supported);
 };
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

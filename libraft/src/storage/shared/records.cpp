@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "storage/varint.hpp"
+#include "storage/segment/fields.hpp"
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 namespace {
 
 // The parts of a change.
@@ -15,106 +15,44 @@ constexpr std::uint64_t kHasStart = 4;
 
 constexpr std::size_t kDraftBytesKept = 8u << 20;
 
-void put(std::string& out, std::uint64_t number) {
-  storage::put_varint(out, number);
+void put_hard_state(VarintWriter& out, const HardState& state) {
+  out.put(state.term.value, state.vote.has_value());
+  if (state.vote) out.put(state.vote->value);
 }
 
-void put(std::string& out, std::string_view text) {
-  put(out, std::uint64_t{text.size()});
-  out += text;
+HardState take_hard_state(VarintReader& in) {
+  HardState state{Term{in.number()}, std::nullopt};
+  if (in.number() != 0) state.vote = NodeId{in.number()};
+  return state;
 }
 
-void put(std::string& out, const LogId& id) {
-  put(out, id.index.value);
-  put(out, id.term.value);
+void put_state(VarintWriter out, const GroupState& state) {
+  out.put(state.identity);
+  put_hard_state(out, state.hard_state);
+  out.put(state.start, state.loss, state.genesis, state.memo, state.term_runs.size());
+  for (const LogId& run : state.term_runs) out.put(run);
+  out.put(state.configurations.size());
+  for (const StoredConfiguration& each : state.configurations) out.put(each.at, each.encoded);
 }
 
-void put(std::string& out, const HardState& state) {
-  put(out, state.term.value);
-  put(out, std::uint64_t{state.vote ? 1u : 0u});
-  if (state.vote) put(out, state.vote->value);
-}
-
-void put(std::string& out, const GroupState& state) {
-  const Identity& identity = state.identity;
-  for (const std::uint64_t number :
-       {identity.cluster.value, identity.group.value, identity.node.value, identity.incarnation.value}) {
-    put(out, number);
-  }
-  put(out, state.hard_state);
-  put(out, state.start);
-  put(out, state.loss.last);
-  put(out, std::uint64_t{state.loss.is_suspected ? 1u : 0u});
-  put(out, state.genesis);
-  put(out, state.memo);
-  put(out, std::uint64_t{state.term_runs.size()});
-  for (const LogId& run : state.term_runs) put(out, run);
-  put(out, std::uint64_t{state.configurations.size()});
-  for (const StoredConfiguration& configuration : state.configurations) {
-    put(out, configuration.at);
-    put(out, configuration.encoded);
-  }
-}
-
-/// `Batch` is a WriteBatch or a Change.
+/// Writes everything of a WriteBatch or a Change except its entries.
 template <class Batch>
-void put_parts(std::string& out, const Batch& batch) {
-  put(out, (batch.hard_state ? kHasHardState : 0) | (batch.truncate_from ? kHasTruncation : 0) |
-               (batch.new_start ? kHasStart : 0));
-  if (batch.hard_state) put(out, *batch.hard_state);
-  if (batch.truncate_from) put(out, batch.truncate_from->value);
-  if (batch.new_start) put(out, *batch.new_start);
+void put_parts(VarintWriter out, const Batch& batch) {
+  out.put((batch.hard_state ? kHasHardState : 0) | (batch.truncate_from ? kHasTruncation : 0) |
+          (batch.new_start ? kHasStart : 0));
+  if (batch.hard_state) put_hard_state(out, *batch.hard_state);
+  if (batch.truncate_from) out.put(batch.truncate_from->value);
+  if (batch.new_start) out.put(*batch.new_start);
 }
 
-/// Invariant: after the first error, is_valid() stays false and nothing is left to read.
-class FieldReader {
- public:
-  explicit FieldReader(std::string_view data) : rest_(data) {}
-
-  [[nodiscard]] bool is_valid() const { return is_valid_; }
-  [[nodiscard]] bool is_at_end() const { return rest_.empty(); }
-  [[nodiscard]] std::string_view rest() const { return rest_; }
-
-  std::uint64_t number() {
-    std::uint64_t value = 0;
-    if (storage::take_varint(rest_, value)) return value;
-    fail();
-    return 0;
-  }
-  std::string_view text() {
-    const std::uint64_t size = number();
-    if (size <= rest_.size()) return std::exchange(rest_, rest_.substr(size)).substr(0, size);
-    fail();
-    return {};
-  }
-  LogId id() { return {LogIndex{number()}, Term{number()}}; }
-  HardState hard_state() {
-    HardState state{Term{number()}, std::nullopt};
-    if (number() != 0) state.vote = NodeId{number()};
-    return state;
-  }
-  /// Reads everything of a change except its entries.
-  void parts(Change& change) {
-    const std::uint64_t parts = number();
-    if (parts > (kHasHardState | kHasTruncation | kHasStart)) fail();
-    change.hard_state.reset();
-    change.truncate_from.reset();
-    change.new_start.reset();
-    change.entries.clear();
-    if ((parts & kHasHardState) != 0) change.hard_state = hard_state();
-    if ((parts & kHasTruncation) != 0) change.truncate_from = LogIndex{number()};
-    if ((parts & kHasStart) != 0) change.new_start = id();
-  }
-
- private:
-  void fail() {
-    is_valid_ = false;
-    rest_ = {};
-  }
-
-  std::string_view rest_;
-  bool is_valid_ = true;
-};
+void take_parts(VarintReader& in, Change& change) {
+  const std::uint64_t parts = in.number();
+  if (parts > (kHasHardState | kHasTruncation | kHasStart)) in.fail();
+  change.hard_state = (parts & kHasHardState) != 0 ? std::optional(take_hard_state(in)) : std::nullopt;
+  change.truncate_from = (parts & kHasTruncation) != 0 ? std::optional(LogIndex{in.number()}) : std::nullopt;
+  change.new_start = (parts & kHasStart) != 0 ? std::optional(in.id()) : std::nullopt;
+  change.entries.clear();
+}
 
 }  // namespace
 
@@ -140,19 +78,16 @@ bool GroupState::has_entry(const LogId& id) const {
 
 void list_group(const Owner& owner, const GroupState& state, std::string& items) {
   std::string data;
-  put(data, state);
-  put(items, owner.group.value);
-  put(items, owner.generation);
-  put(items, data);
+  put_state(VarintWriter(data), state);
+  VarintWriter(items).put(owner.group.value, owner.generation, data);
 }
 
 void list_removal(GroupId group, std::string& items) {
-  put(items, group.value);
-  put(items, std::uint64_t{0});
+  VarintWriter(items).put(group.value, std::uint64_t{0});
 }
 
 bool decode_listed(std::string_view items, ListedGroups& groups) {
-  FieldReader in(items);
+  VarintReader in(items);
   while (!in.is_at_end()) {
     const GroupId id{in.number()};
     ListedGroup& group = groups[id];
@@ -167,29 +102,21 @@ bool decode_listed(std::string_view items, ListedGroups& groups) {
 }
 
 bool decode_state(std::string_view data, GroupState& state) {
-  FieldReader in(data);
-  state = {};
-  state.identity = {{in.number()}, {in.number()}, {in.number()}, {in.number()}};
-  state.hard_state = in.hard_state();
-  state.start = in.id();
-  state.loss = {in.id(), in.number() != 0};
-  state.genesis = in.text();
-  state.memo = in.text();
-  for (std::uint64_t count = in.number(); count > 0 && in.is_valid(); --count) {
+  VarintReader in(data);
+  state = {in.identity(),          take_hard_state(in),    in.id(), in.loss(),
+           std::string(in.text()), std::string(in.text()), {},      {}};
+  in.list([&] {
     const LogId run = in.id();
-    if (run.index <= state.last().index) return false;
+    if (run.index <= state.last().index) in.fail();
     state.term_runs.push_back(run);
-  }
-  for (std::uint64_t count = in.number(); count > 0 && in.is_valid(); --count) {
-    const LogId at = in.id();
-    state.configurations.push_back({at, std::string(in.text())});
-  }
+  });
+  in.list([&] { state.configurations.push_back({in.id(), std::string(in.text())}); });
   return in.is_valid() && in.is_at_end();
 }
 
 bool decode_change(std::string_view data, Change& change) {
-  FieldReader in(data);
-  in.parts(change);
+  VarintReader in(data);
+  take_parts(in, change);
   if (in.is_at_end()) return in.is_valid();
   for (LogIndex index{in.number()}; !in.is_at_end(); index = next(index)) {
     const std::uint64_t kind = in.number();
@@ -200,33 +127,28 @@ bool decode_change(std::string_view data, Change& change) {
   return in.is_valid();
 }
 
-void summarize(const RecordFacts& facts, const Change& change, std::string& items) {
-  put(items, static_cast<std::uint64_t>(facts.type));
-  put(items, facts.owner.group.value);
-  put(items, facts.owner.generation);
-  put(items, facts.data_bytes);
-  if (facts.type == kStateRecord) put(items, facts.state);
+void add_hint(const RecordFacts& facts, const Change& change, std::string& items) {
+  VarintWriter out(items);
+  out.put(static_cast<std::uint64_t>(facts.type), facts.owner.group.value, facts.owner.generation, facts.data_bytes);
+  if (facts.type == kStateRecord) out.put(facts.state);
   if (!facts.has_change()) return;
-  put_parts(items, change);
-  put(items, facts.count);
-  if (facts.count == 0) return;
-  put(items, facts.first.value);
+  put_parts(out, change);
+  out.put(facts.count);
+  if (facts.count != 0) out.put(facts.first.value);
   for (auto entry = change.entries.begin(); entry != change.entries.end(); ++entry) {
     const bool is_configuration = entry->kind == EntryKind::configuration;
     if (!is_configuration && entry + 1 != change.entries.end() && entry[1].id.term == entry->id.term) continue;
-    put(items, entry->id.index.value - facts.first.value);
-    put(items, entry->id.term.value);
-    put(items, is_configuration ? entry->data : std::string_view{});
+    out.put(entry->id.index.value - facts.first.value, entry->id.term.value, is_configuration ? entry->data : "");
   }
 }
 
-bool take_summarized(std::string_view& items, RecordFacts& facts, Change& change) {
-  FieldReader in(items);
-  facts = {static_cast<wal::RecordType>(in.number()), {GroupId{in.number()}, in.number()}, in.number()};
+bool take_hint(std::string_view& items, RecordFacts& facts, Change& change) {
+  VarintReader in(items);
+  facts = {static_cast<RecordType>(in.number()), {GroupId{in.number()}, in.number()}, in.number()};
   if (!follows_head(facts.type) || facts.data_bytes > UINT32_MAX) return false;
   if (facts.type == kStateRecord) facts.state = in.text();
   if (facts.has_change()) {
-    in.parts(change);
+    take_parts(in, change);
     facts.count = in.number();
     if (facts.count != 0) facts.first = LogIndex{in.number()};
   }
@@ -245,14 +167,14 @@ bool take_summarized(std::string_view& items, RecordFacts& facts, Change& change
 
 void Draft::add_state(const Owner& owner, const GroupState& state) {
   begin(kStateRecord, owner);
-  put(data_, state);
+  put_state(VarintWriter(data_), state);
   records_.back().end = data_.size();
 }
 
 void Draft::add_change(const Owner& owner, const WriteBatch& batch) {
   if (!batch.hard_state && !batch.truncate_from && !batch.new_start && batch.entries.empty()) return;
   begin(kChangeRecord, owner);
-  put_parts(data_, batch);
+  put_parts(VarintWriter(data_), batch);
   records_.back().end = data_.size();
   for (const Entry& entry : batch.entries) {
     add_entry(kChangeRecord, owner, {entry.id, entry.kind, entry.data.view()}, true);
@@ -277,22 +199,21 @@ void Draft::clear() {
   records_.clear();
 }
 
-void Draft::begin(wal::RecordType type, const Owner& owner) {
+void Draft::begin(RecordType type, const Owner& owner) {
   records_.push_back({type, owner, data_.size(), data_.size()});
   next_ = {};
 }
 
-void Draft::add_entry(wal::RecordType type, const Owner& owner, const EntryView& entry, bool continues) {
+void Draft::add_entry(RecordType type, const Owner& owner, const EntryView& entry, bool continues) {
+  VarintWriter out(data_);
   if (!continues || data_.size() - records_.back().begin >= kRecordBytesGoal) {
     begin(type, owner);
-    put(data_, std::uint64_t{0});  // no other parts
+    out.put(std::uint64_t{0});  // no other parts
   }
-  if (next_ == LogIndex{}) put(data_, entry.id.index.value);
-  put(data_, static_cast<std::uint64_t>(entry.kind));
-  put(data_, entry.id.term.value);
-  put(data_, entry.data);
+  if (next_ == LogIndex{}) out.put(entry.id.index.value);
+  out.put(static_cast<std::uint64_t>(entry.kind), entry.id.term.value, entry.data);
   next_ = next(entry.id.index);
   records_.back().end = data_.size();
 }
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

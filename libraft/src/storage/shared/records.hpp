@@ -1,4 +1,4 @@
-// The data of the records in a shared log. wal/record.hpp frames them, and docs/formats.md has their grammar.
+// The data of the records in a shared log. segment/record.hpp frames them, and docs/formats.md has their grammar.
 #pragma once
 
 #include <libraft/entry.hpp>
@@ -16,21 +16,21 @@
 
 #include "storage/segment/record.hpp"
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 
-/// It is at the place of wal::kFormatVersion, so that each of the two storages refuses the files of the other.
+/// It is at the place of kFormatVersion, so that each of the two storages refuses the files of the other.
 inline constexpr std::uint64_t kSharedLogVersion = 7;
-/// The version of a segment with wal::Layout::aligned.
+/// The version of a segment with Layout::aligned.
 inline constexpr std::uint64_t kAlignedSharedLogVersion = 9;
 
-inline constexpr wal::RecordType kStateRecord{80};    ///< everything about a group except its entries
-inline constexpr wal::RecordType kChangeRecord{81};   ///< a WriteBatch, or a part of a large one
-inline constexpr wal::RecordType kCopyRecord{82};     ///< a new place for entries
-inline constexpr wal::RecordType kRemovalRecord{83};  ///< the tombstone of a group
+inline constexpr RecordType kStateRecord{80};    ///< everything about a group except its entries
+inline constexpr RecordType kChangeRecord{81};   ///< a WriteBatch, or a part of a large one
+inline constexpr RecordType kCopyRecord{82};     ///< a new place for entries
+inline constexpr RecordType kRemovalRecord{83};  ///< the tombstone of a group
 
 /// Returns true for the types of all records but the first one of a segment.
-constexpr bool follows_head(wal::RecordType type) {
-  return (type >= kStateRecord && type <= kRemovalRecord) || type == wal::kPaddingRecord;
+constexpr bool follows_head(RecordType type) {
+  return (type >= kStateRecord && type <= kRemovalRecord) || type == kPaddingRecord;
 }
 
 /// A record takes no further entry beyond this size, because a read verifies whole records.
@@ -46,7 +46,7 @@ struct Owner {
   friend auto operator<=>(const Owner&, const Owner&) = default;
 };
 
-[[nodiscard]] inline Owner owner_of(const wal::Record& record) {
+[[nodiscard]] inline Owner owner_of(const Record& record) {
   return {GroupId{record.id.index.value}, record.id.term.value};
 }
 
@@ -84,14 +84,14 @@ struct GroupState {
   [[nodiscard]] bool has_entry(const LogId& id) const;
 };
 
-/// A group in the roster.
+/// A group in the group manifest.
 struct ListedGroup {
   std::uint64_t generation = 0;
   GroupState state;
 };
 using ListedGroups = std::map<GroupId, ListedGroup>;
 
-/// Each adds an item of the roster to `items`.
+/// Each adds an item of the group manifest to `items`.
 void list_group(const Owner& owner, const GroupState& state, std::string& items);
 void list_removal(GroupId group, std::string& items);
 /// Applies the items to `groups`.
@@ -110,7 +110,7 @@ struct Change {
 
 /// What the index needs of a record, beside the Change of a change or a copy.
 struct RecordFacts {
-  wal::RecordType type{};
+  RecordType type{};
   Owner owner;
   std::uint64_t data_bytes = 0;
   std::string_view state = {};  ///< the data of a state record
@@ -120,16 +120,16 @@ struct RecordFacts {
   [[nodiscard]] bool has_change() const { return type == kChangeRecord || type == kCopyRecord; }
 };
 
-/// Adds an item of a summary to `items`. It keeps only the entries that leave a trace in a GroupState.
-void summarize(const RecordFacts& facts, const Change& change, std::string& items);
-/// Decodes and removes the first item. The results point into `items`.
-[[nodiscard]] bool take_summarized(std::string_view& items, RecordFacts& facts, Change& change);
+/// Adds the hint for a record to `items`. It keeps only the entries that leave a trace in a GroupState.
+void add_hint(const RecordFacts& facts, const Change& change, std::string& items);
+/// Decodes and removes the first hint. The results point into `items`.
+[[nodiscard]] bool take_hint(std::string_view& items, RecordFacts& facts, Change& change);
 
 /// The records of one write, before their place in the log is known.
 class Draft {
  public:
   struct Record {
-    wal::RecordType type{};
+    RecordType type{};
     Owner owner;
     std::size_t begin = 0;  ///< of its data
     std::size_t end = 0;
@@ -150,17 +150,15 @@ class Draft {
     return std::string_view(data_).substr(record.begin, record.end - record.begin);
   }
   /// The size of the records in a file, or a little more.
-  [[nodiscard]] std::uint64_t bytes() const {
-    return data_.size() + records_.size() * (wal::kHeaderBytes + wal::kAlignment - 1);
-  }
+  [[nodiscard]] std::uint64_t bytes() const { return data_.size() + records_.size() * (kHeaderBytes + kAlignment - 1); }
 
  private:
-  void begin(wal::RecordType type, const Owner& owner);
-  void add_entry(wal::RecordType type, const Owner& owner, const EntryView& entry, bool continues);
+  void begin(RecordType type, const Owner& owner);
+  void add_entry(RecordType type, const Owner& owner, const EntryView& entry, bool continues);
 
   std::string data_;
   std::vector<Record> records_;
   LogIndex next_;  // the entry that would continue the last record; zero if it has no entries
 };
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

@@ -1,21 +1,18 @@
 // The shared log. A write goes from group_storage through write_queue and group_commit to the journal.
-#include <libraft/storage/shared_log.hpp>
-
-#include <libraft/error.hpp>
+#include "storage/shared/shared_log.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <mutex>
 #include <thread>
 #include <utility>
 
 #include "storage/shared/group_storage.hpp"
-#include "storage/shared/open_log.hpp"
-#include "storage/shared/shared_log.hpp"
+#include "storage/shared/log_salvage.hpp"
 
-namespace libraft {
-namespace shared {
+namespace libraft::storage::shared {
 namespace {
 
 /// Runs the writer as long as the SharedLog or one of its storages exists.
@@ -43,9 +40,7 @@ class WriterThread {
 class SharedLogOnFiles final : public DrivenLog {
  public:
   SharedLogOnFiles(std::string folder, SharedLogOptions options)
-      : folder_(std::move(folder)), options_(std::move(options)) {
-    while (folder_.size() > 1 && folder_.back() == '/') folder_.pop_back();
-  }
+      : folder_(std::move(folder)), options_(std::move(options)) {}
 
   std::error_code open() override {
     if (opened()) return report({errc::invalid_argument, folder_ + ": the shared log is already open"});
@@ -103,7 +98,7 @@ class SharedLogOnFiles final : public DrivenLog {
   [[nodiscard]] bool was_salvaged() const override { return log_ && log_->was_salvaged(); }
   [[nodiscard]] bool is_usable() const override { return log_ && !log_->faults().of_log(); }
   [[nodiscard]] bool is_marked() const override {
-    return is_usable() && !log_->journal().mark_is_behind() && !log_->journal().mark_needs_repair();
+    return is_usable() && !log_->journal().manifest_is_behind() && !log_->journal().manifest_needs_repair();
   }
   void expect_turns() { is_driven_ = true; }
 
@@ -122,7 +117,7 @@ class SharedLogOnFiles final : public DrivenLog {
     return fault.error;
   }
 
-  std::string folder_;
+  const std::string folder_;
   const SharedLogOptions options_;
   bool is_driven_ = false;
 
@@ -131,6 +126,37 @@ class SharedLogOnFiles final : public DrivenLog {
   Fault refusal_{errc::invalid_argument, "the shared log is not open. Call SharedLog::open first"};
   std::string detail_;
 };
+
+// --- The inspection ------------------------------------------------------------------------------------------------
+
+InspectedGroup inspect_group(const SnapshotDirectory& snapshots, GroupId id, const Group& group) {
+  const Owner owner{id, group.generation};
+  const auto snapshot = snapshots.verify(owner, group.state.identity, Opening::whole);
+  const std::string path = snapshots.directory().path(snapshot_name(owner));
+  InspectedGroup found{
+      id, {}, snapshot ? snapshot_problem(path, *snapshot, group.state.start) : snapshot.fault().detail};
+  auto state = recovered_state(id, group, snapshot ? *snapshot : std::nullopt);
+  add_text(found.damage, "; ", state.fault().detail);
+  if (state) found.state = *std::move(state);
+  const auto lost = std::find_if(group.extents.begin(), group.extents.end(), std::mem_fn(&Extent::is_lost));
+  if (lost != group.extents.end()) add_text(found.damage, "; ", describe_lost(id, *lost));
+  return found;
+}
+
+/// Reads a log as a start does, and changes nothing.
+Outcome<InspectedLog> inspect_log(const Directory& directory) {
+  const auto manifest = ManifestFiles(directory).read();
+  auto log = manifest ? replay_or_salvage(directory, *manifest) : manifest.fault();
+  if (!log) return log.fault();
+  SnapshotDirectory snapshots(directory);
+  if (Fault fault = snapshots.survey(*log)) return fault;
+  if (log->index.segments().empty()) return Fault{errc::not_formatted, directory.path() + ": there is no log"};
+  InspectedLog found{{}, log->is_salvaged, log->scanned.remarks};
+  add_text(found.remarks, " ", group_manifest_problems(directory, manifest->manifest->appendix));
+  for (const auto& [id, group] : log->index.groups()) found.groups.push_back(inspect_group(snapshots, id, group));
+  std::sort(found.groups.begin(), found.groups.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
+  return found;
+}
 
 }  // namespace
 
@@ -141,10 +167,19 @@ std::unique_ptr<DrivenLog> driven_log(std::string folder, SharedLogOptions optio
   return log;
 }
 
-}  // namespace shared
+}  // namespace libraft::storage::shared
+
+namespace libraft {
 
 std::unique_ptr<SharedLog> shared_log(std::string folder, SharedLogOptions options) {
-  return std::make_unique<shared::SharedLogOnFiles>(std::move(folder), std::move(options));
+  return std::make_unique<storage::shared::SharedLogOnFiles>(std::move(folder), std::move(options));
+}
+
+Result<InspectedLog> inspect_shared_log(FileSystem& files, const std::string& folder, std::string& reason) {
+  auto log = storage::shared::inspect_log(storage::Directory(&files, folder));
+  reason = log.fault().detail;
+  if (!log) return log.error();
+  return *std::move(log);
 }
 
 }  // namespace libraft

@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 
 /// Storage::begin_write queues a write until the next turn. A blocking call takes a turn itself. Use it from one
 /// thread.
@@ -22,11 +22,11 @@ struct DrivenLog : SharedLog {
   [[nodiscard]] virtual bool was_salvaged() const = 0;
   /// Returns true if the log is open and has no final error.
   [[nodiscard]] virtual bool is_usable() const = 0;
-  /// Returns true if the log is usable, and has written its end to both copies of the mark, with a roster.
+  /// Returns true if the log is usable, and has written its end to both copies of the manifest, with a group manifest.
   [[nodiscard]] virtual bool is_marked() const = 0;
 };
 
 /// Ignores SharedLogOptions::has_thread. Exported for the testkit.
 [[nodiscard]] LIBRAFT_EXPORT std::unique_ptr<DrivenLog> driven_log(std::string folder, SharedLogOptions options);
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

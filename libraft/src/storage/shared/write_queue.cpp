@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 namespace {
 
 /// The log counts as idle after this time, even if all its nodes sleep and none calls Storage::tend.
@@ -64,7 +64,7 @@ void WriteQueue::serve() {
       continue;
     }
     is_asleep_ = true;
-    if (!commit_.mark_is_behind()) {
+    if (!commit_.manifest_is_behind()) {
       arrived_.wait(lock, is_woken);
     } else if (!arrived_.wait_for(lock, kIdleAfter, is_woken)) {
       is_asleep_ = false;
@@ -124,4 +124,4 @@ void WriteQueue::turn(std::unique_lock<std::mutex>& lock) {
   if (blocking != 0) turned_.notify_all();
 }
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

@@ -10,7 +10,7 @@
 
 #include "storage/shared/group_commit.hpp"
 
-namespace libraft::shared {
+namespace libraft::storage::shared {
 
 /// Invariant: at most one thread is in a turn, and it holds no lock meanwhile. So begin() never waits for the disk.
 ///
@@ -66,4 +66,4 @@ class WriteQueue {
   bool is_stopping_ = false;
 };
 
-}  // namespace libraft::shared
+}  // namespace libraft::storage::shared

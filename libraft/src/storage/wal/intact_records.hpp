@@ -1,21 +1,14 @@
-// Finds all intact records in damaged log files. Changes nothing.
+// Finds all intact records of a damaged wal_storage. Changes nothing.
 #pragma once
 
-#include <libraft/export.hpp>
-#include <libraft/file_system.hpp>
-#include <libraft/result.hpp>
-#include <libraft/storage.hpp>
-
 #include <cstdint>
-#include <functional>
 #include <map>
-#include <optional>
-#include <string>
 #include <vector>
 
-#include "storage/segment/record.hpp"
+#include "storage/segment/directory.hpp"
+#include "storage/segment/manifest.hpp"
 
-namespace libraft::wal {
+namespace libraft::storage::wal {
 
 /// A Record without the data of its command.
 struct IntactRecord {
@@ -41,19 +34,7 @@ struct IntactRecords {
   bool ends_cleanly = false;
 };
 
-using IntactVisitor = std::function<std::error_code(const Place&, const Record&)>;
+/// Refuses files of different nodes and of unknown versions.
+[[nodiscard]] Outcome<IntactRecords> find_intact_records(const Directory& directory);
 
-/// Returns true if the record proves that its segment is aligned.
-[[nodiscard]] inline bool shows_alignment(const Record& record) {
-  return record.type == kPaddingRecord ||
-         (record.type == RecordType::segment && layout_in_head(record.data) == Layout::aligned);
-}
-
-/// Tries each position of a segment, and passes the intact records to `visit`. Ends with its first error.
-[[nodiscard]] LIBRAFT_EXPORT std::error_code visit_intact_records(File& file, std::uint64_t size, std::uint64_t segment,
-                                                                  const IntactVisitor& visit);
-
-/// Refuses files of different nodes and of unknown versions. After an error, `why` names the file.
-[[nodiscard]] Result<IntactRecords> find_intact_records(FileSystem& files, const std::string& folder, std::string& why);
-
-}  // namespace libraft::wal
+}  // namespace libraft::storage::wal

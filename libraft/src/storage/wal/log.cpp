@@ -1,23 +1,20 @@
 #include "storage/wal/log.hpp"
 
-#include <libraft/error.hpp>
-
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
 #include "storage/batch_rules.hpp"
-#include "storage/segment/fault.hpp"
 
-namespace libraft::wal {
+namespace libraft::storage::wal {
 namespace {
 
 constexpr std::uint64_t kWriteBytesMax = 2u << 30;
 /// Removing a large file takes time, so a write never removes many.
 constexpr int kRemovalsMax = 4;
-/// An outline has a place for each such part of the log, or for each block of a reader if that is more.
-constexpr std::uint64_t kOutlineParts = 256;
+/// A SegmentIndex has a place for each such part of the log, or for each block of a reader if that is more.
+constexpr std::uint64_t kIndexParts = 256;
 
 /// `term_runs` must reach the entry.
 Term term_in(const std::vector<LogId>& term_runs, LogIndex index) {
@@ -29,28 +26,16 @@ Term term_in(const std::vector<LogId>& term_runs, LogIndex index) {
 
 // --- Opening -------------------------------------------------------------------------------------------------------
 
-std::error_code Log::create(const SegmentHead& head) {
+Fault Log::create(const SegmentHead& head) {
   state_ = {};
   state_.head = head;
-  return begin_segment({}, layout_for({}));
+  return append({}, true);
 }
 
-std::error_code Log::resume(LogScan& scan) {
+Fault Log::resume(LogScan& scan) {
   state_ = std::move(scan.state);
   segments_ = std::move(scan.segments);
-  checksum_ = scan.checksum;
-  last_record_ = scan.last_record;
-  return writer_.resume({end(), scan.file_size, scan.last_write, scan.layout});
-}
-
-std::error_code Log::remove_remains(const LogScan& scan) {
-  if (scan.tail.bytes != 0) {
-    if (const auto error = writer_.remove_tail(segments_.back().end)) return error;
-  }
-  for (const std::string& name : scan.leftovers) {
-    if (const auto error = files_.remove(folder_ + "/" + name)) return error;
-  }
-  return scan.leftovers.empty() ? std::error_code{} : files_.sync_directory(folder_);
+  return writer_.resume(scan.log);
 }
 
 // --- Writing -------------------------------------------------------------------------------------------------------
@@ -61,7 +46,8 @@ void Log::for_each_record(const WriteBatch& batch, Visit visit) const {
   const bool truncates = batch.truncate_from && *batch.truncate_from <= state_.head.last.index;
   const bool moves_start = batch.new_start && *batch.new_start != state_.head.start;
   if (batch.hard_state) {
-    visit(RecordType::hard_state, LogId{{}, batch.hard_state->term}, encode_vote(batch.hard_state->vote));
+    const std::optional<NodeId>& vote = batch.hard_state->vote;
+    visit(RecordType::hard_state, LogId{{}, batch.hard_state->term}, vote ? fixed_fields(vote->value) : "");
   }
   if (truncates) visit(RecordType::truncation, LogId{*batch.truncate_from, {}}, std::string_view{});
   if (moves_start) visit(RecordType::start, *batch.new_start, std::string_view{});
@@ -70,70 +56,55 @@ void Log::for_each_record(const WriteBatch& batch, Visit visit) const {
   }
 }
 
-std::error_code Log::write(const WriteBatch& batch) {
+Fault Log::write(const WriteBatch& batch) {
   padding_bytes_ = 0;
   std::uint64_t needed = 0;
   for_each_record(batch,
                   [&needed](RecordType, const LogId&, std::string_view data) { needed += record_bytes(data.size()); });
   if (needed == 0) return {};
-  if (needed > kWriteBytesMax) return errc::message_too_large;
-  const Layout layout = layout_for(batch);
-  const bool fits = layout == writer_.layout() && writer_.fits(segments_.back().end + needed);
-  if (const auto error = fits ? append(batch) : begin_segment(batch, layout)) return error;
+  if (needed > kWriteBytesMax) return {errc::message_too_large, "a write has more than 2 GiB"};
+  if (Fault fault = append(batch, layout_for(batch) != writer_.layout() || !writer_.fits(needed))) return fault;
   return remove_compacted_segments(kRemovalsMax);
 }
 
 /// The write that raises the cluster version is the first aligned one, and the log never returns to packed writes.
 Layout Log::layout_for(const WriteBatch& batch) const {
-  const bool is_aligned = writer_.layout() == Layout::aligned ||
-                          storage::needs_alignment(state_.head.configuration.value) ||
-                          storage::needs_alignment(state_.configurations.all()) || storage::needs_alignment(batch);
+  const bool is_aligned = writer_.layout() == Layout::aligned || needs_alignment(state_.head.configuration.value) ||
+                          needs_alignment(state_.configurations.all()) || needs_alignment(batch);
   return is_aligned ? Layout::aligned : Layout::packed;
 }
 
-std::error_code Log::append(const WriteBatch& batch) {
-  const Place at{segments_.back().number, segments_.back().end};
-  WriteEncoder encoder(at, checksum_, writer_.buffer());
-  for_each_record(batch, [&](RecordType type, const LogId& id, std::string_view data) { encoder.add(type, id, data); });
-  encoder.finish(writer_.layout());
-  if (const auto error = writer_.append(at.offset)) return error;
-  commit(batch, at, encoder.checksum());
-  return {};
-}
-
-std::error_code Log::begin_segment(const WriteBatch& batch, Layout layout) {
-  const Place at{segments_.empty() ? 1 : segments_.back().number + 1, 0};
-  WriteEncoder encoder(at, checksum_, writer_.buffer());
-  encoder.add(RecordType::segment, {LogIndex{at.segment}, {}}, encode_head(state_.head, layout));
-  const std::uint64_t head_bytes = writer_.buffer().size();
-  for_each_record(batch, [&](RecordType type, const LogId& id, std::string_view data) { encoder.add(type, id, data); });
-  encoder.finish(layout);
-  if (const auto error = writer_.create(at.segment, layout)) return error;
-  {
-    const std::lock_guard lock(mutex_);
-    segments_.push_back({at.segment, head_bytes, {}});
-  }
-  commit(batch, {at.segment, head_bytes}, encoder.checksum());
-  return {};
+Fault Log::append(const WriteBatch& batch, bool begins_segment) {
+  Place at;
+  const auto add_records = [&](WriteEncoder& encoder) {
+    at = encoder.end();
+    for_each_record(batch,
+                    [&](RecordType type, const LogId& id, std::string_view data) { encoder.add(type, id, data); });
+  };
+  const Layout layout = begins_segment ? layout_for(batch) : writer_.layout();
+  const std::uint64_t number = writer_.end().segment + 1;
+  Fault fault = begins_segment ? writer_.create(number, encode_head(state_.head, layout), layout, add_records)
+                               : writer_.append(std::cref(add_records));  // a copy would allocate
+  if (!fault) commit(batch, at);
+  return fault;
 }
 
 /// The node keeps room for its next snapshot. Files that wait for their removal must not make it refuse commands.
 Result<std::uint64_t> Log::free_bytes(std::uint64_t snapshot_bytes) {
-  const auto free = files_.free_bytes(folder_);
+  const auto free = directory_.files().free_bytes(directory_.path());
   if (!free || (*free - std::min(*free, 2 * snapshot_bytes)) / kFilesInFreeSpace >= segment_bytes_) return free;
   // No further write may come that would do it.
-  if (const auto error = remove_compacted_segments(static_cast<int>(segments_.size()))) return error;
+  if (const Fault fault = remove_compacted_segments(static_cast<int>(segments_.size()))) return fault.error;
   retired_.remove_surplus();
   if (*free / kFilesInFreeSpace < segment_bytes_) retired_.remove_spares();
-  return files_.free_bytes(folder_);
+  return directory_.files().free_bytes(directory_.path());
 }
 
 /// Applies a durable batch, whose first record is at `at`, to the state.
-void Log::commit(const WriteBatch& batch, Place at, std::uint64_t checksum) {
-  checksum_ = checksum;
-  last_record_ = 0;  // unless the segment has more than its first record
-  Segment& segment = segments_.back();
+void Log::commit(const WriteBatch& batch, Place at) {
   const std::lock_guard lock(mutex_);
+  if (segments_.empty() || segments_.back().number != at.segment) segments_.push_back({at.segment, 0, {}});
+  Segment& segment = segments_.back();
   for_each_record(batch, [&](RecordType type, const LogId& id, std::string_view data) {
     switch (type) {
       case RecordType::segment:
@@ -158,41 +129,39 @@ void Log::commit(const WriteBatch& batch, Place at, std::uint64_t checksum) {
         segment.last_entry = std::max(segment.last_entry, id.index);
         break;
     }
-    last_record_ = at.offset;
     at.offset += record_bytes(data.size());
   });
-  segment.end = padded_end(at.offset, writer_.layout());
+  segment.end = writer_.end().offset;
   padding_bytes_ = segment.end - at.offset;
-  if (padding_bytes_ != 0) last_record_ = at.offset;
 }
 
 /// The scrub does not read a removed segment, so a power failure must not bring it back: it may have damage that a lazy
 /// start has skipped. If a removal fails, the next start finds the file, and its first write removes it.
-std::error_code Log::remove_compacted_segments(int count_max) {
+Fault Log::remove_compacted_segments(int count_max) {
   int count = 0;
   for (; count < count_max && segments_.size() > 1; ++count) {
     if (segments_.front().last_entry > state_.head.start.index) break;
-    const std::string old = path(segments_.front().number);
+    const std::uint64_t old = segments_.front().number;
     {
       const std::lock_guard lock(mutex_);
       segments_.pop_front();  // first, so that a scrub that misses the file knows why
     }
     retired_.add_segment(old);
   }
-  return count == 0 ? std::error_code{} : final_error(files_.sync_directory(folder_));
+  return count == 0 ? Fault{} : fault_in(directory_.path(), directory_.sync());
 }
 
 // --- Reading -------------------------------------------------------------------------------------------------------
 
-Mark Log::mark(const SideState& side) const {
+Manifest Log::manifest(const SideState& side) const {
   const std::lock_guard lock(mutex_);
-  return mark_of(state_, end(), checksum_, side);
+  return state_.manifest(writer_.end(), writer_.checksum(), side);
 }
 
-LogOutline Log::outline() const {
-  const std::uint64_t distance = std::max(bytes() / kOutlineParts, kBlockBytes);
+SegmentIndex Log::index() const {
+  const std::uint64_t distance = std::max(bytes() / kIndexParts, kBlockBytes);
   const std::lock_guard lock(mutex_);
-  return {segments_, last_record_, state_.marks.outline(distance)};
+  return {segments_, writer_.last_record(), state_.marks.outline(distance)};
 }
 
 std::uint64_t Log::bytes() const {
@@ -206,9 +175,11 @@ std::uint64_t Log::bytes() const {
   return bytes - marks.front().offset;
 }
 
-std::deque<Segment> Log::segments() {
+std::vector<Place> Log::segment_ends() const {
   const std::lock_guard lock(mutex_);
-  return segments_;
+  std::vector<Place> ends;
+  for (const Segment& segment : segments_) ends.push_back({segment.number, segment.end});
+  return ends;
 }
 
 Result<Log::Located> Log::locate(LogIndex first, LogIndex last) const {
@@ -222,19 +193,24 @@ Result<Log::Located> Log::locate(LogIndex first, LogIndex last) const {
 }
 
 /// After a removal, the place may be that of an entry which is no longer in the log.
-void Log::refine(const Located& located, const storage::EntryMarks::Mark& entry) {
+void Log::refine(const Located& located, const EntryMarks::Mark& entry) {
   const std::lock_guard lock(mutex_);
   if (located.removals == removals_) state_.marks.refine(entry);
 }
 
-Result<std::vector<Entry>> Log::read(LogIndex first, LogIndex last, std::size_t bytes_max, std::string& why) {
+Outcome<std::vector<Entry>> Log::read(LogIndex first, LogIndex last, std::size_t bytes_max) {
   const auto located = locate(first, last);
   if (!located) return located.error();
-  const std::vector<storage::EntryMarks::Mark>& marks = located->marks;
+  const std::vector<EntryMarks::Mark>& marks = located->marks;
+  // A compaction may have removed the segment since we looked, and the file may be in use again.
+  const auto unless_gone = [&](const Fault& fault) {
+    const std::error_code gone = locate(first, last).error();
+    return gone ? Fault{gone} : fault;
+  };
 
   std::vector<Entry> entries;
   std::size_t bytes = 0;
-  std::unique_ptr<File> file;
+  InputFile file;
   std::optional<SegmentReader> reader;
   LogIndex index = marks.front().index;
   for (std::size_t i = 0; i < marks.size(); ++i) {
@@ -242,44 +218,33 @@ Result<std::vector<Entry>> Log::read(LogIndex first, LogIndex last, std::size_t 
     if (reader && reader->place().segment == from.segment) {
       reader->skip_to(from.offset);
     } else {
-      auto opened = files_.open(path(from.segment), OpenMode::read);
-      const auto size = opened ? (*opened)->size() : opened.error();
-      if (!size) {
-        // A compaction may have removed the file since we looked.
-        if (const auto gone = locate(first, last).error()) return gone;
-        why = path(from.segment) + ": " + size.error().message();
-        return as_damage(size.error());
-      }
+      auto opened = directory_.open_segment(from.segment);
+      if (!opened) return unless_gone(opened.fault());
       file = *std::move(opened);
-      reader.emplace(*file, *size, from);
+      reader.emplace(file, from);
     }
     const LogIndex end = i + 1 < marks.size() ? marks[i + 1].index : next(last);
     for (std::uint64_t marked = from.offset; index < end;) {
       const Place place = reader->place();
       const auto record = reader->next();
-      if (!record || !*record) {
-        // A compaction may have removed the segment, and the file may be in use again.
-        if (const auto gone = locate(first, last).error()) return gone;
-      }
-      if (!record) {
-        why = path(place.segment) + ": " + record.error().message();
-        return as_damage(record.error());
+      if (!record && record.error() != errc::corrupt_data) {
+        return unless_gone(directory_.unreadable(place, record.error()));
       }
       // A start may have skipped the record, and a write that the disk has lost can leave an intact older one.
       const auto is_expected = [&](const LogId& id) {
         return id.index == index && (index < first || id.term == term_in(located->term_runs, index));
       };
-      if (!*record || ((*record)->is_entry() && !is_expected((*record)->id))) {
-        why = fmt::format("{}: byte {}: entry {} is damaged", path(place.segment), place.offset, index.value);
-        return errc::corrupt_data;
+      if (!record || (record->is_entry() && !is_expected(record->id))) {
+        const Fault fault = directory_.at(place, {errc::corrupt_data, fmt::format("entry {} is damaged", index.value)});
+        return record ? fault : unless_gone(fault);
       }
-      if (!(*record)->is_entry()) continue;
-      if (place.offset - marked >= storage::EntryMarks::kBytesMax) {
+      if (!record->is_entry()) continue;
+      if (place.offset - marked >= EntryMarks::kBytesMax) {
         refine(*located, {index, place.segment, place.offset});
         marked = place.offset;
       }
       if (index >= first) {
-        Entry entry{(*record)->id, static_cast<EntryKind>((*record)->type), Bytes((*record)->data)};
+        Entry entry{record->id, static_cast<EntryKind>(record->type), Bytes(record->data)};
         bytes += charged_bytes(entry);
         if (bytes > bytes_max && !entries.empty()) return entries;
         entries.push_back(std::move(entry));
@@ -290,4 +255,4 @@ Result<std::vector<Entry>> Log::read(LogIndex first, LogIndex last, std::size_t 
   return entries;
 }
 
-}  // namespace libraft::wal
+}  // namespace libraft::storage::wal

@@ -1,165 +1,89 @@
 #include "storage/wal/log_scan.hpp"
 
-#include <libraft/error.hpp>
-
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
-#include <memory>
 #include <utility>
 
-#include "storage/segment/fault.hpp"
 #include "storage/wal/segment_index.hpp"
 
-namespace libraft::wal {
+namespace libraft::storage::wal {
 namespace {
 
-constexpr std::size_t kDigits = 16;
-
-std::optional<std::uint64_t> number_of(std::string_view name) {
-  if (name.size() != kDigits + kSegmentSuffix.size() || !name.ends_with(kSegmentSuffix)) return std::nullopt;
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + kDigits, number);
-  if (error != std::errc{} || end != name.data() + kDigits || number == 0) return std::nullopt;
-  return number;
+Fault damage(std::string what) {
+  return {errc::corrupt_data, std::move(what)};
 }
 
-class Scanner {
+class Scanner final : public Scan {
  public:
-  Scanner(FileSystem& files, std::string folder, const RecordVisitor& visit, std::string& why)
-      : files_(files), folder_(std::move(folder)), visit_(visit), why_(why) {}
+  /// `result` must be empty. It gets the log, and the side state that its records alone imply.
+  Scanner(const Directory& directory, const Manifest* manifest, const RecordVisitor& visit, LogScan& result)
+      : Scan(directory, manifest, result.log), visit_(visit), scan_(result) {}
 
-  Result<std::optional<LogScan>> scan();
-  std::optional<LogScan> scan_behind(const Mark& mark);
+  /// `numbers` are those of all segments; at least one.
+  Fault scan_all(const std::vector<std::uint64_t>& numbers) { return finish({oldest(numbers), 0}, numbers.back()); }
+  /// Gives the same result from the SegmentIndex. Returns false if anything is missing or does not match.
+  bool scan_behind_manifest(const std::vector<std::uint64_t>& numbers);
 
  private:
-  struct OpenFile {
-    std::unique_ptr<File> file;
-    std::uint64_t size = 0;
-  };
+  std::uint64_t oldest(const std::vector<std::uint64_t>& numbers);
+  bool take_segments(const SegmentIndex& index, std::uint64_t oldest);
+  bool matches(const Segment& segment, std::uint64_t last_record);
+  Fault finish(const Place& from, std::uint64_t last);
 
-  Result<std::vector<std::uint64_t>> segment_numbers();
-  Result<OpenFile> open(std::uint64_t number);
-  Result<std::uint64_t> previous_checksum_of(std::uint64_t number);
-  bool take_segments(const LogOutline& outline, const Mark& mark, std::uint64_t oldest);
-  bool matches(const Segment& segment, const Mark& mark, std::uint64_t last_record);
-  std::error_code scan_segments(Place from, std::uint64_t last);
-  std::error_code scan_segment(const Place& begin, std::optional<std::uint64_t> end_checksum);
-  std::error_code end_log(OpenFile& from, const Place& at);
-
-  std::error_code apply(const Place& place, const Record& record);
-  std::error_code begin_segment(const Place& place, const Record& record);
-  std::error_code append(const Place& place, const Record& record);
-  std::error_code check_complete();
+  Fault apply(const Place& place, const Record& record) override;
+  Fault interpret(const Place& place, const Record& record);
+  Fault begin_segment(const Place& place, const Record& record);
+  Fault append(const Place& place, const Record& record);
   /// False after a truncation within segments that were removed.
   [[nodiscard]] bool knows_last_term() const { return scan_.state.head.last.index > missing_; }
 
-  std::error_code fail(const Place& place, std::error_code error, std::string_view what) {
-    why_ = fmt::format("{}/{}: byte {}: {}", folder_, segment_name(place.segment), place.offset, what);
-    return error;
-  }
-  std::error_code fail(std::error_code error, const std::string& path) {
-    why_ = fmt::format("{}: {}", path, error.message());
-    return as_damage(error);
-  }
-
-  FileSystem& files_;
-  const std::string folder_;
   const RecordVisitor& visit_;
-  std::string& why_;
-  LogScan scan_;
+  LogScan& scan_;
   LogIndex missing_;  // the last entry of segments that were removed and that nothing has replaced
 };
 
-Result<std::vector<std::uint64_t>> Scanner::segment_numbers() {
-  auto listed = list_segments(files_, folder_);
-  if (!listed) {
-    why_ = fmt::format("{}: {}", folder_, listed.error().message());
-    return listed.error();
-  }
-  std::vector<std::uint64_t> numbers = *std::move(listed);
-  // A compaction removes the oldest segments. A crash can bring some of them back, with a gap behind them.
-  auto first = numbers.end();
-  while (first != numbers.begin() && (first == numbers.end() || *(first - 1) + 1 == *first)) --first;
-  for (auto old = numbers.begin(); old != first; ++old) scan_.leftovers.push_back(segment_name(*old));
-  numbers.erase(numbers.begin(), first);
-  return numbers;
+/// A compaction removes the oldest segments. A crash can bring some of them back, with a gap behind them.
+std::uint64_t Scanner::oldest(const std::vector<std::uint64_t>& numbers) {
+  auto first = numbers.end() - 1;
+  while (first != numbers.begin() && first[-1] + 1 == *first) --first;
+  for (auto old = numbers.begin(); old != first; ++old) scan_.log.leftovers.push_back(segment_name(*old));
+  return *first;
 }
 
-Result<Scanner::OpenFile> Scanner::open(std::uint64_t number) {
-  const std::string path = folder_ + "/" + segment_name(number);
-  auto file = files_.open(path, OpenMode::read);
-  if (!file) return fail(file.error(), path);
-  const auto size = (*file)->size();
-  if (!size) return fail(size.error(), path);
-  return OpenFile{*std::move(file), *size};
+Fault Scanner::finish(const Place& from, std::uint64_t last) {
+  if (Fault fault = scan_segments(from, last)) return fault;
+  if (missing_ <= scan_.state.head.start.index) return {};
+  return damage(fmt::format("{}: the file is missing. It contained entries up to {}",
+                            directory_.segment_path(scan_.segments.front().number - 1), missing_.value));
 }
 
-Result<std::uint64_t> Scanner::previous_checksum_of(std::uint64_t number) {
-  auto from = open(number);
-  if (!from) return from.error();
-  const auto first = SegmentReader(*from->file, from->size, {number, 0}, 0).next();
-  if (!first) return fail(first.error(), folder_ + "/" + segment_name(number));
-  if (!*first) return fail({number, 0}, errc::corrupt_data, "the first record is damaged");
-  return (*first)->previous;
-}
-
-std::error_code Scanner::begin_segment(const Place& place, const Record& record) {
-  std::string why;
-  auto head = decode_head(record.data, why);
-  if (!head) return fail(place, head.error(), why);
-  SegmentHead& known = scan_.state.head;
-  if (scan_.segments.empty()) {
-    missing_ = head->last.index;
-    if (head->last.index > head->start.index) scan_.state.term_runs = {head->last};
-  } else if (head->identity != known.identity || head->hard_state != known.hard_state || head->start != known.start ||
-             head->last.index != known.last.index || (knows_last_term() && head->last.term != known.last.term)) {
-    return fail(place, errc::corrupt_data, "the file does not continue the log");
-  }
-  known = *std::move(head);
-  scan_.layout = layout_in_head(record.data);
-  scan_.segments.push_back({place.segment, 0, {}});
+Fault Scanner::apply(const Place& place, const Record& record) {
+  if ((record.type == RecordType::segment) != (place.offset == 0)) return damage("a record is at the wrong place");
+  if (Fault fault = record.type == kPaddingRecord ? Fault{} : interpret(place, record)) return fault;
+  if (visit_) visit_(place, record);
+  scan_.segments.back().end = place.offset + record.bytes;
   return {};
 }
 
-std::error_code Scanner::append(const Place& place, const Record& record) {
-  const LogId last = scan_.state.head.last;
-  if (record.id.index != next(last.index) || (knows_last_term() && record.id.term < last.term)) {
-    return fail(place, errc::corrupt_data,
-                fmt::format("entry {} of term {} does not follow entry {} of term {}", record.id.index.value,
-                            record.id.term.value, last.index.value, last.term.value));
-  }
-  scan_.state.append(record.id, place);
-  Segment& segment = scan_.segments.back();
-  segment.last_entry = std::max(segment.last_entry, record.id.index);
-  return {};
-}
-
-std::error_code Scanner::apply(const Place& place, const Record& record) {
+Fault Scanner::interpret(const Place& place, const Record& record) {
   SegmentHead& head = scan_.state.head;
-  const bool is_head = record.type == RecordType::segment;
-  if (is_head != (place.offset == 0)) return fail(place, errc::corrupt_data, "a record is at the wrong place");
-  if (record.type == kPaddingRecord) return {};
   switch (record.type) {
     case RecordType::segment:
       return begin_segment(place, record);
     case RecordType::configuration:
-      if (const auto error = append(place, record)) return error;
-      if (!scan_.state.configurations.add(record.id, Bytes(record.data))) return {};
-      return fail(place, errc::corrupt_data, "the configuration is invalid");
     case RecordType::noop:
     case RecordType::command:
       return append(place, record);
     case RecordType::hard_state: {
-      const auto vote = decode_vote(record.data);
-      if (!vote) return fail(place, errc::corrupt_data, "the vote is invalid");
-      head.hard_state = {record.id.term, *vote};
+      const auto hard_state = hard_state_in(record);
+      if (!hard_state) return damage("the vote is invalid");
+      head.hard_state = *hard_state;
       return {};
     }
     case RecordType::truncation:
       if (record.id.index <= head.start.index || record.id.index > next(head.last.index)) {
-        return fail(place, errc::corrupt_data, "a truncation is outside of the log");
+        return damage("a truncation is outside of the log");
       }
       missing_ = std::min(missing_, previous(record.id.index));
       scan_.state.truncate(record.id.index);
@@ -168,116 +92,73 @@ std::error_code Scanner::apply(const Place& place, const Record& record) {
       scan_.state.start_after(record.id);
       return {};
   }
-  return fail(place, errc::unsupported_version,
-              fmt::format("the record has the unknown type {}. A newer release of libraft wrote this file",
-                          static_cast<int>(record.type)));
+  return unknown_type(record);
 }
 
-/// Reads a segment up to the record with `end_checksum`, or up to the end of the log.
-std::error_code Scanner::scan_segment(const Place& begin, std::optional<std::uint64_t> end_checksum) {
-  const std::uint64_t number = begin.segment;
-  auto from = open(number);
-  if (!from) return from.error();
-  SegmentReader reader(*from->file, from->size, begin);
-  std::optional<std::uint64_t> end;  // of the last segment, if it is aligned
-  while (reader.place().offset == 0 || scan_.checksum != end_checksum) {
-    const Place place = reader.place();
-    if (!end_checksum && !end && place.offset > 0 && scan_.layout == Layout::aligned) {
-      const auto found = end_of_writes(*from->file, from->size, begin);
-      if (!found) return fail(found.error(), folder_ + "/" + segment_name(number));
-      end = *found;
+Fault Scanner::begin_segment(const Place& place, const Record& record) {
+  auto head = decode_head(record.data);
+  if (!head) return head.fault();
+  SegmentHead& known = scan_.state.head;
+  if (scan_.segments.empty()) {
+    missing_ = head->last.index;
+    if (head->last.index > head->start.index) scan_.state.term_runs = {head->last};
+    if (manifest_ == nullptr || manifest_->head.identity != head->identity) {
+      scan_.side = {head->configuration.value, {}, {}};
     }
-    // The first write was durable before the file got its name, so damage in it is never a torn write.
-    if (place.offset == end) return end_log(*from, place);
-    const auto record = reader.next();
-    if (!record) return fail(record.error(), folder_ + "/" + segment_name(number));
-    if (!*record && !end_checksum && !end && place.offset > 0) return end_log(*from, place);
-    if (!*record) return fail(place, errc::corrupt_data, "the record is damaged");
-    if (!scan_.segments.empty() && (*record)->previous != scan_.checksum) {
-      return fail(place, errc::corrupt_data, "the record does not follow the one before it. A write was lost");
-    }
-    if (const auto error = apply(place, **record)) return error;
-    if (visit_) visit_(place, **record);
-    scan_.checksum = (*record)->checksum;
-    scan_.segments.back().end = reader.place().offset;
-    scan_.last_record = place.offset;
-    if ((*record)->begins_write) scan_.last_write = place.offset;
+  } else if (head->identity != known.identity || head->hard_state != known.hard_state || head->start != known.start ||
+             head->last.index != known.last.index || (knows_last_term() && head->last.term != known.last.term)) {
+    return damage("the file does not continue the log");
   }
+  known = *std::move(head);
+  scan_.segments.push_back({place.segment, 0, {}});
   return {};
 }
 
-std::error_code Scanner::end_log(OpenFile& from, const Place& at) {
-  scan_.file_size = from.size;
-  const auto tail = examine_tail(*from.file, from.size, at, scan_.layout);
-  if (!tail) return fail(tail.error(), folder_ + "/" + segment_name(at.segment));
-  if (tail->kind == Tail::Kind::damaged) {
-    return fail({at.segment, tail->broken_at}, errc::corrupt_data, "the record is damaged");
+Fault Scanner::append(const Place& place, const Record& record) {
+  const LogId last = scan_.state.head.last;
+  if (record.id.index != next(last.index) || (knows_last_term() && record.id.term < last.term)) {
+    return damage(fmt::format("entry {} of term {} does not follow entry {} of term {}", record.id.index.value,
+                              record.id.term.value, last.index.value, last.term.value));
   }
-  scan_.tail = *tail;
-  if (tail->kind != Tail::Kind::unused) {
-    scan_.torn_write = fmt::format(
-        "{}/{}: byte {}: the last write is incomplete and does not count ({} bytes). A crash during a write causes "
-        "this. If this node did not crash, its disk has damaged the file.",
-        folder_, segment_name(at.segment), at.offset, tail->bytes);
+  scan_.state.append(record.id, place);
+  Segment& segment = scan_.segments.back();
+  segment.last_entry = std::max(segment.last_entry, record.id.index);
+  if (manifest_ != nullptr && place >= manifest_->end) {
+    scan_.side.loss.is_suspected = false;
+    if (record.id >= scan_.side.loss.last) scan_.side.loss.last = {};
   }
-  return {};
+  if (record.type != RecordType::configuration) return {};
+  const auto error = scan_.state.configurations.add(record.id, Bytes(record.data));
+  return error ? decoding_fault(error, "the configuration is invalid") : Fault{};
 }
 
-std::error_code Scanner::check_complete() {
-  const LogIndex start = scan_.state.head.start.index;
-  if (missing_ <= start) return {};
-  why_ = fmt::format("{}/{}: the file is missing. It contained entries up to {}", folder_,
-                     segment_name(scan_.segments.front().number - 1), missing_.value);
-  return errc::corrupt_data;
+bool Scanner::scan_behind_manifest(const std::vector<std::uint64_t>& numbers) {
+  const Manifest& known = *manifest_;
+  auto index = decode_index(known.appendix);
+  if (!index || Place{index->segments.back().number, index->segments.back().end} != known.end) return false;
+  const auto& places = index->entries.marks;
+  if (!known.term_runs.empty() && (places.empty() || places.front().index > next(known.head.start.index))) return false;
+  const std::uint64_t first = oldest(numbers);
+  if (first > known.end.segment || numbers.back() < known.end.segment || !take_segments(*index, first)) return false;
+  scan_.state = {known.head, known.term_runs, EntryMarks(std::move(index->entries)), {}};
+  for (const ConfigurationAt& configuration : known.configurations) scan_.state.configurations.add(configuration);
+  scan_.log.end = known.end;
+  scan_.log.checksum = known.checksum;
+  scan_.log.last_record = index->last_record;
+  scan_.log.unsure_from = known.end.offset;
+  scan_.log.meets_manifest = true;
+  return !finish(known.end, numbers.back());
 }
 
-std::error_code Scanner::scan_segments(Place from, std::uint64_t last) {
-  for (; from.segment < last; from = {from.segment + 1, 0}) {
-    const auto end_checksum = previous_checksum_of(from.segment + 1);
-    if (!end_checksum) return end_checksum.error();
-    if (const auto error = scan_segment(from, *end_checksum)) return error;
+/// The files before `oldest` are gone. A compaction behind the manifest explains that, as finish() verifies.
+bool Scanner::take_segments(const SegmentIndex& index, std::uint64_t oldest) {
+  for (std::uint64_t number = oldest; number < index.segments.front().number; ++number) {
+    scan_.log.leftovers.push_back(segment_name(number));
   }
-  if (const auto error = scan_segment(from, std::nullopt)) return error;
-  return check_complete();
-}
-
-Result<std::optional<LogScan>> Scanner::scan() {
-  auto numbers = segment_numbers();
-  if (!numbers) return numbers.error();
-  if (numbers->empty()) return std::optional<LogScan>{};
-  if (const auto error = scan_segments({numbers->front(), 0}, numbers->back())) return error;
-  return std::optional(std::move(scan_));
-}
-
-std::optional<LogScan> Scanner::scan_behind(const Mark& mark) {
-  auto outline = decode_outline(mark.appendix);
-  if (!outline || Place{outline->segments.back().number, outline->segments.back().end} != mark.end) return std::nullopt;
-  const auto& places = outline->entries.marks;
-  if (!mark.term_runs.empty() && (places.empty() || places.front().index > next(mark.head.start.index))) {
-    return std::nullopt;
-  }
-  const auto numbers = segment_numbers();
-  if (!numbers || numbers->empty() || numbers->front() > mark.end.segment || numbers->back() < mark.end.segment ||
-      !take_segments(*outline, mark, numbers->front())) {
-    return std::nullopt;
-  }
-  scan_.state = {mark.head, mark.term_runs, storage::EntryMarks(std::move(outline->entries)), {}};
-  for (const ConfigurationAt& configuration : mark.configurations) scan_.state.configurations.add(configuration);
-  scan_.checksum = mark.checksum;
-  scan_.last_write = scan_.last_record = outline->last_record;
-  if (scan_segments(mark.end, numbers->back())) return std::nullopt;
-  return std::move(scan_);
-}
-
-/// The files before `oldest` are gone. A compaction behind the mark explains that, as check_complete() verifies.
-bool Scanner::take_segments(const LogOutline& outline, const Mark& mark, std::uint64_t oldest) {
-  for (std::uint64_t number = oldest; number < outline.segments.front().number; ++number) {
-    scan_.leftovers.push_back(segment_name(number));
-  }
-  for (const Segment& segment : outline.segments) {
+  for (const Segment& segment : index.segments) {
     if (segment.number < oldest) {
       missing_ = std::max(missing_, segment.last_entry);
-    } else if (matches(segment, mark, outline.last_record)) {
+    } else if (matches(segment, index.last_record)) {
       scan_.segments.push_back(segment);
     } else {
       return false;
@@ -287,47 +168,87 @@ bool Scanner::take_segments(const LogOutline& outline, const Mark& mark, std::ui
 }
 
 /// A record of another node is valid at the same place, so each file must show whose it is.
-bool Scanner::matches(const Segment& segment, const Mark& mark, std::uint64_t last_record) {
-  const auto from = open(segment.number);
-  if (!from || from->size < segment.end) return false;
-  SegmentReader reader(*from->file, from->size, {segment.number, 0}, 0);
+bool Scanner::matches(const Segment& segment, std::uint64_t last_record) {
+  auto file = directory_.open_segment(segment.number);
+  if (!file || file->size < segment.end) return false;
+  SegmentReader reader(*file, {segment.number, 0}, 0);
   const auto first = reader.next();
-  if (!first || !*first || (*first)->type != RecordType::segment) return false;
-  const auto head = decode_head((*first)->data, why_);
-  if (!head || head->identity != mark.head.identity) return false;
-  scan_.layout = layout_in_head((*first)->data);
-  if (segment.number != mark.end.segment) return true;
-  SegmentReader at_mark(*from->file, from->size, {segment.number, last_record}, 0);
-  const auto last = at_mark.next();
-  return last && *last && (*last)->checksum == mark.checksum && at_mark.place() == mark.end;
+  if (!first || first->type != RecordType::segment) return false;
+  const auto head = decode_head(first->data);
+  if (!head || head->identity != manifest_->head.identity) return false;
+  scan_.log.layout = layout_in_head(first->data);
+  if (segment.number != manifest_->end.segment) return true;
+  SegmentReader at_end(*file, {segment.number, last_record}, 0);
+  const auto last = at_end.next();
+  return last && last->checksum == manifest_->checksum && at_end.place() == manifest_->end;
+}
+
+/// Returns an error if the log has lost records that the manifest knows. The place decides, not the last entry: a
+/// later truncation may have shortened the log.
+Fault compare(const Directory& directory, const Manifest& manifest, const LogScan& scan) {
+  const Place& end = manifest.end;
+  if (scan.log.meets_manifest || end.segment < scan.segments.front().number) return {};
+  std::string what = fmt::format("byte {}: the file had other records before this byte", end.offset);
+  if (scan.log.end < end) {
+    what = fmt::format("byte {}: the records up to byte {} are damaged or missing", scan.log.end.offset, end.offset);
+  }
+  if (scan.log.end.segment < end.segment) what = "the file is missing";
+  return damage(fmt::format("{}: {}. The log had reached entry {} of term {}", directory.segment_path(end.segment),
+                            what, manifest.head.last.index.value, manifest.head.last.term.value));
+}
+
+Outcome<std::optional<LogScan>> without_segments(const Directory& directory, const FoundManifest& found) {
+  const auto has_snapshot = directory.files().exists(directory.path(kSnapshotName));
+  if (!has_snapshot) return fault_in(directory.path(kSnapshotName), has_snapshot.error());
+  if (!*has_snapshot && !found.manifest && !found.is_lost) return std::nullopt;
+  return damage(directory.path() + ": the log files are missing, but there is a " +
+                (*has_snapshot ? "snapshot" : "mark"));
 }
 
 }  // namespace
 
-std::string segment_name(std::uint64_t number) {
-  return fmt::format("{:0{}}{}", number, kDigits, kSegmentSuffix);
-}
-
-Result<std::vector<std::uint64_t>> list_segments(FileSystem& files, const std::string& folder) {
-  const auto names = files.list(folder);
-  if (!names) return names.error();
-  std::vector<std::uint64_t> numbers;
-  for (const std::string& name : *names) {
-    if (const auto number = number_of(name)) numbers.push_back(*number);
+Outcome<std::optional<LogScan>> scan_log(WalFiles& files, Opening opening, const RecordVisitor& visit) {
+  const Directory& directory = files.directory;
+  auto found = files.manifest.read();
+  if (!found) return found.fault();
+  const auto numbers = directory.segments();
+  if (!numbers) return numbers.fault();
+  if (numbers->empty()) return without_segments(directory, *found);
+  const Manifest* const manifest = found->manifest ? &*found->manifest : nullptr;
+  LogScan scan;
+  const auto scanner = [&] {
+    scan = {};
+    if (manifest != nullptr) scan.side = manifest->side;
+    return Scanner(directory, manifest, visit, scan);
+  };
+  if (opening != Opening::lazy || manifest == nullptr || !scanner().scan_behind_manifest(*numbers)) {
+    if (Fault fault = scanner().scan_all(*numbers)) return fault;
   }
-  std::sort(numbers.begin(), numbers.end());
-  return numbers;
+
+  const SegmentHead& head = scan.state.head;
+  if (Fault fault = match_identity(directory, head.identity, *found)) return fault;
+  if (Fault fault = found->manifest ? compare(directory, *found->manifest, scan) : Fault{}) return fault;
+  auto snapshot = files.snapshots.open(head.identity, opening);
+  if (!snapshot) return snapshot.fault();
+  const std::string problem = snapshot_problem(files.snapshots.path(), *snapshot, head.start);
+  if (!problem.empty()) return damage(problem);
+  scan.snapshot = *std::move(snapshot);
+  scan.is_manifest_lost = found->is_lost;
+  if (head.last >= scan.side.loss.last) scan.side.loss.last = {};
+  if (found->is_lost || scan.log.tail.kind == Tail::Kind::torn) scan.side.loss.is_suspected = true;
+  add_text(scan.log.remarks, " ", found->remark());
+  return std::optional(std::move(scan));
 }
 
-Result<std::optional<LogScan>> scan_log(FileSystem& files, const std::string& folder, const RecordVisitor& visit,
-                                        std::string& why) {
-  return Scanner(files, folder, visit, why).scan();
+Fault match_identity(const Directory& directory, const Identity& of_log, FoundManifest& found) {
+  if (!found.manifest || found.manifest->head.identity == of_log) return {};
+  const Identity& other = found.manifest->head.identity;
+  if (other.cluster != of_log.cluster || other.group != of_log.group || other.node != of_log.node) {
+    return {errc::identity_mismatch,
+            directory.path(kManifestPrefix) + "*: the mark belongs to another node, group or cluster than the log"};
+  }
+  found = {};
+  return {};
 }
 
-std::optional<LogScan> scan_behind_mark(FileSystem& files, const std::string& folder, const Mark& mark,
-                                        const RecordVisitor& visit) {
-  std::string ignored;  // scan_log() finds the same
-  return Scanner(files, folder, visit, ignored).scan_behind(mark);
-}
-
-}  // namespace libraft::wal
+}  // namespace libraft::storage::wal

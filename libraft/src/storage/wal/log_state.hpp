@@ -8,17 +8,31 @@
 
 #include "storage/configurations_in_log.hpp"
 #include "storage/entry_marks.hpp"
-#include "storage/segment/record.hpp"
+#include "storage/segment/fields.hpp"
+#include "storage/segment/manifest.hpp"
 
-namespace libraft::wal {
+namespace libraft::storage::wal {
+
+struct Segment {
+  std::uint64_t number = 0;
+  std::uint64_t end = 0;  ///< the position after its last record
+  LogIndex last_entry;    ///< the highest index of an entry in it, even if the entry was truncated
+};
+
+/// Returns nullopt for invalid data. The record has the term, and its data are the vote or empty.
+[[nodiscard]] inline std::optional<HardState> hard_state_in(const Record& record) {
+  if (record.data.empty()) return HardState{record.id.term, std::nullopt};
+  if (record.data.size() != 8) return std::nullopt;
+  return HardState{record.id.term, NodeId{FixedReader(record.data).number()}};
+}
 
 /// Invariant: `term_runs` has the last entry of each term after `head.start`, and ends with `head.last` unless the log
 /// is empty.
 struct LogState {
   SegmentHead head;  ///< what a segment that begins now would start with
   std::vector<LogId> term_runs;
-  storage::EntryMarks marks;
-  storage::ConfigurationsInLog configurations;
+  EntryMarks marks;
+  ConfigurationsInLog configurations;
 
   void append(const LogId& entry, const Place& place) {
     if (term_runs.empty() || term_runs.back().term != entry.term) term_runs.emplace_back();
@@ -50,6 +64,13 @@ struct LogState {
       marks.forget_before(next(start.index));
     }
   }
+
+  /// The log ends at `end`, behind a record with `checksum`.
+  [[nodiscard]] Manifest manifest(const Place& end, std::uint64_t checksum, const SideState& side) const {
+    const auto places = marks.between(next(head.start.index), next(head.start.index));
+    const Place begin = places.empty() ? end : Place{places.front().file, places.front().offset};
+    return {head, term_runs, configurations.all(), begin, end, checksum, side};
+  }
 };
 
-}  // namespace libraft::wal
+}  // namespace libraft::storage::wal

@@ -1,5 +1,5 @@
-// The mark names each entry up to its place. Behind it, damage cuts the records into stretches, and a gap between two
-// of them can hide anything: entries, a truncation, a new start, a vote.
+// The manifest names each entry up to its place. Behind it, damage cuts the records into stretches, and a gap between
+// two of them can hide anything: entries, a truncation, a new start, a vote.
 //
 // Each stretch was once a part of the log. By Log Matching (§3.5), two entries of one term have only entries of this
 // term between them, and the same entries before them. So if a stretch begins with a term that an older one has, the
@@ -11,7 +11,7 @@
 #include <span>
 #include <utility>
 
-namespace libraft::wal {
+namespace libraft::storage::wal {
 namespace {
 
 /// The ids of consecutive entries, from `first` on. Invariant: `runs` has the last entry of each term after `first`.
@@ -63,16 +63,16 @@ bool is_newer(const HardState& a, const HardState& b) {
   return a.term > b.term || (a.term == b.term && a.vote && !b.vote);
 }
 
-/// Returns true if intact records prove that the log has taken another course than the mark says. An older release
+/// Returns true if intact records prove that the log has taken another course than the manifest says. An older release
 /// causes this when it takes a damaged end for a torn write.
-bool contradicts(const IntactRecords& intact, const Mark& mark) {
+bool contradicts(const IntactRecords& intact, const Manifest& manifest) {
   const IntactRecord* before = nullptr;
   for (const IntactRecord& record : intact.records) {
-    if (record.end() == mark.end) return record.checksum != mark.checksum;
-    if (record.place == mark.end) return record.previous != mark.checksum;
-    if (record.place > mark.end) return before != nullptr && record.previous == before->checksum;
-    if (record.end() > mark.end) return true;
-    if (record.type == RecordType::hard_state && record.id.term > mark.head.hard_state.term) return true;
+    if (record.end() == manifest.end) return record.checksum != manifest.checksum;
+    if (record.place == manifest.end) return record.previous != manifest.checksum;
+    if (record.place > manifest.end) return before != nullptr && record.previous == before->checksum;
+    if (record.end() > manifest.end) return true;
+    if (record.type == RecordType::hard_state && record.id.term > manifest.head.hard_state.term) return true;
     before = &record;
   }
   return false;
@@ -80,13 +80,13 @@ bool contradicts(const IntactRecords& intact, const Mark& mark) {
 
 class Replay {
  public:
-  Replay(const IntactRecords& intact, const FoundMark& found, const std::optional<SnapshotMeta>& snapshot)
+  Replay(const IntactRecords& intact, const FoundManifest& found, const std::optional<SnapshotMeta>& snapshot)
       : intact_(intact), found_(found), snapshot_(snapshot) {}
 
   Reconstruction run();
 
  private:
-  void begin_at(const Mark& mark, std::span<const IntactRecord> before);
+  void begin_at(const Manifest& manifest, std::span<const IntactRecord> before);
   [[nodiscard]] std::span<const IntactRecord> without_torn_write(std::span<const IntactRecord> records) const;
   void apply(const IntactRecord& record);
   void append(const IntactRecord& record);
@@ -101,7 +101,7 @@ class Replay {
   [[nodiscard]] std::vector<ConfigurationAt> configurations(const Stretch& log, const Configuration& genesis) const;
 
   const IntactRecords& intact_;
-  const FoundMark& found_;
+  const FoundManifest& found_;
   const std::optional<SnapshotMeta>& snapshot_;
 
   SegmentHead head_;  // without `last`
@@ -112,23 +112,23 @@ class Replay {
   bool is_at_end_ = false;                 // the log ends where the last stretch ends
   std::optional<LogIndex> last_index_;     // otherwise, a truncation may have told where it ends
   std::vector<IntactRecord> entries_;      // the newest record of each index; ascending
-  bool has_every_vote_ = false;            // the mark was updated with each change of the hard state
+  bool has_every_vote_ = false;            // the manifest was updated with each change of the hard state
   bool may_lack_vote_ = false;             // a gap follows the last record with a hard state
   Term newest_term_;                       // of all entries
 };
 
 Reconstruction Replay::run() {
   std::span<const IntactRecord> records = intact_.records;
-  const std::optional<Mark>& mark = found_.mark;
-  head_ = mark ? mark->head : intact_.heads.begin()->second;
-  if (mark && !contradicts(intact_, *mark)) {
-    const auto is_before = [&mark](const IntactRecord& record) { return record.place < mark->end; };
+  const std::optional<Manifest>& manifest = found_.manifest;
+  head_ = manifest ? manifest->head : intact_.heads.begin()->second;
+  if (manifest && !contradicts(intact_, *manifest)) {
+    const auto is_before = [&manifest](const IntactRecord& record) { return record.place < manifest->end; };
     const auto count = static_cast<std::size_t>(std::count_if(records.begin(), records.end(), is_before));
-    begin_at(*mark, records.first(count));
+    begin_at(*manifest, records.first(count));
     records = records.subspan(count);
   } else {
     head_.start = {};
-    if (mark) loss_ = {std::max(mark->side.loss.last, mark->head.last), mark->side.loss.is_suspected};
+    if (manifest) loss_ = {std::max(manifest->side.loss.last, manifest->head.last), manifest->side.loss.is_suspected};
   }
   for (const IntactRecord& record : without_torn_write(records)) apply(record);
   const Stretch log = choose_log();
@@ -136,14 +136,14 @@ Reconstruction Replay::run() {
   return result(log);
 }
 
-void Replay::begin_at(const Mark& mark, std::span<const IntactRecord> before) {
+void Replay::begin_at(const Manifest& manifest, std::span<const IntactRecord> before) {
   for (const IntactRecord& record : before) {
-    if (record.place >= mark.begin) remember(record);
+    if (record.place >= manifest.begin) remember(record);
   }
-  loss_ = mark.side.loss;
-  end_ = mark.end;
-  checksum_ = mark.checksum;
-  stretches_ = {{mark.head.start, mark.term_runs}};
+  loss_ = manifest.side.loss;
+  end_ = manifest.end;
+  checksum_ = manifest.checksum;
+  stretches_ = {{manifest.head.start, manifest.term_runs}};
   is_at_end_ = true;
   has_every_vote_ = true;
 }
@@ -159,7 +159,7 @@ std::span<const IntactRecord> Replay::without_torn_write(std::span<const IntactR
   return records.first(count);
 }
 
-// --- The records behind the mark -----------------------------------------------------------------------------------
+// --- The records behind the manifest --------------------------------------------------------------------------------
 
 void Replay::apply(const IntactRecord& record) {
   if (checksum_ != record.previous) {
@@ -283,7 +283,7 @@ void Replay::judge_losses(const Stretch& log, bool ends_cleanly) {
 
 Reconstruction Replay::result(const Stretch& log) {
   Reconstruction made;
-  made.genesis = found_.mark ? found_.mark->side.genesis : intact_.heads.begin()->second.configuration.value;
+  made.genesis = found_.manifest ? found_.manifest->side.genesis : intact_.heads.begin()->second.configuration.value;
   // Without the snapshot, only the compacted records may know the members at the start of the log.
   for (const IntactRecord& entry : entries_) {
     const bool is_newer_than_head = entry.id.index > head_.configuration.at.index;
@@ -310,7 +310,7 @@ Reconstruction Replay::result(const Stretch& log) {
   state.configurations = configurations(log, made.genesis);
   state.snapshot = snapshot_;
   state.loss = loss_;
-  if (found_.mark) state.memo = found_.mark->side.memo;
+  if (found_.manifest) state.memo = found_.manifest->side.memo;
   made.entries = std::move(entries_);
   return made;
 }
@@ -320,9 +320,9 @@ std::vector<ConfigurationAt> Replay::configurations(const Stretch& log, const Co
   if (!snapshot_ && log.first.index == LogIndex{} && all.front().at.index != LogIndex{}) all.front() = {{}, genesis};
   const LogIndex covered = std::max(snapshot_ ? snapshot_->last.index : all.front().at.index, log.first.index);
   std::map<LogIndex, ConfigurationAt> later;
-  if (found_.mark) {
-    for (const ConfigurationAt& marked : found_.mark->configurations) {
-      if (log.at(marked.at.index) == marked.at) later[marked.at.index] = marked;
+  if (found_.manifest) {
+    for (const ConfigurationAt& listed : found_.manifest->configurations) {
+      if (log.at(listed.at.index) == listed.at) later[listed.at.index] = listed;
     }
   }
   for (const IntactRecord& entry : entries_) {
@@ -336,9 +336,9 @@ std::vector<ConfigurationAt> Replay::configurations(const Stretch& log, const Co
 
 }  // namespace
 
-Reconstruction reconstruct(const IntactRecords& intact, const FoundMark& found,
+Reconstruction reconstruct(const IntactRecords& intact, const FoundManifest& found,
                            const std::optional<SnapshotMeta>& snapshot) {
   return Replay(intact, found, snapshot).run();
 }
 
-}  // namespace libraft::wal
+}  // namespace libraft::storage::wal

@@ -1,4 +1,4 @@
-// Works out what a damaged log contained, from its mark and its intact records. It reads no files.
+// Works out what a damaged log contained, from its manifest and its intact records. It reads no files.
 #pragma once
 
 #include <libraft/salvage.hpp>
@@ -11,7 +11,7 @@
 #include "storage/segment/manifest_files.hpp"
 #include "storage/wal/intact_records.hpp"
 
-namespace libraft::wal {
+namespace libraft::storage::wal {
 
 struct Reconstruction {
   RecoveredState state;  ///< see Damage::state
@@ -20,8 +20,8 @@ struct Reconstruction {
   std::vector<IndexRange> unreadable;
 };
 
-/// `snapshot` is the intact snapshot. There must be a mark, or an intact head of a segment.
-[[nodiscard]] Reconstruction reconstruct(const IntactRecords& intact, const FoundMark& found,
+/// `snapshot` is the intact snapshot. There must be a manifest, or an intact head of a segment.
+[[nodiscard]] Reconstruction reconstruct(const IntactRecords& intact, const FoundManifest& found,
                                          const std::optional<SnapshotMeta>& snapshot);
 
-}  // namespace libraft::wal
+}  // namespace libraft::storage::wal

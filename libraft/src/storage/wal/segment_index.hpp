@@ -1,4 +1,4 @@
-// LogOutline: the appendix of a mark that lets a start skip the records before the mark. docs/formats.md has its
+// SegmentIndex: the appendix of a manifest that lets a start skip the records before its end. docs/formats.md has the
 // layout.
 #pragma once
 
@@ -8,20 +8,19 @@
 #include <string>
 #include <string_view>
 
-#include "storage/entry_marks.hpp"
-#include "storage/wal/log_scan.hpp"
+#include "storage/wal/log_state.hpp"
 
-namespace libraft::wal {
+namespace libraft::storage::wal {
 
-/// Together with the rest of its mark, it has everything that a scan up to the end of the mark would find.
-struct LogOutline {
+/// Together with the rest of its manifest, it has everything that a scan up to the end of the manifest would find.
+struct SegmentIndex {
   std::deque<Segment> segments;   ///< ascending, without gaps; at least one
   std::uint64_t last_record = 0;  ///< its position in the last segment
-  storage::EntryMarks::Outline entries;
+  EntryMarks::Outline entries;
 };
 
-[[nodiscard]] std::string encode_outline(const LogOutline& outline);
-/// Returns nullopt for anything but an outline of this version.
-[[nodiscard]] std::optional<LogOutline> decode_outline(std::string_view appendix);
+[[nodiscard]] std::string encode_index(const SegmentIndex& index);
+/// Returns nullopt for anything but an index of this version.
+[[nodiscard]] std::optional<SegmentIndex> decode_index(std::string_view appendix);
 
-}  // namespace libraft::wal
+}  // namespace libraft::storage::wal

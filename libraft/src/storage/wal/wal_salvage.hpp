@@ -1,27 +1,17 @@
-// The Salvage of the durable storage.
+// The Salvage of a wal_storage.
 #pragma once
 
-#include <libraft/result.hpp>
-#include <libraft/salvage.hpp>
-
 #include <cstdint>
-#include <functional>
 #include <memory>
-#include <string>
 
-#include "storage/wal/folder_scan.hpp"
+#include "storage/segment/salvage.hpp"
+#include "storage/wal/wal_files.hpp"
 
-namespace libraft::wal {
+namespace libraft::storage::wal {
 
-struct SalvageOptions {
-  std::uint64_t damaged_bytes_max = 0;  ///< see WalOptions
-  /// Gets a sentence about each error of the Salvage.
-  std::function<void(std::string)> explain;
-};
+/// Finds the intact parts of a locked directory, and changes nothing. `files` must outlive the result. See WalOptions
+/// for `damaged_bytes_max`.
+[[nodiscard]] Outcome<std::unique_ptr<Salvage>> salvage_files(WalFiles& files, std::uint64_t damaged_bytes_max,
+                                                              SegmentSalvage::Explain explain);
 
-/// Finds the intact parts of a locked folder, and changes nothing. The parts of `folder` must outlive the result. After
-/// an error, `why` says what is wrong.
-[[nodiscard]] Result<std::unique_ptr<Salvage>> salvage_folder(const Folder& folder, SalvageOptions options,
-                                                              std::string& why);
-
-}  // namespace libraft::wal
+}  // namespace libraft::storage::wal

@@ -1,6 +1,6 @@
 #include "simulation/log_folder.hpp"
 
-#include "storage/wal/intact_records.hpp"
+#include "storage/segment/salvage.hpp"
 
 #include <libraft/storage/shared_log.hpp>
 
@@ -22,15 +22,12 @@ std::vector<DiskRange> records_before_last_write(const FaultFileSystem& disk) {
   std::size_t last_write = 0;
   for (const std::string& path : copy.paths()) {
     if (kind_of_log_file(path) != LogFile::segment) continue;
-    const auto visit = [&](const wal::Place& place, const wal::Record& record) {
+    const auto visit = [&](const storage::Place& place, const storage::Record& record) {
       if (record.begins_write) last_write = records.size();
-      if (record.type != wal::kPaddingRecord) records.push_back({path, place.offset, record.bytes});
-      return std::error_code{};
+      if (record.type != storage::kPaddingRecord) records.push_back({path, place.offset, record.bytes});
+      return storage::Fault{};
     };
-    const auto file = copy.open(path, OpenMode::read);
-    if (!file || wal::visit_intact_records(**file, copy.contents(path)->size(), number_of_segment(path), visit)) {
-      return {};
-    }
+    if (storage::visit_intact_records({&copy, std::string(kLogFolder)}, number_of_segment(path), visit)) return {};
   }
   records.resize(last_write);
   return records;

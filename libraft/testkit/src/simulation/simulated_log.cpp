@@ -28,11 +28,11 @@ void SimulatedLog::open() {
     ++counts_.snapshots_wanted;
     callbacks_.on_snapshot_wanted(group);
   };
-  log_ = shared::driven_log(std::string(kLogFolder), {.files = &files_,
-                                                      .segment_bytes = kLogSegmentBytes,
-                                                      .on_snapshot_wanted = on_snapshot_wanted,
-                                                      .log_bytes_goal = log_bytes_goal_,
-                                                      .memo_keeps_suspicion = true});
+  log_ = storage::shared::driven_log(std::string(kLogFolder), {.files = &files_,
+                                                               .segment_bytes = kLogSegmentBytes,
+                                                               .on_snapshot_wanted = on_snapshot_wanted,
+                                                               .log_bytes_goal = log_bytes_goal_,
+                                                               .memo_keeps_suspicion = true});
   keep_one_mark();
   const std::error_code error = log_->open();
   is_marked_ = false;

@@ -115,7 +115,7 @@ class SimulatedLog final : private SimulatedRuntime::Host {
   LogJob<&SimulatedLog::run_call> call_job_{*this};
 
   // State of the current life.
-  std::unique_ptr<shared::DrivenLog> log_;
+  std::unique_ptr<storage::shared::DrivenLog> log_;
   std::deque<std::function<void(SharedLog&)>> calls_;
   bool is_turn_due_ = false;
   std::uint64_t doomed_calls_ = 0;

@@ -1,0 +1,99 @@
+// Directory: names, lists, reads and locks the files of one log.
+#pragma once
+
+#include <libraft/export.hpp>
+#include <libraft/file_system.hpp>
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "storage/segment/fault.hpp"
+#include "storage/segment/record.hpp"
+
+namespace libraft::storage {
+
+inline constexpr std::string_view kSegmentSuffix = ".wal";
+inline constexpr std::string_view kTemporarySuffix = ".tmp";
+inline constexpr std::string_view kManifestPrefix = "mark.";
+[[nodiscard]] std::string segment_name(std::uint64_t number);
+
+enum class Access {
+  cached,
+  device,   ///< shows what the device has, and not what the cache has
+  damaged,  ///< sectors that the device cannot read appear as bytes of 0xff, which are never a record
+};
+
+/// A file that is open for reading.
+struct InputFile {
+  std::unique_ptr<File> file;
+  std::uint64_t size = 0;
+  Access access = Access::cached;
+
+  /// Like File::read_at, but the error is never errc::corrupt_data.
+  [[nodiscard]] Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into);
+  /// Returns errc::corrupt_data if the file ends before `into` is full.
+  [[nodiscard]] std::error_code read_exactly(std::uint64_t offset, std::span<char> into);
+};
+
+/// A value. It keeps the default file system alive, but not one of the user.
+class LIBRAFT_EXPORT Directory {
+ public:
+  /// If `files` is null, the directory is one of posix_file_system().
+  Directory(FileSystem* files, std::string path);
+
+  [[nodiscard]] FileSystem& files() const { return *files_; }
+  [[nodiscard]] const std::string& path() const { return path_; }
+  [[nodiscard]] std::string path(std::string_view name) const { return path_ + "/" + std::string(name); }
+  [[nodiscard]] std::string segment_path(std::uint64_t number) const { return path(segment_name(number)); }
+  [[nodiscard]] Directory child(std::string_view name) const;
+
+  [[nodiscard]] Outcome<std::vector<std::string>> list() const;
+  /// Returns the numbers of all segments, ascending.
+  [[nodiscard]] Outcome<std::vector<std::uint64_t>> segments() const;
+  /// Returns the names of the temporary files of segments, of the manifest, and with the prefix `also`.
+  [[nodiscard]] Outcome<std::vector<std::string>> temporary_files(std::string_view also = kManifestPrefix) const;
+
+  [[nodiscard]] Result<InputFile> open(std::string_view name, Access access = Access::cached) const;
+  /// Returns errc::corrupt_data if the file is missing.
+  [[nodiscard]] Outcome<InputFile> open_segment(std::uint64_t number, Access access = Access::cached) const;
+  /// Ends with the first error.
+  [[nodiscard]] Fault remove(const std::vector<std::string>& names) const;
+  /// Removes a file whose loss or return costs only space.
+  void discard(std::string_view name) const { static_cast<void>(files_->remove(path(name))); }
+  /// The names may be durable or not after an error, so the error is never errc::no_space.
+  [[nodiscard]] std::error_code sync() const { return final_error(files_->sync_directory(path_)); }
+
+  /// Puts the file and the position before the sentence of `fault`.
+  [[nodiscard]] Fault at(const Place& place, const Fault& fault) const;
+  /// Explains an error of SegmentReader::next.
+  [[nodiscard]] Fault unreadable(const Place& place, std::error_code error) const;
+
+ private:
+  std::shared_ptr<FileSystem> files_;
+  std::string path_;
+};
+
+/// Keeps other processes out of a directory, and notices when the directory goes away.
+class DirectoryLock {
+ public:
+  explicit DirectoryLock(const Directory& directory) : directory_(directory) {}
+
+  /// `if_locked` is the sentence for a directory that is in use.
+  [[nodiscard]] Fault take(std::string_view if_locked);
+  void release() { lock_.reset(); }
+  [[nodiscard]] bool is_taken() const { return lock_ != nullptr; }
+  /// Returns an error if the directory was deleted, moved or unmounted.
+  [[nodiscard]] Fault check() const;
+  /// Returns the error of check() instead of `fault`, if there are both, because it is the cause.
+  [[nodiscard]] Fault explain(Fault fault) const;
+
+ private:
+  const Directory& directory_;
+  std::unique_ptr<FileLock> lock_;
+};
+
+}  // namespace libraft::storage
