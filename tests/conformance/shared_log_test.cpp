@@ -22,53 +22,41 @@ enum class Company { alone, with_neighbour };
 
 /// Opens the whole log with the storage, as the start of a process does. A neighbour writes before each write of the
 /// tested group, so that the log begins new files and copies the records of both groups forward.
-class GroupWithLog final : public Storage {
+class GroupWithLog final : public ForwardingStorage {
  public:
-  GroupWithLog(SharedLogOptions options, Company company) : options_(std::move(options)), company_(company) {}
+  GroupWithLog(SharedLogOptions options, Company company)
+      : ForwardingStorage(nullptr), options_(std::move(options)), company_(company) {}
+  ~GroupWithLog() override { close(); }
 
   Result<std::optional<RecoveredState>> open() override {
     if (const auto error = open_log()) return error;
-    return group_->open();
+    return wrapped().open();
   }
   Result<std::optional<RecoveredState>> open_lazily() override {
     if (const auto error = open_log()) return error;
-    return group_->open_lazily();
+    return wrapped().open_lazily();
   }
   void close() noexcept override {
     neighbour_.reset();
-    group_.reset();
+    wrap(nullptr);
     log_.reset();
   }
   std::error_code write(const WriteBatch& batch) override {
     disturb();
-    return group_->write(batch);
+    return wrapped().write(batch);
   }
   std::error_code publish(std::unique_ptr<SnapshotWriter> snapshot, const WriteBatch& batch) override {
     disturb();
-    return group_->publish(std::move(snapshot), batch);
+    return wrapped().publish(std::move(snapshot), batch);
   }
-  // All other calls are passed on.
-  std::error_code format(const Identity& identity, const Configuration& genesis) override {
-    return group_->format(identity, genesis);
-  }
-  Result<std::vector<Entry>> read(LogIndex first, LogIndex last, std::size_t bytes_max) override {
-    return group_->read(first, last, bytes_max);
-  }
-  Result<std::unique_ptr<SnapshotWriter>> create_snapshot(const SnapshotMeta& meta) override {
-    return group_->create_snapshot(meta);
-  }
-  Result<std::unique_ptr<SnapshotWriter>> receive_snapshot(const SnapshotMeta& meta) override {
-    return group_->receive_snapshot(meta);
-  }
-  Result<std::shared_ptr<SnapshotReader>> newest_snapshot() override { return group_->newest_snapshot(); }
-  [[nodiscard]] std::string error_detail() const override { return group_ ? group_->error_detail() : ""; }
-  std::error_code write_memo(std::string_view memo) override { return group_->write_memo(memo); }
-  std::error_code tend() override { return group_->tend(); }
+  [[nodiscard]] std::string error_detail() const override { return log_ ? wrapped().error_detail() : ""; }
+  std::error_code write_memo(std::string_view memo) override { return wrapped().write_memo(memo); }
+  std::error_code tend() override { return wrapped().tend(); }
   bool begin_write(const WriteBatch& batch, WriteListener& listener) override {
-    return group_->begin_write(batch, listener);
+    return wrapped().begin_write(batch, listener);
   }
   bool begin_write_memo(std::string_view memo, WriteListener& listener) override {
-    return group_->begin_write_memo(memo, listener);
+    return wrapped().begin_write_memo(memo, listener);
   }
 
  private:
@@ -82,7 +70,7 @@ class GroupWithLog final : public Storage {
     close();
     log_ = shared_log("data", options_);
     const std::error_code error = log_->open();
-    group_ = log_->storage(kTested);
+    wrap(log_->storage(kTested));
     if (error) return error;
     // A salvage would hide that a crash has left a broken log.
     if (log_->error_detail().find("The log keeps what is intact") != std::string::npos) return errc::corrupt_data;
@@ -110,7 +98,6 @@ class GroupWithLog final : public Storage {
   const SharedLogOptions options_;
   const Company company_;
   std::unique_ptr<SharedLog> log_;
-  std::unique_ptr<Storage> group_;
   std::unique_ptr<Storage> neighbour_;
   bool has_neighbour_ = false;
 };

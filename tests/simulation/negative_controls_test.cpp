@@ -1,4 +1,5 @@
 // Bugs that the simulator must find.
+#include "disk/forwarding_files.hpp"
 #include "run/trial.hpp"
 #include "support/catch.hpp"
 #include "support/forwarding_storage.hpp"
@@ -22,41 +23,16 @@ using namespace libraft::testkit;
 namespace {
 
 /// A file whose sync does nothing.
-class LyingFile final : public File {
- public:
-  explicit LyingFile(std::unique_ptr<File> file) : file_(std::move(file)) {}
-  std::error_code write_at(std::uint64_t offset, std::string_view bytes) override {
-    return file_->write_at(offset, bytes);
-  }
-  Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
-    return file_->read_at(offset, into);
-  }
-  Result<std::uint64_t> size() override { return file_->size(); }
-  std::error_code truncate(std::uint64_t size) override { return file_->truncate(size); }
+struct LyingFile final : ForwardingFile {
+  using ForwardingFile::ForwardingFile;
   std::error_code sync() override { return {}; }
-
- private:
-  std::unique_ptr<File> file_;
 };
 
-class LyingFiles final : public FileSystem {
- public:
-  explicit LyingFiles(FileSystem& files) : files_(files) {}
-  Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
-    auto file = files_.open(path, mode);
-    if (!file) return file.error();
-    return std::unique_ptr<File>(std::make_unique<LyingFile>(*std::move(file)));
+struct LyingFiles final : ForwardingFileSystem {
+  using ForwardingFileSystem::ForwardingFileSystem;
+  std::unique_ptr<File> wrap(const std::string&, std::unique_ptr<File> file) override {
+    return std::make_unique<LyingFile>(std::move(file));
   }
-  Result<bool> exists(const std::string& path) override { return files_.exists(path); }
-  std::error_code rename(const std::string& from, const std::string& to) override { return files_.rename(from, to); }
-  std::error_code remove(const std::string& path) override { return files_.remove(path); }
-  std::error_code create_directories(const std::string& path) override { return files_.create_directories(path); }
-  Result<std::vector<std::string>> list(const std::string& path) override { return files_.list(path); }
-  std::error_code sync_directory(const std::string& path) override { return files_.sync_directory(path); }
-  Result<std::unique_ptr<FileLock>> lock(const std::string& path) override { return files_.lock(path); }
-
- private:
-  FileSystem& files_;
 };
 
 struct HasLyingFiles {

@@ -136,19 +136,15 @@ TEST_CASE("an idle group on a shared log stops suspecting a torn write once it i
   SECTION("if the start stores its memo") {}
   SECTION("if only a later memo finds space") {
     struct FullAtFirst final : ForwardingStorage {
-      explicit FullAtFirst(std::unique_ptr<Storage> below, Storage& same)
-          : ForwardingStorage(std::move(below)), files(same) {}
+      using ForwardingStorage::ForwardingStorage;
       std::error_code write_memo(std::string_view memo) override {
-        return ++memos == 1 ? make_error_code(errc::no_space) : files.write_memo(memo);
+        return ++memos == 1 ? make_error_code(errc::no_space) : wrapped().write_memo(memo);
       }
       [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
-      Storage& files;
       int memos = 0;
     };
     torn.wrap_storage = [sound](std::unique_ptr<Storage> unused) {
-      auto files = sound(std::move(unused));
-      Storage& same = *files;
-      return std::make_unique<FullAtFirst>(std::move(files), same);
+      return std::make_unique<FullAtFirst>(sound(std::move(unused)));
     };
   }
   world.restart(torn);

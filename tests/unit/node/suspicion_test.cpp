@@ -7,26 +7,21 @@ namespace {
 
 /// Reports a torn write, whatever its files contain.
 struct TornStorage final : ForwardingStorage {
-  explicit TornStorage(std::unique_ptr<Storage> below, Storage& same)
-      : ForwardingStorage(std::move(below)), files(same) {}
+  using ForwardingStorage::ForwardingStorage;
   Result<std::optional<RecoveredState>> open() override {
     auto opened = ForwardingStorage::open();
     if (opened && *opened) (*opened)->loss.is_suspected = true;
     return opened;
   }
-  std::error_code write_memo(std::string_view memo) override { return files.write_memo(memo); }
+  std::error_code write_memo(std::string_view memo) override { return wrapped().write_memo(memo); }
   [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
-
-  Storage& files;
 };
 
 /// Starts a node that finds a torn write. Later starts find none.
 void start_torn(WalWorld& world, Member& member) {
   const auto sound = member.wrap_storage;
   member.wrap_storage = [sound](std::unique_ptr<Storage> unused) {
-    auto files = sound(std::move(unused));
-    Storage& same = *files;
-    return std::make_unique<TornStorage>(std::move(files), same);
+    return std::make_unique<TornStorage>(sound(std::move(unused)));
   };
   world.create_and_start(member);
   world.run();

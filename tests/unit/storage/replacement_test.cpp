@@ -1,5 +1,6 @@
 #include "storage/replacement.hpp"
 
+#include "disk/forwarding_files.hpp"
 #include "support/catch.hpp"
 #include "support/temporary_directory.hpp"
 
@@ -15,27 +16,17 @@ namespace {
 using Contents = std::map<std::string, std::string>;
 
 /// Renames only so many times, and then fails as if the process had ended.
-class EndingFileSystem final : public libraft::FileSystem {
+class EndingFileSystem final : public libraft::testkit::ForwardingFileSystem {
  public:
-  explicit EndingFileSystem(int renames) : renames_left_(renames) {}
+  explicit EndingFileSystem(libraft::FileSystem& real, int renames)
+      : ForwardingFileSystem(real), renames_left_(renames) {}
 
   std::error_code rename(const std::string& from, const std::string& to) override {
-    return renames_left_-- > 0 ? real_->rename(from, to) : libraft::errc::io_error;
+    return renames_left_-- > 0 ? ForwardingFileSystem::rename(from, to) : libraft::errc::io_error;
   }
   std::error_code sync_directory(const std::string&) override { return {}; }
-  libraft::Result<std::unique_ptr<libraft::File>> open(const std::string& path, libraft::OpenMode mode) override {
-    return real_->open(path, mode);
-  }
-  libraft::Result<bool> exists(const std::string& path) override { return real_->exists(path); }
-  std::error_code remove(const std::string& path) override { return real_->remove(path); }
-  std::error_code create_directories(const std::string& path) override { return real_->create_directories(path); }
-  libraft::Result<std::vector<std::string>> list(const std::string& path) override { return real_->list(path); }
-  libraft::Result<std::unique_ptr<libraft::FileLock>> lock(const std::string& path) override {
-    return real_->lock(path);
-  }
 
  private:
-  const std::shared_ptr<libraft::FileSystem> real_ = libraft::posix_file_system();
   int renames_left_;
 };
 
@@ -57,6 +48,7 @@ struct DraftedFolder {
     return found;
   }
 
+  const std::shared_ptr<libraft::FileSystem> real = libraft::posix_file_system();
   libraft::test::TemporaryDirectory directory;
   const std::filesystem::path folder = directory.path();
   const Contents before{{"1.wal", "old log"},         {"2.wal", "more log"}, {"mark", "old mark"},
@@ -79,9 +71,9 @@ TEST_CASE("after crashes at any steps of a replacement, the next start finds the
     for (int second = 0; first + second <= kRenames; ++second) {
       CAPTURE(first, second);
       const DraftedFolder data;
-      EndingFileSystem first_process(first);
-      EndingFileSystem second_process(second);
-      EndingFileSystem last_process(kRenames);
+      EndingFileSystem first_process(*data.real, first);
+      EndingFileSystem second_process(*data.real, second);
+      EndingFileSystem last_process(*data.real, kRenames);
       CHECK(bool(libraft::storage::replace_data(first_process, data.folder)) == (first == kRenames));
       static_cast<void>(libraft::storage::finish_replacement(second_process, data.folder));
       REQUIRE(libraft::storage::finish_replacement(last_process, data.folder));

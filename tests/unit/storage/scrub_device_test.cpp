@@ -6,6 +6,7 @@
 #include <libraft/testkit/fault_file_system.hpp>
 
 #include "conformance/storage_model.hpp"
+#include "disk/forwarding_files.hpp"
 #include "support/catch.hpp"
 
 #include <cstdint>
@@ -23,13 +24,10 @@ using testkit::Do;
 namespace {
 
 /// The first byte of one file is wrong on the device, until the file is replaced or removed.
-class DamagedBelowCache final : public FileSystem {
+class DamagedBelowCache final : public testkit::ForwardingFileSystem {
  public:
-  Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
-    auto file = disk_.open(path, mode);
-    if (!file || path != damaged) return file;
-    return std::make_unique<CachedFile>(*std::move(file));
-  }
+  explicit DamagedBelowCache(testkit::FaultFileSystem& disk) : ForwardingFileSystem(disk), disk_(disk) {}
+
   std::error_code rename(const std::string& from, const std::string& to) override {
     if (from == damaged || to == damaged) damaged.clear();
     return disk_.rename(from, to);
@@ -38,11 +36,6 @@ class DamagedBelowCache final : public FileSystem {
     if (path == damaged) damaged.clear();
     return disk_.remove(path);
   }
-  Result<bool> exists(const std::string& path) override { return disk_.exists(path); }
-  std::error_code create_directories(const std::string& path) override { return disk_.create_directories(path); }
-  Result<std::vector<std::string>> list(const std::string& path) override { return disk_.list(path); }
-  std::error_code sync_directory(const std::string& path) override { return disk_.sync_directory(path); }
-  Result<std::unique_ptr<FileLock>> lock(const std::string& path) override { return disk_.lock(path); }
 
   void damage(const std::string& ending) {
     for (const std::string& path : disk_.paths()) {
@@ -54,25 +47,20 @@ class DamagedBelowCache final : public FileSystem {
   std::string damaged;
 
  private:
-  class CachedFile final : public File {
-   public:
-    explicit CachedFile(std::unique_ptr<File> file) : file_(std::move(file)) {}
+  struct CachedFile final : testkit::ForwardingFile {
+    using ForwardingFile::ForwardingFile;
     Result<std::size_t> read_from_device(std::uint64_t at, std::span<char> into) override {
-      const auto got = file_->read_at(at, into);
+      const auto got = read_at(at, into);
       if (at == 0 && !into.empty()) into[0] = static_cast<char>(~into[0]);
       return got;
     }
-    Result<std::size_t> read_at(std::uint64_t at, std::span<char> into) override { return file_->read_at(at, into); }
-    std::error_code write_at(std::uint64_t at, std::string_view bytes) override { return file_->write_at(at, bytes); }
-    Result<std::uint64_t> size() override { return file_->size(); }
-    std::error_code truncate(std::uint64_t size) override { return file_->truncate(size); }
-    std::error_code sync() override { return file_->sync(); }
-
-   private:
-    std::unique_ptr<File> file_;
   };
 
-  testkit::FaultFileSystem disk_;
+  std::unique_ptr<File> wrap(const std::string& path, std::unique_ptr<File> file) override {
+    return path == damaged ? std::make_unique<CachedFile>(std::move(file)) : std::move(file);
+  }
+
+  testkit::FaultFileSystem& disk_;
 };
 
 /// A storage with a snapshot of entry 1, the entries 1 and 2, and a memo that gives a shared log its roster files.
@@ -98,7 +86,8 @@ struct CachedStorage {
   void run(const testkit::StorageCommand& command) const { REQUIRE_FALSE(perform(*storage, command)); }
   [[nodiscard]] std::error_code scrub() const { return storage->scrub(1u << 20).error(); }
 
-  DamagedBelowCache files;
+  testkit::FaultFileSystem disk;
+  DamagedBelowCache files{disk};
   std::unique_ptr<SharedLog> log;
   std::unique_ptr<Storage> storage;
 };

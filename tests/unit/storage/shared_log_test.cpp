@@ -1,4 +1,5 @@
 // Many groups share the writes, the descriptors and the upkeep of one log.
+#include "disk/forwarding_files.hpp"
 #include "shared_log_fixture.hpp"
 
 #include <atomic>
@@ -15,25 +16,13 @@ namespace libraft::test::shared_logs {
 namespace {
 
 /// Counts the open files, and calls a function before each sync of one.
-class WatchedFiles final : public FileSystem {
+class WatchedFiles final : public testkit::ForwardingFileSystem {
  public:
-  explicit WatchedFiles(FileSystem& files) : files_(files) {}
+  using ForwardingFileSystem::ForwardingFileSystem;
 
-  Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
-    auto file = files_.open(path, mode);
-    if (!file) return file;
-    return std::make_unique<Watched>(*this, *std::move(file));
-  }
-  Result<bool> exists(const std::string& path) override { return files_.exists(path); }
-  std::error_code rename(const std::string& from, const std::string& to) override { return files_.rename(from, to); }
-  std::error_code remove(const std::string& path) override { return files_.remove(path); }
-  std::error_code create_directories(const std::string& path) override { return files_.create_directories(path); }
-  Result<std::vector<std::string>> list(const std::string& path) override { return files_.list(path); }
-  std::error_code sync_directory(const std::string& path) override { return files_.sync_directory(path); }
-  Result<std::unique_ptr<FileLock>> lock(const std::string& path) override { return files_.lock(path); }
   Result<std::uint64_t> free_bytes(const std::string& path) override {
     ++measurements;
-    return files_.free_bytes(path);
+    return ForwardingFileSystem::free_bytes(path);
   }
 
   std::function<void()> before_sync;
@@ -41,28 +30,25 @@ class WatchedFiles final : public FileSystem {
   std::atomic<int> measurements{0};
 
  private:
-  class Watched final : public File {
+  class Watched final : public testkit::ForwardingFile {
    public:
-    Watched(WatchedFiles& owner, std::unique_ptr<File> file) : owner_(owner), file_(std::move(file)) {
+    Watched(WatchedFiles& owner, std::unique_ptr<File> file) : ForwardingFile(std::move(file)), owner_(owner) {
       ++owner_.open_files;
     }
     ~Watched() override { --owner_.open_files; }
 
-    std::error_code write_at(std::uint64_t at, std::string_view bytes) override { return file_->write_at(at, bytes); }
-    Result<std::size_t> read_at(std::uint64_t at, std::span<char> into) override { return file_->read_at(at, into); }
-    Result<std::uint64_t> size() override { return file_->size(); }
-    std::error_code truncate(std::uint64_t size) override { return file_->truncate(size); }
     std::error_code sync() override {
       if (owner_.before_sync) owner_.before_sync();
-      return file_->sync();
+      return ForwardingFile::sync();
     }
 
    private:
     WatchedFiles& owner_;
-    std::unique_ptr<File> file_;
   };
 
-  FileSystem& files_;
+  std::unique_ptr<File> wrap(const std::string&, std::unique_ptr<File> file) override {
+    return std::make_unique<Watched>(*this, std::move(file));
+  }
 };
 
 /// A log with its thread, which waits in a sync while the test begins writes. So they all meet in the next turn.

@@ -7,6 +7,7 @@
 #include <libraft/testkit/fault_file_system.hpp>
 
 #include "conformance/storage_model.hpp"
+#include "disk/forwarding_files.hpp"
 #include "support/catch.hpp"
 
 #include <algorithm>
@@ -24,51 +25,43 @@ namespace libraft::test {
 inline const std::array<std::string, 2> kMarkPaths{"data/mark.1", "data/mark.2"};
 
 /// Fails each read of a bad sector with EIO, until the file is replaced.
-class BadSectors final : public FileSystem {
+class BadSectors final : public testkit::ForwardingFileSystem {
  public:
   static constexpr std::uint64_t kBytes = 512;
 
-  explicit BadSectors(FileSystem& files) : files_(files) {}
+  using ForwardingFileSystem::ForwardingFileSystem;
 
   Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
     if (before_open && !path.starts_with("data/mark")) std::exchange(before_open, {})();
-    auto file = files_.open(path, mode);
+    auto file = ForwardingFileSystem::open(path, mode);
     if (!file || !offsets.contains(path)) return file;
     return std::make_unique<BadFile>(*std::move(file), offsets.at(path));
   }
   std::error_code rename(const std::string& from, const std::string& to) override {
     if (offsets.contains(to)) offsets.erase(to);  // erase() writes even to an empty map, beside a scrub
-    return files_.rename(from, to);
+    return ForwardingFileSystem::rename(from, to);
   }
-  Result<bool> exists(const std::string& path) override { return files_.exists(path); }
-  std::error_code remove(const std::string& path) override { return files_.remove(path); }
-  std::error_code create_directories(const std::string& path) override { return files_.create_directories(path); }
-  Result<std::vector<std::string>> list(const std::string& path) override { return files_.list(path); }
-  std::error_code sync_directory(const std::string& path) override { return files_.sync_directory(path); }
-  Result<std::unique_ptr<FileLock>> lock(const std::string& path) override { return files_.lock(path); }
+  /// The storage does not learn that the disk fills up, so its writes meet errc::no_space unprepared.
+  Result<std::uint64_t> free_bytes(const std::string&) override {
+    return std::make_error_code(std::errc::not_supported);
+  }
 
   std::map<std::string, std::uint64_t> offsets;  ///< where the bad sector of a file begins
   std::function<void()> before_open;             ///< runs once, as another thread could; not for the marks
 
  private:
-  class BadFile final : public File {
+  class BadFile final : public testkit::ForwardingFile {
    public:
-    BadFile(std::unique_ptr<File> file, std::uint64_t bad) : file_(std::move(file)), bad_(bad) {}
+    BadFile(std::unique_ptr<File> file, std::uint64_t bad) : ForwardingFile(std::move(file)), bad_(bad) {}
     Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
       if (offset < bad_ + kBytes && offset + into.size() > bad_) return std::error_code(EIO, std::system_category());
-      return file_->read_at(offset, into);
+      return ForwardingFile::read_at(offset, into);
     }
-    std::error_code write_at(std::uint64_t at, std::string_view bytes) override { return file_->write_at(at, bytes); }
-    Result<std::uint64_t> size() override { return file_->size(); }
-    std::error_code truncate(std::uint64_t size) override { return file_->truncate(size); }
-    std::error_code sync() override { return file_->sync(); }
+    Result<std::size_t> read_from_device(std::uint64_t at, std::span<char> into) override { return read_at(at, into); }
 
    private:
-    std::unique_ptr<File> file_;
     std::uint64_t bad_;
   };
-
-  FileSystem& files_;
 };
 
 /// Where a record is.

@@ -1,5 +1,7 @@
 #include "simulation/async_writes.hpp"
 
+#include "storage/forwarding_storage.hpp"
+
 #include <functional>
 #include <stdexcept>
 #include <utility>
@@ -7,15 +9,16 @@
 namespace libraft::testkit {
 namespace {
 
-class AsyncWrites final : public Storage, private Job {
+class AsyncWrites final : public storage::TransparentStorage, private Job {
  public:
-  AsyncWrites(std::unique_ptr<Storage> storage, Runtime& runtime) : storage_(std::move(storage)), runtime_(runtime) {}
+  AsyncWrites(std::unique_ptr<Storage> storage, Runtime& runtime)
+      : TransparentStorage(std::move(storage)), runtime_(runtime) {}
 
   bool begin_write(const WriteBatch& batch, WriteListener& listener) override {
-    return begin([this, batch] { return storage_->write(batch); }, listener);
+    return begin([this, batch] { return wrapped().write(batch); }, listener);
   }
   bool begin_write_memo(std::string_view memo, WriteListener& listener) override {
-    return begin([this, memo] { return storage_->write_memo(memo); }, listener);
+    return begin([this, memo] { return wrapped().write_memo(memo); }, listener);
   }
 
   // The node calls these one at a time.
@@ -31,30 +34,12 @@ class AsyncWrites final : public Storage, private Job {
   std::error_code write_memo(std::string_view memo) override { return idle().write_memo(memo); }
   std::error_code tend() override { return idle().tend(); }
   Result<std::uint64_t> free_bytes() override { return idle().free_bytes(); }
-  [[nodiscard]] std::uint64_t last_padding_bytes() const noexcept override { return storage_->last_padding_bytes(); }
   Result<Salvage*> salvage() override { return idle().salvage(); }
-  void close() noexcept override { storage_->close(); }
-
-  Result<std::vector<Entry>> read(LogIndex first, LogIndex last, std::size_t bytes_max) override {
-    return storage_->read(first, last, bytes_max);
-  }
-  Result<std::unique_ptr<SnapshotWriter>> create_snapshot(const SnapshotMeta& meta) override {
-    return storage_->create_snapshot(meta);
-  }
-  Result<std::unique_ptr<SnapshotWriter>> receive_snapshot(const SnapshotMeta& meta) override {
-    return storage_->receive_snapshot(meta);
-  }
-  Result<std::shared_ptr<SnapshotReader>> newest_snapshot() override { return storage_->newest_snapshot(); }
-  [[nodiscard]] std::string error_detail() const override { return storage_->error_detail(); }
-  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return storage_->newest_cluster_version(); }
-  Result<Scrubbed> scrub(std::size_t bytes) override { return storage_->scrub(bytes); }
-  [[nodiscard]] bool can_salvage() const override { return storage_->can_salvage(); }
-  Result<bool> reclaim() override { return storage_->reclaim(); }
 
  private:
   Storage& idle() {
     if (listener_ != nullptr) throw std::logic_error("the node called the storage while a write was running");
-    return *storage_;
+    return wrapped();
   }
   bool begin(std::function<std::error_code()> write, WriteListener& listener) {
     idle();
@@ -72,7 +57,6 @@ class AsyncWrites final : public Storage, private Job {
   }
   void done() noexcept override { std::exchange(listener_, nullptr)->on_written(result_); }
 
-  const std::unique_ptr<Storage> storage_;
   Runtime& runtime_;
   std::function<std::error_code()> write_;
   WriteListener* listener_ = nullptr;  // while a write runs

@@ -1,5 +1,7 @@
 #include "simulation/simulation_watchers.hpp"
 
+#include "storage/forwarding_storage.hpp"
+
 #include <libraft/durable_state.hpp>
 #include <libraft/error.hpp>
 #include <libraft/salvage.hpp>
@@ -75,79 +77,69 @@ class WatchedSalvage final : public Salvage {
   SimulatedDisk* disk_;
 };
 
-class WatchedStorage : public Storage {
+class WatchedStorage : public storage::TransparentStorage {
  public:
   WatchedStorage(std::unique_ptr<Storage> storage, NodeId node, const Watchers& watchers, SimulatedDisk* disk)
-      : storage_(std::move(storage)), node_(node), watchers_(watchers), disk_(disk) {}
+      : TransparentStorage(std::move(storage)), node_(node), watchers_(watchers), disk_(disk) {}
 
-  Result<std::optional<RecoveredState>> open() override { return note_opened(storage_->open()); }
+  Result<std::optional<RecoveredState>> open() override { return note_opened(wrapped().open()); }
   Result<std::optional<RecoveredState>> open_lazily() override {
-    auto opened = note_opened(storage_->open_lazily());
+    auto opened = note_opened(wrapped().open_lazily());
     is_unverified_ = is_sound_;
     if (is_unverified_) watchers_.on_opened_lazily(node_);
     return opened;
   }
-  std::error_code format(const Identity& identity, const Configuration& genesis) override {
-    return storage_->format(identity, genesis);
-  }
-  std::error_code write(const WriteBatch& batch) override { return note_write(batch, storage_->write(batch)); }
-  Result<std::vector<Entry>> read(LogIndex first, LogIndex last, std::size_t bytes_max) override {
-    return storage_->read(first, last, bytes_max);
-  }
+  std::error_code write(const WriteBatch& batch) override { return note_write(batch, wrapped().write(batch)); }
   Result<std::unique_ptr<SnapshotWriter>> create_snapshot(const SnapshotMeta& meta) override {
-    return with_meta(storage_->create_snapshot(meta));
+    return with_meta(wrapped().create_snapshot(meta));
   }
   Result<std::unique_ptr<SnapshotWriter>> receive_snapshot(const SnapshotMeta& meta) override {
-    return with_meta(storage_->receive_snapshot(meta));
+    return with_meta(wrapped().receive_snapshot(meta));
   }
   std::error_code publish(std::unique_ptr<SnapshotWriter> snapshot, const WriteBatch& with) override {
     auto& writer = static_cast<WatchedWriter&>(*snapshot);
-    const std::error_code error = storage_->publish(writer.take(), with);
+    const std::error_code error = wrapped().publish(writer.take(), with);
     note_change(error);
     watchers_.on_published(node_, writer.meta(), with, error);
     return error;
   }
-  Result<std::shared_ptr<SnapshotReader>> newest_snapshot() override { return storage_->newest_snapshot(); }
   void close() noexcept override {
-    storage_->close();
+    wrapped().close();
     if (std::exchange(is_sound_, false) && can_seal()) watchers_.on_sealed(node_);
   }
-  [[nodiscard]] std::string error_detail() const override { return storage_->error_detail(); }
-  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return storage_->newest_cluster_version(); }
 
-  std::error_code write_memo(std::string_view memo) override { return note_memo(memo, storage_->write_memo(memo)); }
+  std::error_code write_memo(std::string_view memo) override { return note_memo(memo, wrapped().write_memo(memo)); }
   std::error_code tend() override {
-    const std::error_code error = storage_->tend();
+    const std::error_code error = wrapped().tend();
     if (error) note_change(error);
     // The first call cannot know yet that the log is idle.
     if (!error && ++idle_tends_ == 2 && is_sound_ && can_seal()) watchers_.on_sealed(node_);
     return error;
   }
   Result<Scrubbed> scrub(std::size_t bytes) override {
-    const Result<Scrubbed> step = storage_->scrub(bytes);
+    const Result<Scrubbed> step = wrapped().scrub(bytes);
     if (step && !step->is_complete) return step;
     // A group of a shared log reports an empty pass while another one scrubs.
     if (std::exchange(is_unverified_, false) && step && step->bytes != 0) watchers_.on_verified(node_);
     return step;
   }
-  Result<std::uint64_t> free_bytes() override { return storage_->free_bytes(); }
-  [[nodiscard]] std::uint64_t last_padding_bytes() const noexcept override { return storage_->last_padding_bytes(); }
   Result<bool> reclaim() override {
-    const Result<bool> has_freed = storage_->reclaim();
+    const Result<bool> has_freed = wrapped().reclaim();
     if (!has_freed && has_freed.error() != std::errc::not_supported) note_change(has_freed.error());
     return has_freed;
   }
-  [[nodiscard]] bool can_salvage() const override { return storage_->can_salvage(); }
   Result<Salvage*> salvage() override {
     is_sound_ = false;
-    const Result<Salvage*> salvage = storage_->salvage();
+    const Result<Salvage*> salvage = wrapped().salvage();
     if (!salvage) return salvage;
     watchers_.on_salvaged(node_, (*salvage)->damage());
     return static_cast<Salvage*>(&salvage_.emplace(**salvage, node_, watchers_, disk_));
   }
+  // The node then calls write() and write_memo(), which are watched.
+  bool begin_write(const WriteBatch&, WriteListener&) override { return false; }
+  bool begin_write_memo(std::string_view, WriteListener&) override { return false; }
 
  protected:
-  [[nodiscard]] Storage& wrapped() { return *storage_; }
   std::error_code note_write(const WriteBatch& batch, std::error_code error) {
     note_change(error);
     watchers_.on_written(node_, batch, error);
@@ -172,7 +164,6 @@ class WatchedStorage : public Storage {
   }
   [[nodiscard]] bool can_seal() const { return disk_ != nullptr && !disk_->may_refuse_writes(); }
 
-  std::unique_ptr<Storage> storage_;
   NodeId node_;
   const Watchers& watchers_;
   SimulatedDisk* disk_;
