@@ -1,4 +1,4 @@
-// How auxiliary RPCs travel in a Message, whose kinds cannot grow. docs/formats.md has the grammar.
+// How auxiliary RPCs travel in a Message, whose kinds cannot grow. docs/internals/formats.md has the grammar.
 //
 // A probe is a pre-vote for term zero, which no node grants. All other kinds are in Message::note, either of a message
 // of Raft or of a ReadIndex or ReadIndexReply of term zero, which is not meant for the core.

@@ -1,4 +1,5 @@
-// Metadata: what a node remembers outside of its log, by Storage::write_memo. docs/formats.md has the grammar.
+// Metadata: what a node remembers outside of its log, by Storage::write_memo. docs/internals/formats.md has the
+// grammar.
 #pragma once
 
 #include "codec/rpc.hpp"

@@ -5,7 +5,7 @@
 #include "simulation/hosts.hpp"
 #include "simulation/simulated_disk.hpp"
 #include "simulation/simulated_runtime.hpp"
-#include "storage/shared/driven_log.hpp"
+#include "storage/shared/shared_log.hpp"
 
 #include <libraft/testkit/fault_file_system.hpp>
 
@@ -115,7 +115,7 @@ class SimulatedLog final : private SimulatedRuntime::Host {
   LogJob<&SimulatedLog::run_call> call_job_{*this};
 
   // State of the current life.
-  std::unique_ptr<shared::DrivenLog> log_;
+  std::unique_ptr<storage::shared::DrivenLog> log_;
   std::deque<std::function<void(SharedLog&)>> calls_;
   bool is_turn_due_ = false;
   std::uint64_t doomed_calls_ = 0;

@@ -1,0 +1,84 @@
+// GroupManifest: a second copy of the state of each group, outside of the log. Like the manifest of a wal_storage, it
+// has each vote and names each entry, whatever happens to the segments.
+//
+// The manifest cannot repeat thousands of groups with each vote. So its appendix has only the latest changes, and names
+// two equal files `roster.*` with the earlier ones. docs/internals/formats.md has the grammar.
+#pragma once
+
+#include <cstdint>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <unordered_set>
+#include <vector>
+
+#include "base/digest.hpp"
+#include "storage/segment/directory.hpp"
+#include "storage/shared/group_index.hpp"
+
+namespace libraft::storage::shared {
+
+/// The part of the files that a manifest counts.
+struct CountedPart {
+  std::uint64_t number = 0;  ///< in the names of the files; zero if there are none
+  std::uint64_t bytes = 0;
+  base::Digest128 digest{};
+};
+
+/// Invariant: the part that the newest manifest counts is never changed or removed. The two files are written one after
+/// the other, so a crash can garble only one of them.
+///
+/// Threads: the one that writes the log; verify() may run beside it.
+class GroupManifest {
+ public:
+  explicit GroupManifest(const Directory& directory) : directory_(directory) {}
+
+  /// Finds the files of earlier starts. The first prepare() replaces them, because they may not be durable.
+  [[nodiscard]] Fault survey();
+  /// Notes that the state of a group has changed, or that the group is gone.
+  void note(GroupId group) { changed_.insert(group); }
+  /// Returns the appendix for a manifest at the end of `index`, after it has made the files durable that the appendix
+  /// names. After errc::no_space, the manifest must do without an appendix.
+  [[nodiscard]] Result<std::string> prepare(const GroupIndex& index, std::uint64_t next_generation);
+  /// Call it when both copies of the manifest have the result of the last prepare(). Returns true if it has freed
+  /// space.
+  bool remove_replaced();
+
+  /// Returns true if the last prepare() has failed, or a file is damaged. prepare() then writes new files.
+  [[nodiscard]] bool needs_repair() const;
+  /// Compares the files on the device with what was written. Returns the number of bytes read.
+  std::uint64_t verify();
+
+ private:
+  [[nodiscard]] std::string encode_changes(const GroupIndex& index) const;
+  [[nodiscard]] std::error_code append(std::string_view items);
+  [[nodiscard]] std::error_code create(std::string_view items);
+  void add_to_part(std::uint64_t number, std::string_view items);
+  void give_up_files();
+
+  const Directory& directory_;
+  std::unordered_set<GroupId> changed_;  // the files lack the state of these groups
+  std::vector<std::string> replaced_;    // names
+  std::uint64_t last_number_ = 0;
+  std::uint64_t reserved_ = 0;  // the size of each file
+  base::Digest digest_;
+
+  mutable std::mutex mutex_;  // guards changes of part_, and is_whole_
+  CountedPart part_;
+  bool is_whole_ = false;  // the files and `changed_` together have all groups
+};
+
+/// The groups at the end of a manifest.
+struct ListedLog {
+  std::uint64_t next_generation = 1;
+  ListedGroups groups;
+};
+
+/// `appendix` is that of the manifest.
+[[nodiscard]] Outcome<ListedLog> read_group_manifest(const Directory& directory, std::string_view appendix);
+/// Returns a sentence for each damaged copy.
+[[nodiscard]] std::string group_manifest_problems(const Directory& directory, std::string_view appendix);
+/// Returns true if any of its files exists.
+[[nodiscard]] Outcome<bool> has_group_manifest(const Directory& directory);
+
+}  // namespace libraft::storage::shared

@@ -1,0 +1,327 @@
+// The durable storage of one group. log.hpp has its log, and wal_files.hpp its snapshots and its manifest.
+#include <libraft/storage/wal_storage.hpp>
+
+#include <algorithm>
+#include <atomic>
+#include <optional>
+#include <utility>
+
+#include "storage/batch_rules.hpp"
+#include "storage/segment/segment_storage.hpp"
+#include "storage/wal/log.hpp"
+#include "storage/wal/scrubber.hpp"
+#include "storage/wal/wal_salvage.hpp"
+
+namespace libraft::storage::wal {
+namespace {
+
+constexpr std::uint64_t kSegmentBytesMin = 4u << 10;
+constexpr std::size_t kMemoBytesMax = 16u << 10;
+/// After a failed update of the manifest, tend() waits for twice as many calls as before, up to this number.
+constexpr unsigned kManifestPauseMax = 64;
+
+/// Returns by how many bytes `batch` can make the manifest grow.
+std::uint64_t manifest_growth(const WriteBatch& batch) {
+  constexpr std::uint64_t kItemBytes = 32;
+  std::uint64_t bytes = 0;
+  Term term;
+  for (const Entry& entry : batch.entries) {
+    if (std::exchange(term, entry.id.term) != entry.id.term) bytes += kItemBytes;
+    if (entry.kind == EntryKind::configuration) bytes += kItemBytes + entry.data.size();
+  }
+  return bytes;
+}
+
+/// Invariant: `log_` exists from format() or a successful open() to close(). The manifest is written after the records
+/// that it describes.
+class WalStorage final : public SegmentStorage {
+ public:
+  WalStorage(std::string folder, const WalOptions& options)
+      : files_{Directory(options.files, std::move(folder))},
+        segment_bytes_(std::max(options.segment_bytes, kSegmentBytesMin)),
+        damaged_bytes_max_(options.damaged_bytes_max) {}
+  WalStorage(const WalStorage&) = delete;
+  WalStorage& operator=(const WalStorage&) = delete;
+  ~WalStorage() override { close(); }
+
+  Result<std::optional<RecoveredState>> open() override { return opened(load(Opening::whole)); }
+  Result<std::optional<RecoveredState>> open_lazily() override { return opened(load(Opening::lazy)); }
+  std::error_code format(const Identity& identity, const Configuration& genesis) override;
+  std::error_code write(const WriteBatch& batch) override;
+  Result<std::vector<Entry>> read(LogIndex first, LogIndex last, std::size_t bytes_max) override;
+  void close() noexcept override;
+  std::error_code write_memo(std::string_view memo) override;
+  std::error_code tend() override;
+  Result<Scrubbed> scrub(std::size_t bytes) override;
+  Result<Salvage*> salvage() override;
+  Result<std::uint64_t> free_bytes() override;
+  Result<bool> reclaim() override;
+  [[nodiscard]] std::uint64_t last_padding_bytes() const noexcept override { return padding_bytes_; }
+
+ private:
+  Snapshots& snapshots() override { return files_.snapshots; }
+  [[nodiscard]] Fault obstacle() const override { return log_ ? Fault{} : Fault{errc::not_formatted}; }
+  [[nodiscard]] std::string_view rule_broken_by(const WriteBatch& batch, LogIndex snapshot) const override {
+    return broken_rule(batch, log_->state().head.start.index, log_->state().head.last.index, snapshot);
+  }
+  void on_published(const SnapshotMeta& meta) override { log_->set_configuration(meta.configuration); }
+
+  Fault take_lock() {
+    return lock_.take("another node uses this folder. Stop it, or choose another folder for this node");
+  }
+  Outcome<std::optional<RecoveredState>> load(Opening opening);
+  Fault resume(LogScan& scan);
+  void adopt(std::unique_ptr<Log> log);
+  void close_files() noexcept;
+
+  Fault append(const WriteBatch& batch);
+  Fault after_log(Fault result);
+  Fault write_manifest(Log& log);
+  [[nodiscard]] bool manifest_is_behind() const {
+    return recorded_ != log_->writer().end() || files_.manifest.needs_repair();
+  }
+
+  WalFiles files_;
+  const Directory& directory_ = files_.directory;
+  const std::uint64_t segment_bytes_;
+  const std::uint64_t damaged_bytes_max_;
+  DirectoryLock lock_{directory_};
+  std::unique_ptr<Log> log_;
+  std::optional<Scrubber> scrubber_;  // exists with log_
+  std::unique_ptr<Salvage> salvage_;  // never exists with log_
+
+  // Used by the thread that writes.
+  Opening opening_ = Opening::whole;
+  SideState side_;
+  Place recorded_;  // the end of the log according to the manifest
+  Place tended_;    // the end of the log at the last tend()
+  unsigned manifest_pause_ = 0;
+  unsigned manifest_pause_left_ = 0;
+  std::atomic<std::uint64_t> padding_bytes_{0};
+};
+
+// --- Opening -------------------------------------------------------------------------------------------------------
+
+Outcome<std::optional<RecoveredState>> WalStorage::load(Opening opening) {
+  close();
+  opening_ = opening;
+  if (Fault fault = fault_in(directory_.path(), directory_.files().create_directories(directory_.path()))) return fault;
+  if (Fault fault = take_lock()) return fault;
+  auto scanned = scan_log(files_, opening_, {});
+  if (!scanned) return scanned.fault();
+  if (!*scanned) return std::nullopt;
+  LogScan& scan = **scanned;
+  if (Fault fault = resume(scan)) return lock_.explain(fault);
+  fail({{}, scan.log.remarks});  // the node logs them
+
+  const LogState& log = log_->state();
+  RecoveredState state;
+  state.identity = log.head.identity;
+  state.hard_state = log.head.hard_state;
+  state.start = log.head.start;
+  state.last = log.head.last;
+  state.term_runs = log.term_runs;
+  state.log_bytes = log_->bytes();
+  state.snapshot = scan.snapshot;
+  state.configurations =
+      log.configurations.after(log.head.configuration, scan.snapshot ? scan.snapshot->last.index : LogIndex{});
+  state.loss = side_.loss;
+  state.memo = side_.memo;
+  return std::optional(std::move(state));
+}
+
+Fault WalStorage::resume(LogScan& scan) {
+  side_ = std::move(scan.side);
+  const auto temporary = directory_.temporary_files(kSnapshotName);
+  if (Fault fault = temporary ? directory_.remove(*temporary) : temporary.fault()) return fault;
+  if (scan.snapshot) files_.snapshots.remove_parts(scan.snapshot->last.index);
+  auto log = std::make_unique<Log>(directory_, *files_.retired, segment_bytes_);
+  if (Fault fault = log->resume(scan)) return fault;
+  if (log->state().head.configuration.at != LogId{}) log->set_configuration({{}, side_.genesis});
+  if (scan.snapshot) log->set_configuration(scan.snapshot->configuration);
+  files_.manifest.resume();
+  if (Fault fault = unless_full(write_manifest(*log))) return fault;
+  if (Fault fault = log->writer().remove_remains(scan.log)) return fault;
+  adopt(std::move(log));
+  return {};
+}
+
+void WalStorage::adopt(std::unique_ptr<Log> log) {
+  log_ = std::move(log);
+  scrubber_.emplace(files_, *log_);
+  tended_ = log_->writer().end();
+  manifest_pause_ = manifest_pause_left_ = 0;
+}
+
+std::error_code WalStorage::format(const Identity& identity, const Configuration& genesis) {
+  if (!lock_.is_taken()) return errc::not_formatted;
+  if (log_ || salvage_)
+    return fail({errc::already_formatted, directory_.path() + ": the folder already contains a log"});
+  auto log = std::make_unique<Log>(directory_, *files_.retired, segment_bytes_);
+  if (const Fault fault = log->create({identity, {}, {}, {}, {{}, genesis}})) {
+    return fail(fault_in(directory_.path(), fault.error));
+  }
+  side_ = {genesis, {}, {}};
+  files_.snapshots.format(identity);
+  adopt(std::move(log));
+  return end_write(lock_.explain(unless_full(write_manifest(*log_))));
+}
+
+Result<Salvage*> WalStorage::salvage() {
+  // The lock stays. A new one could be in another directory, for example under a mount point.
+  close_files();
+  if (Fault fault = lock_.is_taken() ? lock_.check() : take_lock()) return fail(fault);
+  auto salvage = salvage_files(files_, damaged_bytes_max_, [this](Fault fault) { return fail(std::move(fault)); });
+  if (!salvage) {
+    close();
+    return fail(salvage.fault());
+  }
+  salvage_ = *std::move(salvage);
+  return salvage_.get();
+}
+
+void WalStorage::close() noexcept {
+  close_files();
+  lock_.release();
+}
+
+void WalStorage::close_files() noexcept {
+  try {
+    if (!usable() && manifest_is_behind() && !lock_.check()) static_cast<void>(write_manifest(*log_));
+  } catch (...) {  // NOLINT(bugprone-empty-catch): the older manifest stays, as after a crash
+  }
+  salvage_.reset();
+  scrubber_.reset();
+  files_.manifest.close();
+  files_.snapshots.close();
+  files_.retired->close();
+  log_.reset();
+  recorded_ = {};
+  clear_errors();
+}
+
+// --- Writing and reading -------------------------------------------------------------------------------------------
+
+std::error_code WalStorage::write(const WriteBatch& batch) {
+  if (const auto error = usable()) return error;
+  const std::string_view rule = rule_broken_by(batch, covered());
+  return end_write(rule.empty() ? lock_.explain(append(batch)) : Fault{errc::invalid_argument, std::string(rule)});
+}
+
+/// Most writes need no manifest. It is needed where damage could otherwise hide a vote, a whole segment, or the removal
+/// of entries from the end of the log.
+Fault WalStorage::append(const WriteBatch& batch) {
+  const SegmentHead& head = log_->state().head;
+  const bool votes = batch.hard_state && *batch.hard_state != head.hard_state;
+  const bool cuts = (batch.truncate_from && *batch.truncate_from <= head.last.index) ||
+                    (batch.new_start && batch.new_start->index > head.last.index);
+  const std::uint64_t segment = log_->writer().end().segment;
+  if (votes) {
+    // Once the batch is in the log, it is too late for errc::no_space.
+    if (Fault fault = files_.manifest.reserve(log_->manifest(side_), manifest_growth(batch))) return fault;
+  }
+  if (Fault fault = after_log(log_->write(batch))) return fault;
+  padding_bytes_ = log_->last_padding_bytes();
+  if (!batch.entries.empty()) side_.loss.is_suspected = false;
+  if (head.last >= side_.loss.last) side_.loss.last = {};
+  if (!votes && !cuts && log_->writer().end().segment == segment) return {};
+  if (Fault lost = lock_.check()) return lost;
+  const Fault fault = write_manifest(*log_);
+  return votes ? Fault{final_error(fault.error), fault.detail} : unless_full(fault);  // tend() tries again
+}
+
+/// The manifest gets all acknowledged entries of a deleted segment, so that a repair knows which ones to fetch.
+/// Without it, a repair suspects a loss.
+Fault WalStorage::after_log(Fault result) {
+  if (result.error == errc::corrupt_data && !lock_.check()) static_cast<void>(write_manifest(*log_));
+  return result;
+}
+
+Result<std::vector<Entry>> WalStorage::read(LogIndex first, LogIndex last, std::size_t bytes_max) {
+  if (const auto error = usable()) return error;
+  return report(log_->read(first, last, bytes_max));
+}
+
+Result<std::uint64_t> WalStorage::free_bytes() {
+  if (const auto error = usable()) return error;
+  const auto snapshot = files_.snapshots.newest();
+  return log_->free_bytes(snapshot ? (*snapshot)->meta().size : 0);
+}
+
+Result<bool> WalStorage::reclaim() {
+  if (usable()) return false;  // the call that has failed reports it
+  const auto has_freed = files_.retired->reclaim();
+  if (!has_freed) return end_write(has_freed.fault());
+  return *has_freed;
+}
+
+// --- The manifest and the scrub ------------------------------------------------------------------------------------
+
+/// No space is reserved for the segment index, so a manifest does without it if either copy has no room.
+Fault WalStorage::write_manifest(Log& log) {
+  const bool has_index = opening_ == Opening::lazy;
+  Manifest manifest = log.manifest(side_);
+  if (has_index) manifest.appendix = encode_index(log.index());
+  Fault fault = files_.manifest.write(std::move(manifest));
+  const bool lacks_room = fault ? fault.error == errc::no_space : files_.manifest.needs_repair();
+  if (has_index && lacks_room) fault = files_.manifest.write(log.manifest(side_));
+  recorded_ = fault ? Place{} : log.writer().end();
+  return fault;
+}
+
+std::error_code WalStorage::write_memo(std::string_view memo) {
+  if (const auto error = usable()) return error;
+  if (memo.size() > kMemoBytesMax) return end_write({errc::invalid_argument, "the memo has more than 16 KiB"});
+  if (const auto lost = end_write(lock_.check())) return lost;
+  std::string old = std::exchange(side_.memo, std::string(memo));
+  const Fault fault = write_manifest(*log_);
+  if (fault) side_.memo = std::move(old);
+  return end_write(lock_.explain(fault));
+}
+
+std::error_code WalStorage::tend() {
+  if (const auto error = usable()) return error;
+  if (const auto lost = end_write(lock_.check())) return lost;
+  if (const auto deleted = end_write(after_log(log_->writer().check_file()))) return deleted;
+  const bool is_idle = std::exchange(tended_, log_->writer().end()) == log_->writer().end();
+  if (manifest_pause_left_ > 0) {
+    --manifest_pause_left_;
+  } else if (is_idle ? manifest_is_behind() : files_.manifest.needs_repair()) {
+    const bool has_failed = write_manifest(*log_) || files_.manifest.needs_repair();
+    manifest_pause_ = manifest_pause_left_ = has_failed ? std::min(2 * manifest_pause_ + 1, kManifestPauseMax) : 0;
+  }
+  return {};
+}
+
+Result<Scrubbed> WalStorage::scrub(std::size_t bytes) {
+  if (const auto error = usable()) return error;
+  return report(scrubber_->step(bytes));
+}
+
+}  // namespace
+}  // namespace libraft::storage::wal
+
+namespace libraft {
+
+std::unique_ptr<Storage> wal_storage(std::string folder, WalOptions options) {
+  return std::make_unique<storage::wal::WalStorage>(std::move(folder), options);
+}
+
+Result<std::string> inspect_wal(FileSystem& files, const std::string& folder,
+                                const std::function<void(const WalRecord&)>& visit, std::string& reason) {
+  const auto report = [&visit](const storage::Place& place, const storage::Record& record) {
+    if (record.type == storage::kPaddingRecord) return;
+    const std::string file = storage::segment_name(place.segment);
+    visit({file, place.offset, record.bytes, record.type, record.id, record.begins_write, record.data});
+  };
+  storage::wal::WalFiles parts{storage::Directory(&files, folder)};
+  const auto scan = scan_log(parts, storage::Opening::whole, report);
+  storage::Fault fault = scan.fault();
+  if (scan && !*scan) fault = {errc::not_formatted, folder + ": there is no log"};
+  if (scan && *scan && (*scan)->is_manifest_lost) fault = {errc::corrupt_data, (*scan)->log.remarks};
+  reason = fault.detail;
+  if (fault) return fault.error;
+  return (*scan)->log.remarks;
+}
+
+}  // namespace libraft
