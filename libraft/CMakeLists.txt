@@ -59,7 +59,7 @@ function(libraft_library name)
   libraft_compiled(${name})
 endfunction()
 
-libraft_library(libraft_core OUTPUT_NAME raft-cpp-core EXPORT_NAME core DIRS base codec core)
+libraft_library(libraft_core OUTPUT_NAME raft-cpp-core EXPORT_NAME core DIRS base base/api codec core)
 # One file uses AVX2, and runs only on processors that have it.
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND CMAKE_SYSTEM_NAME STREQUAL "Linux")
   target_sources(libraft_core PRIVATE src/base/avx2/digest_avx2.cpp)
@@ -73,7 +73,8 @@ else()
   set(tls tls/none transport/tcp/no_tls)
 endif()
 libraft_library(libraft OUTPUT_NAME raft-cpp EXPORT_NAME libraft
-  DIRS protocol protocol/recovery node node/apply node/client node/health node/log node/recovery node/snapshot node/state
+  DIRS protocol protocol/recovery
+       node node/apply node/budget node/client node/health node/lanes node/log node/recovery node/snapshot node/state
        host runtime setup storage storage/segment storage/shared storage/wal
        threads transport transport/tcp transport/tcp/shared ${tls})
 target_link_libraries(libraft PUBLIC libraft_core Asio::Asio Threads::Threads PRIVATE fmt::fmt)

@@ -3,4 +3,4 @@
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 cd "${1:?the root of the project}"
-awk -f "$here/errors.awk" libraft/include/libraft/error.hpp libraft/src/base/error.cpp docs/using/errors.md
+awk -f "$here/errors.awk" libraft/include/libraft/error.hpp libraft/src/base/api/error.cpp docs/using/errors.md

@@ -9,7 +9,7 @@
 #include "host/group_table.hpp"
 #include "host/host_summary.hpp"
 #include "host/start_window.hpp"
-#include "node/shared_budget.hpp"
+#include "node/budget/shared_budget.hpp"
 #include "runtime/node_factory.hpp"
 #include "threads/thread_pool.hpp"
 

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "node/apply/subsystem.hpp"
-#include "node/campaign_permit.hpp"
+#include "node/budget/subsystem.hpp"
 #include "node/client/subsystem.hpp"
 #include "node/health/subsystem.hpp"
 #include "node/log/subsystem.hpp"

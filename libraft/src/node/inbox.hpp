@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/mailbox.hpp"
-#include "node/client/request_share.hpp"
+#include "node/budget/request_share.hpp"
 #include "node/inspection.hpp"
 #include "node/request.hpp"
 

@@ -14,19 +14,19 @@
 //         '-----> Repair ---------------^
 #pragma once
 
+#include "node/budget/shared_budget.hpp"
 #include "node/client/parked_requests.hpp"
 #include "node/driver.hpp"
 #include "node/inbox.hpp"
 #include "node/inspection.hpp"
+#include "node/lanes/storage_lane.hpp"
 #include "node/own_versions.hpp"
 #include "node/recovery/recovery.hpp"
 #include "node/recovery/repair_driver.hpp"
 #include "node/reporter.hpp"
 #include "node/request.hpp"
-#include "node/shared_budget.hpp"
 #include "node/state/session_machine.hpp"
 #include "node/status_board.hpp"
-#include "node/storage_lane.hpp"
 
 #include <libraft/components.hpp>
 #include <libraft/core.hpp>

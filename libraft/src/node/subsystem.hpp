@@ -1,14 +1,14 @@
 // Subsystem: the one shape of the parts that carry out what the protocol decides.
 #pragma once
 
+#include "node/budget/shared_budget.hpp"
 #include "node/event_sink.hpp"
 #include "node/inspection.hpp"
+#include "node/lanes/storage_lane.hpp"
 #include "node/own_versions.hpp"
 #include "node/reporter.hpp"
 #include "node/sender.hpp"
-#include "node/shared_budget.hpp"
 #include "node/state/session_machine.hpp"
-#include "node/storage_lane.hpp"
 #include "protocol/protocol.hpp"
 
 #include <chrono>

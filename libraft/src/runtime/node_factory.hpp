@@ -1,7 +1,7 @@
 // NodeFactory: creates a RaftNode with the arguments that only the library itself passes.
 #pragma once
 
-#include "node/shared_budget.hpp"
+#include "node/budget/shared_budget.hpp"
 
 #include <libraft/raft_node.hpp>
 

@@ -1,6 +1,6 @@
 // The places that the nodes of a host share for elections, for restores, and for the snapshots of repairs.
 #include "filtered_transport.hpp"
-#include "node/shared_budget.hpp"
+#include "node/budget/shared_budget.hpp"
 #include "wal_world.hpp"
 
 #include <functional>

@@ -1,7 +1,7 @@
 // The budget that the nodes of a host share: bytes of requests, and places for sending snapshots.
-#include "node/shared_budget.hpp"
+#include "node/budget/shared_budget.hpp"
 #include "filtered_transport.hpp"
-#include "node/client/request_share.hpp"
+#include "node/budget/request_share.hpp"
 #include "node_world.hpp"
 #include "support/catch.hpp"
 

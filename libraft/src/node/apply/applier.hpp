@@ -1,11 +1,11 @@
 // Applier: everything that touches the state machine, in order, on the apply lane.
 #pragma once
 
+#include "node/budget/shared_budget.hpp"
 #include "node/event_sink.hpp"
 #include "node/inspection.hpp"
 #include "node/own_versions.hpp"
 #include "node/reporter.hpp"
-#include "node/shared_budget.hpp"
 #include "node/state/saved_state.hpp"
 #include "node/state/session_machine.hpp"
 #include "protocol/output.hpp"

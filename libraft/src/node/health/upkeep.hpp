@@ -2,8 +2,8 @@
 // space, and scrubs the files.
 #pragma once
 
-#include "node/errands.hpp"
 #include "node/event_sink.hpp"
+#include "node/lanes/errands.hpp"
 #include "node/reporter.hpp"
 
 #include <libraft/bytes.hpp>

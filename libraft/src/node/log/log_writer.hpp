@@ -3,9 +3,9 @@
 
 #include "node/event_sink.hpp"
 #include "node/inspection.hpp"
+#include "node/lanes/storage_lane.hpp"
 #include "node/reporter.hpp"
 #include "node/sender.hpp"
-#include "node/storage_lane.hpp"
 
 #include <libraft/effects.hpp>
 #include <libraft/options.hpp>

@@ -7,12 +7,12 @@
 //                    verify and restore it; otherwise bring the sessions up to the state machine
 #pragma once
 
+#include "node/budget/shared_budget.hpp"
 #include "node/inspection.hpp"
+#include "node/lanes/storage_lane.hpp"
 #include "node/own_versions.hpp"
-#include "node/shared_budget.hpp"
 #include "node/state/saved_state.hpp"
 #include "node/state/session_machine.hpp"
-#include "node/storage_lane.hpp"
 #include "protocol/metadata.hpp"
 #include "protocol/recovery/actions.hpp"
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/digest.hpp"
-#include "node/errands.hpp"
+#include "node/lanes/errands.hpp"
 #include "node/reporter.hpp"
 #include "node/sender.hpp"
 #include "node/snapshot/supplier.hpp"

@@ -4,8 +4,8 @@
 // state as it is now, and tell the core to send this snapshot instead.
 #pragma once
 
-#include "node/errands.hpp"
 #include "node/event_sink.hpp"
+#include "node/lanes/errands.hpp"
 #include "node/reporter.hpp"
 #include "node/state/transfer_area.hpp"
 

@@ -2,7 +2,7 @@
 // backups.
 #pragma once
 
-#include "node/errands.hpp"
+#include "node/lanes/errands.hpp"
 #include "node/snapshot/captures.hpp"
 #include "node/snapshot/snapshots.hpp"
 #include "node/snapshot/supplier.hpp"

@@ -1,7 +1,7 @@
 // Supplier: reads entries and snapshots for peers that repair their storage.
 #pragma once
 
-#include "node/errands.hpp"
+#include "node/lanes/errands.hpp"
 #include "node/snapshot/transfer_permits.hpp"
 #include "node/state/outgoing_snapshot.hpp"
 #include "protocol/recovery/actions.hpp"

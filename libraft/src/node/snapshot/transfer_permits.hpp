@@ -3,8 +3,8 @@
 
 #include "codec/rpc.hpp"
 #include "core/queries.hpp"
+#include "node/budget/shared_budget.hpp"
 #include "node/event_sink.hpp"
-#include "node/shared_budget.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -4,7 +4,7 @@
 //   iB8  once all groups are healthy and idle, the whole budget is free within 30 timeouts
 #pragma once
 
-#include "node/permit.hpp"
+#include "node/budget/permit.hpp"
 #include "run/agenda.hpp"
 #include "run/cluster.hpp"
 #include "run/settings.hpp"

@@ -1,8 +1,8 @@
 // SimulatedBudget: the real budget of one host, with limits so small that its few groups often wait.
 #pragma once
 
+#include "node/budget/shared_budget.hpp"
 #include "node/inspection.hpp"
-#include "node/shared_budget.hpp"
 
 #include <libraft/types.hpp>
 

@@ -1,8 +1,8 @@
 // RequestShare: charges the commands and queries of one group to the budget of its host, until they complete.
 #pragma once
 
+#include "node/budget/shared_budget.hpp"
 #include "node/request.hpp"
-#include "node/shared_budget.hpp"
 
 #include <atomic>
 #include <cstdint>

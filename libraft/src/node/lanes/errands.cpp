@@ -1,4 +1,4 @@
-#include "node/errands.hpp"
+#include "node/lanes/errands.hpp"
 
 #include <libraft/error.hpp>
 

@@ -1,7 +1,7 @@
 // Errands: runs rare pieces of blocking work on a lane, one after the other.
 #pragma once
 
-#include "node/storage_lane.hpp"
+#include "node/lanes/storage_lane.hpp"
 
 #include <libraft/runtime.hpp>
 #include <libraft/status.hpp>

@@ -1,7 +1,7 @@
 // SharedBudget: the part of a HostBudget that the nodes of a host draw on while they run.
 #pragma once
 
-#include "node/permit.hpp"
+#include "node/budget/permit.hpp"
 
 #include <libraft/runtime.hpp>
 

@@ -1,4 +1,4 @@
-#include "node/permit.hpp"
+#include "node/budget/permit.hpp"
 
 #include <tuple>
 

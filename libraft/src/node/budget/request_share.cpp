@@ -1,4 +1,4 @@
-#include "node/client/request_share.hpp"
+#include "node/budget/request_share.hpp"
 
 #include <algorithm>
 #include <memory>

@@ -1,4 +1,4 @@
-#include "node/storage_lane.hpp"
+#include "node/lanes/storage_lane.hpp"
 
 namespace libraft::node {
 
