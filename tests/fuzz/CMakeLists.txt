@@ -52,8 +52,9 @@ if(LIBRAFT_BUILD_FUZZERS AND TARGET kvserver_lib)
   target_link_libraries(fuzzed_kvserver
     PUBLIC libraft_core Asio::Asio libraft_rapidjson httplib::httplib fmt::fmt Threads::Threads libraft_xxhash)
   set(kvserver_parts fuzzed_kvserver)
-  file(GLOB simulated CONFIGURE_DEPENDS
-    ${PROJECT_SOURCE_DIR}/libraft/src/node/*.cpp ${testkit}/simulation/*.cpp ${testkit}/checks/*.cpp
+  file(GLOB_RECURSE simulated CONFIGURE_DEPENDS
+    ${PROJECT_SOURCE_DIR}/libraft/src/protocol/*.cpp ${PROJECT_SOURCE_DIR}/libraft/src/node/*.cpp
+    ${testkit}/simulation/*.cpp ${testkit}/checks/*.cpp
     ${testkit}/specification/*.cpp ${testkit}/run/random.cpp)
   add_library(fuzzed_simulation STATIC ${simulated})
   set_target_properties(fuzzed_simulation PROPERTIES CXX_EXTENSIONS OFF)

@@ -17,6 +17,7 @@ libraft_house_test("scripts pass shellcheck" ${house}/shellcheck.sh ${PROJECT_SO
 libraft_house_test("no notes about unfinished work" ${house}/loose_ends.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("ctest can run tests of all names" ${house}/test_names.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("no source is longer than 600 lines" ${house}/file_length.sh ${PROJECT_SOURCE_DIR})
+libraft_house_test("no folder of the library has more than 16 units" ${house}/folder_size.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("the kvserver has at most 2200 lines without its demo" ${house}/kvserver_length.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("mutants apply" ${house}/mutants.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("mutants.sh interprets reports correctly" ${house}/mutants_selftest.sh ${PROJECT_SOURCE_DIR})
