@@ -179,7 +179,8 @@ Outcome<SnapshotMeta> Snapshots::finished(const SnapshotWriter* writer) const {
 Outcome<SnapshotFile> Snapshots::install(SnapshotWriter& writer) {
   auto& own = dynamic_cast<Writer&>(writer);
   if (Fault fault = fault_in(path(), directory_.files().rename(directory_.path(own.name_), path()))) return fault;
-  SnapshotFile installed{path(), {std::move(own.file_)}, own.meta_};
+  InputFile input{std::move(own.file_)};
+  SnapshotFile installed{path(), std::move(input), own.meta_};
   if (Fault fault = fault_in(path(), directory_.sync())) return fault;
   remove_parts(own.meta_.last.index, own.name_);
   return installed;
