@@ -265,6 +265,7 @@ void settle(Context& context) {
 
 void on_event(Context& context, const Event& event) {
   State& state = context.state;
+  context.effects.clear();
   wake_for(context, event);
   const auto* const received = std::get_if<MessageReceived>(&event);
   context.output.is_dropped = received != nullptr && is_rival_pre_vote(context, received->message);
@@ -283,7 +284,6 @@ void on_event(Context& context, const Event& event) {
 }
 
 Context begin_step(State& state, TimePoint now, Effects& effects, Output& output) {
-  effects.clear();
   return {state, effects, output, now, std::max(state.timers.now, protocol_time(state, now))};
 }
 
@@ -393,7 +393,7 @@ void Core::set_snapshot_cost(std::uint64_t bytes) {
 }
 
 TimePoint Core::next_deadline() const {
-  return real_deadline(*state_, core::next_deadline(*state_));
+  return real_deadline(*state_);
 }
 
 CoreStatus Core::status() const {

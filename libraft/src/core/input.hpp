@@ -87,8 +87,8 @@ struct Output {
 
 [[nodiscard]] LIBRAFT_EXPORT Core make_core(const CoreOptions& options, const CoreStart& start, const Policy& policy);
 
-/// Handles one input, and replaces the contents of `effects`. `now` and Core::next_deadline() are on the clock of the
-/// driver, also across quiescence.
+/// Handles one input. An event replaces the contents of `effects`, and a notice leaves them as they are. `now` and
+/// Core::next_deadline() are on the clock of the driver, also across quiescence.
 [[nodiscard]] LIBRAFT_EXPORT Output step(Core& core, TimePoint now, const Input& input, Effects& effects);
 
 }  // namespace libraft::core

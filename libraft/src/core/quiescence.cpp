@@ -2,6 +2,7 @@
 
 #include "base/overloaded.hpp"
 #include "core/preferred_leader.hpp"
+#include "core/timers.hpp"
 
 namespace libraft::core {
 namespace {
@@ -92,10 +93,10 @@ bool has_nothing_to_do(const Context& context) {
 
 }  // namespace
 
-TimePoint real_deadline(const State& state, TimePoint deadline) {
+TimePoint real_deadline(const State& state) {
   const Quiescence& quiescence = state.quiescence;
   if (quiescence.is_quiescent()) return quiescence.wake_at;
-  return later_by(std::min(deadline, probe_at(state)), quiescence.lag);
+  return later_by(std::min(next_deadline(state), probe_at(state)), quiescence.lag);
 }
 
 void wake_for(Context& context, const Event& event) {

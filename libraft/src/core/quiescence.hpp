@@ -19,8 +19,8 @@ namespace libraft::core {
 [[nodiscard]] inline TimePoint protocol_time(const State& state, TimePoint real) {
   return std::min(real, state.quiescence.since) - state.quiescence.lag;
 }
-/// Returns when the driver must pass a TimeAdvanced, if the other timers have the earliest deadline `deadline`.
-[[nodiscard]] TimePoint real_deadline(const State& state, TimePoint deadline);
+/// Returns when the driver must pass a TimeAdvanced, on its own clock.
+[[nodiscard]] TimePoint real_deadline(const State& state);
 
 /// Wakes the node if `event` needs its timers. Call it before the event is handled, because it can move `context.now`.
 void wake_for(Context& context, const Event& event);

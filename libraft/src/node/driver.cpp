@@ -203,9 +203,7 @@ void Driver::deliver(Event event) {
 }
 
 void Driver::notify(core::Notice notice) {
-  if (is_closed_) return;
-  Effects none;
-  carry_out(core::step(core_, runtime_.now(), std::move(notice), none));
+  if (!is_closed_) carry_out(core::step(core_, runtime_.now(), std::move(notice), effects_));
 }
 
 void Driver::take(Request&& request) {
@@ -352,8 +350,8 @@ void Driver::carry_out(Effects& effects) {
     sender_.submit(std::move(outgoing));
   }
   for (const ReadLog& read : effects.log_reads) storage_reader_.read(read);
-  if (transfer_permits_)
-    transfer_permits_->on_step(effects.snapshot_sends, captures_ && captures_->is_capturing(), now);
+  const bool is_capturing = captures_ && captures_->is_capturing();
+  if (transfer_permits_) transfer_permits_->on_step(effects.snapshot_sends, is_capturing, now);
   for (const SendSnapshotChunk& chunk : effects.snapshot_sends) {
     captures_ ? captures_->send(chunk) : storage_reader_.send(chunk);
   }
@@ -472,8 +470,7 @@ void Driver::close() {
 
 void Driver::close_core() {
   try {
-    Effects none;
-    const core::Output output = core::step(core_, runtime_.now(), core::Closing{}, none);
+    const core::Output output = core::step(core_, runtime_.now(), core::Closing{}, effects_);
     carry_out(output);
     if (!output.probes.empty()) sender_.flush();
   } catch (...) {

@@ -70,6 +70,15 @@ TEST_CASE("an auxiliary RPC wakes a quiescent core until the next heartbeat") {
   CHECK_FALSE(core::is_quiescent(voter.core));
 }
 
+TEST_CASE("a notice leaves the effects of the last event, so a driver can pass it while it carries them out") {
+  Voter voter({});
+  voter.hear_leader();
+  const Effects before = voter.effects;
+  REQUIRE(before.messages.size() == 1);
+  CHECK(voter.step(core::HealthChanged{{.impairment = Impairment::no_space}}).needs_time);
+  CHECK(voter.effects == before);
+}
+
 TEST_CASE("a gated core campaigns only with a permit, and releases it after an eighth of an election timeout") {
   Voter voter({.gates_campaigns = true});
   voter.hear_leader();
