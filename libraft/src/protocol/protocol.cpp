@@ -71,10 +71,7 @@ const Event* Protocol::step(TimePoint now, Input& input, Effects& effects, Outpu
                  [&](Supplied& data) { RepairSource::on_supplied(context, data.route, std::move(data.reply)); },
              },
              input);
-  for (core::Notice& notice : out.notices) {
-    Effects none;
-    pass_on(core::step(core_, now, std::move(notice), none), out);
-  }
+  for (core::Notice& notice : out.notices) pass_on(core::step(core_, now, std::move(notice), effects), out);
   out.notices.clear();
   return handled;
 }
