@@ -42,13 +42,13 @@ void Driver::end_round() {
   wake();
 }
 
-void Driver::deliver(protocol::Input input) {
+void Driver::deliver(protocol::Input&& input) {
   if (is_closed_) return;
   inputs_.push_back(std::move(input));
   wake();
 }
 
-void Driver::post(Notice notice) {
+void Driver::post(Notice&& notice) {
   if (!is_closed_) notices_.push_back(std::move(notice));
 }
 
@@ -112,9 +112,12 @@ void Driver::run_round() noexcept {
 
 /// The requests of the users come last, so that as many as possible share one input.
 void Driver::take_inputs() {
-  for (protocol::Input flush = protocol::Flush{}; !is_closed_;) {
+  while (!is_closed_) {
     take_queued();
-    step(flush);
+    if (protocol_.wants_flush()) {
+      protocol::Input flush = protocol::Flush{};
+      step(flush);
+    }
     if (is_closed_ || has_queued()) continue;
     std::optional<protocol::Input> input = clients().next_input();
     if (!input) break;
@@ -127,18 +130,25 @@ void Driver::take_inputs() {
   step(ended);
 }
 
-/// Each item leaves its queue first, because close() empties the queues.
 void Driver::take_queued() {
+  take_notices();
   while (has_queued()) {
-    if (notices_.empty()) {
-      std::list<protocol::Input> first;
-      first.splice(first.end(), inputs_, inputs_.begin());
-      step(first.front());
-    } else {
-      std::list<Notice> first;
-      first.splice(first.end(), notices_, notices_.begin());
-      dispatch(first.front());
+    inputs_taken_.swap(inputs_);
+    for (protocol::Input& input : inputs_taken_) {
+      step(input);
+      take_notices();
     }
+    inputs_taken_.clear();
+  }
+}
+
+void Driver::take_notices() {
+  while (!notices_.empty()) {
+    notices_taken_.swap(notices_);
+    for (Notice& notice : notices_taken_) {
+      if (!is_closed_) dispatch(notice);
+    }
+    notices_taken_.clear();
   }
 }
 
@@ -150,9 +160,8 @@ void Driver::dispatch(Notice& notice) {
 void Driver::step(protocol::Input& input) {
   if (is_closed_) return;
   const TimePoint now = services_.runtime.now();
-  const CoreStatus before = status();
-  output_.clear();
   if (const Event* const event = protocol_.step(now, input, effects_, output_)) {
+    const CoreStatus& before = protocol_.status_before();
     if (listener_ != nullptr) listener_->on_core_step({*event, effects_, before, status()});
     services_.reporter.on_step(*event, effects_, before, status());
     Step step{*event, effects_, before, now};
@@ -160,11 +169,13 @@ void Driver::step(protocol::Input& input) {
     // The sender holds the messages that rest on a write.
     for (Outgoing& outgoing : effects_.messages) sender_.submit(std::move(outgoing));
   }
+  if (output_.is_empty()) return;
   for (Outgoing& outgoing : output_.messages) sender_.submit(std::move(outgoing));
   for (Event& event : output_.events) deliver(std::move(event));
   for (protocol::Action& action : output_.actions) {
     if (!is_closed_) carry_out(action);
   }
+  output_.clear();
 }
 
 void Driver::carry_out(protocol::Action& action) {
@@ -193,6 +204,8 @@ void Driver::carry_out(protocol::Action& action) {
 void Driver::shrink() {
   effects_ = {};
   output_ = {};
+  for (auto* notices : {&notices_, &notices_taken_}) notices->shrink_to_fit();
+  for (auto* inputs : {&inputs_, &inputs_taken_}) inputs->shrink_to_fit();
   sender_.shrink();
 }
 
@@ -264,6 +277,7 @@ void Driver::close() {
 }
 
 void Driver::release() noexcept {
+  notices_taken_.clear();  // an exception may have left some
   subsystems_.each([](auto& subsystem) { subsystem.release(); });
 }
 

@@ -14,10 +14,10 @@
 #include "node/subsystem.hpp"
 
 #include <cstddef>
-#include <list>
 #include <optional>
 #include <string>
 #include <system_error>
+#include <vector>
 
 namespace libraft::node {
 
@@ -51,7 +51,7 @@ class Driver final : private EventSink {
   /// Between begin_round and end_round, inputs and requests gather. end_round() handles them together.
   void begin_round() { is_gathering_ = true; }
   void end_round();
-  void deliver(protocol::Input input) override;
+  void deliver(protocol::Input&& input) override;
   void take(Request&& request);
   /// See Requests::on_backlog().
   void on_backlog(Duration waited) { clients().on_backlog(waited); }
@@ -83,7 +83,7 @@ class Driver final : private EventSink {
   [[nodiscard]] std::optional<HeldState> hold_state() const { return subsystems_.get<ApplySubsystem>().hold_state(); }
 
  private:
-  void post(Notice notice) override;
+  void post(Notice&& notice) override;
   void wake() override;
   void settle() override;
   void fail(std::error_code error, std::string reason) override;
@@ -95,6 +95,7 @@ class Driver final : private EventSink {
   void run_round() noexcept;
   void take_inputs();
   void take_queued();
+  void take_notices();
   void dispatch(Notice& notice);
   void step(protocol::Input& input);
   void carry_out(protocol::Action& action);
@@ -109,8 +110,11 @@ class Driver final : private EventSink {
   Subsystems<HealthSubsystem, SnapshotSubsystem, LogSubsystem, ApplySubsystem, ClientSubsystem, CampaignSubsystem>
       subsystems_;
 
-  std::list<Notice> notices_;
-  std::list<protocol::Input> inputs_;
+  std::vector<Notice> notices_;
+  std::vector<protocol::Input> inputs_;
+  // A round swaps these with the queues, so that it allocates nothing.
+  std::vector<Notice> notices_taken_;
+  std::vector<protocol::Input> inputs_taken_;
   Effects effects_;
   protocol::Output output_;
   bool is_transport_started_ = false;

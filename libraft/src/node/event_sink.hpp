@@ -25,9 +25,9 @@ struct Activity {
 /// Protocol lane only. No call reaches another subsystem while a round is in progress.
 struct EventSink {
   /// Queues `input` for the protocol, and calls wake().
-  virtual void deliver(protocol::Input input) = 0;
+  virtual void deliver(protocol::Input&& input) = 0;
   /// Queues `notice`, ahead of what deliver() has queued. Outside a round, call wake() or deliver() afterwards.
-  virtual void post(Notice notice) = 0;
+  virtual void post(Notice&& notice) = 0;
   /// Starts a round. Does nothing if one is in progress.
   virtual void wake() = 0;
   /// Looks at the deadlines again, without a round.
@@ -37,7 +37,7 @@ struct EventSink {
   [[nodiscard]] virtual Activity activity() const = 0;
 
   /// Calls post() and wake().
-  void notify(Notice notice) {
+  void notify(Notice&& notice) {
     post(std::move(notice));
     wake();
   }

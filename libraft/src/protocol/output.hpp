@@ -99,6 +99,7 @@ struct Output {
   void log(LogLevel level, fmt::format_string<Args...> text, Args&&... args) {
     actions.emplace_back(Report{level, fmt::format(text, std::forward<Args>(args)...)});
   }
+  [[nodiscard]] bool is_empty() const { return messages.empty() && events.empty() && actions.empty(); }
   void clear();
 };
 

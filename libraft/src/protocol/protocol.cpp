@@ -42,6 +42,7 @@ Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup set
       core_(core::make_core(options.core, start,
                             {options.sleep_interval, options.preferred_leader, setup.gates_campaigns})),
       status_(core_.status()),
+      awaits_voters_(core::awaits_voters(core_)),
       handshake_(options.core, start, std::move(setup.metadata)),
       forwarding_(setup.origin),
       joining_(options, status_),
@@ -73,6 +74,7 @@ const Event* Protocol::step(TimePoint now, Input& input, Effects& effects, Outpu
              input);
   for (core::Notice& notice : out.notices) pass_on(core::step(core_, now, std::move(notice), effects), out);
   out.notices.clear();
+  awaits_voters_ = awaits_voters_ && core::awaits_voters(core_);
   return handled;
 }
 
@@ -87,13 +89,14 @@ const Event* Protocol::step_core(const Context& context, core::Input& input, Eff
   const core::Output wanted = core::step(core_, context.now, input, effects);
   pass_on(wanted, context.out);
   if (event == nullptr || wanted.is_dropped) return nullptr;
-  const CoreStatus before = std::exchange(status_, core_.status());
+  status_before_ = status_;
+  status_ = core_.status();
   if (members_at_ != core_.configuration().at) {
     follow_members();
     context.out.actions.emplace_back(PeersChanged{});
   }
   for (Outgoing& outgoing : effects.messages) handshake_.attach(context, outgoing.message);
-  handshake_.on_step(context, *event, before);
+  handshake_.on_step(context, *event, status_before_);
   if (effects.restore) comparison_.on_restore();
   return event;
 }
@@ -103,7 +106,7 @@ bool Protocol::on_message(const Context& context, const Message& message) {
   const codec::Unpacked unpacked = codec::unpack(message, reads_rpcs_);
   if (unpacked.error) context.out.actions.emplace_back(RpcUnreadable{});
   if (!unpacked.is_for_core) context.out.notices.emplace_back(core::RpcReceived{peer, !is_request(message.body)});
-  if (core::awaits_voters(core_) && is_request(message.body)) handshake_.ask_latecomer(context, peer);
+  if (awaits_voters_ && is_request(message.body)) handshake_.ask_latecomer(context, peer);
   handshake_.on_message(context, message);
   for (const rpc::Rpc& rpc : unpacked.rpcs) {
     if (!handshake_.on_rpc(context, rpc)) return false;
@@ -137,7 +140,7 @@ void Protocol::on_tick(const Context& context) {
 
 void Protocol::on_flush(const Context& context) {
   forwarding_.flush(context);
-  if (core::awaits_voters(core_) && handshake_.have_all_answered(context)) {
+  if (awaits_voters_ && handshake_.have_all_answered(context)) {
     context.out.notices.emplace_back(core::VotersAnswered{});
   }
 }

@@ -37,13 +37,16 @@ class LIBRAFT_EXPORT Protocol {
   /// Handles one input, whose data it may take, and adds to `out`. If the core has handled an event, it replaces the
   /// contents of `effects` and returns the event, which lies in `input`. Otherwise it returns null.
   const Event* step(TimePoint now, Input& input, Effects& effects, Output& out);
+  /// Returns false if a Flush would do nothing.
+  [[nodiscard]] bool wants_flush() const { return !forwarding_.is_idle() || awaits_voters_; }
   /// Returns when to pass the next Tick.
   [[nodiscard]] TimePoint next_deadline() const;
 
   [[nodiscard]] const Identity& self() const { return self_; }
   [[nodiscard]] const Core& core() const { return core_; }
-  /// That of the core after its last event.
+  /// That of the core after its last event, and before it.
   [[nodiscard]] const CoreStatus& status() const { return status_; }
+  [[nodiscard]] const CoreStatus& status_before() const { return status_before_; }
   /// Returns the nodes that the transport must reach, with their addresses.
   [[nodiscard]] Configuration peers() const;
   [[nodiscard]] const Addresses& addresses() const { return addresses_; }
@@ -66,7 +69,9 @@ class LIBRAFT_EXPORT Protocol {
   bool reads_rpcs_;
   Core core_;
   CoreStatus status_;
-  LogId members_at_;  // of the configuration that `addresses_` has
+  CoreStatus status_before_;
+  bool awaits_voters_;  // see core::awaits_voters()
+  LogId members_at_;    // of the configuration that `addresses_` has
 
   Handshake handshake_;
   RepairSource repair_source_;

@@ -19,14 +19,14 @@ namespace libraft::test {
 
 /// Records the events and failures that a part reports.
 struct RecordingEvents final : node::EventSink {
-  void deliver(protocol::Input input) override {
+  void deliver(protocol::Input&& input) override {
     const auto* const for_core = std::get_if<core::Input>(&input);
     const auto* const event = for_core == nullptr ? nullptr : std::get_if<Event>(for_core);
     if (event == nullptr) return;
     events.push_back(*event);
     if (on_event) on_event(events.back());
   }
-  void post(node::Notice notice) override {
+  void post(node::Notice&& notice) override {
     if (auto* input = std::get_if<protocol::Input>(&notice)) return deliver(std::move(*input));
     if (on_notice) on_notice(notice);
   }

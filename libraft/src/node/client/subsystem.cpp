@@ -161,10 +161,13 @@ void ClientSubsystem::answer_commands() {
                                                 submissions_.end(call.ticket, call.error, std::move(call.result)));
     }
   }
-  for (StateAdvanced& applied : std::exchange(applied_, {})) {
+  std::vector<StateAdvanced> all = std::exchange(applied_, {});
+  for (StateAdvanced& applied : all) {
     applied.runs.empty() ? pending_.on_entries_skipped(applied.last) : answer_proposals(applied, now);
     pending_.on_applied(applied.last);
   }
+  all.clear();
+  applied_.swap(all);  // keeps the memory
 }
 
 void ClientSubsystem::answer_proposals(StateAdvanced& applied, TimePoint now) {
