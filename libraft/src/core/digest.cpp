@@ -95,6 +95,7 @@ void add_progress(Hasher& hasher, const Progress& progress) {
   hasher.add(progress.is_caught_up() ? 1 : 0);
   hasher.add(progress.is_caught_up() ? 0 : progress.round_last().value);
   hasher.add(progress.match().value);
+  hasher.add(progress.acknowledged().value);
   hasher.add(progress.next().value);
   hasher.add(progress.told_commit().value);
   hasher.add(progress.awaited_commit().value);

@@ -105,6 +105,7 @@ bool Progress::refused(LogIndex rejected, LogIndex agreeing) {
 void Progress::entries_lost(LogIndex kept, std::uint64_t round) {
   RAFT_ASSERT(kept < match_, "a follower that has everything it acknowledged lost nothing");
   RAFT_ASSERT(round > suspicion_round_, "acknowledgements from before the loss echo an earlier round");
+  lost_match_ = acknowledged();
   match_ = {};
   told_commit_ = {};
   next_ = libraft::next(kept);

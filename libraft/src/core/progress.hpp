@@ -157,6 +157,8 @@ class Progress {
   }
   /// The follower lost entries and has at most those up to `kept`. Starts over with it; `round` has just begun.
   void entries_lost(LogIndex kept, std::uint64_t round);
+  /// The last entry that the follower has ever acknowledged, even if it has lost it since.
+  [[nodiscard]] LogIndex acknowledged() const { return std::max(match_, lost_match_); }
   /// False for an acknowledgement from before a loss.
   [[nodiscard]] bool is_current(std::uint64_t round) const { return round >= first_round_; }
   [[nodiscard]] std::uint64_t first_round() const { return first_round_; }
@@ -216,6 +218,7 @@ class Progress {
   std::optional<Round> round_;
   bool has_caught_up_ = false;
   LogIndex match_;
+  LogIndex lost_match_;  ///< `match` before the follower lost entries
   LogIndex next_;
   LogIndex told_commit_;
   LogIndex awaited_commit_;

@@ -104,8 +104,9 @@ void send_empty_append(Context& context, NodeId to, Progress& progress, LogIndex
   const TermAt term = state.log.term_at(index);
   const bool is_known = progress.state() != ProgressState::snapshot && std::holds_alternative<Term>(term);
   if (is_known) before = {index, std::get<Term>(term)};
-  const LogIndex commit = std::min(state.applying.commit, progress.match());
-  progress.commit_told(commit);
+  // After a torn write and a further restart, only this tells the follower which entries its vote must protect.
+  const LogIndex commit = std::min(state.applying.commit, progress.acknowledged());
+  progress.commit_told(std::min(commit, progress.match()));
   send(context, to, AppendEntries{state.term, before, {}, commit, context.leader()->read_sequence},
        Rests::on_term_write);
 }
