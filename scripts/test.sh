@@ -265,6 +265,10 @@ stage_simulate() {
 stage_explore() {
   local bound bounds=(two-terms-quick elected-quick members-quick disks) at_once=$jobs failed=0
   [ "$mode" != full ] || bounds=(two-terms elected members disks) at_once=1 # these need much memory
+  for bound in torn-writes patience repair rollback connections; do
+    [ "$mode" = full ] || bound+=-quick
+    bounds+=("$bound")
+  done
   use_huge_pages
   # shellcheck disable=SC2016  # the inner shell expands these
   printf '%s\n' "${bounds[@]}" | xargs -P "$at_once" -n 1 \

@@ -1,6 +1,7 @@
 #include "explorer/bounds.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <deque>
 #include <utility>
 
@@ -125,6 +126,127 @@ std::vector<ScriptLine> twin_admitted(const std::vector<ScriptLine>& then) {
   return script;
 }
 
+using Script = std::vector<ScriptLine>;
+
+Script operator+(Script first, const Script& then) {
+  first.insert(first.end(), then.begin(), then.end());
+  return first;
+}
+
+ScriptLine happens(Happening what, std::uint8_t node, std::uint8_t argument = 0) {
+  return {Action::happen, what, node, 0, argument};
+}
+
+Shape with_metadata(bool pre_vote) {
+  Shape shape = three(pre_vote);
+  shape.has_metadata = true;
+  return shape;
+}
+
+Shape with_patience() {
+  Shape shape = with_metadata(true);
+  shape.has_patience = true;
+  return shape;
+}
+
+Limits with_fault(Happening fault, Limits limits) {
+  limits.faults |= bit_of(fault);
+  return limits;
+}
+
+Limits with_rounds(std::uint8_t rounds, Limits limits) {
+  limits.rounds = rounds;
+  return limits;
+}
+
+/// A node restarts with a fault, and its peers see the new start.
+Script restarts(Happening fault, std::uint8_t node, std::uint8_t argument) {
+  return {loses_all(), happens(fault, node, argument), settle(node, node == 1 ? 2 : 1), settle(node, node == 3 ? 2 : 3),
+          loses_all()};
+}
+
+Script is_damaged(std::uint8_t node, std::uint8_t index) {
+  return {happens(Happening::damage, node, index), loses_all()};
+}
+
+/// Node 2 leads term 2. Its no-op, entry 2, is committed, and only node 1 has it too.
+Script on_two_disks() {
+  return {times_out(2), settle(2, 1), loses_all()};
+}
+
+Script torn() {
+  return on_two_disks() + restarts(Happening::tear, 1, 1);
+}
+
+/// A command follows the no-op, and a torn write takes both from node 1. It gets entry 2 again, so its storage forgets
+/// the torn write, and crashes.
+Script restarted_after_torn_write() {
+  const ScriptLine sends_again{Action::settle_in_memory, Happening::deliver, 2, 1};
+  return on_two_disks() + Script{happens(Happening::propose, 2, 1), settle(2, 1)} + restarts(Happening::tear, 1, 1) +
+         Script{sends_heartbeats(2), sends_again, sends_heartbeats(2), sends_again} + restarts(Happening::crash, 1, 1);
+}
+
+/// Node 1 leads term 2, and nobody else has its no-op.
+Script on_one_disk() {
+  return {times_out(1), settle_votes(3, 1), loses_all()};
+}
+
+/// Then node 2 leads term 3, replaces that entry by its own, and commits it. A torn write brings the old one back.
+Script replaced_entry_returns() {
+  return on_one_disk() + Script{times_out(2), loses_all(), times_out(2), settle_votes(3, 2), settle(2, 1)} +
+         restarts(Happening::tear, 1, kUndoTruncation);
+}
+
+/// Both peers see a start of node 1 that the copy of its disk lacks.
+Script copied() {
+  return Script{happens(Happening::back_up, 1)} + restarts(Happening::crash, 1, 0);
+}
+
+std::vector<Bound> recovery_bounds() {
+  const Shape free = with_metadata(false), patient = with_patience();
+  constexpr Coverage kSurvived = kCommittedEntryLost | kVoteWithheld | kLeaderElected;
+  const Limits no_election = within({2, 1, 0, 0}), election = within({3, 1, 0, 0});
+  const Script both_damaged = restarted_after_torn_write() + is_damaged(1, 1) + is_damaged(2, 3);
+  return {
+      {"torn-writes",
+       "a torn write takes committed entries from one of their two disks",
+       {{"a restart after the torn write", free, restarted_after_torn_write(), election, kSurvived},
+        {"an entry on two disks, 1 torn write", free, on_two_disks(), with_fault(Happening::tear, election),
+         kSurvived}}},
+      {"patience",
+       "the patience after a torn write is finite, and the voter with the intact copy does not stay away",
+       {{"that voter campaigns", patient, torn() + Script{loses_quorum(2)}, election, kSurvived | kPatienceEnded},
+        {"that voter repairs an older entry", patient, torn() + is_damaged(2, 1), election,
+         kSurvived | kEntryFetched}}},
+      {"repair",
+       "an entry cannot be read, alone or after a torn write",
+       {{"an entry on two disks, 1 damaged entry", free, on_two_disks(),
+         with_rounds(2, with_fault(Happening::damage, no_election)), kEntryFetched},
+        {"an entry on one disk is damaged", free, on_one_disk() + is_damaged(1, 2), with_rounds(2, election),
+         kDroppedAsMinority},
+        {"one copy is torn, the other one damaged, and both nodes repair", free, both_damaged,
+         with_rounds(2, no_election), kCommittedEntryLost | kLossAdmitted},
+        {"a torn write brings a replaced entry back, which is damaged", free,
+         replaced_entry_returns() + is_damaged(1, 2), with_rounds(1, within({4, 1, 0, 0})),
+         kSurvived | kDroppedByLeader}}},
+      {"rollback",
+       "a node starts from an old copy of its disk",
+       {{"an entry on two disks, 1 rollback", free, copied() + on_two_disks(),
+         with_fault(Happening::roll_back, election), kCommittedEntryLost | kRollbackDetected | kLeaderElected}}},
+      {"connections",
+       "a leader or its follower loses the connection",
+       {{"a leader, 1 proposal, 1 lost connection", three(true), elected(),
+         with_fault(Happening::connection_lost, within({2, 1, 1, 0})), kElectionHurried | kLeaderElected}}},
+  };
+}
+
+Bound quick_form(Bound bound) {
+  bound.name += "-quick";
+  bound.about += "; up to the last election";
+  for (Start& start : bound.starts) start.limits.ends_with_election = true;
+  return bound;
+}
+
 std::vector<Bound> make_bounds() {
   const Shape free = three(false), shipped = three(true);
   const Start voter_with_learner{"a voter and a learner", voter_and_learner(), {}, within({3, 2, 1, 1})};
@@ -185,23 +307,25 @@ std::vector<Bound> make_bounds() {
 }
 
 /// Sent messages wait in a separate queue, because a script has no limit on messages.
-class Script {
+class ScriptRun {
  public:
-  Script(const Cluster& cluster, World world) : cluster_(cluster), world_(world), start_(world) {}
+  ScriptRun(const Cluster& cluster, World world) : cluster_(cluster), world_(world), start_(world) {}
 
   void run(const ScriptLine& line) {
     switch (line.action) {
       case Action::happen:
-        return happen({line.what, line.node, 0});
+        return happen({line.what, line.node, line.argument});
       case Action::settle:
       case Action::settle_late:
       case Action::settle_votes:
+      case Action::settle_in_memory:
         return settle(line.node, line.other, line.action);
       case Action::lose_all:
         return under_way_.clear();
     }
   }
   [[nodiscard]] const World& world() const { return world_; }
+  [[nodiscard]] Coverage coverage() const { return coverage_; }
   /// The first that was found.
   [[nodiscard]] const std::optional<Violation>& violation() const { return violation_; }
 
@@ -216,13 +340,15 @@ class Script {
     const Successor next = cluster_.after(world_, move, sent);
     world_ = next.world;
     world_.crashes = world_.proposals = world_.reads = world_.changes = 0;
+    world_.faults = 0;
+    coverage_ |= static_cast<Coverage>(next.coverage & ~kLeaderElected);
     path_.push_back({move, world_});
     if (next.violation != nullptr && !violation_) violation_ = Violation{next.violation, start_, path_};
     under_way_.insert(under_way_.end(), sent.begin(), sent.end());
   }
 
   void settle(std::uint8_t node, std::uint8_t other, Action action) {
-    bool is_late = action != Action::settle;
+    bool is_late = action == Action::settle_late || action == Action::settle_votes;
     const auto goes = [&](MessageKey key, std::uint8_t from, std::uint8_t to) {
       const KnownMessage& message = cluster_.catalogue().message(key);
       if (action == Action::settle_votes && std::holds_alternative<AppendEntries>(message.message.body)) return false;
@@ -233,7 +359,7 @@ class Script {
     while (!violation_) {
       if (is_writing(node)) {
         happen({Happening::write_completes, node, 0});
-      } else if (is_writing(other)) {
+      } else if (is_writing(other) && action != Action::settle_in_memory) {
         happen({Happening::write_completes, other, 0});
       } else if (const auto found = std::find_if(under_way_.begin(), under_way_.end(), is_between);
                  found != under_way_.end()) {
@@ -250,6 +376,7 @@ class Script {
   const Cluster& cluster_;
   World world_;
   World start_;
+  Coverage coverage_ = 0;
   std::vector<PathStep> path_;
   std::optional<Violation> violation_;
   std::deque<MessageKey> under_way_;
@@ -258,7 +385,11 @@ class Script {
 }  // namespace
 
 const std::vector<Bound>& bounds() {
-  static const std::vector<Bound> all = make_bounds();
+  static const std::vector<Bound> all = [] {
+    std::vector<Bound> both = make_bounds();
+    for (const Bound& bound : recovery_bounds()) both.insert(both.end(), {bound, quick_form(bound)});
+    return both;
+  }();
   return all;
 }
 
@@ -270,18 +401,24 @@ const Bound* find_bound(std::string_view name) {
 
 Scripted scripted(Catalogue& catalogue, const Start& start) {
   const Cluster cluster(catalogue, start.limits);
-  Script script(cluster, cluster.boot());
+  ScriptRun script(cluster, cluster.boot());
   for (const ScriptLine& line : start.script) {
     if (!script.violation()) script.run(line);
   }
-  return {script.world(), script.violation()};
+  return {script.world(), script.violation(), script.coverage()};
 }
 
 SearchResult explore(Catalogue& catalogue, const Start& start, const SearchLimits& limits) {
   const Scripted begin = scripted(catalogue, start);
-  if (!begin.violation) return search(Cluster(catalogue, start.limits), begin.world, limits);
   SearchResult result;
   result.violation = begin.violation;
+  if (!begin.violation) result = search(Cluster(catalogue, start.limits), begin.world, limits);
+  result.coverage |= begin.coverage;
+  if (const auto missed = static_cast<Coverage>(start.must_reach & ~result.coverage);
+      result.is_complete && missed != 0) {
+    const std::string_view name = kCoverageNames.at(static_cast<std::size_t>(std::countr_zero(missed)));
+    result.violation = Violation{"coverage: " + std::string(name), begin.world, {}};
+  }
   return result;
 }
 

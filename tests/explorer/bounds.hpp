@@ -6,20 +6,23 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
 namespace libraft::testkit::explore {
 
 /// A move of a script. Messages are delivered in the order in which they were sent. With `settle_late`, a long time
-/// passes at `node` before it gets the first one. `settle_votes` is the same, but appends wait.
+/// passes at `node` before it gets the first one. `settle_votes` is the same, but appends wait. With
+/// `settle_in_memory`, the writes of `other` do not complete.
 struct ScriptLine {
-  enum class Action { happen, settle, settle_late, settle_votes, lose_all };
+  enum class Action { happen, settle, settle_late, settle_votes, settle_in_memory, lose_all };
   Action action = Action::happen;
   Happening what = Happening::election_timeout;
   std::uint8_t node = 0;
   std::uint8_t other =
       0;  ///< of `settle`: messages between the two arrive and their writes complete, until none is left
+  std::uint8_t argument = 0;  ///< of `happen`
 };
 
 /// A cluster, the script that leads to the start of the search, and the limits of the search.
@@ -28,11 +31,12 @@ struct Start {
   Shape shape;
   std::vector<ScriptLine> script;
   Limits limits;
+  Coverage must_reach = 0;  ///< in the script or in the search
 };
 
 struct Bound {
-  std::string_view name;
-  std::string_view about;
+  std::string name;
+  std::string about;
   std::vector<Start> starts;
 };
 
@@ -44,10 +48,11 @@ struct Bound {
 struct Scripted {
   World world;
   std::optional<Violation> violation;
+  Coverage coverage = 0;
 };
 [[nodiscard]] Scripted scripted(Catalogue& catalogue, const Start& start);
 
-/// Runs the script and starts the search from there.
+/// Runs the script and starts the search from there. A complete search that misses Start::must_reach is a violation.
 [[nodiscard]] SearchResult explore(Catalogue& catalogue, const Start& start, const SearchLimits& limits);
 
 }  // namespace libraft::testkit::explore

@@ -45,7 +45,7 @@ HashOfNaming hashes_of(const std::vector<Renaming>& namings, const Value& hash_w
 Catalogue::Catalogue(const Shape& shape, Options options)
     : shape_(shape),
       options_(options),
-      namings_(all_namings(shape, options.uses_symmetry && shape.voters <= 3 && !shape.has_twin)),
+      namings_(all_namings(shape, options.uses_symmetry && shape.voters <= 3 && !shape.records_disks())),
       messages_(1) {}
 
 NodeKey Catalogue::boot(std::uint64_t id) {
@@ -53,9 +53,14 @@ NodeKey Catalogue::boot(std::uint64_t id) {
 }
 
 NodeKey Catalogue::add(NodeModel model) {
-  const HashOfNaming hash = hashes_of(namings_, [&](const Renaming& names) { return model.hash(names); });
+  HashOfNaming hash = hashes_of(namings_, [&](const Renaming& names) { return model.hash(names); });
   const auto fresh = static_cast<NodeKey>(nodes_.size());
-  const NodeKey key = node_positions_.find_or_insert(hash[0], fresh);
+  NodeKey key = node_positions_.find_or_insert(hash[0], fresh);
+  // States that differ only in the repair get the next free hash. They have only one naming.
+  while (key != fresh && nodes_[key].model.repair() != model.repair()) {
+    hash[0] = mixed(hash[0] + 1);
+    key = node_positions_.find_or_insert(hash[0], fresh);
+  }
   if (key == fresh) {
     summaries_.push_back({hash, model.view()});
     nodes_.push_back({std::move(model), nullptr});
@@ -73,8 +78,9 @@ MessageKey Catalogue::add(Message message) {
     KnownMessage known;
     known.hash = hash;
     const Routing& route = message.route;
-    known.from = static_cast<std::uint8_t>(std::max(route.from.value, route.from_incarnation.value));
-    known.to = static_cast<std::uint8_t>(std::max(route.to.value, route.to_incarnation.value));
+    known.from =
+        static_cast<std::uint8_t>(std::max(route.from.value, shape_.has_twin ? route.from_incarnation.value : 0));
+    known.to = static_cast<std::uint8_t>(std::max(route.to.value, shape_.has_twin ? route.to_incarnation.value : 0));
     known.reaches_twin = shape_.has_twin && route.to == NodeId{1} && route.to_incarnation == Incarnation{};
     known.asks_for_vote =
         std::holds_alternative<PreVote>(message.body) || std::holds_alternative<RequestVote>(message.body);
@@ -86,7 +92,7 @@ MessageKey Catalogue::add(Message message) {
 
 const KnownStep& Catalogue::step(NodeKey node, Happening what, std::uint32_t argument) {
   const std::uint64_t key =
-      mixed(std::uint64_t{node} << 32 | std::uint64_t{argument} << 4 | static_cast<std::uint64_t>(what));
+      mixed(std::uint64_t{node} << 32 | std::uint64_t{argument} << 8 | static_cast<std::uint64_t>(what));
   const auto fresh = static_cast<std::uint32_t>(steps_.size());
   const std::uint32_t position = step_positions_.find_or_insert(key, fresh);
   if (position == fresh) {
@@ -103,6 +109,8 @@ KnownStep Catalogue::compute(NodeModel model, Happening what, std::uint32_t argu
   Outcome outcome = model.happen(what, argument, is_delivery ? &messages_[argument].message : nullptr);
   KnownStep step;
   step.violation = std::move(outcome.violation);
+  step.coverage = outcome.coverage;
+  step.has_ticked = outcome.has_ticked;
   step.reads = std::move(outcome.reads);
   for (Message& message : outcome.sent) step.sent.push_back(add(std::move(message)));
   std::sort(step.sent.begin(), step.sent.end());

@@ -52,6 +52,8 @@ struct KnownStep {
   std::vector<MessageKey> sent;
   std::vector<ReadOutcome> reads;
   std::string violation;
+  Coverage coverage = 0;
+  bool has_ticked = false;
 };
 
 class Catalogue {

@@ -29,12 +29,14 @@ bool all_logs_match(const Look& look, const NodeView& changed) {
 }
 
 /// iS6: on the disks of a quorum. The voters are those that the log `members` names. A disk that has lost entries still
-/// votes as if it had them, so it counts.
+/// votes as if it had them, so it counts. After a torn write or a rollback, iS5 shows whether that holds.
 bool is_on_quorum(const Look& look, PackedLog members, PackedLog prefix) {
   std::uint32_t holders = 0;
   for (std::size_t i = 0; i < look.size(); ++i) {
     const NodeView& node = look.node(i);
-    if (node.disk.prefix(prefix.size()) == prefix || node.lost.prefix(prefix.size()) == prefix) holders |= 1u << i;
+    const auto holds = [&](PackedLog log) { return log.prefix(prefix.size()) == prefix; };
+    if (holds(node.disk) || holds(node.lost) || holds(node.forgotten)) holders |= 1u << i;
+    if (holds(node.disk) && node.is_new_incarnation) holders |= 1u << (look.catalogue.shape().second_incarnation() - 1);
   }
   return is_quorum(look.catalogue.shape(), members, holders);
 }
@@ -152,6 +154,13 @@ const char* check_reads(const Look& look, World& world, const NodeView& node, co
 
 }  // namespace
 
+bool loses_committed(const World& world, const NodeView& before, const NodeView& after) {
+  if (before.disk == after.disk) return false;
+  std::size_t held = std::min(before.disk.size(), world.committed.size());
+  while (before.disk.prefix(held) != world.committed.prefix(held)) --held;
+  return after.disk.prefix(held) != world.committed.prefix(held);
+}
+
 const char* check(const Catalogue& catalogue, World& world, NodeKey before, std::size_t node, const KnownStep& step) {
   const Look look{catalogue, world};
   const NodeView& now = look.node(node);
@@ -164,6 +173,10 @@ const char* check(const Catalogue& catalogue, World& world, NodeKey before, std:
   }
   if (broken == nullptr && !leaders_are_complete(look)) broken = "iS5: a leader has all that is committed";
   if (broken == nullptr) broken = check_acknowledgements(look, now, step);
+  if (broken == nullptr && catalogue.view(before).is_repairing && now.lost == PackedLog{} &&
+      loses_committed(world, catalogue.view(before), now)) {
+    broken = "iD9: a repair drops no committed entry";
+  }
   note_answers(look, world, now, step);
   if (broken == nullptr) broken = check_reads(look, world, now, step);
   return broken;

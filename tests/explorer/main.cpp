@@ -47,8 +47,8 @@ class Stopwatch {
 
 void list_bounds() {
   for (const Bound& bound : bounds()) {
-    fmt::print("{:15} {}\n", bound.name, bound.about);
-    for (const Start& start : bound.starts) fmt::print("{:15}   from {}\n", "", start.name);
+    fmt::print("{:17} {}\n", bound.name, bound.about);
+    for (const Start& start : bound.starts) fmt::print("{:17}   from {}\n", "", start.name);
   }
 }
 
@@ -59,6 +59,9 @@ void explore_start(const Start& start, const SearchLimits& limits, Total& total)
   fmt::print("from {}: {} states, depth {}, {} transitions, {} states of nodes, {} messages, {:.1f} s, {}\n",
              start.name, result.states, result.depth, result.transitions, catalogue.nodes(), catalogue.messages(),
              stopwatch.seconds(), result.is_complete ? "complete" : "not complete");
+  for (std::size_t bit = 0; bit < kCoverageNames.size(); ++bit) {
+    if ((start.must_reach & result.coverage & 1U << bit) != 0) fmt::print("  reached: {}\n", kCoverageNames.at(bit));
+  }
   if (result.violation) {
     ++total.violations;
     fmt::print("\nviolation: {}\n{}\n", result.violation->rule, scenario(catalogue, *result.violation));

@@ -41,7 +41,7 @@ Configuration configuration_after(const Shape& shape, std::uint8_t change) {
 
 /// Each joint consensus exchanges the incarnations of node 1. Returns the one among the new voters, and the other one.
 std::pair<std::size_t, std::size_t> twins_after(const Shape& shape, PackedLog log) {
-  std::pair<std::size_t, std::size_t> twins{1, shape.size()};
+  std::pair<std::size_t, std::size_t> twins{1, shape.second_incarnation()};
   for (std::size_t index = 1; index <= log.size(); ++index) {
     if ((log.at(index) & 0xf) == PackedLog::kJoint) std::swap(twins.first, twins.second);
   }
@@ -56,6 +56,7 @@ Configuration configuration_with_twin(const Shape& shape, PackedLog log) {
   };
   const auto [incoming, outgoing] = twins_after(shape, log);
   Configuration configuration;
+  if (shape.has_metadata) configuration.versions.cluster = kNotesClusterVersion;
   configuration.founder = shape.incarnation_of(1);
   configuration.voters = voters_with(incoming);
   if (newest_change(log) == PackedLog::kJoint) configuration.outgoing_voters = voters_with(outgoing);
@@ -73,7 +74,7 @@ Membership goal_of(const Shape& shape) {
 }
 
 Configuration configuration_of(const Shape& shape, NodeId id, PackedLog log) {
-  if (shape.has_twin) return configuration_with_twin(shape, log);
+  if (shape.records_disks()) return configuration_with_twin(shape, log);
   const std::uint8_t change = newest_change(log);
   const bool is_new = id.value > shape.voters + shape.learners;
   return change == 0 && is_new ? Configuration{} : configuration_after(shape, change);
@@ -93,7 +94,7 @@ bool is_quorum(const Shape& shape, PackedLog log, std::uint32_t nodes) {
     return 2 * std::popcount(nodes & voters) > std::popcount(voters);
   };
   const std::uint8_t change = newest_change(log);
-  if (shape.has_twin) {
+  if (shape.records_disks()) {
     const auto [incoming, outgoing] = twins_after(shape, log);
     const auto voters_with = [&](std::size_t first) { return (old_voters & ~1u) | 1u << (first - 1); };
     return has_majority(voters_with(incoming)) && (change != PackedLog::kJoint || has_majority(voters_with(outgoing)));

@@ -20,14 +20,20 @@ struct Shape {
   /// A second incarnation of node 1 runs too, with an empty disk. It is known as the node after all others. The voters
   /// begin with recorded disks and one entry of term 1. Only with voters, and without a change.
   bool has_twin = false;
+  /// The nodes keep metadata, exchange handshakes and repair their disks. They begin like the voters beside a twin, and
+  /// only with three voters. After a rollback, node 1 becomes the incarnation that the twin would be.
+  bool has_metadata = false;
+  bool has_patience = false;  ///< CoreOptions::torn_write_patience is finite; only with metadata
   bool pre_vote = true;
   bool disks_lie = false;  ///< a deliberate bug: disks report writes that they have not done
 
   [[nodiscard]] std::size_t size() const { return voters + learners + newcomers + (has_twin ? 1 : 0); }
   [[nodiscard]] bool is_twin(std::uint64_t node) const { return has_twin && node == size(); }
+  [[nodiscard]] bool records_disks() const { return has_twin || has_metadata; }
   /// The id and the incarnation that the cores see.
   [[nodiscard]] NodeId id_of(std::uint64_t node) const { return {is_twin(node) ? 1 : node}; }
-  [[nodiscard]] Incarnation incarnation_of(std::uint64_t node) const { return {has_twin ? node : 0}; }
+  [[nodiscard]] Incarnation incarnation_of(std::uint64_t node) const { return {records_disks() ? node : 0}; }
+  [[nodiscard]] std::uint64_t second_incarnation() const { return voters + 1; }
   [[nodiscard]] bool is_in_goal(std::size_t id) const { return id + goal > size(); }
 };
 

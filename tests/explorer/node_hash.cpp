@@ -1,5 +1,8 @@
+#include "base/digest.hpp"
 #include "explorer/hashing.hpp"
 #include "explorer/node_model.hpp"
+
+#include <algorithm>
 
 namespace libraft::testkit::explore {
 
@@ -19,6 +22,35 @@ void add(Hash& hash, const Entries& entries) {
 
 void add(Hash& hash, const HardState& state, const Renaming& names) {
   hash.add(state.term.value).add(state.vote ? renamed(*state.vote, names) + 1 : 0);
+}
+
+void add(Hash& hash, std::string_view bytes) {
+  hash.add(base::digest64(bytes));
+}
+
+void add(Hash& hash, const Disk& disk, const Renaming& names) {
+  add(hash, disk.hard_state, names);
+  hash.add(disk.log.bits).add(disk.lost.bits).add(disk.replaced.bits).add(disk.is_torn).add(disk.unreadable);
+  add(hash, disk.metadata);
+}
+
+/// The digest of a core has no times, but these decide about votes. Whole ticks keep their number finite.
+void add_times(Hash& hash, const Core& core, TimePoint now) {
+  const core::State& state = core::state_of(core);
+  if (!state.suspicion) return;
+  const core::Suspicion& suspicion = *state.suspicion;
+  const Duration timeout = state.options.election_timeout;
+  const auto ticks = [&](Duration time) {
+    return static_cast<std::uint64_t>(std::clamp<Duration::rep>(time / (2 * timeout), 0, kPatienceTicks + 1));
+  };
+  hash.add(core.next_deadline() <= now).add(suspicion.named_since.has_value());
+  hash.add(now - suspicion.named_since.value_or(now) >= timeout);
+  if (state.options.torn_write_patience == Duration::max()) return;
+  hash.add(ticks(suspicion.until - suspicion.waited));
+  hash.add(suspicion.answered == TimePoint::min() ? 0 : 1 + ticks(std::min(now - suspicion.answered, 4 * timeout)));
+  for (const auto& [disk, log] : suspicion.present) {
+    if (log.until > suspicion.waited) hash.add(disk.id.value).add(ticks(log.until - suspicion.waited));
+  }
 }
 
 /// The bodies of messages, without the term.
@@ -63,14 +95,22 @@ std::uint64_t hash_of(const Message& message, const Renaming& names) {
   hash.add(message.route.from_incarnation.value).add(message.route.to_incarnation.value);
   hash.add(message.body.index()).add(term_of(message.body).value);
   std::visit(AddBody{hash}, message.body);
+  add(hash, message.note.view());
   return hash.value();
 }
 
 std::uint64_t NodeModel::hash(const Renaming& names) const {
   Hash hash;
-  hash.add(core::protocol_digest(core_, names)).add(shape_.incarnation_of(id_.value).value);
-  add(hash, disk_.hard_state, names);
-  hash.add(log_.bits).add(disk_.log.bits).add(disk_.lost.bits).add(acknowledged_.bits);
+  hash.add(core::protocol_digest(core(), names)).add(shape_.incarnation_of(id_.value).value);
+  add(hash, disk_, names);
+  hash.add(log_.bits).add(acknowledged_.bits);
+  if (shape_.has_metadata) {
+    hash.add(repair_.has_value()).add(rounds_).add(lives_).add(forgotten_.bits).add(backup_.has_value());
+    if (backup_) add(hash, *backup_, names);
+    add_times(hash, core(), now_);
+    hash.add(static_cast<std::uint64_t>(absence_.silence + 1));
+    for (const int ticks : absence_.away) hash.add(static_cast<std::uint64_t>(ticks));
+  }
   hash.add(writes_.size());
   for (const PersistBatch& write : writes_) {
     hash.add(write.hard_state.has_value());

@@ -5,6 +5,7 @@
 #include <libraft/error.hpp>
 
 #include <algorithm>
+#include <array>
 #include <limits>
 #include <utility>
 
@@ -16,46 +17,30 @@ namespace {
 constexpr Duration kElectionTimeout = std::chrono::seconds(1000);
 constexpr Duration kHeartbeatInterval = std::chrono::milliseconds(1);
 
-CoreOptions options_of(const Shape& shape) {
-  CoreOptions options;
-  options.election_timeout = kElectionTimeout;
-  options.heartbeat_interval = kHeartbeatInterval;
-  options.pre_vote = shape.pre_vote;
-  options.snapshot_after_bytes = 0;
-  return options;
-}
-
-std::vector<LogId> term_runs(PackedLog log) {
-  std::vector<LogId> runs;
-  for (std::size_t index = 1; index <= log.size(); ++index) {
-    if (runs.empty() || runs.back().term.value != log.term_at(index)) runs.emplace_back();
-    runs.back() = {{index}, {log.term_at(index)}};
-  }
-  return runs;
-}
-
-Core recovered_core(const Shape& shape, NodeId id, const Disk& disk, TimePoint now) {
-  CoreStart start;
-  start.now = now;
-  start.seed = id.value;
-  RecoveredState& recovered = start.recovered;
-  recovered.identity.node = shape.id_of(id.value);
-  recovered.identity.incarnation = shape.incarnation_of(id.value);
-  recovered.hard_state = disk.hard_state;
-  recovered.last = disk.log.last();
-  recovered.loss.last = disk.lost.last();
-  recovered.term_runs = term_runs(disk.log);
-  for (std::size_t index = 0; index <= disk.log.size(); ++index) {
-    if (index != 0 && !disk.log.is_configuration(index)) continue;
-    const LogId at{{index}, {disk.log.term_at(index)}};
-    recovered.configurations.push_back({at, configuration_of(shape, id, disk.log.prefix(index))});
-  }
-  return Core(options_of(shape), start);
-}
+constexpr Duration kTick = 2 * kElectionTimeout;
 
 /// A cluster with recorded disks has been founded, and empty nodes would only await it.
 Disk first_disk(const Shape& shape, NodeId id) {
-  return shape.has_twin && !shape.is_twin(id.value) ? Disk{{{1}, std::nullopt}, PackedLog{0x10}} : Disk{};
+  if (!shape.records_disks() || shape.is_twin(id.value)) return {};
+  Disk disk{{{1}, std::nullopt}, PackedLog{0x10}};
+  if (!shape.has_metadata) return disk;
+  protocol::Metadata metadata;
+  metadata.founder = shape.incarnation_of(1);
+  for (std::uint64_t peer = 1; peer <= shape.voters; ++peer) {
+    if (peer != id.value) metadata.seen.push_back({{peer}, shape.incarnation_of(peer), {1, 1}});  // the first start
+  }
+  disk.metadata = protocol::encode_metadata(metadata);
+  return disk;
+}
+
+Coverage coverage_between(const core::Marks& before, const core::Marks& after) {
+  const auto is_hit = [&](core::Mark mark) { return after.count(mark) != before.count(mark); };
+  Coverage coverage = 0;
+  if (is_hit(core::Mark::vote_denied_by_suspicion) || is_hit(core::Mark::vote_denied_by_loss))
+    coverage |= kVoteWithheld;
+  if (is_hit(core::Mark::suspicion_timed_out)) coverage |= kPatienceEnded;
+  if (is_hit(core::Mark::leader_connection_lost)) coverage |= kElectionHurried;
+  return coverage;
 }
 
 bool is_of_older_term(const Message& message, Term term) {
@@ -63,6 +48,22 @@ bool is_of_older_term(const Message& message, Term term) {
 }
 
 }  // namespace
+
+const NodeOptions& options_of(const Shape& shape) {
+  static const auto all = [] {
+    std::array<NodeOptions, 4> each;
+    for (std::size_t i = 0; i < each.size(); ++i) {
+      CoreOptions& options = each.at(i).core;
+      options.election_timeout = kElectionTimeout;
+      options.heartbeat_interval = kHeartbeatInterval;
+      options.snapshot_after_bytes = 0;
+      options.pre_vote = (i & 1) != 0;
+      options.torn_write_patience = (i & 2) != 0 ? kPatienceTicks * kTick : Duration::max();
+    }
+    return each;
+  }();
+  return all.at((shape.pre_vote ? 1U : 0U) + (shape.has_patience ? 2U : 0U));
+}
 
 std::size_t parts_of(const PersistBatch& batch) {
   return (batch.hard_state ? 1u : 0u) + (batch.truncate_from ? 1u : 0u) + batch.entries.size();
@@ -75,61 +76,86 @@ void write_parts(Disk& disk, const PersistBatch& batch, std::size_t parts) {
   for (const Entry& entry : batch.entries) {
     if (!take()) return;
     disk.log.append(packed(entry));
+    disk.is_torn = false;
     if (disk.log.last() >= disk.lost.last()) disk.lost = {};
   }
 }
 
-NodeModel::NodeModel(const Shape& shape, NodeId id)
-    : shape_(shape),
-      id_(id),
-      core_(recovered_core(shape, id, first_disk(shape, id), {})),
-      log_(first_disk(shape, id).log),
-      disk_(first_disk(shape, id)) {}
+NodeModel::NodeModel(const Shape& shape, NodeId id) : shape_(shape), id_(id), disk_(first_disk(shape, id)) {
+  Outcome ignored;
+  restart({}, ignored);
+}
 
 Outcome NodeModel::happen(Happening what, std::uint32_t argument, const Message* message) {
   Outcome outcome;
   try {
-    switch (what) {
-      case Happening::deliver_late:
-        now_ += 2 * kElectionTimeout;
-        step(MessageReceived{*message}, outcome);
-        break;
-      case Happening::deliver:
-        step(MessageReceived{*message}, outcome);
-        break;
-      case Happening::election_timeout:
-      case Happening::heartbeat_due:
-        if (core_.next_deadline() != kNever) now_ = std::max(now_, core_.next_deadline());
-        step(TimeAdvanced{}, outcome);
-        break;
-      case Happening::quorum_lost:
-        now_ += 3 * kElectionTimeout;
-        step(TimeAdvanced{}, outcome);
-        break;
-      case Happening::propose:
-        step(Propose{{command_bytes(argument)}, std::nullopt}, outcome);
-        break;
-      case Happening::read:
-        step(ReadIndexRequested{{1}}, outcome);
-        break;
-      case Happening::change_members:
-        step(ChangeRequested{{1}, goal_of(shape_), std::nullopt, false}, outcome);
-        break;
-      case Happening::write_completes:
-        persist_oldest(outcome);
-        break;
-      case Happening::lose_entries:
-        lose_entries(argument, outcome);
-        break;
-      case Happening::crash:
-        crash(argument, outcome);
-        break;
-    }
+    dispatch(what, argument, message, outcome);
+    if (!suspects_loss()) absence_ = {};
     check_core(outcome);
   } catch (const InvariantViolation& violation) {
     outcome.violation = violation.what();
   }
   return outcome;
+}
+
+void NodeModel::dispatch(Happening what, std::uint32_t argument, const Message* message, Outcome& outcome) {
+  switch (what) {
+    case Happening::deliver_late:
+      tick(outcome);
+      return receive(*message, outcome);
+    case Happening::deliver:
+      return receive(*message, outcome);
+    case Happening::election_timeout:
+    case Happening::heartbeat_due:
+      if (suspects_loss() && core().next_deadline() > now_) tick(outcome);
+      if (core().next_deadline() != kNever) now_ = std::max(now_, core().next_deadline());
+      return step(TimeAdvanced{}, outcome);
+    case Happening::quorum_lost:
+      now_ += 3 * kElectionTimeout;
+      return step(TimeAdvanced{}, outcome);
+    case Happening::propose:
+      return step(Propose{{command_bytes(argument)}, std::nullopt}, outcome);
+    case Happening::read:
+      return step(ReadIndexRequested{{1}}, outcome);
+    case Happening::change_members:
+      return step(ChangeRequested{{1}, goal_of(shape_), std::nullopt, false}, outcome);
+    case Happening::write_completes:
+      return persist_oldest(outcome);
+    case Happening::lose_entries:
+      return lose_entries(argument, outcome);
+    case Happening::crash:
+      return crash(argument, outcome);
+    case Happening::connection_lost:
+      return step(PeerChanged{NodeId{argument}, PeerEvent::unreachable}, outcome);
+    case Happening::tear:
+      return tear(argument, outcome);
+    case Happening::damage:
+      disk_.unreadable = argument;
+      return restart({}, outcome);
+    case Happening::back_up:
+      backup_ = disk_;
+      return;
+    case Happening::roll_back:
+      return roll_back(outcome);
+    case Happening::end_round:
+      ++rounds_;
+      now_ = repair_->next_deadline();
+      return begin_round([&](const auto& context) { repair_->on_time(context); }, outcome);
+    case Happening::repeat:
+      return repeat_requests(outcome);
+  }
+}
+
+void NodeModel::tick(Outcome& outcome) {
+  now_ += kTick;
+  absence_.tick();
+  outcome.has_ticked = suspects_loss();
+}
+
+void NodeModel::receive(const Message& message, Outcome& outcome) {
+  if (repair_) return step_repair([&](const auto& context) { repair_->on_message(context, message); }, outcome);
+  if (shape_.has_patience) absence_.on_message(message, forgotten_.last());
+  step(MessageReceived{message}, outcome);
 }
 
 void NodeModel::step(const Event& event, Outcome& outcome) {
@@ -139,9 +165,28 @@ void NodeModel::step(const Event& event, Outcome& outcome) {
   while (!jobs.empty()) {
     const Event next = std::move(jobs.front());
     jobs.pop_front();
-    core_.step(now_, next, effects);
+    protocol::Output out;
+    const core::Marks marks = core::state_of(core()).marks;
+    machines_->step({options_of(shape_), now_, out}, next, effects);
+    outcome.coverage |= coverage_between(marks, core::state_of(core()).marks);
     carry_out(effects, outcome, jobs);
+    carry_out(out, outcome);
   }
+}
+
+void NodeModel::carry_out(protocol::Output& out, Outcome& outcome) {
+  for (const protocol::Action& action : out.actions) {
+    if (const auto* store = std::get_if<protocol::StoreMetadata>(&action); store != nullptr && shape_.has_metadata) {
+      disk_.metadata = store->bytes.view();
+    } else if (const auto* supply = std::get_if<protocol::SupplyEntries>(&action)) {
+      machines_->on_supplied({options_of(shape_), now_, out}, supply->route, read(*supply, outcome));
+    } else if (std::holds_alternative<protocol::Revelation>(action)) {
+      if (forgotten_ == PackedLog{}) outcome.violation = "iS15: only a rolled-back disk takes a new incarnation";
+      outcome.coverage |= kRollbackDetected;
+      return restart({.is_rolled_back = true}, outcome);
+    }
+  }
+  for (Outgoing& outgoing : out.messages) send(std::move(outgoing.message), outcome);
 }
 
 void NodeModel::carry_out(const Effects& effects, Outcome& outcome, std::deque<Event>& jobs) {
@@ -175,18 +220,22 @@ Event NodeModel::log_read(const ReadLog& read) const {
 void NodeModel::release(Outcome& outcome) {
   const auto waits = [&](const Outgoing& out) { return out.after > persisted_; };
   const auto free = std::stable_partition(held_.begin(), held_.end(), waits);
-  for (auto out = free; out != held_.end(); ++out) {
-    check_promise(out->message, outcome);
-    out->message.route.from_incarnation = shape_.incarnation_of(id_.value);
-    outcome.sent.push_back(std::move(out->message));
-  }
+  for (auto out = free; out != held_.end(); ++out) send(std::move(out->message), outcome);
   held_.erase(free, held_.end());
+}
+
+void NodeModel::send(Message message, Outcome& outcome) {
+  check_promise(message, outcome);
+  message.route.from = machines_->identity().node;
+  message.route.from_incarnation = machines_->identity().incarnation;
+  outcome.sent.push_back(std::move(message));
 }
 
 void NodeModel::persist_oldest(Outcome& outcome) {
   const PersistBatch batch = writes_.front();
   writes_.pop_front();
   const HardState before = disk_.hard_state;
+  if (shape_.has_metadata && batch.truncate_from) disk_.replaced = disk_.log;
   if (!shape_.disks_lie) write_parts(disk_, batch, parts_of(batch));
   check_disk(before, outcome);
   persisted_ = batch.id;
@@ -198,11 +247,7 @@ void NodeModel::crash(std::size_t parts, Outcome& outcome) {
   const HardState before = disk_.hard_state;
   if (!writes_.empty()) write_parts(disk_, writes_.front(), parts);
   check_disk(before, outcome);
-  writes_.clear();
-  held_.clear();
-  persisted_ = {};
-  log_ = disk_.log;
-  core_ = recovered_core(shape_, id_, disk_, now_);
+  restart({}, outcome);
 }
 
 void NodeModel::lose_entries(std::size_t kept, Outcome& outcome) {
@@ -213,12 +258,12 @@ void NodeModel::lose_entries(std::size_t kept, Outcome& outcome) {
 }
 
 NodeView NodeModel::view() const {
-  const CoreStatus status = core_.status();
+  const CoreStatus status = core().status();
   NodeView view;
   view.id = static_cast<std::uint8_t>(id_.value);
   view.role = status.role;
   view.knows_leader = status.leader.has_value();
-  view.has_timeout = core_.next_deadline() != kNever;
+  view.has_timeout = !repair_ && core().next_deadline() != kNever;
   view.is_writing = !writes_.empty();
   view.parts = writes_.empty() ? std::uint8_t{0} : static_cast<std::uint8_t>(parts_of(writes_.front()));
   view.term = static_cast<std::uint8_t>(status.term.value);
@@ -229,6 +274,15 @@ NodeView NodeModel::view() const {
   view.lost = disk_.lost;
   view.disk_term = static_cast<std::uint8_t>(disk_.hard_state.term.value);
   view.disk_vote = static_cast<std::uint8_t>(disk_.hard_state.vote.value_or(NodeId{}).value);
+  view.leader = static_cast<std::uint8_t>(status.leader.value_or(NodeId{}).value);
+  view.forgotten = forgotten_;
+  view.has_replaced = disk_.replaced != PackedLog{};
+  view.has_backup = backup_.has_value();
+  view.is_new_incarnation = machines_->identity().incarnation != shape_.incarnation_of(id_.value);
+  view.suspects_loss = suspects_loss();
+  view.is_repairing = repair_.has_value();
+  view.rounds = rounds_;
+  view.absent = absence_.absent();
   return view;
 }
 

@@ -62,6 +62,18 @@ struct DescribeBody {
   std::string operator()(const ReadIndexReply& body) const { return "ReadIndexReply " + text(body.index.value); }
 };
 
+std::string text(const rpc::Rpc& rpc) {
+  constexpr std::array kHoldings = {"lacks", "has", "damaged", "compacted"};
+  if (const auto* wanted = std::get_if<rpc::EntriesWanted>(&rpc.body)) {
+    return (wanted->range.first > wanted->range.last ? "Announcement " : "EntriesWanted ") + text(wanted->anchor);
+  }
+  if (const auto* offer = std::get_if<rpc::EntriesOffer>(&rpc.body)) {
+    return fmt::format("EntriesOffer {} entries {}", kHoldings.at(static_cast<std::size_t>(offer->holding)),
+                       text(offer->entries));
+  }
+  return std::holds_alternative<rpc::Handshake>(rpc.body) ? "Handshake" : "Declined";
+}
+
 std::string name_of(Role role) {
   switch (role) {
     case Role::follower:
@@ -102,6 +114,21 @@ std::string text(const Catalogue& catalogue, const Move& move) {
       return node + " crashes and restarts, and has lost all entries after " + text(move.argument);
     case Happening::crash:
       return node + " crashes and restarts, with " + text(move.argument) + " parts of its oldest write done";
+    case Happening::connection_lost:
+      return node + " loses the connection to node " + text(move.argument);
+    case Happening::tear:
+      return node + " restarts after a torn write, which took " +
+             (move.argument == kUndoTruncation ? "its last truncation" : "all entries after " + text(move.argument));
+    case Happening::damage:
+      return node + " restarts, and cannot read entry " + text(move.argument);
+    case Happening::back_up:
+      return node + "'s disk is copied";
+    case Happening::roll_back:
+      return node + " restarts from the copy of its disk";
+    case Happening::end_round:
+      return node + " ends a round of its repair";
+    case Happening::repeat:
+      return node + " repeats the requests of its repair";
   }
   return {};
 }
@@ -109,15 +136,17 @@ std::string text(const Catalogue& catalogue, const Move& move) {
 std::string text(const NodeView& node) {
   return "node " + text(node.id) + ": " + name_of(node.role) + " of term " + text(node.term) + ", log " +
          text(node.log) + ", commit " + text(node.commit) + "; durable: term " + text(node.disk_term) + ", vote " +
-         (node.disk_vote == 0 ? "none" : text(node.disk_vote)) + ", log " + text(node.disk) + "\n";
+         (node.disk_vote == 0 ? "none" : text(node.disk_vote)) + ", log " + text(node.disk) +
+         (node.suspects_loss ? "; suspects a loss" : "") + (node.is_repairing ? "; under repair" : "") + "\n";
 }
 
 }  // namespace
 
 std::string describe(const Message& message) {
   const std::uint64_t from = std::max(message.route.from.value, message.route.from_incarnation.value);
-  return std::visit(DescribeBody{}, message.body) + " (" + text(from) + "->" + text(message.route.to.value) + " term " +
-         text(term_of(message.body).value) + ")";
+  const codec::Unpacked unpacked = codec::unpack(message);
+  return (unpacked.is_for_core ? std::visit(DescribeBody{}, message.body) : text(unpacked.rpcs.front())) + " (" +
+         text(from) + "->" + text(message.route.to.value) + " term " + text(term_of(message.body).value) + ")";
 }
 
 std::string scenario(const Catalogue& catalogue, const Violation& violation) {

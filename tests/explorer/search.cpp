@@ -66,6 +66,7 @@ class Search {
         result_.violation = Violation{next.violation, start_, path_to({position, ordinal})};
         return false;
       }
+      result_.coverage |= next.coverage;
       const std::uint64_t hash = cluster_.hash(next.world);
       seen_.prefetch(hash);
       candidates_.push_back({next.world, hash, {position, ordinal}});

@@ -36,6 +36,7 @@ struct SearchResult {
   std::size_t depth = 0;   ///< all states within so many moves of the start were visited
   std::size_t transitions = 0;
   bool is_complete = false;  ///< nothing is left to visit
+  Coverage coverage = 0;
   std::optional<Violation> violation;
 };
 

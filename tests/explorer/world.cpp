@@ -55,7 +55,7 @@ void Cluster::node_moves(const World& world, const NodeView& node, std::vector<M
     if (world.proposals < limits_.proposals) add(Happening::propose, world.proposals + 1u);
     if (world.reads < limits_.reads && world.reader == 0) add(Happening::read, 0);
     if (world.changes < limits_.changes) add(Happening::change_members, 0);
-  } else if (node.term < limits_.term_max && node.has_timeout) {
+  } else if ((node.term < limits_.term_max || node.suspects_loss) && node.has_timeout) {
     add(Happening::election_timeout, 0);
   }
   if (node.is_writing) add(Happening::write_completes, 0);
@@ -65,6 +65,45 @@ void Cluster::node_moves(const World& world, const NodeView& node, std::vector<M
     for (std::uint32_t kept = 0; limits_.loses_entries && kept < node.disk.size(); ++kept)
       add(Happening::lose_entries, kept);
   }
+  if (node.is_repairing) add(Happening::repeat, 0);
+  if (node.is_repairing && node.rounds < limits_.rounds) add(Happening::end_round, 0);
+  if (world.faults != limits_.faults && !node.is_repairing) fault_moves(world, node, into);
+}
+
+void Cluster::fault_moves(const World& world, const NodeView& node, std::vector<Move>& into) const {
+  const auto add = [&](Happening what, std::uint32_t argument) {
+    if ((limits_.faults & ~world.faults & bit_of(what)) != 0) into.push_back({what, node.id, argument});
+  };
+  for (std::uint32_t peer = 1; peer <= catalogue_.shape().size(); ++peer) {
+    if (peer != node.id && (node.role == Role::leader || peer == node.leader)) add(Happening::connection_lost, peer);
+  }
+  for (std::uint32_t index = 1; index <= node.disk.size(); ++index) {
+    add(Happening::tear, index);  // the first entry is older than the mark
+    add(Happening::damage, index);
+  }
+  if (node.has_replaced) add(Happening::tear, kUndoTruncation);
+  if (node.has_backup) add(Happening::roll_back, 0);
+}
+
+/// After a torn write, an append or its acknowledgement must not be more than an election timeout late. See "Lost
+/// entries" in docs/driving_the_core.md.
+void Cluster::drop_late_appends(World& world, std::uint8_t node) const {
+  std::vector<MessageKey> kept(world.messages.begin(), world.messages.begin() + world.in_flight);
+  std::erase_if(kept, [&](MessageKey key) {
+    const KnownMessage& known = catalogue_.message(key);
+    return (known.to == node && std::holds_alternative<AppendEntries>(known.message.body)) ||
+           (known.from == node && std::holds_alternative<AppendEntriesReply>(known.message.body));
+  });
+  put_under_way(world, kept);
+}
+
+bool Cluster::are_copies_away(const World& world, const NodeView& node) const {
+  if (node.absent == 0) return false;
+  for (std::size_t i = 0; i < catalogue_.shape().size(); ++i) {
+    const bool is_present = i + 1 == node.id || (node.absent >> i & 1) == 0;
+    if (is_present && view(world, i).disk.prefix(node.forgotten.size()) == node.forgotten) return false;
+  }
+  return true;
 }
 
 void Cluster::moves(const World& world, std::vector<Move>& into) const {
@@ -97,6 +136,12 @@ Successor Cluster::after(const World& world, const Move& move, std::vector<Messa
     ++next.reads;
     next.begin_read(move.node);
   }
+  next.faults |= bit_of(move.what);
+  if (step.has_ticked) drop_late_appends(next, move.node);
+  result.coverage = step.coverage;
+  if (loses_committed(world, view(world, index), view(next, index))) result.coverage |= kCommittedEntryLost;
+  if (view(world, index).role != Role::leader && view(next, index).role == Role::leader)
+    result.coverage |= kLeaderElected;
   sent = step.sent;
   result.violation =
       step.violation.empty() ? check(catalogue_, next, world.nodes[index], index, step) : step.violation.c_str();
@@ -112,11 +157,17 @@ void Cluster::successors(const World& world, std::vector<Successor>& into) const
     Successor next = after(world, move, sent);
     const NodeView& node = view(next.world, move.node - 1u);
     if (node.term > limits_.term_max || node.last > PackedLog::kEntriesMax) continue;
+    if (are_copies_away(next.world, node)) continue;
+    if (limits_.ends_with_election && (next.coverage & kLeaderElected) != 0 && node.term == limits_.term_max) {
+      if (next.violation == nullptr) next.world = world;  // the step is checked and counted, but leads to no new state
+      into.push_back(next);
+      continue;
+    }
     if (sent.empty()) {
       if (next.violation != nullptr || !(next.world == world)) into.push_back(next);
       continue;
     }
-    pool.assign(world.messages.begin(), world.messages.begin() + world.in_flight);
+    pool.assign(next.world.messages.begin(), next.world.messages.begin() + next.world.in_flight);
     if (limits_.in_order) std::erase_if(pool, [&](MessageKey key) { return is_overtaken(key, sent); });
     pool.insert(pool.end(), sent.begin(), sent.end());
     std::sort(pool.begin(), pool.end());
@@ -154,6 +205,7 @@ std::uint64_t Cluster::hash(const World& world) const {
   }
   const std::uint64_t rest = Hash()
                                  .add(world.committed.bits)
+                                 .add(world.faults)
                                  .add(std::uint64_t{world.committed_in} << 32 | std::uint64_t{world.proposals} << 24 |
                                       std::uint64_t{world.changes} << 20 | std::uint64_t{world.reads} << 16 |
                                       std::uint64_t{world.crashes} << 8 | world.read_needs)

@@ -16,6 +16,14 @@ inline constexpr std::size_t kInFlightMax = 4;
 /// Terms that the search can tell apart; zero too.
 inline constexpr std::size_t kTermsMax = 8;
 
+/// Returns the bit of a fault in Limits::faults.
+[[nodiscard]] constexpr std::uint8_t bit_of(Happening what) {
+  const bool is_fault = what == Happening::connection_lost || what == Happening::tear || what == Happening::damage ||
+                        what == Happening::roll_back;
+  const unsigned place = static_cast<unsigned>(what) - static_cast<unsigned>(Happening::connection_lost);
+  return static_cast<std::uint8_t>(is_fault ? 1U << place : 0U);
+}
+
 /// The limits of a search.
 struct Limits {
   std::uint8_t term_max = 2;   ///< no node campaigns for a later one
@@ -27,8 +35,11 @@ struct Limits {
   /// Messages from one node to another arrive in order: a new one replaces an older one in flight. Otherwise, an older
   /// message can arrive after a newer one, and more than once.
   bool in_order = false;
-  bool loses_entries = false;  ///< a crash can also take the end of the log, if the disk knows where it ended
-  bool quorum_loss = false;    ///< a leader can lose its quorum, any number of times
+  bool loses_entries = false;       ///< a crash can also take the end of the log, if the disk knows where it ended
+  bool quorum_loss = false;         ///< a leader can lose its quorum, any number of times
+  std::uint8_t faults = 0;          ///< each can happen once; see bit_of()
+  std::uint8_t rounds = 0;          ///< that a repair can end
+  bool ends_with_election = false;  ///< a path ends when a node has become the leader of the last term
 };
 
 /// Small, because there are millions. The members from `committed` on are history that the rules need.
@@ -40,6 +51,7 @@ struct World {
   std::uint8_t reads : 4 = 0;
   std::uint8_t changes : 4 = 0;
   std::uint8_t crashes = 0;
+  std::uint8_t faults = 0;
 
   PackedLog committed;             ///< all entries that any leader ever committed
   std::uint32_t committed_in = 0;  ///< of each of these entries, the term of the leader that was first to: four bits
@@ -86,6 +98,7 @@ struct Successor {
   Move move;
   World world;
   const char* violation = nullptr;
+  Coverage coverage = 0;
 };
 
 /// The moves that each state of a cluster allows.
@@ -113,6 +126,10 @@ class Cluster {
   /// Returns true if one of `sent` has the same sender and receiver.
   [[nodiscard]] bool is_overtaken(MessageKey key, const std::vector<MessageKey>& sent) const;
   void node_moves(const World& world, const NodeView& node, std::vector<Move>& into) const;
+  void fault_moves(const World& world, const NodeView& node, std::vector<Move>& into) const;
+  void drop_late_appends(World& world, std::uint8_t node) const;
+  /// Returns true if the guarantees no longer cover the entries that a torn write has taken from `node`.
+  [[nodiscard]] bool are_copies_away(const World& world, const NodeView& node) const;
 
   Catalogue& catalogue_;
   Limits limits_;
@@ -121,6 +138,8 @@ class Cluster {
   std::array<HashOfNaming, (kTermsMax + 1) * (kNodesMax + 1)> leader_hashes_{};
 };
 
+/// Returns true if the disk of a node has lost a committed entry between these two states.
+[[nodiscard]] bool loses_committed(const World& world, const NodeView& before, const NodeView& after);
 /// Checks the rules for the whole cluster after a step of `node`, whose state was `before`, and updates the history in
 /// `world`. Returns null if all rules hold.
 [[nodiscard]] const char* check(const Catalogue& catalogue, World& world, NodeKey before, std::size_t node,
