@@ -36,9 +36,11 @@ bool Machines::receive(const Call& call, const Message& message) {
     if (!handshake_.on_rpc(context(call), rpc)) return false;
     if (rpc.is_request) protocol::RepairSource::on_rpc(context(call), rpc);
   }
+  for (core::Notice& notice : std::exchange(call.out.notices, {})) {
+    Effects none;
+    static_cast<void>(core::step(core_, call.now, std::move(notice), none));
+  }
   for (const protocol::Action& action : std::vector(call.out.actions)) {
-    if (const auto* peer = std::get_if<protocol::PeerRepairs>(&action))
-      core_.note_repair(call.now, peer->node, peer->incarnation, peer->entry);
     if (const auto* find = std::get_if<protocol::FindSnapshot>(&action)) source_.on_found(context(call), *find);
   }
   handshake_.on_message(context(call), message);
