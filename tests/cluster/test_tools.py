@@ -143,7 +143,7 @@ def test_raft_wal_lists_the_groups_of_a_host_and_names_damage(shell):
     assert shell.run("raft_wal", "verify", folder, status=1).startswith(f"group 2: {snapshot}: ")
     segment = folder / "log/0000000000000001.wal"
     wal.overwrite(segment, 20, b"?")
-    assert shell.run("raft_wal", "verify", folder, status=1).startswith(f"{segment}: byte 0: the first record")
+    assert shell.run("raft_wal", "verify", folder, status=1).startswith(f"{segment}: byte 0: the record is damaged")
 
 
 def test_raft_wal_reads_a_shared_log_whose_writes_became_aligned(shell):
