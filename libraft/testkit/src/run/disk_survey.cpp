@@ -39,10 +39,13 @@ bool DiskSurvey::can_read(LogId id) const {
 
 DiskSurvey survey_of(const FaultFileSystem& disk, const DiskStorage& storages, NodeId id,
                      std::span<const Corruption> corruptions) {
+  const auto copy_to = [&](FaultFileSystem& copy) {
+    copy.restore(disk.image());
+    for (const Corruption& each : corruptions) each.apply_to(copy);
+    copy.crash(1);
+  };
   FaultFileSystem copy;
-  copy.restore(disk.image());
-  for (const Corruption& each : corruptions) each.apply_to(copy);
-  copy.crash(1);
+  copy_to(copy);
   const std::unique_ptr<Storage> storage = storages.make(copy, id);
   if (const auto opened = storage->open(); opened && (!*opened || passes_scrub(*storage))) {
     return survey_from(opened->value_or(RecoveredState{}));
@@ -53,6 +56,15 @@ DiskSurvey survey_of(const FaultFileSystem& disk, const DiskStorage& storages, N
     survey.unreadable = (*salvage)->damage().unreadable;
   } else {
     survey.is_lost = true;
+  }
+  // A lazy start skips older damage, and takes a damaged last write for a torn one. A salvage may keep its entries.
+  FaultFileSystem lazy_copy;
+  copy_to(lazy_copy);
+  const auto lazy = storages.make(lazy_copy, id)->open_lazily();
+  if (lazy && *lazy && (*lazy)->last.index < survey.log.last().index) {
+    const DiskSurvey cut = survey_from(**lazy);
+    survey.log = cut.log;
+    survey.loss = cut.loss;
   }
   survey.is_damaged = true;
   return survey;
