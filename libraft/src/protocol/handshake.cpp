@@ -27,12 +27,18 @@ bool could_bootstrap(const CoreStatus& status) {
 }
 
 /// Both clusters may list members of the other. The older one has recorded incarnations that are gone.
-bool shows_split_brain(const Context& context, const Routing& route, const rpc::Handshake& handshake) {
+bool shows_split_brain(const Context& context, const Metadata& metadata, const Routing& route,
+                       const rpc::Handshake& handshake) {
   if (!is_of_other_cluster(route, context.status.founder) || !handshake.is_member) return false;
   const Configuration& members = context.core.committed_configuration().value;
   const Peer* const sender = core::find(members, route.from);
   if (sender != nullptr && !core::is_same(*sender, {route.from, route.from_incarnation})) return false;
   if (handshake.recorded != Incarnation{}) return handshake.recorded != context.self.incarnation;
+  // A cluster that has shrunk to its founder has not begun alone. It has known an earlier disk of the sender.
+  const auto is_earlier_disk = [&route](const rpc::SeenStart& seen) {
+    return seen.node == route.from && seen.incarnation != route.from_incarnation;
+  };
+  if (std::any_of(metadata.seen.begin(), metadata.seen.end(), is_earlier_disk)) return false;
   // The other cluster waits for this node to join, and the node has begun alone instead.
   return context.status.founder == context.self.incarnation && members.voters.size() == 1 && members.learners.empty();
 }
@@ -54,7 +60,7 @@ bool Handshake::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   if (is_answer && core::is_member(context.members(), route.from)) greeted_.insert(route.from);
   const auto* const handshake = std::get_if<rpc::Handshake>(&rpc.body);
   if (handshake == nullptr) return true;
-  const bool is_split = shows_split_brain(context, route, *handshake);
+  const bool is_split = shows_split_brain(context, metadata_, route, *handshake);
   const auto shows_rollback = [&](const rpc::SeenStart& seen) {
     return seen.incarnation == context.self.incarnation && is_rolled_back(metadata_.starts, seen.start);
   };

@@ -94,6 +94,32 @@ TEST_CASE("a second cluster that has acknowledged a write fails and keeps its da
   CHECK(has_old_data(world[2]));
 }
 
+TEST_CASE("a cluster that has shrunk to its founder does not give way to the wiped nodes that have left it") {
+  NodeWorld world(3);
+  world.create_and_start_all();
+  Member& founder = world.elect();
+  founder.propose("old");
+  world.pass(1s);
+  const auto changed = founder.change({founder.id.value});
+  REQUIRE(world.run_until([&] { return changed->is_done(); }));
+  world.network.disconnect(founder.id);
+  Member* wiped = nullptr;
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    if (id == founder.id.value) continue;
+    wiped = &world[id];
+    wiped->crash();
+    wiped->lose_disk();
+  }
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    if (id != founder.id.value) world.create_and_start(world[id]);
+  }
+  REQUIRE(world.run_until([&] { return wiped->status().commit != LogIndex{}; }));
+  world.network.reconnect(founder.id);
+  world.pass(15s);
+  CHECK(founder.status().role == Role::leader);
+  CHECK(has_old_data(founder));
+}
+
 TEST_CASE("a reachable member vetoes a founding, even if it sends nothing by itself") {
   NodeWorld world(3);
   world.create_and_start_all();
