@@ -95,7 +95,8 @@ TEST_CASE("a second cluster that has acknowledged a write fails and keeps its da
 }
 
 TEST_CASE("a cluster that has shrunk to its founder does not give way to the wiped nodes that have left it") {
-  NodeWorld world(3);
+  // Otherwise, the second cluster would have no handshakes until all of its members have answered.
+  NodeWorld world(3, [](NodeOptions& options) { options.founds_with_newest_versions = true; });
   world.create_and_start_all();
   Member& founder = world.elect();
   founder.propose("old");
