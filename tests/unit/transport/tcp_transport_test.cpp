@@ -267,6 +267,8 @@ TEST_CASE("a full queue is reported, and so is its end") {
   };
   // The system took only a part of some message, and the rest of it must follow.
   for (int count = 0; count < 7 || is_full(); ++count) {
+    // All may have been read before the transport learns that its last write has ended. This one then arrives.
+    first.send(2, append_of(1));
     const auto item = bulk.next();
     REQUIRE(item);
     REQUIRE(std::holds_alternative<Message>(*item));
