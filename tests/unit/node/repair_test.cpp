@@ -12,6 +12,11 @@ void keep_no_log(NodeOptions& options) {
   options.core.trailing_entries = options.core.trailing_entries_for_followers_max = 0;
 }
 
+bool has_entries(const Message& message) {
+  const auto* const append = std::get_if<AppendEntries>(&message.body);
+  return append != nullptr && !append->entries.empty();
+}
+
 /// Leaves a command in the log of the leader only, and stops that node.
 void strand(WalWorld& world, Member& leader, const char* command) {
   world.network.disconnect(leader.id);
@@ -134,6 +139,34 @@ TEST_CASE("damaged entries that only a minority had are dropped without a leader
   world.flip(one, ".wal", "stranded");
   world.flip(two, ".wal", "also lost");
   world.create_and_start_all();
+  CHECK(world.all_reach(three_commands()));
+}
+
+TEST_CASE("a repair counts the answer of a voter whose own founding was never committed") {
+  WalWorld world(3);
+  world.network.drop_if(has_entries);
+  world.create_and_start_all();
+  Member& first = world.elect();
+  REQUIRE(world.run_until([&] { return first.status().log_last != LogId{}; }));
+  world.pass(10ms);
+  world.network.disconnect(first.id);
+  world.network.drop_if([id = first.id](const Message& message) {
+    return has_entries(message) && (message.route.from == id || message.route.to == id);
+  });
+  REQUIRE(world.run_until([&] { return world.leader() != nullptr && world.leader() != &first; }));
+  world.network.reconnect(first.id);
+  world.write({"first", "second", "third"});
+  world.pass(1s);
+  REQUIRE(first.status().log_last.index == LogIndex{1});
+  Member& second = world.elect();
+  strand(world, second, "stranded");
+  world.stop_all();
+  world.flip(second, ".wal", "stranded");
+  world.network.reconnect(second.id);
+  world.network.drop_if([](const Message& message) { return std::holds_alternative<RequestVote>(message.body); });
+  world.create_and_start_all();
+  CHECK(world.run_until([&] { return second.node->metrics().repairs == 1; }));
+  world.network.drop_if({});
   CHECK(world.all_reach(three_commands()));
 }
 

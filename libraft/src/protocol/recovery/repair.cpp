@@ -84,10 +84,12 @@ void Repair::on_rpc(const Context& context, const rpc::Rpc& rpc) {
                            : reply(context, route, handshake_for(route.from));
   }
   if (rpc.is_attached) return;
-  if (is_busy_ || is_of_other_cluster(route, self_.metadata.founder)) {
+  const auto* const offer = std::get_if<rpc::EntriesOffer>(&rpc.body);
+  if (offer != nullptr && !rpc.is_request && !is_busy_) {
+    take(context, route, *offer);  // the log of a voter may name a founder that was never committed
+  } else if (is_busy_ || is_of_other_cluster(route, self_.metadata.founder)) {
     if (rpc.is_request) reply(context, route, rpc::Declined{});
   } else if (!rpc.is_request) {
-    if (const auto* offer = std::get_if<rpc::EntriesOffer>(&rpc.body)) take(context, route, *offer);
     if (const auto* part = std::get_if<rpc::SnapshotPart>(&rpc.body)) take(context, route, *part);
   } else if (const auto* entries = std::get_if<rpc::EntriesWanted>(&rpc.body)) {
     serve(context, route, *entries);
