@@ -167,6 +167,28 @@ TEST_CASE("after a torn write, a node votes again when a quorum has answered for
   CHECK(cluster.elect());
 }
 
+TEST_CASE("after a torn write, the patience runs without the outgoing voters if a candidate has a newer log") {
+  const bool is_newer = GENERATE(true, false);
+  CoreOptions options;
+  options.pre_vote = false;
+  CoreCluster cluster(5, options, 1);
+  CoreNode& node = cluster.node(2);
+  const LogId last{{1}, {1}};
+  node.genesis = {peers({1, 2, 3}), peers({2, 4, 5}), {}, {}, {}};
+  reboot(cluster, node);
+  cluster.step(node, received(1, 2, AppendEntries{{1}, {}, Entries({{last, EntryKind::noop, {}}}), {}, 0}));
+  connect(cluster, {});
+  cluster.settle();
+  cluster.damage(node, last.index, Evidence::suspected);
+  const LogId shown = is_newer ? LogId{{2}, {1}} : last;
+  bool is_granted = false;
+  for (int second = 0; second < 60 && !is_granted; ++second) {
+    cluster.run_for(seconds(1));
+    is_granted = grants(cluster, node, {1}, RequestVote{{node.core->status().term.value + 1}, shown});
+  }
+  CHECK(is_granted == is_newer);
+}
+
 TEST_CASE("after a torn write, a voter that does not campaign shows its log by its pre-votes") {
   for (const bool is_newer : {true, false}) {
     CAPTURE(is_newer);

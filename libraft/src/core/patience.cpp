@@ -17,9 +17,12 @@ Duration end_of_patience(const State& state) {
 }
 
 /// Returns the latest time since which a quorum has answered, or TimePoint::min().
-TimePoint heard_from_quorum(const Context& context) {
+TimePoint heard_from_quorum(const Context& context, const RequestVote* request) {
   const State& state = context.state;
-  return quorum_value(state.configuration(), TimePoint::min(), [&](const Peer& voter) {
+  Configuration members = state.configuration();
+  // A newer log may have ended the joint consensus. Then the outgoing voters need never answer again (§4.3).
+  if (request != nullptr && request->last > state.log.last()) members.outgoing_voters.clear();
+  return quorum_value(members, TimePoint::min(), [&](const Peer& voter) {
     if (voter.id == state.self) return context.now;
     const auto heard = state.suspicion->heard.find(voter.id);
     return heard == state.suspicion->heard.end() ? TimePoint::min() : heard->second;
@@ -59,9 +62,9 @@ void on_heard(Context& context, const Message& message) {
   // This log may lack the newest voters. A candidate has won a pre-vote (§9.6), or at least knows them better. A node
   // that does not campaign hears only from candidates, so it has no other sign of a quorum.
   const bool campaigns = is_voter(state.configuration(), state.disk()) && state.log.last() != LogId{};
-  const bool is_of_quorum =
-      std::holds_alternative<RequestVote>(message.body) && (state.options.pre_vote || !is_of_voter || !campaigns);
-  const TimePoint answered = is_of_quorum ? context.now : heard_from_quorum(context);
+  const auto* const request = std::get_if<RequestVote>(&message.body);
+  const bool is_of_quorum = request != nullptr && (state.options.pre_vote || !is_of_voter || !campaigns);
+  const TimePoint answered = is_of_quorum ? context.now : heard_from_quorum(context, request);
   if (answered <= suspicion.answered) return;
   if (suspicion.answered != TimePoint::min()) {
     suspicion.waited += std::min(answered - suspicion.answered, kSilentTimeoutsMax * state.options.election_timeout);
