@@ -247,7 +247,7 @@ TEST_CASE("each cluster version notices a reused number, but only snapshots of v
 }
 
 TEST_CASE("a snapshot gives back any state and its trailer, and has only the state without sessions") {
-  const std::string lookalike = std::string(30, 'x') + "\xffraft-s1";
+  const std::string lookalike = fmt::format("{:x>30}\xffraft-s1", "");
   const std::string state = GENERATE_COPY(std::string(), std::string("state"), lookalike, lookalike.substr(30));
   const std::string trailer = GENERATE("", "sessions");
   TextSnapshot snapshot;
