@@ -69,17 +69,33 @@ bool Handshake::on_rpc(const Context& context, const rpc::Rpc& rpc) {
     context.out.actions.emplace_back(Revelation{kind, route.from, route.founder});
     return false;
   }
+  const auto is_this_start = [&](const rpc::SeenStart& seen) {
+    return !metadata_.starts.empty() && seen.start == metadata_.starts.back();
+  };
+  if (core::is_member(context.members(), route.from) &&
+      std::any_of(handshake->seen.begin(), handshake->seen.end(), is_this_start)) {
+    witnesses_.insert(route.from);
+  }
   const bool is_of_cluster = !is_of_other_cluster(route, context.status.founder);
   if (is_of_cluster && metadata_.see(route.from, route.from_incarnation, handshake->starts)) store(context);
   if (rpc.is_request && !rpc.is_attached) context.reply(route, handshake_for(context, route.from));
   return true;
 }
 
-void Handshake::on_message(const Context& context, const Message& message) {
+bool Handshake::on_message(const Context& context, const Message& message) {
   const NodeId peer = message.route.from;
   if (std::holds_alternative<PreVoteReply>(message.body) && core::is_member(context.members(), peer)) {
     probed_.insert(peer);
   }
+  const bool is_of_leader =
+      std::holds_alternative<AppendEntries>(message.body) || std::holds_alternative<InstallSnapshot>(message.body);
+  if (!is_of_leader || metadata_.starts.size() < 2 || witnesses_.contains(peer)) return true;
+  // A rolled-back disk has forgotten the terms that deposed this leader (§3.3), and must not help it to commit. Only a
+  // committed version proves that the leader answers a handshake.
+  const Configuration& committed = context.core.committed_configuration().value;
+  const std::uint32_t version = std::max(metadata_.members.value.versions.cluster, committed.versions.cluster);
+  return version < kNotesClusterVersion || !has_rpcs(context) || !core::is_member(context.members(), peer) ||
+         is_of_other_cluster(message.route, context.status.founder);
 }
 
 void Handshake::attach(const Context& context, Message& message) const {

@@ -3,6 +3,7 @@
 // Raft assumes that no node forgets what it has stored (§3.8). These exchanges find the nodes that have:
 // - A node that could bootstrap a cluster probes its peers first. The answer of an established one is a veto.
 // - Nodes exchange handshakes when they start and with each vote. A leader also sends one to silent members.
+// - After a restart, a node follows a leader only once that one has seen this start.
 #pragma once
 
 #include "protocol/context.hpp"
@@ -26,7 +27,8 @@ class Handshake {
   /// Takes every RPC, before the message that it came with. Returns false after a Revelation: nothing may see that
   /// message, or any later one.
   [[nodiscard]] bool on_rpc(const Context& context, const rpc::Rpc& rpc);
-  void on_message(const Context& context, const Message& message);
+  /// Returns false if the message must count as lost.
+  [[nodiscard]] bool on_message(const Context& context, const Message& message);
   void on_step(const Context& context, const Event& event, const CoreStatus& before);
   void on_time(const Context& context);
   [[nodiscard]] TimePoint next_deadline() const { return next_round_at_; }
@@ -40,6 +42,8 @@ class Handshake {
   /// See Metadata::plain_snapshot. Ignores zero.
   void set_plain_snapshot(const Context& context, std::uint64_t digest);
   [[nodiscard]] const Metadata& metadata() const { return metadata_; }
+  /// The members that have seen this start, and know of none that the disk lacks.
+  [[nodiscard]] const std::set<NodeId>& witnesses() const { return witnesses_; }
 
   friend bool operator==(const Handshake&, const Handshake&) = default;
 
@@ -57,8 +61,9 @@ class Handshake {
   std::optional<LogIndex> caught_up_at_;  // the end of the log when the core stopped suspecting a loss
   bool supports_rpcs_;
   LogId members_at_;
-  std::set<NodeId> probed_;      // have answered a probe
-  std::set<NodeId> greeted_;     // have answered another RPC
+  std::set<NodeId> probed_;   // have answered a probe
+  std::set<NodeId> greeted_;  // have answered another RPC
+  std::set<NodeId> witnesses_;
   std::set<NodeId> latecomers_;  // each is asked once, so that two nodes do not ask each other for ever
   TimePoint next_round_at_;
   Duration pause_;

@@ -107,7 +107,7 @@ bool Protocol::on_message(const Context& context, const Message& message) {
   if (unpacked.error) context.out.actions.emplace_back(RpcUnreadable{});
   if (!unpacked.is_for_core) context.out.notices.emplace_back(core::RpcReceived{peer, !is_request(message.body)});
   if (awaits_voters_ && is_request(message.body)) handshake_.ask_latecomer(context, peer);
-  handshake_.on_message(context, message);
+  if (!handshake_.on_message(context, message)) return false;
   for (const rpc::Rpc& rpc : unpacked.rpcs) {
     if (!handshake_.on_rpc(context, rpc)) return false;
     // Only a handshake is attached, and the core answers a probe.

@@ -172,6 +172,21 @@ TEST_CASE("an old copy is recognized by a member that has seen a later start") {
   world.write({"more"});
 }
 
+TEST_CASE("after a restart, a node takes no entries from a leader that has not seen this start") {
+  WalWorld world(3);
+  Member& leader = world.start();
+  Member& follower = world.follower_of(leader);
+  world.network.drop_if([&](const Message& message) {
+    return message.route.to == follower.id && !std::holds_alternative<AppendEntries>(message.body);
+  });
+  world.restart(follower);
+  const LogId before = follower.status().log_last;
+  world.write({"first"});
+  CHECK(follower.status().log_last == before);
+  world.network.drop_if({});
+  CHECK(world.all_reach({"first"}));
+}
+
 TEST_CASE("a node that repairs its data still vetoes a founding") {
   WalWorld world(3);
   Member& survivor = world.start();

@@ -1,5 +1,7 @@
 #include "checks/repair_check.hpp"
 
+#include "protocol/metadata.hpp"
+
 #include "checks/text.hpp"
 
 #include <algorithm>
@@ -101,6 +103,8 @@ void RepairCheck::on_core_started(NodeId node, const CoreOptions&, const CoreSta
   if (disk.is_deleted && start.recovered.last < disk.log.last()) {
     report("iD11", node, "the node goes on without the entries of its deleted folder");
   }
+  const auto metadata = protocol::decode_metadata(start.recovered.memo);
+  knows_handshakes_[node] = metadata && metadata->members.at != LogId{};
   if (disk.incarnation == start.recovered.identity.incarnation) return;
   if (disk.is_old_copy || without_memo_.erase(node) != 0) return;
   report("iS15", node, "the node changes its incarnation, but it did not start from an old copy");
@@ -134,6 +138,10 @@ void RepairCheck::on_sent(const Message& message) {
     judge_chunk(route, *chunk);
   } else if (std::holds_alternative<AppendEntries>(message.body) && ledger_.disks[route.from].is_old_copy) {
     report("iS15", route.from, "an old copy leads");
+  } else if (const auto* reply = std::get_if<AppendEntriesReply>(&message.body); reply != nullptr && reply->accepted) {
+    if (ledger_.disks[route.from].is_old_copy && knows_handshakes_[route.from] && ledger_.is_member(route.to)) {
+      report("iS15", route.from, fmt::format("an old copy follows node {}", route.to.value));
+    }
   }
 }
 

@@ -63,6 +63,7 @@ class RepairCheck final : public Watcher {
   const bool is_patient_;
   std::map<std::pair<Term, NodeId>, LogId> candidates_;  // the end of the log with which each one asked for votes
   std::map<std::pair<NodeId, NodeId>, Transfer> transfers_;
+  std::map<NodeId, bool> knows_handshakes_;  // its metadata prove that all members answer them
   std::set<NodeId> ever_damaged_;
   std::set<NodeId> garbled_;       // since the storage was last opened
   std::set<NodeId> without_memo_;  // damage and a crash have taken both marks, so the peers know later starts
