@@ -256,7 +256,7 @@ stage_simulate() {
   "$sim" --faults members.address,request.membership,process.crash --seconds 5 --seeds $((count / 4)) --first "$first" \
     --jobs "$jobs" || failed=1
   echo "hosts of several groups"
-  for seed in 1709 2731 7907 8348 9461 851004523 851005315; do # these failed once
+  for seed in 1709 2731 7907 8348 9461 851004523 851005315 871006547; do # these failed once
     "$sim" --hosts --seed "$seed" --no-shrink || failed=1
   done
   "$sim" --hosts --seeds "$hosts" --first "$first" --jobs "$jobs" || failed=1
@@ -267,7 +267,7 @@ stage_simulate() {
 stage_explore() {
   local bound bounds=(two-terms-quick elected-quick members-quick disks) at_once=$jobs failed=0
   [ "$mode" != full ] || bounds=(two-terms elected members disks) at_once=1 # these need much memory
-  for bound in torn-writes patience repair rollback connections; do
+  for bound in torn-writes patience repair rollback connections quiescence; do
     [ "$mode" = full ] || bound+=-quick
     bounds+=("$bound")
   done

@@ -14,10 +14,10 @@ using Action = ScriptLine::Action;
 ScriptLine times_out(std::uint8_t node) {
   return {Action::happen, Happening::election_timeout, node, 0};
 }
-/// All messages between these two nodes arrive, and their writes complete. Messages of other nodes wait.
 ScriptLine sends_heartbeats(std::uint8_t node) {
   return {Action::happen, Happening::heartbeat_due, node, 0};
 }
+/// All messages between these two nodes arrive, and their writes complete. Messages of other nodes wait.
 ScriptLine settle(std::uint8_t node, std::uint8_t other) {
   return {Action::settle, Happening::deliver, node, other};
 }
@@ -202,9 +202,28 @@ Script copied() {
   return Script{happens(Happening::back_up, 1)} + restarts(Happening::crash, 1, 0);
 }
 
+/// Node 2 leads term 2, and does not know that node 1 has elected node 3 in term 3.
+Script leader_deposed() {
+  const Script reaches_third{sends_heartbeats(2), settle(2, 3)};
+  return copied() + on_two_disks() + reaches_third + reaches_third +
+         Script{loses_all(), times_out(3), settle_late(1, 3), loses_all()};
+}
+
+/// All nodes are quiescent, if the shape allows it.
+Script idle() {
+  return elected() + Script{sends_heartbeats(1), settle(1, 2), settle(1, 3)};
+}
+
+Shape with_quiescence() {
+  Shape shape = three(true);
+  shape.quiesces = true;
+  return shape;
+}
+
 std::vector<Bound> recovery_bounds() {
   const Shape free = with_metadata(false), patient = with_patience();
   constexpr Coverage kSurvived = kCommittedEntryLost | kVoteWithheld | kLeaderElected;
+  constexpr Coverage kRested = kLeaderQuiescent | kFollowerWoken;
   const Limits no_election = within({2, 1, 0, 0}), election = within({3, 1, 0, 0});
   const Script both_damaged = restarted_after_torn_write() + is_damaged(1, 1) + is_damaged(2, 3);
   return {
@@ -232,11 +251,20 @@ std::vector<Bound> recovery_bounds() {
       {"rollback",
        "a node starts from an old copy of its disk",
        {{"an entry on two disks, 1 rollback", free, copied() + on_two_disks(),
-         with_fault(Happening::roll_back, election), kCommittedEntryLost | kRollbackDetected | kLeaderElected}}},
+         with_fault(Happening::roll_back, election), kCommittedEntryLost | kRollbackDetected | kLeaderElected},
+        {"a deposed leader, 1 proposal, 1 rollback", free, leader_deposed(),
+         with_fault(Happening::roll_back, within({3, 1, 1, 0})), kCommittedEntryLost | kRollbackDetected}}},
       {"connections",
        "a leader or its follower loses the connection",
        {{"a leader, 1 proposal, 1 lost connection", three(true), elected(),
          with_fault(Happening::connection_lost, within({2, 1, 1, 0})), kElectionHurried | kLeaderElected}}},
+      {"quiescence",
+       "the timers of an idle group stop",
+       {{"an idle group, 1 proposal, 1 read", with_quiescence(), idle(), with_reads(within({1, 1, 1, 0})), kRested},
+        {"an idle group, 1 proposal, 1 crash", with_quiescence(), idle(), within({1, 1, 1, 1}), kRested},
+        {"an idle group, 1 crash, 2 terms", with_quiescence(), idle(), within({2, 1, 0, 1}), kRested | kLeaderElected},
+        {"an idle group, 1 lost connection", with_quiescence(), idle(),
+         with_fault(Happening::connection_lost, within({2, 1, 0, 0})), kRested | kElectionHurried}}},
   };
 }
 

@@ -20,9 +20,11 @@ inline constexpr Coverage kLossAdmitted = 1U << 6;
 inline constexpr Coverage kRollbackDetected = 1U << 7;
 inline constexpr Coverage kElectionHurried = 1U << 8;
 inline constexpr Coverage kLeaderElected = 1U << 9;
+inline constexpr Coverage kLeaderQuiescent = 1U << 10;
+inline constexpr Coverage kFollowerWoken = 1U << 11;
 
 /// In the order of the bits.
-inline constexpr std::array<std::string_view, 10> kCoverageNames = {
+inline constexpr std::array<std::string_view, 12> kCoverageNames = {
     "a disk loses a committed entry",
     "a vote is withheld for lost entries",
     "the patience ends",
@@ -33,6 +35,8 @@ inline constexpr std::array<std::string_view, 10> kCoverageNames = {
     "a rollback is detected",
     "a lost connection hurries an election",
     "a leader is elected during the search",
+    "a leader becomes quiescent",
+    "a quiescent follower wakes",
 };
 
 }  // namespace libraft::testkit::explore

@@ -24,6 +24,7 @@ struct Shape {
   /// only with three voters. After a rollback, node 1 becomes the incarnation that the twin would be.
   bool has_metadata = false;
   bool has_patience = false;  ///< CoreOptions::torn_write_patience is finite; only with metadata
+  bool quiesces = false;      ///< NodeOptions::sleep_interval is set
   bool pre_vote = true;
   bool disks_lie = false;  ///< a deliberate bug: disks report writes that they have not done
 

@@ -1,4 +1,5 @@
 // The rules for a single node: it promises only what is on its disk, and its disk keeps it.
+#include "core/queries.hpp"
 #include "explorer/node_model.hpp"
 
 namespace libraft::testkit::explore {
@@ -59,6 +60,10 @@ void NodeModel::check_core(Outcome& outcome) const {
          "iS10: the members are those of the newest configuration in the log");
   report(outcome, status.role != Role::leader || disk_.hard_state == HardState{status.term, shape_.id_of(id_.value)},
          "iD2: a leader's own vote is durable");
+  if (!core::is_quiescent(core())) return;
+  report(outcome, status.leader && status.applied == status.log_last.index && writes_.empty(),
+         "iZ1: a quiescent node has a leader, and has applied and stored its log");
+  report(outcome, core().next_deadline() != kNever, "iZ1: a quiescent node wakes by itself");
 }
 
 }  // namespace libraft::testkit::explore

@@ -53,6 +53,26 @@ void add_times(Hash& hash, const Core& core, TimePoint now) {
   }
 }
 
+/// These times decide whether a node becomes quiescent.
+void add_quiescence(Hash& hash, const Core& core, TimePoint now, const Renaming& names) {
+  const core::State& state = core::state_of(core);
+  const Duration timeout = state.options.election_timeout;
+  std::uint64_t peers = 0;  // in any order
+  for (const auto& [id, since] : state.quiescence.unreachable) {
+    peers += Hash().add(renamed(id, names)).add(now - since >= timeout).add(now - since > timeout).value();
+  }
+  if (const auto* leader = std::get_if<core::Leader>(&state.role)) {
+    const auto& heartbeat = state.quiescence.heartbeat;
+    for (const auto& [id, progress] : leader->followers) {
+      const bool has_answered = heartbeat && progress.heard_at() >= heartbeat->at;
+      // Each time of quiescence counts as a quarter of an election timeout.
+      const auto quarters = std::min<Duration::rep>((state.timers.now - progress.heard_at()) / (timeout / 4), 5);
+      peers += Hash().add(renamed(id, names)).add(has_answered).add(static_cast<std::uint64_t>(quarters)).value();
+    }
+  }
+  hash.add(peers).add(state.quiescence.wake_at - state.quiescence.since <= timeout);
+}
+
 /// The bodies of messages, without the term.
 struct AddBody {
   Hash& hash;
@@ -107,10 +127,13 @@ std::uint64_t NodeModel::hash(const Renaming& names) const {
   if (shape_.has_metadata) {
     hash.add(repair_.has_value()).add(rounds_).add(lives_).add(forgotten_.bits).add(backup_.has_value());
     if (backup_) add(hash, *backup_, names);
+    hash.add(protocol_->handshake().witnesses().size());
+    for (const NodeId id : protocol_->handshake().witnesses()) hash.add(id.value);
     add_times(hash, core(), now_);
     hash.add(static_cast<std::uint64_t>(absence_.silence + 1));
     for (const int ticks : absence_.away) hash.add(static_cast<std::uint64_t>(ticks));
   }
+  if (shape_.quiesces) add_quiescence(hash, core(), now_, names);
   hash.add(writes_.size());
   for (const PersistBatch& write : writes_) {
     hash.add(write.hard_state.has_value());

@@ -1,5 +1,6 @@
 #include "explorer/node_model.hpp"
 
+#include "core/queries.hpp"
 #include "explorer/hashing.hpp"
 
 #include <libraft/error.hpp>
@@ -51,7 +52,7 @@ bool is_of_older_term(const Message& message, Term term) {
 
 const NodeOptions& options_of(const Shape& shape) {
   static const auto all = [] {
-    std::array<NodeOptions, 4> each;
+    std::array<NodeOptions, 8> each;
     for (std::size_t i = 0; i < each.size(); ++i) {
       CoreOptions& options = each.at(i).core;
       options.election_timeout = kElectionTimeout;
@@ -59,10 +60,11 @@ const NodeOptions& options_of(const Shape& shape) {
       options.snapshot_after_bytes = 0;
       options.pre_vote = (i & 1) != 0;
       options.torn_write_patience = (i & 2) != 0 ? kPatienceTicks * kTick : Duration::max();
+      if ((i & 4) != 0) each.at(i).sleep_interval = 2 * kTick;
     }
     return each;
   }();
-  return all.at((shape.pre_vote ? 1U : 0U) + (shape.has_patience ? 2U : 0U));
+  return all.at((shape.pre_vote ? 1U : 0U) + (shape.has_patience ? 2U : 0U) + (shape.quiesces ? 4U : 0U));
 }
 
 std::size_t parts_of(const PersistBatch& batch) {
@@ -90,6 +92,7 @@ Outcome NodeModel::happen(Happening what, std::uint32_t argument, const Message*
   Outcome outcome;
   try {
     dispatch(what, argument, message, outcome);
+    if (shape_.quiesces) step(core::Notice{core::RoundEnded{}}, outcome);
     if (!suspects_loss()) absence_ = {};
     check_core(outcome);
   } catch (const InvariantViolation& violation) {
@@ -106,10 +109,10 @@ void NodeModel::dispatch(Happening what, std::uint32_t argument, const Message* 
     case Happening::deliver:
       return receive(*message, outcome);
     case Happening::election_timeout:
+      if (shape_.quiesces) tick(outcome);  // the next deadline may be that of a probe
+      return time_out(outcome);
     case Happening::heartbeat_due:
-      if (suspects_loss() && core().next_deadline() > now_) tick(outcome);
-      if (core().next_deadline() != kNever) now_ = std::max(now_, core().next_deadline());
-      return step(TimeAdvanced{}, outcome);
+      return time_out(outcome);
     case Happening::quorum_lost:
       now_ += 3 * kElectionTimeout;
       return step(TimeAdvanced{}, outcome);
@@ -152,44 +155,54 @@ void NodeModel::tick(Outcome& outcome) {
   outcome.has_ticked = suspects_loss();
 }
 
+void NodeModel::time_out(Outcome& outcome) {
+  if (suspects_loss() && core().next_deadline() > now_) tick(outcome);
+  if (core().next_deadline() != kNever) now_ = std::max(now_, core().next_deadline());
+  step(TimeAdvanced{}, outcome);
+}
+
 void NodeModel::receive(const Message& message, Outcome& outcome) {
   if (repair_) return step_repair([&](const auto& context) { repair_->on_message(context, message); }, outcome);
   if (shape_.has_patience) absence_.on_message(message, forgotten_.last());
   step(MessageReceived{message}, outcome);
 }
 
-void NodeModel::step(const Event& event, Outcome& outcome) {
+void NodeModel::step(protocol::Input input, Outcome& outcome) {
   // The state machine and reads of the log answer at once: no move comes between.
-  std::deque<Event> jobs{event};
-  Effects effects;
+  Jobs jobs;
+  jobs.push_back(std::move(input));
   while (!jobs.empty()) {
-    const Event next = std::move(jobs.front());
+    protocol::Input next = std::move(jobs.front());
     jobs.pop_front();
+    Effects effects;
     protocol::Output out;
     const core::Marks marks = core::state_of(core()).marks;
-    machines_->step({options_of(shape_), now_, out}, next, effects);
+    protocol_->step(now_, next, effects, out);
     outcome.coverage |= coverage_between(marks, core::state_of(core()).marks);
     carry_out(effects, outcome, jobs);
-    carry_out(out, outcome);
+    carry_out(out, outcome, jobs);
   }
 }
 
-void NodeModel::carry_out(protocol::Output& out, Outcome& outcome) {
+void NodeModel::carry_out(protocol::Output& out, Outcome& outcome, Jobs& jobs) {
   for (const protocol::Action& action : out.actions) {
     if (const auto* store = std::get_if<protocol::StoreMetadata>(&action); store != nullptr && shape_.has_metadata) {
       disk_.metadata = store->bytes.view();
+    } else if (const auto* find = std::get_if<protocol::FindSnapshot>(&action)) {
+      jobs.emplace_back(protocol::SnapshotFound{*find});
     } else if (const auto* supply = std::get_if<protocol::SupplyEntries>(&action)) {
-      machines_->on_supplied({options_of(shape_), now_, out}, supply->route, read(*supply, outcome));
+      jobs.emplace_back(protocol::Supplied{supply->route, read(*supply, outcome)});
     } else if (std::holds_alternative<protocol::Revelation>(action)) {
       if (forgotten_ == PackedLog{}) outcome.violation = "iS15: only a rolled-back disk takes a new incarnation";
       outcome.coverage |= kRollbackDetected;
       return restart({.is_rolled_back = true}, outcome);
     }
   }
+  jobs.insert(jobs.end(), out.events.begin(), out.events.end());
   for (Outgoing& outgoing : out.messages) send(std::move(outgoing.message), outcome);
 }
 
-void NodeModel::carry_out(const Effects& effects, Outcome& outcome, std::deque<Event>& jobs) {
+void NodeModel::carry_out(const Effects& effects, Outcome& outcome, Jobs& jobs) {
   if (effects.persist) {
     const PersistBatch& batch = *effects.persist;
     if (batch.hard_state) {
@@ -203,8 +216,8 @@ void NodeModel::carry_out(const Effects& effects, Outcome& outcome, std::deque<E
   for (const Outgoing& out : effects.messages) {
     if (std::find(held_.begin(), held_.end(), out) == held_.end()) held_.push_back(out);
   }
-  for (const ReadLog& read : effects.log_reads) jobs.push_back(log_read(read));
-  for (const Entries& entries : effects.apply) jobs.push_back(EntriesApplied{entries.back().id.index});
+  for (const ReadLog& read : effects.log_reads) jobs.emplace_back(log_read(read));
+  for (const Entries& entries : effects.apply) jobs.emplace_back(EntriesApplied{entries.back().id.index});
   outcome.reads.insert(outcome.reads.end(), effects.reads.begin(), effects.reads.end());
   release(outcome);
 }
@@ -226,8 +239,8 @@ void NodeModel::release(Outcome& outcome) {
 
 void NodeModel::send(Message message, Outcome& outcome) {
   check_promise(message, outcome);
-  message.route.from = machines_->identity().node;
-  message.route.from_incarnation = machines_->identity().incarnation;
+  message.route.from = protocol_->self().node;
+  message.route.from_incarnation = protocol_->self().incarnation;
   outcome.sent.push_back(std::move(message));
 }
 
@@ -265,6 +278,7 @@ NodeView NodeModel::view() const {
   view.knows_leader = status.leader.has_value();
   view.has_timeout = !repair_ && core().next_deadline() != kNever;
   view.is_writing = !writes_.empty();
+  view.is_quiescent = core::is_quiescent(core());
   view.parts = writes_.empty() ? std::uint8_t{0} : static_cast<std::uint8_t>(parts_of(writes_.front()));
   view.term = static_cast<std::uint8_t>(status.term.value);
   view.commit = static_cast<std::uint8_t>(status.commit.value);
@@ -278,7 +292,7 @@ NodeView NodeModel::view() const {
   view.forgotten = forgotten_;
   view.has_replaced = disk_.replaced != PackedLog{};
   view.has_backup = backup_.has_value();
-  view.is_new_incarnation = machines_->identity().incarnation != shape_.incarnation_of(id_.value);
+  view.is_new_incarnation = protocol_->self().incarnation != shape_.incarnation_of(id_.value);
   view.suspects_loss = suspects_loss();
   view.is_repairing = repair_.has_value();
   view.rounds = rounds_;

@@ -1,13 +1,13 @@
-// One node of the explored cluster: the real machines, its disk, the writes in flight, and the messages that wait for
+// One node of the explored cluster: the real protocol, its disk, the writes in flight, and the messages that wait for
 // them. It is a value, and its next state depends on nothing else.
 #pragma once
 
 #include "explorer/absence.hpp"
 #include "explorer/coverage.hpp"
 #include "explorer/hashing.hpp"
-#include "explorer/machines.hpp"
 #include "explorer/members.hpp"
 #include "explorer/packed_log.hpp"
+#include "protocol/protocol.hpp"
 #include "protocol/recovery/repair.hpp"
 
 #include <libraft/core.hpp>
@@ -30,8 +30,8 @@ enum class Happening : std::uint8_t {
   deliver,       ///< a message arrives
   deliver_late,  ///< a request for a vote arrives, a long time after the leader was last heard
   election_timeout,
-  heartbeat_due,
-  quorum_lost,  ///< a leader heard no quorum for an election timeout
+  heartbeat_due,  ///< with quiescence also at a follower, which wakes and probes its leader
+  quorum_lost,    ///< a leader heard no quorum for an election timeout
   propose,
   read,
   change_members,   ///< to the goal of the Shape
@@ -69,6 +69,7 @@ struct NodeView {
   bool knows_leader = false;
   bool has_timeout = false;  ///< false for a node that was told of its removal
   bool is_writing = false;
+  bool is_quiescent = false;
   std::uint8_t parts = 0;  ///< of the oldest write
   std::uint8_t term = 0;
   std::uint8_t commit = 0;
@@ -116,12 +117,13 @@ class NodeModel {
   [[nodiscard]] std::uint64_t hash(const Renaming& names) const;
   [[nodiscard]] NodeView view() const;
   [[nodiscard]] const Disk& disk() const { return disk_; }
-  [[nodiscard]] const Core& core() const { return machines_->core(); }
+  [[nodiscard]] const Core& core() const { return protocol_->core(); }
   /// The hash leaves most of the repair out, because it can be compared.
   [[nodiscard]] const std::optional<protocol::Repair>& repair() const { return repair_; }
 
  private:
   using RepairCall = std::function<void(const protocol::Repair::Context&)>;
+  using Jobs = std::deque<protocol::Input>;
   struct Restart {
     bool is_rolled_back = false;
     bool is_suspicion_refuted = false;
@@ -131,9 +133,10 @@ class NodeModel {
   void receive(const Message& message, Outcome& outcome);
   void tick(Outcome& outcome);
   [[nodiscard]] bool suspects_loss() const { return !repair_ && core().status().loss.is_suspected; }
-  void step(const Event& event, Outcome& outcome);
-  void carry_out(const Effects& effects, Outcome& outcome, std::deque<Event>& jobs);
-  void carry_out(protocol::Output& out, Outcome& outcome);
+  void time_out(Outcome& outcome);
+  void step(protocol::Input input, Outcome& outcome);
+  void carry_out(const Effects& effects, Outcome& outcome, Jobs& jobs);
+  void carry_out(protocol::Output& out, Outcome& outcome, Jobs& jobs);
   void send(Message message, Outcome& outcome);
   void persist_oldest(Outcome& outcome);
   void crash(std::size_t parts, Outcome& outcome);
@@ -158,8 +161,8 @@ class NodeModel {
 
   Shape shape_;
   NodeId id_;
-  TimePoint now_;                     ///< of this node
-  std::optional<Machines> machines_;  ///< always set; they get no event during a repair
+  TimePoint now_;                               ///< of this node
+  std::optional<protocol::Protocol> protocol_;  ///< always set; it gets no input during a repair
   PackedLog log_;
   Disk disk_;
   std::deque<PersistBatch> writes_;

@@ -73,7 +73,7 @@ void NodeModel::restart(const Restart& why, Outcome& outcome) {
     metadata = protocol::record_start(start.recovered, metadata, why.is_rolled_back, random);
     disk_.metadata = protocol::encode_metadata(metadata);
   }
-  machines_.emplace(options, start, metadata);
+  protocol_.emplace(options, start, protocol::Protocol::Setup{metadata});
 
   if (disk_.unreadable != 0) {
     const LogIndex index{disk_.unreadable};
@@ -82,9 +82,7 @@ void NodeModel::restart(const Restart& why, Outcome& outcome) {
                     LogIndex{});
     begin_round([&](const auto& context) { repair_->start(context, false); }, outcome);
   } else if (shape_.has_metadata) {
-    protocol::Output out;
-    machines_->start({options, now_, out});
-    carry_out(out, outcome);
+    step(protocol::Tick{}, outcome);  // the first handshakes
   }
 }
 

@@ -99,7 +99,7 @@ std::string text(const Catalogue& catalogue, const Move& move) {
     case Happening::election_timeout:
       return node + " times out";
     case Happening::heartbeat_due:
-      return node + " sends heartbeats";
+      return node + " sends heartbeats, or misses one";
     case Happening::quorum_lost:
       return node + " hears of no quorum";
     case Happening::propose:
@@ -137,7 +137,8 @@ std::string text(const NodeView& node) {
   return "node " + text(node.id) + ": " + name_of(node.role) + " of term " + text(node.term) + ", log " +
          text(node.log) + ", commit " + text(node.commit) + "; durable: term " + text(node.disk_term) + ", vote " +
          (node.disk_vote == 0 ? "none" : text(node.disk_vote)) + ", log " + text(node.disk) +
-         (node.suspects_loss ? "; suspects a loss" : "") + (node.is_repairing ? "; under repair" : "") + "\n";
+         (node.suspects_loss ? "; suspects a loss" : "") + (node.is_repairing ? "; under repair" : "") +
+         (node.is_quiescent ? "; quiescent" : "") + "\n";
 }
 
 }  // namespace

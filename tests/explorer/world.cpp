@@ -58,6 +58,7 @@ void Cluster::node_moves(const World& world, const NodeView& node, std::vector<M
   } else if ((node.term < limits_.term_max || node.suspects_loss) && node.has_timeout) {
     add(Happening::election_timeout, 0);
   }
+  if (catalogue_.shape().quiesces && node.role == Role::follower && node.knows_leader) add(Happening::heartbeat_due, 0);
   if (node.is_writing) add(Happening::write_completes, 0);
   if (world.crashes < limits_.crashes) {
     // The whole write and then a crash are two moves.
@@ -86,7 +87,7 @@ void Cluster::fault_moves(const World& world, const NodeView& node, std::vector<
 }
 
 /// After a torn write, an append or its acknowledgement must not be more than an election timeout late. See "Lost
-/// entries" in docs/driving_the_core.md.
+/// entries" in docs/internals/driving_the_core.md.
 void Cluster::drop_late_appends(World& world, std::uint8_t node) const {
   std::vector<MessageKey> kept(world.messages.begin(), world.messages.begin() + world.in_flight);
   std::erase_if(kept, [&](MessageKey key) {
@@ -142,6 +143,10 @@ Successor Cluster::after(const World& world, const Move& move, std::vector<Messa
   if (loses_committed(world, view(world, index), view(next, index))) result.coverage |= kCommittedEntryLost;
   if (view(world, index).role != Role::leader && view(next, index).role == Role::leader)
     result.coverage |= kLeaderElected;
+  if (const NodeView& node = view(next, index); node.is_quiescent != view(world, index).is_quiescent) {
+    if (node.is_quiescent && node.role == Role::leader) result.coverage |= kLeaderQuiescent;
+    if (!node.is_quiescent && view(world, index).role == Role::follower) result.coverage |= kFollowerWoken;
+  }
   sent = step.sent;
   result.violation =
       step.violation.empty() ? check(catalogue_, next, world.nodes[index], index, step) : step.violation.c_str();

@@ -68,3 +68,16 @@ TEST_CASE("a voter is away only while a quorum answers, and until it shows the l
   absence.on_message(pre_vote(2, kLost), kLost);
   CHECK(absence.absent() == 0b101);
 }
+
+TEST_CASE("states with equal hashes have equal successors while nodes become quiescent and wake") {
+  for (const Start& start : find_bound("quiescence")->starts) {
+    INFO(start.name);
+    Catalogue catalogue(start.shape, {.checks_digests = true});
+    const World idle = scripted(catalogue, start).world;
+    for (std::size_t i = 0; i < start.shape.size(); ++i) CHECK(catalogue.view(idle.nodes.at(i)).is_quiescent);
+    SearchLimits limits;
+    limits.depth_max = 9;
+    CHECK_FALSE(explore(catalogue, start, limits).violation);
+    CHECK(catalogue.mismatches() == std::vector<std::string>{});
+  }
+}
