@@ -113,6 +113,7 @@ void Driver::run_round() noexcept {
 /// The requests of the users come last, so that as many as possible share one input.
 void Driver::take_inputs() {
   while (!is_closed_) {
+    now_ = services_.runtime.now();
     take_queued();
     if (protocol_.wants_flush()) {
       protocol::Input flush = protocol::Flush{};
@@ -159,12 +160,11 @@ void Driver::dispatch(Notice& notice) {
 
 void Driver::step(protocol::Input& input) {
   if (is_closed_) return;
-  const TimePoint now = services_.runtime.now();
-  if (const Event* const event = protocol_.step(now, input, effects_, output_)) {
+  if (const Event* const event = protocol_.step(now_, input, effects_, output_)) {
     const CoreStatus& before = protocol_.status_before();
     if (listener_ != nullptr) listener_->on_core_step({*event, effects_, before, status()});
     services_.reporter.on_step(*event, effects_, before, status());
-    Step step{*event, effects_, before, now};
+    Step step{*event, effects_, before, now_};
     subsystems_.each([&](auto& subsystem) { subsystem.on_step(step); });
     // The sender holds the messages that rest on a write.
     for (Outgoing& outgoing : effects_.messages) sender_.submit(std::move(outgoing));

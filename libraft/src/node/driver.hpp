@@ -115,6 +115,7 @@ class Driver final : private EventSink {
   // A round swaps these with the queues, so that it allocates nothing.
   std::vector<Notice> notices_taken_;
   std::vector<protocol::Input> inputs_taken_;
+  TimePoint now_;  // inputs that wait together share one reading of the clock
   Effects effects_;
   protocol::Output output_;
   bool is_transport_started_ = false;

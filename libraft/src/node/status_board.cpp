@@ -12,7 +12,9 @@ void StatusBoard::note_life(Life life, const Driver* driver, const Metrics& metr
   const std::lock_guard lock(mutex_);
   life_ = std::move(life);
   metrics_ = metrics;
-  if (driver != nullptr) note(*driver);
+  if (driver == nullptr) return;
+  members_ = driver->core().configuration();  // the id of their entry does not tell those of two cores apart
+  note(*driver);
 }
 
 void StatusBoard::note_round(const Driver& driver, const Metrics& metrics) {
@@ -46,7 +48,7 @@ void StatusBoard::note(const Driver& driver) {
   metrics_.requests_waiting = driver.requests_waiting();
   core_ = driver.status();
   const ConfigurationAt& members = driver.core().configuration();
-  if (members_ != members) members_ = members;
+  if (members_.at != members.at || !repair_.empty()) members_ = members;
   repair_.clear();
   versions_ = driver.core().committed_configuration().value.versions;
   driver.describe(round_);
