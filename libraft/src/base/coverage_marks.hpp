@@ -5,13 +5,32 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
+#include <utility>
 
 namespace libraft::base {
+
+/// The compiler ends the signature of this function with the qualified name of `kValue` and a bracket.
+template <auto kValue>
+constexpr auto enumerator_name() {
+  const std::string_view signature = __PRETTY_FUNCTION__;
+  const std::size_t begin = signature.rfind(':') + 1;
+  return signature.substr(begin, signature.rfind(']') - begin);
+}
 
 /// One counter for each of the first `kCount` values of the enumeration `Mark`.
 template <class Mark, std::size_t kCount>
 class CoverageMarks {
  public:
+  /// Returns the name of the enumerator, such as "pre_vote_lost".
+  [[nodiscard]] static std::string_view name_of(Mark mark) {
+    static constexpr auto kNames = []<std::size_t... kValues>(std::index_sequence<kValues...>) {
+      return std::array{enumerator_name<static_cast<Mark>(kValues)>()...};
+    }
+    (std::make_index_sequence<kCount>());
+    return kNames.at(static_cast<std::size_t>(mark));
+  }
+
   void hit(Mark mark) { add(mark, 1); }
   void add(Mark mark, std::uint64_t count) {
     counts_[static_cast<std::size_t>(mark)] += count;

@@ -3,11 +3,8 @@
 
 #include "base/coverage_marks.hpp"
 
-#include <libraft/export.hpp>
-
 #include <cstddef>
 #include <cstdint>
-#include <string_view>
 
 namespace libraft::core {
 
@@ -149,9 +146,6 @@ enum class Mark : std::uint8_t {
   restart_with_log,       ///< a node started with entries beyond what it knows to be committed
 };
 inline constexpr std::size_t kMarkCount = static_cast<std::size_t>(Mark::restart_with_log) + 1;
-
-/// As in the enumeration: "snapshot_over_divergent_log".
-[[nodiscard]] LIBRAFT_EXPORT std::string_view name_of(Mark mark);
 
 using Marks = base::CoverageMarks<Mark, kMarkCount>;
 

@@ -3,11 +3,8 @@
 
 #include "base/coverage_marks.hpp"
 
-#include <libraft/export.hpp>
-
 #include <cstddef>
 #include <cstdint>
-#include <string_view>
 
 namespace libraft::protocol {
 
@@ -39,9 +36,6 @@ enum class Mark : std::uint8_t {
   replica_outvoted,                 ///< a node stopped, because a majority contradicts its replica
 };
 inline constexpr std::size_t kMarkCount = static_cast<std::size_t>(Mark::replica_outvoted) + 1;
-
-/// The name of the enumerator: "inbox_full".
-[[nodiscard]] LIBRAFT_EXPORT std::string_view name_of(Mark mark);
 
 using Marks = base::CoverageMarks<Mark, kMarkCount>;
 

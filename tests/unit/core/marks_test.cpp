@@ -23,15 +23,15 @@ std::uint64_t count(const libraft::test::CoreNode& node, Mark mark) {
 TEST_CASE("every mark has a name of its own") {
   std::set<std::string> names;
   for (std::size_t i = 0; i < core::kMarkCount; ++i) {
-    const std::string name(core::name_of(static_cast<Mark>(i)));
+    const std::string name(core::Marks::name_of(static_cast<Mark>(i)));
     CHECK(name.find_first_not_of("abcdefghijklmnopqrstuvwxyz_") == std::string::npos);
     CHECK(!name.empty());
     names.insert(name);
   }
   CHECK(names.size() == core::kMarkCount);
-  CHECK(core::name_of(Mark::pre_vote_lost) == "pre_vote_lost");
-  CHECK(core::name_of(Mark::append_beyond_log) == "append_beyond_log");
-  CHECK(core::name_of(Mark::restart_with_log) == "restart_with_log");
+  CHECK(core::Marks::name_of(Mark::pre_vote_lost) == "pre_vote_lost");
+  CHECK(core::Marks::name_of(Mark::append_beyond_log) == "append_beyond_log");
+  CHECK(core::Marks::name_of(Mark::restart_with_log) == "restart_with_log");
 }
 
 TEST_CASE("a mark is counted where its path is taken and nowhere else") {

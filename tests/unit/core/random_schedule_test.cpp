@@ -374,7 +374,7 @@ TEST_CASE("random schedules keep every safety rule, and a healed cluster converg
       "impaired_leader_hands_over", "leader_without_progress", "impaired_node_waits", "proposal_without_space",
       "entries_withheld_for_space", "log_trimmed_for_space",   "absent_joiner_passed"};
   for (std::size_t i = 0; i < marks.size(); ++i) {
-    const std::string_view name = core::name_of(static_cast<core::Mark>(i));
+    const std::string_view name = core::Marks::name_of(static_cast<core::Mark>(i));
     CAPTURE(name);
     // These cores announce no versions, like those of programs that were written for 0.1.0.
     const bool needs_versions = name == "versions_raised" || name == "follower_too_old";

@@ -3,11 +3,8 @@
 
 #include "base/coverage_marks.hpp"
 
-#include <libraft/export.hpp>
-
 #include <cstddef>
 #include <cstdint>
-#include <string_view>
 
 namespace libraft::testkit {
 
@@ -41,9 +38,6 @@ enum class CheckMark : std::uint8_t {
   clients_forgotten,       ///< an entry cleared the filter of expired clients
 };
 inline constexpr std::size_t kCheckMarkCount = static_cast<std::size_t>(CheckMark::clients_forgotten) + 1;
-
-/// Returns the name of the enumerator, such as "disk_full".
-[[nodiscard]] LIBRAFT_EXPORT std::string_view name_of(CheckMark mark);
 
 using CheckMarks = base::CoverageMarks<CheckMark, kCheckMarkCount>;
 

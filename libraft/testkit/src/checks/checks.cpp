@@ -62,17 +62,17 @@ std::vector<MarkCount> Checks::marks() const {
     const auto mark = static_cast<core::Mark>(i);
     std::uint64_t count = kept_marks_[i];
     for (const auto& [node, marks] : marks_) count += marks.count(mark);
-    counts.emplace_back(core::name_of(mark), count);
+    counts.emplace_back(core::Marks::name_of(mark), count);
   }
   for (std::size_t i = 0; i < node::kMarkCount; ++i) {
     const auto mark = static_cast<node::Mark>(i);
     std::uint64_t count = kept_node_marks_.count(mark);
     for (const auto& [node, marks] : node_marks_) count += marks.count(mark);
-    counts.emplace_back(protocol::name_of(mark), count);
+    counts.emplace_back(protocol::Marks::name_of(mark), count);
   }
   for (std::size_t i = 0; i < kCheckMarkCount; ++i) {
     const auto mark = static_cast<CheckMark>(i);
-    counts.emplace_back(name_of(mark), ledger_.marks.count(mark));
+    counts.emplace_back(CheckMarks::name_of(mark), ledger_.marks.count(mark));
   }
   return counts;
 }
