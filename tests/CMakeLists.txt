@@ -65,6 +65,13 @@ function(libraft_test name)
     ENVIRONMENT "LIBRAFT_SOURCE=${PROJECT_SOURCE_DIR}")
 endfunction()
 
+# The hash of a core, which the explorer and the tests of the core use.
+add_library(protocol_digest STATIC support/protocol_digest.cpp)
+target_include_directories(protocol_digest PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/libraft/src)
+target_link_libraries(protocol_digest PUBLIC libraft_core)
+set_target_properties(protocol_digest PROPERTIES CXX_EXTENSIONS OFF)
+libraft_warnings(protocol_digest)
+
 # A cluster of cores without nodes, which several tests and a fuzzer use.
 add_library(core_cluster STATIC
   support/core_cluster.cpp support/core_cluster_checks.cpp support/core_cluster_losses.cpp support/core_disk.cpp)
@@ -92,7 +99,7 @@ add_subdirectory(scenario)
 libraft_test(scenario DIR scenario LABELS scenario LIBRARIES libraft_core
              SOURCES ${CMAKE_CURRENT_BINARY_DIR}/scenario/scenario_cases.cpp)
 foreach(program IN ITEMS unit_core unit_specification paper scenario)
-  target_link_libraries(${program} PRIVATE core_cluster)
+  target_link_libraries(${program} PRIVATE core_cluster protocol_digest)
 endforeach()
 libraft_test(conformance DIR conformance LABELS conformance LIBRARIES libraft_suites)
 libraft_test(simulation DIR simulation LABELS simulation LIBRARIES libraft_testkit

@@ -1,7 +1,7 @@
 // Hashes of what the explorer meets. The same on every machine, so that counts of states can be compared.
 #pragma once
 
-#include "core/digest.hpp"
+#include "support/protocol_digest.hpp"
 
 #include <libraft/core.hpp>
 

@@ -1,8 +1,8 @@
 // Log replication, commitment and reads, by the sentences of the Raft thesis (§3.5, §3.6, §6.4).
-#include "core/digest.hpp"
 #include "core/state.hpp"
 #include "support/catch.hpp"
 #include "support/core_cluster.hpp"
+#include "support/protocol_digest.hpp"
 
 using namespace libraft;
 using namespace libraft::test;

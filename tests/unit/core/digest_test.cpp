@@ -1,7 +1,7 @@
 // protocol_digest() tells apart what goes on differently, and nothing else.
-#include "core/digest.hpp"
 #include "support/catch.hpp"
 #include "support/core_cluster.hpp"
+#include "support/protocol_digest.hpp"
 
 #include <algorithm>
 

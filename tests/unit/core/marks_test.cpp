@@ -1,9 +1,9 @@
 // Marks count rare paths where they are taken, and make no difference to what a Core is.
 #include "core/marks.hpp"
-#include "core/digest.hpp"
 #include "core/state.hpp"
 #include "support/catch.hpp"
 #include "support/core_cluster.hpp"
+#include "support/protocol_digest.hpp"
 
 #include <set>
 #include <string>

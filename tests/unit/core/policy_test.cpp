@@ -1,9 +1,9 @@
 // The rules that a Policy enables, on a single core. tests/unit/node has them in whole groups.
-#include "core/digest.hpp"
 #include "core/input.hpp"
 #include "core/queries.hpp"
 #include "support/catch.hpp"
 #include "support/core_cluster.hpp"
+#include "support/protocol_digest.hpp"
 
 #include <chrono>
 #include <vector>

@@ -3,8 +3,6 @@
 
 #include "core/state.hpp"
 
-#include <libraft/export.hpp>
-
 #include <cstdint>
 #include <map>
 
@@ -18,7 +16,7 @@ using Renaming = std::map<NodeId, NodeId>;
 ///
 /// With `names`, returns the hash that the state would have if the members had these ids. The explorer tries all ways
 /// to name the members, and so recognises states that differ only in which node plays which part.
-[[nodiscard]] LIBRAFT_EXPORT std::uint64_t protocol_digest(const State& state, const Renaming& names = {});
+[[nodiscard]] std::uint64_t protocol_digest(const State& state, const Renaming& names = {});
 
 [[nodiscard]] inline std::uint64_t protocol_digest(const Core& core, const Renaming& names = {}) {
   return protocol_digest(state_of(core), names);

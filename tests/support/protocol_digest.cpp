@@ -1,4 +1,4 @@
-#include "core/digest.hpp"
+#include "support/protocol_digest.hpp"
 
 #include <map>
 #include <optional>
