@@ -1,6 +1,7 @@
 // GroupHost: opens the shared parts, and creates, removes and stops the nodes on them.
 #include <libraft/group_host.hpp>
 
+#include "base/exception_text.hpp"
 #include "base/peer_address.hpp"
 #include "host/disk_workers.hpp"
 #include "host/founded_groups.hpp"
@@ -293,10 +294,8 @@ class GroupHost::Impl {
       options = hosting::options_of(group, setup, *is_founded);
       components.state_machine = hosting::machine_of(group, setup, is_opening_);
       if (setup.make_observer) components.observer = setup.make_observer(group);
-    } catch (const std::exception& exception) {
-      return refuse(errc::state_machine_failed, std::string("an exception was thrown: ") + exception.what());
     } catch (...) {
-      return refuse(errc::state_machine_failed, "an exception that is not derived from std::exception was thrown");
+      return refuse(errc::state_machine_failed, "an exception was thrown: " + base::exception_text());
     }
     if (options.cluster != setup.cluster || options.group != group || options.id != setup.id) {
       return refuse(errc::invalid_options, "`adjust` must not change `cluster`, `group` or `id`");

@@ -1,12 +1,12 @@
 #include "node/driver.hpp"
 
+#include "base/exception_text.hpp"
 #include "base/overloaded.hpp"
 #include "core/queries.hpp"
 
 #include <libraft/error.hpp>
 
 #include <algorithm>
-#include <exception>
 #include <utility>
 
 namespace libraft::node {
@@ -103,10 +103,8 @@ void Driver::run_round() noexcept {
     if (machine_failure_ && (sender_.held() == 0 || services_.runtime.now() >= fail_at_)) fail_now(*machine_failure_);
   } catch (const InvariantViolation& violation) {
     fail(errc::invariant_violated, violation.what());
-  } catch (const std::exception& exception) {
-    fail(errc::invariant_violated, std::string("an unexpected exception was thrown: ") + exception.what());
   } catch (...) {
-    fail(errc::invariant_violated, "an exception that is not derived from std::exception was thrown");
+    fail(errc::invariant_violated, "an unexpected exception was thrown: " + base::exception_text());
   }
 }
 

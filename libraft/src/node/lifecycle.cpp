@@ -1,12 +1,12 @@
 // How a node starts, fails and stops.
 #include "node/node.hpp"
 
+#include "base/exception_text.hpp"
 #include "node/advice.hpp"
 
 #include <libraft/error.hpp>
 
 #include <algorithm>
-#include <exception>
 #include <utility>
 
 namespace libraft::node {
@@ -80,11 +80,8 @@ void Node::end_recovery(const Identity& identity, const std::function<void()>& b
   }
   try {
     begin();
-  } catch (const std::exception& exception) {
-    fail({errc::invariant_violated, std::string("the node could not start: ") + exception.what()});
   } catch (...) {
-    fail({errc::invariant_violated,
-          "the node could not start: an exception that is not derived from std::exception was thrown"});
+    fail({errc::invariant_violated, "the node could not start: " + base::exception_text()});
   }
   if (is_first) started(failure_ ? failure_->error : std::error_code{});
 }

@@ -1,13 +1,13 @@
 // The way from the inbox to the driver. lifecycle.cpp and restart.cpp have the rest of the class.
 #include "node/node.hpp"
 
+#include "base/exception_text.hpp"
 #include "base/prefetch.hpp"
 #include "core/queries.hpp"
 
 #include <libraft/error.hpp>
 
 #include <algorithm>
-#include <exception>
 #include <utility>
 
 namespace libraft::node {
@@ -202,10 +202,8 @@ void Node::take_inbox() noexcept {
   try {
     take_deliveries();
     take_requests();
-  } catch (const std::exception& exception) {
-    fail({errc::invariant_violated, std::string("an unexpected exception was thrown: ") + exception.what()});
   } catch (...) {
-    fail({errc::invariant_violated, "an exception that is not derived from std::exception was thrown"});
+    fail({errc::invariant_violated, "an unexpected exception was thrown: " + base::exception_text()});
   }
   if (driver_) driver_->end_round();
   shrink_if_asleep();

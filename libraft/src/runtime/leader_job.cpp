@@ -1,10 +1,10 @@
 #include <libraft/leader_job.hpp>
 
+#include "base/exception_text.hpp"
 #include "runtime/leadership_board.hpp"
 
 #include <algorithm>
 #include <chrono>
-#include <exception>
 #include <thread>
 #include <utility>
 
@@ -47,10 +47,8 @@ class LeaderJob::Worker final : private Leadership {
     while (await_term()) {
       try {
         work_(*this);
-      } catch (const std::exception& exception) {
-        fail(exception.what());
       } catch (...) {
-        fail("it is not derived from std::exception");
+        fail(base::exception_text());
       }
     }
   }

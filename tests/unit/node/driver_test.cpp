@@ -119,7 +119,7 @@ TEST_CASE_METHOD(DriverFixture, "an exception of any type fails the node") {
   deliver(1);
   REQUIRE(failures.size() == 1);
   CHECK(failures[0].error == errc::invariant_violated);
-  CHECK(failures[0].reason == "an exception that is not derived from std::exception was thrown");
+  CHECK(failures[0].reason == "an unexpected exception was thrown: it is not derived from std::exception");
 }
 
 TEST_CASE_METHOD(DriverFixture, "a violated invariant is reported with its own message") {

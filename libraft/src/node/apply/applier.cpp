@@ -1,6 +1,7 @@
 #include "node/apply/applier.hpp"
 
 #include "base/assert.hpp"
+#include "base/exception_text.hpp"
 #include "node/state/checked_snapshot.hpp"
 #include "node/state/restoring.hpp"
 
@@ -8,7 +9,6 @@
 #include <libraft/error.hpp>
 
 #include <algorithm>
-#include <exception>
 #include <optional>
 #include <utility>
 
@@ -168,12 +168,9 @@ void Applier::run() noexcept {
   } catch (const InvariantViolation& violation) {
     error_ = errc::invariant_violated;
     detail_ = violation.what();
-  } catch (const std::exception& exception) {
-    error_ = errc::state_machine_failed;
-    detail_ = std::string("the state machine threw an exception: ") + exception.what();
   } catch (...) {
     error_ = errc::state_machine_failed;
-    detail_ = "the state machine threw an exception that is not derived from std::exception";
+    detail_ = "the state machine threw an exception: " + base::exception_text();
   }
 }
 

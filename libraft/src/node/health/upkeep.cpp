@@ -15,12 +15,9 @@ Upkeep::Upkeep(const NodeOptions& options, Storage& storage, Runtime& runtime, P
       storage_(storage),
       runtime_(runtime),
       parts_(std::move(parts)),
-      writes_(runtime, Lane::storage,
-              [this](Failure thrown) { parts_.events.fail(thrown.error, std::move(thrown.reason)); }),
-      reads_(runtime, Lane::reads,
-             [this](Failure thrown) { parts_.events.fail(thrown.error, std::move(thrown.reason)); }),
-      reclaims_(runtime, Lane::background,
-                [this](Failure thrown) { parts_.events.fail(thrown.error, std::move(thrown.reason)); }),
+      writes_(runtime, Lane::storage, parts_.events),
+      reads_(runtime, Lane::reads, parts_.events),
+      reclaims_(runtime, Lane::background, parts_.events),
       next_at_(runtime.now() + interval()),
       scrub_at_(deadline_after(runtime.now(), options.scrub_pause)) {}  // a whole start has verified it
 

@@ -1,8 +1,9 @@
 #include "node/lanes/errands.hpp"
 
+#include "base/exception_text.hpp"
+
 #include <libraft/error.hpp>
 
-#include <exception>
 #include <string>
 
 namespace libraft::node {
@@ -54,12 +55,8 @@ void Errands::done() noexcept {
 void Errands::attempt(const std::function<void()>& part) noexcept {
   try {
     part();
-  } catch (const std::exception& exception) {
-    thrown_ =
-        Failure{errc::io_error, std::string("an exception was thrown while the storage was used: ") + exception.what()};
   } catch (...) {
-    thrown_ = Failure{errc::io_error,
-                      "an exception that is not derived from std::exception was thrown while the storage was used"};
+    thrown_ = Failure{errc::io_error, "an exception was thrown while the storage was used: " + base::exception_text()};
   }
 }
 

@@ -1,6 +1,7 @@
 // Errands: runs rare pieces of blocking work on a lane, one after the other.
 #pragma once
 
+#include "node/event_sink.hpp"
 #include "node/lanes/storage_lane.hpp"
 
 #include <libraft/runtime.hpp>
@@ -21,6 +22,9 @@ class Errands final : private WriteJob {
   /// An exception from an errand closes this object and goes to `on_thrown`.
   Errands(Runtime& runtime, Lane lane, std::function<void(Failure)> on_thrown)
       : runtime_(runtime), lane_(lane), on_thrown_(std::move(on_thrown)) {}
+  /// An exception fails the node.
+  Errands(Runtime& runtime, Lane lane, EventSink& events)
+      : Errands(runtime, lane, [&events](Failure thrown) { events.fail(thrown.error, std::move(thrown.reason)); }) {}
 
   /// Calls `work()` on the lane, and then `then` with its result on the protocol lane.
   template <class Work, class Then>

@@ -1,12 +1,12 @@
 #include "node/log/log_writer.hpp"
 
 #include "base/assert.hpp"
+#include "base/exception_text.hpp"
 #include "node/request.hpp"
 
 #include <libraft/error.hpp>
 
 #include <algorithm>
-#include <exception>
 #include <utility>
 
 namespace libraft::node {
@@ -180,12 +180,9 @@ template <class Call>
 void LogWriter::attempt(Call call) noexcept {
   try {
     call();
-  } catch (const std::exception& exception) {
-    error_ = errc::io_error;
-    detail_ = std::string("it threw an exception: ") + exception.what();
   } catch (...) {
     error_ = errc::io_error;
-    detail_ = "it threw an exception that is not derived from std::exception";
+    detail_ = "it threw an exception: " + base::exception_text();
   }
 }
 

@@ -1,12 +1,12 @@
 #include "node/log/storage_reader.hpp"
 
+#include "base/exception_text.hpp"
 #include "core/snapshot_window.hpp"
 #include "node/request.hpp"
 
 #include <libraft/error.hpp>
 
 #include <algorithm>
-#include <exception>
 #include <utility>
 
 namespace libraft::node {
@@ -125,12 +125,9 @@ void StorageReader::run() noexcept {
       std::visit([this](auto& alternative) { carry_out(alternative); }, task);
       if (error_ || lacks_descriptors_) return;
     }
-  } catch (const std::exception& exception) {
-    error_ = errc::io_error;
-    detail_ = std::string("it threw an exception: ") + exception.what();
   } catch (...) {
     error_ = errc::io_error;
-    detail_ = "it threw an exception that is not derived from std::exception";
+    detail_ = "it threw an exception: " + base::exception_text();
   }
 }
 

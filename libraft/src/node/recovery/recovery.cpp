@@ -1,5 +1,6 @@
 #include "node/recovery/recovery.hpp"
 
+#include "base/exception_text.hpp"
 #include "base/index_bump.hpp"
 #include "core/log_terms.hpp"
 #include "node/recovery/lost_state.hpp"
@@ -14,7 +15,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <exception>
 
 namespace libraft::node {
 
@@ -51,10 +51,8 @@ void Recovery::run() noexcept {
       storage_.close();
       salvage_storage();
     }
-  } catch (const std::exception& exception) {
-    fail_by_exception(exception.what());
   } catch (...) {
-    fail_by_exception("it is not derived from std::exception");
+    fail_by_exception(base::exception_text());
   }
 }
 

@@ -1,12 +1,12 @@
 #include "node/snapshot/snapshots.hpp"
 
+#include "base/exception_text.hpp"
 #include "node/state/saved_state.hpp"
 #include "node/state/snapshot_trailer.hpp"
 #include "protocol/envelope.hpp"
 
 #include <libraft/error.hpp>
 
-#include <exception>
 #include <utility>
 
 namespace libraft::node {
@@ -101,12 +101,9 @@ void Snapshots::start_next() {
 void Snapshots::run() noexcept {
   try {
     std::visit([this](auto& task) { carry_out(task); }, *task_);
-  } catch (const std::exception& exception) {
-    error_ = errc::state_machine_failed;
-    detail_ = std::string("an exception was thrown while a snapshot was written: ") + exception.what();
   } catch (...) {
     error_ = errc::state_machine_failed;
-    detail_ = "an exception that is not derived from std::exception was thrown while a snapshot was written";
+    detail_ = "an exception was thrown while a snapshot was written: " + base::exception_text();
   }
 }
 

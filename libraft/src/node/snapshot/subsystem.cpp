@@ -9,8 +9,7 @@ namespace libraft::node {
 SnapshotSubsystem::SnapshotSubsystem(const Services& node)
     : Subsystem(node),
       snapshots_(node.storage, node.runtime, {node.events, node.reporter, node.machine.area()}),
-      reads_(node.runtime, Lane::reads,
-             [&node](Failure thrown) { node.events.fail(thrown.error, std::move(thrown.reason)); }),
+      reads_(node.runtime, Lane::reads, node.events),
       supplier_(node.options.core, reads_,
                 {[&node](LogIndex first, LogIndex last, std::size_t bytes_max) {
                    return node.storage.read(first, last, bytes_max);

@@ -3,10 +3,10 @@
 #include <libraft/error.hpp>
 
 #include <algorithm>
-#include <exception>
 #include <string>
 #include <utility>
 
+#include "base/exception_text.hpp"
 #include "storage/batch_rules.hpp"
 
 namespace libraft::storage::shared {
@@ -30,10 +30,8 @@ template <class Work>
 Fault without_exception(Work work) {
   try {
     return work();
-  } catch (const std::exception& thrown) {
-    return {errc::io_error, std::string("the shared log failed with an exception: ") + thrown.what()};
   } catch (...) {
-    return {errc::io_error, "the shared log failed with an exception that is not derived from std::exception"};
+    return {errc::io_error, "the shared log failed with an exception: " + base::exception_text()};
   }
 }
 

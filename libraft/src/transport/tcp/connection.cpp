@@ -1,5 +1,7 @@
 #include "transport/tcp/connection.hpp"
 
+#include "base/exception_text.hpp"
+
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -9,7 +11,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <exception>
 #include <limits>
 #include <utility>
 
@@ -70,10 +71,8 @@ void Connection::run(const Part& part) {
   if (is_closed_) return;
   try {
     part();
-  } catch (const std::exception& exception) {
-    end({std::string("an exception was thrown: ") + exception.what(), true});
   } catch (...) {
-    end({"an exception that is not derived from std::exception was thrown", true});
+    end({"an exception was thrown: " + base::exception_text(), true});
   }
 }
 

@@ -1,6 +1,7 @@
 // Connection: one TCP connection between this node and another one.
 #pragma once
 
+#include "base/exception_text.hpp"
 #include "threads/thread_pool.hpp"
 #include "transport/tcp/frame.hpp"
 #include "transport/tcp/stream.hpp"
@@ -14,7 +15,6 @@
 #include <array>
 #include <cstdint>
 #include <deque>
-#include <exception>
 #include <memory>
 #include <optional>
 #include <string>
@@ -53,10 +53,8 @@ struct Shared {
   void guard(const Part& part) const {
     try {
       part();
-    } catch (const std::exception& exception) {
-      sink.log(LogLevel::error, std::string("the transport continues after an exception: ") + exception.what());
     } catch (...) {
-      sink.log(LogLevel::error, "the transport continues after an exception that is not derived from std::exception");
+      sink.log(LogLevel::error, "the transport continues after an exception: " + base::exception_text());
     }
   }
 
