@@ -27,7 +27,7 @@ void Node::enter(NodeState state) {
 
 // Starting.
 
-void Node::start(StartRequest request) {
+void Node::on_start(StartRequest request) {
   if (state_ != NodeState::created) {
     const bool is_up = state_ == NodeState::starting || state_ == NodeState::running;
     return end_with(request.done, is_up ? make_error_code(errc::invalid_argument) : refusal());
@@ -180,7 +180,7 @@ void Node::fail(Failure failure) {
 
 // Stopping.
 
-void Node::stop(StopRequest request) {
+void Node::on_stop(StopRequest request) {
   if (stopping_ == Stopping::closed) return request.done({});
   stopped_.push_back(std::move(request.done));
   const StopOptions& options = request.options;

@@ -259,8 +259,8 @@ void Node::take_requests() {
 }
 
 void Node::take(IncomingRequest&& incoming) {
-  if (auto* request = std::get_if<StartRequest>(&incoming.request)) return start(std::move(*request));
-  if (auto* request = std::get_if<StopRequest>(&incoming.request)) return stop(std::move(*request));
+  if (auto* request = std::get_if<StartRequest>(&incoming.request)) return on_start(std::move(*request));
+  if (auto* request = std::get_if<StopRequest>(&incoming.request)) return on_stop(std::move(*request));
   if (auto* request = std::get_if<AbortRequest>(&incoming.request)) {
     if (state_ == NodeState::running) fail(std::move(request->failure));
     return;

@@ -186,7 +186,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
 
   // lifecycle.cpp: starting, failing and stopping.
   void enter(NodeState state);
-  void start(StartRequest request);
+  void on_start(StartRequest request);
   void recover();
   void on_recovered(Recovered recovered) override;
   void on_salvaged(Salvage& salvage, const Recovered& recovered) override;
@@ -197,7 +197,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   [[nodiscard]] bool start_transport();
   void on_driver_failed(Failure failure) override;
   void fail(Failure failure);
-  void stop(StopRequest request);
+  void on_stop(StopRequest request);
   void begin_to_stop();
   void advance_stop();
   void end_overdue_stop();

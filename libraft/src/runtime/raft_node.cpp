@@ -74,6 +74,11 @@ struct Nothing {};
       [done = waiter.completion()](std::error_code error) mutable { done(error, Nothing{}); });
 }
 
+template <class T>
+[[nodiscard]] detail::Completion<std::error_code, T> completion_of(Waiter<T>& waiter) {
+  return waiter.completion();
+}
+
 [[nodiscard]] std::string objection_to(const NodeOptions& options, const Components& components) {
   if (!components.transport) return "components: there is no transport.";
   if (!components.storage) return "components: there is no storage.";
@@ -130,15 +135,11 @@ class RaftNode::Impl {
   }
 
   /// Starts a request and waits for it. Refuses on a thread that the node needs for the answer.
-  template <class T, class Begin>
-  [[nodiscard]] Result<T> wait_for(Begin begin) {
+  template <class T = Nothing, class Begin, class... Arguments>
+  [[nodiscard]] Result<T> wait_for(Begin begin, Arguments&&... arguments) {
     if (runtime.is_needed_here()) return errc::would_deadlock;
     Waiter<T> waiter(runtime);
-    if constexpr (std::is_same_v<T, Nothing>) {
-      begin(node, completion_of(waiter));
-    } else {
-      begin(node, waiter.completion());
-    }
+    (node.*begin)(std::forward<Arguments>(arguments)..., completion_of(waiter));
     return waiter.wait();
   }
 
@@ -180,48 +181,39 @@ RaftNode::~RaftNode() {
 }
 
 std::error_code RaftNode::start() {
-  return impl_->wait_for<Nothing>([](node::Node& node, Completion<> done) { node.start(std::move(done)); }).error();
+  return impl_->wait_for(&node::Node::start).error();
 }
 
 std::error_code RaftNode::stop(StopOptions options) {
-  return impl_->wait_for<Nothing>([&](node::Node& node, Completion<> done) { node.stop(options, std::move(done)); })
-      .error();
+  return impl_->wait_for(&node::Node::stop, options).error();
 }
 
 Result<Applied> RaftNode::submit(Bytes command, SubmitOptions options) {
-  return impl_->wait_for<Applied>([&](node::Node& node, Completion<Applied> done) {
-    node.submit(std::move(command), std::move(options), std::move(done));
-  });
+  return impl_->wait_for<Applied>(&node::Node::submit, std::move(command), std::move(options));
 }
 
 Result<Applied> RaftNode::forget_expired_clients(Duration timeout) {
-  return impl_->wait_for<Applied>(
-      [&](node::Node& node, Completion<Applied> done) { node.forget_expired_clients(timeout, std::move(done)); });
+  return impl_->wait_for<Applied>(&node::Node::forget_expired_clients, timeout);
 }
 
 Result<Applied> RaftNode::propose(Bytes command, ProposeOptions options) {
-  return impl_->wait_for<Applied>(
-      [&](node::Node& node, Completion<Applied> done) { node.propose(std::move(command), options, std::move(done)); });
+  return impl_->wait_for<Applied>(&node::Node::propose, std::move(command), options);
 }
 
 Result<LogIndex> RaftNode::read_index(ReadOptions options) {
-  return impl_->wait_for<LogIndex>(
-      [&](node::Node& node, Completion<LogIndex> done) { node.read_index(options, std::move(done)); });
+  return impl_->wait_for<LogIndex>(&node::Node::read_index, options);
 }
 
 Result<Applied> RaftNode::query(std::string request, ReadOptions options) {
-  return impl_->wait_for<Applied>(
-      [&](node::Node& node, Completion<Applied> done) { node.query(std::move(request), options, std::move(done)); });
+  return impl_->wait_for<Applied>(&node::Node::query, std::move(request), options);
 }
 
 Result<LogIndex> RaftNode::wait_applied(LogIndex index, Duration timeout) {
-  return impl_->wait_for<LogIndex>(
-      [&](node::Node& node, Completion<LogIndex> done) { node.wait_applied(index, timeout, std::move(done)); });
+  return impl_->wait_for<LogIndex>(&node::Node::wait_applied, index, timeout);
 }
 
 Result<NodeId> RaftNode::wait_leader(Duration timeout) {
-  return impl_->wait_for<NodeId>(
-      [&](node::Node& node, Completion<NodeId> done) { node.wait_leader(timeout, std::move(done)); });
+  return impl_->wait_for<NodeId>(&node::Node::wait_leader, timeout);
 }
 
 LeaderJob RaftNode::while_leading(std::function<void(const Leadership&)> work) {
@@ -229,40 +221,27 @@ LeaderJob RaftNode::while_leading(std::function<void(const Leadership&)> work) {
 }
 
 std::error_code RaftNode::transfer_leadership(std::optional<NodeId> target, Duration timeout) {
-  return impl_
-      ->wait_for<Nothing>(
-          [&](node::Node& node, Completion<> done) { node.transfer_leadership(target, timeout, std::move(done)); })
-      .error();
+  return impl_->wait_for(&node::Node::transfer_leadership, target, timeout).error();
 }
 
 std::error_code RaftNode::change_membership(Membership goal, ChangeOptions options) {
-  return impl_
-      ->wait_for<Nothing>([&](node::Node& node, Completion<> done) {
-        node.change_membership(std::move(goal), options, std::move(done));
-      })
-      .error();
+  return impl_->wait_for(&node::Node::change_membership, std::move(goal), options).error();
 }
 
 std::error_code RaftNode::cancel_membership_change(ChangeOptions options) {
-  return impl_
-      ->wait_for<Nothing>(
-          [&](node::Node& node, Completion<> done) { node.cancel_membership_change(options, std::move(done)); })
-      .error();
+  return impl_->wait_for(&node::Node::cancel_membership_change, options).error();
 }
 
 Result<LogId> RaftNode::snapshot(Duration timeout) {
-  return impl_->wait_for<LogId>(
-      [&](node::Node& node, Completion<LogId> done) { node.snapshot(timeout, std::move(done)); });
+  return impl_->wait_for<LogId>(&node::Node::snapshot, timeout);
 }
 
 Result<Backup> RaftNode::backup(BackupOptions options) {
-  return impl_->wait_for<Backup>(
-      [&](node::Node& node, Completion<Backup> done) { node.backup(options, std::move(done)); });
+  return impl_->wait_for<Backup>(&node::Node::backup, options);
 }
 
 Result<Verification> RaftNode::verify(Duration timeout) {
-  return impl_->wait_for<Verification>(
-      [&](node::Node& node, Completion<Verification> done) { node.verify(timeout, std::move(done)); });
+  return impl_->wait_for<Verification>(&node::Node::verify, timeout);
 }
 
 Status RaftNode::status() const {
