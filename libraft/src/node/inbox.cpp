@@ -36,8 +36,7 @@ std::size_t charged_bytes(const Request& request) {
 }
 
 bool must_not_be_refused(const Request& request) {
-  return std::holds_alternative<StartRequest>(request) || std::holds_alternative<StopRequest>(request) ||
-         std::holds_alternative<AbortRequest>(request);
+  return is_one_of<StartRequest, StopRequest, AbortRequest>(request);
 }
 
 void Inbox::receive(std::span<Message> messages) {

@@ -7,6 +7,7 @@
 #include <libraft/bytes.hpp>
 #include <libraft/components.hpp>
 #include <libraft/detail/completion.hpp>
+#include <libraft/error.hpp>
 #include <libraft/options.hpp>
 #include <libraft/status.hpp>
 #include <libraft/types.hpp>
@@ -98,6 +99,27 @@ struct VerifyRequest {
 using Request = std::variant<StartRequest, StopRequest, ProposeRequest, ReadIndexRequest, QueryRequest,
                              WaitAppliedRequest, WaitLeaderRequest, TransferRequest, ChangeRequest, SnapshotRequest,
                              BackupRequest, SubmitRequest, AbortRequest, VerifyRequest>;
+
+template <class... Kinds>
+[[nodiscard]] bool is_one_of(const Request& request) {
+  return (std::holds_alternative<Kinds>(request) || ...);
+}
+
+[[nodiscard]] inline TimePoint deadline_of(const Request& request) {
+  const auto of = [](const auto& alternative) {
+    if constexpr (requires { alternative.deadline; }) return alternative.deadline;
+    if constexpr (requires { alternative.call; }) return alternative.call.deadline;
+    return kNever;
+  };
+  return std::visit(of, request);
+}
+
+/// Returns the error of a request that still waits at its deadline.
+[[nodiscard]] inline errc late_error_of(const Request& request) {
+  if (is_one_of<ReadIndexRequest, QueryRequest, WaitAppliedRequest>(request)) return errc::not_caught_up;
+  if (is_one_of<SubmitRequest>(request)) return errc::no_leader;
+  return is_one_of<TransferRequest>(request) ? errc::transfer_failed : errc::timeout;
+}
 
 /// Ends a request with an error.
 inline void end_with(Completion<>& done, std::error_code error) {

@@ -56,7 +56,7 @@ TEST_CASE_METHOD(PendingFixture, "a change is done even if the next one begins i
   const Membership first{{{{1}, ""}, {{2}, ""}}, {}};
   const Membership second{{{{1}, ""}}, {}};
   auto [done, outcome] = make_plain_request();
-  const RequestId id = pending.add_change({first, std::nullopt, false, at(10), std::move(done)});
+  const RequestId id = pending.add(node::ChangeRequest{first, std::nullopt, false, at(10), std::move(done)});
   pending.on_change_begun(id, {});
   const ConfigurationAt begun{{{5}, {1}}, {first.voters, {}, {}, first, {}}};
   pending.on_members(begun, {});
@@ -179,7 +179,7 @@ TEST_CASE_METHOD(PendingFixture, "end_all completes each request once, as unknow
   const RequestId group = pending.begin_read_group();
   const auto reading = read(group);
   auto [transfer_done, transfer] = make_plain_request();
-  static_cast<void>(pending.add_transfer({{}, {}, at(10), std::move(transfer_done)}));
+  static_cast<void>(pending.add(node::TransferRequest{{}, {}, at(10), std::move(transfer_done)}));
   auto [leader_done, leader] = make_request<NodeId>();
   pending.add_wait_leader({at(10), std::move(leader_done)});
   CHECK(pending.size() == 4);
@@ -196,7 +196,7 @@ TEST_CASE_METHOD(PendingFixture, "end_all completes each request once, as unknow
 
 TEST_CASE_METHOD(PendingFixture, "an accepted transfer fails if this node leads again") {
   auto [done, outcome] = make_plain_request();
-  const RequestId id = pending.add_transfer({{}, {}, at(10), std::move(done)});
+  const RequestId id = pending.add(node::TransferRequest{{}, {}, at(10), std::move(done)});
   pending.on_transfer_accepted(id);
   CHECK(outcome->calls == 0);
   pending.on_leader_known(NodeId{1}, NodeId{1});

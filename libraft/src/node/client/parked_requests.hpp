@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <map>
-#include <system_error>
 #include <vector>
 
 namespace libraft::node {
@@ -23,13 +22,8 @@ class ParkedRequests {
   [[nodiscard]] std::vector<Request> release();
 
  private:
-  struct Parked {
-    Request request;
-    std::error_code when_late;
-  };
-
   const std::size_t count_max_;
-  std::multimap<TimePoint, Parked> parked_;
+  std::multimap<TimePoint, Request> parked_;
 };
 
 }  // namespace libraft::node

@@ -3,8 +3,7 @@
 //     proposal     done when its entry is applied; certainly not done when another entry is applied in its place;
 //                  otherwise the outcome is unknown
 //     read         waits until the core confirms it, then until the confirmed index is applied; then a query runs on
-//     the
-//                  apply lane
+//                  the apply lane
 //     others       wait for an applied index, a leader, another leader, or a snapshot
 #pragma once
 
@@ -58,36 +57,36 @@ class PendingRequests {
 
   /// The reads of a group share one confirmation.
   [[nodiscard]] RequestId begin_read_group();
-  void add_read(RequestId group, ReadIndexRequest request);
-  void add_read(RequestId group, QueryRequest request);
+  /// Takes a ReadIndexRequest or a QueryRequest.
+  void add_read(RequestId group, Request request) { read_groups_.at(group).push_back(add(std::move(request))); }
   /// The core confirmed the group at `index`. `applied` is the last index applied now.
   void on_read_confirmed(RequestId group, LogIndex index, LogIndex applied);
   void on_read_refused(RequestId group, std::error_code error);
   /// Adds a query that needs no confirmation.
-  void add_local_query(QueryRequest request);
+  void add_local_query(QueryRequest request) { on_index_reached(add(std::move(request)), {}); }
   void on_query_answered(RequestId id, Result<Bytes> answer, LogId seen);
   /// Queries that run or wait for the apply lane. They count until they are answered, even if they have timed out.
   [[nodiscard]] std::size_t queries() const { return queries_; }
 
   // Others.
 
+  /// Takes a transfer, a change or a backup.
+  [[nodiscard]] RequestId add(Request request);
+  /// Ends a request, unless it has timed out. Only a transfer or a change may end without an error.
+  void end(RequestId id, std::error_code error);
   void add_wait_applied(WaitAppliedRequest request);
-  void add_wait_leader(WaitLeaderRequest request);
-  [[nodiscard]] RequestId add_transfer(TransferRequest request);
-  void on_transfer_ended(RequestId id, std::error_code error);
+  void add_wait_leader(WaitLeaderRequest request) { leader_waits_.insert(add(std::move(request))); }
   /// The target is taking over. The request completes when the new leader is known.
   void on_transfer_accepted(RequestId id);
-  /// Completes when the newest snapshot covers `index`.
-  RequestId add_change(ChangeRequest request);
   /// The change is in the log, or was refused with `error`.
   void on_change_begun(RequestId id, std::error_code error);
   /// Completes the changes that are reached or replaced. `committed` is the newest configuration that is committed.
   void on_members(const ConfigurationAt& newest, const ConfigurationAt& committed);
+  /// Completes when the newest snapshot covers `index`.
   void add_wait_snapshot(LogIndex index, SnapshotRequest request);
   void on_snapshot_published(LogId last);
   void on_snapshot_refused(std::error_code error);
   [[nodiscard]] bool has_snapshot_waits() const { return !snapshot_waits_.empty(); }
-  [[nodiscard]] RequestId add_backup(BackupRequest request);
   void on_backup_opened(RequestId id, Result<Backup> backup);
 
   void on_applied(LogIndex applied);
@@ -110,43 +109,10 @@ class PendingRequests {
     Completion<Applied> done;  // empty once the request has ended
     TimePoint begun_at;
   };
-  struct ReadIndexWait {
-    Completion<LogIndex> done;
-    LogIndex index;
-  };
-  struct QueryWait {
-    std::string query;
-    Completion<Applied> done;
-    LogIndex index;
-  };
-  struct AppliedWait {
-    Completion<LogIndex> done;
-    LogIndex index;
-  };
-  struct LeaderWait {
-    Completion<NodeId> done;
-  };
-  struct TransferWait {
-    Completion<> done;
-  };
-  struct ChangeWait {
-    Membership goal;
-    Completion<> done;
-    bool is_cancellation = false;
-    bool is_cancelled = false;  ///< a cancellation has replaced `goal` in the log
-  };
-  struct SnapshotWait {
-    LogIndex index;
-    Completion<LogId> done;
-  };
-  struct BackupWait {
-    Completion<Backup> done;
-  };
-  using Wait = std::variant<ReadIndexWait, QueryWait, AppliedWait, LeaderWait, TransferWait, ChangeWait, SnapshotWait,
-                            BackupWait>;
   struct Waiter {
-    TimePoint deadline;
-    Wait wait;
+    Request request;
+    LogIndex index = {};        ///< that must be applied, or that a snapshot must cover
+    bool is_cancelled = false;  ///< a cancellation has replaced the goal of this change in the log
   };
   using Waiters = std::map<RequestId, Waiter>;
 
@@ -156,16 +122,13 @@ class PendingRequests {
     friend auto operator<=>(const DeadlineKey&, const DeadlineKey&) = default;
   };
 
-  RequestId add(TimePoint deadline, Wait wait);
-  [[nodiscard]] std::optional<Wait> take(RequestId id);
-  void end(Wait wait, std::error_code error);
+  /// Removes a request that waits.
+  [[nodiscard]] Request take(RequestId id);
   void end_proposal(Proposal& proposal, std::error_code error, Applied applied);
   [[nodiscard]] Proposal* find_proposal(std::uint64_t index);
   void await_applied(RequestId id, LogIndex index, LogIndex applied);
   void on_index_reached(RequestId id, LogIndex applied);
   [[nodiscard]] bool is_alive(const DeadlineKey& key, TimePoint at);
-
-  void start_query(RequestId id, std::string query);
 
   const StartQuery start_query_;
   std::size_t queries_ = 0;

@@ -112,7 +112,7 @@ void Requests::take(TransferRequest request) {
   TransferRequested event;
   event.target = request.target;
   event.timeout = request.timeout;
-  event.id = pending_.add_transfer(std::move(request));
+  event.id = pending_.add(std::move(request));
   transfers_.push_back(event);
 }
 
@@ -121,7 +121,7 @@ void Requests::take(ChangeRequest request) {
   event.goal = request.goal;
   event.only_after = request.only_after;
   event.allow_silent_majority = request.allow_silent_majority;
-  event.id = pending_.add_change(std::move(request));
+  event.id = pending_.add(std::move(request));
   changes_.push_back(std::move(event));
 }
 
@@ -218,7 +218,7 @@ void Requests::on_step(const Event& event, const Effects& effects, const CoreSta
   for (const TransferOutcome& outcome : effects.transfers) {
     // A successful transfer ends when the new leader is known. A leader that transfers to itself is done now.
     if (outcome.error || is_leader()) {
-      pending_.on_transfer_ended(outcome.id, outcome.error);
+      pending_.end(outcome.id, outcome.error);
     } else {
       pending_.on_transfer_accepted(outcome.id);
     }

@@ -32,7 +32,7 @@ void ClientSubsystem::take(Request&& request) {
   } else if (auto* change = std::get_if<ChangeRequest>(&request)) {
     take_change(std::move(*change));
   } else if (auto* backup = std::get_if<BackupRequest>(&request)) {
-    node_.events.post(OpenBackup{pending_.add_backup(std::move(*backup))});
+    node_.events.post(OpenBackup{pending_.add(std::move(*backup))});
   } else if (auto* verification = std::get_if<VerifyRequest>(&request)) {
     if (verifications_.size() >= node_.options.inbox_messages_max) return end_with(request, errc::overloaded);
     verifications_.emplace(++last_number_, std::move(verification->done));
