@@ -1,6 +1,6 @@
 #include "codec/rpc_codec.hpp"
 
-#include "codec/starts.hpp"
+#include "codec/fields.hpp"
 
 #include <libraft/codec.hpp>
 
@@ -12,260 +12,113 @@ namespace {
 
 using namespace rpc;
 
-/// Writes a value in its own encoding, with its length.
-template <class Value>
-void write_nested(Writer& out, const Value& value) {
-  std::string bytes;
-  encode(value, bytes);
-  out.text(bytes);
+constexpr CodecLimits kRpcLimits;
+
+template <class Empty>
+requires std::is_empty_v<Empty>
+void fields(auto&, Empty&) {}
+void fields(auto&, MaybeConst<ProbeReply> auto&) {}  // it has no note
+
+void fields(auto& io, MaybeConst<Handshake> auto& handshake) {
+  start_fields(io, handshake);
+  io.boolean(handshake.is_member);
+  io.fixed(handshake.recorded.value);
 }
 
-template <class Value>
-Value read_nested(Reader& in, Result<Value> (*decode)(const Bytes&, const CodecLimits&, std::string*)) {
-  auto value = decode(in.bytes("a nested value", in.limits().bytes_max), in.limits(), nullptr);
-  if (value) return *std::move(value);
-  in.fail(errc::malformed, "a nested value that cannot be read");
-  return {};
+void fields(auto& io, MaybeConst<EntriesWanted> auto& wanted) {
+  io.fixed(wanted.round);
+  io.varint(wanted.anchor.index.value, wanted.anchor.term.value, wanted.range.first.value, wanted.range.last.value);
 }
 
-void write_note(Writer&, const Declined&) {}
-
-void write_note(Writer& out, const Handshake& handshake) {
-  write_starts(out, handshake.starts);
-  write_seen(out, handshake.seen);
-  out.boolean(handshake.is_member);
-  out.fixed(handshake.recorded.value);
-}
-Handshake read_handshake(Reader& in) {
-  Handshake handshake;
-  handshake.starts = read_starts(in);
-  handshake.seen = read_seen(in);
-  handshake.is_member = in.boolean("the membership");
-  handshake.recorded.value = in.fixed("the recorded incarnation");
-  return handshake;
+void fields(auto& io, MaybeConst<EntriesOffer> auto& offer) {
+  io.fixed(offer.round);
+  io.choice(offer.holding, Holding::compacted);
+  io.varint(offer.leads_in.value);
+  if (io.presence(offer.snapshot)) io.nested(*offer.snapshot, &decode_snapshot_meta);
+  io.nested(offer.entries, &decode_entries);
 }
 
-void write_note(Writer& out, const EntriesWanted& wanted) {
-  out.fixed(wanted.round);
-  for (const std::uint64_t number :
-       {wanted.anchor.index.value, wanted.anchor.term.value, wanted.range.first.value, wanted.range.last.value}) {
-    out.varint(number);
+void fields(auto& io, MaybeConst<SnapshotWanted> auto& wanted) {
+  io.nested(wanted.meta, &decode_snapshot_meta);
+  io.varint(wanted.offset);
+}
+
+void fields(auto& io, MaybeConst<SnapshotPart> auto& part) {
+  fields(io, part.wanted);
+  io.text(part.data);
+}
+
+void fields(auto& io, MaybeConst<AddressesInUse> auto& addresses) {
+  for (auto& member : io.count(addresses.members, 2 * kRpcLimits.peers_max, 1)) {
+    io.fixed(member.id.value);
+    io.text(member.address, kRpcLimits.address_bytes_max);
   }
 }
-EntriesWanted read_entries_wanted(Reader& in) {
-  EntriesWanted wanted;
-  wanted.round = in.fixed("the round");
-  for (std::uint64_t* number :
-       {&wanted.anchor.index.value, &wanted.anchor.term.value, &wanted.range.first.value, &wanted.range.last.value}) {
-    *number = in.varint("an index or a term");
-  }
-  return wanted;
+
+void fields(auto& io, MaybeConst<Forwarded> auto& forwarded) {
+  io.fixed(forwarded.batch);
+  for (auto& entry : io.count(forwarded.entries, kRpcLimits.bytes_max / kEntryOverheadBytes, 1)) io.text(entry);
 }
 
-void write_note(Writer& out, const EntriesOffer& offer) {
-  out.fixed(offer.round);
-  out.byte(static_cast<std::uint8_t>(offer.holding));
-  out.varint(offer.leads_in.value);
-  out.boolean(offer.snapshot.has_value());
-  if (offer.snapshot) write_nested(out, *offer.snapshot);
-  write_nested(out, offer.entries);
-}
-EntriesOffer read_entries_offer(Reader& in) {
-  EntriesOffer offer;
-  offer.round = in.fixed("the round");
-  offer.holding = static_cast<Holding>(in.byte("the holding"));
-  if (offer.holding > Holding::compacted) in.fail(errc::unknown_kind, "an unknown holding");
-  offer.leads_in.value = in.varint("the term of the leader");
-  if (in.boolean("the presence of a snapshot")) offer.snapshot = read_nested(in, &decode_snapshot_meta);
-  offer.entries = read_nested(in, &decode_entries);
-  return offer;
+void fields(auto& io, MaybeConst<ForwardResult> auto& result) {
+  io.fixed(result.batch);
+  io.boolean(result.is_appended);
 }
 
-void write_note(Writer& out, const SnapshotWanted& wanted) {
-  write_nested(out, wanted.meta);
-  out.varint(wanted.offset);
-}
-SnapshotWanted read_snapshot_wanted(Reader& in) {
-  SnapshotWanted wanted;
-  wanted.meta = read_nested(in, &decode_snapshot_meta);
-  wanted.offset = in.varint("the offset");
-  return wanted;
+void fields(auto& io, MaybeConst<JoinWanted> auto& wanted) {
+  io.text(wanted.address, kRpcLimits.address_bytes_max);
 }
 
-void write_note(Writer& out, const SnapshotPart& part) {
-  write_note(out, part.wanted);
-  out.text(part.data.view());
-}
-SnapshotPart read_snapshot_part(Reader& in) {
-  SnapshotPart part;
-  part.wanted = read_snapshot_wanted(in);
-  part.data = in.bytes("the data of a snapshot", in.limits().bytes_max);
-  return part;
+void fields(auto& io, MaybeConst<JoinReply> auto& reply) {
+  io.fixed(reply.leader.id.value);
+  io.text(reply.leader.address, kRpcLimits.address_bytes_max);
+  io.text(reply.obstacle, 2 * kRpcLimits.address_bytes_max);
 }
 
-void write_note(Writer&, const AddressesWanted&) {}
-
-void write_note(Writer& out, const AddressesInUse& addresses) {
-  out.varint(addresses.members.size());
-  for (const Peer& member : addresses.members) {
-    out.fixed(member.id.value);
-    out.text(member.address);
-  }
-}
-AddressesInUse read_addresses(Reader& in) {
-  AddressesInUse addresses;
-  const std::uint64_t count = in.varint("the number of members");
-  if (count > 2 * in.limits().peers_max) in.fail(errc::message_too_large, "too many members");
-  for (std::uint64_t i = 0; i < count && !in.failed(); ++i) {
-    Peer& member = addresses.members.emplace_back();
-    member.id.value = in.fixed("the id of a member");
-    member.address = in.bytes("an address", in.limits().address_bytes_max).view();
-  }
-  return addresses;
-}
-
-void write_note(Writer& out, const Forwarded& forwarded) {
-  out.fixed(forwarded.batch);
-  out.varint(forwarded.entries.size());
-  for (const Bytes& entry : forwarded.entries) out.text(entry.view());
-}
-Forwarded read_forwarded(Reader& in) {
-  Forwarded forwarded;
-  forwarded.batch = in.fixed("the batch");
-  forwarded.entries.resize(in.count("the number of commands", in.limits().bytes_max / kEntryOverheadBytes, 1));
-  for (Bytes& entry : forwarded.entries) entry = in.bytes("a command", in.limits().bytes_max);
-  return forwarded;
-}
-
-void write_note(Writer& out, const ForwardResult& result) {
-  out.fixed(result.batch);
-  out.boolean(result.is_appended);
-}
-
-void write_note(Writer& out, const JoinWanted& wanted) {
-  out.text(wanted.address);
-}
-
-void write_note(Writer& out, const JoinReply& reply) {
-  out.fixed(reply.leader.id.value);
-  out.text(reply.leader.address);
-  out.text(reply.obstacle);
-}
-JoinReply read_join_reply(Reader& in) {
-  JoinReply reply;
-  reply.leader.id.value = in.fixed("the id of the leader");
-  reply.leader.address = in.bytes("an address", in.limits().address_bytes_max).view();
-  reply.obstacle = in.bytes("the obstacle", 2 * in.limits().address_bytes_max).view();
-  return reply;
-}
-
-void write_note(Writer& out, const CheckpointWanted& wanted) {
-  for (const std::uint64_t number : {wanted.round.term.value, wanted.round.number, wanted.at.value}) out.varint(number);
-  out.varint(wanted.findings.size());
-  for (const auto& [divergence, replica] : wanted.findings) {
-    out.fixed(divergence.node.value);
-    out.fixed(replica);
-    out.varint(divergence.first.value);
-    out.varint(divergence.last.value);
-    out.boolean(divergence.is_of_state);
-    out.boolean(divergence.is_outvoted);
-  }
-}
-CheckpointWanted read_checkpoint_wanted(Reader& in) {
-  CheckpointWanted wanted{{{in.varint("the term")}, in.varint("the round")}, {in.varint("the entry")}, {}};
+void fields(auto& io, MaybeConst<CheckpointWanted> auto& wanted) {
+  io.varint(wanted.round.term.value, wanted.round.number, wanted.at.value);
   // Two kinds for each voter, outgoing voter and learner.
-  wanted.findings.resize(in.count("the number of findings", 6 * in.limits().peers_max, 1));
-  for (auto& [divergence, replica] : wanted.findings) {
-    divergence.node.value = in.fixed("the id of a member");
-    replica = in.fixed("the replica");
-    divergence.first.value = in.varint("the first entry");
-    divergence.last.value = in.varint("the last entry");
-    divergence.is_of_state = in.boolean("the kind of a finding");
-    divergence.is_outvoted = in.boolean("the verdict");
+  for (auto& [divergence, replica] : io.count(wanted.findings, 6 * kRpcLimits.peers_max, 1)) {
+    io.fixed(divergence.node.value, replica);
+    io.varint(divergence.first.value, divergence.last.value);
+    io.boolean(divergence.is_of_state, divergence.is_outvoted);
   }
-  return wanted;
 }
 
-void write_note(Writer& out, const CheckpointOffer& offer) {
-  out.varint(offer.round.term.value);
-  out.varint(offer.round.number);
-  out.boolean(offer.is_pending);
-  out.boolean(offer.checkpoint.has_value());
-  if (!offer.checkpoint) return;
-  const Checkpoint& checkpoint = *offer.checkpoint;
-  out.fixed(checkpoint.replica);
-  out.varint(checkpoint.reply_sums.size());
-  for (const std::uint64_t sum : checkpoint.reply_sums) out.fixed(sum);
-  out.varint(checkpoint.digest_version);
-  out.boolean(checkpoint.digest.has_value());
-  if (checkpoint.digest) out.fixed(*checkpoint.digest);
-}
-CheckpointOffer read_checkpoint_offer(Reader& in) {
-  CheckpointOffer offer{{{in.varint("the term")}, in.varint("the round")}, in.boolean("the progress"), {}};
-  if (!in.boolean("the presence of a checkpoint")) return offer;
-  Checkpoint& checkpoint = offer.checkpoint.emplace();
-  checkpoint.replica = in.fixed("the replica");
-  checkpoint.reply_sums.resize(in.count("the number of sums", Checkpoint::kReplySumsMax, sizeof(std::uint64_t)));
-  for (std::uint64_t& sum : checkpoint.reply_sums) sum = in.fixed("a sum");
-  const std::uint64_t version = in.varint("the version of the digest");
-  checkpoint.digest_version = static_cast<std::uint32_t>(version);
-  if (checkpoint.digest_version != version) in.fail(errc::malformed, "a version above 32 bits");
-  if (in.boolean("the presence of a digest")) checkpoint.digest = in.fixed("the digest");
-  return offer;
-}
-
-// A probe and its reply have no note.
-void write_note(Writer&, const Probe&) {}
-void write_note(Writer&, const ProbeReply&) {}
-
-Result<Body> read_note(Reader& in) {
-  switch (in.byte("the kind of a note")) {
-    case 0:
-      return Body(Declined{});
-    case 1:
-      return Body(read_handshake(in));
-    case 2:
-      return Body(read_entries_wanted(in));
-    case 3:
-      return Body(read_entries_offer(in));
-    case 4:
-      return Body(read_snapshot_wanted(in));
-    case 5:
-      return Body(read_snapshot_part(in));
-    case 6:
-      return Body(AddressesWanted{});
-    case 7:
-      return Body(read_addresses(in));
-    case 8:
-      return Body(read_forwarded(in));
-    case 9:
-      return Body(ForwardResult{in.fixed("the batch"), in.boolean("the result")});
-    case 10:
-      return Body(JoinWanted{std::string(in.bytes("an address", in.limits().address_bytes_max).view())});
-    case 11:
-      return Body(read_join_reply(in));
-    case 12:
-      return Body(read_checkpoint_wanted(in));
-    case 13:
-      return Body(read_checkpoint_offer(in));
-    default:
-      in.fail(errc::unknown_kind, "an unknown kind of note");
-      return Body(Declined{});
-  }
+void fields(auto& io, MaybeConst<CheckpointOffer> auto& offer) {
+  io.varint(offer.round.term.value, offer.round.number);
+  io.boolean(offer.is_pending);
+  if (!io.presence(offer.checkpoint)) return;
+  auto& checkpoint = *offer.checkpoint;
+  io.fixed(checkpoint.replica);
+  for (auto& sum : io.count(checkpoint.reply_sums, Checkpoint::kReplySumsMax, sizeof(std::uint64_t))) io.fixed(sum);
+  io.varint(checkpoint.digest_version);
+  if (io.presence(checkpoint.digest)) io.fixed(*checkpoint.digest);
 }
 
 Bytes to_note(const Body& note) {
   std::string bytes;
-  Writer out(bytes);
-  out.byte(static_cast<std::uint8_t>(note.index()));
-  std::visit([&out](const auto& alternative) { write_note(out, alternative); }, note);
+  Encoder io{Writer(bytes)};
+  io.out.byte(static_cast<std::uint8_t>(note.index()));
+  std::visit([&io](const auto& alternative) { fields(io, alternative); }, note);
   return Bytes(std::move(bytes));
 }
 
+/// Reads the alternative at position `kind`.
+template <std::size_t kPosition = 0>
+void read_note(Decoder& io, std::size_t kind, Body& note) {
+  if constexpr (std::is_same_v<std::variant_alternative_t<kPosition, Body>, Probe>) {
+    io.in.fail(errc::unknown_kind, "an unknown kind of note");
+  } else {
+    kind == kPosition ? fields(io, note.emplace<kPosition>()) : read_note<kPosition + 1>(io, kind, note);
+  }
+}
+
 Result<Body> from_note(const Bytes& bytes) {
-  const CodecLimits limits;
-  Reader in(bytes, limits, nullptr);
-  Result<Body> note = read_note(in);
+  Reader in(bytes, kRpcLimits, nullptr);
+  Decoder io{in};
+  Result<Body> note = Body{};
+  read_note(io, in.byte("the kind of a note"), *note);
   in.finish();
   if (in.failed()) note = in.error();
   return note;

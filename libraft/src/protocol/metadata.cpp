@@ -1,6 +1,6 @@
 #include "protocol/metadata.hpp"
 
-#include "codec/starts.hpp"
+#include "codec/fields.hpp"
 #include "core/members.hpp"
 
 #include <algorithm>
@@ -11,6 +11,12 @@ namespace libraft::protocol {
 namespace {
 
 constexpr std::uint8_t kMetadataVersion = 4;
+
+/// The metadata of release 0.3.0 have only these.
+void first_fields(auto& io, auto& metadata) {
+  io.fixed(metadata.founder.value, metadata.incarnation.value, metadata.rival.value);
+  codec::start_fields(io, metadata);
+}
 
 }  // namespace
 
@@ -49,21 +55,15 @@ rpc::Handshake Metadata::handshake_for(NodeId peer, const Configuration& committ
 
 std::string encode_metadata(const Metadata& metadata) {
   std::string bytes;
-  codec::Writer out(bytes);
+  codec::Encoder io{codec::Writer(bytes)};
+  codec::Writer& out = io.out;
   out.byte(kMetadataVersion);
-  out.fixed(metadata.founder.value);
-  out.fixed(metadata.incarnation.value);
-  out.fixed(metadata.rival.value);
-  write_starts(out, metadata.starts);
-  write_seen(out, metadata.seen);
+  first_fields(io, metadata);
   std::string members;
   if (metadata.members.at != LogId{}) encode(metadata.members.value, members);
   if (members.size() > Metadata::kMembersBytesMax) members.clear();
   out.text(members);
-  if (!members.empty()) {
-    out.varint(metadata.members.at.index.value);
-    out.varint(metadata.members.at.term.value);
-  }
+  if (!members.empty()) io.varint(metadata.members.at.index.value, metadata.members.at.term.value);
   if (metadata.suspects_loss || metadata.plain_snapshot != 0) out.boolean(metadata.suspects_loss);
   if (metadata.plain_snapshot == 0) return bytes;
   out.boolean(true);
@@ -78,19 +78,14 @@ Result<Metadata> decode_metadata(std::string_view bytes) {
   codec::Reader in(input, limits, nullptr);
   if (in.byte("the version") != kMetadataVersion) return errc::unsupported_version;
   Metadata metadata;
-  metadata.founder.value = in.fixed("the founder");
-  metadata.incarnation.value = in.fixed("the incarnation");
-  metadata.rival.value = in.fixed("the rival");
-  metadata.starts = read_starts(in);
-  metadata.seen = read_seen(in);
-  // The metadata of release 0.3.0 end here.
+  codec::Decoder io{in};
+  first_fields(io, metadata);
   const Bytes members = in.at() < input.size() ? in.bytes("the members", Metadata::kMembersBytesMax) : Bytes();
   if (!members.empty()) {
     auto configuration = decode_configuration(members);
     if (!configuration) return configuration.error();
     metadata.members.value = *std::move(configuration);
-    metadata.members.at.index.value = in.varint("the index of the members");
-    metadata.members.at.term.value = in.varint("the term of the members");
+    io.varint(metadata.members.at.index.value, metadata.members.at.term.value);
   }
   metadata.suspects_loss = in.at() < input.size() && in.byte("the suspicion") == 1;
   if (in.at() < input.size() && in.byte("the plain snapshot") == 1)
