@@ -1,4 +1,5 @@
-// Measures a shared log with 10 000 groups on real files: creating them, their upkeep, small writes, and a restart.
+// Measures a shared log with 10 000 groups on real files: creating them, their maintenance, small writes, and a
+// restart.
 #include "support/temporary_directory.hpp"
 
 #include <libraft/storage/shared_log.hpp>
@@ -129,7 +130,7 @@ int main() {
   measure("create a group", kGroups, [&] { process->create_groups(); });
   std::cout << "memory of an idle group: " << (peak_memory_bytes() - memory) / kGroups << " bytes\n";
   measure("restart a group", kGroups, restart);
-  measure("upkeep of a group", kGroups, [&] { process->keep_up(); });
+  measure("maintenance of a group", kGroups, [&] { process->keep_up(); });
   measure("write 256 bytes", kWriters * kRounds, [&] { process->write_rounds(); });
   measure("restart a group after the writes", kGroups, restart);
 }

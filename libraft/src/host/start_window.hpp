@@ -17,7 +17,7 @@ namespace libraft::hosting {
 ///
 /// A node also waits while HostBudget::elections_max others have no leader yet. But if the other hosts are down, no
 /// wave would ever end. So once a node has found no leader in time, the present batches no longer wait for leaders.
-/// The window holds no place of the budget. A node takes one only for its campaign, as after a failure.
+/// The window holds no permit of the budget. A node takes one only for its campaign, as after a failure.
 class StartWindow : public std::enable_shared_from_this<StartWindow> {
  public:
   /// The nodes of one call.

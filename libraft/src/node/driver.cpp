@@ -229,8 +229,8 @@ void Driver::inspect(Gauges& gauges) const {
   subsystems_.each([&](const auto& subsystem) { subsystem.inspect(gauges); });
 }
 
-PlacesUsed Driver::places_used() const {
-  PlacesUsed used;
+PermitsHeld Driver::permits_held() const {
+  PermitsHeld used;
   subsystems_.each([&](const auto& subsystem) { subsystem.count_permits(used); });
   return used;
 }

@@ -68,7 +68,7 @@ class Driver final : private EventSink {
   void describe(RoundStatus& status) const;
   /// Fills in all gauges except those of the inbox.
   void inspect(Gauges& gauges) const;
-  [[nodiscard]] PlacesUsed places_used() const;
+  [[nodiscard]] PermitsHeld permits_held() const;
 
   /// Starts nothing more and sends nothing more. Jobs that run on lanes end without an input.
   void close();

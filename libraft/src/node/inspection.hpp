@@ -50,8 +50,8 @@ struct Gauges {
   Marks marks;  ///< since the node was created
 };
 
-/// The work of a node that counts against the places of its host.
-struct PlacesUsed {
+/// The work of a node that counts against the permits of its host.
+struct PermitsHeld {
   std::size_t elections = 0;
   std::size_t transfers = 0;
   std::size_t restores = 0;

@@ -48,7 +48,7 @@ Node::~Node() = default;
 void Node::share_budget(std::shared_ptr<SharedBudget> budget) {
   budget_ = std::move(budget);
   inbox_.charge_to(request_share_.emplace(*budget_));
-  budget_link_ = std::make_unique<BudgetLink>(*budget_, runtime_, [this] { on_places_changed(); });
+  budget_link_ = std::make_unique<BudgetLink>(*budget_, runtime_, [this] { on_permits_changed(); });
 }
 
 // Calls from any thread.
@@ -190,11 +190,11 @@ void Node::on_timer() noexcept {
   arm();
 }
 
-void Node::on_places_changed() noexcept {
+void Node::on_permits_changed() noexcept {
   take_inbox();  // a message of another candidate may make the campaign needless
   if (driver_) driver_->on_permits_changed();
-  if (repair_) repair_->on_places_changed();
-  if (recovery_) recovery_->on_places_changed();
+  if (repair_) repair_->on_permits_changed();
+  if (recovery_) recovery_->on_permits_changed();
 }
 
 void Node::take_inbox() noexcept {
@@ -310,11 +310,11 @@ void Node::publish_leadership() {
   if (std::exchange(leadership_, term) != term && leadership_watcher_) leadership_watcher_(term);
 }
 
-PlacesUsed Node::places_used() const {
-  if (driver_) return driver_->places_used();
-  if (retired_) return retired_->places_used();
-  if (is_recovering_ && recovery_) return recovery_->places_used();
-  return repair_ ? repair_->places_used() : PlacesUsed{};
+PermitsHeld Node::permits_held() const {
+  if (driver_) return driver_->permits_held();
+  if (retired_) return retired_->permits_held();
+  if (is_recovering_ && recovery_) return recovery_->permits_held();
+  return repair_ ? repair_->permits_held() : PermitsHeld{};
 }
 
 Gauges Node::gauges() const {

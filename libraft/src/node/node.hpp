@@ -130,7 +130,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   /// Null until the storage is read, and while it is repaired.
   [[nodiscard]] const Core* core() const { return driver_ ? &driver_->core() : nullptr; }
   [[nodiscard]] Gauges gauges() const;
-  [[nodiscard]] PlacesUsed places_used() const;
+  [[nodiscard]] PermitsHeld permits_held() const;
   /// The options, reduced to the limits of the transport.
   [[nodiscard]] const NodeOptions& options() const { return options_; }
 
@@ -167,7 +167,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   // node.cpp: the way from the inbox to the driver.
   void on_inbox() noexcept;
   void on_timer() noexcept;
-  void on_places_changed() noexcept;
+  void on_permits_changed() noexcept;
   void take_inbox() noexcept;
   void shrink_if_asleep();
   void take_deliveries();

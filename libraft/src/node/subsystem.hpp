@@ -97,7 +97,7 @@ class Subsystem {
   void describe(RoundStatus&) const {}
   void measure(Activity&) const {}
   void inspect(Gauges&) const {}
-  void count_permits(PlacesUsed&) const {}
+  void count_permits(PermitsHeld&) const {}
 
   /// Starts nothing more. Jobs that run on lanes end without an input.
   void close() {}

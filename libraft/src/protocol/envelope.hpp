@@ -20,7 +20,7 @@ namespace libraft::protocol {
 inline constexpr std::string_view kEnvelopeMagic = "\xffsub";
 inline constexpr std::uint64_t kSessionsMax = 1u << 20;
 /// The cluster version from which on snapshots have the digests of commands, and the filter can be cleared.
-inline constexpr std::uint32_t kSessionUpkeepClusterVersion = 7;
+inline constexpr std::uint32_t kSessionMaintenanceClusterVersion = 7;
 // The first byte of the key of a session.
 inline constexpr char kOriginSession = 1;
 inline constexpr char kClientSession = 2;

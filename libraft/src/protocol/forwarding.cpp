@@ -76,7 +76,7 @@ void Forwarding::review_held(const Context& context) {
     if (forgets ? !knows_version : call->submission.since > status.commit) {
       held_.push_back(ticket);
       needs_read = needs_read || !forgets;
-    } else if (forgets && members.value.versions.cluster < kSessionUpkeepClusterVersion) {
+    } else if (forgets && members.value.versions.cluster < kSessionMaintenanceClusterVersion) {
       end(context, ticket, errc::cluster_too_old);
     } else {
       call->is_held = false;

@@ -266,7 +266,7 @@ TEST_CASE("a group that cannot commit without a snapshot displaces another trans
   needy.world.pass(3s);
   CHECK(needy.chunks == 0);
   usual.world.run();
-  CHECK(usual.leader.node->places_used().transfers == 0);
+  CHECK(usual.leader.node->permits_held().transfers == 0);
   CHECK(needy.world.run_until([&] { return done->is_done(); }, 30s));
   CHECK_FALSE(earlier.is_granted());
   CHECK(usual.world.run_until([&] { return usual.has_caught_up(); }, 15s));

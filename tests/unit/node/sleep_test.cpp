@@ -21,7 +21,7 @@ struct Sleepers {
     world.create_and_start_all();
     leader = &world.elect();
     REQUIRE(fall_asleep());
-    world.pass(3s);  // the upkeep after the election wakes the group for its first comparison
+    world.pass(3s);  // the maintenance after the election wakes the group for its first comparison
     term = leader->status().term;
   }
 

@@ -1,4 +1,4 @@
-// Many groups share the writes, the descriptors and the upkeep of one log.
+// Many groups share the writes, the descriptors and the maintenance of one log.
 #include "disk/forwarding_files.hpp"
 #include "shared_log_fixture.hpp"
 
@@ -229,7 +229,7 @@ TEST_CASE("groups at rest keep no file open, with snapshots, readers and many lo
   CHECK(files.open_files == 0);
 }
 
-TEST_CASE("the upkeep of many groups does the work of the shared log once") {
+TEST_CASE("the maintenance of many groups does the work of the shared log once") {
   Groups groups;
   WatchedFiles files(groups.disk);
   groups.options.files = &files;

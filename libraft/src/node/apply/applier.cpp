@@ -128,7 +128,7 @@ void Applier::start() {
 }
 
 /// Moves tasks to the lane until they hold one full batch of entries. A larger job would delay the answers to the first
-/// entries. A restore that needs a place is a job of its own, so that it has the place no longer than necessary.
+/// entries. A restore that needs a permit is a job of its own, so that it has the permit no longer than necessary.
 void Applier::gather() {
   constexpr std::size_t kTasksMax = 1024;
   tasks_.clear();
@@ -148,11 +148,11 @@ void Applier::gather() {
         continue;
       }
     }
-    const bool needs_place = restore_permit_.is_limited() && std::holds_alternative<Restore>(queue_.front());
-    if (needs_place && (!tasks_.empty() || !restore_permit_.acquire())) return;
+    const bool needs_permit = restore_permit_.is_limited() && std::holds_alternative<Restore>(queue_.front());
+    if (needs_permit && (!tasks_.empty() || !restore_permit_.acquire())) return;
     tasks_.push_back(std::move(queue_.front()));
     queue_.pop_front();
-    if (needs_place) return;
+    if (needs_permit) return;
   }
 }
 

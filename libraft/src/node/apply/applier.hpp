@@ -65,7 +65,7 @@ class Applier final : private Job {
   void query(RequestId id, std::string request);
   void checkpoint(const protocol::TakeCheckpoint& order);
 
-  /// Begins a restore that has got its place. Call it when the BudgetLink reports a change.
+  /// Begins a restore that has got its permit. Call it when the BudgetLink reports a change.
   void resume() {
     if (restore_permit_.is_waiting()) start();
   }

@@ -43,7 +43,7 @@ class ApplySubsystem : public Subsystem {
     activity.is_restore_waiting = applier_.restore_permit().is_waiting();
   }
   void inspect(Gauges& gauges) const { applier_.read(gauges); }
-  void count_permits(PlacesUsed& used) const { used.restores = applier_.restore_permit().is_held() ? 1 : 0; }
+  void count_permits(PermitsHeld& used) const { used.restores = applier_.restore_permit().is_held() ? 1 : 0; }
 
   void close() { applier_.close(); }
   /// See the functions of Driver with these names.

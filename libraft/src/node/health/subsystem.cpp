@@ -17,7 +17,7 @@ constexpr int kSilentElectionTimeouts = 3;
 HealthSubsystem::HealthSubsystem(const Services& node)
     : Subsystem(node),
       health_(node.options, node.reporter),
-      upkeep_(
+      maintenance_(
           node.options, node.storage, node.runtime,
           {node.events, node.reporter, [this](std::optional<std::uint64_t> free) { on_measured(free); }, node.lane}),
       peers_(node.protocol.self().node, kSilentElectionTimeouts * node.options.core.election_timeout, node.reporter),
@@ -28,7 +28,7 @@ void HealthSubsystem::begin() {
   on_measured(node_.free_bytes);  // the first reply to a leader must show a lack of space
   if (!node_.verified_plain) return;
   // The scrub verifies what the lazy start has skipped.
-  upkeep_.scrub_at_once();
+  maintenance_.scrub_at_once();
   node_.events.post(protocol::PlainSnapshotSaved{*node_.verified_plain});
 }
 
@@ -52,13 +52,13 @@ void HealthSubsystem::on_time(TimePoint now) {
   versions_.on_time(node_.core.committed_configuration().value.versions, node_.core.progress());
   peers_.on_time(core::awake_time(node_.core, now), node_.status, node_.protocol.addresses().in_use());
   report_lost_peers(now);
-  upkeep_.on_time(now);
+  maintenance_.on_time(now);
   update_health();
   if (has_transport_) certificate_expiry_ = node_.transport.certificate_expiry();
 }
 
 TimePoint HealthSubsystem::next_deadline() const {
-  return core::is_quiescent(node_.core) ? upkeep_.next_deadline_in_sleep() : upkeep_.next_deadline();
+  return core::is_quiescent(node_.core) ? maintenance_.next_deadline_in_sleep() : maintenance_.next_deadline();
 }
 
 void HealthSubsystem::describe(RoundStatus& status) const {
@@ -77,15 +77,15 @@ void HealthSubsystem::describe(RoundStatus& status) const {
 void HealthSubsystem::watch_space(const Step& step) {
   SpaceWatch& space = health_.space();
   if (const auto& batch = step.effects.persist) {
-    if (space.on_appended(charged_bytes(batch->entries))) upkeep_.measure();
-    upkeep_.on_written();
+    if (space.on_appended(charged_bytes(batch->entries))) maintenance_.measure();
+    maintenance_.on_written();
     if (space.is_exhausted()) update_health();
   }
   const auto* const persisted = std::get_if<Persisted>(&step.event);
-  if (persisted != nullptr && space.on_appended(persisted->padding_bytes)) upkeep_.measure();
+  if (persisted != nullptr && space.on_appended(persisted->padding_bytes)) maintenance_.measure();
   const CoreStatus& status = node_.status;
   const bool has_compacted = status.log_start != step.before.log_start || status.snapshot != step.before.snapshot;
-  if (has_compacted && health_.health().trailing_bytes_max) upkeep_.measure();
+  if (has_compacted && health_.health().trailing_bytes_max) maintenance_.measure();
 }
 
 void HealthSubsystem::on_measured(std::optional<std::uint64_t> free_bytes) {

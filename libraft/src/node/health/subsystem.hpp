@@ -2,9 +2,9 @@
 #pragma once
 
 #include "node/health/health_watch.hpp"
+#include "node/health/maintenance.hpp"
 #include "node/health/peer_watch.hpp"
 #include "node/health/round_trips.hpp"
-#include "node/health/upkeep.hpp"
 #include "node/health/version_watch.hpp"
 #include "node/subsystem.hpp"
 
@@ -21,14 +21,14 @@ class HealthSubsystem : public Subsystem {
   void begin();
   void on_step(Step& step);
   void on_action(protocol::Action& action) {
-    if (auto* metadata = std::get_if<protocol::StoreMetadata>(&action)) upkeep_.store(std::move(metadata->bytes));
+    if (auto* metadata = std::get_if<protocol::StoreMetadata>(&action)) maintenance_.store(std::move(metadata->bytes));
   }
   void on_notice(Notice& notice);
   void on_time(TimePoint now);
 
   [[nodiscard]] TimePoint next_deadline() const;
   void describe(RoundStatus& status) const;
-  void close() { upkeep_.close(); }
+  void close() { maintenance_.close(); }
 
  private:
   void watch_space(const Step& step);
@@ -39,7 +39,7 @@ class HealthSubsystem : public Subsystem {
   void update_health();
 
   HealthWatch health_;
-  Upkeep upkeep_;
+  Maintenance maintenance_;
   PeerWatch peers_;
   RoundTrips round_trips_;
   VersionWatch versions_;

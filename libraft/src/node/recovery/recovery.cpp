@@ -27,10 +27,10 @@ void Recovery::start() {
 
 void Recovery::cancel() {
   stop_.request();
-  on_places_changed();
+  on_permits_changed();
 }
 
-void Recovery::on_places_changed() {
+void Recovery::on_permits_changed() {
   if (restore_permit_.is_waiting()) turn_to_state_machine();
 }
 

@@ -71,7 +71,7 @@ class Recovery final : private WriteJob {
     bool is_suspicion_refuted = false;  ///< see RepairDriver::is_suspicion_refuted()
     /// If set, the memo is a write of its own, for which no thread waits. Many nodes then share its sync.
     StorageLane* lane = nullptr;
-    BudgetLink* budget = nullptr;  ///< if set, a restore waits for a place
+    BudgetLink* budget = nullptr;  ///< if set, a restore waits for a permit
   };
 
   Recovery(Storage& storage, SessionMachine& machine, Runtime& runtime, Plan plan, Listener& listener)
@@ -86,8 +86,8 @@ class Recovery final : private WriteJob {
   /// Asks a long step to end early. The listener is still called.
   void cancel();
   /// Call it when the BudgetLink reports a change.
-  void on_places_changed();
-  [[nodiscard]] PlacesUsed places_used() const { return {.restores = restore_permit_.is_held() ? 1U : 0U}; }
+  void on_permits_changed();
+  [[nodiscard]] PermitsHeld permits_held() const { return {.restores = restore_permit_.is_held() ? 1U : 0U}; }
 
  private:
   using Kind = protocol::Revelation::Kind;

@@ -151,7 +151,7 @@ void RepairDriver::store(const Repair::StorePart& action) {
 }
 
 void RepairDriver::rebuild(Repair::RebuildStorage contents) {
-  supplier_.end_turns();
+  supplier_.release_permits();
   const bool refutes_suspicion = contents.refutes_suspicion;
   errands_.add(
       [this, log = std::move(contents)] {
@@ -195,7 +195,7 @@ void RepairDriver::fail(std::error_code error, const std::string& what) {
 void RepairDriver::close() {
   stop_.request();
   errands_.close();
-  supplier_.end_turns();
+  supplier_.release_permits();
 }
 
 void RepairDriver::release() noexcept {

@@ -50,8 +50,8 @@ class RepairDriver {
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline() const { return stop_.requested() ? kNever : repair_.next_deadline(); }
   /// Call it when the BudgetLink reports a change.
-  void on_places_changed() { supplier_.resume(); }
-  [[nodiscard]] PlacesUsed places_used() const { return {.transfers = supplier_.sending()}; }
+  void on_permits_changed() { supplier_.resume(); }
+  [[nodiscard]] PermitsHeld permits_held() const { return {.transfers = supplier_.sending()}; }
 
   [[nodiscard]] const protocol::Repair& repair() const { return repair_; }
   /// True if the storage is rebuilt with RebuildStorage::refutes_suspicion.

@@ -81,7 +81,7 @@ void SnapshotSubsystem::on_time(TimePoint now) {
 void SnapshotSubsystem::close() {
   snapshots_.close();
   reads_.close();
-  supplier_.end_turns();
+  supplier_.release_permits();
   if (captures_) captures_->close();
   if (permits_) permits_->close();
 }

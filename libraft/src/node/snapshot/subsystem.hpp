@@ -30,7 +30,7 @@ class SnapshotSubsystem : public Subsystem {
   }
   void measure(Activity& activity) const { activity.is_snapshot_oversized = captures_ && captures_->is_oversized(); }
   void inspect(Gauges& gauges) const { snapshots_.read(gauges); }
-  void count_permits(PlacesUsed& used) const {
+  void count_permits(PermitsHeld& used) const {
     used.transfers = (permits_ ? permits_->sending() : 0) + supplier_.sending();
   }
 

@@ -38,12 +38,13 @@ void Supplier::serve(const protocol::SupplyEntries& supply) {
 void Supplier::serve(const Routing& route, const SnapshotWanted& wanted) {
   if (is_busy()) return parts_.answer(route, Declined{});
   was_asked_ = true;
-  const RepairPermits::Verdict verdict = turns_.admit({route, wanted});
+  const RepairPermits::Verdict verdict = permits_.admit({route, wanted});
   if (verdict == RepairPermits::Verdict::announce_wait) return parts_.answer(route, SnapshotPart{wanted, {}});
   if (verdict == RepairPermits::Verdict::decline) return parts_.answer(route, Declined{});
   errands_.add([this, wanted] { return read_part(wanted); },
                [this, route](const Result<SnapshotPart>& part) {
-                 if (!part || part->wanted.offset + part->data.size() == part->wanted.meta.size) turns_.end(route.from);
+                 if (!part || part->wanted.offset + part->data.size() == part->wanted.meta.size)
+                   permits_.end(route.from);
                  if (part) return parts_.answer(route, *part);
                  parts_.answer(route, Declined{});
                  if (part.error() == errc::corrupt_data) parts_.on_damage("the snapshot does not match its digest");
@@ -51,7 +52,7 @@ void Supplier::serve(const Routing& route, const SnapshotWanted& wanted) {
 }
 
 void Supplier::resume() {
-  for (auto granted = turns_.granted(); granted && !is_busy(); granted = turns_.granted()) {
+  for (auto granted = permits_.granted(); granted && !is_busy(); granted = permits_.granted()) {
     serve(granted->route, granted->wanted);
   }
 }
@@ -76,7 +77,7 @@ Result<SnapshotPart> Supplier::read_part(SnapshotWanted wanted) {
 }
 
 void Supplier::on_time(TimePoint now) {
-  turns_.on_time(now);
+  permits_.on_time(now);
   if (std::exchange(was_asked_, false)) close_at_ = now + kSuppliedSnapshotIdleMax;
   if (now < close_at_) return;
   close_at_ = kNever;

@@ -33,19 +33,19 @@ class Supplier {
       : options_(options),
         errands_(errands),
         parts_(std::move(parts)),
-        turns_(parts_.budget, options.election_timeout) {}
+        permits_(parts_.budget, options.election_timeout) {}
 
   void serve(const protocol::SupplyEntries& supply);
   void serve(const Routing& route, const rpc::SnapshotWanted& wanted);
   /// Closes a snapshot that no peer has asked for lately.
   void on_time(TimePoint now);
-  [[nodiscard]] TimePoint next_deadline() const { return turns_.next_deadline(); }
-  /// Serves the peers that have got a place. Call it when the BudgetLink reports a change.
+  [[nodiscard]] TimePoint next_deadline() const { return permits_.next_deadline(); }
+  /// Serves the peers that have got a permit. Call it when the BudgetLink reports a change.
   void resume();
-  /// Gives all places up. Call it when no further request will come.
-  void end_turns() { turns_.clear(); }
-  /// Returns the number of places that are in use.
-  [[nodiscard]] std::size_t sending() const { return turns_.sending(); }
+  /// Gives all permits up. Call it when no further request will come.
+  void release_permits() { permits_.clear(); }
+  /// Returns the number of permits that are in use.
+  [[nodiscard]] std::size_t sending() const { return permits_.sending(); }
   /// Closes the snapshot. Call it when the errands are closed and their lane is idle.
   void release() noexcept { snapshot_.reset(); }
 
@@ -56,7 +56,7 @@ class Supplier {
   const CoreOptions& options_;
   Errands& errands_;
   const Parts parts_;
-  RepairPermits turns_;
+  RepairPermits permits_;
   bool was_asked_ = false;       // for a snapshot, since the last on_time()
   TimePoint close_at_ = kNever;  // the snapshot
 

@@ -33,7 +33,7 @@ class ReplyCache {
   [[nodiscard]] bool is_reused(const protocol::Envelope& envelope) const;
 
   void write(codec::Writer& out) const;
-  /// May follow write(), from kSessionUpkeepClusterVersion on.
+  /// May follow write(), from kSessionMaintenanceClusterVersion on.
   void write_digests(codec::Writer& out) const;
   /// Reads the rest of `in` into an empty cache. `in` has `size` bytes in all, and gets the errors.
   void read(codec::Reader& in, std::size_t size);

@@ -121,7 +121,7 @@ void SessionMachine::settle(const protocol::Envelope& envelope, Verdict verdict)
 
 void SessionMachine::on_members(const ConfigurationAt& members) {
   if (!envelopes_after_ && protocol::allows_envelopes(members)) envelopes_after_ = members.at.index;
-  if (!digests_after_ && members.value.versions.cluster >= protocol::kSessionUpkeepClusterVersion)
+  if (!digests_after_ && members.value.versions.cluster >= protocol::kSessionMaintenanceClusterVersion)
     digests_after_ = members.at.index;
 }
 

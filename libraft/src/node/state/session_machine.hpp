@@ -99,7 +99,7 @@ class SessionMachine final : public StateMachine {
   StateMachine& machine_;
   const std::size_t replies_bytes_max_;
   std::optional<LogIndex> envelopes_after_;  // the entry that raised the version
-  std::optional<LogIndex> digests_after_;    // likewise, to protocol::kSessionUpkeepClusterVersion
+  std::optional<LogIndex> digests_after_;    // likewise, to protocol::kSessionMaintenanceClusterVersion
   SessionTable table_;
   ReplyCache replies_;
   std::optional<protocol::ReplyHistory> history_;

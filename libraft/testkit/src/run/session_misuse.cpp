@@ -61,7 +61,7 @@ void SessionMisuse::send(const Operation& operation, LogIndex index) {
   // A snapshot of an older version has the reply without the digest of its command.
   const Status status = simulation.status(operation.at);
   const bool has_digest =
-      status.versions.cluster >= protocol::kSessionUpkeepClusterVersion && status.configuration_at.index < index;
+      status.versions.cluster >= protocol::kSessionMaintenanceClusterVersion && status.configuration_at.index < index;
   if (!has_digest || forgets_expired_) return;
   simulation.submit(node, Bytes(std::string(operation.command.view()) + '!'), std::move(options),
                     [this, id = operation.id](std::error_code error, const Applied&) {

@@ -249,8 +249,8 @@ void mix_options(std::uint64_t seed, NodeId id, bool is_mixed, Duration work, No
 }
 
 /// A scrub makes a few passes in a run. Without one, only a read or a start finds damage.
-void draw_upkeep(Settings& settings) {
-  Random random = stream(settings.seed, Purpose::upkeep);
+void draw_maintenance(Settings& settings) {
+  Random random = stream(settings.seed, Purpose::maintenance);
   settings.scrub_pause = random.log_between(seconds(1), seconds(20));
   settings.scrub_bytes_per_second = random.chance(200000) ? 0 : random.log_between(32u << 10, 4u << 20);
   Duration& patience = settings.simulation.core.torn_write_patience;
@@ -258,7 +258,7 @@ void draw_upkeep(Settings& settings) {
   const bool tears = settings.faults.contains(Fault::garbled_sector) || settings.faults.contains(Fault::rot);
   if (settings.hosts) patience = std::min<Duration>(patience, seconds(3));  // all groups stay awake meanwhile
   settings.is_patient = tears && random.chance(400000);
-  settings.starts_lazily = stream(~settings.seed, Purpose::upkeep).chance(200000);
+  settings.starts_lazily = stream(~settings.seed, Purpose::maintenance).chance(200000);
   // Clocks drift and jump, so it is far longer than the faults of any run.
   if (settings.is_patient) patience = std::chrono::minutes(10);
 }
@@ -441,7 +441,7 @@ Settings settings_of(std::uint64_t seed, const SimulateOptions& options) {
   draw_spares(settings, options.nodes || options.hosts);
   draw_machines(settings);
   if (!options.fixed_profile) {
-    draw_upkeep(settings);
+    draw_maintenance(settings);
     draw_patience(settings);
     settings.simulation.adjust = [seed, is_mixed = settings.faults.contains(Fault::mixed_options),
                                   scrub = settings.scrub_bytes_per_second, pause = settings.scrub_pause,
@@ -485,7 +485,7 @@ std::string to_string(const Settings& settings) {
       ms(core.heartbeat_interval), ms(core.election_timeout), core.pre_vote, core.check_quorum, core.append_entries_max,
       core.append_bytes_max, core.in_flight_messages_max, core.apply_entries_max, core.entry_cache_bytes,
       core.snapshot_after_entries, core.trailing_entries, core.snapshot_chunk_bytes);
-  text += fmt::format("upkeep: scrub {} bytes a second after {:.1f} ms, patience after a torn write {:.1f} ms\n",
+  text += fmt::format("maintenance: scrub {} bytes a second after {:.1f} ms, patience after a torn write {:.1f} ms\n",
                       settings.scrub_bytes_per_second, ms(settings.scrub_pause), ms(core.torn_write_patience));
   if (settings.starts_lazily) text += "each state machine has a durable index, so nodes with a scrub start lazily\n";
   if (settings.hosts) text += to_string(*settings.hosts);

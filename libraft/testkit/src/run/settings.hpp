@@ -115,7 +115,7 @@ enum class Purpose : std::uint64_t {
   machines,
   alone,
   spares,
-  upkeep,
+  maintenance,
   refounding,
   patience,
   relocation,

@@ -17,12 +17,12 @@ constexpr std::uint64_t kBudgetLimits = 50;
 struct KindOfPlace {
   std::string_view name;
   node::PermitPool node::SharedBudget::*places;
-  std::size_t node::PlacesUsed::*used;
+  std::size_t node::PermitsHeld::*used;
 };
 constexpr std::array<KindOfPlace, 3> kKindsOfPlaces{{
-    {"elections", &node::SharedBudget::elections, &node::PlacesUsed::elections},
-    {"transfers", &node::SharedBudget::transfers, &node::PlacesUsed::transfers},
-    {"restores", &node::SharedBudget::restores, &node::PlacesUsed::restores},
+    {"elections", &node::SharedBudget::elections, &node::PermitsHeld::elections},
+    {"transfers", &node::SharedBudget::transfers, &node::PermitsHeld::transfers},
+    {"restores", &node::SharedBudget::restores, &node::PermitsHeld::restores},
 }};
 
 node::SharedBudget::Limits draw_budget_limits(RandomStream random) {
@@ -39,7 +39,7 @@ node::SharedBudget::Limits draw_budget_limits(RandomStream random) {
 SimulatedBudget::SimulatedBudget(std::uint64_t seed, NodeId host)
     : shared_(std::make_shared<node::SharedBudget>(draw_budget_limits({seed, kBudgetLimits, host.value}))) {}
 
-void SimulatedBudget::note(GroupId group, const node::PlacesUsed& used) {
+void SimulatedBudget::note(GroupId group, const node::PermitsHeld& used) {
   used_[group] = used;
   for (const KindOfPlace& kind : kKindsOfPlaces) {
     if (used.*kind.used == 0 || !excess_.empty()) continue;

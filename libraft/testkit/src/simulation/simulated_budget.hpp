@@ -21,7 +21,7 @@ class SimulatedBudget {
   [[nodiscard]] const std::shared_ptr<node::SharedBudget>& shared() const { return shared_; }
 
   /// Notes what the node of `group` does after a job. The nodes report that apart from their tickets.
-  void note(GroupId group, const node::PlacesUsed& used);
+  void note(GroupId group, const node::PermitsHeld& used);
   /// A new process begins.
   void forget_nodes() { used_.clear(); }
   /// Describes the first time that the nodes did more than a limit allows. Empty if they never did.
@@ -31,7 +31,7 @@ class SimulatedBudget {
 
  private:
   const std::shared_ptr<node::SharedBudget> shared_;
-  std::map<GroupId, node::PlacesUsed> used_;
+  std::map<GroupId, node::PermitsHeld> used_;
   std::string excess_;
 };
 

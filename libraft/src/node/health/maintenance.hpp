@@ -1,5 +1,5 @@
-// Upkeep: the regular care of the storage: it stores the metadata, lets the storage tend its files, measures the free
-// space, and scrubs the files.
+// Maintenance: the regular care of the storage: it stores the metadata, lets the storage tend its files, measures the
+// free space, and scrubs the files.
 #pragma once
 
 #include "node/event_sink.hpp"
@@ -20,7 +20,7 @@
 namespace libraft::node {
 
 /// Protocol lane only. Damage goes to EventSink::fail as errc::corrupt_data.
-class Upkeep {
+class Maintenance {
  public:
   struct Parts {
     EventSink& events;
@@ -33,7 +33,7 @@ class Upkeep {
   /// A folder that is gone must be noticed within a second.
   static constexpr Duration kInterval = std::chrono::milliseconds(200);
 
-  Upkeep(const NodeOptions& options, Storage& storage, Runtime& runtime, Parts parts);
+  Maintenance(const NodeOptions& options, Storage& storage, Runtime& runtime, Parts parts);
 
   /// Writes these metadata, unless newer ones come first. Tries again if there is no space.
   void store(Bytes metadata);

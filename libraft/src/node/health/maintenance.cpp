@@ -1,4 +1,4 @@
-#include "node/health/upkeep.hpp"
+#include "node/health/maintenance.hpp"
 
 #include "node/request.hpp"
 
@@ -10,7 +10,7 @@
 
 namespace libraft::node {
 
-Upkeep::Upkeep(const NodeOptions& options, Storage& storage, Runtime& runtime, Parts parts)
+Maintenance::Maintenance(const NodeOptions& options, Storage& storage, Runtime& runtime, Parts parts)
     : options_(options),
       storage_(storage),
       runtime_(runtime),
@@ -21,13 +21,13 @@ Upkeep::Upkeep(const NodeOptions& options, Storage& storage, Runtime& runtime, P
       next_at_(runtime.now() + interval()),
       scrub_at_(deadline_after(runtime.now(), options.scrub_pause)) {}  // a whole start has verified it
 
-void Upkeep::store(Bytes metadata) {
+void Maintenance::store(Bytes metadata) {
   metadata_ = std::move(metadata);
   is_metadata_stored_ = false;
   write_metadata();
 }
 
-void Upkeep::on_time(TimePoint now) {
+void Maintenance::on_time(TimePoint now) {
   if (now < next_at_) return;
   next_at_ = now + interval();
   write_metadata();
@@ -42,12 +42,12 @@ void Upkeep::on_time(TimePoint now) {
 }
 
 /// A leader wakes earlier, and needs no timer for this.
-TimePoint Upkeep::next_deadline_in_sleep() const {
+TimePoint Maintenance::next_deadline_in_sleep() const {
   if (tends_due_ > 0 || !is_metadata_stored_ || is_unverified_) return next_at_;
   return deadline_after(deadline_after(next_at_, options_.sleep_interval), options_.sleep_interval);
 }
 
-void Upkeep::close() {
+void Maintenance::close() {
   next_at_ = kNever;
   writes_.close();
   reads_.close();
@@ -55,17 +55,17 @@ void Upkeep::close() {
 }
 
 /// Nodes that may sleep come in thousands, and each pass wakes other threads.
-Duration Upkeep::interval() const {
+Duration Maintenance::interval() const {
   return options_.sleep_interval == Duration::zero() ? kInterval : std::max(kInterval, options_.core.election_timeout);
 }
 
-Upkeep::Attempt Upkeep::attempt(std::error_code error) const {
+Maintenance::Attempt Maintenance::attempt(std::error_code error) const {
   if (!error) return {};
   std::string detail = storage_.error_detail();
   return {error, detail.empty() ? error.message() : std::move(detail)};
 }
 
-void Upkeep::write_metadata() {
+void Maintenance::write_metadata() {
   constexpr std::size_t kWritesMax = 2;  // later changes wait for on_time()
   if (is_metadata_stored_ || writes_.size() >= kWritesMax) return;
   is_metadata_stored_ = true;
@@ -85,18 +85,18 @@ void Upkeep::write_metadata() {
   writes_.add_write(*parts_.lane, begin, write, then);
 }
 
-std::optional<std::uint64_t> Upkeep::free_bytes() {
+std::optional<std::uint64_t> Maintenance::free_bytes() {
   if (!parts_.on_measured) return std::nullopt;
   const auto free = storage_.free_bytes();
   return free ? std::optional(*free) : std::nullopt;
 }
 
-void Upkeep::measure() {
+void Maintenance::measure() {
   if (writes_.size() > 1) return;
   writes_.add([this] { return free_bytes(); }, parts_.on_measured);
 }
 
-void Upkeep::tend() {
+void Maintenance::tend() {
   if (tends_due_ > 0) --tends_due_;
   writes_.add(
       [this] {
@@ -111,7 +111,7 @@ void Upkeep::tend() {
       });
 }
 
-void Upkeep::reclaim() {
+void Maintenance::reclaim() {
   reclaims_.add(
       [this] {
         const Result<bool> has_freed = storage_.reclaim();
@@ -126,12 +126,12 @@ void Upkeep::reclaim() {
       });
 }
 
-void Upkeep::scrub_at_once() {
+void Maintenance::scrub_at_once() {
   is_unverified_ = true;
   scrub_at_ = runtime_.now();
 }
 
-void Upkeep::scrub() {
+void Maintenance::scrub() {
   constexpr auto kStepsPerSecond = static_cast<std::uint64_t>(std::chrono::seconds(1) / kInterval);
   const std::uint64_t share = std::max<std::uint64_t>(options_.scrub_bytes_per_second / kStepsPerSecond, 1);
   const std::uint64_t shares = is_unverified_ ? static_cast<std::uint64_t>(interval() / kInterval) : 1;
@@ -144,7 +144,7 @@ void Upkeep::scrub() {
       [this](const Attempt& result) { on_scrubbed(result); });
 }
 
-void Upkeep::on_scrubbed(const Attempt& result) {
+void Maintenance::on_scrubbed(const Attempt& result) {
   if (result.error == errc::corrupt_data)
     return parts_.events.fail(result.error, "the scrub found damage: " + result.detail);
   if (result.error) parts_.reporter.log(LogLevel::warning, "the scrub could not read the storage: {}", result.detail);
