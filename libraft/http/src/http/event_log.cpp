@@ -88,7 +88,7 @@ class EventLog final : public Observer {
     info(line);
   }
   void log(const LogTruncated& change) {
-    info(fmt::format("removed uncommitted log entries from {} on, because the leader has others", change.from.value));
+    info(fmt::format("replaced the log entries from {} on by entries or a snapshot of the leader", change.from.value));
   }
   void log(const SnapshotTaken& change) {
     logger_->log(LogLevel::debug, fmt::format("took a snapshot of entry {}", change.last.index.value));
