@@ -57,7 +57,7 @@ bool Handshake::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   const Routing& route = rpc.route;
   const bool is_answer = !rpc.is_request && !rpc.is_attached && !std::holds_alternative<rpc::ProbeReply>(rpc.body);
   // Anybody can send, so only members are remembered.
-  if (is_answer && core::is_member(context.members(), route.from)) greeted_.insert(route.from);
+  if (is_answer && core::is_member(context.members(), route.from)) replied_.insert(route.from);
   const auto* const handshake = std::get_if<rpc::Handshake>(&rpc.body);
   if (handshake == nullptr) return true;
   const bool is_split = shows_split_brain(context, metadata_, route, *handshake);
@@ -136,7 +136,7 @@ bool Handshake::ask_round(const Context& context) const {
   if (!probes && !has_rpcs(context)) return false;
   std::vector<NodeId> asked = core::members(context.members());
   std::erase_if(asked,
-                [&](NodeId id) { return id == context.self.node || (probes ? probed_ : greeted_).contains(id); });
+                [&](NodeId id) { return id == context.self.node || (probes ? probed_ : replied_).contains(id); });
   for (const PeerProgress& follower : context.core.progress()) {
     if (cannot_read_rpcs(follower)) std::erase(asked, follower.id);
   }

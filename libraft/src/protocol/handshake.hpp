@@ -49,7 +49,7 @@ class Handshake {
 
  private:
   [[nodiscard]] bool has_rpcs(const Context& context) const;
-  [[nodiscard]] bool has_answered(NodeId peer) const { return probed_.contains(peer) || greeted_.contains(peer); }
+  [[nodiscard]] bool has_answered(NodeId peer) const { return probed_.contains(peer) || replied_.contains(peer); }
   [[nodiscard]] rpc::Handshake handshake_for(const Context& context, NodeId peer) const;
   /// Asks the members that have not answered yet. Returns false if there are none.
   bool ask_round(const Context& context) const;
@@ -62,7 +62,7 @@ class Handshake {
   bool supports_rpcs_;
   LogId members_at_;
   std::set<NodeId> probed_;   // have answered a probe
-  std::set<NodeId> greeted_;  // have answered another RPC
+  std::set<NodeId> replied_;  // have answered another RPC
   std::set<NodeId> witnesses_;
   std::set<NodeId> latecomers_;  // each is asked once, so that two nodes do not ask each other for ever
   TimePoint next_round_at_;
