@@ -1,6 +1,7 @@
 #include "threads/thread_pool.hpp"
 
 #include "threads/follow_up.hpp"
+#include "threads/processors.hpp"
 
 #include <pthread.h>
 #include <unistd.h>
@@ -55,7 +56,7 @@ std::shared_ptr<ThreadPool> ThreadPool::shared() {
   std::shared_ptr<ThreadPool> pool = known.lock();
   if (!pool || process != ::getpid()) {
     // The other half of the processors is for threads that write to disks, and for the rest of the program.
-    pool = std::make_shared<ThreadPool>(Options{.active_max = std::max(1U, std::thread::hardware_concurrency() / 2)});
+    pool = std::make_shared<ThreadPool>(Options{.active_max = std::max<std::size_t>(usable_processors() / 2, 1)});
     known = pool;
     process = ::getpid();
   }
@@ -66,13 +67,14 @@ bool ThreadPool::must_not_block() {
   return here != nullptr && !is_blocking;
 }
 
-/// The second thread shows now whether the system has enough. It rests until the first one blocks.
+/// One thread more than may be active rests until all others block. The pool needs two, and does without the others if
+/// the system refuses them.
 ThreadPool::ThreadPool(const Options& options) : options_(options) {
   try {
     const std::lock_guard lock(mutex_);
-    add_thread();
-    add_thread();
+    while (threads_.size() <= options_.active_max) add_thread();
   } catch (...) {
+    if (threads_.size() >= 2) return;
     end();
     throw;
   }

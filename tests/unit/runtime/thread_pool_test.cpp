@@ -16,6 +16,21 @@
 namespace libraft::threads {
 namespace {
 
+TEST_CASE("as many functions run at once as threads may be active") {
+  constexpr int kActive = 16;
+  std::latch all_run(kActive);
+  std::latch all_ended(kActive);
+  ThreadPool pool({.active_max = kActive});
+  for (int i = 0; i < kActive; ++i) {
+    pool.schedule(pool.executor(), [&] {
+      all_run.arrive_and_wait();
+      all_ended.count_down();
+    });
+  }
+  all_ended.wait();
+  CHECK(pool.activity().active_threads >= kActive);
+}
+
 TEST_CASE("other work goes on, however many functions block") {
   const auto pool = ThreadPool::shared();
   constexpr int kBlocked = 20;
