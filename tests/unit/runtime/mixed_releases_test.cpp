@@ -25,9 +25,13 @@ std::error_code submit(RaftNode& node, const std::string& command) {
 }
 
 std::string read(RaftNode& node) {
-  Result<Applied> answer = errc::timeout;
-  return comes_true([&] { return static_cast<bool>(answer = node.query("")); }) ? std::string(answer->reply.view())
-                                                                                : answer.error().message();
+  std::string text;
+  static_cast<void>(comes_true([&] {
+    const Result<Applied> answer = node.query("");
+    text = answer ? std::string(answer->reply.view()) : answer.error().message();
+    return static_cast<bool>(answer);
+  }));
+  return text;
 }
 
 struct MixedReleases : HostCluster {
