@@ -19,9 +19,7 @@ class CampaignSubsystem : public Subsystem {
   void on_notice(Notice& notice) {
     if (std::holds_alternative<PermitsChanged>(notice) && permit_.is_waiting()) acquire(false);
   }
-  void count_permits(PermitsHeld& used) const {
-    used.elections = permit_.is_held() && core::is_in_gated_campaign(node_.core) ? 1 : 0;
-  }
+  void count_permits(PermitsHeld& used) const { used.elections = core::is_in_gated_campaign(node_.core) ? 1 : 0; }
   void close() { permit_.release(); }
 
  private:
