@@ -437,3 +437,18 @@ TEST_CASE("a node that meets two leaders of one term stops") {
   cluster.step(node, received(2, 1, AppendEntries{{5}, {}, {}, {}, 0}));
   CHECK_THROWS_AS(cluster.step(node, received(3, 1, AppendEntries{{5}, {}, {}, {}, 0})), InvariantViolation);
 }
+
+TEST_CASE("a candidate outwaits one with a newer log that it does not know as a voter (§4.2.3)") {
+  const auto [asking, is_newer] = GENERATE(table<std::uint64_t, bool>({{7, true}, {7, false}, {2, true}}));
+  CoreOptions options;
+  options.pre_vote = false;
+  CoreCluster cluster(3, options, 1);
+  CoreNode& node = cluster.node(1);
+  cluster.time_out(node);
+  const TimePoint own = node.core->next_deadline();
+  const LogId last = is_newer ? LogId{{1}, {1}} : LogId{};
+  cluster.step(node, received(asking, 1, RequestVote{node.core->status().term, last, false}));
+  const bool outwaits = node.core->next_deadline() > cluster.now() + 2 * options.election_timeout;
+  CHECK(outwaits == (asking == 7 && is_newer));
+  CHECK((outwaits || node.core->next_deadline() == own));
+}

@@ -90,6 +90,15 @@ void mark_if_lost(const Context& context, const VoteTally& tally, Mark mark) {
   if (tally.outcome(context.state.configuration()) == ElectionOutcome::lost) context.mark(mark);
 }
 
+/// A candidate does not ask a voter that its log lacks, so that one learns each term late, and finds the vote given.
+/// Random timeouts end this only slowly (§3.4, §4.2.3). So the candidate with the older log outwaits the other one.
+void wait_for_unknown_candidate(Context& context, const Routing& route, const RequestVote& request) {
+  State& state = context.state;
+  if (!std::holds_alternative<Candidate>(state.role) || request.last <= state.log.last()) return;
+  if (is_voter(state.configuration(), {route.from, route.from_incarnation})) return;
+  state.timers.election = std::max(state.timers.election, context.now + 3 * state.options.election_timeout);
+}
+
 bool has_leader(const Context& context) {
   return std::holds_alternative<Leader>(context.state.role) || is_leader_recent(context);
 }
@@ -212,6 +221,7 @@ void on_request_vote(Context& context, const Routing& route, const RequestVote& 
   const bool is_free = is_vote_free(context, route);
   if (!is_free) context.mark(Mark::vote_denied_as_given);
   if (!is_up_to_date(context, request.last)) context.mark(Mark::vote_denied_by_newer_log);
+  if (!is_free) wait_for_unknown_candidate(context, route, request);
   if (!is_free || !is_up_to_date(context, request.last)) return deny_vote(context, route, request);
   if (lacks_lost_entries(context, request.last, vote_floor(state))) return deny_vote(context, route, request);
   if (state.vote) context.mark(Mark::vote_repeated);
