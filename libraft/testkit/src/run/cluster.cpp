@@ -141,6 +141,18 @@ bool Cluster::has_unread_damage(NodeId id) const {
   return log != nullptr && log->has_unread_damage();
 }
 
+void Cluster::slow_disk_for_good(NodeId id) {
+  slow_.insert(id);
+  simulation().slow_disk(id, 100);
+}
+
+bool Cluster::stop_slow_leader(Cluster& group) {
+  const NodeId leader = group.simulation().leader();
+  if (!(group.has_durable_machines() || group.starts_lazily_) || slow_.erase(leader) == 0) return false;
+  crash(leader);
+  return true;
+}
+
 void Cluster::tell(NodeId id, bool cluster_exists) {
   told_.erase(id);
   if (cluster_exists) told_.insert(id);

@@ -50,6 +50,9 @@ class Cluster {
   /// From their next start on, all nodes have this CoreOptions::torn_write_patience.
   void set_patience(Duration patience) { patience_ = patience; }
   [[nodiscard]] Duration patience() const { return patience_; }
+  void slow_disk_for_good(NodeId id);
+  /// Stops the machine of the leader of `group` if it has such a disk, and answers only for entries that are on it.
+  bool stop_slow_leader(Cluster& group);
   [[nodiscard]] bool has_durable_machines() const { return bool(service_.durable_machine); }
   [[nodiscard]] bool has_state_disk_faults() const { return has_durable_machines() && service_.handles_disk_errors; }
   /// Returns whether the disk of the state machine has been full or failing in this life of the node.
@@ -76,6 +79,7 @@ class Cluster {
   const bool can_salvage_;
   Duration patience_;
   std::set<NodeId> told_;
+  std::set<NodeId> slow_;
   std::map<NodeId, Configuration> given_;
   std::vector<NodeId> ids_;
   std::map<NodeId, std::uint64_t> lives_;

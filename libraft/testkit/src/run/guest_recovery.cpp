@@ -90,9 +90,14 @@ bool GuestGroup::judge_stage() {
     }
     case Stage::leader:
       return liveness.judge_leader();
-    case Stage::progress:
-      return judge(clients_.have_all_progressed(), limit + patience + 2 * clients.interval, "iL8",
-                   "a client makes no progress");
+    case Stage::progress: {
+      const Duration progress_limit = limit + patience + 2 * clients.interval;
+      const bool is_late = !clients_.have_all_progressed() && agenda_.now() - stage_begun_ > progress_limit;
+      if (is_late && demand_.goal == Goal::progress && hosts_.first.stop_slow_leader(cluster_)) {
+        stage_begun_ = agenda_.now();
+      }
+      return judge(clients_.have_all_progressed(), progress_limit, "iL8", "a client makes no progress");
+    }
     case Stage::members:
       return liveness.judge_members(demand_.transfer);
     case Stage::versions:

@@ -483,7 +483,7 @@ void Nemesis::break_for_good(NodeId id, const std::set<NodeId>& core, Random& ra
     cut_all(!may_campaign, true);
   } else if (kind == 4 && cluster_.has_disks() && may_campaign && remembers_a_run(id)) {
     doom(id);
-    cluster_.simulation().slow_disk(id, 100);
+    cluster_.slow_disk_for_good(id);
   } else {
     cut_all(true, true);
   }

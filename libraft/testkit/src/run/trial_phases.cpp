@@ -100,10 +100,12 @@ void Trial::recover_core() {
   // Requests from before the recovery may still have to time out.
   const Duration patience = std::max(settings_.clients.patience, settings_.clients.timeout);
   clients_.forget_progress();
-  const TimePoint progress_end = agenda_.now() + 20 * timeout + 2 * patience + transfer_time(core);
+  const Duration progress_limit = 20 * timeout + 2 * patience + transfer_time(core);
+  TimePoint progress_end = agenda_.now() + progress_limit;
   if (!await([&] { return liveness.judge_operations(clients_.oldest_at(core), patience); })) return;
   const auto judge_progress = [&] {
     if (clients_.have_all_progressed()) return true;
+    if (agenda_.now() >= progress_end && cluster_.stop_slow_leader(cluster_)) progress_end += progress_limit;
     if (agenda_.now() >= progress_end) find("iL8", "a client makes no progress: " + situation());
     return false;
   };
