@@ -332,7 +332,7 @@ class Specification {
   std::vector<ForwardedRead> forwarded_reads_;  ///< of a leader
   std::map<std::uint64_t, std::size_t> asked_;  ///< the ReadIndex requests of this term: their numbers and order
   std::map<RequestId, Transfer> transfers_;
-  std::map<RequestId, Change> changes_;
+  std::multimap<RequestId, Change> changes_;  // those of the node itself all have the id zero
 
   std::optional<LogId> taking_;  ///< the snapshot that this node is taking
   bool is_offered_ = false;      ///< a leader has offered a snapshot since then, so the node may drop its own

@@ -128,7 +128,7 @@ void Specification::update_followers() {
 
 void Specification::take(const CoreStep&, const ChangeRequested& asked) {
   for (auto& [id, change] : changes_) change.is_replaced = true;
-  changes_[asked.id] = {asked, false};
+  changes_.emplace(asked.id, Change{asked, false});
 }
 
 /// A leader may append a configuration in any step, but only after the one before is committed (§4.3). It is in force
@@ -266,8 +266,9 @@ void Specification::judge_goal(const Configuration& before, const Configuration&
 
 /// A change succeeds when its goal is in the log. If it fails, nothing of it is.
 void Specification::judge_change(const ChangeOutcome& outcome) {
-  const auto found = changes_.find(outcome.id);
-  if (!must(found != changes_.end(), "change {} ends, which does not wait", outcome.id.value)) return;
+  const auto [oldest, end] = changes_.equal_range(outcome.id);
+  if (!must(oldest != end, "change {} ends, which does not wait", outcome.id.value)) return;
+  const auto found = outcome.error == errc::overloaded ? std::prev(end) : oldest;
   const Change change = found->second;
   changes_.erase(found);
   const ChangeRequested& asked = change.asked;
