@@ -78,6 +78,6 @@ TEST_CASE("states with equal hashes have equal successors while nodes become qui
     SearchLimits limits;
     limits.depth_max = 9;
     CHECK_FALSE(explore(catalogue, start, limits).violation);
-    CHECK(catalogue.mismatches() == std::vector<std::string>{});
+    CHECK(catalogue.mismatches().empty());
   }
 }
