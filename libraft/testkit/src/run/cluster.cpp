@@ -146,11 +146,14 @@ void Cluster::slow_disk_for_good(NodeId id) {
   simulation().slow_disk(id, 100);
 }
 
-bool Cluster::stop_slow_leader(Cluster& group) {
+void Cluster::stop_obstacle(NodeId id) {
+  crash(id);
+  obstacle_stopped_at_ = simulation().now();
+}
+
+void Cluster::stop_slow_leader(Cluster& group) {
   const NodeId leader = group.simulation().leader();
-  if (!(group.has_durable_machines() || group.starts_lazily_) || slow_.erase(leader) == 0) return false;
-  crash(leader);
-  return true;
+  if ((group.has_durable_machines() || group.starts_lazily_) && slow_.erase(leader) != 0) stop_obstacle(leader);
 }
 
 void Cluster::tell(NodeId id, bool cluster_exists) {

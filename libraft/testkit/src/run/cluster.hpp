@@ -50,9 +50,12 @@ class Cluster {
   /// From their next start on, all nodes have this CoreOptions::torn_write_patience.
   void set_patience(Duration patience) { patience_ = patience; }
   [[nodiscard]] Duration patience() const { return patience_; }
+  /// The administrator stops a machine that holds a group up. Each group may take its time again from then on.
+  void stop_obstacle(NodeId id);
+  [[nodiscard]] TimePoint obstacle_stopped_at() const { return obstacle_stopped_at_; }
   void slow_disk_for_good(NodeId id);
   /// Stops the machine of the leader of `group` if it has such a disk, and answers only for entries that are on it.
-  bool stop_slow_leader(Cluster& group);
+  void stop_slow_leader(Cluster& group);
   [[nodiscard]] bool has_durable_machines() const { return bool(service_.durable_machine); }
   [[nodiscard]] bool has_state_disk_faults() const { return has_durable_machines() && service_.handles_disk_errors; }
   /// Returns whether the disk of the state machine has been full or failing in this life of the node.
@@ -80,6 +83,7 @@ class Cluster {
   Duration patience_;
   std::set<NodeId> told_;
   std::set<NodeId> slow_;
+  TimePoint obstacle_stopped_at_;
   std::map<NodeId, Configuration> given_;
   std::vector<NodeId> ids_;
   std::map<NodeId, std::uint64_t> lives_;

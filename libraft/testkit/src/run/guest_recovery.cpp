@@ -93,9 +93,8 @@ bool GuestGroup::judge_stage() {
     case Stage::progress: {
       const Duration progress_limit = limit + patience + 2 * clients.interval;
       const bool is_late = !clients_.have_all_progressed() && agenda_.now() - stage_begun_ > progress_limit;
-      if (is_late && demand_.goal == Goal::progress && hosts_.first.stop_slow_leader(cluster_)) {
-        stage_begun_ = agenda_.now();
-      }
+      if (is_late && demand_.goal == Goal::progress) hosts_.first.stop_slow_leader(cluster_);
+      if (is_late) stage_begun_ = std::max(stage_begun_, hosts_.first.obstacle_stopped_at());
       return judge(clients_.have_all_progressed(), progress_limit, "iL8", "a client makes no progress");
     }
     case Stage::members:
@@ -121,11 +120,9 @@ bool GuestGroup::judge_stage() {
 
 void GuestGroup::stop_awaited_outsiders() {
   for (const NodeId host : demand_.nodes) {
-    for (const NodeId outsider : limits_.awaited_outsiders(host, demand_.nodes)) {
-      hosts_.first.crash(outsider);
-      stage_begun_ = agenda_.now();
-    }
+    for (const NodeId outsider : limits_.awaited_outsiders(host, demand_.nodes)) hosts_.first.stop_obstacle(outsider);
   }
+  stage_begun_ = std::max(stage_begun_, hosts_.first.obstacle_stopped_at());
 }
 
 bool GuestGroup::judge(bool holds, Duration limit, std::string_view invariant, std::string_view complaint) {

@@ -105,7 +105,8 @@ void Trial::recover_core() {
   if (!await([&] { return liveness.judge_operations(clients_.oldest_at(core), patience); })) return;
   const auto judge_progress = [&] {
     if (clients_.have_all_progressed()) return true;
-    if (agenda_.now() >= progress_end && cluster_.stop_slow_leader(cluster_)) progress_end += progress_limit;
+    if (agenda_.now() >= progress_end) cluster_.stop_slow_leader(cluster_);
+    progress_end = std::max(progress_end, cluster_.obstacle_stopped_at() + progress_limit);
     if (agenda_.now() >= progress_end) find("iL8", "a client makes no progress: " + situation());
     return false;
   };
@@ -145,9 +146,9 @@ bool Trial::await_repairs(const std::set<NodeId>& nodes) {
   for (auto unfit = std::find_if(nodes.begin(), nodes.end(), is_unfit); !finding_ && unfit != nodes.end();
        unfit = std::find_if(nodes.begin(), nodes.end(), is_unfit)) {
     for (const NodeId id : agenda_.now() >= end ? limits_.awaited_outsiders(*unfit, nodes) : std::vector<NodeId>{}) {
-      cluster_.crash(id);
-      end = agenda_.now() + limit;
+      cluster_.stop_obstacle(id);
     }
+    if (agenda_.now() >= end) end = std::max(end, cluster_.obstacle_stopped_at() + limit);
     if (agenda_.now() >= end) {
       find("iL11",
            fmt::format("node {} did not repair its data and vote again in time: {}", unfit->value, situation()));
