@@ -25,6 +25,7 @@ class StoredList final : public StateMachine, private DurableState {
     int captures = 0;
     int restores = 0;
     int commands = 0;
+    bool is_full = false;  ///< set by the test: sync() finds no space
   };
 
   StoredList(FileSystem& files, Kind kind, std::shared_ptr<Counts> counts = std::make_shared<Counts>())
@@ -73,7 +74,10 @@ class StoredList final : public StateMachine, private DurableState {
   static constexpr std::size_t kBytesMax = 1u << 20;
 
   TransferFolder transfer_folder() override { return {{std::shared_ptr<void>(), &files_}, "/transfers"}; }
-  std::error_code sync() override { return kind_ == Kind::never_synced ? std::error_code{} : store(); }
+  std::error_code sync() override {
+    if (counts_->is_full) return errc::no_space;
+    return kind_ == Kind::never_synced ? std::error_code{} : store();
+  }
   std::error_code capture_files(const std::string& folder) override {
     if (kind_ != Kind::files) return DurableState::capture_files(folder);
     ++counts_->captures;

@@ -243,6 +243,46 @@ TEST_CASE("a power failure at any call of a transfer loses nothing") {
   }
 }
 
+TEST_CASE("a transfer waits while the snapshot before it is the only durable copy of the state") {
+  ListWorld world(3, Kind::files, slow_transfers);
+  world.start();
+  Member& follower = world.leave_behind();
+  world.create_and_start(follower);
+  world.of(follower).counts->is_full = true;
+  REQUIRE(world.catches_up(follower));
+  if (GENERATE(false, true)) {
+    follower.crash();
+    const auto make = std::exchange(follower.make_machine, {});
+    follower.make_machine = [&world, &follower, make] {
+      auto machine = make();
+      world.of(follower).counts->is_full = true;
+      return machine;
+    };
+    world.create_and_start(follower);
+    REQUIRE(world.catches_up(follower));
+    follower.make_machine = make;
+  }
+  world.network.disconnect(follower.id);
+  world.submit("more");
+  world.pass(2s);
+  for (Member* const other : {&world[1], &world[2], &world[3]}) {
+    if (other != &follower) other->snapshot();
+  }
+  world.pass(1s);
+  world.network.reconnect(follower.id);
+  world.pass(3s);
+  SECTION("until there is space") {
+    world.of(follower).counts->is_full = false;
+  }
+  SECTION("or until a restart") {
+    follower.crash();
+    world.create_and_start(follower);
+  }
+  CHECK(world.catches_up(follower));
+  CHECK(follower.node->metrics().repairs == 0);
+  CHECK(follower.logger->count("the storage has no copy of the state") == 0);
+}
+
 TEST_CASE("a damaged capture or a damaged part of a transfer is replaced") {
   ListWorld world(3, Kind::files, slow_transfers);
   Member& leader = world.start();

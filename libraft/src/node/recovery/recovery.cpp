@@ -403,9 +403,9 @@ void Recovery::discard_restored_snapshot(LogIndex applied) {
   TransferArea* const area = machine_.area();
   const std::optional<LogIndex> incoming = area != nullptr ? area->incoming_index() : std::nullopt;
   if (!incoming || *incoming > applied) return;
-  const std::error_code error = area->sync();
-  if (!error) return area->discard_incoming(applied);
-  if (error != errc::no_space) fail(errc::state_machine_failed, "the state machine could not sync: " + error.message());
+  const std::error_code error = area->release_incoming(applied);
+  if (!error || error == errc::no_space) return;
+  fail(errc::state_machine_failed, "the state machine could not sync: " + error.message());
 }
 
 std::error_code Recovery::recover_sessions(LogIndex upto) {

@@ -62,8 +62,7 @@ Restored restore_from(SnapshotReader& stored, SessionMachine& machine, const Sto
   const Restored restored = restore_durable_state(stored, machine, stop);
   if (restored.error || restored.is_damaged) return restored;
   // The received snapshot is the only durable copy until the state machine has synced.
-  const std::error_code error = area->sync();
-  if (!error) area->discard_incoming(stored.meta().last.index);
+  const std::error_code error = area->release_incoming(stored.meta().last.index);
   return {error == errc::no_space ? std::error_code{} : error};
 }
 

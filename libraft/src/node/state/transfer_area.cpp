@@ -169,6 +169,11 @@ class TransferArea::Receiver final : public SnapshotWriter {
 };
 
 Result<std::unique_ptr<SnapshotWriter>> TransferArea::receive(const SnapshotMeta& meta) {
+  if (std::unique_lock lock(incoming_mutex_); is_only_copy_) {
+    const LogIndex restored = incoming_->last.index;
+    lock.unlock();
+    if (const auto error = release_incoming(restored)) return error == errc::no_space ? error : errc::io_error;
+  }
   if (const std::lock_guard lock(incoming_mutex_); incoming_ != meta) {
     if (const auto error = clear_incoming()) return error;
     // A power failure must not bring files of another snapshot back under the new description.
@@ -212,8 +217,17 @@ void TransferArea::discard_incoming(LogIndex upto) {
   if (incoming_ && incoming_->last.index <= upto) static_cast<void>(clear_incoming());
 }
 
+std::error_code TransferArea::release_incoming(LogIndex applied) {
+  const std::error_code error = sync();
+  if (!error) discard_incoming(applied);
+  const std::lock_guard lock(incoming_mutex_);
+  is_only_copy_ = error && incoming_ && incoming_->last.index <= applied;
+  return error;
+}
+
 std::error_code TransferArea::clear_incoming() {
   incoming_.reset();
+  is_only_copy_ = false;
   if (const auto error = root_.files->remove(root_.path + "/" + kIncomingMetaName)) return error;
   return incoming_folder().clear();
 }

@@ -63,7 +63,7 @@ class TransferArea {
   [[nodiscard]] Result<std::shared_ptr<CaptureSlot>> claim_slot();
 
   /// Continues the incoming snapshot if it is `meta`, and otherwise replaces it. The writer must not outlive this
-  /// object. After an error, it keeps nothing.
+  /// object. After an error, it keeps nothing. Returns `errc::no_space` while release_incoming() does.
   [[nodiscard]] Result<std::unique_ptr<SnapshotWriter>> receive(const SnapshotMeta& meta);
   /// Makes a copy of `snapshot` the incoming snapshot.
   [[nodiscard]] std::error_code unpack(SnapshotReader& snapshot, const StopFlag& stop);
@@ -74,6 +74,8 @@ class TransferArea {
   [[nodiscard]] std::optional<LogIndex> incoming_index();
   /// Removes the incoming snapshot if it covers no more than `upto`. Files that stay after an error cost only space.
   void discard_incoming(LogIndex upto);
+  /// Syncs the state, which holds the entries up to `applied`, and then discards an incoming snapshot that they cover.
+  [[nodiscard]] std::error_code release_incoming(LogIndex applied);
 
  private:
   class Receiver;
@@ -86,6 +88,7 @@ class TransferArea {
   std::mutex state_mutex_;
   std::mutex incoming_mutex_;  // guards incoming_ and its file
   std::optional<SnapshotMeta> incoming_;
+  bool is_only_copy_ = false;  // the state has restored incoming_, but could not sync
 };
 
 }  // namespace libraft::node
