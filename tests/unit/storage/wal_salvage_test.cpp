@@ -187,6 +187,28 @@ TEST_CASE("a rebuild refuses contents that are no log, and changes nothing") {
   CHECK_THAT(wal.difference(), Equals(""));
 }
 
+TEST_CASE("what a salvage finds after a killed process survives a power failure") {
+  for (std::uint64_t call = 1;; ++call) {
+    CAPTURE(call);
+    WalBench wal;
+    write_three_segments(wal);
+    const std::vector<Entry> entries{large_entry(13, 3)};  // it begins a new file
+    WriteBatch batch;
+    batch.hard_state = HardState{{3}, std::nullopt};
+    batch.entries = entries;
+    wal.disk.power_off_at(wal.disk.calls() + call);
+    if (!wal.storage->write(batch)) break;
+    wal.disk.clear_faults();
+    wal.storage->close();
+    wal.disk.kill();
+    const RecoveredState found = wal.salvage().damage().state;
+    wal.crash(0);
+    const RecoveredState& again = wal.salvage().damage().state;
+    CHECK(again.hard_state == found.hard_state);
+    CHECK(again.last == found.last);
+  }
+}
+
 TEST_CASE("a rebuild is atomic at each call that fails or loses the power") {
   // The new snapshot: none, older than the start of the log, the same, and beyond the end of the log.
   const std::uint64_t covered = GENERATE(0u, 2u, 6u, 20u);

@@ -235,7 +235,8 @@ Fault WalSalvage::switch_to(const std::string& temporary, const Manifest& manife
   return {};
 }
 
-/// After a crash of the process, its last write may be only in the cache. The node tells its peers what it finds.
+/// After a crash of the process, its last write or the name of its last file may be only in the cache. The node tells
+/// its peers what it finds.
 Fault sync_log_and_manifest(const Directory& directory) {
   const auto names = directory.list();
   if (!names) return names.fault();
@@ -244,7 +245,7 @@ Fault sync_log_and_manifest(const Directory& directory) {
     const auto file = directory.files().open(directory.path(name), OpenMode::write);
     if (Fault fault = file ? fault_in(directory.path(name), final_error((*file)->sync())) : Fault{}) return fault;
   }
-  return {};
+  return fault_in(directory.path(), directory.sync());
 }
 
 }  // namespace
