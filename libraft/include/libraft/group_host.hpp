@@ -69,6 +69,11 @@ struct HostBudget {
   ///
   /// With 4, a few slow restores do not hold up the others.
   std::size_t restores_max = 4;
+  /// The number of loops that run the groups, their state machines and their connections. Each keeps up to one
+  /// processor busy. It may differ between hosts, and between starts.
+  ///
+  /// With 0, the host takes all processors that the process may use, except one for its log.
+  std::size_t workers = 0;
 };
 
 /// Describes a host for start_host(). Set the first four fields.
@@ -97,6 +102,11 @@ struct HostSetup {
   Duration start_timeout = std::chrono::seconds(10);
   std::function<void(SharedLogOptions&)> adjust_log = {};  ///< changes the options of the log
   std::function<void(TcpOptions&)> adjust_tcp = {};        ///< changes the options of the connections
+  /// More folders for logs and snapshots, one on each further disk. Each has a thread that writes, and a new group goes
+  /// to the folder with the fewest groups. You may add or move folders between starts.
+  ///
+  /// The host refuses to start without a folder that it had, unless `cluster_exists` says that its data are lost.
+  std::vector<std::string> more_folders = {};
 };
 
 /// The options of GroupHost::create.

@@ -33,7 +33,7 @@ class CoverageMarks {
 
   void hit(Mark mark) { add(mark, 1); }
   void add(Mark mark, std::uint64_t count) {
-    counts_[static_cast<std::size_t>(mark)] += count;
+    counts_[static_cast<std::size_t>(mark)] += static_cast<std::uint32_t>(count);
     total_ += count;
   }
   [[nodiscard]] std::uint64_t count(Mark mark) const { return counts_[static_cast<std::size_t>(mark)]; }
@@ -44,7 +44,7 @@ class CoverageMarks {
   friend bool operator==(const CoverageMarks&, const CoverageMarks&) { return true; }
 
  private:
-  std::array<std::uint64_t, kCount> counts_{};
+  std::array<std::uint32_t, kCount> counts_{};  // narrow, because each group of a host has them
   std::uint64_t total_ = 0;
 };
 

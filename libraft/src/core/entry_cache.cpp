@@ -32,7 +32,7 @@ std::size_t fitting(const Entries& entries, std::size_t bytes_max) {
 }  // namespace
 
 /// Searches from the end in growing steps, because usually one of the newest blocks is wanted.
-std::deque<EntryCache::Block>::const_iterator EntryCache::block_of(LogIndex index) const {
+base::Queue<EntryCache::Block>::const_iterator EntryCache::block_of(LogIndex index) const {
   RAFT_ASSERT(index > start_ && index <= last(), "the entry is in the cache");
   const auto is_before = [](LogIndex wanted, const Block& block) { return wanted < block.entries.front().id.index; };
   auto from = std::prev(blocks_.end());

@@ -1,12 +1,13 @@
 // EntryCache: the newest entries of the log, in memory.
 #pragma once
 
+#include "base/memory/queue.hpp"
+
 #include <libraft/entry.hpp>
 #include <libraft/export.hpp>
 #include <libraft/types.hpp>
 
 #include <cstddef>
-#include <deque>
 
 namespace libraft::core {
 
@@ -47,10 +48,10 @@ class EntryCache {
     std::size_t bytes = 0;
   };
 
-  [[nodiscard]] std::deque<Block>::const_iterator block_of(LogIndex index) const;
+  [[nodiscard]] base::Queue<Block>::const_iterator block_of(LogIndex index) const;
 
   LogIndex start_;
-  std::deque<Block> blocks_;
+  base::Queue<Block> blocks_;
   std::size_t bytes_ = 0;
   mutable Entries merged_;  // the newest copy, because all followers usually need the same entries
 };

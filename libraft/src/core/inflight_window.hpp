@@ -1,10 +1,11 @@
 // The AppendEntries in flight to one follower.
 #pragma once
 
+#include "base/memory/queue.hpp"
+
 #include <libraft/types.hpp>
 
 #include <cstddef>
-#include <deque>
 #include <vector>
 
 namespace libraft::core {
@@ -46,7 +47,7 @@ class InflightWindow {
     std::size_t bytes = 0;
     friend bool operator==(const Sent&, const Sent&) = default;
   };
-  std::deque<Sent> sent_;
+  base::Queue<Sent> sent_;
   std::size_t bytes_ = 0;
 };
 

@@ -1,6 +1,7 @@
 // The log as the core knows it: the term of every entry, and the newest entries themselves.
 #pragma once
 
+#include "base/memory/queue.hpp"
 #include "core/entry_cache.hpp"
 #include "core/log_sizes.hpp"
 #include "core/term_runs.hpp"
@@ -10,7 +11,6 @@
 #include <libraft/types.hpp>
 
 #include <cstddef>
-#include <deque>
 #include <optional>
 #include <vector>
 
@@ -79,7 +79,7 @@ class Log {
   LogSizes sizes_;
   LogIndex durable_;
   EntryCache cache_;
-  std::deque<Write> writes_;
+  base::Queue<Write> writes_;
 };
 
 }  // namespace libraft::core

@@ -71,7 +71,7 @@ LogId pre_vote_floor(const State& state) {
 
 void on_log_shown(Context& context, const Disk& voter, Term term, LogId last) {
   State& state = context.state;
-  std::optional<Suspicion>& suspicion = state.suspicion;
+  base::Boxed<Suspicion>& suspicion = state.suspicion;
   if (!suspicion) return;
   on_present(state, voter, last);
   if (is_voter(state.configuration(), voter)) {
@@ -87,7 +87,7 @@ void on_log_shown(Context& context, const Disk& voter, Term term, LogId last) {
 }
 
 void on_log_named(Context& context, const AppendEntries& request) {
-  std::optional<Suspicion>& suspicion = context.state.suspicion;
+  base::Boxed<Suspicion>& suspicion = context.state.suspicion;
   if (!suspicion || request.term != suspicion->term || request.previous == LogId{}) return;
   const LogId end = request.entries.empty() ? request.previous : request.entries.back().id;
   suspicion->named = std::max(suspicion->named, end);

@@ -91,7 +91,7 @@ Configuration with_goal(Configuration configuration, Membership goal) {
 
 /// Begins the oldest change that waits. Returns nullopt if none of them needs one.
 std::optional<Configuration> begin_change(Context& context) {
-  std::deque<ChangeRequested>& changes = context.leader()->changes;
+  base::Queue<ChangeRequested>& changes = context.leader()->changes;
   const Configuration& now = context.state.configuration();
   while (!changes.empty()) {
     ChangeRequested request = std::move(changes.front());

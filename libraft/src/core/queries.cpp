@@ -1,6 +1,5 @@
 #include "core/queries.hpp"
 
-#include "base/prefetch.hpp"
 #include "core/impairments.hpp"
 #include "core/quiescence.hpp"
 
@@ -71,8 +70,9 @@ bool commits_without_snapshots(const Core& core) {
   return leader != nullptr && leader->followers.quorum(state.configuration(), state.disk(), 1, takes_entries) != 0;
 }
 
-void prefetch_state(const Core& core) {
-  base::prefetch(state_of(core));
+bool is_near_quiescence(const Core& core) {
+  const Quiescence& quiescence = state_of(core).quiescence;
+  return quiescence.heartbeat || quiescence.is_quiescent();
 }
 
 }  // namespace libraft::core

@@ -47,7 +47,7 @@ struct SnapshotReceiver {
 /// Returns true if the node leads, and the voters that answer and need no snapshot are a quorum.
 [[nodiscard]] LIBRAFT_EXPORT bool commits_without_snapshots(const Core& core);
 
-/// Begins to load the state into the cache of the processor.
-LIBRAFT_EXPORT void prefetch_state(const Core& core);
+/// Returns false if a RoundEnded would change nothing.
+[[nodiscard]] LIBRAFT_EXPORT bool is_near_quiescence(const Core& core);
 
 }  // namespace libraft::core

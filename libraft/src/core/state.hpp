@@ -1,6 +1,8 @@
 // The whole state of a Core: plain data, grouped by owner. Role, term and vote change in role_transition.cpp only.
 #pragma once
 
+#include "base/memory/boxed.hpp"
+#include "base/memory/queue.hpp"
 #include "core/configuration_history.hpp"
 #include "core/input.hpp"
 #include "core/log.hpp"
@@ -15,7 +17,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -49,7 +50,7 @@ class UnappliedBytes {
     std::size_t bytes = 0;
     friend bool operator==(const Run&, const Run&) = default;
   };
-  std::deque<Run> runs_;
+  base::Queue<Run> runs_;
   std::size_t bytes_ = 0;
 };
 
@@ -122,12 +123,12 @@ struct Founding {
 struct Leader {
   ProgressTracker followers;
   LogIndex term_start;              ///< the no-op that began this term
-  std::deque<WaitingRead> reads;    ///< ascending by round; those without one come last
+  base::Queue<WaitingRead> reads;   ///< ascending by round; those without one come last
   TimePoint next_round_at;          ///< while a round is in flight, the next one begins no earlier
   std::uint64_t read_sequence = 0;  ///< of the newest read round; rises within a term
   std::optional<Transfer> transfer;
-  std::deque<ChangeRequested> changes;  ///< of the members; each waits until the configuration before it is committed
-  UnappliedBytes proposals;             ///< not applied or not on this disk yet
+  base::Queue<ChangeRequested> changes;  ///< of the members; each waits until the configuration before it is committed
+  UnappliedBytes proposals;              ///< not applied or not on this disk yet
   CommitWatch commit_watch;
   TimePoint next_offer;              ///< an impaired leader begins no transfer earlier
   std::optional<Founding> founding;  ///< exactly while the log is empty
@@ -170,10 +171,10 @@ struct Counters {
 /// A snapshot that arrives from a leader. It outlives the leader: the next one can send the remaining parts.
 struct IncomingSnapshot {
   SnapshotMeta meta;
-  std::uint64_t stored = 0;     ///< the parts up to here are stored
-  std::uint64_t received = 0;   ///< and the parts up to here are stored or being stored
-  std::deque<Routing> storing;  ///< the requests whose parts are being stored; their replies come afterwards
-  bool has_failed = false;      ///< a part could not be stored; the snapshot is given up when `storing` is empty
+  std::uint64_t stored = 0;      ///< the parts up to here are stored
+  std::uint64_t received = 0;    ///< and the parts up to here are stored or being stored
+  base::Queue<Routing> storing;  ///< the requests whose parts are being stored; their replies come afterwards
+  bool has_failed = false;       ///< a part could not be stored; the snapshot is given up when `storing` is empty
   friend bool operator==(const IncomingSnapshot&, const IncomingSnapshot&) = default;
 };
 
@@ -188,8 +189,8 @@ struct PendingPublish {
 
 struct Snapshots {
   std::optional<SnapshotMeta> newest;  ///< durable
-  std::optional<PendingPublish> publishing;
-  std::optional<IncomingSnapshot> incoming;
+  base::Boxed<PendingPublish> publishing;
+  base::Boxed<IncomingSnapshot> incoming;
   bool is_taking = false;  ///< a TakeSnapshot is in progress
   bool is_wanted = false;  ///< asked for by the user
   std::uint64_t cost = 0;  ///< see Core::set_snapshot_cost
@@ -299,7 +300,7 @@ struct State {
   Incarnation founder;             ///< known to be committed before this step; zero if there is none
   bool cluster_exists = false;     ///< matters only while the log is empty
   LogId lost_last;                 ///< the log once ended here, and has not caught up; otherwise zero
-  std::optional<Suspicion> suspicion;
+  base::Boxed<Suspicion> suspicion;
   Health health;
 
   Term term;

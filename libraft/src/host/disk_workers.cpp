@@ -1,7 +1,5 @@
 #include "host/disk_workers.hpp"
 
-#include <asio/execution.hpp>
-
 #include <algorithm>
 #include <condition_variable>
 #include <deque>
@@ -21,13 +19,9 @@ struct DiskWorkers::Client {
 
 class DiskWorkers::Queues {
  public:
-  struct Function {
-    virtual ~Function() = default;
-    virtual void run() = 0;
-  };
   struct Job {
-    std::shared_ptr<Client> client;  // first, because `function` holds a strand, which must end before its context
-    std::unique_ptr<Function> function;
+    std::shared_ptr<Client> client;
+    std::function<void()> function;
   };
 
   explicit Queues(std::size_t limited_max) : limited_free_(limited_max) {}
@@ -53,6 +47,11 @@ class DiskWorkers::Queues {
     changed_.notify_all();
   }
 
+  [[nodiscard]] bool is_contended() {
+    const std::lock_guard lock(mutex_);
+    return limited_free_ == 0 && !limited_.empty();
+  }
+
   /// Each job keeps the workers alive, so none is left when they end.
   void end() {
     const std::lock_guard lock(mutex_);
@@ -74,7 +73,7 @@ class DiskWorkers::Queues {
         const Job job = std::move(queue.front());
         queue.pop_front();
         lock.unlock();
-        job.function->run();
+        job.function();
       }
       lock.lock();
       if (takes_limited) ++limited_free_;
@@ -89,34 +88,6 @@ class DiskWorkers::Queues {
   std::deque<Job> others_;
   std::size_t limited_free_;
   bool is_ending_ = false;
-};
-
-class DiskWorkers::Executor {
- public:
-  explicit Executor(std::shared_ptr<Client> client) : client_(std::move(client)) {}
-
-  [[nodiscard]] asio::execution_context& query(asio::execution::context_t) const noexcept {
-    return client_->workers->context_;
-  }
-  [[nodiscard]] static constexpr asio::execution::blocking_t::never_t query(asio::execution::blocking_t) noexcept {
-    return {};
-  }
-
-  template <class Callable>
-  void execute(Callable callable) const {
-    struct Holder final : Queues::Function {
-      explicit Holder(Callable given) : held(std::move(given)) {}
-      void run() override { held(); }
-      Callable held;
-    };
-    client_->workers->queues_->add({client_, std::make_unique<Holder>(std::move(callable))});
-  }
-
-  bool operator==(const Executor& other) const noexcept { return client_ == other.client_; }
-  bool operator!=(const Executor& other) const noexcept { return client_ != other.client_; }
-
- private:
-  std::shared_ptr<Client> client_;
 };
 
 DiskWorkers::DiskWorkers(const Options& options) : queues_(std::make_shared<Queues>(options.limited_max)) {
@@ -145,8 +116,12 @@ std::shared_ptr<DiskWorkers::Client> DiskWorkers::limited_client() {
   return std::make_shared<Client>(shared_from_this(), true);
 }
 
-asio::any_io_executor DiskWorkers::executor_of(std::shared_ptr<Client> client) {
-  return Executor(std::move(client));
+void DiskWorkers::post(const std::shared_ptr<Client>& client, std::function<void()> job) {
+  client->workers->queues_->add({client, std::move(job)});
+}
+
+void DiskWorkers::pause(Client& client, std::chrono::nanoseconds time) {
+  if (!client.workers->queues_->is_contended()) std::this_thread::sleep_for(time);
 }
 
 void DiskWorkers::lift_limit(Client& client) {

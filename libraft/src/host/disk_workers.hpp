@@ -3,10 +3,9 @@
 // The library's own pool adds a thread for each job that blocks, which is too much with thousands of groups.
 #pragma once
 
-#include <asio/any_io_executor.hpp>
-#include <asio/execution_context.hpp>
-
+#include <chrono>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <thread>
 #include <vector>
@@ -15,7 +14,7 @@ namespace libraft::hosting {
 
 /// Invariant: at most `limited_max` jobs of limited clients run, so the other threads stay free for all other jobs.
 ///
-/// Each executor keeps the workers alive, because a node may outlive its host, and may end on any thread.
+/// Each client keeps the workers alive, because a node may outlive its host, and may end on any thread.
 class DiskWorkers : public std::enable_shared_from_this<DiskWorkers> {
  public:
   struct Options {
@@ -33,18 +32,18 @@ class DiskWorkers : public std::enable_shared_from_this<DiskWorkers> {
 
   [[nodiscard]] std::shared_ptr<Client> client();
   [[nodiscard]] std::shared_ptr<Client> limited_client();
-  /// Returns an executor for jobs that do not throw.
-  [[nodiscard]] static asio::any_io_executor executor_of(std::shared_ptr<Client> client);
+  /// Runs a job that does not throw.
+  static void post(const std::shared_ptr<Client>& client, std::function<void()> job);
+  /// Lets a job of `client` rest, unless other jobs wait for its place.
+  static void pause(Client& client, std::chrono::nanoseconds time);
   /// Ends the limit for the waiting and the future jobs of `client`.
   static void lift_limit(Client& client);
 
  private:
-  class Executor;
   class Queues;
 
   void end();
 
-  asio::execution_context context_;       // has the strands of the lanes
   const std::shared_ptr<Queues> queues_;  // shared with the threads, because one of them may destroy this object
   std::vector<std::thread> threads_;
 };

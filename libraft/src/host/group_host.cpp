@@ -9,17 +9,19 @@
 #include "host/group_options.hpp"
 #include "host/group_table.hpp"
 #include "host/host_summary.hpp"
+#include "host/log_folders.hpp"
 #include "host/start_window.hpp"
+#include "host/worker_runtime.hpp"
+#include "host/workers.hpp"
 #include "node/budget/shared_budget.hpp"
 #include "runtime/node_factory.hpp"
 #include "threads/thread_pool.hpp"
+#include "transport/tcp/shared/shared_tcp.hpp"
 
 #include <libraft/start_node.hpp>
 #include <libraft/storage/posix_file_system.hpp>
-#include <libraft/transport/shared_tcp.hpp>
 
 #include <fmt/format.h>
-#include <asio/post.hpp>
 
 #include <algorithm>
 #include <exception>
@@ -130,7 +132,8 @@ class GroupHost::Impl {
   /// Throws std::system_error if a thread cannot be created.
   explicit Impl(HostSetup given)
       : setup(std::move(given)),
-        workers_(std::make_shared<hosting::DiskWorkers>(hosting::DiskWorkers::Options{
+        workers_(setup.budget, setup.logger),
+        disk_workers_(std::make_shared<hosting::DiskWorkers>(hosting::DiskWorkers::Options{
             setup.budget.disk_threads + setup.budget.snapshots_max, setup.budget.snapshots_max})) {}
 
   ~Impl() {
@@ -243,23 +246,28 @@ class GroupHost::Impl {
   Outcome open_log() {
     SharedLogOptions options;
     options.memo_keeps_suspicion = true;
-    options.collect_for = [backlog = pool_->backlog()] {
+    options.collect_for = [backlog = workers_.backlog()] {
       return std::min<Duration>(backlog->at(threads::Backlog::Clock::now()), hosting::kCollectingMax);
     };
     if (setup.adjust_log) setup.adjust_log(options);
-    options.on_snapshot_wanted = [groups = table, also = std::move(options.on_snapshot_wanted)](GroupId group) {
+    options.on_snapshot_wanted = [groups = table, also = std::move(options.on_snapshot_wanted),
+                                  mutex = std::make_shared<std::mutex>()](GroupId group) {
       groups->request_snapshot(group);
+      const std::lock_guard lock(*mutex);  // each folder has a thread
       if (also) also(group);
     };
     FileSystem& files = options.files != nullptr ? *options.files : *own_files_;
     const auto is_of_node = [](const std::string& name) { return name.ends_with(".wal") || name == "raft_state.json"; };
-    if (const auto names = files.list(setup.folder); names && std::any_of(names->begin(), names->end(), is_of_node)) {
-      return Failure{
-          errc::invalid_options,
-          setup.folder + " has the data of a single node, which a host cannot open. Choose another `folder`"};
+    std::vector<std::string> folders = setup.more_folders;
+    folders.push_back(setup.folder);
+    for (const std::string& folder : folders) {
+      const auto names = files.list(folder);
+      if (!names || std::none_of(names->begin(), names->end(), is_of_node)) continue;
+      return Failure{errc::invalid_options,
+                     folder + " has the data of a single node, which a host cannot open. Choose another `folder`"};
     }
     founded_.emplace(files, setup.folder + "/founded");
-    log_ = shared_log(setup.folder + "/log", std::move(options));
+    log_ = std::make_unique<hosting::LogFolders>(setup, files, options);
     const std::error_code error = log_->open();
     const std::string detail = log_->error_detail();
     if (error) return hosting::failure_of(error, "the log could not be opened", detail);
@@ -275,7 +283,11 @@ class GroupHost::Impl {
     options.tls = setup.tls;
     options.allow_insecure = setup.allow_insecure;
     if (setup.adjust_tcp) setup.adjust_tcp(options);
-    tcp_ = shared_tcp(std::move(options));
+    // Each worker with connections opens two to each peer. All hosts together use half of what a peer accepts.
+    const std::size_t peers = std::max<std::size_t>(setup.members.size() - 1, 1);
+    auto connected = workers_.all();
+    connected.resize(std::clamp<std::size_t>(options.incoming_connections_max / (4 * peers), 1, connected.size()));
+    tcp_ = transport::sharded_tcp(std::move(options), std::move(connected));
     const std::error_code error = tcp_->start(setup.cluster, setup.id, setup.logger);
     if (!error) return {};
     return hosting::failure_of(error, "the transport could not be started", tcp_->error_detail());
@@ -301,15 +313,17 @@ class GroupHost::Impl {
       return refuse(errc::invalid_options, "`adjust` must not change `cluster`, `group` or `id`");
     }
     components.storage = log_->storage(group);
-    components.transport = tcp_->transport();
+    const std::size_t worker = workers_.assign(group, options.preferred_leader == setup.id);
+    components.transport = tcp_->transport_on(worker);
     components.logger = lines_->logger_of(group);
-    Replica replica{group, nullptr, workers_->limited_client()};
-    Executors executors;
-    executors.storage = executors.reads = disk_;
-    executors.background = hosting::DiskWorkers::executor_of(replica.background);
+    Replica replica{group, nullptr, disk_workers_->limited_client()};
+    const auto make_runtime = [&] {
+      return std::make_unique<hosting::WorkerRuntime>(workers_.all()[worker], disk_, replica.background);
+    };
     const Duration leader_patience = options.core.election_timeout / 2;
     std::string reason;
-    auto node = detail::NodeFactory::create(std::move(options), std::move(components), executors, budget, &reason);
+    auto node = detail::NodeFactory::create(std::move(options), std::move(components), make_runtime, budget, &reason);
+    if (!node) workers_.release(group);
     if (!node) return refuse(node.error(), reason);
     replica.node = *std::move(node);
     table->add(replica);
@@ -320,7 +334,10 @@ class GroupHost::Impl {
   /// Stops nodes, and lets go of those that have stopped.
   Outcome drop(std::vector<Replica> replicas, const StopOptions& options) {
     Outcome outcome = hosting::stop_replicas(replicas, options);
-    for (const Replica& replica : replicas) table->erase(replica);
+    for (const Replica& replica : replicas) {
+      table->erase(replica);
+      workers_.release(replica.group);
+    }
     return outcome;
   }
 
@@ -346,9 +363,10 @@ class GroupHost::Impl {
       groups = groups.subspan(wave.size());
       std::vector<std::future<std::error_code>> results;
       for (const GroupId group : wave) {
-        std::packaged_task<std::error_code()> task([this, group] { return log_->remove(group); });
-        results.push_back(task.get_future());
-        asio::post(disk_, [run = std::move(task)]() mutable { run(); });
+        auto task =
+            std::make_shared<std::packaged_task<std::error_code()>>([this, group] { return log_->remove(group); });
+        results.push_back(task->get_future());
+        hosting::DiskWorkers::post(disk_, [task] { (*task)(); });
       }
       for (const std::future<std::error_code>& result : results) result.wait();
       for (std::size_t i = 0; i < wave.size(); ++i) {
@@ -361,9 +379,9 @@ class GroupHost::Impl {
     return {};
   }
 
-  const std::shared_ptr<threads::ThreadPool> pool_ = threads::ThreadPool::shared();
-  const std::shared_ptr<hosting::DiskWorkers> workers_;
-  const asio::any_io_executor disk_ = hosting::DiskWorkers::executor_of(workers_->client());
+  hosting::Workers workers_;
+  const std::shared_ptr<hosting::DiskWorkers> disk_workers_;
+  const std::shared_ptr<hosting::DiskWorkers::Client> disk_ = disk_workers_->client();
   const std::shared_ptr<hosting::GroupLog> lines_ = std::make_shared<hosting::GroupLog>(setup.logger);
   const std::shared_ptr<hosting::StartWindow> window_ = std::make_shared<hosting::StartWindow>(setup.budget);
   const std::shared_ptr<FileSystem> own_files_ = posix_file_system();
@@ -372,7 +390,7 @@ class GroupHost::Impl {
   std::optional<hosting::FoundedGroups> founded_;
   bool is_opening_ = true;  // the groups that start have data
   std::unique_ptr<SharedLog> log_;
-  std::unique_ptr<SharedTcp> tcp_;
+  std::unique_ptr<transport::ShardedTcp> tcp_;
 };
 
 Result<std::unique_ptr<GroupHost>> start_host(HostSetup setup, std::string* reason) {

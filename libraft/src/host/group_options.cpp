@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <vector>
 
 namespace libraft::hosting {
@@ -47,6 +48,11 @@ std::string problem_of(const HostSetup& setup) {
     return fmt::format("`members` does not list this node, whose id is {}", setup.id.value);
   }
   if (setup.folder.empty()) return "`folder` is empty. Give each host a folder of its own";
+  std::set<std::string> folders{setup.folder};
+  for (const std::string& folder : setup.more_folders) {
+    if (folder.empty()) return "one of `more_folders` is empty";
+    if (!folders.insert(folder).second) return fmt::format("`more_folders` repeats the folder {}", folder);
+  }
   if (!setup.make_state_machine) return "`make_state_machine` is empty";
   if (setup.start_timeout <= Duration::zero()) return "`start_timeout` must be positive";
   const HostBudget& budget = setup.budget;
@@ -61,6 +67,8 @@ std::string problem_of(const HostSetup& setup) {
       return fmt::format("`snapshots_max` and `disk_threads` of the budget must be from 1 to {}", kHostThreadsMax);
     }
   }
+  if (budget.workers > kHostThreadsMax)
+    return fmt::format("`workers` of the budget must be at most {}", kHostThreadsMax);
   if (budget.cache_bytes / budget.groups_max < 4096) {
     return "`cache_bytes` of the budget must be at least 4 KiB for each of `groups_max`";
   }

@@ -1,6 +1,7 @@
 #include "node/driver.hpp"
 
 #include "base/exception_text.hpp"
+#include "base/memory/spares.hpp"
 #include "base/overloaded.hpp"
 #include "core/queries.hpp"
 
@@ -44,12 +45,12 @@ void Driver::end_round() {
 
 void Driver::deliver(protocol::Input&& input) {
   if (is_closed_) return;
-  inputs_.push_back(std::move(input));
+  base::borrow(inputs_).push_back(std::move(input));
   wake();
 }
 
 void Driver::post(Notice&& notice) {
-  if (!is_closed_) notices_.push_back(std::move(notice));
+  if (!is_closed_) base::borrow(notices_).push_back(std::move(notice));
 }
 
 void Driver::take(Request&& request) {
@@ -94,6 +95,8 @@ void Driver::settle() {
 
 void Driver::run_round() noexcept {
   try {
+    const base::Lease<Results> results;
+    results_ = &*results;
     take_inputs();
     if (!is_closed_) sender_.flush();
     subsystems_.each([](auto& subsystem) { subsystem.flush(); });
@@ -122,7 +125,7 @@ void Driver::take_inputs() {
     if (!input) break;
     step(*input);
   }
-  if (services_.options.sleep_interval == Duration::zero()) return;
+  if (services_.options.sleep_interval == Duration::zero() || !core::is_near_quiescence(core())) return;
   bool is_idle = !machine_failure_;
   subsystems_.each([&](const auto& subsystem) { is_idle = is_idle && subsystem.is_idle(); });
   protocol::Input ended = core::RoundEnded{!is_idle};
@@ -132,22 +135,22 @@ void Driver::take_inputs() {
 void Driver::take_queued() {
   take_notices();
   while (has_queued()) {
-    inputs_taken_.swap(inputs_);
-    for (protocol::Input& input : inputs_taken_) {
+    std::vector<protocol::Input> taken = std::exchange(inputs_, {});
+    for (protocol::Input& input : taken) {
       step(input);
       take_notices();
     }
-    inputs_taken_.clear();
+    base::recycle(taken);
   }
 }
 
 void Driver::take_notices() {
   while (!notices_.empty()) {
-    notices_taken_.swap(notices_);
-    for (Notice& notice : notices_taken_) {
+    std::vector<Notice> taken = std::exchange(notices_, {});
+    for (Notice& notice : taken) {
       if (!is_closed_) dispatch(notice);
     }
-    notices_taken_.clear();
+    base::recycle(taken);
   }
 }
 
@@ -158,22 +161,24 @@ void Driver::dispatch(Notice& notice) {
 
 void Driver::step(protocol::Input& input) {
   if (is_closed_) return;
-  if (const Event* const event = protocol_.step(now_, input, effects_, output_)) {
+  Effects& effects = results_->effects;
+  protocol::Output& output = results_->output;
+  if (const Event* const event = protocol_.step(now_, input, effects, output)) {
     const CoreStatus& before = protocol_.status_before();
-    if (listener_ != nullptr) listener_->on_core_step({*event, effects_, before, status()});
-    services_.reporter.on_step(*event, effects_, before, status());
-    Step step{*event, effects_, before, now_};
+    if (listener_ != nullptr) listener_->on_core_step({*event, effects, before, status()});
+    services_.reporter.on_step(*event, effects, before, status());
+    Step step{*event, effects, before, now_};
     subsystems_.each([&](auto& subsystem) { subsystem.on_step(step); });
     // The sender holds the messages that rest on a write.
-    for (Outgoing& outgoing : effects_.messages) sender_.submit(std::move(outgoing));
+    for (Outgoing& outgoing : effects.messages) sender_.submit(std::move(outgoing));
   }
-  if (output_.is_empty()) return;
-  for (Outgoing& outgoing : output_.messages) sender_.submit(std::move(outgoing));
-  for (Event& event : output_.events) deliver(std::move(event));
-  for (protocol::Action& action : output_.actions) {
+  if (output.is_empty()) return;
+  for (Outgoing& outgoing : output.messages) sender_.submit(std::move(outgoing));
+  for (Event& event : output.events) deliver(std::move(event));
+  for (protocol::Action& action : output.actions) {
     if (!is_closed_) carry_out(action);
   }
-  output_.clear();
+  output.clear();
 }
 
 void Driver::carry_out(protocol::Action& action) {
@@ -197,14 +202,6 @@ void Driver::carry_out(protocol::Action& action) {
                  [&](auto&) { subsystems_.each([&](auto& subsystem) { subsystem.on_action(action); }); },
              },
              action);
-}
-
-void Driver::shrink() {
-  effects_ = {};
-  output_ = {};
-  for (auto* notices : {&notices_, &notices_taken_}) notices->shrink_to_fit();
-  for (auto* inputs : {&inputs_, &inputs_taken_}) inputs->shrink_to_fit();
-  sender_.shrink();
 }
 
 // What the driver shows.
@@ -262,7 +259,7 @@ void Driver::close() {
   inputs_.clear();
   subsystems_.each([](auto& subsystem) { subsystem.close(); });
   try {
-    // The last words of the protocol. A step may be using the members for effects and output.
+    // The last words of the protocol. A step may be using `results_`.
     protocol::Input closing = core::Closing{};
     Effects effects;
     protocol::Output output;
@@ -275,7 +272,6 @@ void Driver::close() {
 }
 
 void Driver::release() noexcept {
-  notices_taken_.clear();  // an exception may have left some
   subsystems_.each([](auto& subsystem) { subsystem.release(); });
 }
 

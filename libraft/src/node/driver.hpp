@@ -59,8 +59,6 @@ class Driver final : private EventSink {
   void on_permits_changed();
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline() const;
-  /// Frees the buffers that rounds reuse. Call it between rounds.
-  void shrink();
 
   [[nodiscard]] const Core& core() const { return protocol_.core(); }
   [[nodiscard]] const CoreStatus& status() const { return protocol_.status(); }
@@ -83,6 +81,17 @@ class Driver final : private EventSink {
   [[nodiscard]] std::optional<HeldState> hold_state() const { return subsystems_.get<ApplySubsystem>().hold_state(); }
 
  private:
+  /// What a step returns. The drivers of a thread share the memory.
+  struct Results {
+    Effects effects;
+    protocol::Output output;
+
+    void clear() {
+      effects.clear();
+      output.clear();
+    }
+  };
+
   void post(Notice&& notice) override;
   void wake() override;
   void settle() override;
@@ -112,12 +121,8 @@ class Driver final : private EventSink {
 
   std::vector<Notice> notices_;
   std::vector<protocol::Input> inputs_;
-  // A round swaps these with the queues, so that it allocates nothing.
-  std::vector<Notice> notices_taken_;
-  std::vector<protocol::Input> inputs_taken_;
-  TimePoint now_;  // inputs that wait together share one reading of the clock
-  Effects effects_;
-  protocol::Output output_;
+  TimePoint now_;               // inputs that wait together share one reading of the clock
+  Results* results_ = nullptr;  // during a round
   bool is_transport_started_ = false;
   bool is_running_ = false;
   bool is_gathering_ = false;

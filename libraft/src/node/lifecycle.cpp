@@ -110,6 +110,7 @@ void Node::begin_to_run(const Recovered& recovered) {
                                 versions_,
                                 &runtime_,
                                 budget_link_.get(),
+                                pause_ ? &pause_ : nullptr,
                                 recovered.applied,
                                 draw(),
                                 recovered.free_bytes,

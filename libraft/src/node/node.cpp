@@ -2,7 +2,6 @@
 #include "node/node.hpp"
 
 #include "base/exception_text.hpp"
-#include "base/prefetch.hpp"
 #include "core/queries.hpp"
 
 #include <libraft/error.hpp>
@@ -164,10 +163,7 @@ std::optional<NodeId> Node::leader() const {
 // On the protocol lane: from the inbox to the driver.
 
 void Node::on_backlog(Duration waited) {
-  base::prefetch(*this);
   if (!driver_) return;
-  base::prefetch(*driver_);
-  core::prefetch_state(driver_->core());
   if (budget_) driver_->on_backlog(waited);
 }
 
@@ -212,7 +208,6 @@ void Node::take_inbox() noexcept {
 /// A process may have thousands of nodes, of which few are awake.
 void Node::shrink_if_asleep() {
   if (!driver_ || !core::is_quiescent(driver_->core())) return;
-  driver_->shrink();
   inbox_.shrink();
   deliveries_ = std::vector<Delivery>();
   requests_ = std::vector<IncomingRequest>();
@@ -227,7 +222,7 @@ void Node::take_deliveries() {
   }
 }
 
-void Node::take(Message message) {
+void Node::take(Message&& message) {
   Metrics& metrics = reporter_.metrics();
   ++metrics.messages_received;
   const bool takes_part = state_ == NodeState::running || state_ == NodeState::stopping;

@@ -14,6 +14,7 @@
 //         '-----> Repair ---------------^
 #pragma once
 
+#include "base/memory/boxed.hpp"
 #include "node/budget/shared_budget.hpp"
 #include "node/client/parked_requests.hpp"
 #include "node/driver.hpp"
@@ -99,11 +100,12 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   /// Call it before start(). On the protocol lane, `watcher` gets the term when the node leads and has applied all
   /// entries of earlier terms, and zero when that ends.
   void watch_leadership(std::function<void(Term)> watcher) { leadership_watcher_ = std::move(watcher); }
+  /// Call it before start(). `pause` lets the background lane rest for at most the given time.
+  void pace_snapshots(std::function<void(Duration)> pause) { pause_ = std::move(pause); }
   /// Call it before the node first runs. Its requests, elections, transfers and restores then count against `budget`.
   void share_budget(std::shared_ptr<SharedBudget> budget);
 
-  /// On the protocol lane, which has `waited` behind many other functions. Begins to load the data of a round into the
-  /// cache, and lets the proposals of a node in a host gather longer.
+  /// On the protocol lane, which has `waited` behind many others. The proposals of a node in a host gather longer.
   void on_backlog(Duration waited);
 
   // After stop() has timed out, and the protocol lane has ended for good.
@@ -172,7 +174,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void shrink_if_asleep();
   void take_deliveries();
   void take_requests();
-  void take(Message message);
+  void take(Message&& message);
   void take(const PeerNotice& notice);
   void take(IncomingRequest&& incoming);
   [[nodiscard]] bool is_for_this_node(const Routing& route) const;
@@ -235,6 +237,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   CoreListener* core_listener_ = nullptr;
   StatusBoard board_;
   std::function<void(Term)> leadership_watcher_;
+  std::function<void(Duration)> pause_;
   Term leadership_;  // as published
 
   NodeState state_ = NodeState::created;
@@ -249,7 +252,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
 
   // Between two cores.
   std::unique_ptr<Driver> retired_;  // closed; its jobs may still run
-  std::optional<HeldState> held_;
+  base::Boxed<HeldState> held_;
   std::optional<Failure> damage_;
   std::optional<protocol::Revelation> revelation_;
   unsigned repairs_in_a_row_ = 0;

@@ -69,6 +69,11 @@ struct CloseCapture {
 
 // Between client and snapshot.
 
+/// A request waits for a snapshot that covers the entry `index`.
+struct SnapshotAwaited {
+  LogIndex index;
+  TimePoint deadline;
+};
 struct OpenBackup {
   RequestId id;
 };
@@ -78,8 +83,8 @@ struct BackupOpened {
 };
 
 /// An input goes to the protocol, and each other kind to all subsystems.
-using Notice =
-    std::variant<protocol::Input, TransportStarted, PermitsChanged, RunQuery, QueryAnswered, StateAdvanced,
-                 SnapshotBegun, BeginCapture, CaptureBegun, SendCapture, CloseCapture, OpenBackup, BackupOpened>;
+using Notice = std::variant<protocol::Input, TransportStarted, PermitsChanged, RunQuery, QueryAnswered, StateAdvanced,
+                            SnapshotBegun, BeginCapture, CaptureBegun, SendCapture, CloseCapture, SnapshotAwaited,
+                            OpenBackup, BackupOpened>;
 
 }  // namespace libraft::node

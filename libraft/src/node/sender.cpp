@@ -1,5 +1,7 @@
 #include "node/sender.hpp"
 
+#include "base/memory/spares.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -33,7 +35,7 @@ void Sender::submit(Outgoing outgoing) {
   if (outgoing.after <= persisted_) {
     make_ready(std::move(outgoing.message));
   } else if (held_.size() < kHeldMax) {
-    held_.push_back(std::move(outgoing));
+    base::borrow(held_).push_back(std::move(outgoing));
   } else {
     ++metrics_.messages_dropped;
   }
@@ -51,7 +53,7 @@ void Sender::on_persisted(PersistId upto) {
       if (&place != &outgoing) place = std::move(outgoing);
     }
   }
-  held_.resize(kept);
+  kept == 0 ? base::recycle(held_) : held_.resize(kept);
 }
 
 std::size_t Sender::drop_older_than(Term term) {
@@ -63,16 +65,16 @@ void Sender::flush() {
   if (ready_.empty()) return;
   metrics_.messages_sent += ready_.size();
   transport_.send(ready_);
-  ready_.clear();
+  base::recycle(ready_);
 }
 
-void Sender::make_ready(Message message) {
+void Sender::make_ready(Message&& message) {
   Routing& route = message.route;
   route.cluster = self_.cluster;
   route.group = self_.group;
   route.from = self_.node;
   route.from_incarnation = self_.incarnation;
-  ready_.push_back(std::move(message));
+  base::borrow(ready_).push_back(std::move(message));
 }
 
 }  // namespace libraft::node

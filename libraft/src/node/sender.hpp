@@ -30,18 +30,13 @@ class Sender {
   /// Passes the messages that are ready to the transport, in one call.
   void flush();
 
-  void shrink() {
-    held_.shrink_to_fit();
-    ready_.shrink_to_fit();
-  }
-
   [[nodiscard]] std::size_t held() const { return held_.size(); }
 
   /// If the disk stalls and this many messages wait, further ones are dropped. Raft repeats what still matters.
   static constexpr std::size_t kHeldMax = 65536;
 
  private:
-  void make_ready(Message message);
+  void make_ready(Message&& message);
 
   Transport& transport_;
   const Identity self_;

@@ -13,6 +13,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,6 +32,8 @@ struct Environment {
   OwnVersions versions = {};
   StorageLane* lane = nullptr;   ///< `runtime`, if writes may end without a thread that waits
   BudgetLink* budget = nullptr;  ///< null outside a host
+  /// Lets the background lane rest. Without it, snapshots are saved at full speed.
+  const std::function<void(Duration)>* pause = nullptr;
 
   // The state at the start.
   LogId applied = {};                                ///< the last entry that the state machine holds

@@ -2,12 +2,12 @@
 #pragma once
 
 #include "base/deadlines.hpp"
+#include "base/memory/queue.hpp"
 #include "protocol/context.hpp"
 #include "protocol/input.hpp"
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <list>
 #include <optional>
 #include <system_error>
@@ -78,11 +78,11 @@ class Forwarding {
   [[nodiscard]] std::error_code reason_of_delay(const Context& context) const;
 
   std::uint64_t origin_;
-  std::deque<Call> calls_;   // by ticket; the first one is open
+  base::Queue<Call> calls_;  // by ticket; the first one is open
   std::uint64_t first_ = 1;  // the ticket of the first call
   std::uint64_t next_ = 1;
   // The calls without a client have numbers of their own, because their session must have few gaps.
-  std::deque<std::uint64_t> unnamed_;  // their tickets, by number; the first one is open
+  base::Queue<std::uint64_t> unnamed_;  // their tickets, by number; the first one is open
   std::uint64_t first_unnamed_ = 1;
   std::size_t open_ = 0;
   base::Deadlines<std::uint64_t> deadlines_;

@@ -1,8 +1,9 @@
-// AsioRuntime: the Runtime of RaftNode. Its lanes run on the library's own threads or on executors of the user.
+// AsioRuntime: the runtime of a node outside a host. Its lanes run on the shared pool or on executors of the user.
 #pragma once
 
 #include "runtime/lane_queue.hpp"
 #include "runtime/lane_timer.hpp"
+#include "runtime/node_runtime.hpp"
 #include "threads/thread_pool.hpp"
 
 #include <libraft/logger.hpp>
@@ -13,10 +14,11 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <thread>
 
 namespace libraft::runtime {
 
-class AsioRuntime final : public Runtime, public detail::HandlerQueue {
+class AsioRuntime final : public NodeRuntime {
  public:
   /// Throws std::system_error if a thread cannot be created.
   AsioRuntime(const Executors& executors, const std::shared_ptr<Logger>& logger);
@@ -35,21 +37,13 @@ class AsioRuntime final : public Runtime, public detail::HandlerQueue {
   [[nodiscard]] const asio::any_io_executor& executor() const override { return protocol_->executor(); }
   [[nodiscard]] bool needs_work() const override { return is_protocol_given_; }
 
-  /// See LaneQueue::on_cold().
-  void on_cold(std::uint64_t functions, std::function<void(Duration)> prepare) {
-    protocol_->on_cold(functions, std::move(prepare));
-  }
-  /// Returns executor(), on which the user may then run functions, timers and sockets.
-  [[nodiscard]] const asio::any_io_executor& executor_for_user();
-  /// True if the calling thread must not wait for the node, because the node may need it: it runs one of the lanes at
-  /// the moment, or the protocol of another node.
-  [[nodiscard]] bool is_needed_here() const;
-  /// Waits until all submitted work is done. Submit nothing more, and do not call it on a thread that is needed.
-  void shut_down();
-  /// Ends the protocol lane while another lane is busy. Call it instead of shut_down(), and then wait_for_lanes().
-  void abandon();
-  /// Waits until the lanes that may block are idle.
-  void wait_for_lanes();
+  // NodeRuntime.
+  void pause(Duration time) override { std::this_thread::sleep_for(time); }
+  [[nodiscard]] const asio::any_io_executor& executor_for_user() override;
+  [[nodiscard]] bool is_needed_here() const override;
+  void shut_down() override;
+  void abandon() override;
+  void wait_for_lanes() override;
 
  private:
   // First, because the lanes and the timer use it to the end. Null if the user has given all executors.

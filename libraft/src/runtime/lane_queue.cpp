@@ -38,7 +38,7 @@ void call(const Work& work) {
 
 LaneQueue::LaneQueue(const asio::any_io_executor& given, ThreadPool* pool, std::shared_ptr<LaneQueue> protocol)
     : pool_(given ? nullptr : pool),
-      strand_(given || protocol ? std::nullopt : std::optional(asio::make_strand(PoolExecutor(pool->executor())))),
+      strand_(given || protocol ? std::nullopt : std::optional(asio::make_strand(pool->executor()))),
       executor_(given     ? asio::any_io_executor(asio::make_strand(given))
                 : strand_ ? *strand_
                           : asio::any_io_executor()),
@@ -67,12 +67,7 @@ bool LaneQueue::is_here() const {
 }
 
 void LaneQueue::schedule() {
-  if (pool_ != nullptr) {
-    const ThreadPool::Activity activity = pool_->activity();
-    relief_.on_scheduled(activity);
-    scheduled_at_ = activity.functions_run;
-    if (!protocol_) queued_since_ = threads::Backlog::Clock::now();
-  }
+  if (pool_ != nullptr) relief_.on_scheduled(pool_->activity());
   enqueue();
 }
 
@@ -80,18 +75,12 @@ void LaneQueue::schedule() {
 void LaneQueue::enqueue() {
   auto next = [self = shared_from_this()] { self->protocol_ ? self->run_job() : self->run_batch(); };
   if (strand_) return pool_->schedule(*strand_, std::move(next));
-  if (pool_ != nullptr) return pool_->schedule(PoolExecutor(pool_->executor()), std::move(next));
+  if (pool_ != nullptr) return pool_->schedule(pool_->executor(), std::move(next));
   asio::post(executor_, std::move(next));
 }
 
 // The protocol lane. Each call runs one batch, so that others can use the executor in between.
 void LaneQueue::run_batch() {
-  if (pool_ != nullptr && pool_->activity().functions_run - scheduled_at_ > functions_until_cold_) {
-    const auto now = threads::Backlog::Clock::now();
-    pool_->backlog()->note(queued_since_, now);
-    if (prepare_) prepare_(now - queued_since_);
-    threads::FollowUp::allow();
-  }
   begin_batch();
   try {
     while (batch_next_ < batch_.size()) call(batch_[batch_next_++]);

@@ -4,7 +4,6 @@
 // the library's own pool runs the lanes that it wakes itself, as soon as its current lane has a pause.
 #pragma once
 
-#include "threads/follow_up.hpp"
 #include "threads/relief_policy.hpp"
 #include "threads/thread_pool.hpp"
 
@@ -16,8 +15,6 @@
 
 #include <condition_variable>
 #include <cstddef>
-#include <cstdint>
-#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -45,12 +42,6 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
   /// protocol lane.
   LaneQueue(const asio::any_io_executor& given, threads::ThreadPool* pool, std::shared_ptr<LaneQueue> protocol);
 
-  /// For the protocol lane, before any work. `prepare` runs before a batch that has waited behind more than `functions`
-  /// others, so that its data have probably left the cache. It gets the length of that wait.
-  void on_cold(std::uint64_t functions, std::function<void(Duration)> prepare) {
-    functions_until_cold_ = functions;
-    prepare_ = std::move(prepare);
-  }
   /// Any thread.
   void push(Work work) { add(work, false); }
   /// The lane ignores all work after this one, so it never uses its executor again.
@@ -62,7 +53,7 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
   [[nodiscard]] const asio::any_io_executor& executor() const { return executor_; }
 
  private:
-  using PoolExecutor = threads::FollowUpExecutor<threads::ThreadPool::Executor>;
+  using PoolExecutor = threads::ThreadPool::Executor;
 
   void add(Work work, bool is_last);
   void schedule();
@@ -88,13 +79,9 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
   // By the batch that runs.
   std::vector<Work> batch_;
   std::size_t batch_next_ = 0;
-  std::uint64_t functions_until_cold_ = UINT64_MAX;
-  std::function<void(Duration)> prepare_;
 
   // By the thread that has set `is_scheduled_`, then by the batch.
   threads::ReliefPolicy relief_;
-  std::uint64_t scheduled_at_ = 0;                    // see ThreadPool::Activity::functions_run
-  threads::Backlog::Clock::time_point queued_since_;  // only for the protocol lane
 };
 
 }  // namespace libraft::runtime

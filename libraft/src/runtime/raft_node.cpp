@@ -1,4 +1,4 @@
-// RaftNode: node::Node on an AsioRuntime, and the blocking forms of its requests.
+// RaftNode: node::Node on a NodeRuntime, and the blocking forms of its requests.
 #include "node/node.hpp"
 #include "runtime/asio_runtime.hpp"
 #include "runtime/leadership_board.hpp"
@@ -106,12 +106,11 @@ template <class T>
 
 class RaftNode::Impl {
  public:
-  Impl(NodeOptions options, Components components, const Executors& executors,
+  Impl(NodeOptions options, Components components, std::unique_ptr<runtime::NodeRuntime> given,
        std::shared_ptr<node::SharedBudget> budget)
-      : runtime(executors, components.logger), node(options, std::move(components), runtime, draw(options)) {
-    // In a host, the functions ahead belong to other nodes, so fewer of them empty the cache.
-    const std::uint64_t functions_until_cold = budget ? 8 : 32;
-    runtime.on_cold(functions_until_cold, [this](Duration waited) { node.on_backlog(waited); });
+      : runtime(std::move(given)), node(options, std::move(components), *runtime, draw(options)) {
+    runtime->attach(node);
+    node.pace_snapshots([this](Duration time) { runtime->pause(time); });
     if (budget) node.share_budget(std::move(budget));
     node.watch_leadership([board = leadership](Term term) { board->show(term); });
     leadership->attach([this](std::string reason) { node.abort({errc::state_machine_failed, std::move(reason)}); });
@@ -123,13 +122,13 @@ class RaftNode::Impl {
     StopOptions at_once;
     at_once.transfer_timeout = Duration::zero();
     at_once.drain_timeout = Duration::zero();
-    Waiter<Nothing> waiter(impl->runtime);
+    Waiter<Nothing> waiter(*impl->runtime);
     impl->node.stop(at_once, completion_of(waiter));
-    if (waiter.wait()) return impl->runtime.shut_down();
-    impl->runtime.abandon();
+    if (waiter.wait()) return impl->runtime->shut_down();
+    impl->runtime->abandon();
     impl->node.abandon();
     std::thread([impl = std::move(impl)] {
-      impl->runtime.wait_for_lanes();
+      impl->runtime->wait_for_lanes();
       impl->node.close_abandoned();
     }).detach();
   }
@@ -137,24 +136,27 @@ class RaftNode::Impl {
   /// Starts a request and waits for it. Refuses on a thread that the node needs for the answer.
   template <class T = Nothing, class Begin, class... Arguments>
   [[nodiscard]] Result<T> wait_for(Begin begin, Arguments&&... arguments) {
-    if (runtime.is_needed_here()) return errc::would_deadlock;
-    Waiter<T> waiter(runtime);
+    if (runtime->is_needed_here()) return errc::would_deadlock;
+    Waiter<T> waiter(*runtime);
     (node.*begin)(std::forward<Arguments>(arguments)..., completion_of(waiter));
     return waiter.wait();
   }
 
-  runtime::AsioRuntime runtime;  // first, because the node uses it to the end
+  const std::unique_ptr<runtime::NodeRuntime> runtime;  // first, because the node uses it to the end
   node::Node node;
   const std::shared_ptr<runtime::LeadershipBoard> leadership = std::make_shared<runtime::LeadershipBoard>();
 };
 
 Result<std::unique_ptr<RaftNode>> RaftNode::create(NodeOptions options, Components components, Executors executors,
                                                    std::string* reason) {
-  return detail::NodeFactory::create(std::move(options), std::move(components), executors, nullptr, reason);
+  const auto make_runtime = [&executors, logger = components.logger] {
+    return std::make_unique<runtime::AsioRuntime>(executors, logger);
+  };
+  return detail::NodeFactory::create(std::move(options), std::move(components), make_runtime, nullptr, reason);
 }
 
 Result<std::unique_ptr<RaftNode>> detail::NodeFactory::create(NodeOptions options, Components components,
-                                                              const Executors& executors,
+                                                              const MakeRuntime& make_runtime,
                                                               std::shared_ptr<node::SharedBudget> budget,
                                                               std::string* reason) {
   const std::string objection = objection_to(options, components);
@@ -162,7 +164,7 @@ Result<std::unique_ptr<RaftNode>> detail::NodeFactory::create(NodeOptions option
   if (!objection.empty()) return errc::invalid_options;
   try {
     auto impl =
-        std::make_unique<RaftNode::Impl>(std::move(options), std::move(components), executors, std::move(budget));
+        std::make_unique<RaftNode::Impl>(std::move(options), std::move(components), make_runtime(), std::move(budget));
     return std::unique_ptr<RaftNode>(new RaftNode(std::move(impl)));
   } catch (const std::system_error& failed) {  // no thread, or no source of randomness
     if (reason != nullptr) *reason = failed.what();
@@ -173,7 +175,7 @@ Result<std::unique_ptr<RaftNode>> detail::NodeFactory::create(NodeOptions option
 RaftNode::RaftNode(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
 RaftNode::~RaftNode() {
-  if (impl_->runtime.is_needed_here()) {
+  if (impl_->runtime->is_needed_here()) {
     std::thread([impl = std::move(impl_)]() mutable { Impl::end(std::move(impl)); }).detach();
   } else {
     Impl::end(std::move(impl_));
@@ -257,7 +259,7 @@ std::optional<NodeId> RaftNode::leader() const {
 }
 
 RaftNode::executor_type RaftNode::get_executor() const {
-  return impl_->runtime.executor_for_user();
+  return impl_->runtime->executor_for_user();
 }
 
 void RaftNode::begin_start(Completion<> done) {
@@ -321,7 +323,7 @@ void RaftNode::begin_verify(Duration timeout, Completion<Verification> done) {
 }
 
 detail::HandlerQueue& RaftNode::handler_queue() {
-  return impl_->runtime;
+  return *impl_->runtime;
 }
 
 }  // namespace libraft

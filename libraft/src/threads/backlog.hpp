@@ -1,4 +1,4 @@
-// Backlog: how long functions wait for a thread of the pool at the moment.
+// Backlog: how long groups wait for their worker at the moment.
 //
 // While they wait long, the processor is the limit. Larger batches then shorten the queue by more than they wait.
 #pragma once
@@ -13,7 +13,7 @@ class Backlog {
  public:
   using Clock = std::chrono::steady_clock;
 
-  /// A function that was queued at `since` runs at `now`.
+  /// A group that was queued at `since` runs at `now`.
   void note(Clock::time_point since, Clock::time_point now) {
     waited_.store(now - since, std::memory_order_relaxed);
     ends_at_.store(now + (now - since), std::memory_order_relaxed);

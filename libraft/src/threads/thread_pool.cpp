@@ -1,6 +1,5 @@
 #include "threads/thread_pool.hpp"
 
-#include "threads/follow_up.hpp"
 #include "threads/processors.hpp"
 
 #include <pthread.h>
@@ -16,11 +15,6 @@ namespace {
 
 thread_local ThreadPool* here = nullptr;
 thread_local bool is_blocking = false;
-thread_local std::unique_ptr<FollowUp> follow_up;
-thread_local int follow_ups_left = 0;
-
-/// Enough to apply a command, answer it, and propose the next one.
-constexpr int kFollowUpsMax = 4;
 
 /// If more threads than this block, the next one takes over at once. Otherwise, the delays of many hung disks add up.
 constexpr std::size_t kBlockedWithDelayMax = 2;
@@ -34,19 +28,6 @@ void name_this_thread(const std::string& name) {
 }
 
 }  // namespace
-
-void FollowUp::allow() {
-  follow_ups_left = kFollowUpsMax;
-}
-
-bool FollowUp::is_possible() {
-  return follow_ups_left > 0 && ThreadPool::must_not_block() && !follow_up;
-}
-
-void FollowUp::set(std::unique_ptr<FollowUp> function) {
-  --follow_ups_left;
-  follow_up = std::move(function);
-}
 
 std::shared_ptr<ThreadPool> ThreadPool::shared() {
   static std::mutex mutex;
@@ -65,6 +46,10 @@ std::shared_ptr<ThreadPool> ThreadPool::shared() {
 
 bool ThreadPool::must_not_block() {
   return here != nullptr && !is_blocking;
+}
+
+bool ThreadPool::is_active_here() const {
+  return here == this && !is_blocking;
 }
 
 /// One thread more than may be active rests until all others block. The pool needs two, and does without the others if
@@ -104,27 +89,28 @@ void ThreadPool::add_thread() {
 void ThreadPool::run(std::size_t number) noexcept {
   here = this;
   { const std::lock_guard lock(mutex_); }  // waits until add_thread() has counted this thread
-  name_this_thread("raft-" + std::to_string(number));
+  name_this_thread(options_.name + "-" + std::to_string(number));
   while (!context_.stopped()) {
     try {
       work();
-    } catch (const std::exception& thrown) {
-      report(std::string("an exception was not caught: ") + thrown.what());
     } catch (...) {
-      report("an exception that is not derived from std::exception was not caught");
+      report_exception();
     }
   }
-  follow_up.reset();  // while its context exists
 }
 
-/// A follow-up may block, so it runs only after Asio has queued the functions that the current one has deferred.
+void ThreadPool::report_exception() {
+  try {
+    throw;
+  } catch (const std::exception& thrown) {
+    report(std::string("an exception was not caught: ") + thrown.what());
+  } catch (...) {
+    report("an exception that is not derived from std::exception was not caught");
+  }
+}
+
 void ThreadPool::work() {
-  if (!follow_up) follow_ups_left = 0;
-  if (const std::unique_ptr<FollowUp> next = std::move(follow_up)) {
-    // Asio has woken no idle thread for those functions, because it expects this one to come back for them.
-    if (active_ > 1) asio::post(context_, [] {});
-    next->run();
-  } else if (active_ <= options_.active_max) {
+  if (active_ <= options_.active_max) {
     context_.run_one();
   } else if (context_.poll_one() == 0) {
     return rest();

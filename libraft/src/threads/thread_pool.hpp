@@ -1,4 +1,4 @@
-// ThreadPool: the threads that all nodes, TCP transports and HTTP servers of this process share.
+// ThreadPool: the threads that the nodes, TCP transports and HTTP servers of a process share, or one worker has.
 //
 // Waking another thread takes longer than most of their work. So a thread goes on with the work that it has caused: it
 // reads a message, makes the step of the protocol, writes the log and sends the answer. Other threads rest, until one
@@ -6,7 +6,6 @@
 #pragma once
 
 #include "threads/alarm.hpp"
-#include "threads/backlog.hpp"
 
 #include <libraft/export.hpp>
 #include <libraft/logger.hpp>
@@ -48,6 +47,7 @@ class LIBRAFT_EXPORT ThreadPool {
     /// A blocked thread delays other work at most this long: longer than the sync of an SSD, and much shorter than a
     /// heartbeat interval.
     std::chrono::nanoseconds relief_delay_max = std::chrono::milliseconds(4);
+    std::string name = "raft";  ///< of the threads, before their number
   };
   struct Activity {
     std::size_t active_threads = 0;
@@ -57,7 +57,7 @@ class LIBRAFT_EXPORT ThreadPool {
   /// Returns the pool of this process. It ends with the last copy of the pointer, which must not be destroyed on a
   /// thread of the pool. Throws std::system_error if a thread cannot be created.
   [[nodiscard]] static std::shared_ptr<ThreadPool> shared();
-  /// True if the calling thread belongs to the pool and must not block now. It runs functions that it defers soon.
+  /// True if the calling thread belongs to a pool and must not block now.
   [[nodiscard]] static bool must_not_block();
 
   explicit ThreadPool(const Options& options);
@@ -67,14 +67,12 @@ class LIBRAFT_EXPORT ThreadPool {
 
   [[nodiscard]] Executor executor() { return context_.get_executor(); }
   [[nodiscard]] Activity activity() const { return {active_, functions_run_.load(std::memory_order_relaxed)}; }
-  /// It may outlive the pool.
-  [[nodiscard]] const std::shared_ptr<Backlog>& backlog() const { return backlog_; }
 
   /// Runs `function` on `target`, which is executor() or a strand on it, but never inside this call. If an active
   /// thread of the pool calls this, no other thread wakes.
   template <class Target, class Function>
   void schedule(const Target& target, Function function) {
-    if (must_not_block()) return asio::defer(target, std::move(function));
+    if (is_active_here()) return asio::defer(target, std::move(function));
     // Both come before the post, because the pool may be destroyed as soon as the function has run.
     ++unwatched_;
     wake();
@@ -90,6 +88,8 @@ class LIBRAFT_EXPORT ThreadPool {
 
   /// Exceptions that nobody catches go to the newest logger that still exists.
   void report_to(const std::shared_ptr<Logger>& logger);
+  /// Logs the current exception in that way.
+  void report_exception();
 
   /// Surrounds code that may block. Does nothing on other threads. Within another section, Relief::at_once ends the
   /// delay of the outer one.
@@ -122,6 +122,8 @@ class LIBRAFT_EXPORT ThreadPool {
   };
 
  private:
+  /// True if the calling thread belongs to this pool and does not block. It runs functions that it defers soon.
+  [[nodiscard]] bool is_active_here() const;
   void add_thread();
   void end();
   void run(std::size_t number) noexcept;
@@ -131,7 +133,6 @@ class LIBRAFT_EXPORT ThreadPool {
   void report(const std::string& line);
 
   const Options options_;
-  const std::shared_ptr<Backlog> backlog_ = std::make_shared<Backlog>();
   std::atomic<std::size_t> unwatched_{0};  // Unwatched objects, and functions from other threads that have not begun
   Alarm alarm_;
   asio::io_context context_;

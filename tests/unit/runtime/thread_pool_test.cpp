@@ -1,11 +1,11 @@
 #include "threads/thread_pool.hpp"
 
 #include "support/catch.hpp"
-#include "threads/follow_up.hpp"
+#include "threads/backlog.hpp"
 
 #include <asio/post.hpp>
 
-#include <functional>
+#include <chrono>
 #include <future>
 #include <latch>
 #include <memory>
@@ -63,50 +63,20 @@ TEST_CASE("other work goes on, however many functions block") {
   }
 }
 
-TEST_CASE("follow-ups pass the queue only when they are allowed, and only a few in a row") {
-  const bool is_allowed = GENERATE(false, true);
-  std::string order;
-  std::promise<void> ended;
-  std::function<void()> again;
-  std::latch is_away(1);
-  std::latch is_over(1);
+TEST_CASE("a function for another pool wakes a thread of that pool") {
+  std::latch has_run(1);
+  std::latch is_blocked(1);
+  ThreadPool other({.relief_delay_max = std::chrono::hours(1)});
   ThreadPool pool({});
-  // Both threads of a new pool are active. One of them blocks, so that the order is certain.
-  pool.schedule(pool.executor(), [&] {
-    const ThreadPool::Blocking blocking;
-    is_away.count_down();
-    is_over.wait();
+  other.schedule(other.executor(), [&] {
+    const ThreadPool::Blocking blocking(Relief::after_delay);
+    is_blocked.count_down();
+    has_run.wait();
   });
-  is_away.wait();
-  const FollowUpExecutor executor(pool.executor());
-  again = [&] {
-    order += 'f';
-    order.size() < 7 ? pool.schedule(executor, again) : ended.set_value();
-  };
-  pool.schedule(pool.executor(), [&] {
-    if (is_allowed) FollowUp::allow();
-    pool.schedule(pool.executor(), [&] { order += 'q'; });
-    pool.schedule(executor, again);
-  });
-  ended.get_future().wait();
-  is_over.count_down();
-  CHECK(order == (is_allowed ? "ffffqff" : "qffffff"));
-}
-
-TEST_CASE("a follow-up that blocks does not hold back the functions that were deferred before it") {
-  std::latch deferred_ran(1);
-  std::promise<void> ended;
-  ThreadPool pool({.active_max = GENERATE(1u, 2u)});
-  pool.schedule(pool.executor(), [&] {
-    FollowUp::allow();
-    pool.schedule(pool.executor(), [&] { deferred_ran.count_down(); });
-    pool.schedule(FollowUpExecutor(pool.executor()), [&] {
-      const ThreadPool::Blocking blocking;
-      deferred_ran.wait();
-      ended.set_value();
-    });
-  });
-  CHECK(ended.get_future().wait_for(std::chrono::seconds(30)) == std::future_status::ready);
+  is_blocked.wait();
+  pool.schedule(pool.executor(), [&] { other.schedule(other.executor(), [&] { has_run.count_down(); }); });
+  has_run.wait();
+  CHECK_FALSE(ThreadPool::must_not_block());
 }
 
 TEST_CASE("all parts of a process share one pool, which ends with the last of them") {

@@ -83,9 +83,10 @@ TEST_CASE("iB1: queues of a core may reach their bounds and not exceed them") {
     CHECK(bounds.look() == "iB1");
   }
   SECTION("changes of members") {
-    bounds.leader().changes.assign(2, {});
+    bounds.leader().changes.push_back({});
+    bounds.leader().changes.push_back({});
     CHECK(bounds.look().empty());
-    bounds.leader().changes.assign(3, {});
+    bounds.leader().changes.push_back({});
     CHECK(bounds.look() == "iB1");
   }
   SECTION("reads of a follower") {
@@ -99,9 +100,10 @@ TEST_CASE("iB1: queues of a core may reach their bounds and not exceed them") {
     CHECK(bounds.look() == "iB1");
   }
   SECTION("reads") {
-    bounds.leader().reads.assign(2, {});
+    bounds.leader().reads.push_back({});
+    bounds.leader().reads.push_back({});
     CHECK(bounds.look().empty());
-    bounds.leader().reads.assign(3, {});
+    bounds.leader().reads.push_back({});
     CHECK(bounds.look() == "iB1");
   }
   SECTION("entries for the state machine") {

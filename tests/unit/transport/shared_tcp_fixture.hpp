@@ -4,6 +4,7 @@
 #include <libraft/transport/shared_tcp.hpp>
 
 #include "transport/tcp/shared/notice.hpp"
+#include "transport/tcp/shared/shared_tcp.hpp"
 #include "unit/transport/tcp_fixture.hpp"
 
 #include <memory>
@@ -23,9 +24,13 @@ struct TellingLogger final : Logger {
 
 /// A started endpoint.
 struct SharedHost {
-  explicit SharedHost(std::uint64_t node, TcpOptions options = {}) : id{node} {
+  /// Without `shards`, it has one on the shared pool.
+  explicit SharedHost(std::uint64_t node, TcpOptions options = {}, std::size_t shards = 0) : id{node} {
     if (options.listen.empty()) options.listen = address_of(node);
-    endpoint = shared_tcp(std::move(options));
+    std::vector<std::shared_ptr<threads::Worker>> workers(shards);
+    for (auto& worker : workers)
+      worker = std::make_shared<threads::Worker>(std::make_shared<threads::ThreadPool>(threads::ThreadPool::Options()));
+    endpoint = transport::sharded_tcp(std::move(options), std::move(workers));
     const std::error_code error = endpoint->start(kTcpCluster, id, logger);
     INFO(endpoint->error_detail());
     REQUIRE_FALSE(error);
@@ -38,7 +43,7 @@ struct SharedHost {
 
   NodeId id;
   std::shared_ptr<TellingLogger> logger = std::make_shared<TellingLogger>();
-  std::unique_ptr<SharedTcp> endpoint;
+  std::unique_ptr<transport::ShardedTcp> endpoint;
 };
 
 /// A started group with one peer.
@@ -47,7 +52,9 @@ class SharedGroup {
   using Events = std::vector<PeerEvent>;
 
   SharedGroup(SharedHost& host, GroupId group, NodeId peer)
-      : self_{kTcpCluster, group, host.id, {100 + group.value}}, peer_(peer), transport_(host.endpoint->transport()) {
+      : self_{kTcpCluster, group, host.id, {100 + group.value}},
+        peer_(peer),
+        transport_(host.endpoint->transport_on(group.value)) {
     if (transport_->start(self_, sink)) FAIL(transport_->error_detail());
     look_at(address_of(peer.value));
   }

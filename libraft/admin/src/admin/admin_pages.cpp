@@ -15,6 +15,9 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <chrono>
+#include <future>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -121,7 +124,15 @@ class AdminPages::Impl {
   [[nodiscard]] HttpReply backup_piece(const HttpRequest& request) const { return downloads_.piece(request); }
   [[nodiscard]] HttpReply end_backup(const HttpRequest& request) const { return downloads_.end(request); }
   [[nodiscard]] HttpReply snapshot(const HttpRequest&) const {
-    const auto last = node_.snapshot(options_.timeout);
+    // The snapshot goes on after the reply. A short timeout would make it hurry, at the expense of the clients.
+    const auto saved = std::make_shared<std::promise<Result<LogId>>>();
+    std::future<Result<LogId>> result = saved->get_future();
+    node_.async_snapshot(
+        std::max<Duration>(options_.timeout, std::chrono::minutes(10)),
+        [saved](std::error_code error, LogId id) { saved->set_value(error ? Result<LogId>(error) : id); });
+    const auto patience = std::min<std::chrono::milliseconds>(options_.timeout, std::chrono::years(100));
+    const Result<LogId> last =
+        result.wait_for(patience) == std::future_status::ready ? result.get() : Result<LogId>(errc::timeout);
     if (!last && last.error() != errc::timeout) {
       return error_reply(503, "unavailable", "There is no new snapshot: " + last.error().message() + ".");
     }

@@ -25,7 +25,7 @@ std::optional<Configuration> configuration_in(const Entry& entry) {
 
 void Applier::restore(const SnapshotMeta& meta) {
   if (is_closed_) return;
-  queue_.emplace_back(Restore{meta});
+  queue_.push_back(Restore{meta});
   handed_in_ = meta.last.index;
   ++restores_;
   place_order();
@@ -33,7 +33,7 @@ void Applier::restore(const SnapshotMeta& meta) {
 }
 
 /// All runs are in the queue before the lane starts, so that it gets as many of them as fit.
-void Applier::apply(std::vector<Entries> runs) {
+void Applier::apply(std::vector<Entries>&& runs) {
   if (is_closed_ || runs.empty()) return;
   for (Entries& run : runs) {
     if (order_ && order_->at < run.back().id.index) {
@@ -49,15 +49,15 @@ void Applier::apply(std::vector<Entries> runs) {
 void Applier::hand_in(Entries run) {
   handed_in_ = run.back().id.index;
   Apply task;
-  task.runs.push_back(std::move(run));
-  queue_.emplace_back(std::move(task));
+  base::borrow(task.runs).push_back(std::move(run));
+  queue_.push_back(std::move(task));
   place_order();
 }
 
 void Applier::checkpoint(const protocol::TakeCheckpoint& order) {
   if (is_closed_) return;
   if (order.at < handed_in_) return parts_.events.notify(protocol::CheckpointTaken{order.round, {}});
-  std::erase_if(queue_, [](const Task& task) { return std::holds_alternative<Examine>(task); });
+  queue_.erase_if([](const Task& task) { return std::holds_alternative<Examine>(task); });
   order_ = order;
   place_order();
   if (!is_running_ && !queue_.empty()) start();
@@ -67,7 +67,7 @@ void Applier::place_order() {
   if (!order_ || order_->at > handed_in_) return;
   std::optional<rpc::Checkpoint> checkpoint;
   if (order_->at == handed_in_) checkpoint.emplace().replica = restores_;
-  queue_.emplace_back(Examine{*std::exchange(order_, std::nullopt), std::move(checkpoint)});
+  queue_.push_back(Examine{*std::exchange(order_, std::nullopt), std::move(checkpoint)});
 }
 
 void Applier::capture(const TakeSnapshot& what) {
@@ -144,13 +144,14 @@ void Applier::gather() {
       at_lane_ = with;
       if (auto* last = tasks_.empty() ? nullptr : std::get_if<Apply>(&tasks_.back())) {
         last->runs.push_back(std::move(next->runs.front()));
+        base::recycle(next->runs);
         queue_.pop_front();
         continue;
       }
     }
     const bool needs_permit = restore_permit_.is_limited() && std::holds_alternative<Restore>(queue_.front());
     if (needs_permit && (!tasks_.empty() || !restore_permit_.acquire())) return;
-    tasks_.push_back(std::move(queue_.front()));
+    base::borrow(tasks_).push_back(std::move(queue_.front()));
     queue_.pop_front();
     if (needs_permit) return;
   }
@@ -242,7 +243,7 @@ void Applier::carry_out(Apply& task) {
 void Applier::apply_batch(Apply& task, std::vector<AppliedCommand> commands, LogId last) {
   if (last == lane_applied_) return;
   const TimePoint begin = runtime_.now();
-  machine_.apply(task.batches.emplace_back(std::move(commands), last, lane_version_));
+  machine_.apply(base::borrow(task.batches).emplace_back(std::move(commands), last, lane_version_));
   task.took += runtime_.now() - begin;
   lane_applied_ = last;
 }
@@ -300,6 +301,7 @@ void Applier::done() noexcept {
   for (std::size_t at = 0; at < carried_out; ++at) {
     std::visit([this](auto& alternative) { report(alternative); }, tasks[at]);
   }
+  base::recycle(tasks);
   parts_.events.wake();
   if (error) parts_.events.fail(error, std::move(detail_));
 }

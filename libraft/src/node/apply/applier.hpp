@@ -1,6 +1,7 @@
 // Applier: everything that touches the state machine, in order, on the apply lane.
 #pragma once
 
+#include "base/memory/queue.hpp"
 #include "node/budget/shared_budget.hpp"
 #include "node/event_sink.hpp"
 #include "node/inspection.hpp"
@@ -18,7 +19,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -57,8 +57,8 @@ class Applier final : private Job {
   }
 
   void restore(const SnapshotMeta& meta);
-  /// The runs are contiguous.
-  void apply(std::vector<Entries> runs);
+  /// The runs are contiguous. The vector keeps its memory.
+  void apply(std::vector<Entries>&& runs);
   void capture(const TakeSnapshot& what);
   /// Captures a DurableState after the entries that were handed in.
   void capture_state();
@@ -148,7 +148,7 @@ class Applier final : private Job {
   const Parts parts_;
 
   Permit restore_permit_;
-  std::list<Task> queue_;
+  base::Queue<Task> queue_;
   LogIndex handed_in_;                             // the last entry that a task covers
   std::optional<protocol::TakeCheckpoint> order_;  // for a later entry
   std::uint64_t restores_ = 0;

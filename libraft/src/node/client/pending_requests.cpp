@@ -144,6 +144,7 @@ void PendingRequests::on_change_begun(RequestId id, std::error_code error) {
 }
 
 void PendingRequests::on_members(const ConfigurationAt& newest, const ConfigurationAt& committed) {
+  if (changes_.empty()) return;
   const std::vector<RequestId> ids(changes_.begin(), changes_.end());
   for (const RequestId id : ids) {
     const Waiter& change = waiters_.at(id);
@@ -241,7 +242,7 @@ std::size_t PendingRequests::on_time(TimePoint now) {
 }
 
 void PendingRequests::end_all(std::error_code harmless) {
-  std::deque<Proposal> proposals;
+  base::Queue<Proposal> proposals;
   proposals.swap(proposals_);
   for (Proposal& proposal : proposals) end_proposal(proposal, errc::interrupted, {});
   Waiters waiters;

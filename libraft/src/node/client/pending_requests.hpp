@@ -8,6 +8,7 @@
 #pragma once
 
 #include "base/deadlines.hpp"
+#include "base/memory/queue.hpp"
 #include "node/request.hpp"
 
 #include <libraft/result.hpp>
@@ -16,7 +17,6 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -132,7 +132,7 @@ class PendingRequests {
 
   const StartQuery start_query_;
   std::size_t queries_ = 0;
-  std::deque<Proposal> proposals_;  // contiguous in index or with gaps, ascending
+  base::Queue<Proposal> proposals_;  // contiguous in index or with gaps, ascending
   std::size_t live_proposals_ = 0;
   RequestId last_id_;
   Waiters waiters_;

@@ -59,7 +59,7 @@ void Requests::take(ProposeRequest&& request) {
   if (request.deadline != kNever) {
     group.half_time = std::min(group.half_time, request.begun_at + (request.deadline - request.begun_at) / 2);
   }
-  group.requests.push_back(std::move(request));
+  base::borrow(group.requests).push_back(std::move(request));
   ++gathered_size_;
 }
 
@@ -247,9 +247,11 @@ void Requests::on_proposal_outcome(const ProposalOutcome& outcome) {
       ++id.index.value;
     }
   }
+  const std::size_t awaited = requests.size();
+  base::recycle(requests);
   if (submitted_.empty()) return;
   if (!outcome.error) {
-    metrics.proposals += outcome.count - requests.size();
+    metrics.proposals += outcome.count - awaited;
     pending_.add_unawaited({{outcome.first.index.value + outcome.count - 1}, id.term});
   }
   for (const SubmittedBatch& batch : std::exchange(submitted_, {})) batch.on_appended(outcome.error);
@@ -279,7 +281,7 @@ void Requests::on_time(TimePoint now) {
 }
 
 void Requests::end_all(std::error_code harmless) {
-  std::list<ProposalGroup> groups;
+  base::Queue<ProposalGroup> groups;
   groups.swap(gathered_);
   gathered_size_ = 0;
   is_holding_ = false;

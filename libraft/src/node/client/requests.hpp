@@ -1,6 +1,7 @@
 // Requests: turns the requests of a node's users into events for the core, many into one where that is possible.
 #pragma once
 
+#include "base/memory/queue.hpp"
 #include "node/client/pending_requests.hpp"
 #include "node/reporter.hpp"
 #include "node/request.hpp"
@@ -115,7 +116,7 @@ class Requests {
   Reporter& reporter_;
   const CoreStatus& status_;
 
-  std::list<ProposalGroup> gathered_;
+  base::Queue<ProposalGroup> gathered_;
   std::size_t gathered_size_ = 0;               // proposals in gathered_
   bool is_holding_ = false;                     // gathered_ waits for the proposals in flight,
   TimePoint hold_until_;                        // but not longer than this

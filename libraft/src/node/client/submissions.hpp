@@ -1,12 +1,12 @@
 // Submissions: the calls of submit() that have not ended. protocol::Forwarding decides what happens to them.
 #pragma once
 
+#include "base/memory/queue.hpp"
 #include "node/request.hpp"
 #include "protocol/forwarding.hpp"
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -39,7 +39,7 @@ class Submissions {
 
   const NodeOptions& options_;
   std::vector<protocol::Submission> new_;
-  std::deque<Call> calls_;   // by ticket
+  base::Queue<Call> calls_;  // by ticket
   std::uint64_t first_ = 1;  // the ticket of the first call
   std::size_t open_ = 0;
   std::size_t bytes_ = 0;

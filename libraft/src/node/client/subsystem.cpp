@@ -1,5 +1,6 @@
 #include "node/client/subsystem.hpp"
 
+#include "base/memory/spares.hpp"
 #include "base/overloaded.hpp"
 #include "core/members.hpp"
 
@@ -38,6 +39,10 @@ void ClientSubsystem::take(Request&& request) {
     verifications_.emplace(++last_number_, std::move(verification->done));
     node_.events.post(protocol::VerifyWanted{last_number_, verification->deadline});
   } else {
+    const auto* const snapshot = std::get_if<SnapshotRequest>(&request);
+    if (snapshot != nullptr && node_.status.snapshot.index < node_.status.applied) {
+      node_.events.post(SnapshotAwaited{node_.status.applied, snapshot->deadline});
+    }
     requests_.take(std::move(request));
   }
 }
@@ -137,7 +142,7 @@ void ClientSubsystem::on_verified(protocol::Verified verified) {
 
 void ClientSubsystem::on_notice(Notice& notice) {
   if (auto* applied = std::get_if<StateAdvanced>(&notice)) {
-    applied_.push_back(std::move(*applied));
+    base::borrow(applied_).push_back(std::move(*applied));
   } else if (auto* query = std::get_if<QueryAnswered>(&notice)) {
     pending_.on_query_answered(query->id, std::move(query->answer), query->seen);
   } else if (const auto* backup = std::get_if<BackupOpened>(&notice)) {
@@ -165,9 +170,10 @@ void ClientSubsystem::answer_commands() {
   for (StateAdvanced& applied : all) {
     applied.runs.empty() ? pending_.on_entries_skipped(applied.last) : answer_proposals(applied, now);
     pending_.on_applied(applied.last);
+    base::recycle(applied.runs);
+    base::recycle(applied.batches);
   }
-  all.clear();
-  applied_.swap(all);  // keeps the memory
+  base::recycle(all);
 }
 
 void ClientSubsystem::answer_proposals(StateAdvanced& applied, TimePoint now) {

@@ -49,7 +49,7 @@ void Errands::done() noexcept {
   if (is_closed_) return;
   if (!thrown_) return start();
   close();
-  on_thrown_(*std::move(thrown_));
+  on_thrown_(std::move(*thrown_));
 }
 
 void Errands::attempt(const std::function<void()>& part) noexcept {

@@ -1,6 +1,7 @@
 // Errands: runs rare pieces of blocking work on a lane, one after the other.
 #pragma once
 
+#include "base/memory/boxed.hpp"
 #include "node/event_sink.hpp"
 #include "node/lanes/storage_lane.hpp"
 
@@ -67,8 +68,8 @@ class Errands final : private WriteJob {
   bool is_closed_ = false;
 
   // Used by the lane while there is a current errand.
-  std::optional<Errand> current_;
-  std::optional<Failure> thrown_;
+  base::Boxed<Errand> current_;
+  base::Boxed<Failure> thrown_;
   std::error_code written_;  // the result of a write
 };
 

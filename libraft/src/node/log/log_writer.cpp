@@ -53,7 +53,7 @@ void MergedWrite::take(const PersistBatch& batch, std::size_t entries) {
     Entries run = batch.entries.slice(0, entries);
     RAFT_ASSERT(runs_.empty() || next(runs_.back().back().id.index) == run.front().id.index, "the log has no gaps");
     bytes_ += charged_bytes(run);
-    runs_.push_back(std::move(run));
+    base::borrow(runs_).push_back(std::move(run));
   }
   if (entries == batch.entries.size()) proves_ = batch.id;
 }
@@ -91,7 +91,7 @@ void MergedWrite::clear() {
   hard_state_.reset();
   truncate_from_.reset();
   new_start_.reset();
-  runs_.clear();
+  base::recycle(runs_);
   bytes_ = 0;
 }
 

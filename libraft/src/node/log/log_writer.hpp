@@ -1,6 +1,8 @@
 // LogWriter: carries out the writes of the core, one at a time. Batches that arrive meanwhile share the next sync.
 #pragma once
 
+#include "base/memory/boxed.hpp"
+#include "base/memory/queue.hpp"
 #include "node/event_sink.hpp"
 #include "node/inspection.hpp"
 #include "node/lanes/storage_lane.hpp"
@@ -13,7 +15,6 @@
 #include <libraft/storage.hpp>
 
 #include <cstddef>
-#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -35,7 +36,7 @@ class MergedWrite {
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   /// The last batch that is durable after this write; zero if the write completes no batch.
   [[nodiscard]] PersistId proves() const { return proves_; }
-  [[nodiscard]] const std::optional<SnapshotMeta>& publish() const { return publish_; }
+  [[nodiscard]] const base::Boxed<SnapshotMeta>& publish() const { return publish_; }
   [[nodiscard]] std::size_t entry_count() const { return EntryRange(runs_).size(); }
 
   /// The write for Storage. Valid until the next call of take() or clear().
@@ -47,7 +48,7 @@ class MergedWrite {
 
   bool is_empty_ = true;
   PersistId proves_;
-  std::optional<SnapshotMeta> publish_;
+  base::Boxed<SnapshotMeta> publish_;
   std::optional<HardState> hard_state_;
   std::optional<LogIndex> truncate_from_;
   std::optional<LogId> new_start_;
@@ -112,7 +113,7 @@ class LogWriter final : private WriteJob {
   Runtime& runtime_;
   const Parts parts_;
 
-  std::list<Queued> queue_;
+  base::Queue<Queued> queue_;
   bool is_writing_ = false;
   bool is_closed_ = false;
   TimePoint begun_at_;

@@ -1,6 +1,7 @@
 // StorageReader: reads old log entries, and chunks of snapshots that a leader sends. It works beside the writes.
 #pragma once
 
+#include "base/memory/boxed.hpp"
 #include "node/event_sink.hpp"
 #include "node/inspection.hpp"
 #include "node/reporter.hpp"
@@ -110,7 +111,7 @@ class StorageReader final : private Job {
   // Used by the reads lane while is_reading_.
   std::vector<Task> tasks_;
   std::vector<OutgoingSnapshot> readers_;
-  std::optional<SnapshotMeta> damaged_;  // it is not read again
+  base::Boxed<SnapshotMeta> damaged_;  // it is not read again
   bool lacks_descriptors_ = false;
   std::error_code error_;  // fails the node
   std::string detail_;

@@ -7,6 +7,7 @@
 
 #include <libraft/error.hpp>
 
+#include <chrono>
 #include <utility>
 
 namespace libraft::node {
@@ -28,9 +29,9 @@ void Snapshots::store(StoreSnapshotChunk chunk) {
 }
 
 std::unique_ptr<SnapshotWriter> Snapshots::take_finished(const SnapshotMeta& meta, PersistId by) {
-  if (!finished_.writer || finished_.meta != meta) return nullptr;
+  if (!finished_ || !finished_->writer || finished_->meta != meta) return nullptr;
   publishing_ = Publishing{meta.last, by, is_finished_own_};
-  return std::move(finished_.writer);
+  return std::move(finished_->writer);
 }
 
 void Snapshots::on_persisted(PersistId upto) {
@@ -54,7 +55,7 @@ void Snapshots::close() {
 void Snapshots::release() noexcept {
   queue_.clear();
   task_.reset();
-  finished_.writer.reset();
+  finished_.reset();
   incoming_.reset();
 }
 
@@ -90,6 +91,7 @@ void Snapshots::start_next() {
   // Storage drops an unpublished snapshot when another begins.
   if (begins_snapshot && publishing_) return;
   if (save != nullptr) running_save_ = save->stop;
+  if (save != nullptr) pacing_.begin_save();
   task_.emplace(std::move(next));
   queue_.pop_front();
   is_running_ = true;
@@ -135,7 +137,16 @@ std::error_code Snapshots::write_snapshot(Save& task) {
   auto writer = storage_.create_snapshot(meta);
   if (!writer) return fail_if_device_is_broken(writer.error());
   task.finished.writer = *std::move(writer);
-  const auto [of_storage, error] = save_state(*task.task, *task.stop, *task.finished.writer, meta);
+  TimePoint worked_since = runtime_.now();
+  const auto after_write = [&](std::uint64_t saved_bytes) {
+    constexpr Duration kWorkMin = std::chrono::microseconds(200);  // shorter pauses cost more than they save
+    const TimePoint now = runtime_.now();
+    if (parts_.pause == nullptr || now - worked_since < kWorkMin) return;
+    const Duration pause = pacing_.pause_after(now, now - worked_since, saved_bytes);
+    if (pause > Duration::zero() && !task.stop->requested()) (*parts_.pause)(pause);
+    worked_since = runtime_.now();
+  };
+  const auto [of_storage, error] = save_state(*task.task, *task.stop, *task.finished.writer, meta, after_write);
   if (of_storage) return fail_if_device_is_broken(of_storage);
   if (error == make_error_code(errc::cancelled) && task.stop->requested()) return error;
   if (error == make_error_code(errc::no_space)) return error;
@@ -234,7 +245,7 @@ void Snapshots::done() noexcept {
     close();
     return parts_.events.fail(error_, std::move(detail_));
   }
-  Task task = *std::move(task_);
+  Task task = std::move(*task_);
   task_.reset();
   // The core may answer by publishing the snapshot, which decides what may start next.
   std::visit([this](auto& alternative) { report(alternative); }, task);
@@ -243,9 +254,10 @@ void Snapshots::done() noexcept {
 }
 
 void Snapshots::report(Save& task) {
+  pacing_.end_save(task.what.last.index);
   if (!task.error) finished_ = std::move(task.finished);
   is_finished_own_ = true;
-  parts_.events.deliver(SnapshotSaved{task.error, task.error ? SnapshotMeta{} : finished_.meta});
+  parts_.events.deliver(SnapshotSaved{task.error, task.error ? SnapshotMeta{} : finished_->meta});
 }
 
 void Snapshots::report(Store& task) {
@@ -258,9 +270,10 @@ void Snapshots::report(Store& task) {
 }
 
 void Snapshots::delete_unpublished() {
-  if (is_closed_ || !finished_.writer) return;
+  if (is_closed_ || !finished_) return;
   // It goes first, because at most one unpublished snapshot may exist.
-  queue_.emplace_front(Delete{std::move(finished_.writer)});
+  if (finished_->writer) queue_.emplace_front(Delete{std::move(finished_->writer)});
+  finished_.reset();
 }
 
 }  // namespace libraft::node

@@ -2,9 +2,11 @@
 #pragma once
 
 #include "base/digest.hpp"
+#include "base/memory/boxed.hpp"
 #include "node/event_sink.hpp"
 #include "node/inspection.hpp"
 #include "node/reporter.hpp"
+#include "node/snapshot/pacing.hpp"
 #include "node/state/transfer_area.hpp"
 
 #include <libraft/effects.hpp>
@@ -14,6 +16,7 @@
 #include <libraft/storage.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <memory>
 #include <optional>
@@ -35,6 +38,7 @@ class Snapshots final : private Job {
     Reporter& reporter;
     /// Of a DurableState. It gets the snapshots of leaders, and the storage only their placeholders.
     TransferArea* area = nullptr;
+    const std::function<void(Duration)>* pause = nullptr;  ///< see Environment
   };
 
   Snapshots(Storage& storage, Runtime& runtime, const Parts& parts)
@@ -44,6 +48,8 @@ class Snapshots final : private Job {
   void save(const TakeSnapshot& what, std::unique_ptr<SnapshotTask> task);
   /// Writes a chunk from the leader. The first chunk cancels all other snapshots that are not finished.
   void store(StoreSnapshotChunk chunk);
+
+  [[nodiscard]] Pacing& pacing() { return pacing_; }
 
   /// The finished snapshot `meta`, which the write `by` will publish; null if it is not the one just finished.
   [[nodiscard]] std::unique_ptr<SnapshotWriter> take_finished(const SnapshotMeta& meta, PersistId by);
@@ -129,9 +135,10 @@ class Snapshots final : private Job {
   Runtime& runtime_;
   const Parts parts_;
 
+  Pacing pacing_;
   std::list<Task> queue_;
   std::shared_ptr<StopFlag> running_save_;
-  Finished finished_;  // while it is reported
+  base::Boxed<Finished> finished_;  // while it is reported
   bool is_finished_own_ = false;
   std::optional<Publishing> publishing_;
   std::optional<LogIndex> receiving_;  // the last entry of the snapshot of which chunks were stored
@@ -139,8 +146,8 @@ class Snapshots final : private Job {
   bool is_closed_ = false;
 
   // Used by the background lane while is_running_.
-  std::optional<Task> task_;
-  std::optional<Incoming> incoming_;
+  base::Boxed<Task> task_;
+  base::Boxed<Incoming> incoming_;
   std::error_code error_;  // fails the node
   std::string detail_;
 };

@@ -2,13 +2,14 @@
 
 #include <libraft/error.hpp>
 
+#include <algorithm>
 #include <utility>
 
 namespace libraft::node {
 
 SnapshotSubsystem::SnapshotSubsystem(const Services& node)
     : Subsystem(node),
-      snapshots_(node.storage, node.runtime, {node.events, node.reporter, node.machine.area()}),
+      snapshots_(node.storage, node.runtime, {node.events, node.reporter, node.machine.area(), node.pause}),
       reads_(node.runtime, Lane::reads, node.events),
       supplier_(node.options.core, reads_,
                 {[&node](LogIndex first, LogIndex last, std::size_t bytes_max) {
@@ -33,6 +34,7 @@ SnapshotSubsystem::SnapshotSubsystem(const Services& node)
 void SnapshotSubsystem::on_step(Step& step) {
   Effects& effects = step.effects;
   if (captures_) captures_->on_step(step.event, effects);
+  pace(step);
   if (effects.persist && effects.persist->publish) {
     step.to_publish = snapshots_.take_finished(*effects.persist->publish, effects.persist->id);
   }
@@ -44,6 +46,14 @@ void SnapshotSubsystem::on_step(Step& step) {
   if (effects.snapshot_store) snapshots_.store(*std::move(effects.snapshot_store));
   if (const auto* persisted = std::get_if<Persisted>(&step.event)) snapshots_.on_persisted(persisted->upto);
   snapshots_.on_applied(node_.status.applied);
+}
+
+void SnapshotSubsystem::pace(const Step& step) {
+  Pacing& pacing = snapshots_.pacing();
+  if (const auto* persisted = std::get_if<Persisted>(&step.event)) pacing.on_persisted(step.now, persisted->upto);
+  if (const auto& write = step.effects.persist) pacing.on_write(step.now, write->id, charged_bytes(write->entries));
+  // The volume is short of space, which the snapshot frees.
+  if (node_.status.health.trailing_bytes_max) pacing.hurry_from(step.now, {});
 }
 
 void SnapshotSubsystem::on_action(protocol::Action& action) {
@@ -61,6 +71,11 @@ void SnapshotSubsystem::on_action(protocol::Action& action) {
 void SnapshotSubsystem::on_notice(Notice& notice) {
   if (auto* begun = std::get_if<SnapshotBegun>(&notice)) snapshots_.save(begun->what, std::move(begun->task));
   if (auto* begun = std::get_if<CaptureBegun>(&notice)) captures_->on_begun(std::move(*begun));
+  if (const auto* awaited = std::get_if<SnapshotAwaited>(&notice)) {
+    // Pauses may use a quarter of the timeout.
+    const TimePoint now = node_.runtime.now();
+    snapshots_.pacing().hurry_from(now + (std::max(awaited->deadline, now) - now) / 4, awaited->index);
+  }
   if (const auto* backup = std::get_if<OpenBackup>(&notice)) open_backup(backup->id);
   if (std::holds_alternative<PermitsChanged>(notice)) supplier_.resume();
 }

@@ -2,6 +2,7 @@
 // backups.
 #pragma once
 
+#include "base/memory/boxed.hpp"
 #include "node/lanes/errands.hpp"
 #include "node/snapshot/captures.hpp"
 #include "node/snapshot/snapshots.hpp"
@@ -38,12 +39,13 @@ class SnapshotSubsystem : public Subsystem {
   void release() noexcept;
 
  private:
+  void pace(const Step& step);
   void open_backup(RequestId id);
 
   Snapshots snapshots_;
   Errands reads_;
   Supplier supplier_;
-  std::optional<Captures> captures_;        // for a DurableState
+  base::Boxed<Captures> captures_;          // for a DurableState
   std::optional<FollowerPermits> permits_;  // in a host
 };
 

@@ -34,6 +34,7 @@ std::size_t count_held(const Transfers& transfers) {
 void FollowerPermits::on_step(std::vector<SendSnapshotChunk>& chunks, bool is_capturing, TimePoint now) {
   if (parts_.status.role != Role::leader && !transfers_.empty()) keep_positions();
   const std::vector<core::SnapshotReceiver> receivers = core::snapshot_receivers(parts_.core);
+  if (receivers.empty() && transfers_.empty()) return chunks.clear();
   std::erase_if(transfers_, [&receivers](const auto& each) {
     return std::none_of(receivers.begin(), receivers.end(), [&](const auto& one) { return one.id == each.first; });
   });

@@ -17,13 +17,22 @@ namespace {
 /// Passes the bytes on, and computes their size and digest for the snapshot's meta.
 class MeasuringSink final : public SnapshotSink {
  public:
-  explicit MeasuringSink(SnapshotWriter& writer) : writer_(writer) {}
+  MeasuringSink(SnapshotWriter& writer, const std::function<void(std::uint64_t)>& after_write)
+      : writer_(writer), after_write_(after_write) {}
 
   std::error_code write(std::string_view bytes) override {
-    if (!error) error = writer_.write(bytes);
-    if (error) return error;
-    size += bytes.size();
-    digest.update(bytes);
+    // In pieces, so that the pauses between them also spread a state that comes in one piece.
+    constexpr std::size_t kPieceBytes = 256u << 10;
+    do {
+      const std::string_view piece = bytes.substr(0, kPieceBytes);
+      bytes.remove_prefix(piece.size());
+      if (!error) error = writer_.write(piece);
+      if (error) return error;
+      const std::uint64_t steps = size / kStepBytes;
+      size += piece.size();
+      digest.update(piece);
+      if (size / kStepBytes != steps && after_write_) after_write_(size);
+    } while (!bytes.empty());
     return {};
   }
 
@@ -32,7 +41,10 @@ class MeasuringSink final : public SnapshotSink {
   base::Digest digest;
 
  private:
+  static constexpr std::uint64_t kStepBytes = 16u << 10;  // a state may come in millions of small writes
+
   SnapshotWriter& writer_;
+  const std::function<void(std::uint64_t)>& after_write_;
 };
 
 class StateInMemory final : public SnapshotSink, public SnapshotReader {
@@ -57,8 +69,9 @@ class StateInMemory final : public SnapshotSink, public SnapshotReader {
 
 }  // namespace
 
-SaveErrors save_state(SnapshotTask& task, const StopFlag& stop, SnapshotWriter& writer, SnapshotMeta& meta) {
-  MeasuringSink sink(writer);
+SaveErrors save_state(SnapshotTask& task, const StopFlag& stop, SnapshotWriter& writer, SnapshotMeta& meta,
+                      const std::function<void(std::uint64_t)>& after_write) {
+  MeasuringSink sink(writer, after_write);
   const std::error_code error = task.save(sink, stop);
   if (sink.error) return {sink.error, {}};
   if (error) return {{}, error};

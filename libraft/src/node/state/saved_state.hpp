@@ -5,6 +5,8 @@
 #include <libraft/state_machine.hpp>
 #include <libraft/storage.hpp>
 
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <string_view>
 #include <system_error>
@@ -16,9 +18,10 @@ struct SaveErrors {
   std::error_code machine;  ///< zero after an error of the storage
 };
 
-/// Runs `task` into `writer` and finishes it. Fills in the size and the digest of `meta`.
+/// Runs `task` into `writer` and finishes it. Fills in the size and the digest of `meta`. `after_write` gets the size
+/// so far, now and then.
 [[nodiscard]] SaveErrors save_state(SnapshotTask& task, const StopFlag& stop, SnapshotWriter& writer,
-                                    SnapshotMeta& meta);
+                                    SnapshotMeta& meta, const std::function<void(std::uint64_t)>& after_write = {});
 
 /// Writes a placeholder with these sessions and finishes it. Fills in the size and the digest of `meta`.
 [[nodiscard]] std::error_code save_placeholder(std::string_view sessions, SnapshotWriter& writer, SnapshotMeta& meta);

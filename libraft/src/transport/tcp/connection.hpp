@@ -44,7 +44,7 @@ struct Shared {
   Identity self;
   TcpOptions options;
   MessageSink& sink;
-  std::unique_ptr<Streams> streams;
+  std::shared_ptr<Streams> streams;
   std::shared_ptr<void> in_use;  ///< everything that uses this object has a copy; gone when the transport has ended
   Multiplexer* multiplexer = nullptr;  ///< only in a shared endpoint
 

@@ -26,18 +26,35 @@ std::string problem_of(const TcpOptions& options) {
 Engine::Engine(const Identity& self, const TcpOptions& options, MessageSink& sink)
     : shared_{*pool_, asio::make_strand(pool_->executor()), self, options, sink, {}, {}} {}
 
-std::error_code Engine::start(Port& port, std::string& problem) {
+Engine::Engine(std::shared_ptr<threads::ThreadPool> pool, const asio::any_io_executor& strand, const Identity& self,
+               const TcpOptions& options, MessageSink& sink)
+    : pool_(std::move(pool)), shared_{*pool_, strand, self, options, sink, {}, {}} {}
+
+std::error_code Engine::open(Port& port, std::string& problem) {
   const threads::ThreadPool::Blocking blocking;  // on files and names
   shared_.streams =
       shared_.options.tls ? tls_streams(shared_.options, shared_.self.node, shared_.sink, problem) : plain_streams();
   if (!shared_.streams) return errc::invalid_options;
   if (const std::error_code error = port.listen(problem)) return error;
+  begin_use();
+  return {};
+}
+
+void Engine::open_beside(const Engine& other) {
+  shared_.streams = other.shared_.streams;
+  begin_use();
+}
+
+void Engine::begin_use() {
   shared_.in_use = std::shared_ptr<void>(this, [this](void*) { on_unused(); });
+}
+
+void Engine::accept(Port& port) {
+  const threads::ThreadPool::Blocking blocking;  // so that nothing is deferred for which stop() would wait
   pool_->schedule(shared_.executor, [&port] {
     port.accept();
     port.tend();
   });
-  return {};
 }
 
 void Engine::stop(const std::function<void()>& close) {

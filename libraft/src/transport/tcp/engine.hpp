@@ -12,22 +12,29 @@
 
 namespace libraft::transport {
 
-/// Returns what is wrong with the options. Empty if nothing is. Engine::start checks `listen` and `tls`.
+/// Returns what is wrong with the options. Empty if nothing is. Engine::open checks `listen` and `tls`.
 [[nodiscard]] std::string problem_of(const TcpOptions& options);
 
-/// Invariant: functions of the transport run on the threads only between start() and the end of stop().
+/// Invariant: functions of the transport run on the threads only between open() and the end of stop().
 class Engine {
  public:
   /// Throws std::system_error if a thread cannot be created.
   Engine(const Identity& self, const TcpOptions& options, MessageSink& sink);
+  /// Runs on `strand`, which belongs to `pool`.
+  Engine(std::shared_ptr<threads::ThreadPool> pool, const asio::any_io_executor& strand, const Identity& self,
+         const TcpOptions& options, MessageSink& sink);
 
   [[nodiscard]] Shared& shared() { return shared_; }
   [[nodiscard]] const Streams& streams() const { return *shared_.streams; }
 
   /// Loads the certificates and opens `port`. If that fails, `problem` says what to do.
-  [[nodiscard]] std::error_code start(Port& port, std::string& problem);
+  [[nodiscard]] std::error_code open(Port& port, std::string& problem);
+  /// Uses the certificates of an open engine instead.
+  void open_beside(const Engine& other);
+  /// Lets the open `port` accept connections.
+  void accept(Port& port);
   /// Runs `close` on the strand, and waits until no function of this transport is left on the threads. Does nothing
-  /// unless start() has succeeded.
+  /// unless it is open.
   void stop(const std::function<void()>& close);
 
   /// Runs `part` on the strand, and logs what it throws.
@@ -37,6 +44,7 @@ class Engine {
   }
 
  private:
+  void begin_use();
   void on_unused();
 
   const std::shared_ptr<threads::ThreadPool> pool_ = threads::ThreadPool::shared();  // first, because all else uses it

@@ -32,8 +32,11 @@ static_assert(kNoticesBytesMax <= kEncodingBytesMax);
 /// A note may contain as many entries as a message, and their positions. This is its share of kEncodingBytesMax.
 constexpr std::size_t kNoteExcessBytesMax = 512u << 10;
 
+/// Enough for a message without a payload.
+constexpr std::size_t kReusedBytes = 96;
+
 /// Completes the header, for which `head` has room at its front. `payload` is the rest of the body.
-Bytes seal(FrameType type, std::string head, std::span<const Bytes> payload) {
+void complete_header(FrameType type, std::string& head, std::span<const Bytes> payload) {
   std::size_t body_bytes = head.size() - kHeaderBytes;
   for (const Bytes& piece : payload) body_bytes += piece.size();
   std::copy(kMagic.begin(), kMagic.end(), head.begin());
@@ -50,7 +53,30 @@ Bytes seal(FrameType type, std::string head, std::span<const Bytes> payload) {
     checksum = base::digest64(pieces);
   }
   base::put_number(&head[kChecksumAt], checksum);
+}
+
+Bytes seal(FrameType type, std::string head, std::span<const Bytes> payload) {
+  complete_header(type, head, payload);
   return Bytes(std::move(head));
+}
+
+struct Sizes {
+  std::size_t entries = 0;
+  std::size_t data = 0;  ///< of the commands or the snapshot
+  std::size_t note = 0;
+
+  [[nodiscard]] bool is_small() const { return data + entries * kEntryOverheadBytes + note <= codec::kCopiedBytesMax; }
+};
+
+Sizes sizes_of(const Message& message) {
+  Sizes sizes{.note = message.note.size()};
+  if (const auto* append = std::get_if<AppendEntries>(&message.body)) {
+    sizes.entries = append->entries.size();
+    for (const Entry& entry : append->entries) sizes.data += entry.data.size();
+  } else if (const auto* chunk = std::get_if<InstallSnapshot>(&message.body)) {
+    sizes.data = chunk->data.size();
+  }
+  return sizes;
 }
 
 /// Compares the memory instead of the bytes, which is fast. Followers in step get entries that share their commands.
@@ -79,27 +105,33 @@ Bytes frame_of_notices(std::string_view encoded) {
   return seal(FrameType::notices, std::move(head), {});
 }
 
+std::string_view FrameWriter::write_if_small(const Message& message) {
+  const Sizes sizes = sizes_of(message);
+  if (!sizes.is_small() || sizes.data > message_bytes_max_) return {};
+  small_.assign(kHeaderBytes, '\0');
+  encode(message, small_);
+  complete_header(FrameType::message, small_, {});
+  return small_;
+}
+
 std::span<const Bytes> FrameWriter::write(const Message& message) {
   const auto* append = std::get_if<AppendEntries>(&message.body);
   const auto* chunk = std::get_if<InstallSnapshot>(&message.body);
-  const std::size_t entries = append == nullptr ? 0 : append->entries.size();
-  const std::size_t charged = append == nullptr ? 0 : charged_bytes(append->entries);
-  const std::size_t data = chunk == nullptr ? charged - entries * kEntryOverheadBytes : chunk->data.size();
+  const Sizes sizes = sizes_of(message);
   frame_.clear();
-  if (data > message_bytes_max_ || entries > CodecLimits{}.entries_max) return frame_;
-  if (data + message.note.size() > message_bytes_max_ + kNoteExcessBytesMax) return frame_;
-  std::string head(kHeaderBytes, '\0');
-  if (std::max(charged, data) + message.note.size() <= codec::kCopiedBytesMax) {
-    encode(message, head);
-    frame_.push_back(seal(FrameType::message, std::move(head), {}));
+  if (sizes.data > message_bytes_max_ || sizes.entries > CodecLimits{}.entries_max) return frame_;
+  if (sizes.data + sizes.note > message_bytes_max_ + kNoteExcessBytesMax) return frame_;
+  if (sizes.is_small()) {
+    frame_.emplace_back(write_if_small(message));
     return frame_;
   }
+  std::string head(kHeaderBytes, '\0');
   codec::encode_head(message, head);
   frame_.emplace_back();
   if (append != nullptr) {
     const std::vector<Bytes>& pieces = encode_once(*append);
     frame_.insert(frame_.end(), pieces.begin(), pieces.end());
-  } else if (data > 0) {
+  } else if (sizes.data > 0) {
     frame_.push_back(chunk->data);
   }
   for (Bytes& piece : codec::encode_note(message.note)) frame_.push_back(std::move(piece));
@@ -170,9 +202,23 @@ std::size_t FrameReader::body_bytes() const {
 }
 
 FrameReader::Item FrameReader::finish() {
-  const bool is_large = checked_.size() >= BufferPool::kBufferBytesMin;
-  if (is_large && !pool_) pool_ = std::make_shared<BufferPool>();
-  const Bytes checked = is_large ? pool_->share(std::exchange(checked_, {})) : Bytes(std::exchange(checked_, {}));
+  if (checked_.size() >= BufferPool::kBufferBytesMin) {
+    if (!pool_) pool_ = std::make_shared<BufferPool>();
+    return read_checked(pool_->share(std::exchange(checked_, {})));
+  }
+  std::shared_ptr<std::string> memory = unshared_ ? std::move(unshared_) : std::make_shared<std::string>();
+  memory->swap(checked_);
+  Item item = read_checked(Bytes::sharing(memory));
+  // Most messages have no entries. The next frame takes their memory, unless it would keep much more than it needs.
+  if (memory.use_count() == 1 && memory->capacity() <= kReusedBytes) {
+    memory->swap(checked_);
+    checked_.clear();
+    unshared_ = std::move(memory);
+  }
+  return item;
+}
+
+FrameReader::Item FrameReader::read_checked(const Bytes& checked) {
   start_size_ = 0;
   if (base::digest64(checked.view()) != base::get_number({start_.data(), start_.size()}, kChecksumAt)) {
     problem_ = "a frame was damaged on the way: its checksum is wrong";

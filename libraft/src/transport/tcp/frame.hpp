@@ -54,6 +54,9 @@ class FrameWriter {
   /// Returns the pieces of a frame with `message`, or none if the message is too large. They are valid until the next
   /// call.
   [[nodiscard]] std::span<const Bytes> write(const Message& message);
+  /// Returns the whole frame if copying it costs less than handling pieces, and otherwise nothing. It is valid until
+  /// the next call.
+  [[nodiscard]] std::string_view write_if_small(const Message& message);
   /// Forgets the encoded entries. Call it after each batch of messages, because they keep memory.
   void forget() { encoded_.clear(); }
 
@@ -68,6 +71,7 @@ class FrameWriter {
   const std::size_t message_bytes_max_;
   std::vector<Encoded> encoded_;
   std::vector<Bytes> frame_;
+  std::string small_;
 };
 
 /// Reads the frames of one connection: a Hello, then messages. The bytes may come from an attacker.
@@ -100,6 +104,7 @@ class FrameReader {
   [[nodiscard]] bool is_header_valid();
   [[nodiscard]] std::size_t body_bytes() const;
   [[nodiscard]] Item finish();
+  [[nodiscard]] Item read_checked(const Bytes& checked);
   [[nodiscard]] Item read_hello(const Bytes& body);
   [[nodiscard]] Item read_message(const Bytes& body);
 
@@ -110,6 +115,7 @@ class FrameReader {
   std::size_t start_size_ = 0;    ///< how much of it has arrived
   std::string checked_;           ///< what the checksum covers: the rest of the header, then the body
   std::shared_ptr<BufferPool> pool_;
+  std::shared_ptr<std::string> unshared_;  ///< held the last frame, of which nothing was kept
   std::string problem_;
 };
 

@@ -6,9 +6,13 @@
 namespace libraft::transport {
 
 Network::Network(Shared& shared)
-    : shared_(shared), frames_(shared.options.message_bytes_max), port_(shared, [this](NodeId visitor) {
-        if (const auto peer = peers_.find(visitor); peer != peers_.end()) peer->second->hurry();
-      }) {}
+    : shared_(shared),
+      frames_(shared.options.message_bytes_max),
+      port_(shared,
+            [this](NodeId visitor) {
+              if (const auto peer = peers_.find(visitor); peer != peers_.end()) peer->second->hurry();
+            },
+            {}) {}
 
 void Network::close() {
   peers_.clear();

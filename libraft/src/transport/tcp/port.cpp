@@ -17,11 +17,20 @@ constexpr std::size_t kRefusalsMax = 1000;
 /// If the process has no more file descriptors, for example.
 constexpr std::chrono::milliseconds kAcceptPause{100};
 
+/// Returns true if the message takes the connection of its request, as long as that is open.
+bool follows_request(const Message& message, Connection* own) {
+  // Only a ReadIndex with a note avoids the connection of the heartbeats for the sake of its reply.
+  const bool would_delay = has_large_note(message) && !std::holds_alternative<ReadIndexReply>(message.body);
+  if (would_delay && own != nullptr && own->is_open()) return false;
+  return !is_request(message.body);
+}
+
 }  // namespace
 
-Port::Port(Shared& shared, std::function<void(NodeId)> on_visit)
+Port::Port(Shared& shared, std::function<void(NodeId)> on_visit, Sharing sharing)
     : shared_(shared),
       on_visit_(std::move(on_visit)),
+      sharing_(std::move(sharing)),
       acceptor_(shared.executor),
       accept_again_(shared.executor),
       tend_again_(shared.executor) {}
@@ -29,16 +38,19 @@ Port::Port(Shared& shared, std::function<void(NodeId)> on_visit)
 Connection* Port::connection_for(const Message& message, PeerLinks* links) const {
   const Routing& route = message.route;
   Connection* const own = links == nullptr ? nullptr : &links->connection_for(message);
-  // Only a ReadIndex with a note avoids the connection of the heartbeats for the sake of its reply.
-  const bool would_delay = has_large_note(message) && !std::holds_alternative<ReadIndexReply>(message.body);
-  if (would_delay && own != nullptr && own->is_open()) return own;
-  if (!is_request(message.body)) {
+  if (follows_request(message, own)) {
     const auto asked = incoming_.find(route.exchange);
     if (asked != incoming_.end() && asked->second->is_open() && asked->second->peer() == route.to) {
       return asked->second.get();
     }
   }
   return own;
+}
+
+std::size_t Port::shard_for(const Message& message, PeerLinks* links) const {
+  if (sharing_.count == 1 || message.route.exchange == 0) return sharing_.number;
+  Connection* const own = links == nullptr ? nullptr : &links->connection_for(message);
+  return follows_request(message, own) ? message.route.exchange % sharing_.count : sharing_.number;
 }
 
 std::error_code Port::listen(std::string& problem) {
@@ -97,12 +109,17 @@ void Port::tend() {
 
 void Port::accept() {
   if (!acceptor_.is_open()) return;
-  acceptor_.async_accept([this, in_use = shared_.in_use](std::error_code error, Tcp::socket socket) {
+  // Connections come in pairs, of which one has most of the work.
+  const std::size_t shard = accepted_ / 2 % sharing_.count;
+  const asio::any_io_executor executor = shard == sharing_.number ? shared_.executor : sharing_.executor_of(shard);
+  acceptor_.async_accept(executor, [this, shard, in_use = shared_.in_use](std::error_code error, Tcp::socket socket) {
     if (!acceptor_.is_open()) return;
     if (!error) {
       is_accept_failing_ = false;
+      ++accepted_;
       accept();  // first, because an exception must not end it
-      return shared_.guard([&] { on_accepted(std::move(socket)); });
+      return shared_.guard(
+          [&] { shard == sharing_.number ? take(std::move(socket)) : sharing_.hand_over(shard, std::move(socket)); });
     }
     if (!std::exchange(is_accept_failing_, true)) {
       shared_.sink.log(LogLevel::error, "cannot accept connections of other nodes: " + error.message());
@@ -112,12 +129,12 @@ void Port::accept() {
   });
 }
 
-void Port::on_accepted(Tcp::socket socket) {
-  if (!make_room()) {
+void Port::take(Tcp::socket socket) {
+  const std::uint64_t number = last_number_ += sharing_.count;
+  if (!make_room(number)) {
     std::error_code ignored;
     return log_refusal(socket.remote_endpoint(ignored), {}, "`incoming_connections_max` connections are in use");
   }
-  const std::uint64_t number = ++last_number_;
   const auto connection = std::make_shared<Connection>(shared_, *this, NodeId{}, number);
   incoming_.emplace(number, connection);
   connection->start(std::move(socket));
@@ -125,14 +142,20 @@ void Port::on_accepted(Tcp::socket socket) {
 
 /// Makes room for one more connection, at the expense of one that has not said who it is. Returns false if there is
 /// none.
-bool Port::make_room() {
-  if (incoming_.size() < shared_.options.incoming_connections_max) return true;
+bool Port::make_room(std::uint64_t number) {
+  const std::size_t count_max = shared_.options.incoming_connections_max;
+  if (sharing_.visitors->add(number, count_max)) return true;
   const auto silent =
       std::find_if(incoming_.begin(), incoming_.end(), [](const auto& item) { return !item.second->is_open(); });
   if (silent == incoming_.end()) return false;
   silent->second->close();
-  incoming_.erase(silent);
-  return true;
+  forget(silent->first);
+  return sharing_.visitors->add(number, count_max);
+}
+
+void Port::forget(std::uint64_t number) {
+  incoming_.erase(number);
+  sharing_.visitors->remove(number);
 }
 
 void Port::on_open(Connection& connection) {
@@ -145,24 +168,19 @@ void Port::on_open(Connection& connection) {
 /// A copy of a member may run elsewhere. The node ignores one of the two, and the user needs to find both. Says so for
 /// the first connection of a disk only.
 void Port::log_second_disk(const Connection& connection) {
-  const Connection* other = nullptr;
-  for (const auto& [number, each] : incoming_) {
-    if (each.get() == &connection || !each->is_open() || each->peer() != connection.peer()) continue;
-    if (each->incarnation() == connection.incarnation()) return;
-    other = each.get();
-  }
-  if (other == nullptr) return;
+  const std::optional<Tcp::endpoint> other = sharing_.visitors->identify(connection.number(), connection.peer(),
+                                                                         connection.incarnation(), connection.remote());
+  if (!other) return;
   // A shared endpoint has no disk. Its incarnation stands for its process.
   const char* const what = shared_.multiplexer == nullptr ? " and different disks" : "";
-  shared_.sink.log(
-      LogLevel::warning,
-      fmt::format("two nodes with the id {}{} are connected: one from {}, the other from {}. If both run, "
-                  "stop one of them",
-                  connection.peer().value, what, to_string(other->remote()), to_string(connection.remote())));
+  shared_.sink.log(LogLevel::warning,
+                   fmt::format("two nodes with the id {}{} are connected: one from {}, the other from {}. If both run, "
+                               "stop one of them",
+                               connection.peer().value, what, to_string(*other), to_string(connection.remote())));
 }
 
 void Port::on_end(Connection& connection, const Problem& problem) {
-  incoming_.erase(connection.number());
+  forget(connection.number());
   if (problem.is_refusal) log_refusal(connection.remote(), connection.peer(), problem.text);
 }
 

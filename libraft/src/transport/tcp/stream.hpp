@@ -62,7 +62,7 @@ class Stream {
 /// Which end of a connection this node is.
 enum class Side { dials, accepts };
 
-/// Makes the streams of a transport.
+/// Makes the streams of a transport. Thread-safe.
 class Streams {
  public:
   virtual ~Streams() = default;

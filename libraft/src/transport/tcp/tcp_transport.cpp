@@ -26,7 +26,11 @@ class RunningTransport {
     engine_.stop([this] { network_.close(); });
   }
 
-  [[nodiscard]] std::error_code start(std::string& problem) { return engine_.start(network_.port(), problem); }
+  [[nodiscard]] std::error_code start(std::string& problem) {
+    if (const std::error_code error = engine_.open(network_.port(), problem)) return error;
+    engine_.accept(network_.port());
+    return {};
+  }
   [[nodiscard]] const transport::Streams& streams() const { return engine_.streams(); }
 
   void set_peers(std::span<const Peer> peers) {

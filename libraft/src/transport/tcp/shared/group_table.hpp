@@ -4,6 +4,7 @@
 #include <libraft/logger.hpp>
 #include <libraft/transport.hpp>
 
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <span>
@@ -21,18 +22,19 @@ class Destination;
 /// Invariant: after close(), no call reaches the sink. So a group stops without waiting for the strand.
 class GroupGate {
  public:
-  GroupGate(GroupId group, MessageSink& sink) : group_(group), sink_address_(&sink), sink_(&sink) {}
+  GroupGate(GroupId group, MessageSink& sink, std::size_t shard) : group_(group), shard_(shard), sink_(&sink) {}
 
   [[nodiscard]] GroupId group() const { return group_; }
+  /// Returns the number of the shard that knows the peers of the group.
+  [[nodiscard]] std::size_t shard() const { return shard_; }
   void receive(std::span<Message> messages);
   void report(NodeId peer, PeerEvent event);
-  void prefetch_sink() const;
   /// Waits for a call of the sink that has begun.
   void close();
 
  private:
   const GroupId group_;
-  const void* const sink_address_;  // never dereferenced, so it needs no lock
+  const std::size_t shard_;
   std::mutex mutex_;
   MessageSink* sink_;  // by mutex_
 };
@@ -42,11 +44,10 @@ class GroupTable final : public MessageSink {
  public:
   struct Group {
     std::shared_ptr<GroupGate> gate;
-    std::vector<Destination*> destinations;  ///< one for each peer
+    std::vector<Destination*> destinations;  ///< one for each peer, on the shard of the group
   };
 
-  /// `logger` may be null.
-  explicit GroupTable(std::shared_ptr<Logger> logger) : logger_(std::move(logger)) {}
+  explicit GroupTable(std::function<void(LogLevel, std::string_view)> log) : log_(std::move(log)) {}
 
   void add(const std::shared_ptr<GroupGate>& gate) { groups_[gate->group()].gate = gate; }
   void remove(GroupId id) { groups_.erase(id); }
@@ -57,12 +58,10 @@ class GroupTable final : public MessageSink {
   void receive(std::span<Message> messages) override;
   /// A connection reports only its own short queue here. Groups get their events from Destination and Outlet.
   void peer_changed(NodeId, PeerEvent) override {}
-  void log(LogLevel level, std::string_view line) override;
+  void log(LogLevel level, std::string_view line) override { log_(level, line); }
 
  private:
-  void prefetch(std::span<const Message> messages);
-
-  const std::shared_ptr<Logger> logger_;
+  const std::function<void(LogLevel, std::string_view)> log_;
   std::unordered_map<GroupId, Group> groups_;
 };
 

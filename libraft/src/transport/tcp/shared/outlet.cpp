@@ -10,6 +10,15 @@ bool Outlet::send(GroupId group, std::span<const Bytes> frame) {
   return true;
 }
 
+bool Outlet::send(GroupId group, std::string_view frame) {
+  if (!queue_.empty() || !notices_.empty() || !has_room()) {
+    const Bytes copy(frame);
+    return queue_.push(group, {&copy, 1});
+  }
+  staged_ += frame;
+  return true;
+}
+
 void Outlet::notify(const Notice& notice) {
   constexpr std::size_t kNoticeBytesMax = 11;
   if (notices_.size() + kNoticeBytesMax > kNoticesBytesMax) has_lost_notices_ = true;
@@ -51,7 +60,10 @@ void Outlet::stage(std::span<const Bytes> frame) {
 }
 
 void Outlet::hand_over_staged() {
-  if (!staged_.empty()) hand_over(Bytes(std::exchange(staged_, {})));
+  if (staged_.empty()) return;
+  const std::size_t size = staged_.size();
+  hand_over(Bytes(std::exchange(staged_, {})));
+  staged_.reserve(size + size / 4);  // the next write is probably similar
 }
 
 void Outlet::hand_over(const Bytes& piece) {

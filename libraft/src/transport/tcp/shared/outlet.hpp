@@ -8,6 +8,7 @@
 
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace libraft::transport {
@@ -24,6 +25,9 @@ class Outlet {
 
   /// Returns false if the group has used up its share of the queue. It gets `writable` later.
   [[nodiscard]] bool send(GroupId group, std::span<const Bytes> frame);
+  [[nodiscard]] bool send(GroupId group, std::string_view frame);
+  /// Returns true if it is not worth waiting for more messages.
+  [[nodiscard]] bool has_full_write() const { return staged_.size() >= kFullWriteBytes; }
   void notify(const Notice& notice);
   /// Gives the connection what it has room for.
   void feed();
@@ -33,6 +37,8 @@ class Outlet {
   [[nodiscard]] bool has_lost_notices() const { return has_lost_notices_; }
 
  private:
+  static constexpr std::size_t kFullWriteBytes = 64u << 10;
+
   [[nodiscard]] bool has_room() const;
   void stage(std::span<const Bytes> frame);
   void hand_over_staged();

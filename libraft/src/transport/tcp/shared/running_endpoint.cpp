@@ -1,145 +1,109 @@
 #include "transport/tcp/shared/running_endpoint.hpp"
 
-#include <asio/post.hpp>
-
-#include <algorithm>
-#include <limits>
 #include <utility>
 
 namespace libraft::transport {
 namespace {
 
-/// The outlets bound what waits for a connection.
-TcpOptions without_queue_limit(TcpOptions options) {
-  options.queue_bytes_max = std::numeric_limits<std::size_t>::max();
-  return options;
+/// All shards notice an outage of a peer within this time.
+constexpr std::chrono::seconds kRepetitionTime{5};
+
+template <class Result, class... Arguments>
+void serialize(std::function<Result(Arguments...)>& function, std::mutex& mutex) {
+  if (!function) return;
+  function = [inner = std::make_shared<std::function<Result(Arguments...)>>(std::move(function)),
+              &mutex](Arguments... arguments) {
+    const std::lock_guard lock(mutex);
+    return (*inner)(arguments...);
+  };
 }
 
 }  // namespace
 
-RunningEndpoint::RunningEndpoint(const Identity& self, const TcpOptions& options, std::shared_ptr<Logger> logger)
-    : self_(self),
-      groups_(std::move(logger)),
-      engine_(self, without_queue_limit(options), groups_),
-      switchboard_(engine_.shared(), groups_, options.queue_bytes_max) {}
+RunningEndpoint::RunningEndpoint(const std::vector<std::shared_ptr<threads::Worker>>& workers, const Identity& self,
+                                 TcpOptions options, std::shared_ptr<Logger> logger)
+    : self_(self), logger_(std::move(logger)) {
+  serialize(options.certificate_name, callback_mutex_);
+  serialize(options.on_greeting, callback_mutex_);
+  serialize(options.is_name_of, callback_mutex_);
+  shards_.reserve(workers.size());
+  for (std::size_t number = 0; number < workers.size(); ++number) {
+    const auto own_log = [this, number](LogLevel level, std::string_view line) { log(number, level, line); };
+    shards_.push_back(
+        std::make_unique<Shard>(workers[number], self, options, own_log, siblings_of(number, workers.size())));
+  }
+}
 
 RunningEndpoint::~RunningEndpoint() {
-  engine_.stop([this] { switchboard_.close(); });
+  for (const auto& shard : shards_) shard->stop();
+}
+
+Switchboard::Siblings RunningEndpoint::siblings_of(std::size_t number, std::size_t count) {
+  const auto hand_over = [this](std::size_t to, Tcp::socket socket) {
+    shards_[to]->add([accepted = std::make_shared<Tcp::socket>(std::move(socket))](Switchboard& own) {
+      own.port().take(std::move(*accepted));
+    });
+  };
+  const auto on_visit = [this, number](NodeId peer) {
+    for (std::size_t other = 0; other < shards_.size(); ++other) {
+      if (other != number) shards_[other]->add([peer](Switchboard& own) { own.hurry(peer); });
+    }
+  };
+  return {.port = {.number = number,
+                   .count = count,
+                   .visitors = visitors_,
+                   .executor_of = [this](std::size_t of) { return shards_[of]->engine().shared().executor; },
+                   .hand_over = hand_over},
+          .forward = [this](std::size_t to, std::span<Message> messages) { shards_[to]->forward(messages); },
+          .on_visit = on_visit,
+          .outages = outages_};
 }
 
 std::error_code RunningEndpoint::start(std::string& problem) {
   const threads::ThreadPool::Blocking blocking;  // so that nothing is deferred for which the destructor would wait
-  if (const std::error_code error = engine_.start(switchboard_.port(), problem)) return error;
-  engine_.schedule([this] { switchboard_.keep_beating(); });
+  Shard& first = *shards_.front();
+  if (const std::error_code error = first.engine().open(first.port(), problem)) return error;
+  for (const auto& shard : shards_) {
+    if (shard.get() != &first) shard->engine().open_beside(first.engine());
+    shard->add([](Switchboard& own) { own.keep_beating(); });
+  }
+  first.engine().accept(first.port());
   return {};
 }
 
-std::optional<RunningEndpoint::Ticket> RunningEndpoint::start_group(GroupId group, MessageSink& sink) {
-  Ticket ticket{std::make_shared<GroupGate>(group, sink)};
-  const std::lock_guard lock(mutex_);
+std::optional<Ticket> RunningEndpoint::start_group(GroupId group, MessageSink& sink, std::size_t worker) {
+  Ticket ticket{std::make_shared<GroupGate>(group, sink, worker % shards_.size())};
+  const std::lock_guard lock(groups_mutex_);
   if (!started_.insert(group).second) return std::nullopt;
-  changes_.push_back({Change::Kind::start, ticket.gate, waiting_.size()});
-  wake();
+  for (const auto& shard : shards_) {
+    shard->add([gate = ticket.gate](Switchboard& own) { own.start_group(gate); },
+               shard.get() == &shard_of(ticket) ? &ticket : nullptr);
+  }
   return ticket;
 }
 
-void RunningEndpoint::set_peers(Ticket& ticket, std::span<const Peer> peers) {
-  const std::lock_guard lock(mutex_);
-  renew(ticket);
-  if (!ticket.peers_at) {
-    changes_.push_back({Change::Kind::peers, ticket.gate, waiting_.size()});
-    ticket.peers_at = changes_.size() - 1;
-  }
-  changes_[*ticket.peers_at].peers.assign(peers.begin(), peers.end());
-  wake();
-}
-
-void RunningEndpoint::send(Ticket& ticket, std::span<Message> messages) {
-  // The strand never blocks, so this many messages only wait if the logger of the user does, or if a group floods it.
-  constexpr std::size_t kWaitingMax = 65536;
-  constexpr std::size_t kAssuredMessages = 16;  // of each group, beyond that
-  std::vector<NodeId> losers;
-  {
-    const std::lock_guard lock(mutex_);
-    renew(ticket);
-    for (Message& message : messages) {
-      const Routing& route = message.route;
-      if (route.cluster != self_.cluster || route.group != ticket.gate->group() || route.from != self_.node) continue;
-      if (waiting_.size() < kWaitingMax || ticket.messages < kAssuredMessages) {
-        waiting_.push_back(std::move(message));
-        ++ticket.messages;
-      } else if (losers.empty() || losers.back() != route.to) {
-        losers.push_back(route.to);
-      }
-    }
-    wake();
-  }
-  for (const NodeId peer : losers) ticket.gate->report(peer, PeerEvent::dropped);
-}
-
 void RunningEndpoint::stop_group(const Ticket& ticket) {
+  // Nothing may be deferred. The caller may destroy the endpoint next, and would then wait for its own thread.
+  const threads::ThreadPool::Blocking blocking(threads::Relief::after_delay);
   ticket.gate->close();
-  const std::lock_guard lock(mutex_);
-  started_.erase(ticket.gate->group());
-  changes_.push_back({Change::Kind::stop, ticket.gate, waiting_.size()});
-  if (!threads::ThreadPool::must_not_block()) return wake();
-  if (std::exchange(is_awake_, true)) return;
-  // wake() would defer. The caller may destroy the endpoint next, and would then wait for its own thread.
-  asio::post(engine_.shared().executor, [this] { engine_.shared().guard([this] { take(); }); });
+  const GroupId group = ticket.gate->group();
+  const std::lock_guard lock(groups_mutex_);
+  started_.erase(group);
+  for (const auto& shard : shards_) shard->add([group](Switchboard& own) { own.stop_group(group); });
 }
 
-/// Forgets what the group had in a batch that the strand has taken. Call it with the lock.
-void RunningEndpoint::renew(Ticket& ticket) const {
-  if (std::exchange(ticket.batch, batch_) == batch_) return;
-  ticket.messages = 0;
-  ticket.peers_at.reset();
-}
-
-/// Schedules once for everything that arrives until the strand takes it. The strand runs after the groups that are
-/// ready now, so their messages share its writes. Call it with the lock.
-void RunningEndpoint::wake() {
-  if (!std::exchange(is_awake_, true)) engine_.schedule([this] { take(); });
-}
-
-void RunningEndpoint::take() {
-  std::vector<Change> changes;
-  taken_.clear();
-  {
-    const std::lock_guard lock(mutex_);
-    is_awake_ = false;
-    ++batch_;
-    changes.swap(changes_);
-    taken_.swap(waiting_);
+/// Leaves out what another shard has just said.
+void RunningEndpoint::log(std::size_t shard, LogLevel level, std::string_view line) {
+  if (!logger_ || !logger_->is_enabled(level)) return;
+  if (shards_.size() > 1) {
+    const auto now = std::chrono::steady_clock::now();
+    const std::lock_guard lock(log_mutex_);
+    std::erase_if(logged_, [now](const auto& each) { return now - each.second.at > kRepetitionTime; });
+    Logged& logged = logged_.try_emplace(std::string(line), Logged{shard, now}).first->second;
+    if (logged.shard != shard) return;
+    logged.at = now;
   }
-  // Each step has a guard of its own, so that an exception does not cost the other groups their changes.
-  const Shared& shared = engine_.shared();
-  std::size_t sent = 0;
-  const auto send_up_to = [&](std::size_t end) {
-    shared.guard([&] { switchboard_.send(std::span(taken_).subspan(sent, end - sent)); });
-    sent = end;
-  };
-  for (const Change& change : changes) {
-    send_up_to(change.after_messages);
-    shared.guard([&] { apply(change); });
-  }
-  send_up_to(taken_.size());
-  switchboard_.finish_batch();
-  // Thousands of groups that start together leave many megabytes here, which an idle process does not need.
-  constexpr std::size_t kKeptMessages = 4096;
-  const bool is_oversized = taken_.capacity() > std::max(kKeptMessages, 16 * taken_.size());
-  taken_.clear();  // frees the entries
-  if (is_oversized) taken_.shrink_to_fit();
-}
-
-void RunningEndpoint::apply(const Change& change) {
-  switch (change.kind) {
-    case Change::Kind::start:
-      return switchboard_.start_group(change.gate);
-    case Change::Kind::peers:
-      return switchboard_.set_peers(change.gate->group(), change.peers);
-    case Change::Kind::stop:
-      return switchboard_.stop_group(change.gate->group());
-  }
+  logger_->log(level, line);
 }
 
 }  // namespace libraft::transport

@@ -1,36 +1,34 @@
-// RunningEndpoint: hands the calls of all groups over to the strand of a shared endpoint.
+// RunningEndpoint: one port, and a shard of connections on each worker.
 #pragma once
 
-#include "transport/tcp/engine.hpp"
-#include "transport/tcp/shared/switchboard.hpp"
+#include "transport/tcp/shared/outages.hpp"
+#include "transport/tcp/shared/shard.hpp"
 
+#include <libraft/logger.hpp>
+
+#include <chrono>
 #include <cstddef>
-#include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <unordered_set>
 #include <vector>
 
 namespace libraft::transport {
 
-/// Any thread may call it. Only start() and the destructor wait.
+/// A group sends its requests over the connections of its own shard. The connections of other nodes go to the shards in
+/// turn, and each shard delivers to all groups. So it does not matter how many shards a peer has.
 ///
-/// Invariant: the strand takes the calls in their order, and all that wait in one batch.
+/// Any thread may call it. Only start() and the destructor wait.
 class RunningEndpoint {
  public:
-  /// A started group. Only the endpoint changes it, and the caller uses it for one call at a time.
-  struct Ticket {
-    std::shared_ptr<GroupGate> gate;
-    std::uint64_t batch = 0;                   ///< to which the other fields refer
-    std::size_t messages = 0;                  ///< how many the group has in that batch
-    std::optional<std::size_t> peers_at = {};  ///< the position of its set_peers among the changes
-  };
-
-  /// Throws std::system_error if a thread cannot be created.
-  RunningEndpoint(const Identity& self, const TcpOptions& options, std::shared_ptr<Logger> logger);
+  /// `workers` are not empty. `logger` may be null.
+  RunningEndpoint(const std::vector<std::shared_ptr<threads::Worker>>& workers, const Identity& self,
+                  TcpOptions options, std::shared_ptr<Logger> logger);
   ~RunningEndpoint();
   RunningEndpoint(const RunningEndpoint&) = delete;
   RunningEndpoint& operator=(const RunningEndpoint&) = delete;
@@ -38,42 +36,34 @@ class RunningEndpoint {
   /// Opens the port. If that fails, `problem` says what to do.
   [[nodiscard]] std::error_code start(std::string& problem);
   [[nodiscard]] const Identity& self() const { return self_; }
-  [[nodiscard]] const Streams& streams() const { return engine_.streams(); }
+  [[nodiscard]] const Streams& streams() const { return shards_.front()->engine().streams(); }
 
-  /// Returns nullopt if the group runs already.
-  [[nodiscard]] std::optional<Ticket> start_group(GroupId group, MessageSink& sink);
-  void set_peers(Ticket& ticket, std::span<const Peer> peers);
-  void send(Ticket& ticket, std::span<Message> messages);
+  /// Returns nullopt if the group runs already. Any number is valid for `worker`.
+  [[nodiscard]] std::optional<Ticket> start_group(GroupId group, MessageSink& sink, std::size_t worker);
+  void set_peers(Ticket& ticket, std::span<const Peer> peers) { shard_of(ticket).set_peers(ticket, peers); }
+  void send(Ticket& ticket, std::span<Message> messages) { shard_of(ticket).send(ticket, messages); }
   void stop_group(const Ticket& ticket);
 
  private:
-  struct Change {
-    enum class Kind { start, peers, stop };
-
-    Kind kind;
-    std::shared_ptr<GroupGate> gate;
-    std::size_t after_messages;  ///< how many messages of the batch come before it
-    std::vector<Peer> peers = {};
+  struct Logged {
+    std::size_t shard = 0;
+    std::chrono::steady_clock::time_point at;
   };
 
-  void renew(Ticket& ticket) const;
-  void wake();
-  void take();
-  void apply(const Change& change);
+  [[nodiscard]] Shard& shard_of(const Ticket& ticket) { return *shards_[ticket.gate->shard()]; }
+  [[nodiscard]] Switchboard::Siblings siblings_of(std::size_t number, std::size_t count);
+  void log(std::size_t shard, LogLevel level, std::string_view line);
 
   const Identity self_;
-  GroupTable groups_;  // by the strand
-  Engine engine_;
-  Switchboard switchboard_;     // by the strand
-  std::vector<Message> taken_;  // by the strand
-
-  std::mutex mutex_;
-  // By mutex_:
-  std::unordered_set<GroupId> started_;
-  std::vector<Change> changes_;
-  std::vector<Message> waiting_;
-  std::uint64_t batch_ = 0;
-  bool is_awake_ = false;
+  const std::shared_ptr<Logger> logger_;
+  const std::shared_ptr<Visitors> visitors_ = std::make_shared<Visitors>();
+  Outages outages_;
+  std::mutex callback_mutex_;  // the functions of the user run one at a time
+  std::mutex log_mutex_;
+  std::map<std::string, Logged, std::less<>> logged_;  // by log_mutex_
+  std::mutex groups_mutex_;
+  std::unordered_set<GroupId> started_;  // by groups_mutex_
+  std::vector<std::unique_ptr<Shard>> shards_;
 };
 
 }  // namespace libraft::transport

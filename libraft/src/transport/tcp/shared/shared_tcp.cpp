@@ -1,5 +1,5 @@
 // The shared endpoint and the transports that it hands out: checks what their users pass in.
-#include <libraft/transport/shared_tcp.hpp>
+#include "transport/tcp/shared/shared_tcp.hpp"
 
 #include "transport/tcp/shared/running_endpoint.hpp"
 
@@ -15,11 +15,14 @@
 namespace libraft::transport {
 namespace {
 
+using Workers = std::vector<std::shared_ptr<threads::Worker>>;
+
 /// What an endpoint and its transports own together.
 struct Hub {
-  explicit Hub(TcpOptions given) : options(std::move(given)) {}
+  Hub(TcpOptions given, Workers on) : options(std::move(given)), workers(std::move(on)) {}
 
   const TcpOptions options;
+  const Workers workers;
   std::atomic<RunningEndpoint*> running = nullptr;  ///< `owned`, for those who must not wait for the lock
 
   std::mutex mutex;
@@ -29,7 +32,7 @@ struct Hub {
 
 class TransportOfGroup final : public Transport {
  public:
-  explicit TransportOfGroup(std::shared_ptr<Hub> hub) : hub_(std::move(hub)) {}
+  TransportOfGroup(std::shared_ptr<Hub> hub, std::size_t worker) : hub_(std::move(hub)), worker_(worker) {}
   TransportOfGroup(const TransportOfGroup&) = delete;
   TransportOfGroup& operator=(const TransportOfGroup&) = delete;
   ~TransportOfGroup() override { stop(); }
@@ -47,7 +50,7 @@ class TransportOfGroup final : public Transport {
                                 self.group.value, self.node.value, self.cluster.value, host.node.value,
                                 host.cluster.value));
     }
-    ticket_ = endpoint().start_group(self.group, sink);
+    ticket_ = endpoint().start_group(self.group, sink, worker_);
     if (!ticket_) return refuse(fmt::format("group {} runs on this endpoint already. Stop it first", self.group.value));
     problem_.clear();
     return {};
@@ -77,13 +80,15 @@ class TransportOfGroup final : public Transport {
   }
 
   const std::shared_ptr<Hub> hub_;
-  std::optional<RunningEndpoint::Ticket> ticket_;
+  const std::size_t worker_;
+  std::optional<Ticket> ticket_;
   std::string problem_;  ///< of the last start()
 };
 
-class SharedEndpoint final : public SharedTcp {
+class SharedEndpoint final : public ShardedTcp {
  public:
-  explicit SharedEndpoint(TcpOptions options) : hub_(std::make_shared<Hub>(std::move(options))) {}
+  SharedEndpoint(TcpOptions options, Workers workers)
+      : hub_(std::make_shared<Hub>(std::move(options), std::move(workers))) {}
 
   [[nodiscard]] std::error_code start(ClusterId cluster, NodeId self, std::shared_ptr<Logger> logger) override {
     const std::lock_guard lock(hub_->mutex);
@@ -97,8 +102,10 @@ class SharedEndpoint final : public SharedTcp {
       // The groups have incarnations of their own. This one lets a peer notice two processes with one id.
       std::random_device device;
       const Incarnation process{std::uniform_int_distribution<std::uint64_t>(1)(device)};
-      auto endpoint = std::make_unique<RunningEndpoint>(Identity{cluster, kAllGroups, self, process}, hub_->options,
-                                                        std::move(logger));
+      Workers workers = hub_->workers;
+      if (workers.empty()) workers.push_back(std::make_shared<threads::Worker>(threads::ThreadPool::shared()));
+      auto endpoint = std::make_unique<RunningEndpoint>(workers, Identity{cluster, kAllGroups, self, process},
+                                                        hub_->options, std::move(logger));
       if (const std::error_code error = endpoint->start(hub_->problem)) return error;
       hub_->owned = std::move(endpoint);
       hub_->running = hub_->owned.get();
@@ -109,7 +116,10 @@ class SharedEndpoint final : public SharedTcp {
     }
   }
 
-  [[nodiscard]] std::unique_ptr<Transport> transport() override { return std::make_unique<TransportOfGroup>(hub_); }
+  [[nodiscard]] std::unique_ptr<Transport> transport() override { return transport_on(0); }
+  [[nodiscard]] std::unique_ptr<Transport> transport_on(std::size_t worker) override {
+    return std::make_unique<TransportOfGroup>(hub_, worker);
+  }
 
   [[nodiscard]] std::string error_detail() const override {
     const std::lock_guard lock(hub_->mutex);
@@ -121,12 +131,17 @@ class SharedEndpoint final : public SharedTcp {
 };
 
 }  // namespace
+
+std::unique_ptr<ShardedTcp> sharded_tcp(TcpOptions options, Workers workers) {
+  return std::make_unique<SharedEndpoint>(std::move(options), std::move(workers));
+}
+
 }  // namespace libraft::transport
 
 namespace libraft {
 
 std::unique_ptr<SharedTcp> shared_tcp(TcpOptions options) {
-  return std::make_unique<transport::SharedEndpoint>(std::move(options));
+  return transport::sharded_tcp(std::move(options), {});
 }
 
 }  // namespace libraft

@@ -19,15 +19,20 @@ Destination* find_destination(const std::vector<Destination*>& destinations, Nod
 
 }  // namespace
 
-Switchboard::Switchboard(Shared& shared, GroupTable& groups, std::size_t queue_bytes_max)
+Switchboard::Switchboard(Shared& shared, GroupTable& groups, std::size_t queue_bytes_max, Siblings siblings)
     : shared_(shared),
       groups_(groups),
       queue_bytes_max_(queue_bytes_max),
+      siblings_(std::move(siblings)),
+      forwarded_(siblings_.port.count),
       frames_(shared.options.message_bytes_max),
-      port_(shared,
-            [this](NodeId visitor) {
-              for (Destination* destination : destinations_of(visitor)) destination->links().hurry();
-            }),
+      port_(
+          shared,
+          [this](NodeId visitor) {
+            hurry(visitor);
+            siblings_.on_visit(visitor);
+          },
+          siblings_.port),
       next_beat_(shared.executor) {
   shared.multiplexer = this;
 }
@@ -51,6 +56,10 @@ void Switchboard::stop_group(GroupId id) {
   set_peers(id, {});
   groups_.remove(id);
   announce({Notice::Kind::absent, id});
+}
+
+void Switchboard::hurry(NodeId peer) {
+  for (Destination* destination : destinations_of(peer)) destination->links().hurry();
 }
 
 void Switchboard::announce(const Notice& notice) {
@@ -105,16 +114,21 @@ void Switchboard::send(std::span<const Message> messages) {
 void Switchboard::send_of_group(const GroupTable::Group& group, std::span<const Message> messages) {
   std::map<NodeId, bool> is_saturated;  // for each peer that has lost a message
   for (const Message& message : messages) {
-    Destination* const destination = find_destination(group.destinations, message.route.to);
-    Connection* const connection =
-        port_.connection_for(message, destination == nullptr ? nullptr : &destination->links());
+    Connection* const connection = connection_for(group, message);
     if (connection == nullptr) continue;
-    const std::span<const Bytes> frame = frames_.write(message);
-    if (frame.empty()) {
+    const std::string_view small = frames_.write_if_small(message);
+    const std::span<const Bytes> pieces = small.empty() ? frames_.write(message) : std::span<const Bytes>();
+    if (small.empty() && pieces.empty()) {
       is_saturated.try_emplace(message.route.to, false);
-    } else if (!use(*connection).outlet.send(message.route.group, frame)) {
+      continue;
+    }
+    Outlet& outlet = use(*connection).outlet;
+    if (!(small.empty() ? outlet.send(message.route.group, pieces) : outlet.send(message.route.group, small))) {
       is_saturated[message.route.to] = true;
     }
+    if (!outlet.has_full_write()) continue;
+    outlet.feed();
+    connection->flush();
   }
   frames_.forget();  // after each group, because the writer searches all that it remembers
   for (const auto& [peer, is_full] : is_saturated) {
@@ -124,7 +138,28 @@ void Switchboard::send_of_group(const GroupTable::Group& group, std::span<const 
   }
 }
 
+/// Returns null if there is none, or if another shard sends the message. A reply goes to the shard that has the
+/// connection of its request. If that has ended, it returns to the shard of its group.
+Connection* Switchboard::connection_for(const GroupTable::Group& group, const Message& message) {
+  const std::size_t own = siblings_.port.number;
+  Destination* const destination = find_destination(group.destinations, message.route.to);
+  PeerLinks* const links = destination == nullptr ? nullptr : &destination->links();
+  if (group.gate->shard() != own) {
+    Connection* const asked = port_.connection_for(message, nullptr);
+    if (asked == nullptr) forwarded_[group.gate->shard()].emplace_back(message).route.exchange = 0;
+    return asked;
+  }
+  const std::size_t shard = port_.shard_for(message, links);
+  if (shard == own) return port_.connection_for(message, links);
+  forwarded_[shard].push_back(message);
+  return nullptr;
+}
+
 void Switchboard::finish_batch() {
+  for (std::size_t shard = 0; shard < forwarded_.size(); ++shard) {
+    if (!forwarded_[shard].empty()) siblings_.forward(shard, forwarded_[shard]);
+    forwarded_[shard].clear();
+  }
   flush();  // first, because a group may send its last messages just before it stops
   if (!std::exchange(may_have_unused_, false)) return;
   std::erase_if(destinations_, [](const auto& item) { return item.second.is_unused(); });
@@ -198,6 +233,7 @@ void Switchboard::keep_beating() {
 
 void Switchboard::beat() {
   for (auto& [place, destination] : destinations_) destination.on_beat();
+  publish_outages();
   std::vector<std::pair<std::shared_ptr<Connection>, Problem>> ending;
   for (auto& [key, line] : lines_) {
     Connection& connection = *line.connection;
@@ -211,7 +247,8 @@ void Switchboard::beat() {
       ending.emplace_back(line.connection, Problem{"it does not read the notices about groups fast enough", true});
     } else {
       // A peer that has just connected may have just started. This node is about to connect to it.
-      const bool is_cut_off = line.beats_open == Destination::kLastingBeats && is_cut_off_from(connection.peer());
+      const bool is_cut_off =
+          line.beats_open == Destination::kLastingBeats && siblings_.outages.is_cut_off_from(connection.peer());
       use(connection).outlet.notify({is_cut_off ? Notice::Kind::cut_off : Notice::Kind::alive});
     }
   }
@@ -219,11 +256,13 @@ void Switchboard::beat() {
   flush();
 }
 
-/// One group with a wrong address does not count, as long as another address works.
-bool Switchboard::is_cut_off_from(NodeId peer) {
-  const std::vector<Destination*> known = destinations_of(peer);
-  return !known.empty() &&
-         std::all_of(known.begin(), known.end(), [](const Destination* each) { return each->stays_down(); });
+void Switchboard::publish_outages() {
+  Outages::Report report;
+  for (const auto& [place, destination] : destinations_) {
+    bool& stays_down = report.try_emplace(place.first, true).first->second;
+    stays_down = stays_down && destination.stays_down();
+  }
+  siblings_.outages.publish(siblings_.port.number, std::move(report));
 }
 
 }  // namespace libraft::transport

@@ -1,12 +1,14 @@
-// Switchboard: connects the groups of a shared endpoint with its connections.
+// Switchboard: connects the groups of a shared endpoint with the connections of one shard.
 #pragma once
 
 #include "transport/tcp/port.hpp"
 #include "transport/tcp/shared/destination.hpp"
+#include "transport/tcp/shared/outages.hpp"
 #include "transport/tcp/shared/outlet.hpp"
 
 #include <asio/steady_timer.hpp>
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <span>
@@ -23,8 +25,16 @@ namespace libraft::transport {
 /// open connection has a line. Use it on the executor only.
 class Switchboard final : public Multiplexer {
  public:
+  /// The way to the other shards of the endpoint.
+  struct Siblings {
+    Port::Sharing port;
+    std::function<void(std::size_t to, std::span<Message> messages)> forward;
+    std::function<void(NodeId peer)> on_visit;  ///< calls hurry() on the others
+    Outages& outages;
+  };
+
   /// `groups` is the sink of `shared`.
-  Switchboard(Shared& shared, GroupTable& groups, std::size_t queue_bytes_max);
+  Switchboard(Shared& shared, GroupTable& groups, std::size_t queue_bytes_max, Siblings siblings);
 
   [[nodiscard]] Port& port() { return port_; }
   /// From now on, tells the peers that this process lives, and ends the connections of those that do not.
@@ -35,8 +45,11 @@ class Switchboard final : public Multiplexer {
   void start_group(const std::shared_ptr<GroupGate>& gate);
   void set_peers(GroupId id, std::span<const Peer> peers);
   void send(std::span<const Message> messages);
+  void send_of_group(const GroupTable::Group& group, std::span<const Message> messages);
   void stop_group(GroupId id);
-  /// Call it after the four functions above.
+  /// The peer is up, so this node need not wait before it connects again.
+  void hurry(NodeId peer);
+  /// Call it after the functions above.
   void finish_batch();
 
  private:
@@ -62,10 +75,10 @@ class Switchboard final : public Multiplexer {
 
   [[nodiscard]] Destination& destination_for(const Peer& peer);
   [[nodiscard]] std::vector<Destination*> destinations_of(NodeId peer);
-  void send_of_group(const GroupTable::Group& group, std::span<const Message> messages);
+  [[nodiscard]] Connection* connection_for(const GroupTable::Group& group, const Message& message);
   void announce(const Notice& notice);
   void beat();
-  [[nodiscard]] bool is_cut_off_from(NodeId peer);
+  void publish_outages();
   /// Returns the line of a connection that is not closed. The next flush() includes it.
   Line& use(Connection& connection);
   void flush();
@@ -73,6 +86,8 @@ class Switchboard final : public Multiplexer {
   Shared& shared_;
   GroupTable& groups_;
   const std::size_t queue_bytes_max_;
+  const Siblings siblings_;
+  std::vector<std::vector<Message>> forwarded_;  // for each shard, until finish_batch()
   FrameWriter frames_;
   std::unordered_map<const Connection*, Line> lines_;
   std::vector<std::shared_ptr<Connection>> unflushed_;

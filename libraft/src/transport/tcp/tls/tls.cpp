@@ -11,6 +11,7 @@
 #include <asio/ssl.hpp>
 
 #include <chrono>
+#include <mutex>
 #include <optional>
 #include <utility>
 
@@ -84,16 +85,21 @@ class TlsStreams final : public Streams {
                       .log = [&sink](LogLevel level, std::string_view line) { sink.log(level, line); }}) {}
 
   [[nodiscard]] std::string load() { return credentials_.load(); }
-  void tend() override { credentials_.tend(); }
+  void tend() override {
+    const std::lock_guard lock(mutex_);
+    credentials_.tend();
+  }
   [[nodiscard]] std::optional<std::chrono::system_clock::time_point> expiry() const override {
     return credentials_.expiry();
   }
   [[nodiscard]] std::unique_ptr<Stream> make(Tcp::socket socket, Side side) override {
+    const std::lock_guard lock(mutex_);
     return std::make_unique<TlsStream>(std::move(socket), credentials_.current(), side, options_);
   }
 
  private:
   const TcpOptions& options_;
+  std::mutex mutex_;  // guards the context of `credentials_`
   tls::Credentials credentials_;
 };
 

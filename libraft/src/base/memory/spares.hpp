@@ -1,0 +1,96 @@
+// Spares: the memory of emptied vectors, which each thread keeps for the next vectors of that type.
+//
+// Thousands of nodes take turns on a thread, and each needs its buffers only for a moment. Buffers that they share are
+// in the cache, cost no allocation, and take no memory in an idle node.
+#pragma once
+
+#include <cstddef>
+#include <utility>
+#include <vector>
+
+namespace libraft::base {
+
+template <class T>
+class Spares {
+ public:
+  /// Returns null while the thread ends.
+  [[nodiscard]] static Spares* of_this_thread() {
+    thread_local Spares spares;
+    return has_ended() ? nullptr : &spares;
+  }
+  ~Spares() { has_ended() = true; }
+
+  void lend(std::vector<T>& borrower) {
+    if (vectors_.empty()) return;
+    borrower.swap(vectors_.back());
+    vectors_.pop_back();
+    bytes_ -= bytes_of(borrower);
+  }
+  void keep(std::vector<T>& vector) noexcept {
+    if (bytes_ + bytes_of(vector) > kBytesMax) return;
+    try {
+      bytes_ += bytes_of(vectors_.emplace_back(std::move(vector)));
+    } catch (...) {
+      return;  // the caller frees the memory
+    }
+  }
+
+ private:
+  /// Enough for a few elements in each of a thousand nodes.
+  static constexpr std::size_t kBytesMax = 2u << 20;
+
+  [[nodiscard]] static bool& has_ended() {
+    thread_local bool value = false;
+    return value;
+  }
+  [[nodiscard]] static std::size_t bytes_of(const std::vector<T>& vector) {
+    return sizeof vector + vector.capacity() * sizeof(T);
+  }
+
+  std::vector<std::vector<T>> vectors_;
+  std::size_t bytes_ = 0;
+};
+
+/// Gives `vector` spare memory if it has none, and returns it.
+template <class T>
+std::vector<T>& borrow(std::vector<T>& vector) {
+  if (vector.capacity() != 0) return vector;
+  if (Spares<T>* const spares = Spares<T>::of_this_thread()) spares->lend(vector);
+  return vector;
+}
+
+/// Empties `vector`, and takes its memory away.
+template <class T>
+void recycle(std::vector<T>& vector) noexcept {
+  if (vector.capacity() == 0) return;
+  vector.clear();
+  if (Spares<T>* const spares = Spares<T>::of_this_thread()) spares->keep(vector);
+  vector = std::vector<T>();
+}
+
+/// Lends a `T`, and calls its clear() in the end. So the vectors in it keep their memory for the next user.
+template <class T>
+class Lease {
+ public:
+  Lease() {
+    if (Spares<Slot>* const spares = Spares<Slot>::of_this_thread()) spares->lend(slot_);
+    if (slot_.empty()) slot_.emplace_back();
+  }
+  ~Lease() {
+    (**this).clear();
+    if (Spares<Slot>* const spares = Spares<Slot>::of_this_thread()) spares->keep(slot_);
+  }
+  Lease(const Lease&) = delete;
+  Lease& operator=(const Lease&) = delete;
+
+  [[nodiscard]] T& operator*() const { return slot_.front().value; }
+
+ private:
+  struct Slot {
+    mutable T value;
+  };
+
+  std::vector<Slot> slot_;
+};
+
+}  // namespace libraft::base

@@ -1,0 +1,59 @@
+// LogFolders: the shared logs in all folders of a host, as one log.
+//
+// A folder whose disk is not mounted looks like a new one, and the host would found its groups again. So each further
+// folder has a random id in the file `folder_id`, and the first folder lists these ids in the file `more_folders`.
+#pragma once
+
+#include <libraft/group_host.hpp>
+#include <libraft/storage/shared_log.hpp>
+
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace libraft::hosting {
+
+/// Invariant: each group is in one log. Thread-safe after open().
+class LogFolders final : public SharedLog {
+ public:
+  /// `files` is the file system that `options` mean.
+  LogFolders(const HostSetup& setup, FileSystem& files, const SharedLogOptions& options);
+
+  [[nodiscard]] std::error_code open() override;
+  [[nodiscard]] std::vector<GroupId> groups() const override;
+  [[nodiscard]] std::unique_ptr<Storage> storage(GroupId group) override;
+  [[nodiscard]] std::error_code remove(GroupId group) override;
+  [[nodiscard]] std::string error_detail() const override;
+
+ private:
+  using Outcome = std::optional<Failure>;
+  /// The paths of further folders by their ids.
+  using List = std::map<std::string, std::string>;
+
+  struct Folder {
+    std::string path;
+    std::unique_ptr<SharedLog> log;
+    std::string id = {};  ///< empty for the first folder, and for a new one
+    std::size_t groups = 0;
+  };
+
+  [[nodiscard]] Outcome open_all();
+  [[nodiscard]] Outcome read_ids(List& listed);
+  [[nodiscard]] Outcome open_log(std::size_t number, const List& listed);
+  [[nodiscard]] Outcome write_ids(const List& listed);
+  void note(const std::string& sentence);
+
+  FileSystem& files_;
+  const bool accepts_loss_;
+  mutable std::mutex mutex_;
+  // By mutex_:
+  std::vector<Folder> folders_;
+  std::map<GroupId, std::size_t> homes_;  // the position of the folder of each group
+  std::string detail_;
+};
+
+}  // namespace libraft::hosting

@@ -1,0 +1,219 @@
+#include "threads/worker.hpp"
+
+#include <asio/post.hpp>
+
+#include <algorithm>
+#include <future>
+#include <utility>
+
+namespace libraft::threads {
+namespace {
+
+thread_local const Worker* in_turn = nullptr;
+
+/// The data of so many actors stay in the cache of a core until their jobs have run. Sockets and timers wait as long.
+constexpr std::size_t kVisitsOfTurn = 16;
+/// Enough to take the result of a job, answer its requests, and take the next ones. Then the others have their turn.
+constexpr int kBatchesOfVisit = 4;
+/// With more actors in the queue, the processor is the limit.
+constexpr std::size_t kBacklogActors = 8;
+
+}  // namespace
+
+Worker::Worker(std::shared_ptr<ThreadPool> pool, std::shared_ptr<Backlog> backlog)
+    : pool_(std::move(pool)),
+      backlog_(std::move(backlog)),
+      strand_(asio::make_strand(pool_->executor())),
+      executor_(strand_) {}
+
+Worker::~Worker() {
+  const ThreadPool::Blocking blocking;
+  std::unique_lock lock(mutex_);
+  changed_.wait(lock, [this] { return !has_turn_ && runners_ == 0; });
+}
+
+bool Worker::is_in_turn() const {
+  return in_turn == this;
+}
+
+// Calls.
+
+void Worker::post(const Call& call) {
+  if (is_in_turn() || strand_.running_in_this_thread()) {
+    append(call);
+    if (call.actor != visited_) make_ready(*call.actor);
+    return;
+  }
+  const std::lock_guard lock(mutex_);
+  arrivals_.push_back(call);
+  schedule_turn();
+}
+
+void Worker::append(const Call& call) {
+  Actor& actor = *call.actor;
+  if (actor.has_ended_) return;
+  if (unused_ == kNone) {
+    links_.emplace_back();
+    unused_ = static_cast<std::uint32_t>(links_.size() - 1);
+  }
+  const std::uint32_t link = std::exchange(unused_, links_[unused_].next);
+  links_[link] = {call};
+  (actor.first_ == kNone ? actor.first_ : links_[actor.last_].next) = link;
+  actor.last_ = link;
+}
+
+void Worker::make_ready(Actor& actor) {
+  if (actor.first_ == kNone || std::exchange(actor.is_ready_, true)) return;
+  if (!std::exchange(knows_of_turn_, true)) {
+    now_ = Clock::now();
+    const std::lock_guard lock(mutex_);
+    schedule_turn();
+  }
+  ready_.push_back({&actor, now_});
+}
+
+void Worker::schedule_turn() {
+  if (!std::exchange(has_turn_, true)) pool_->schedule(strand_, [this] { turn(); });
+}
+
+// Turns.
+
+void Worker::turn() {
+  in_turn = this;
+  knows_of_turn_ = true;
+  now_ = Clock::now();
+  take_arrivals();
+  for (const Call& call : resumed_) visit(*call.actor);
+  resumed_.clear();
+  const bool has_backlog = ready_.size() > kBacklogActors;
+  if (has_backlog && backlog_) backlog_->note(ready_.front().since, now_);
+  // An actor that becomes ready in this turn waits for the next one, so that the jobs of this turn come first.
+  for (std::size_t left = std::min(ready_.size(), kVisitsOfTurn); left > 0; --left) {
+    const auto [actor, since] = ready_.front();
+    ready_.pop_front();
+    actor->is_ready_ = false;
+    if (has_backlog && actor->first_ != kNone) actor->on_backlog(now_ - since);
+    visit(*actor);
+  }
+  in_turn = nullptr;
+  end_turn();
+}
+
+void Worker::take_arrivals() {
+  {
+    const std::lock_guard lock(mutex_);
+    taken_.swap(arrivals_);
+    resumed_.swap(finished_);
+  }
+  for (const Call& call : taken_) {
+    append(call);
+    make_ready(*call.actor);
+  }
+  taken_.clear();
+  for (const Call& call : resumed_) append(call);
+}
+
+void Worker::visit(Actor& actor) {
+  visited_ = &actor;
+  for (int batches = 0; batches < kBatchesOfVisit && actor.first_ != kNone; ++batches) {
+    for (std::uint32_t link = std::exchange(actor.first_, kNone); link != kNone;) {
+      const Call call = links_[link].call;
+      unused_ = std::exchange(link, std::exchange(links_[link].next, unused_));
+      if (actor.has_ended_) continue;
+      now_ = Clock::now();
+      try {
+        call.function(actor, call.argument);
+      } catch (...) {  // of a handler of the user
+        pool_->report_exception();
+      }
+    }
+  }
+  visited_ = nullptr;
+  make_ready(actor);
+}
+
+/// The next turn is queued behind the jobs. If one of them blocks, that turn has the rest of them run.
+void Worker::end_turn() {
+  const std::lock_guard lock(mutex_);
+  short_jobs_.insert(short_jobs_.end(), new_jobs_.begin(), new_jobs_.end());
+  new_jobs_.clear();
+  if (!short_jobs_.empty()) {
+    ++runners_;
+    pool_->schedule(pool_->executor(), [this] { run_short_jobs(); });
+  }
+  has_turn_ = false;
+  knows_of_turn_ = !short_jobs_.empty() || !ready_.empty() || !arrivals_.empty() || !finished_.empty();
+  knows_of_turn_ ? schedule_turn() : changed_.notify_all();
+}
+
+// Jobs.
+
+void Worker::run_short(const Job& job) {
+  ++job.run.actor->jobs_;
+  new_jobs_.push_back(job);
+  if (std::exchange(knows_of_turn_, true)) return;
+  const std::lock_guard lock(mutex_);
+  schedule_turn();
+}
+
+void Worker::run_short_jobs() {
+  const ThreadPool::Blocking blocking(Relief::after_delay);
+  std::unique_lock lock(mutex_);
+  while (!short_jobs_.empty()) {
+    const Job job = short_jobs_.front();
+    short_jobs_.pop_front();
+    lock.unlock();
+    job.run.function(*job.run.actor, job.run.argument);
+    lock.lock();
+    finish(job, finished_);
+  }
+  --runners_;
+  changed_.notify_all();
+}
+
+void Worker::run_long(const Job& job) {
+  pool_->schedule(pool_->executor(), [run = prepare(job)] {
+    const ThreadPool::Blocking blocking;
+    run();
+  });
+}
+
+std::function<void()> Worker::prepare(const Job& job) {
+  ++job.run.actor->jobs_;
+  return [this, job] {
+    job.run.function(*job.run.actor, job.run.argument);
+    const std::lock_guard lock(mutex_);
+    finish(job, arrivals_);
+  };
+}
+
+void Worker::finish(const Job& job, std::vector<Call>& into) {
+  into.push_back(job.done);
+  schedule_turn();
+  if (--job.run.actor->jobs_ == 0) changed_.notify_all();
+}
+
+// The end of an actor.
+
+void Worker::wait_for_jobs(const Actor& actor) {
+  std::unique_lock lock(mutex_);
+  changed_.wait(lock, [&actor] { return actor.jobs_ == 0; });
+}
+
+bool Worker::wait_for_calls(Actor& actor) {
+  std::promise<bool> is_idle;
+  std::function<void()> check = [&] {
+    std::unique_lock lock(mutex_);
+    const auto is_own = [&actor](const Call& call) { return call.actor == &actor; };
+    const bool has_calls = actor.is_ready_ || std::any_of(arrivals_.begin(), arrivals_.end(), is_own) ||
+                           std::any_of(finished_.begin(), finished_.end(), is_own);
+    const bool has_jobs = actor.jobs_ != 0;
+    lock.unlock();
+    has_calls ? pool_->schedule(strand_, [&check] { check(); }) : std::promise(std::move(is_idle)).set_value(!has_jobs);
+  };
+  std::future<bool> result = is_idle.get_future();
+  pool_->schedule(strand_, [&check] { check(); });
+  return result.get();
+}
+
+}  // namespace libraft::threads
