@@ -31,7 +31,11 @@ libraft_tool(raft_wal raft_wal.cpp LIBRARIES libraft)
 libraft_tool(raft_bench raft_bench/main.cpp LIBRARIES libraft)
 target_sources(raft_bench PRIVATE raft_bench/cluster.cpp raft_bench/counting_files.cpp raft_bench/limits.cpp
   raft_bench/link.cpp raft_bench/load.cpp raft_bench/members.cpp raft_bench/operations.cpp raft_bench/processes.cpp
-  raft_bench/sized_state.cpp raft_bench/transfer.cpp raft_bench/groups.cpp raft_bench/hosts.cpp)
+  raft_bench/sized_state.cpp raft_bench/transfer.cpp raft_bench/groups.cpp raft_bench/hosts.cpp
+  raft_bench/allocations.cpp raft_bench/bare_loop.cpp)
+if(LIBRAFT_SANITIZE)
+  target_compile_definitions(raft_bench PRIVATE LIBRAFT_SANITIZED)
+endif()
 if(LIBRAFT_TLS)
   target_sources(raft_bench PRIVATE raft_bench/certificate.cpp)
   target_link_libraries(raft_bench PRIVATE OpenSSL::Crypto)

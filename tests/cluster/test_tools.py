@@ -219,6 +219,8 @@ def test_raft_bench_measures_busy_and_idle_groups(shell):
     shell.need("raft_bench")
     busy = bench(shell, "--groups 2")  # one host leads no group
     assert busy["groups"] == 2 and min(busy["ops_per_s"], busy["cpu_us_per_op"], busy["fdatasync_per_op"]) > 0
+    spread = bench(shell, "--groups 8 --workers 3 --logs 2 --stuck --allocations --limits")
+    assert min(spread["ops_per_s"], spread["bare_per_s"], spread["bare_ratio"]) > 0 and "allocations_per_op" in spread
     idle = bench(shell, "--groups 30 --idle")
     assert idle["asleep"] == 30 and 0 < idle["descriptors"] <= 64 and idle["threads"] > 0
     assert min(idle["start_seconds"], idle["failover_seconds"], idle["restart_seconds"], idle["rss_mib"]) > 0
@@ -239,6 +241,8 @@ def test_raft_bench_refuses_wrong_usage_with_status_2(shell):
         "--transfer": "needs --state-mib",
         "--transfer --state-mib 1 --rate 5": "Leave out",
         "--idle": "need --groups",
+        "--workers 2": "need --groups",
+        "--groups 2 --idle --limits": "the bare loop",
         "--groups 100001": "--groups takes 1 to 100000",
         "--groups 2 --rate 5": "--groups works only with",
         "--groups 2 --idle --nodes 2": "at least three",

@@ -1,5 +1,6 @@
 #include "hosts.hpp"
 
+#include "allocations.hpp"
 #include "counting_files.hpp"
 #include "processes.hpp"
 #include "sized_state.hpp"
@@ -60,13 +61,19 @@ HostReport measure_load(const GroupHost& host, const Settings& settings, const s
   std::vector<RaftNode*> slots;
   for (std::uint64_t slot = 0; slot < settings.window; ++slot) {
     RaftNode* const node = host.group({slot % settings.groups + 1}).get();
-    if (node->leader() == host.id()) slots.push_back(node);
+    const bool is_stuck = settings.has_stuck_group && slot % settings.groups == 0;
+    if (node->leader() == host.id() && !is_stuck) slots.push_back(node);
   }
   std::vector<HostReport> marks;
   const auto mark = [&] {
+    // The state machines get stuck when the measurement begins.
+    if (settings.has_stuck_group && marks.empty()) {
+      host.group({1})->async_propose(Bytes("x"), [](std::error_code, const Applied&) {});
+    }
     marks.push_back({.latencies = {},
                      .cpu_us = cpu_seconds_of(::getpid()) * 1e6,
                      .syncs = static_cast<double>(syncs),
+                     .allocations = static_cast<double>(allocations()),
                      .snapshots = host.summary().metrics.snapshots_taken});
   };
   Settings own = settings;
@@ -75,6 +82,7 @@ HostReport measure_load(const GroupHost& host, const Settings& settings, const s
   report.latencies = Load(slots, own).measure(mark);
   report.cpu_us = marks[1].cpu_us - marks[0].cpu_us;
   report.syncs = marks[1].syncs - marks[0].syncs;
+  report.allocations = marks[1].allocations - marks[0].allocations;
   report.snapshots = marks[1].snapshots - marks[0].snapshots;
   return report;
 }
@@ -177,7 +185,13 @@ void Hosts::serve(std::size_t number, int socket) const {
   setup.id = members_.peers()[number].id;
   setup.folder = fmt::format("{}/host-{}", settings_.folder, setup.id.value);
   setup.members = members_.peers();
-  setup.make_state_machine = [this](GroupId) { return sized_state(settings_.state_mib); };
+  setup.make_state_machine = [this](GroupId group) {
+    return settings_.has_stuck_group && group.value == 1 ? stuck_state() : sized_state(settings_.state_mib);
+  };
+  for (std::uint64_t log = 2; log <= settings_.logs; ++log)
+    setup.more_folders.push_back(fmt::format("{}-{}", setup.folder, log));
+  setup.budget.workers = settings_.workers;
+  if (settings_.counts_allocations) count_allocations();
   setup.make_observer = [this, number](GroupId) { return std::make_shared<LeaderCounter>(leaders_[number]); };
   setup.tls = members_.tls();
   setup.logger = stderr_logger(LogLevel::error);

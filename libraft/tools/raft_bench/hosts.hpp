@@ -28,6 +28,7 @@ struct HostReport {
   Latencies latencies;
   double cpu_us = 0;
   double syncs = 0;
+  double allocations = 0;
   std::uint64_t snapshots = 0;
 };
 

@@ -1,4 +1,5 @@
 // raft_bench: measures how fast a cluster on this machine is.
+#include "bare_loop.hpp"
 #include "command_line.hpp"
 #include "groups.hpp"
 #include "limits.hpp"
@@ -41,6 +42,7 @@ const std::vector<std::string> kTransports{"tcp", "local"};
 constexpr std::uint64_t kStateMibMax = 1u << 20;
 constexpr std::uint64_t kInFlightMibMax = 1024;
 constexpr std::uint64_t kGroupsMax = 100'000;
+constexpr std::uint64_t kLogsMax = 64;
 constexpr std::uint64_t kBaselineWindow = 1024;
 
 /// Returns what is wrong with the options of the cluster, or nothing.
@@ -84,13 +86,25 @@ std::string load_problem(const Settings& settings, const std::string& limit) {
 
 /// Returns what is wrong with the options for many groups, or nothing.
 std::string groups_problem(const Settings& settings, const std::string& limit) {
-  if (settings.groups == 0) return settings.idle || settings.baseline ? "--idle and --baseline need --groups" : "";
+  if (settings.groups == 0) {
+    if (settings.idle || settings.baseline) return "--idle and --baseline need --groups";
+    const bool is_for_hosts =
+        settings.workers != 0 || settings.logs != 1 || settings.counts_allocations || settings.has_stuck_group;
+    return is_for_hosts ? "--workers, --logs, --allocations and --stuck need --groups" : "";
+  }
+  if (settings.logs > kLogsMax) return fmt::format("--logs takes 1 to {}", kLogsMax);
+  if (settings.has_stuck_group && (settings.groups < 2 || settings.window < 2))
+    return "--stuck needs another group with operations";
   if (settings.groups > kGroupsMax) return fmt::format("--groups takes 1 to {}", kGroupsMax);
   const bool is_plain = settings.storage == "wal" && settings.transport == "tcp" && !settings.in_process &&
                         settings.node == "leader" && settings.round_trip_ms <= 0 && !settings.link_mbit;
-  if (!is_plain || !limit.empty() || settings.rate || settings.transfer || !settings.has_default_snapshots()) {
+  if (!is_plain || (!limit.empty() && limit != "all") || settings.rate || settings.transfer ||
+      !settings.has_default_snapshots()) {
     return "--groups works only with --window, --bytes, --reads, --seconds, --call, --nodes, --tls, --state-mib, "
-           "--folder, --idle and --baseline";
+           "--folder, --idle, --baseline, --limits, --workers, --logs, --allocations and --stuck";
+  }
+  if (!limit.empty() && (settings.idle || settings.reads_percent > 0 || settings.tls)) {
+    return "the bare loop of --limits only writes, without TLS. Leave out --idle, --reads and --tls";
   }
   if (settings.idle && settings.baseline) return "--baseline compares operations, so leave out --idle";
   if (settings.idle && settings.nodes < 3) return "--idle kills a node, so it needs at least three";
@@ -159,12 +173,25 @@ void report_transfer(const Settings& settings) {
              bytes, seconds, speed);
 }
 
-void report_busy_groups(const Settings& settings) {
+void report_busy_groups(const Settings& settings, bool measures_limit) {
   const Measurement it = libraft::bench::measure_busy_groups(settings);
   fmt::print("{} groups, {}, {} bytes each: {:.0f} operations/s, p50 {:.0f} us, p99 {:.0f} us, {} snapshots\n",
              settings.groups, describe(settings), settings.command_bytes, it.ops_per_s, it.p50_us, it.p99_us,
              it.snapshots);
-  std::string baseline;
+  std::string more;
+  if (settings.counts_allocations) {
+    fmt::print("{:.1f} allocations for each operation, on all hosts together\n", it.allocations_per_op);
+    more += fmt::format(R"(,"allocations_per_op":{:.1f})", it.allocations_per_op);
+  }
+  if (measures_limit) {
+    std::fflush(stdout);
+    const Measurement bare = libraft::bench::measure_bare_loop(settings);
+    const double ratio = it.ops_per_s / bare.ops_per_s;
+    fmt::print("a bare loop around the cores: {:.0f} operations/s; the hosts reach {:.2f} of that\n", bare.ops_per_s,
+               ratio);
+    more += fmt::format(R"(,"bare_per_s":{:.0f},"bare_cpu_us_per_op":{:.2f},"bare_ratio":{:.3f})", bare.ops_per_s,
+                        bare.cpu_us_per_op, ratio);
+  }
   if (settings.baseline) {
     std::fflush(stdout);
     Settings plain = settings;
@@ -172,11 +199,11 @@ void report_busy_groups(const Settings& settings) {
     const double ops_per_s = libraft::bench::measure_operations(plain).ops_per_s;
     fmt::print("one group without a host, {}: {:.0f} operations/s; the groups reach {:.2f} of that\n", describe(plain),
                ops_per_s, it.ops_per_s / ops_per_s);
-    baseline = fmt::format(R"(,"baseline_per_s":{:.0f},"baseline_ratio":{:.3f})", ops_per_s, it.ops_per_s / ops_per_s);
+    more += fmt::format(R"(,"baseline_per_s":{:.0f},"baseline_ratio":{:.3f})", ops_per_s, it.ops_per_s / ops_per_s);
   }
   fmt::print(R"({{"groups":{},{}{}}})"
              "\n",
-             settings.groups, json_fields(it), baseline);
+             settings.groups, json_fields(it), more);
 }
 
 void report_idle_groups(const Settings& settings) {
@@ -250,6 +277,13 @@ void declare_options(libraft::tools::CommandLine& command_line, Settings& settin
                     "with --groups: measure the start, the cost of --seconds without operations, and a failover");
   command_line.flag("--baseline", settings.baseline,
                     "with --groups: also measure one group without a host, with 1024 operations in flight");
+  command_line.whole_number("--workers", settings.workers,
+                            "with --groups: the workers of each host (default: that of HostBudget)", 1);
+  command_line.whole_number("--logs", settings.logs, "with --groups: the folders of each host (default: 1)", 1);
+  command_line.flag("--allocations", settings.counts_allocations,
+                    "with --groups: count the allocations, which slows the hosts down");
+  command_line.flag("--stuck", settings.has_stuck_group,
+                    "with --groups: let the state machines of one group hang, and measure the others");
   command_line.flag("--in-process", settings.in_process, "run all nodes in this process");
   command_line.choice("--storage", settings.storage, kStorages, "where the nodes keep their logs (default: wal)");
   command_line.choice("--transport", settings.transport, kTransports, "how they are connected (default: tcp)");
@@ -267,7 +301,8 @@ int main(int argc, char** argv) {
   declare_options(command_line, settings);
   command_line.flag(
       "--limits", measures_limits,
-      "also measure what this machine allows: syncs, round trips, the disk's rate, and a replicator without Raft");
+      "also measure what this machine allows: syncs, round trips, the disk's rate, and a replicator without Raft; "
+      "with --groups, a bare loop around their cores");
   command_line.choice("--limit", limit, {"disk", "replicator"},
                       "measure only one of these limits, for all of --seconds");
   if (const auto end = command_line.parse(argc, argv)) return *end;
@@ -283,7 +318,7 @@ int main(int argc, char** argv) {
     const TemporaryFolder temporary(settings.folder);
     settings.folder = temporary.path();
     if (settings.groups > 0) {
-      settings.idle ? report_idle_groups(settings) : report_busy_groups(settings);
+      settings.idle ? report_idle_groups(settings) : report_busy_groups(settings, measures_limits);
     } else {
       settings.transfer ? report_transfer(settings) : report_operations(settings, limit);
     }

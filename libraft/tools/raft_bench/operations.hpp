@@ -13,10 +13,11 @@ struct Measurement {
   double p50_us = 0;
   double p99_us = 0;
   double p999_us = 0;
-  double cpu_us_per_op = 0;     ///< processor time of all nodes and of the load
-  double fdatasync_per_op = 0;  ///< of all nodes
-  double rss_mib = 0;           ///< memory of the largest follower, or of the only process
-  std::uint64_t snapshots = 0;  ///< that all nodes together have completed in the measured time
+  double cpu_us_per_op = 0;       ///< processor time of all nodes and of the load
+  double fdatasync_per_op = 0;    ///< of all nodes
+  double allocations_per_op = 0;  ///< of all hosts, with Settings::counts_allocations
+  double rss_mib = 0;             ///< memory of the largest follower, or of the only process
+  std::uint64_t snapshots = 0;    ///< that all nodes together have completed in the measured time
 };
 
 /// Starts a cluster in `settings.folder`, measures, and stops it. Throws if a node or an operation fails.

@@ -34,6 +34,10 @@ struct Settings {
   std::uint64_t groups = 0;                       ///< runs hosts with this many groups; zero for plain nodes
   bool idle = false;                              ///< measures idle groups instead of operations
   bool baseline = false;                          ///< also measures plain nodes, to compare the groups with
+  std::uint64_t workers = 0;                      ///< of each host; zero for the default
+  std::uint64_t logs = 1;                         ///< the folders of each host
+  bool counts_allocations = false;
+  bool has_stuck_group = false;  ///< the state machines of the first group never return
 
   [[nodiscard]] bool has_default_snapshots() const { return !snapshot_entries && !snapshot_seconds; }
 };

@@ -4,9 +4,11 @@
 
 #include <libraft/error.hpp>
 
+#include <chrono>
 #include <cstring>
 #include <string>
 #include <system_error>
+#include <thread>
 
 namespace libraft::bench {
 namespace {
@@ -37,7 +39,7 @@ class SaveBlocks final : public SnapshotTask {
   const std::uint64_t bytes_;
 };
 
-class SizedState final : public StateMachine {
+class SizedState : public StateMachine {
  public:
   explicit SizedState(std::uint64_t bytes) : bytes_(bytes) {}
 
@@ -60,7 +62,20 @@ class SizedState final : public StateMachine {
   const std::uint64_t bytes_;
 };
 
+class StuckState final : public SizedState {
+ public:
+  StuckState() : SizedState(0) {}
+
+  void apply(ApplyBatch& batch) override {
+    while (batch.size() != 0) std::this_thread::sleep_for(std::chrono::hours(1));
+  }
+};
+
 }  // namespace
+
+std::unique_ptr<StateMachine> stuck_state() {
+  return std::make_unique<StuckState>();
+}
 
 std::unique_ptr<StateMachine> sized_state(std::uint64_t mebibytes) {
   return std::make_unique<SizedState>(mebibytes * kMebibyte);
