@@ -76,6 +76,13 @@ bool FaultLimits::can_decide(const std::set<NodeId>& nodes) const {
   return ledger_.can_decide(nodes) && std::all_of(goals.begin(), goals.end(), can_reach);
 }
 
+bool FaultLimits::needs_lost_superblocks() const {
+  const std::vector<Peer>& voters = ledger_.history.committed_configuration().value.voters;
+  return std::any_of(voters.begin(), voters.end(), [this](const Peer& voter) {
+    return without_superblocks_.contains(voter.id) && !ledger_.is_intact(voter) && !can_do_without(voter.id);
+  });
+}
+
 bool FaultLimits::has_old_copy() const {
   return std::any_of(ledger_.disks.begin(), ledger_.disks.end(),
                      [](const auto& disk) { return disk.second.is_old_copy; });

@@ -48,6 +48,9 @@ class FaultLimits final : public Watcher {
   /// Returns whether these nodes can make progress in whichever configuration is in force, and complete each change
   /// that has been asked for.
   [[nodiscard]] bool can_decide(const std::set<NodeId>& nodes) const;
+  /// Returns whether the cluster needs a voter that has lost both superblocks: one by damage, and the other by a later
+  /// power failure. That counts as a lost disk, so the cluster must wait for an administrator.
+  [[nodiscard]] bool needs_lost_superblocks() const;
 
   /// Returns whether the cluster must recover by itself from this damage.
   [[nodiscard]] bool can_corrupt(NodeId id, std::span<const Corruption> corruptions) const;
@@ -66,6 +69,7 @@ class FaultLimits final : public Watcher {
 
   // Watcher: follows the memos.
   void on_recovered(NodeId id, const std::optional<RecoveredState>& state) override {
+    if (state && state->memo.empty() && !memo_of(id).empty()) without_superblocks_.insert(id);
     memos_[id] = state ? state->memo : "";
     torn_.erase(id);
     failing_syncs_.erase(id);
@@ -104,6 +108,7 @@ class FaultLimits final : public Watcher {
   const DiskStorage& storages_;
   const bool is_patient_;
   std::map<NodeId, std::string> memos_;
+  std::set<NodeId> without_superblocks_;
   std::set<NodeId> torn_;           // their last crash tore a write, which can be that of a memo beside an idle log
   std::set<NodeId> failing_syncs_;  // the error may strike a start, which then writes the last write again
 };

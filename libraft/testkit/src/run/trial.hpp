@@ -144,6 +144,7 @@ class Trial final : private Watcher {
   std::optional<HostGroups> guests_;  // only on hosts
   std::optional<Finding> finding_;
   std::string state_;
+  bool is_beyond_limits_ = false;  // libraft promises no recovery from the faults that have met
   bool has_refounded_ = false;
   bool has_diverged_ = false;
   bool has_left_last_copy_ = false;

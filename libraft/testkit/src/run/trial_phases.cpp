@@ -24,7 +24,11 @@ void Trial::go_through_phases() {
   begin();
   be_faulty();
   if (!finding_) recover_core();
-  if (!finding_) heal_all();
+  if (!finding_ && !is_beyond_limits_) heal_all();
+  if (is_beyond_limits_) {
+    checks_.finish();  // safety still holds
+    return take_verdict();
+  }
   if (!finding_) leave_last_copy();
   if (!finding_) relocate();
   if (!finding_) audit();
@@ -149,6 +153,8 @@ bool Trial::await_repairs(const std::set<NodeId>& nodes) {
       cluster_.stop_obstacle(id);
     }
     if (agenda_.now() >= end) end = std::max(end, cluster_.obstacle_stopped_at() + limit);
+    is_beyond_limits_ = agenda_.now() >= end && !guests_ && limits_.needs_lost_superblocks();
+    if (is_beyond_limits_) return false;
     if (agenda_.now() >= end) {
       find("iL11",
            fmt::format("node {} did not repair its data and vote again in time: {}", unfit->value, situation()));
