@@ -1,5 +1,7 @@
 #include "host/log_folders.hpp"
 
+#include "base/host_folder.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -13,6 +15,8 @@ namespace {
 
 constexpr const char* kListName = "more_folders";
 constexpr const char* kIdName = "folder_id";
+/// Precedes an id in the list while its folder may still lack it.
+constexpr char kPendingSign = '+';
 constexpr std::size_t kListBytesMax = 1u << 20;
 
 /// Returns an empty text if the file does not exist.
@@ -45,21 +49,36 @@ std::error_code LogFolders::open() {
 LogFolders::Outcome LogFolders::open_all() {
   List listed;
   if (Outcome failure = read_ids(listed)) return failure;
-  for (const auto& [id, path] : listed) {
-    if (std::any_of(folders_.begin(), folders_.end(), [&id = id](const Folder& each) { return each.id == id; }))
-      continue;
-    if (!accepts_loss_) {
-      return Failure{errc::invalid_options,
-                     fmt::format("the folder that was at {} is missing or empty. Mount it, and list it in "
-                                 "`more_folders`. If it is lost, set `cluster_exists`",
-                                 path)};
-    }
-    note(fmt::format("the folder that was at {} counts as lost. Create its groups again", path));
+  for (const std::string& doubt : doubts_about(listed)) {
+    if (!accepts_loss_) return Failure{errc::invalid_options, doubt + ". If its data are lost, set `cluster_exists`"};
+    note(doubt + ". Its groups count as lost");
   }
   for (std::size_t number = 0; number < folders_.size(); ++number) {
-    if (Outcome failure = open_log(number, listed)) return failure;
+    if (Outcome failure = open_log(number)) return failure;
   }
   return write_ids(listed);
+}
+
+/// The ids and the list are written after the logs, so a folder that has one of them must have a log.
+std::vector<std::string> LogFolders::doubts_about(const List& listed) const {
+  std::vector<std::string> doubts;
+  const Folder& first = folders_.front();
+  if (!listed.empty() && !base::is_folder_of_host(files_, first.path)) doubts.push_back(first.path + " has no log");
+  for (const auto& item : listed) {
+    const auto is_it = [&](const Folder& each) {
+      return each.id == item.first && base::is_folder_of_host(files_, each.path);
+    };
+    if (item.first.front() == kPendingSign || std::any_of(folders_.begin(), folders_.end(), is_it)) continue;
+    doubts.push_back(fmt::format(
+        "the folder that was at {} is missing or empty. Mount it, and list it in `more_folders`", item.second));
+  }
+  for (const Folder& folder : folders_) {
+    if (folder.id.empty() || listed.contains(folder.id) || listed.contains(kPendingSign + folder.id)) continue;
+    doubts.push_back(
+        fmt::format("{} does not know the folder {}. Check that it is mounted, and that both belong to this host",
+                    first.path, folder.path));
+  }
+  return doubts;
 }
 
 LogFolders::Outcome LogFolders::read_ids(List& listed) {
@@ -73,22 +92,26 @@ LogFolders::Outcome LogFolders::read_ids(List& listed) {
     const auto id = text_of(files_, id_path);
     if (!id) return failure_at(id_path, id.error());
     std::istringstream(*id) >> folder.id;
+    const Folder& same =
+        *std::find_if(folders_.begin(), folders_.end(), [&](const Folder& each) { return each.id == folder.id; });
+    if (!folder.id.empty() && &same != &folder) {
+      return Failure{errc::invalid_options,
+                     fmt::format("{} and {} are the same folder, or copies. List only one", same.path, folder.path)};
+    }
   }
   if (folders_.front().id.empty()) return {};
   return Failure{errc::invalid_options,
                  folders_.front().path + " is one of the `more_folders` of a host. Keep the first folder in `folder`"};
 }
 
-LogFolders::Outcome LogFolders::open_log(std::size_t number, const List& listed) {
+LogFolders::Outcome LogFolders::open_log(std::size_t number) {
   Folder& folder = folders_[number];
   if (const std::error_code error = folder.log->open()) return Failure{error, folder.log->error_detail()};
   note(folder.log->error_detail());
   const std::vector<GroupId> groups = folder.log->groups();
-  if (number != 0 && !groups.empty() && !listed.contains(folder.id) && !accepts_loss_) {
+  if (number != 0 && folder.id.empty() && !groups.empty()) {
     return Failure{errc::invalid_options,
-                   fmt::format("{} has groups, but {} does not know that folder. Check that both are mounted and "
-                               "belong to this host. If the second one is lost, set `cluster_exists`",
-                               folder.path, folders_.front().path)};
+                   folder.path + " has the groups of another host, or has lost its file folder_id"};
   }
   folder.groups = groups.size();
   for (const GroupId group : groups) {
@@ -101,24 +124,35 @@ LogFolders::Outcome LogFolders::open_log(std::size_t number, const List& listed)
   return {};
 }
 
-/// After a crash between the ids and the list, the folders that the list lacks have no groups.
+/// A new id is first listed as pending. So after a crash, the list knows each id, and demands none that is missing.
 LogFolders::Outcome LogFolders::write_ids(const List& listed) {
+  List pending;
   List wanted;
+  std::vector<const Folder*> added;
   for (auto folder = folders_.begin() + 1; folder != folders_.end(); ++folder) {
-    if (folder->id.empty()) {
+    const bool is_new = folder->id.empty();
+    if (is_new) {
       std::random_device device;
       folder->id = fmt::format("{:016x}", std::uniform_int_distribution<std::uint64_t>()(device));
-      if (const auto error = replace_file(files_, folder->path, kIdName, folder->id + "\n")) {
-        return failure_at(folder->path, error);
-      }
+      added.push_back(&*folder);
     }
-    std::string& path = wanted[folder->id] = folder->path;
-    std::replace(path.begin(), path.end(), '\n', ' ');
+    wanted[folder->id] = pending[is_new ? kPendingSign + folder->id : folder->id] = folder->path;
   }
-  if (wanted == listed) return {};
-  std::string list;
-  for (const auto& [id, path] : wanted) list += fmt::format("{} {}\n", id, path);
-  const std::error_code error = replace_file(files_, folders_.front().path, kListName, list);
+  if (Outcome failure = added.empty() ? Outcome() : write_list(pending)) return failure;
+  for (const Folder* const folder : added) {
+    if (const auto error = replace_file(files_, folder->path, kIdName, folder->id + "\n"))
+      return failure_at(folder->path, error);
+  }
+  return wanted == listed && added.empty() ? Outcome() : write_list(wanted);
+}
+
+LogFolders::Outcome LogFolders::write_list(const List& list) {
+  std::string text;
+  for (auto [id, path] : list) {
+    std::replace(path.begin(), path.end(), '\n', ' ');
+    text += fmt::format("{} {}\n", id, path);
+  }
+  const std::error_code error = replace_file(files_, folders_.front().path, kListName, text);
   return error ? Outcome(failure_at(folders_.front().path, error)) : Outcome();
 }
 

@@ -58,6 +58,7 @@ void LastCopy::run() {
   const bool repairs = has_copy && random_.chance(500000) && damage_older_data(holder, common);
   for (const NodeId id : majority_) {
     if (has_copy) tear(id);
+    if (repairs && last_of(id) >= last_of(holder)) not_behind_.insert(id);
     cluster_.start(id);
   }
   if (!wait(kPauseTimeouts * host_.timeout)) return;
@@ -115,8 +116,13 @@ bool LastCopy::damage_older_data(NodeId id, LogIndex common) {
          corrupt_file(cluster_.simulation(), id, flip.front());
 }
 
+LogId LastCopy::last_of(NodeId id) const {
+  return survey_of(*cluster_.simulation().disk(id), storages_, id).last();
+}
+
 std::optional<NodeId> LastCopy::has_given_up() const {
   for (const NodeId id : cluster_.ids()) {
+    if (not_behind_.contains(id)) continue;
     if (ledger_.is_member(id) && cluster_.simulation().metrics(id).possible_losses != 0) return id;
   }
   return std::nullopt;

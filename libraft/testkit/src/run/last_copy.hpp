@@ -14,6 +14,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <vector>
 
 namespace libraft::testkit {
@@ -41,6 +42,7 @@ class LastCopy {
  private:
   [[nodiscard]] bool commit_without_laggards();
   void tear(NodeId id);
+  [[nodiscard]] LogId last_of(NodeId id) const;
   /// Returns false if the disk has no data that the laggards can supply.
   [[nodiscard]] bool damage_older_data(NodeId id, LogIndex common);
   bool wait(Duration duration) {
@@ -56,6 +58,7 @@ class LastCopy {
   Random random_;
   std::vector<NodeId> majority_;
   std::vector<NodeId> laggards_;  // all other nodes
+  std::set<NodeId> not_behind_;   // of the holder; only the repair of a newer log holds the patience
 };
 
 }  // namespace libraft::testkit
