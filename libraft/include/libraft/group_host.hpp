@@ -69,10 +69,11 @@ struct HostBudget {
   ///
   /// With 4, a few slow restores do not hold up the others.
   std::size_t restores_max = 4;
-  /// The number of loops that run the groups, their state machines and their connections. Each keeps up to one
-  /// processor busy. It may differ between hosts, and between starts.
+  /// The number of loops that run the groups, their state machines and their connections. Each keeps one
+  /// processor busy, and slow state machines run beside it. It may differ between hosts, and between starts.
   ///
-  /// With 0, the host takes all processors that the process may use, except one for its log.
+  /// With 0, the host takes all processors that the process may use, except one for its log. It stays within a
+  /// quarter of its limit of open files: 36 workers with 1024.
   std::size_t workers = 0;
 };
 

@@ -455,7 +455,8 @@ class LIBRAFT_EXPORT RaftNode {
   /// Returns the current leader, or nullopt if this node does not know one.
   [[nodiscard]] std::optional<NodeId> leader() const;
 
-  /// Returns the executor of the protocol lane, where handlers without an executor run. Never block it.
+  /// Returns the executor of the protocol lane, where handlers without an executor run. Never block it. Destroy
+  /// timers and sockets that use it before the node.
   [[nodiscard]] executor_type get_executor() const;
 
   /// @}

@@ -283,7 +283,8 @@ class GroupHost::Impl {
     options.tls = setup.tls;
     options.allow_insecure = setup.allow_insecure;
     if (setup.adjust_tcp) setup.adjust_tcp(options);
-    // Each worker with connections opens two to each peer. All hosts together use half of what a peer accepts.
+    // Each worker with connections opens two to each peer. All hosts together use half of what a peer accepts,
+    // even if its release counts all of them.
     const std::size_t peers = std::max<std::size_t>(setup.members.size() - 1, 1);
     auto connected = workers_.all();
     connected.resize(std::clamp<std::size_t>(options.incoming_connections_max / (4 * peers), 1, connected.size()));

@@ -43,8 +43,11 @@ class LogFolders final : public SharedLog {
 
   [[nodiscard]] Outcome open_all();
   [[nodiscard]] Outcome read_ids(List& listed);
-  [[nodiscard]] Outcome open_log(std::size_t number, const List& listed);
+  /// Returns a sentence for each folder that seems to have lost its data.
+  [[nodiscard]] std::vector<std::string> doubts_about(const List& listed) const;
+  [[nodiscard]] Outcome open_log(std::size_t number);
   [[nodiscard]] Outcome write_ids(const List& listed);
+  [[nodiscard]] Outcome write_list(const List& list);
   void note(const std::string& sentence);
 
   FileSystem& files_;

@@ -8,7 +8,11 @@
 namespace libraft::hosting {
 
 Workers::Workers(const HostBudget& budget, const std::shared_ptr<Logger>& logger) {
-  const std::size_t wanted = budget.workers != 0 ? budget.workers : threads::usable_processors() - 1;
+  // A worker has seven descriptors, and all workers may take a quarter of those of the process.
+  constexpr std::size_t kDescriptorsPerWorker = 28;
+  const std::size_t fitting =
+      std::min(threads::usable_processors() - 1, threads::usable_descriptors() / kDescriptorsPerWorker);
+  const std::size_t wanted = budget.workers != 0 ? budget.workers : fitting;
   loads_.resize(std::clamp<std::size_t>(wanted, 1, budget.groups_max));
   while (workers_.size() < loads_.size()) {
     auto pool = std::make_shared<threads::ThreadPool>(

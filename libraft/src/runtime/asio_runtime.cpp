@@ -23,6 +23,7 @@ bool are_all_given(const Executors& executors) {
 AsioRuntime::AsioRuntime(const Executors& executors, const std::shared_ptr<Logger>& logger)
     : pool_(are_all_given(executors) ? nullptr : threads::ThreadPool::shared()),
       is_protocol_given_(executors.protocol),
+      is_background_given_(executors.background),
       is_any_given_(executors.protocol || executors.storage || executors.reads || executors.apply ||
                     executors.background),
       protocol_(std::make_shared<LaneQueue>(executors.protocol, pool_.get(), nullptr)),

@@ -38,7 +38,10 @@ class AsioRuntime final : public NodeRuntime {
   [[nodiscard]] bool needs_work() const override { return is_protocol_given_; }
 
   // NodeRuntime.
-  void pause(Duration time) override { std::this_thread::sleep_for(time); }
+  /// An executor of the user may have other work, so it gets no pauses.
+  void pause(Duration time) override {
+    if (!is_background_given_) std::this_thread::sleep_for(time);
+  }
   [[nodiscard]] const asio::any_io_executor& executor_for_user() override;
   [[nodiscard]] bool is_needed_here() const override;
   void shut_down() override;
@@ -49,6 +52,7 @@ class AsioRuntime final : public NodeRuntime {
   // First, because the lanes and the timer use it to the end. Null if the user has given all executors.
   const std::shared_ptr<threads::ThreadPool> pool_;
   const bool is_protocol_given_;
+  const bool is_background_given_;
   const bool is_any_given_;
   std::once_flag executor_shared_;
   std::optional<threads::ThreadPool::Unwatched> work_of_user_;  // from the first call of executor_for_user() on

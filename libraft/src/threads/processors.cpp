@@ -49,4 +49,9 @@ std::size_t usable_processors() {
   return std::min(count, cpu_quota());
 }
 
+std::size_t usable_descriptors() {
+  const long limit = ::sysconf(_SC_OPEN_MAX);
+  return limit > 0 ? static_cast<std::size_t>(limit) : SIZE_MAX;
+}
+
 }  // namespace libraft::threads

@@ -15,5 +15,7 @@ namespace libraft::threads {
 /// Returns the lowest CPU quota of the control groups of this process, rounded up to whole processors, or SIZE_MAX.
 /// `root` stands before /proc and /sys.
 [[nodiscard]] LIBRAFT_EXPORT std::size_t cpu_quota(const std::string& root = {});
+/// Returns how many files and sockets the process may have open.
+[[nodiscard]] std::size_t usable_descriptors();
 
 }  // namespace libraft::threads

@@ -1,6 +1,7 @@
 // Hosts with many workers and several folders.
 #include <libraft/group_host.hpp>
 #include <libraft/storage/posix_file_system.hpp>
+#include <libraft/testkit/fault_file_system.hpp>
 
 #include "support/catch.hpp"
 #include "support/certificates.hpp"
@@ -116,7 +117,7 @@ TEST_CASE_METHOD(SpreadHost, "a host takes no missing folder for a new one") {
   swapped.folder = folder / "b";
   CHECK_THAT(refusal_of(swapped), contains_text("is one of the `more_folders`"));
 
-  const std::string lost = GENERATE("1", "b");
+  const std::string lost = GENERATE("1", "b", "1/log", "b/log");
   std::filesystem::rename(folder / lost, folder / "unmounted");
   HostSetup setup = setup_with({"b"});
   CHECK_THAT(refusal_of(setup), contains_text("set `cluster_exists`"));
@@ -133,10 +134,43 @@ TEST_CASE_METHOD(SpreadHost, "a host takes no missing folder for a new one") {
   }
 }
 
-TEST_CASE_METHOD(SpreadHost, "a host refuses a group that two of its folders have") {
+TEST_CASE_METHOD(SpreadHost, "a further folder without groups shows that the first one is missing") {
+  REQUIRE_FALSE(start(setup_with({})).create(range(1, 2)));
+  running = {};
+  start(setup_with({"b"}));
+  running = {};
+  std::filesystem::rename(folder / "1", folder / "unmounted");
+  CHECK_THAT(refusal_of(setup_with({"b"})), contains_text("does not know the folder"));
+}
+
+TEST_CASE_METHOD(SpreadHost, "a host refuses a copy of a folder, and a group that two folders have") {
+  constexpr auto kAll = std::filesystem::copy_options::recursive;
   fill();
-  std::filesystem::copy(folder / "b", folder / "copy", std::filesystem::copy_options::recursive);
-  CHECK_THAT(refusal_of(setup_with({"b", "copy"})), contains_text("group 2 is in both"));
+  std::filesystem::copy(folder / "b", folder / "copy", kAll);
+  CHECK_THAT(refusal_of(setup_with({"b", "copy"})), contains_text("are the same folder, or copies"));
+  start(setup_with({"b", "c"}));
+  running = {};
+  std::filesystem::remove_all(folder / "c/log");
+  std::filesystem::copy(folder / "b/log", folder / "c/log", kAll);
+  CHECK_THAT(refusal_of(setup_with({"b", "c"})), contains_text("group 2 is in both"));
+}
+
+TEST_CASE_METHOD(SpreadHost, "a host starts after a power failure at any call of adding a folder") {
+  for (std::uint64_t call = 1;; ++call) {
+    CAPTURE(call);
+    testkit::FaultFileSystem files;
+    HostSetup setup = setup_with({"b", "c"});
+    setup.adjust_log = [&files](SharedLogOptions& log) {
+      log.files = &files;
+      log.segment_bytes = 32u << 10;
+    };
+    files.power_off_at(call);
+    if (start_host(setup)) break;
+    files.crash(call);
+    std::string reason;
+    CHECK(start_host(setup, &reason));
+    CHECK(reason.empty());
+  }
 }
 
 }  // namespace libraft::test::hosts

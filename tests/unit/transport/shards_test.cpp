@@ -63,14 +63,19 @@ TEST_CASE("a shard without groups tells its visitors that the other shards are c
   CHECK(group.has_learnt({kReached, kLost, kReached}));
 }
 
-TEST_CASE("the shards of an endpoint log an outage once, and share the limit of connections") {
+TEST_CASE("the shards of an endpoint log an outage once, and count as one node toward the limit of a peer") {
   SharedHost first(1, {}, 4);
   std::deque<SharedGroup> groups;
   for (std::uint64_t group = 1; group <= 4; ++group) groups.emplace_back(first, GroupId{group}, NodeId{2});
   REQUIRE(std::all_of(groups.begin(), groups.end(), [](SharedGroup& group) { return group.learns(kLost); }));
   REQUIRE(first.logs("cannot be reached"));
   CHECK(first.logger->sink.told().lines_with("cannot be reached") == 1);
-  const SharedHost second(2, {.incoming_connections_max = 7}, 4);
+  SharedHost second(2, {.incoming_connections_max = 2}, 3);
+  std::deque<SharedGroup> there;
+  for (std::uint64_t group = 1; group <= 4; ++group) there.emplace_back(second, GroupId{group}, NodeId{1});
+  CHECK(std::all_of(groups.begin(), groups.end(), [](SharedGroup& group) { return group.learns(kReached); }));
+  SharedHost third(3);
+  const SharedGroup refused(third, {1}, {2});
   CHECK(second.logs("`incoming_connections_max` connections are in use"));
 }
 

@@ -155,6 +155,7 @@ void Connection::on_hello(const Hello& hello) {
   held_.clear();
   flush();
   owner_.on_open(*this);
+  if (is_closed_) return;
   if (shared_.multiplexer != nullptr) shared_.multiplexer->on_open(*this);
   if (shared_.options.on_greeting) shared_.options.on_greeting(peer_, hello.greeting);
 }

@@ -12,7 +12,7 @@ Network::Network(Shared& shared)
             [this](NodeId visitor) {
               if (const auto peer = peers_.find(visitor); peer != peers_.end()) peer->second->hurry();
             },
-            {}) {}
+            {.visitors = std::make_shared<Visitors>(shared.options.incoming_connections_max, false)}) {}
 
 void Network::close() {
   peers_.clear();

@@ -16,6 +16,7 @@ namespace {
 constexpr std::size_t kRefusalsMax = 1000;
 /// If the process has no more file descriptors, for example.
 constexpr std::chrono::milliseconds kAcceptPause{100};
+constexpr const char* kNoRoom = "`incoming_connections_max` connections are in use";
 
 /// Returns true if the message takes the connection of its request, as long as that is open.
 bool follows_request(const Message& message, Connection* own) {
@@ -133,7 +134,7 @@ void Port::take(Tcp::socket socket) {
   const std::uint64_t number = last_number_ += sharing_.count;
   if (!make_room(number)) {
     std::error_code ignored;
-    return log_refusal(socket.remote_endpoint(ignored), {}, "`incoming_connections_max` connections are in use");
+    return log_refusal(socket.remote_endpoint(ignored), {}, kNoRoom);
   }
   const auto connection = std::make_shared<Connection>(shared_, *this, NodeId{}, number);
   incoming_.emplace(number, connection);
@@ -143,14 +144,13 @@ void Port::take(Tcp::socket socket) {
 /// Makes room for one more connection, at the expense of one that has not said who it is. Returns false if there is
 /// none.
 bool Port::make_room(std::uint64_t number) {
-  const std::size_t count_max = shared_.options.incoming_connections_max;
-  if (sharing_.visitors->add(number, count_max)) return true;
+  if (sharing_.visitors->add(number)) return true;
   const auto silent =
       std::find_if(incoming_.begin(), incoming_.end(), [](const auto& item) { return !item.second->is_open(); });
   if (silent == incoming_.end()) return false;
   silent->second->close();
   forget(silent->first);
-  return sharing_.visitors->add(number, count_max);
+  return sharing_.visitors->add(number);
 }
 
 void Port::forget(std::uint64_t number) {
@@ -159,24 +159,24 @@ void Port::forget(std::uint64_t number) {
 }
 
 void Port::on_open(Connection& connection) {
+  const auto [is_admitted, other] = sharing_.visitors->identify(connection.number(), connection.peer(),
+                                                                connection.incarnation(), connection.remote());
+  if (!is_admitted) return connection.end({kNoRoom, true});
   const asio::ip::address address = connection.remote().address();
   std::erase_if(refusals_, [&](const auto& refusal) { return refusal.first == address; });
-  log_second_disk(connection);
+  if (other) log_second_disk(connection, *other);
   on_visit_(connection.peer());
 }
 
 /// A copy of a member may run elsewhere. The node ignores one of the two, and the user needs to find both. Says so for
 /// the first connection of a disk only.
-void Port::log_second_disk(const Connection& connection) {
-  const std::optional<Tcp::endpoint> other = sharing_.visitors->identify(connection.number(), connection.peer(),
-                                                                         connection.incarnation(), connection.remote());
-  if (!other) return;
+void Port::log_second_disk(const Connection& connection, const Tcp::endpoint& other) {
   // A shared endpoint has no disk. Its incarnation stands for its process.
   const char* const what = shared_.multiplexer == nullptr ? " and different disks" : "";
   shared_.sink.log(LogLevel::warning,
                    fmt::format("two nodes with the id {}{} are connected: one from {}, the other from {}. If both run, "
                                "stop one of them",
-                               connection.peer().value, what, to_string(*other), to_string(connection.remote())));
+                               connection.peer().value, what, to_string(other), to_string(connection.remote())));
 }
 
 void Port::on_end(Connection& connection, const Problem& problem) {

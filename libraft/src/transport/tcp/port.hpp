@@ -24,7 +24,7 @@ class Port final : public Connection::Owner {
   struct Sharing {
     std::size_t number = 0;
     std::size_t count = 1;
-    std::shared_ptr<Visitors> visitors = std::make_shared<Visitors>();
+    std::shared_ptr<Visitors> visitors;
     std::function<asio::any_io_executor(std::size_t shard)> executor_of = {};
     std::function<void(std::size_t shard, Tcp::socket socket)> hand_over = {};  ///< has take() called there
   };
@@ -54,7 +54,7 @@ class Port final : public Connection::Owner {
  private:
   [[nodiscard]] bool make_room(std::uint64_t number);
   void forget(std::uint64_t number);
-  void log_second_disk(const Connection& connection);
+  void log_second_disk(const Connection& connection, const Tcp::endpoint& other);
   void log_refusal(const Tcp::endpoint& remote, NodeId peer, const std::string& reason);
 
   void on_open(Connection& connection) override;

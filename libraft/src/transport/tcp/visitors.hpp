@@ -13,42 +13,41 @@
 
 namespace libraft::transport {
 
-/// Thread-safe.
+/// The limit allows each node two connections. A shared endpoint has two for each of its shards, so its further ones do
+/// not count, and neither do some that have not said hello yet. Thread-safe.
 class Visitors {
  public:
-  /// Returns false if there are `count_max` connections already.
-  [[nodiscard]] bool add(std::uint64_t number, std::size_t count_max) {
-    const std::lock_guard lock(mutex_);
-    return visitors_.size() < count_max && visitors_.try_emplace(number).second;
-  }
-  void remove(std::uint64_t number) {
-    const std::lock_guard lock(mutex_);
-    visitors_.erase(number);
-  }
-
-  /// The connection has said hello. If it is the first one of its incarnation, returns the address of a connection with
-  /// the same id and another incarnation.
-  [[nodiscard]] std::optional<Tcp::endpoint> identify(std::uint64_t number, NodeId peer, Incarnation incarnation,
-                                                      const Tcp::endpoint& remote) {
-    const std::lock_guard lock(mutex_);
+  struct Verdict {
+    bool is_admitted = true;
+    /// For the first connection of an incarnation: the address of one with the same id and another incarnation.
     std::optional<Tcp::endpoint> other;
-    bool is_first = true;
-    for (const auto& [each, visitor] : visitors_) {
-      if (visitor.peer != peer) continue;
-      is_first = is_first && visitor.incarnation != incarnation;
-      other = visitor.remote;
-    }
-    visitors_[number] = {peer, incarnation, remote};
-    return is_first ? other : std::nullopt;
-  }
+  };
+
+  Visitors(std::size_t count_max, bool are_sharded)
+      : count_max_(count_max), uncounted_max_(are_sharded ? kUncountedMax : 0) {}
+
+  /// Returns false if there is no room.
+  [[nodiscard]] bool add(std::uint64_t number);
+  void remove(std::uint64_t number);
+  /// The connection has said hello.
+  [[nodiscard]] Verdict identify(std::uint64_t number, NodeId peer, Incarnation incarnation,
+                                 const Tcp::endpoint& remote);
 
  private:
+  /// Of each process, and of those without a hello.
+  static constexpr std::size_t kUncountedMax = 256;
+
   struct Visitor {
     NodeId peer;  ///< zero before its hello
     Incarnation incarnation;
     Tcp::endpoint remote;
   };
 
+  /// Call it with the lock.
+  [[nodiscard]] std::size_t counted() const;
+
+  const std::size_t count_max_;
+  const std::size_t uncounted_max_;
   std::mutex mutex_;
   std::map<std::uint64_t, Visitor> visitors_;  // by mutex_
 };

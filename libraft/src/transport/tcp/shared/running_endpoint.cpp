@@ -22,7 +22,9 @@ void serialize(std::function<Result(Arguments...)>& function, std::mutex& mutex)
 
 RunningEndpoint::RunningEndpoint(const std::vector<std::shared_ptr<threads::Worker>>& workers, const Identity& self,
                                  TcpOptions options, std::shared_ptr<Logger> logger)
-    : self_(self), logger_(std::move(logger)) {
+    : self_(self),
+      logger_(std::move(logger)),
+      visitors_(std::make_shared<Visitors>(options.incoming_connections_max, true)) {
   serialize(options.certificate_name, callback_mutex_);
   serialize(options.on_greeting, callback_mutex_);
   serialize(options.is_name_of, callback_mutex_);

@@ -56,7 +56,7 @@ class RunningEndpoint {
 
   const Identity self_;
   const std::shared_ptr<Logger> logger_;
-  const std::shared_ptr<Visitors> visitors_ = std::make_shared<Visitors>();
+  const std::shared_ptr<Visitors> visitors_;
   Outages outages_;
   std::mutex callback_mutex_;  // the functions of the user run one at a time
   std::mutex log_mutex_;
