@@ -256,7 +256,8 @@ stage_simulate() {
   "$sim" --faults members.address,request.membership,process.crash --seconds 5 --seeds $((count / 4)) --first "$first" \
     --jobs "$jobs" || failed=1
   echo "hosts of several groups"
-  for seed in 1709 2731 7907 8348 9461 851004523 851005315 871006547 891000475 891003176; do # these failed once
+  # These failed once.
+  for seed in 1709 2731 7907 8348 9461 803008401 851004523 851005315 871006547 891000475 891003176; do
     "$sim" --hosts --seed "$seed" --no-shrink || failed=1
   done
   "$sim" --hosts --seeds "$hosts" --first "$first" --jobs "$jobs" || failed=1

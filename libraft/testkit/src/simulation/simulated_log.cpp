@@ -105,6 +105,7 @@ bool SimulatedLog::corrupt(const Corruption& corruption) {
   const LogFile kind = kind_of_log_file(path);
   has_unread_damage_ = has_unread_damage_ || (kind != LogFile::snapshot && kind != LogFile::other);
   has_damaged_segment_ = has_damaged_segment_ || kind == LogFile::segment || kind == LogFile::spare;
+  was_ever_damaged_ = was_ever_damaged_ || has_damaged_segment_;
   if (kind == LogFile::roster) ++counts_.rosters_damaged;
   if (kind != LogFile::mark) return true;
   ++counts_.marks_damaged;
@@ -116,7 +117,10 @@ bool SimulatedLog::corrupt(const Corruption& corruption) {
 }
 
 void SimulatedLog::forget_damage() {
-  has_unread_damage_ = has_damaged_segment_ = is_marked_ = false;
+  // A copy may have a damaged segment that the log had salvaged, but not yet deleted.
+  const auto left = was_ever_damaged_ ? inspect() : InspectedLog{};
+  has_damaged_segment_ = left && left->is_damaged;
+  has_unread_damage_ = is_marked_ = false;
   damaged_marks_.clear();
 }
 

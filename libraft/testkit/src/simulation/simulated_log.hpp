@@ -107,6 +107,7 @@ class SimulatedLog final : private SimulatedRuntime::Host {
   Counts counts_;
   std::string false_salvage_;
   bool has_unread_damage_ = false;
+  bool was_ever_damaged_ = false;
   bool has_damaged_segment_ = false;  // until a start finds the log intact
   bool is_marked_ = false;
   std::uint64_t polled_at_ = 0;                       // the number of file calls at that time
