@@ -46,6 +46,14 @@ TEST_CASE_METHOD(PacedNode,
   CHECK(pause() == 100us);
 }
 
+TEST_CASE_METHOD(PacedNode, "a save pauses longer while its pauses end late, although the writes are fast") {
+  write(1000, 1ms);
+  for (int i = 0; i < 100; ++i) pacing.on_paused(i % 2 == 0 ? 0ms : 2ms);
+  CHECK(pause() == 39ms);
+  for (int i = 0; i < 1000; ++i) pacing.on_paused(50us);
+  CHECK(pause() == 100us);
+}
+
 TEST_CASE_METHOD(PacedNode, "a save makes no pause if it is small, if the log is idle, or if the log grows fast") {
   CHECK(pause() == 0ms);
   write(1, 2ms);
@@ -53,9 +61,9 @@ TEST_CASE_METHOD(PacedNode, "a save makes no pause if it is small, if the log is
   CHECK(pause(1u << 19) == 0ms);
   now += 1s;
   CHECK(pause() == 0ms);
-  write(1, 2ms, kSavedBytes / 10);
+  write(1, 2ms, kSavedBytes / 6);
   CHECK(pause() > 0ms);
-  write(1, 2ms, kSavedBytes / 10);
+  write(1, 2ms, kSavedBytes / 6);
   CHECK(pause() == 0ms);
 }
 

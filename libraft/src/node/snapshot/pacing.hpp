@@ -9,11 +9,10 @@
 
 namespace libraft::node {
 
-/// It times a write from the step that asks for it to the step that learns of its end. That includes the waits for the
-/// disk and for a processor.
+/// The times of writes show whether the disk has room, and pauses that end late show that the processors have none.
 ///
-/// Invariant: a pause never lets the log grow by more than an eighth of what is saved. Protocol lane only, except
-/// pause_after().
+/// Invariant: a pause never lets the log grow by more than a quarter of what is saved. Protocol lane only, except
+/// the last two functions.
 class LIBRAFT_EXPORT Pacing {
  public:
   void on_write(TimePoint now, PersistId id, std::uint64_t bytes);
@@ -26,6 +25,8 @@ class LIBRAFT_EXPORT Pacing {
 
   /// The save has `worked` since its last pause, and has `saved_bytes` in all.
   [[nodiscard]] Duration pause_after(TimePoint now, Duration worked, std::uint64_t saved_bytes) const;
+  /// A pause has lasted `late` longer than it should.
+  void on_paused(Duration late);
 
  private:
   PersistId timed_;  // zero if no write is timed
@@ -36,7 +37,9 @@ class LIBRAFT_EXPORT Pacing {
 
   mutable std::mutex mutex_;
   // By mutex_:
-  double pause_factor_ = 0;  // the length of a pause, relative to the work before it
+  // The length of a pause, relative to the work before it. The larger one counts.
+  double disk_factor_ = 0;
+  double processor_factor_ = 0;
   std::uint64_t log_bytes_ = 0;
   TimePoint written_at_ = TimePoint::min();
   TimePoint hurries_from_ = kNever;

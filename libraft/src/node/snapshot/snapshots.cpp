@@ -143,8 +143,11 @@ std::error_code Snapshots::write_snapshot(Save& task) {
     const TimePoint now = runtime_.now();
     if (parts_.pause == nullptr || now - worked_since < kWorkMin) return;
     const Duration pause = pacing_.pause_after(now, now - worked_since, saved_bytes);
-    if (pause > Duration::zero() && !task.stop->requested()) (*parts_.pause)(pause);
+    worked_since = now;
+    if (pause == Duration::zero() || task.stop->requested()) return;
+    (*parts_.pause)(pause);
     worked_since = runtime_.now();
+    pacing_.on_paused(worked_since - now - pause);
   };
   const auto [of_storage, error] = save_state(*task.task, *task.stop, *task.finished.writer, meta, after_write);
   if (of_storage) return fail_if_device_is_broken(of_storage);
