@@ -44,8 +44,8 @@ struct HostBudget {
   std::size_t disk_threads = 4;
   /// The maximum number of groups that open their storage and restore their state at the same time.
   ///
-  /// With 32, the threads above always have work, and their writes share a sync.
-  std::size_t starts_max = 32;
+  /// With 128, many of their writes and votes share a sync. Lower it if restores need much memory or many threads.
+  std::size_t starts_max = 128;
   /// The maximum number of groups that campaign at the same time. The others wait, but still vote and follow a leader.
   /// A campaign counts for at most an eighth of an election timeout. Transfers of leadership do not count.
   ///
