@@ -93,6 +93,7 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   void on_written(NodeId node, const WriteBatch& batch, std::error_code error) override;
   void on_published(NodeId node, const SnapshotMeta& meta, const WriteBatch& batch, std::error_code error) override;
   void on_entries_lost(NodeId node, LogIndex first) override;
+  void on_measured(NodeId node) override { space_.on_measured(node); }
   void on_sealed(NodeId node) override { repairs_.on_sealed(node); }
   void on_damaged(NodeId node) override { repairs_.on_damaged(node); }
   void on_garbled(NodeId node) override { repairs_.on_garbled(node); }

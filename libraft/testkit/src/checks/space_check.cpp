@@ -14,7 +14,6 @@ constexpr std::chrono::milliseconds kRetryGapMax{1100};
 
 /// Returns true if the entries behind the snapshot take a large part of the space, and nothing holds a compaction up.
 bool can_compact(const core::State& state) {
-  if (!state.health.trailing_bytes_max) return false;  // a storage that reports no free space only waits
   const core::Snapshots& snapshots = state.snapshots;
   if (!snapshots.newest || snapshots.is_taking || snapshots.incoming || snapshots.is_installing()) return false;
   const LogIndex covered = snapshots.newest->last.index;
@@ -46,7 +45,7 @@ void SpaceCheck::on_written(NodeId node, const WriteBatch& batch, std::error_cod
 
 void SpaceCheck::on_stepped(NodeId node, const Core& core) {
   const auto shortage = shortages_.find(node);
-  if (shortage == shortages_.end() || shortage->second.has_tried) return;
+  if (shortage == shortages_.end() || shortage->second.has_tried || !measuring_.contains(node)) return;
   const core::State& state = core::state_of(core);
   if (!can_compact(state)) shortage->second.wasted = {};
   if (shortage->second.wasted > 2 * kRetryGapMax + 3 * state.options.election_timeout) {

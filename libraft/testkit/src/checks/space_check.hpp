@@ -8,6 +8,7 @@
 #include "simulation/watcher.hpp"
 
 #include <map>
+#include <set>
 
 namespace libraft::testkit {
 
@@ -22,6 +23,7 @@ class SpaceCheck final : public Watcher {
   explicit SpaceCheck(Ledger& ledger) : ledger_(ledger) {}
 
   void on_written(NodeId node, const WriteBatch& batch, std::error_code error) override;
+  void on_measured(NodeId node) override { measuring_.insert(node); }
   void on_stepped(NodeId node, const Core& core) override;
   void on_core_started(NodeId node, const CoreOptions&, const CoreStart&, const CoreStatus&) override {
     shortages_.erase(node);
@@ -36,6 +38,7 @@ class SpaceCheck final : public Watcher {
 
   Ledger& ledger_;
   std::map<NodeId, Shortage> shortages_;
+  std::set<NodeId> measuring_;  // their storages report free space; any other one only waits
 };
 
 }  // namespace libraft::testkit

@@ -116,6 +116,11 @@ class WatchedStorage : public storage::TransparentStorage {
     if (!error && ++idle_tends_ == 2 && is_sound_ && can_seal()) watchers_.on_sealed(node_);
     return error;
   }
+  Result<std::uint64_t> free_bytes() override {
+    const Result<std::uint64_t> free = wrapped().free_bytes();
+    if (free) watchers_.on_measured(node_);
+    return free;
+  }
   Result<Scrubbed> scrub(std::size_t bytes) override {
     const Result<Scrubbed> step = wrapped().scrub(bytes);
     if (step && !step->is_complete) return step;

@@ -67,6 +67,9 @@ class Watchers {
   void on_memo_written(NodeId node, std::string_view memo) const {
     for (Watcher* watcher : list_) watcher->on_memo_written(node, memo);
   }
+  void on_measured(NodeId node) const {
+    for (Watcher* watcher : list_) watcher->on_measured(node);
+  }
   void on_sealed(NodeId node) const {
     for (Watcher* watcher : list_) watcher->on_sealed(node);
   }

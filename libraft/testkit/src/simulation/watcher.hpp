@@ -101,6 +101,7 @@ struct Watcher {
   virtual void on_written(NodeId, const WriteBatch&, std::error_code) {}
   virtual void on_published(NodeId, const SnapshotMeta&, const WriteBatch&, std::error_code) {}
   virtual void on_memo_written(NodeId, [[maybe_unused]] std::string_view memo) {}
+  virtual void on_measured(NodeId) {}  ///< the storage has reported its free space
   /// The storage was idle or was closed without a fault, so it has had the time to record where its log ends.
   virtual void on_sealed(NodeId) {}
   /// Storage::salvage succeeded.
