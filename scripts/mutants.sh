@@ -56,9 +56,12 @@ copy_sources() {
   mv "$work/files.now" "$work/files"
 }
 
+# The files that mutants change are not joined with others, so that a mutant costs the compilation of one file.
 configure() {
-  # Without joined sources, a mutant costs the compilation of one file.
-  local options=(-DCMAKE_CATCH_DISCOVER_TESTS_DISCOVERY_MODE=PRE_TEST -DCMAKE_UNITY_BUILD=OFF)
+  local files options=(-DCMAKE_CATCH_DISCOVER_TESTS_DISCOVERY_MODE=PRE_TEST "-DCMAKE_PROJECT_libraft_INCLUDE=$work/alone.cmake")
+  files=$(all_patches | xargs -d '\n' sed -n 's|^+++ b/\(.*\.cpp\)$|\1|p' | sort -u)
+  echo "cmake_language(DEFER CALL set_source_files_properties $files
+    DIRECTORY libraft PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)" >"$work/alone.cmake"
   ! command -v ccache >/dev/null || options+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
   export CCACHE_BASEDIR=${CCACHE_BASEDIR:-$project_root} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
   export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
