@@ -166,7 +166,7 @@ choose() {
     for id in "${ids[@]}"; do
       found=''
       for patch in "${every[@]}"; do
-        if [ "$(id_of "$patch")" = "$id" ]; then found=$patch; fi
+        if [[ $patch == "$patches/$id"-* ]]; then found=$patch; fi
       done
       [ -n "$found" ] || die "there is no mutant '$id' in tests/mutants"
       chosen+=("$found")
