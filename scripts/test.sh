@@ -107,6 +107,10 @@ run_stage() {
   local name=$1 begin=$SECONDS outcome=passed need
   echo
   echo "=== $name"
+  case "$name" in
+    test-release) begin_early_build ;;
+    build-asan) await_early_build ;;
+  esac
   rm -f "$logs/$name.log" "$logs/$name.xml"
   for need in $(builds_for "$name"); do
     if [ "$(outcome_of "$need")" = FAILED ]; then
@@ -171,6 +175,22 @@ build_programs() {
   build "$1" "${targets[@]}"
 }
 
+# Tests of clusters mostly wait for timers. Meanwhile the sanitized programs are built with the lowest priority. Their own
+# stages then find little left to do, and report any error.
+early_build=''
+begin_early_build() {
+  [[ " ${stages[*]} " == *' test-release '*' build-asan '*' build-tsan '* ]] || return 0
+  set -m # a process group of its own, so that it can be ended as a whole
+  nice -n 19 bash scripts/test.sh --stage build-asan --stage build-tsan >"$logs/early-build.log" 2>&1 </dev/null &
+  early_build=$!
+  set +m
+}
+await_early_build() {
+  [ -z "$early_build" ] || wait "$early_build"
+  early_build=''
+}
+end_early_build() { [ -z "$early_build" ] || kill -- "-$early_build" 2>/dev/null; }
+
 asan_programs='unit_[a-z_]*|conformance|storage_crash|paper|scenario|simulation|sample_[a-z_]*|fuzz_[a-z_]*|raft_[a-z_]*|http_echo'
 stage_build_asan() { build_programs asan "$asan_programs"; }
 
@@ -219,7 +239,8 @@ stage_test_asan() {
 
 # The long tests search crash states in a single thread.
 stage_test_tsan() {
-  run_sanitized tsan "^($tsan_programs):" 'json storage: .*(power failure|at (each|any) call)|a changed byte anywhere'
+  local long='json storage: .*(power failure|at (each|any) call)|a changed byte anywhere'
+  run_sanitized tsan "^($tsan_programs):" "$long|a power failure at any moment of the first start"
 }
 
 # Real clusters of the kvservers with sanitizers. Without --full, a killed leader and a snapshot with each storage and
@@ -327,6 +348,8 @@ explain_failures() {
     lines > 0 && NF > 0 { print; --lines }' "$1" 2>/dev/null
 }
 
+catch_exit
+on_exit end_early_build
 for stage in "${stages[@]}"; do
   run_stage "$stage"
 done
