@@ -34,7 +34,7 @@ BEGIN {
   allow("src:threads", "data interface src:threads src:base asio posix")
   allow("src:runtime", "data interface protocol completion detail node asio src:runtime src:threads src:node src:base fmt")
   allow("src:setup", "data interface node storage transport src:setup src:base fmt posix")
-  allow("src:host", "data interface node host storage transport src:transport src:host src:runtime src:node src:threads src:base fmt asio")
+  allow("src:host", "data interface node host storage transport src:storage src:transport src:host src:runtime src:node src:threads src:base fmt asio")
   allow("src:storage", "data interface codec storage src:storage src:base fmt posix")
   allow("src:transport", "data interface codec transport src:transport src:base fmt posix")
   allow("src:tcp", "data interface codec transport src:transport src:tls src:threads src:codec src:base fmt posix asio openssl")

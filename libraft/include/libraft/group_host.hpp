@@ -131,6 +131,10 @@ struct HostSummary {
   std::size_t elections_waiting = 0;  ///< groups that wait because of HostBudget::elections_max
   std::size_t transfers_waiting = 0;  ///< snapshots that wait because of HostBudget::transfers_max
   std::size_t restores_waiting = 0;   ///< groups that wait because of HostBudget::restores_max
+  /// The address of each host that is a member of any of these groups now. It may differ from HostSetup::members.
+  std::map<NodeId, std::string> hosts = {};
+  /// The folders whose logs have not completed a write for half of NodeOptions::disk_stall_max.
+  std::vector<std::string> stalled_logs = {};
 };
 
 /// A group that may need an operator.
@@ -145,8 +149,8 @@ class GroupHost;
 
 /// Opens the log in HostSetup::folder, begins to listen, and starts the groups that the log has.
 ///
-/// A group that fails while it starts does not fail the host; GroupHost::unhealthy lists it. After any other error, the
-/// host logs a sentence about it, which `reason` receives too.
+/// Returns `errc::identity_mismatch` if a folder belongs to another host. A group that fails while it starts does not
+/// fail the host; GroupHost::unhealthy lists it. The host logs a sentence about an error, which `reason` receives too.
 [[nodiscard]] LIBRAFT_EXPORT Result<std::unique_ptr<GroupHost>> start_host(HostSetup setup,
                                                                            std::string* reason = nullptr);
 
@@ -162,8 +166,8 @@ class GroupHost;
 /// Hosts do not tell each other about groups. Create and remove a group on each of its members.
 ///
 /// **Thread safety.** Any thread may call any function. create(), remove() and stop() block. In an observer or a
-/// handler without an executor, they return `errc::would_deadlock`. Destroy the host on a thread of your own, after all
-/// other calls have returned.
+/// handler without an executor, they return `errc::would_deadlock`. Destroy the host after all other calls have
+/// returned.
 ///
 /// **Ownership.** A node that you hold stays valid after its group is removed and after the host is destroyed. Its
 /// requests then end with `errc::stopped`. It keeps its state machine, the lock of the folder and the port.
@@ -172,6 +176,9 @@ class GroupHost;
 class LIBRAFT_EXPORT GroupHost {
  public:
   /// Stops all groups immediately, as the destructor of RaftNode does. Call stop() first to stop them gracefully.
+  ///
+  /// In an observer, a handler without an executor or a state machine, it returns at once, and another thread stops the
+  /// groups.
   ~GroupHost();
   GroupHost(const GroupHost&) = delete;
   GroupHost& operator=(const GroupHost&) = delete;

@@ -11,7 +11,9 @@
 #include "host/group_table.hpp"
 #include "host/host_summary.hpp"
 #include "host/log_folders.hpp"
+#include "host/log_watch.hpp"
 #include "host/start_window.hpp"
+#include "host/stop_replicas.hpp"
 #include "host/worker_runtime.hpp"
 #include "host/workers.hpp"
 #include "node/budget/shared_budget.hpp"
@@ -29,6 +31,7 @@
 #include <future>
 #include <mutex>
 #include <span>
+#include <thread>
 #include <utility>
 
 namespace libraft {
@@ -86,40 +89,6 @@ std::error_code hand_out(const Outcome& outcome, std::string* reason) {
   return outcome ? outcome->error : std::error_code{};
 }
 
-StopOptions stop_at_once() {
-  StopOptions options;
-  options.transfer_timeout = Duration::zero();
-  options.drain_timeout = Duration::zero();
-  return options;
-}
-
-/// Stops all nodes at the same time, and leaves in `replicas` those that have stopped.
-Outcome stop_replicas(std::vector<Replica>& replicas, const StopOptions& options) {
-  std::vector<std::future<std::error_code>> results;
-  results.reserve(replicas.size());
-  for (const Replica& replica : replicas) {
-    std::promise<std::error_code> result;
-    results.push_back(result.get_future());
-    replica.node->async_stop(options,
-                             [done = std::move(result)](std::error_code error) mutable { done.set_value(error); });
-    // A node ends on its background lane, which must not wait for the long snapshots of other groups.
-    DiskWorkers::lift_limit(*replica.background);
-  }
-  Outcome outcome;
-  std::vector<Replica> stopped;
-  for (std::size_t i = 0; i < replicas.size(); ++i) {
-    if (const std::error_code error = results[i].get()) {
-      keep_first(outcome, Failure{error, fmt::format("group {} cannot stop, because a call of its storage or state "
-                                                     "machine does not return",
-                                                     replicas[i].group.value)});
-    } else {
-      stopped.push_back(std::move(replicas[i]));
-    }
-  }
-  replicas = std::move(stopped);
-  return outcome;
-}
-
 }  // namespace
 }  // namespace hosting
 
@@ -159,6 +128,7 @@ class GroupHost::Impl {
                      fmt::format("the log has {} groups. Raise `groups_max` of the budget, which is {}", groups.size(),
                                  setup.budget.groups_max)};
     }
+    log_watch.start(*log_);
     const auto batch = window_->begin_batch();
     for (const GroupId group : groups) {
       if (Outcome failure = start(group, batch)) return failure;
@@ -229,6 +199,7 @@ class GroupHost::Impl {
     const std::lock_guard lock(stop_mutex_);
     window_->close();
     table->close();
+    log_watch.stop();
     Outcome outcome = drop(table->contents().replicas, options);
     tcp_.reset();
     log_.reset();
@@ -238,6 +209,7 @@ class GroupHost::Impl {
   const HostSetup setup;
   const std::shared_ptr<hosting::GroupTable> table = std::make_shared<hosting::GroupTable>(setup.budget);
   const std::shared_ptr<node::SharedBudget> budget = hosting::shared_budget_of(setup.budget);
+  hosting::LogWatch log_watch{setup.id, table, setup.logger};
 
  private:
   void log(LogLevel level, std::string_view line) const {
@@ -323,12 +295,14 @@ class GroupHost::Impl {
       return std::make_unique<hosting::WorkerRuntime>(workers_.all()[worker], disk_, replica.background);
     };
     const Duration leader_patience = options.core.election_timeout / 2;
+    const Duration stall_max = options.disk_stall_max;
     std::string reason;
     auto node = detail::NodeFactory::create(std::move(options), std::move(components), make_runtime, budget, &reason);
     if (!node) workers_.release(group);
     if (!node) return refuse(node.error(), reason);
     replica.node = *std::move(node);
     table->add(replica);
+    log_watch.add_limit(stall_max);
     if (!window_->start(*replica.node, leader_patience, batch)) return Failure{errc::stopped, "the host has stopped"};
     return {};
   }
@@ -391,7 +365,7 @@ class GroupHost::Impl {
   // Between open() and stop(), only the holders of claims use these:
   std::optional<hosting::FoundedGroups> founded_;
   bool is_opening_ = true;  // the groups that start have data
-  std::unique_ptr<SharedLog> log_;
+  std::unique_ptr<hosting::LogFolders> log_;
   std::unique_ptr<transport::ShardedTcp> tcp_;
 };
 
@@ -419,7 +393,10 @@ Result<std::unique_ptr<GroupHost>> start_host(HostSetup setup, std::string* reas
 }
 
 GroupHost::GroupHost(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
-GroupHost::~GroupHost() = default;
+GroupHost::~GroupHost() {
+  if (!hosting::WorkerRuntime::is_any_needed_here()) return;
+  std::thread([impl = std::move(impl_)]() mutable { impl.reset(); }).detach();
+}
 
 std::error_code GroupHost::create(std::vector<GroupId> groups, CreateOptions options, std::string* reason) {
   const auto work = [&](Impl::Groups claimed) { return impl_->create(claimed, options); };
@@ -457,6 +434,7 @@ HostSummary GroupHost::summary() const {
     hosting::add_status(replica.node->status(), summary);
     hosting::add_metrics(replica.node->metrics(), summary.metrics);
   }
+  summary.stalled_logs = impl_->log_watch.stalled();
   summary.metrics.log_lines_dropped = impl_->setup.logger->lines_dropped();
   return summary;
 }

@@ -40,6 +40,12 @@ NodeId voter_in_turn(GroupId group, const std::vector<Peer>& voters) {
   return ids[(group.value - 1) % ids.size()];
 }
 
+bool lists(const Configuration& first, NodeId id) {
+  const auto is_it = [id](const Peer& peer) { return peer.id == id; };
+  return std::any_of(first.voters.begin(), first.voters.end(), is_it) ||
+         std::any_of(first.learners.begin(), first.learners.end(), is_it);
+}
+
 }  // namespace
 
 std::string problem_of(const HostSetup& setup) {
@@ -96,6 +102,8 @@ NodeOptions options_of(GroupId group, const HostSetup& setup, bool is_founded) {
   if (setup.spreads_leaders && has_voters && !options.preferred_leader) {
     options.preferred_leader = voter_in_turn(group, options.bootstrap->voters);
   }
+  // A host that was added later has the same `adjust` as the first voters.
+  if (options.cluster_exists && options.bootstrap && !lists(*options.bootstrap, setup.id)) options.bootstrap.reset();
   return options;
 }
 

@@ -6,6 +6,18 @@
 #include <array>
 
 namespace libraft::hosting {
+namespace {
+
+void add_hosts(const Status& status, std::map<NodeId, std::string>& hosts) {
+  if (status.is_removed) return;  // it hears of no further change
+  const Configuration& members = status.configuration;
+  for (const auto* peers : {&members.voters, &members.outgoing_voters, &members.learners}) {
+    for (const Peer& peer : *peers) hosts.try_emplace(peer.id, peer.address);
+  }
+  for (const Peer& peer : status.moved) hosts[peer.id] = peer.address;
+}
+
+}  // namespace
 
 std::string problem_of(const Status& status) {
   if (status.failure) return "it has failed: " + status.failure->reason;
@@ -20,14 +32,17 @@ std::string problem_of(const Status& status) {
   for (const PeerProgress& follower : status.progress) {
     // A leader falls asleep before it counts a follower as silent.
     if (!follower.is_active) return fmt::format("node {} does not answer", follower.id.value);
-    if (follower.impairment == Impairment::none) continue;
-    return fmt::format("node {} is impaired: {}", follower.id.value, to_string(follower.impairment));
+    if (follower.impairment != Impairment::none) {
+      return fmt::format("node {} is impaired: {}", follower.id.value, to_string(follower.impairment));
+    }
+    if (follower.is_behind) return fmt::format("node {} lags", follower.id.value);
   }
   return {};
 }
 
 void add_status(const Status& status, HostSummary& summary) {
   ++summary.groups;
+  add_hosts(status, summary.hosts);
   ++summary.states[status.state];
   if (status.state == NodeState::running) ++summary.roles[status.role];
   ++(status.leader ? summary.leaders[*status.leader] : summary.without_leader);

@@ -32,9 +32,10 @@ Failure failure_at(const std::string& path, std::error_code error) {
 }  // namespace
 
 LogFolders::LogFolders(const HostSetup& setup, FileSystem& files, const SharedLogOptions& options)
-    : files_(files), accepts_loss_(setup.cluster_exists) {
-  folders_.push_back({setup.folder, shared_log(setup.folder + "/log", options)});
-  for (const std::string& path : setup.more_folders) folders_.push_back({path, shared_log(path + "/log", options)});
+    : files_(files), cluster_(setup.cluster), self_(setup.id), accepts_loss_(setup.cluster_exists) {
+  using storage::shared::hosted_log;
+  folders_.push_back({setup.folder, hosted_log(setup.folder + "/log", options)});
+  for (const std::string& path : setup.more_folders) folders_.push_back({path, hosted_log(path + "/log", options)});
 }
 
 // The start.
@@ -113,6 +114,7 @@ LogFolders::Outcome LogFolders::open_log(std::size_t number) {
     return Failure{errc::invalid_options,
                    folder.path + " has the groups of another host, or has lost its file folder_id"};
   }
+  if (Outcome failure = check_owner(folder)) return failure;
   folder.groups = groups.size();
   for (const GroupId group : groups) {
     const std::size_t home = homes_.try_emplace(group, number).first->second;
@@ -122,6 +124,18 @@ LogFolders::Outcome LogFolders::open_log(std::size_t number) {
                                folders_[home].path, folder.path)};
   }
   return {};
+}
+
+/// An older release let a host with a wrong id add groups. If some groups are those of this host, only the others fail.
+LogFolders::Outcome LogFolders::check_owner(const Folder& folder) const {
+  const std::vector<Identity> stored = folder.log->identities();
+  const auto is_own = [this](const Identity& each) { return each.cluster == cluster_ && each.node == self_; };
+  if (stored.empty() || std::any_of(stored.begin(), stored.end(), is_own)) return {};
+  return Failure{
+      errc::identity_mismatch,
+      fmt::format("{} belongs to host {} of cluster {:016x}, but this is host {} of cluster {:016x}. Check "
+                  "`id`, `cluster` and `folder`",
+                  folder.path, stored.front().node.value, stored.front().cluster.value, self_.value, cluster_.value)};
 }
 
 /// A new id is first listed as pending. So after a crash, the list knows each id, and demands none that is missing.
@@ -195,6 +209,22 @@ std::error_code LogFolders::remove(GroupId group) {
     --folder.groups;
   }
   return error;
+}
+
+std::map<std::string, Duration> LogFolders::busy_times() const {
+  const std::lock_guard lock(mutex_);
+  std::map<std::string, Duration> times;
+  for (const Folder& folder : folders_) times[folder.path] = folder.log->busy_for();
+  return times;
+}
+
+std::vector<GroupId> LogFolders::groups_in(const std::string& folder) const {
+  const std::lock_guard lock(mutex_);
+  std::vector<GroupId> found;
+  for (const auto& [group, home] : homes_) {
+    if (folders_[home].path == folder) found.push_back(group);
+  }
+  return found;
 }
 
 std::string LogFolders::error_detail() const {

@@ -4,8 +4,9 @@
 // folder has a random id in the file `folder_id`, and the first folder lists these ids in the file `more_folders`.
 #pragma once
 
+#include "storage/shared/shared_log.hpp"
+
 #include <libraft/group_host.hpp>
-#include <libraft/storage/shared_log.hpp>
 
 #include <cstddef>
 #include <map>
@@ -29,6 +30,10 @@ class LogFolders final : public SharedLog {
   [[nodiscard]] std::error_code remove(GroupId group) override;
   [[nodiscard]] std::string error_detail() const override;
 
+  /// Returns HostedLog::busy_for of each folder.
+  [[nodiscard]] std::map<std::string, Duration> busy_times() const;
+  [[nodiscard]] std::vector<GroupId> groups_in(const std::string& folder) const;
+
  private:
   using Outcome = std::optional<Failure>;
   /// The paths of further folders by their ids.
@@ -36,7 +41,7 @@ class LogFolders final : public SharedLog {
 
   struct Folder {
     std::string path;
-    std::unique_ptr<SharedLog> log;
+    std::unique_ptr<storage::shared::HostedLog> log;
     std::string id = {};  ///< empty for the first folder, and for a new one
     std::size_t groups = 0;
   };
@@ -46,11 +51,14 @@ class LogFolders final : public SharedLog {
   /// Returns a sentence for each folder that seems to have lost its data.
   [[nodiscard]] std::vector<std::string> doubts_about(const List& listed) const;
   [[nodiscard]] Outcome open_log(std::size_t number);
+  [[nodiscard]] Outcome check_owner(const Folder& folder) const;
   [[nodiscard]] Outcome write_ids(const List& listed);
   [[nodiscard]] Outcome write_list(const List& list);
   void note(const std::string& sentence);
 
   FileSystem& files_;
+  const ClusterId cluster_;
+  const NodeId self_;
   const bool accepts_loss_;
   mutable std::mutex mutex_;
   // By mutex_:

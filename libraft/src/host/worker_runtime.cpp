@@ -119,6 +119,10 @@ bool WorkerRuntime::is_needed_here() const {
   return ThreadPool::must_not_block() || runtime_of_job == this;
 }
 
+bool WorkerRuntime::is_any_needed_here() {
+  return ThreadPool::must_not_block() || runtime_of_job != nullptr;
+}
+
 void WorkerRuntime::shut_down() {
   const ThreadPool::Blocking blocking;
   if (!std::exchange(is_timer_closed_, true)) {

@@ -25,6 +25,9 @@ class WorkerRuntime final : private threads::Worker::Actor, public runtime::Node
   WorkerRuntime(const WorkerRuntime&) = delete;
   WorkerRuntime& operator=(const WorkerRuntime&) = delete;
 
+  /// Returns true if any group of any host may need the calling thread in order to stop.
+  [[nodiscard]] static bool is_any_needed_here();
+
   // Runtime.
   [[nodiscard]] TimePoint now() const noexcept override { return TimePoint(worker_->now().time_since_epoch()); }
   void post(Job& job) override;

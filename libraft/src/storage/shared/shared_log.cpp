@@ -90,6 +90,20 @@ class SharedLogOnFiles final : public DrivenLog {
     return detail_;
   }
 
+  [[nodiscard]] std::vector<Identity> identities() const override {
+    std::vector<Identity> found;
+    if (const auto log = opened()) {
+      log->journal().inspect([&found](const GroupIndex& index) {
+        for (const auto& [id, group] : index.groups()) found.push_back(group.state.identity);
+      });
+    }
+    return found;
+  }
+  [[nodiscard]] Duration busy_for() const override {
+    const auto log = opened();
+    return log ? log->queue().busy_for() : Duration::zero();
+  }
+
   [[nodiscard]] bool has_work() const override { return log_ && log_->queue().has_work(); }
   [[nodiscard]] std::size_t waiting() const override { return log_ ? log_->queue().waiting() : 0; }
   void take_turn() override {
@@ -160,6 +174,10 @@ Outcome<InspectedLog> inspect_log(const Directory& directory) {
 
 }  // namespace
 
+std::unique_ptr<HostedLog> hosted_log(std::string folder, SharedLogOptions options) {
+  return std::make_unique<SharedLogOnFiles>(std::move(folder), std::move(options));
+}
+
 std::unique_ptr<DrivenLog> driven_log(std::string folder, SharedLogOptions options) {
   options.has_thread = false;
   auto log = std::make_unique<SharedLogOnFiles>(std::move(folder), std::move(options));
@@ -172,7 +190,7 @@ std::unique_ptr<DrivenLog> driven_log(std::string folder, SharedLogOptions optio
 namespace libraft {
 
 std::unique_ptr<SharedLog> shared_log(std::string folder, SharedLogOptions options) {
-  return std::make_unique<storage::shared::SharedLogOnFiles>(std::move(folder), std::move(options));
+  return storage::shared::hosted_log(std::move(folder), std::move(options));
 }
 
 Result<InspectedLog> inspect_shared_log(FileSystem& files, const std::string& folder, std::string& reason) {

@@ -1,4 +1,4 @@
-// DrivenLog: a shared log whose owner takes the turns of the writer thread, as the simulator does in virtual time.
+// What a shared log offers to a host and to the simulator, beyond its public interface.
 #pragma once
 
 #include <libraft/export.hpp>
@@ -7,12 +7,23 @@
 #include <cstddef>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace libraft::storage::shared {
 
-/// Storage::begin_write queues a write until the next turn. A blocking call takes a turn itself. Use it from one
-/// thread.
-struct DrivenLog : SharedLog {
+/// Thread-safe.
+struct HostedLog : SharedLog {
+  /// Returns the identity that is stored for each group, in any order.
+  [[nodiscard]] virtual std::vector<Identity> identities() const = 0;
+  /// Returns how long the present turn of the writer has taken; zero between turns. It never waits for the disk.
+  [[nodiscard]] virtual Duration busy_for() const = 0;
+};
+
+[[nodiscard]] std::unique_ptr<HostedLog> hosted_log(std::string folder, SharedLogOptions options);
+
+/// The owner takes the turns of the writer thread, as the simulator does in virtual time. Storage::begin_write queues a
+/// write until the next turn. A blocking call takes a turn itself. Use it from one thread.
+struct DrivenLog : HostedLog {
   /// Returns true if the writer thread would take a turn now.
   [[nodiscard]] virtual bool has_work() const = 0;
   /// Returns how many writes wait for that turn. Without one, the turn copies records or deletes files.

@@ -21,7 +21,7 @@ Fault WriteQueue::run(Request request) {
   const bool is_first = !std::exchange(is_awaited_, true);
   if ((returning_ != 0 && --returning_ == 0) || (is_first && returning_ == 0)) arrived_.notify_one();
   while (!request.is_done) {
-    if (has_thread_ || is_in_turn_) {
+    if (has_thread_ || in_turn_since_) {
       turned_.wait(lock);
     } else {
       turn(lock);
@@ -70,9 +70,11 @@ void WriteQueue::serve() {
       arrived_.wait(lock, is_woken);
     } else if (!arrived_.wait_for(lock, kIdleAfter, is_woken)) {
       is_asleep_ = false;
+      in_turn_since_ = std::chrono::steady_clock::now();
       lock.unlock();
       commit_.settle();
       lock.lock();
+      in_turn_since_.reset();
     }
   }
 }
@@ -91,13 +93,18 @@ void WriteQueue::stop() {
   arrived_.notify_one();
 }
 
+Duration WriteQueue::busy_for() {
+  const std::lock_guard lock(mutex_);
+  return in_turn_since_ ? std::chrono::steady_clock::now() - *in_turn_since_ : Duration::zero();
+}
+
 void WriteQueue::take_turn() {
   std::unique_lock lock(mutex_);
   turn(lock);
 }
 
 void WriteQueue::turn(std::unique_lock<std::mutex>& lock) {
-  is_in_turn_ = true;
+  in_turn_since_ = std::chrono::steady_clock::now();
   base::with_retries([this] { done_.reserve(waiting_.size() + arrivals_.size()); });  // the turn must not throw
   base::with_retries([this] { waiting_.insert(waiting_.end(), arrivals_.begin(), arrivals_.end()); });
   arrivals_.clear();
@@ -123,7 +130,7 @@ void WriteQueue::turn(std::unique_lock<std::mutex>& lock) {
     if (kind == Request::Kind::format || kind == Request::Kind::memo || kind == Request::Kind::removal) ++returning_;
     done_[i]->is_done = true;
   }
-  is_in_turn_ = false;
+  in_turn_since_.reset();
   if (blocking != 0) turned_.notify_all();
 }
 

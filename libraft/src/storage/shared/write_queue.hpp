@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <functional>
 #include <mutex>
+#include <optional>
 #include <vector>
 
 #include "storage/shared/group_commit.hpp"
@@ -31,6 +32,8 @@ class WriteQueue {
   /// Takes turns until stop() was called and no request is left.
   void serve();
   void stop();
+  /// Returns how long the present turn has taken, or zero.
+  [[nodiscard]] Duration busy_for();
 
   // Instead of a thread, see DrivenLog.
   /// Lets begin() queue requests for take_turn(). Call it before the first request.
@@ -61,7 +64,7 @@ class WriteQueue {
   Request tend_{.is_done = true};
   std::size_t returning_ = 0;  // the threads of the last turn that probably have another group to start or remove
   bool is_awaited_ = false;    // a thread waits for one of `arrivals_`
-  bool is_in_turn_ = false;
+  std::optional<std::chrono::steady_clock::time_point> in_turn_since_;
   bool is_asleep_ = false;  // the thread waits for arrived_
   bool is_stopping_ = false;
 };

@@ -1,0 +1,149 @@
+// What concerns a host as a whole: its id, its log and its end.
+#include <libraft/storage/posix_file_system.hpp>
+
+#include "support/catch.hpp"
+#include "support/hanging_files.hpp"
+#include "support/host_cluster.hpp"
+
+#include <functional>
+#include <future>
+#include <memory>
+
+namespace libraft::test::hosts {
+namespace {
+
+/// Host 1 has two folders on a disk that can hang. Its groups sleep for longer than any test.
+struct HostsWithHangingDisk : HostCluster {
+  HostsWithHangingDisk() {
+    for (const Peer& peer : peers) {
+      HostSetup setup = setup_of(peer.id.value);
+      setup.adjust = [quick = setup.adjust](NodeOptions& options) {
+        quick(options);
+        options.sleep_interval = std::chrono::hours(1);
+        options.disk_stall_max = std::chrono::seconds(2);
+        options.preferred_leader = NodeId{1};
+      };
+      if (peer.id == NodeId{1}) {
+        setup.more_folders = {second};
+        setup.adjust_log = [this](SharedLogOptions& options) { options.files = &files; };
+      }
+      start(std::move(setup));
+    }
+  }
+  ~HostsWithHangingDisk() {
+    files.hang_in({});
+    running = {};
+  }
+  HostsWithHangingDisk(const HostsWithHangingDisk&) = delete;
+  HostsWithHangingDisk& operator=(const HostsWithHangingDisk&) = delete;
+
+  const std::string second = folder / "second";
+  HangingFiles files{posix_file_system()};
+};
+
+/// Calls a function for each command, and another one when it ends.
+struct CallingMachine final : StateMachine {
+  ~CallingMachine() override { on_end(); }
+  void apply(ApplyBatch& batch) override {
+    for ([[maybe_unused]] const AppliedCommand& command : batch) on_command();
+  }
+  std::unique_ptr<SnapshotTask> begin_snapshot() override { return snapshot_of({}); }
+  std::error_code restore(SnapshotReader&) override { return {}; }
+
+  std::function<void()> on_command;
+  std::function<void()> on_end;
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(HostsWithHangingDisk, "a host hands over the quiescent groups of a log that hangs, and only those") {
+  create_on_all(range(1, 6));  // the even ones are in the second folder
+  const auto leads = [this](std::uint64_t group) { return running[2]->group({group})->leader() == NodeId{1}; };
+  REQUIRE(comes_true([&] {
+    HostSummary summary = running[1]->summary();
+    return summary.roles[Role::leader] == 6 && summary.asleep == 6;
+  }));
+
+  files.hang_in(second);
+  running[1]->group({2})->async_propose(Bytes("up"), [](std::error_code, const Applied&) {});
+  CHECK(comes_true([&] { return running[1]->summary().stalled_logs == std::vector{second}; }));
+  CHECK(lines->has("the log in " + second + " has not completed a write for 1 s"));
+  CHECK(comes_true([&] { return !leads(2) && !leads(4) && !leads(6); }));
+  CHECK(count_up(*running[2], 4) == "1");
+  CHECK(comes_true([&] { return leads(1) && leads(3) && leads(5); }));
+
+  files.hang_in({});
+  CHECK(comes_true([&] { return running[1]->summary().stalled_logs.empty(); }));
+  CHECK(count_up(*running[1], 4) == "2");
+}
+
+TEST_CASE_METHOD(HostCluster, "a host refuses the folder of another host or cluster, and changes nothing") {
+  REQUIRE_FALSE(start(setup_alone()).create(range(1, 2)));
+  REQUIRE(count_up(*running[1], 1) == "1");
+  running = {};
+
+  HostSetup other = setup_alone();
+  SECTION("another id") {
+    other.id = other.members[0].id = {2};
+  }
+  SECTION("another cluster") {
+    other.cluster = {5};
+  }
+  other.cluster_exists = GENERATE(false, true);
+  std::string reason;
+  CHECK(start_host(other, &reason).error() == errc::identity_mismatch);
+  CHECK_THAT(reason, contains_text(other.folder + " belongs to host 1 of cluster 0000000000000000, but this is host "));
+  CHECK(count_up(start(setup_alone()), 1) == "2");
+}
+
+TEST_CASE_METHOD(HostCluster,
+                 "a host joins a group whose first voters it is not among, with the options of all hosts") {
+  const auto setup_with_first_voter = [this](std::size_t id) {
+    HostSetup setup = setup_of(id);
+    setup.members.resize(id);
+    setup.adjust = [quick = setup.adjust, first = peers[0]](NodeOptions& options) {
+      quick(options);
+      options.bootstrap.emplace().voters = {first};
+    };
+    return setup;
+  };
+  REQUIRE_FALSE(start(setup_with_first_voter(1)).create({{1}}));
+  REQUIRE(count_up(*running[1], 1) == "1");
+  CHECK(start(setup_with_first_voter(2)).create({{1}}) == errc::invalid_options);
+  REQUIRE_FALSE(running[2]->create({{1}}, {.groups_exist = true}));
+  REQUIRE_FALSE(running[1]->group({1})->change_membership({{peers[0], peers[1]}, {}}));
+  CHECK(running[1]->summary().hosts == std::map<NodeId, std::string>{{{1}, peers[0].address}, {{2}, peers[1].address}});
+
+  running[2].reset();
+  CHECK(count_up(start(setup_with_first_voter(2)), 1) == "2");
+}
+
+TEST_CASE_METHOD(HostCluster, "a handler or a state machine may destroy its host") {
+  const bool is_in_handler = GENERATE(true, false);
+  std::promise<void> released;
+  const auto destroy = [this, is_released = released.get_future().share()] {
+    is_released.wait();
+    running[1].reset();
+  };
+  const auto ended = std::make_shared<std::promise<void>>();
+  std::future<void> has_ended = ended->get_future();
+  HostSetup setup = setup_alone();
+  setup.make_state_machine = [&](GroupId) {
+    auto machine = std::make_unique<CallingMachine>();
+    machine->on_command = is_in_handler ? std::function<void()>([] {}) : destroy;
+    machine->on_end = [ended] { ended->set_value(); };
+    return machine;
+  };
+  REQUIRE_FALSE(start(std::move(setup)).create({{1}}));
+  SubmitOptions options;
+  options.timeout = std::chrono::seconds(60);
+  running[1]->group({1})->async_submit(Bytes("x"), options, [is_in_handler, destroy](std::error_code, const Applied&) {
+    if (is_in_handler) destroy();
+  });
+  released.set_value();
+  REQUIRE(has_ended.wait_for(std::chrono::seconds(60)) == std::future_status::ready);
+  // The thread that ends the host releases its folder last.
+  CHECK(comes_true([&] { return !start_host(setup_alone()).error(); }));
+}
+
+}  // namespace libraft::test::hosts
