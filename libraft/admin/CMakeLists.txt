@@ -1,8 +1,13 @@
 # Pages about a node for administrators, monitoring and tools. They need no server of their own.
 libraft_library(libraft_admin OUTPUT_NAME raft-cpp-admin EXPORT_NAME admin DIRS admin)
-set(live_view ${CMAKE_CURRENT_SOURCE_DIR}/src/admin/live_view.html)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${live_view})
-file(READ ${live_view} LIVE_VIEW)
+# Each file becomes a variable with its name, which the later ones may use.
+foreach(page IN ITEMS page_style.css live_view.html host_view.html)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/admin/${page})
+  file(READ src/admin/${page} text)
+  get_filename_component(name ${page} NAME_WE)
+  string(TOUPPER ${name} name)
+  string(CONFIGURE "${text}" ${name} @ONLY)
+endforeach()
 configure_file(src/admin/live_view.cpp.in live_view.cpp @ONLY)
 target_sources(libraft_admin PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/live_view.cpp)
 target_include_directories(libraft_admin PRIVATE ${PROJECT_SOURCE_DIR}/libraft/http/src)

@@ -1,37 +1,14 @@
-"""kvserver --demo and the live view, in Chromium. If SCREENSHOTS names a folder, pictures of the pages go there."""
-
-import os
-import re
-import shutil
+"""kvserver --demo and the live view, in Chromium."""
 
 import pytest
 
 from harness import fetch, wait_until
+from harness.browser import Page, browser
 
 pytestmark = pytest.mark.serial  # two demos could choose the same ports
 
-CHROMIUM_FLAGS = ["--headless=new", "--disable-gpu", "--force-device-scale-factor=1", "--no-first-run",
-                  "--disable-quic", "--disable-background-networking", "--disable-component-update", "--disable-sync"]
 
-
-class Page:
-    """Reads the page with one script each time, because the page replaces its elements while it updates."""
-
-    def __init__(self, driver):
-        self.driver = driver
-
-    def all(self, selector, attribute="textContent"):
-        return self.driver.execute_script(
-            "return [...document.querySelectorAll(arguments[0])].map(element => element[arguments[1]])",
-            selector, attribute)
-
-    def wait_text(self, selector, pattern):
-        return wait_until(lambda: re.search(pattern, "\n".join(self.all(selector)), re.MULTILINE),
-                          f"{selector} shows {pattern}", interval_s=0.1)
-
-    def wait(self, condition, what):
-        wait_until(condition, f"the page shows {what}", interval_s=0.1)
-
+class DemoPage(Page):
     def leader(self, pattern="n[1-3]"):
         return self.wait_text("#state h1", f"^({pattern}) leads in term")[1]
 
@@ -42,30 +19,11 @@ class Page:
     def click(self, label):
         self.driver.find_element("xpath", f"//button[@aria-label='{label}']").click()
 
-    def save_picture(self, name):
-        if folder := os.environ.get("SCREENSHOTS"):
-            assert self.driver.save_screenshot(f"{folder}/{name}.png")
-
 
 @pytest.fixture
 def page(scratch):
-    # Imported here, so that the other tests can be collected without Selenium.
-    from selenium import webdriver
-    from selenium.webdriver.chrome.service import Service
-
-    # With both paths given, Selenium downloads nothing.
-    chromium, chromedriver = shutil.which("chromium"), shutil.which("chromedriver")
-    assert chromium and chromedriver, "chromium or chromedriver is missing. Install them with: scripts/setup.sh"
-    options = webdriver.ChromeOptions()
-    options.binary_location = chromium
-    for flag in (*CHROMIUM_FLAGS, f"--user-data-dir={scratch}/chromium"):
-        options.add_argument(flag)
-    if os.geteuid() == 0:
-        options.add_argument("--no-sandbox")  # Chromium does not start as root otherwise
-    with webdriver.Chrome(service=Service(chromedriver), options=options) as driver:
-        driver.set_window_size(1280, 1330)
-        yield Page(driver)
-        print(*Page(driver).all("body", "innerText"))  # pytest shows this if the test has failed
+    with browser(scratch) as driver:
+        yield DemoPage(driver)
 
 
 @pytest.fixture

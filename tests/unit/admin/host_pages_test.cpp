@@ -4,10 +4,12 @@
 #include "admin/node_json.hpp"
 #include "support/catch.hpp"
 #include "support/certificates.hpp"
+#include "support/hanging_files.hpp"
 #include "support/host_cluster.hpp"
 #include "support/raw_client.hpp"
 
 #include <libraft/http/json.hpp>
+#include <libraft/storage/posix_file_system.hpp>
 
 #include <stdexcept>
 
@@ -55,6 +57,19 @@ TEST_CASE_METHOD(HostWithPages, "a host lists the progress of its replicas, and 
   CHECK(pages.respond("GET", "/raft/replicas", "after=x").status == 400);
 }
 
+TEST_CASE_METHOD(HostWithPages, "the overview of a host has all its groups by role and problem, and their changes") {
+  host.group({2})->async_change_membership({{peers[0], peers[1]}, {}}, {}, [](std::error_code) {});
+  REQUIRE(comes_true([&] { return host.group({2})->status().configuration.goal.has_value(); }));
+  const readable::HttpReply reply = pages.respond("GET", "/raft/overview");
+  CHECK_THAT(reply.body, contains_text(R"({"id":"2","raftUrl":"http://)" + peers[1].address + R"("}],)"));
+  CHECK_THAT(reply.body,
+             contains_text(R"("changes":[{"group":"2","newVoters":["2"],"leavingVoters":[]}],"freeBytes":)"));
+  CHECK_THAT(reply.body, contains_text(R"("leads":["1","2"],"follows":["3","4","5"],"changing":["2"],)"));
+  CHECK_THAT(reply.body, contains_text(R"(","groups":["3","4","5"]})"));
+  CHECK_THAT(pages.respond("GET", "/ui").body, contains_text("<title>Raft hosts</title>"));
+  CHECK_THAT(pages.respond("GET", "/ui", "group=1").body, contains_text("<title>Raft cluster</title>"));
+}
+
 TEST_CASE_METHOD(HostCluster, "the logger of a user and the pages get escapes for the control characters of a reason") {
   struct Throwing final : StateMachine {
     void apply(ApplyBatch& batch) override {
@@ -100,6 +115,24 @@ TEST_CASE_METHOD(HostWithPages, "a host is ready while any group has a leader, a
   REQUIRE_FALSE(host.remove(range(1, 2)));
   CHECK(pages.respond("GET", "/readyz").status == 503);
   CHECK(pages.respond("GET", "/livez").status == 200);
+}
+
+TEST_CASE_METHOD(HostCluster, "a host is not ready while its log hangs, although its groups have leaders") {
+  HangingFiles files(posix_file_system());
+  HostSetup setup = setup_alone();
+  setup.adjust = [](NodeOptions& options) { options.disk_stall_max = std::chrono::seconds(1); };
+  setup.adjust_log = [&files](SharedLogOptions& options) { options.files = &files; };
+  const auto host = start_host(setup).value();
+  const HostPages pages(*host);
+  REQUIRE_FALSE(host->create(range(1, 2)));
+  REQUIRE((count_up(*host, 1) == "1" && count_up(*host, 2) == "1"));
+  files.hang_in(setup.folder);
+  host->group({1})->async_propose(Bytes("up"), [](std::error_code, const Applied&) {});
+  CHECK(comes_true([&] { return pages.respond("GET", "/readyz").body.starts_with("[-]log failed: "); }));
+  CHECK_THAT(pages.respond("GET", "/metrics").body, contains_text("\nlibraft_logs_stalled 1\n"));
+  CHECK_THAT(pages.respond("GET", "/raft/groups").body, contains_text(R"("stalledLogs":1)"));
+  files.hang_in({});
+  CHECK(comes_true([&] { return pages.respond("GET", "/readyz").status == 200; }));
 }
 
 TEST_CASE_METHOD(HostWithPages, "the probes of a host and of its groups need no thread and no free connection") {

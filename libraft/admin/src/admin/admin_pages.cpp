@@ -137,12 +137,7 @@ class AdminPages::Impl {
     std::string page(live_view_page());
     constexpr std::string_view kBody = "<body>";
     if (may_change(request)) page.replace(page.find(kBody), kBody.size(), "<body data-changes>");
-    HttpReply reply = text_reply(200, std::move(page));
-    reply.content_type = "text/html; charset=utf-8";
-    reply.headers.emplace_back("Content-Security-Policy",
-                               "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; connect-src "
-                               "*; frame-ancestors 'none'");
-    return reply;
+    return admin::html_reply(std::move(page));
   }
   [[nodiscard]] HttpReply members(const HttpRequest&) const { return changes_.list(); }
   [[nodiscard]] HttpReply add(const HttpRequest& request) const { return changes_.add(request); }

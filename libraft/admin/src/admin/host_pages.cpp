@@ -1,15 +1,14 @@
 #include <libraft/admin/host_pages.hpp>
 
+#include "admin/host_json.hpp"
 #include "admin/labels.hpp"
 #include "admin/metrics_text.hpp"
-#include "admin/node_json.hpp"
 #include "admin/replies.hpp"
 #include "http/blocking.hpp"
 #include "http/query.hpp"
 
-#include <libraft/http/json.hpp>
-
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <map>
 #include <mutex>
@@ -26,26 +25,29 @@ class HostPages::Impl {
 
   static constexpr std::string_view kSummaryPath = "/raft/groups";
   static constexpr std::string_view kReplicasPath = "/raft/replicas";
+  static constexpr std::array kHostPaths{kSummaryPath, kReplicasPath, std::string_view("/raft/overview")};
 
   Impl(GroupHost& host, AdminOptions options) : host_(host), options_(with_logger_of(host, std::move(options))) {}
 
   [[nodiscard]] Reply answer(const Request& request) {
     forget_idle_backups();
     const std::string_view path = request.path;
-    if (path == kReplicasPath) return request.method == "GET" ? replicas_reply(request) : admin::no_page_reply(true);
-    if (path != kSummaryPath && request.query.contains("group")) return answer_for_group(request);
-    if (path != kSummaryPath && !admin::is_probe(path)) {
-      if (!path.starts_with("/raft/") && path != "/ui" && path != "/explain") return admin::no_page_reply(false);
+    if (std::find(kHostPaths.begin(), kHostPaths.end(), path) != kHostPaths.end()) return host_reply(request);
+    if (request.query.contains("group")) return answer_for_group(request);
+    if (path != "/ui" && !admin::is_probe(path)) {
+      if (!path.starts_with("/raft/") && path != "/explain") return admin::no_page_reply(false);
       return readable::error_reply(400, "needs_group", "This node hosts many groups. Name one, as in ?group=1.");
     }
     if (request.method != "GET") return admin::no_page_reply(true);
-    if (path == kSummaryPath) return summary_reply(request);
+    if (path == "/ui") return admin::html_reply(std::string(admin::host_view_page()));
     const HostSummary summary = host_.summary();
     if (path == "/metrics") return admin::metrics_reply(admin::metrics_text(summary, labels_));
     // A restart or a load balancer would hit all groups, so a single one decides nothing.
     const auto are_all = [&summary](std::size_t groups) { return groups == summary.groups && groups != 0; };
     if (path == "/readyz") {
-      return admin::health_reply("readyz", {{"leader", are_all(summary.without_leader) ? "no group knows one" : ""}},
+      return admin::health_reply("readyz",
+                                 {{"log", summary.stalled_logs.empty() ? "" : "a write does not return"},
+                                  {"leader", are_all(summary.without_leader) ? "no group knows one" : ""}},
                                  admin::is_verbose(request));
     }
     const auto failed = summary.states.find(NodeState::failed);
@@ -136,66 +138,16 @@ class HostPages::Impl {
     if (!idle.empty()) readable::try_blocking([&idle] { idle.clear(); });
   }
 
-  [[nodiscard]] Reply summary_reply(const Request& request) const {
+  /// Answers for one of kHostPaths.
+  [[nodiscard]] Reply host_reply(const Request& request) const {
+    if (request.method != "GET") return admin::no_page_reply(true);
     const auto limit = admin::whole_number(request.parameter("limit", "100"));
     const auto after = admin::whole_number(request.parameter("after", "0"));
     if (!limit || !after) return readable::error_reply(400, "bad_query", "The limit and after must be whole numbers.");
-    const HostSummary summary = host_.summary();
-    readable::json::Writer out;
-    out.begin_object().member("nodeId", labels_.text(host_.id())).member("groups", summary.groups);
-    out.member("withoutLeader", summary.without_leader).member("asleep", summary.asleep).key("states").begin_object();
-    for (const auto& [state, groups] : summary.states) out.member(to_string(state), groups);
-    out.end_object().key("roles").begin_object();
-    for (const auto& [role, groups] : summary.roles) out.member(to_string(role), groups);
-    out.end_object().key("leaders").begin_object();
-    for (const auto& [node, groups] : summary.leaders) out.member(labels_.text(node), groups);
-    out.end_object().key("members").begin_array();
-    for (const Peer& member : host_.members()) {
-      out.begin_object().member("id", labels_.text(member.id)).member("raftUrl", options_.url_of(member)).end_object();
-    }
-    const auto unhealthy = summary.unhealthy == 0 ? std::vector<UnhealthyGroup>() : host_.unhealthy();
-    out.end_array().member("unhealthy", unhealthy.size()).key("unhealthyGroups").begin_array();
-    std::uint64_t listed = 0;
-    for (const UnhealthyGroup& each : unhealthy) {
-      if (each.group.value <= *after || listed++ >= *limit) continue;
-      out.begin_object().member("group", each.group.value).bytes("problem", each.problem).end_object();
-    }
-    out.end_array();
-    write_identity(out);
-    out.end_object();
-    return admin::readable_by_pages(readable::json_reply(200, out.take().value_or("{}")));
-  }
-
-  /// Wakes no group.
-  [[nodiscard]] Reply replicas_reply(const Request& request) const {
-    constexpr std::ptrdiff_t kReplicasMax = 1000;  // some hundred kilobytes
-    const auto after = admin::whole_number(request.parameter("after", "0"));
-    if (!after) return readable::error_reply(400, "bad_query", "After must be a whole number.");
-    const std::vector<GroupId> groups = host_.groups();
-    auto group = std::upper_bound(groups.begin(), groups.end(), GroupId{*after});
-    const auto end = group + std::min(kReplicasMax, groups.end() - group);
-    readable::json::Writer out;
-    out.begin_object().key("replicas").begin_array();
-    for (; group != end; ++group) {
-      const std::shared_ptr<RaftNode> node = host_.group(*group);
-      if (!node) continue;
-      out.begin_object().member("group", group->value);
-      admin::write_replica(out, node->status(), labels_, options_.url_of);
-      out.end_object();
-    }
-    out.end_array().member("more", end != groups.end()).end_object();
-    return readable::json_reply(200, out.take().value_or("{}"));
-  }
-
-  /// Hosts often keep the default cluster id. Then only the founder of a common group tells two clusters apart.
-  void write_identity(readable::json::Writer& out) const {
-    for (const GroupId group : host_.groups()) {
-      const std::shared_ptr<RaftNode> node = host_.group(group);
-      const Status status = node ? node->status() : Status();
-      if (status.log_last == LogId{}) continue;
-      out.member("firstGroup", group.value);
-      return admin::write_cluster(out, status);
-    }
+    const admin::HostJson json(host_, labels_, options_.url_of);
+    if (request.path == kReplicasPath) return readable::json_reply(200, json.replicas({*after}));
+    return admin::readable_by_pages(
+        readable::json_reply(200, request.path == kSummaryPath ? json.summary({*after}, *limit) : json.overview()));
   }
 
   GroupHost& host_;
@@ -224,15 +176,17 @@ void HostPages::install(readable::HttpServer& server) const {
     impl->probe(request, std::move(done));
   };
   AdminPages::route_all(server, handler, probe);
-  server.route("GET", std::string(Impl::kSummaryPath), handler);
-  server.allow_read_only("GET", std::string(Impl::kSummaryPath));
-  server.route("GET", std::string(Impl::kReplicasPath), handler);
-  server.allow_read_only("GET", std::string(Impl::kReplicasPath));
+  for (const std::string_view path : Impl::kHostPaths) {
+    server.route("GET", std::string(path), handler);
+    server.allow_read_only("GET", std::string(path));
+  }
 }
 
 Result<std::uint16_t> HostPages::serve(readable::HttpServerOptions options) {
   readable::HttpServer& server = impl_->open_server(std::move(options));
   install(server);
+  server.route("GET", "/", [](const readable::HttpRequest&) { return redirect_to_live_view(); });
+  server.allow_read_only("GET", "/");
   if (const auto error = server.start()) return error;
   return server.port();
 }

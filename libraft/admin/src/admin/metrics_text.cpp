@@ -201,6 +201,7 @@ std::string metrics_text(const HostSummary& summary, const Labels& labels) {
   out.gauge("groups_unhealthy", "Groups that have a problem.", summary.unhealthy);
   out.gauge("groups_without_leader", "Groups that know no leader.", summary.without_leader);
   out.gauge("groups_asleep", "Groups that are idle and sleep.", summary.asleep);
+  out.gauge("logs_stalled", "Logs of this host whose write does not return.", summary.stalled_logs.size());
   out.begin("groups_by_state", "The number of groups in each state.", "gauge");
   for (const NodeState state : {NodeState::created, NodeState::starting, NodeState::running, NodeState::stopping,
                                 NodeState::stopped, NodeState::failed}) {

@@ -16,6 +16,15 @@ HttpReply text_reply(int status, std::string text) {
   return reply;
 }
 
+HttpReply html_reply(std::string page) {
+  HttpReply reply = text_reply(200, std::move(page));
+  reply.content_type = "text/html; charset=utf-8";
+  reply.headers.emplace_back("Content-Security-Policy",
+                             "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; connect-src "
+                             "*; frame-ancestors 'none'");
+  return reply;
+}
+
 HttpReply readable_by_pages(HttpReply reply) {
   reply.headers.emplace_back("Access-Control-Allow-Origin", "*");
   return reply;

@@ -15,6 +15,9 @@
 namespace libraft::admin {
 
 [[nodiscard]] readable::HttpReply text_reply(int status, std::string text);
+/// The page may run its own script and style, and load nothing but data.
+[[nodiscard]] readable::HttpReply html_reply(std::string page);
+[[nodiscard]] std::string_view host_view_page();
 /// Lets pages that come from other servers read the reply, because the live view asks all nodes.
 [[nodiscard]] readable::HttpReply readable_by_pages(readable::HttpReply reply);
 /// Looks like the answers of Kubernetes, because people and tools know them.

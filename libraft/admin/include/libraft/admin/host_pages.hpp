@@ -20,11 +20,12 @@ namespace libraft {
 ///
 /// | page | shows |
 /// |---|---|
+/// | `/ui` | the hosts and a map of all groups, for a browser; it reads `/raft/overview` |
 /// | `/raft/groups` | a summary of all groups, and the unhealthy ones |
 /// | `/raft/replicas` | the progress of each group on this host |
 /// | `/metrics` | sums over all groups for Prometheus, without a series for each group |
 /// | `/livez` | 200 unless all groups have failed |
-/// | `/readyz` | 200 unless all groups lack a leader |
+/// | `/readyz` | 200 unless a log hangs or all groups lack a leader |
 /// | any page of AdminPages, with `?group=7` | the same as for a single node |
 ///
 /// docs/operating/admin_pages.md describes them.

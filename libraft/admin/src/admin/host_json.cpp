@@ -1,0 +1,170 @@
+#include "admin/host_json.hpp"
+
+#include <libraft/http/json.hpp>
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <vector>
+
+namespace libraft::admin {
+namespace {
+
+using HostWriter = readable::json::Writer;
+
+/// The reason of a failure may differ for each group.
+constexpr std::size_t kProblemTextsMax = 100;
+constexpr std::size_t kChangesShownMax = 100;
+
+/// Writes texts, because JavaScript rounds large numbers.
+void write_groups(HostWriter& out, const std::vector<GroupId>& groups) {
+  out.begin_array();
+  for (const GroupId group : groups) out.string(std::to_string(group.value));
+  out.end_array();
+}
+
+void write_problems(HostWriter& out, const std::vector<UnhealthyGroup>& unhealthy) {
+  std::map<std::string, std::vector<GroupId>> groups;
+  for (const UnhealthyGroup& each : unhealthy) {
+    const bool has_room = groups.size() < kProblemTextsMax || groups.contains(each.problem);
+    groups[has_room ? each.problem : "it has another problem"].push_back(each.group);
+  }
+  out.key("problems").begin_array();
+  for (const auto& [problem, having] : groups) {
+    write_groups(out.begin_object().bytes("problem", problem).key("groups"), having);
+    out.end_object();
+  }
+  out.end_array();
+}
+
+std::set<NodeId> ids_in(const std::vector<Peer>& peers) {
+  std::set<NodeId> ids;
+  for (const Peer& peer : peers) ids.insert(peer.id);
+  return ids;
+}
+
+}  // namespace
+
+std::string HostJson::summary(GroupId after, std::uint64_t limit) const {
+  const HostSummary summary = host_.summary();
+  HostWriter out;
+  out.begin_object().member("nodeId", labels_.text(host_.id())).member("groups", summary.groups);
+  out.member("withoutLeader", summary.without_leader).member("asleep", summary.asleep).key("states").begin_object();
+  for (const auto& [state, groups] : summary.states) out.member(to_string(state), groups);
+  out.end_object().key("roles").begin_object();
+  for (const auto& [role, groups] : summary.roles) out.member(to_string(role), groups);
+  out.end_object().key("leaders").begin_object();
+  for (const auto& [node, groups] : summary.leaders) out.member(labels_.text(node), groups);
+  out.end_object();
+  write_hosts(out, summary);
+  const auto unhealthy = summary.unhealthy == 0 ? std::vector<UnhealthyGroup>() : host_.unhealthy();
+  out.member("unhealthy", unhealthy.size()).key("unhealthyGroups").begin_array();
+  std::uint64_t listed = 0;
+  for (const UnhealthyGroup& each : unhealthy) {
+    if (each.group <= after || listed++ >= limit) continue;
+    out.begin_object().member("group", each.group.value).bytes("problem", each.problem).end_object();
+  }
+  out.end_array();
+  write_identity(out);
+  return out.end_object().take().value_or("{}");
+}
+
+std::string HostJson::replicas(GroupId after) const {
+  constexpr std::ptrdiff_t kReplicasMax = 1000;  // some hundred kilobytes
+  const std::vector<GroupId> groups = host_.groups();
+  auto group = std::upper_bound(groups.begin(), groups.end(), after);
+  const auto end = group + std::min(kReplicasMax, groups.end() - group);
+  HostWriter out;
+  out.begin_object().key("replicas").begin_array();
+  for (; group != end; ++group) {
+    const std::shared_ptr<RaftNode> node = host_.group(*group);
+    if (!node) continue;
+    out.begin_object().member("group", group->value);
+    write_replica(out, node->status(), labels_, url_of_);
+    out.end_object();
+  }
+  return out.end_array().member("more", end != groups.end()).end_object().take().value_or("{}");
+}
+
+std::string HostJson::overview() const {
+  const HostSummary summary = host_.summary();
+  HostWriter out;
+  out.begin_object().member("nodeId", labels_.text(host_.id())).member("asleep", summary.asleep);
+  write_hosts(out, summary);
+  std::vector<GroupId> led;
+  std::vector<GroupId> followed;
+  std::vector<GroupId> changing;
+  std::optional<std::uint64_t> free_bytes;
+  out.key("changes").begin_array();
+  for (const GroupId group : host_.groups()) {
+    const std::shared_ptr<RaftNode> node = host_.group(group);
+    if (!node) continue;
+    const Status status = node->status();
+    const bool leads = status.state == NodeState::running && status.role == Role::leader;
+    (leads ? led : followed).push_back(group);
+    if (status.space) free_bytes = std::min(status.space->free_bytes, free_bytes.value_or(UINT64_MAX));
+    if (!leads || (!status.configuration.goal && status.configuration.outgoing_voters.empty())) continue;
+    changing.push_back(group);
+    if (changing.size() <= kChangesShownMax) write_change(out, status);
+  }
+  out.end_array();
+  if (free_bytes) out.member("freeBytes", *free_bytes);
+  write_groups(out.key("leads"), led);
+  write_groups(out.key("follows"), followed);
+  write_groups(out.key("changing"), changing);
+  write_problems(out, summary.unhealthy == 0 ? std::vector<UnhealthyGroup>() : host_.unhealthy());
+  return out.end_object().take().value_or("{}");
+}
+
+/// A host that knows no member of any group can only name those of its setup.
+void HostJson::write_hosts(HostWriter& out, const HostSummary& summary) const {
+  std::map<NodeId, std::string> present = summary.hosts;
+  std::map<NodeId, std::string> others;
+  for (const Peer& member : host_.members()) {
+    const bool is_present = summary.hosts.empty() || member.id == host_.id() || summary.hosts.contains(member.id);
+    (is_present ? present : others).try_emplace(member.id, member.address);
+  }
+  const auto write = [&](const char* name, const std::map<NodeId, std::string>& hosts) {
+    out.key(name).begin_array();
+    for (const auto& [id, address] : hosts) {
+      out.begin_object().member("id", labels_.text(id)).member("raftUrl", url_of_({id, address})).end_object();
+    }
+    out.end_array();
+  };
+  write("members", present);
+  if (!others.empty()) write("otherMembers", others);
+  if (!summary.stalled_logs.empty()) out.member("stalledLogs", summary.stalled_logs.size());
+}
+
+/// Hosts often keep the default cluster id. Then only the founder of a common group tells two clusters apart.
+void HostJson::write_identity(HostWriter& out) const {
+  for (const GroupId group : host_.groups()) {
+    const std::shared_ptr<RaftNode> node = host_.group(group);
+    const Status status = node ? node->status() : Status();
+    if (status.log_last == LogId{}) continue;
+    out.member("firstGroup", group.value);
+    return write_cluster(out, status);
+  }
+}
+
+void HostJson::write_change(HostWriter& out, const Status& status) const {
+  const Configuration& members = status.configuration;
+  const auto before = ids_in(members.outgoing_voters.empty() ? members.voters : members.outgoing_voters);
+  const auto after = ids_in(members.goal ? members.goal->voters : members.voters);
+  const auto write = [&](const char* name, const std::set<NodeId>& all, const std::set<NodeId>& except) {
+    out.key(name).begin_array();
+    for (const NodeId id : all) {
+      if (!except.contains(id)) out.string(labels_.text(id));
+    }
+    out.end_array();
+  };
+  out.begin_object().member("group", std::to_string(status.identity.group.value));
+  write("newVoters", after, before);
+  write("leavingVoters", before, after);
+  out.end_object();
+}
+
+}  // namespace libraft::admin
