@@ -408,6 +408,13 @@ Cluster Cluster::renewed() const {
   return copy;
 }
 
+Cluster Cluster::for_group(std::uint64_t group, std::vector<std::string> urls) const {
+  Cluster copy = renewed();
+  copy.group_ = group;
+  copy.urls_ = std::move(urls);
+  return copy;
+}
+
 Cluster Cluster::with_half_the_time() const {
   Cluster copy = *this;
   copy.deadline_ -= (deadline_ - std::chrono::steady_clock::now()) / 2;

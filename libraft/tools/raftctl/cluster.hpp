@@ -145,6 +145,8 @@ class Cluster {
   [[nodiscard]] bool pause() const;
   /// Returns the same cluster with the whole timeout left.
   [[nodiscard]] Cluster renewed() const;
+  /// Returns one group on the hosts with these URLs, with the whole timeout left.
+  [[nodiscard]] Cluster for_group(std::uint64_t group, std::vector<std::string> urls) const;
   /// Returns the same cluster with half of the time that is left.
   [[nodiscard]] Cluster with_half_the_time() const;
   /// Returns the same cluster with a connection that stays open between requests. Use it and its copies from one

@@ -4,6 +4,7 @@
 #include "cluster.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,18 @@ struct HostView {
 /// unhealthy groups.
 [[nodiscard]] std::vector<HostView> look_at_hosts(const Cluster& cluster, const std::vector<std::string>& urls,
                                                   std::uint64_t limit);
+/// The hosts of a cluster.
+struct Hosts {
+  std::vector<HostView> present;  ///< those that answer, and those that a group lists
+  std::vector<HostView> unknown;  ///< silent hosts that only the setup of a host names; they may have left
+};
+
+/// Follows the members of the groups from the `endpoints` on, of which one must answer. Throws Failure otherwise, and
+/// if a URL leads to another host than expected.
+[[nodiscard]] Hosts find_hosts(const Cluster& cluster, const std::vector<HostView>& endpoints, std::uint64_t limit);
+/// Calls `take` for each element of /raft/replicas. Returns false if the host lacks that page, as before release
+/// 0.11.0.
+bool list_replicas(const Cluster& cluster, const HostView& host, const std::function<void(const json::Value&)>& take);
 /// Throws Failure if two hosts belong to different clusters. Each group has a founder of its own.
 void require_one_cluster(const std::vector<HostView>& hosts);
 /// Throws Failure if another host than `id` has answered.

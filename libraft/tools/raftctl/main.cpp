@@ -4,7 +4,7 @@
 //     changes   the commands add, replace, remove and cancel
 //     backup    the commands backup and verify-backup, with download
 //     wait      the command wait
-//     verify    the command verify
+//     verify    the command verify, with verify_groups for hosts
 //     groups    the command groups
 //     hosts     asks hosts of many groups
 //     output    prints text and JSON

@@ -1,9 +1,11 @@
 // raftctl verify: has the leader compare the replicas, and says what was compared.
 #include "commands.hpp"
 #include "survey.hpp"
+#include "verify_groups.hpp"
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -21,6 +23,12 @@ std::string compared_parts(const json::Value& member, std::uint64_t at) {
 }  // namespace
 
 Report verify(const Cluster& cluster, const Arguments&) {
+  if (!cluster.group()) {
+    const std::vector<HostView> endpoints = look_at_hosts(cluster.with_half_the_time(), cluster.urls(), 0);
+    if (std::any_of(endpoints.begin(), endpoints.end(), [](const HostView& host) { return host.answers(); })) {
+      return verify_groups(cluster, endpoints);
+    }
+  }
   Change request;
   request.path = "/raft/verify";
   const Answer answer = cluster.change(request, checked_survey(cluster).contact);

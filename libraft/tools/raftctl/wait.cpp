@@ -94,21 +94,6 @@ void look_at_nodes(const Cluster& cluster, Round& round) {
   }
 }
 
-/// Returns false if the host does not know the request, as before release 0.11.0.
-bool list_replicas(const Cluster& cluster, const HostView& host, Round& round) {
-  for (std::uint64_t after = 0;;) {
-    const Answer answer = cluster.renewed().send(host.url, "GET", fmt::format("/raft/replicas?after={}", after));
-    if (answer.status == 404 || answer.status == 400) return false;
-    const json::Value page = content_of(answer, host.url);
-    const std::uint64_t before = after;
-    for (const json::Value& each : list_in(page, "replicas")) {
-      after = number_in(each, "group");
-      round.groups[after][host.url] = replica_in(each, "host " + host.id);
-    }
-    if (!is_set_in(page, "more") || after <= before) return true;
-  }
-}
-
 /// Asks an old host for each group that the others have named. Its summary has the problems of all its groups.
 void ask_for_each_group(const Cluster& cluster, const HostView& host, Round& round) {
   const std::uint64_t unhealthy = number_in(host.summary, "unhealthy");
@@ -131,7 +116,11 @@ void look_at_replicas(const Cluster& cluster, std::vector<HostView> found, Round
     };
     for (HostView& host : found) {
       if (!host.answers()) continue;
-      if (!list_replicas(cluster, host, round)) {
+      const auto take = [&](const json::Value& replica) {
+        round.groups[number_in(replica, "group")][host.url] = replica_in(replica, "host " + host.id);
+      };
+      if (number_in(host.summary, "stalledLogs") != 0) round.object(fmt::format("The log of host {} hangs.", host.id));
+      if (!list_replicas(cluster, host, take)) {
         for (const json::Value& member : list_in(host.summary, "members")) ask(text_in(member, "raftUrl"));
         old_hosts.push_back(host);
       }

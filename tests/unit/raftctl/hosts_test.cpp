@@ -74,6 +74,37 @@ TEST_CASE("a replacement in one group of a host is cancelled as a whole") {
         "3 is no longer a member. Keep it running, and remove only group 2 from it.\n");
 }
 
+TEST_CASE("groups asks the present hosts, and not those of the first start") {
+  AdministeredHosts hosts(3);
+  const std::string url = hosts.url_of(1);
+  raftctl::Arguments removal;
+  removal.node = "3";
+  for (const std::uint64_t group : {1u, 2u}) {
+    REQUIRE_THAT(output_of(raftctl::remove, url, group, removal), contains_text("3 is no longer a member"));
+  }
+  hosts.pages[2].reset();
+  const std::string healthy =
+      "All groups are healthy.\nNone of these groups is on host 3, which does not answer at " + hosts.url_of(3) + ".\n";
+  CHECK(comes_true([&] { return output_of(raftctl::show_groups, url, {}).ends_with(healthy); }));
+}
+
+TEST_CASE("groups and verify sum a dead host up in one line") {
+  AdministeredHosts hosts(3);
+  const std::string url = hosts.url_of(1);
+  CHECK(comes_true([&] { return output_of(raftctl::verify, url, {}) == "All members agree in 2 of 2 groups.\n"; }));
+  hosts.pages[2].reset();
+  hosts.running[3].reset();
+  const std::string silent = "Host 3 does not answer at " + hosts.url_of(3) + ".";
+  raftctl::Arguments given;
+  given.limit = GENERATE(0u, 20u);
+  CHECK(comes_true([&] {
+    return output_of(raftctl::show_groups, url, {}, given).ends_with("\n\n" + silent + " 2 groups miss it.\n");
+  }));
+  CHECK(output_of(raftctl::verify, url, {}) ==
+        "Not complete for group 1 and 1 more: Host 3 is down, has failed or lags.\n" + silent +
+            "\nAll members agree in 0 of 2 groups.\n");
+}
+
 TEST_CASE("hosts of two clusters with the same id are told apart") {
   const AdministeredHosts ours(1);
   const AdministeredHosts theirs(1);
