@@ -186,7 +186,9 @@ begin_early_build() {
   set +m
 }
 await_early_build() {
-  [ -z "$early_build" ] || wait "$early_build"
+  [ -n "$early_build" ] || return 0
+  echo "waiting for the builds that began beside test-release; see $logs/early-build.log"
+  wait "$early_build"
   early_build=''
 }
 end_early_build() { [ -z "$early_build" ] || kill -- "-$early_build" 2>/dev/null; }

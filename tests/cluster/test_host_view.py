@@ -2,6 +2,7 @@
 
 import json
 import threading
+from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
@@ -24,6 +25,29 @@ def hosts(shell):
     started = {number: shell.start("sharded", number) for number in (1, 2, 3)}
     wait_until(lambda: fetch("GET", "http://127.0.0.1:8031/ui").status == 200, "the host serves its page")
     return started
+
+
+@pytest.fixture
+def html(hosts):
+    return fetch("GET", "http://127.0.0.1:8031/ui").text
+
+
+@contextmanager
+def pretended_host(pages):
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response(200 if self.path in pages else 404)
+            self.send_header("Content-Type", "text/html" if self.path == "/ui" else "application/json")
+            self.send_header("Access-Control-Allow-Origin", "*")
+            self.end_headers()
+            self.wfile.write(pages.get(self.path, "").encode())
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()
 
 
 def click_on_first_cell(page):
@@ -60,32 +84,29 @@ def test_the_page_of_a_host_follows_the_loss_of_one_host_and_of_the_majority(hos
     page.wait_text("#group p", "^No host has this group.$")
 
 
-def test_the_page_of_a_host_shows_10000_groups_with_their_moves_and_keeps_text_as_text(hosts, page):
-    class Pretender(BaseHTTPRequestHandler):
-        def do_GET(self):
-            is_page = self.path == "/ui"
-            self.send_response(200)
-            self.send_header("Content-Type", "text/html" if is_page else "application/json")
-            self.end_headers()
-            self.wfile.write((html if is_page else json.dumps(overview)).encode())
-
-    html = fetch("GET", "http://127.0.0.1:8031/ui").text
+def test_the_page_of_a_host_shows_10000_groups_with_their_moves_and_keeps_text_as_text(html, page):
     ids = [str(number) for number in (*range(1, 10_000), 2**64 - 1)]
-    with ThreadingHTTPServer(("127.0.0.1", 0), Pretender) as server:
-        url = f"http://127.0.0.1:{server.server_port}"
-        overview = {"nodeId": "<i>a", "members": [{"id": "<i>a", "raftUrl": url}], "stalledLogs": 1,
-                    "leads": ids[:-1], "follows": ids[-1:], "changing": ids[4000:4300],
-                    "changes": [{"group": ids[4000], "newVoters": ["d"], "leavingVoters": ["c"]}],
-                    "problems": [{"problem": "it has failed: <img src=x>", "groups": ids[::97]}]}
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        try:
-            page.driver.get(url + "/ui")
-            page.wait_text("#state h1", "^No leader answers for 1 of 10,000 groups$")
-            page.save_picture("hosts-many")
-        finally:
-            server.shutdown()
+    overview = {"nodeId": "<i>a", "members": [{"id": "<i>a"}], "stalledLogs": 1,
+                "leads": ids[:-1], "follows": ids[-1:], "changing": ids[4000:4300],
+                "changes": [{"group": ids[4000], "newVoters": ["d"], "leavingVoters": ["c"]}],
+                "problems": [{"problem": "it has failed: <img src=x>", "groups": ids[::97]}]}
+    with pretended_host({"/ui": html, "/raft/overview": json.dumps(overview)}) as url:
+        page.driver.get(url + "/ui")
+        page.wait_text("#state h1", "^No leader answers for 1 of 10,000 groups$")
+        page.save_picture("hosts-many")
     assert page.all("#state p") == ["The log of host <i>a hangs. Check its disk."]
     assert page.all("#map li") == ["9,598 healthy", "300 moving", "101 degraded", "1 unavailable"]
     assert page.all("#moves li") == ["Group 4001 moves from c to d.", "And 299 more."]
     assert page.all("#problems li")[0].endswith(" and 96 more: it has failed: <img src=x>.") and not page.all("img")
     assert page.all("canvas", "clientHeight")[0] < 600
+
+
+def test_the_page_of_a_host_reports_no_outage_for_the_groups_that_an_older_release_leads(html, page):
+    summary = {"nodeId": "2", "groups": 2, "roles": {"leader": 1}, "members": []}
+    with pretended_host({"/raft/groups?limit=0": json.dumps(summary)}) as old:
+        overview = {"nodeId": "1", "members": [{"id": "1"}, {"id": "2", "raftUrl": old}], "leads": ["1"],
+                    "follows": ["2"], "changing": [], "changes": [], "problems": []}
+        with pretended_host({"/ui": html, "/raft/overview": json.dumps(overview)}) as url:
+            page.driver.get(url + "/ui")
+            page.wait_text("#hosts tbody tr", "^221unknownolder release")
+            page.wait_text("#state h1", "^2 groups on 2 hosts, all with a leader$")

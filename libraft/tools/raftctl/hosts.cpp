@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <future>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -28,6 +29,94 @@ void require_an_answer(const std::vector<HostView>& endpoints) {
                               "Name the URL of a host that runs with --endpoints or RAFTCTL_ENDPOINTS.");
 }
 
+bool are_of_one_cluster(const HostView& one, const HostView& other) {
+  ClusterIdentity theirs = other.cluster();
+  if (number_in(one.summary, "firstGroup") != number_in(other.summary, "firstGroup")) theirs.founder.clear();
+  return !one.cluster().differs_from(theirs);
+}
+
+/// Invariant: each id is asked for once.
+class HostSearch {
+ public:
+  HostSearch(const Cluster& cluster, std::uint64_t limit) : cluster_(cluster), limit_(limit) {}
+
+  void begin_at(const HostView& endpoint) {
+    if (endpoint.answers() && met_.insert(endpoint.id).second) present_.push_back(endpoint);
+  }
+
+  /// Asks the hosts that the groups of the known ones have. Returns false if there are no new ones.
+  bool follow_members() {
+    const auto asked = ask("members");
+    for (auto [id, host] : asked) {
+      require_id(host, id);
+      if (!host.answers()) host.id = id;
+      present_.push_back(std::move(host));
+    }
+    require_one_cluster(present_);
+    return !asked.empty();
+  }
+
+  /// Asks the hosts that only a setup names. If another host has the address of one, that one has left.
+  bool try_other_members() {
+    const auto asked = ask("otherMembers");
+    for (auto [id, host] : asked) {
+      const auto is_fellow = [&found = host](const HostView& known) { return are_of_one_cluster(found, known); };
+      if (!host.answers()) {
+        host.id = id;
+        silent_.push_back(std::move(host));
+      } else if (host.id == id && std::all_of(present_.begin(), present_.end(), is_fellow)) {
+        present_.push_back(std::move(host));
+      }
+    }
+    return !asked.empty();
+  }
+
+  [[nodiscard]] Hosts result() const {
+    Hosts hosts{present_, {}};
+    const bool have_groups = std::any_of(present_.begin(), present_.end(),
+                                         [](const HostView& host) { return number_in(host.summary, "groups") != 0; });
+    const std::vector<std::string>& named = cluster_.urls();
+    for (const HostView& host : silent_) {
+      const bool is_named = std::find(named.begin(), named.end(), host.url) != named.end();
+      (is_named || !have_groups || listed_.contains(host.id) ? hosts.present : hosts.unknown).push_back(host);
+    }
+    // Shorter ids first, so that numbers are in their order. A host is here twice if others know only its bare id.
+    const auto key = [](const HostView& host) { return std::pair(host.id.size(), host.id); };
+    std::vector<HostView>& all = hosts.present;
+    std::sort(all.begin(), all.end(), [&key](const HostView& a, const HostView& b) { return key(a) < key(b); });
+    const auto is_same = [](const HostView& a, const HostView& b) { return a.id == b.id; };
+    all.erase(std::unique(all.begin(), all.end(), is_same), all.end());
+    return hosts;
+  }
+
+ private:
+  /// Returns the answers of the new hosts in a list of the summaries, by the ids that they should have.
+  std::map<std::string, HostView> ask(std::string_view list) {
+    std::vector<std::string> ids;
+    std::vector<std::string> urls;
+    for (const HostView& host : present_) {
+      for (const json::Value& member : list_in(host.summary, list)) {
+        const std::string id = text_in(member, "id");
+        if (list == "members") listed_.insert(id);
+        if (!met_.insert(id).second) continue;
+        ids.push_back(id);
+        urls.push_back(text_in(member, "raftUrl"));
+      }
+    }
+    std::vector<HostView> found = look_at_hosts(cluster_, urls, limit_);
+    std::map<std::string, HostView> answers;
+    for (std::size_t i = 0; i < ids.size(); ++i) answers[ids[i]] = std::move(found[i]);
+    return answers;
+  }
+
+  const Cluster& cluster_;
+  const std::uint64_t limit_;
+  std::vector<HostView> present_;
+  std::vector<HostView> silent_;  // of the other members
+  std::set<std::string> met_;
+  std::set<std::string> listed_;  // by a group
+};
+
 }  // namespace
 
 std::vector<HostView> look_at_hosts(const Cluster& cluster, const std::vector<std::string>& urls, std::uint64_t limit) {
@@ -43,44 +132,26 @@ std::vector<HostView> look_at_hosts(const Cluster& cluster, const std::vector<st
 Hosts find_hosts(const Cluster& cluster, const std::vector<HostView>& endpoints, std::uint64_t limit) {
   require_an_answer(endpoints);
   require_one_cluster(endpoints);
-  std::vector<HostView> all;
-  std::set<std::string> met;
-  std::set<std::string> listed;
-  for (const HostView& host : endpoints) {
-    if (host.answers() && met.insert(host.id).second) all.push_back(host);
+  HostSearch search(cluster, limit);
+  for (const HostView& host : endpoints) search.begin_at(host);
+  while (search.follow_members() || search.try_other_members()) continue;
+  return search.result();
+}
+
+std::string remarks_on_unknown(const Hosts& hosts) {
+  std::string text;
+  for (const HostView& host : hosts.unknown) {
+    text += fmt::format("None of these groups is on host {}, which does not answer at {}.\n", host.id, host.url);
   }
-  for (std::size_t read = 0; read < all.size();) {
-    std::vector<std::string> ids;
-    std::vector<std::string> urls;
-    for (; read < all.size(); ++read) {
-      for (const json::Value& member : list_in(all[read].summary, "members")) listed.insert(text_in(member, "id"));
-      for (const char* const list : {"members", "otherMembers"}) {
-        for (const json::Value& member : list_in(all[read].summary, list)) {
-          if (!met.insert(text_in(member, "id")).second) continue;
-          ids.push_back(text_in(member, "id"));
-          urls.push_back(text_in(member, "raftUrl"));
-        }
-      }
-    }
-    for (HostView& host : look_at_hosts(cluster, urls, limit)) all.push_back(std::move(host));
-    require_one_cluster(all);
-    for (std::size_t i = 0; i < ids.size(); ++i) {
-      require_id(all[read + i], ids[i]);
-      if (!all[read + i].answers()) all[read + i].id = ids[i];
-    }
+  return text;
+}
+
+void write_unknown(json::Writer& out, const Hosts& hosts) {
+  out.key("unknownHosts").begin_array();
+  for (const HostView& host : hosts.unknown) {
+    out.begin_object().member("id", host.id).member("raftUrl", host.url).end_object();
   }
-  // Shorter ids first, so that numbers are in their order.
-  std::sort(all.begin(), all.end(), [](const HostView& a, const HostView& b) {
-    return std::pair(a.id.size(), a.id) < std::pair(b.id.size(), b.id);
-  });
-  Hosts hosts;
-  for (HostView& host : all) {
-    // The others may know a host only by its bare id.
-    if (!hosts.present.empty() && hosts.present.back().id == host.id) continue;
-    const bool is_present = host.answers() || listed.contains(host.id);
-    (is_present ? hosts.present : hosts.unknown).push_back(std::move(host));
-  }
-  return hosts;
+  out.end_array();
 }
 
 bool list_replicas(const Cluster& cluster, const HostView& host, const std::function<void(const json::Value&)>& take) {
@@ -100,11 +171,9 @@ bool list_replicas(const Cluster& cluster, const HostView& host, const std::func
 void require_one_cluster(const std::vector<HostView>& hosts) {
   for (const HostView& one : hosts) {
     for (const HostView& other : hosts) {
-      ClusterIdentity theirs = other.cluster();
-      if (number_in(one.summary, "firstGroup") != number_in(other.summary, "firstGroup")) theirs.founder.clear();
-      if (!one.cluster().differs_from(theirs)) continue;
+      if (are_of_one_cluster(one, other)) continue;
       throw Failure(kNotDone, fmt::format("The hosts belong to different clusters: {} to {}, and {} to {}.", one.url,
-                                          one.cluster().text(), other.url, theirs.text()));
+                                          one.cluster().text(), other.url, other.cluster().text()));
     }
   }
 }

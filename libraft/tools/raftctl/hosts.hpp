@@ -27,13 +27,16 @@ struct HostView {
                                                   std::uint64_t limit);
 /// The hosts of a cluster.
 struct Hosts {
-  std::vector<HostView> present;  ///< those that answer, and those that a group lists
+  std::vector<HostView> present;  ///< those that answer, and those that a group or the user names
   std::vector<HostView> unknown;  ///< silent hosts that only the setup of a host names; they may have left
 };
 
 /// Follows the members of the groups from the `endpoints` on, of which one must answer. Throws Failure otherwise, and
 /// if a URL leads to another host than expected.
 [[nodiscard]] Hosts find_hosts(const Cluster& cluster, const std::vector<HostView>& endpoints, std::uint64_t limit);
+/// Returns a line for each of Hosts::unknown.
+[[nodiscard]] std::string remarks_on_unknown(const Hosts& hosts);
+void write_unknown(json::Writer& out, const Hosts& hosts);
 /// Calls `take` for each element of /raft/replicas. Returns false if the host lacks that page, as before release
 /// 0.11.0.
 bool list_replicas(const Cluster& cluster, const HostView& host, const std::function<void(const json::Value&)>& take);

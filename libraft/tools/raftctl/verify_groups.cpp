@@ -136,8 +136,10 @@ Report verify_groups(const Cluster& cluster, const std::vector<HostView>& endpoi
     report.text += fmt::format("Host {} does not answer at {}.\n", host.id, host.url);
     if (report.exit_code == kDone) report.exit_code = kUnknown;
   }
+  report.text += remarks_on_unknown(hosts);
   report.text += fmt::format("All members agree in {} of {} groups.\n", agreeing, groups.size());
-  out.end_array().member("agreeing", agreeing).member("ok", report.exit_code == kDone).end_object();
+  write_unknown(out.end_array(), hosts);
+  out.member("agreeing", agreeing).member("ok", report.exit_code == kDone).end_object();
   report.json = out.take().value_or("{}");
   return report;
 }

@@ -82,10 +82,18 @@ TEST_CASE("groups asks the present hosts, and not those of the first start") {
   for (const std::uint64_t group : {1u, 2u}) {
     REQUIRE_THAT(output_of(raftctl::remove, url, group, removal), contains_text("3 is no longer a member"));
   }
+  // A host without groups knows only its setup, whose other hosts may have left too.
+  REQUIRE_FALSE(hosts.running[3]->remove(range(1, 2)));
+  CHECK_THAT(hosts.pages[2]->respond("GET", "/raft/groups").body, contains_text(R"("members":[{"id":"3",)"));
   hosts.pages[2].reset();
   const std::string healthy =
       "All groups are healthy.\nNone of these groups is on host 3, which does not answer at " + hosts.url_of(3) + ".\n";
   CHECK(comes_true([&] { return output_of(raftctl::show_groups, url, {}).ends_with(healthy); }));
+  CHECK_THAT(output_of(raftctl::verify, url, {}), contains_text("None of these groups is on host 3"));
+  // The user expects a host that is an endpoint, and it may have groups of its own.
+  CHECK_THAT(output_of(raftctl::show_groups, url + "," + hosts.url_of(3), {}), contains_text("Host 3 does not answer"));
+  hosts.ports[3] = hosts.ports[2].load();  // another host has taken its address
+  CHECK(comes_true([&] { return output_of(raftctl::show_groups, url, {}).ends_with("All groups are healthy.\n"); }));
 }
 
 TEST_CASE("groups and verify sum a dead host up in one line") {

@@ -1,4 +1,4 @@
-// raftctl wait with hosts that only pretend, for the states that real ones pass quickly.
+// raftctl wait and groups with hosts that only pretend, for the states that real ones pass quickly.
 #include "commands.hpp"
 #include "output.hpp"
 #include "support/catch.hpp"
@@ -53,6 +53,10 @@ class PretendedHosts {
     }
   }
 
+  [[nodiscard]] raftctl::Report groups() const {
+    return raftctl::show_groups({urls_[0] + "," + urls_[1] + "," + urls_[2], std::chrono::seconds(60)}, {});
+  }
+
  private:
   struct Host {
     libraft::readable::HttpServer server{{}};
@@ -101,6 +105,14 @@ TEST_CASE_METHOD(PretendedHosts, "wait finds the hosts through their groups, and
   CHECK(wait() == refusal + "host 1 is changing the members.");
   set(1, R"("state":"candidate")");
   CHECK(wait() == refusal + "no leader answers.");
+}
+
+TEST_CASE_METHOD(PretendedHosts, "groups does not call a host healthy that lacks entries") {
+  CHECK(groups().exit_code == raftctl::kDone);
+  set(3, R"("state":"follower","lastApplied":2)");
+  const raftctl::Report report = groups();
+  CHECK(report.exit_code == raftctl::kNotDone);
+  CHECK(report.text.ends_with("\nHost 3 lags in 1 group.\n"));
 }
 
 TEST_CASE_METHOD(PretendedHosts, "wait does not pass over an endpoint whose groups it cannot see") {

@@ -119,18 +119,19 @@ std::string HostJson::overview() const {
   return out.end_object().take().value_or("{}");
 }
 
-/// A host that knows no member of any group can only name those of its setup.
 void HostJson::write_hosts(HostWriter& out, const HostSummary& summary) const {
   std::map<NodeId, std::string> present = summary.hosts;
   std::map<NodeId, std::string> others;
   for (const Peer& member : host_.members()) {
-    const bool is_present = summary.hosts.empty() || member.id == host_.id() || summary.hosts.contains(member.id);
+    const bool is_present = member.id == host_.id() || summary.hosts.contains(member.id);
     (is_present ? present : others).try_emplace(member.id, member.address);
   }
   const auto write = [&](const char* name, const std::map<NodeId, std::string>& hosts) {
     out.key(name).begin_array();
     for (const auto& [id, address] : hosts) {
-      out.begin_object().member("id", labels_.text(id)).member("raftUrl", url_of_({id, address})).end_object();
+      out.begin_object().member("id", labels_.text(id)).member("raftUrl", url_of_({id, address}));
+      if (labels_.text(id) != std::to_string(id.value)) out.member("number", id.value);  // as in a problem
+      out.end_object();
     }
     out.end_array();
   };
