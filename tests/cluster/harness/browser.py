@@ -46,7 +46,7 @@ def browser(scratch: Path) -> Iterator[Any]:
     # With both paths given, Selenium downloads nothing.
     chromium, chromedriver = shutil.which("chromium"), shutil.which("chromedriver")
     assert chromium and chromedriver, "chromium or chromedriver is missing. Install them with: scripts/setup.sh"
-    options = webdriver.ChromeOptions()
+    options: Any = webdriver.ChromeOptions()  # some releases of Selenium have no types here
     options.binary_location = chromium
     for flag in (*CHROMIUM_FLAGS, f"--user-data-dir={scratch}/chromium"):
         options.add_argument(flag)
