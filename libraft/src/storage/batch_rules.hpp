@@ -34,6 +34,16 @@ inline std::string_view broken_rule(const WriteBatch& batch, LogIndex start, Log
   return {};
 }
 
+/// Returns true if the batch has a joint configuration (§4.3). Like a vote, it counts only with a superblock that names
+/// it: a node that loses it in a torn write would ask only the old voters, and a sole voter nobody.
+inline bool changes_voters(const WriteBatch& batch) {
+  return std::any_of(batch.entries.begin(), batch.entries.end(), [](const Entry& entry) {
+    if (entry.kind != EntryKind::configuration) return false;
+    const auto configuration = decode_configuration(entry.data);
+    return configuration && !configuration->outgoing_voters.empty();
+  });
+}
+
 /// Returns true if a log with this configuration must align its writes. No older release can read the configuration.
 inline bool needs_alignment(const Configuration& configuration) {
   return configuration.versions.cluster >= kAlignedWritesClusterVersion;

@@ -1,5 +1,6 @@
 // The mark: a log that ends before it has lost entries, and nothing else raises that alarm.
 #include "json_storage_fixture.hpp"
+#include "support/joint_entry.hpp"
 #include "support/temporary_directory.hpp"
 
 #include <libraft/storage/posix_file_system.hpp>
@@ -49,6 +50,11 @@ struct MarkedNode : Node {
   std::string two_batches;
   std::string whole;
 };
+
+TEST_CASE_METHOD(MarkedNode, "json storage: the loss of an acknowledged change of the voters is noticed") {
+  REQUIRE_FALSE(write_entries(*storage, {libraft::test::joint_entry({{7}, {1}})}));
+  CHECK(loss_with(whole).last == LogId{{7}, {1}});
+}
 
 TEST_CASE_METHOD(MarkedNode, "json storage: both copies of the mark match the example in docs/internals/formats.md") {
   storage->close();

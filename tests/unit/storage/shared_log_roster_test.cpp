@@ -1,6 +1,7 @@
 // The roster of the shared log has each acknowledged vote, or the log refuses to be salvaged.
 #include "shared_log_survivors.hpp"
 
+#include "support/joint_entry.hpp"
 #include "support/slow_build.hpp"
 
 namespace libraft::test::shared_logs {
@@ -32,6 +33,17 @@ TEST_CASE("the roster of a shared log has each vote and each removal") {
   }
   CHECK(groups.paths_with(".1").size() == 2);
   CHECK(!groups.disk.contents("data/roster.1.1"));
+}
+
+TEST_CASE("the roster of a shared log has each acknowledged change of the voters") {
+  Survivors groups;
+  groups.begin_with_votes();
+  groups.run(1, Do().entry(joint_entry({{2}, {1}})));
+  groups.crash(0);
+  for (const std::string& path : groups.segments()) groups.disk.erase(path);
+  groups.open();
+  const std::vector<IndexRange> both{{{1}, {2}}};
+  CHECK(groups.examine().unreadable.at(1) == both);
 }
 
 TEST_CASE("a crash while the shared log writes its roster leaves one with each acknowledged vote") {

@@ -1,6 +1,7 @@
 // The mark of the durable storage: the log knows where it ended. Also files that are deleted while they are in use.
 #include "base/digest.hpp"
 #include "base/little_endian.hpp"
+#include "support/joint_entry.hpp"
 #include "support/temporary_directory.hpp"
 #include "wal_fixture.hpp"
 
@@ -64,6 +65,15 @@ TEST_CASE("an acknowledged vote survives the loss of the log and of one mark") {
   wal.remove(segment_path(1));
   wal.remove(kMarkPaths[GENERATE(0u, 1u)]);
   CHECK(wal.salvage().damage().state.hard_state == HardState{{4}, NodeId{3}});
+}
+
+TEST_CASE("an acknowledged change of the voters survives the loss of the log") {
+  WalBench wal;
+  wal.run(Do().hard_state(1, NodeId{1}));
+  wal.run(Do().entry(joint_entry({{1}, {1}})));
+  wal.crash();
+  wal.remove(segment_path(1));
+  CHECK(wal.salvage().damage().state.configurations.back().at == LogId{{1}, {1}});
 }
 
 TEST_CASE("a commit costs one sync, and tend() writes the mark only once the log is idle") {

@@ -73,7 +73,7 @@ std::error_code JsonStorage::apply(const WriteBatch& batch) {
   if (const auto error = change(batch)) return error;
   mark_->on_written(batch, log_->extent());
   if (log_->is_removed()) return check_folder();
-  if (!is_milestone) return {};
+  if (!is_milestone && !libraft::storage::changes_voters(batch)) return {};
   // The batch is durable, so it must not end with errc::no_space. tend() records the mark later.
   const auto error = record_mark();
   return error == errc::no_space ? std::error_code{} : error;

@@ -179,6 +179,7 @@ void GroupCommit::add_write(Request& request, const Group& group) {
   needs_manifest_ |= batch.hard_state.has_value();
   needs_manifest_ |= batch.truncate_from.has_value();
   wants_manifest_ |= batch.new_start && batch.new_start->index > last;
+  needs_manifest_ |= changes_voters(batch);
   draft_.add_change({request.group, group.generation}, batch);
 }
 

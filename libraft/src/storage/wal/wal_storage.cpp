@@ -210,15 +210,16 @@ std::error_code WalStorage::write(const WriteBatch& batch) {
   return end_write(rule.empty() ? lock_.explain(append(batch)) : Fault{errc::invalid_argument, std::string(rule)});
 }
 
-/// Most writes need no manifest. It is needed where damage could otherwise hide a vote, a whole segment, or the removal
-/// of entries from the end of the log.
+/// Most writes need no manifest. It is needed where damage could otherwise hide a vote, a change of the voters, a whole
+/// segment, or the removal of entries from the end of the log.
 Fault WalStorage::append(const WriteBatch& batch) {
   const SegmentHead& head = log_->state().head;
   const bool votes = batch.hard_state && *batch.hard_state != head.hard_state;
   const bool cuts = (batch.truncate_from && *batch.truncate_from <= head.last.index) ||
                     (batch.new_start && batch.new_start->index > head.last.index);
   const std::uint64_t segment = log_->writer().end().segment;
-  if (votes) {
+  const bool is_promise = votes || changes_voters(batch);
+  if (is_promise) {
     // Once the batch is in the log, it is too late for errc::no_space.
     if (Fault fault = files_.manifest.reserve(log_->manifest(side_), manifest_growth(batch))) return fault;
   }
@@ -226,10 +227,10 @@ Fault WalStorage::append(const WriteBatch& batch) {
   padding_bytes_ = log_->last_padding_bytes();
   if (!batch.entries.empty()) side_.loss.is_suspected = false;
   if (head.last >= side_.loss.last) side_.loss.last = {};
-  if (!votes && !cuts && log_->writer().end().segment == segment) return {};
+  if (!is_promise && !cuts && log_->writer().end().segment == segment) return {};
   if (Fault lost = lock_.check()) return lost;
   const Fault fault = write_manifest(*log_);
-  return votes ? Fault{final_error(fault.error), fault.detail} : unless_full(fault);  // tend() tries again
+  return is_promise ? Fault{final_error(fault.error), fault.detail} : unless_full(fault);  // tend() tries again
 }
 
 /// The manifest gets all acknowledged entries of a deleted segment, so that a repair knows which ones to fetch.
