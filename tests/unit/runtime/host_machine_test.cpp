@@ -134,7 +134,7 @@ TEST_CASE_METHOD(HostCluster, "a handler or a state machine may destroy its host
     machine->on_end = [ended] { ended->set_value(); };
     return machine;
   };
-  REQUIRE_FALSE(start(std::move(setup)).create({{1}}));
+  REQUIRE_FALSE(start(setup).create({{1}}));
   SubmitOptions options;
   options.timeout = std::chrono::seconds(60);
   running[1]->group({1})->async_submit(Bytes("x"), options, [is_in_handler, destroy](std::error_code, const Applied&) {
