@@ -83,6 +83,9 @@ std::error_code Port::listen(std::string& problem) {
   if (!error) acceptor_.set_option(Tcp::acceptor::reuse_address(true), error);
   if (!error) acceptor_.bind(endpoint, error);
   if (!error) acceptor_.listen(asio::socket_base::max_listen_connections, error);
+  // Without this option, Asio would wait for the next connection after an aborted one.
+  if (!error) acceptor_.set_option(Tcp::acceptor::enable_connection_aborted(true), error);
+  if (!error) acceptor_.non_blocking(true, error);
   if (error) {
     const char* const advice = error == asio::error::address_in_use ? "Stop the other process or choose another port"
                                                                     : "Check that the address belongs to this machine";
@@ -110,28 +113,35 @@ void Port::tend() {
   shared_.guard([this] { shared_.streams->tend(); });
 }
 
+/// It does not use async_accept(), which drops its handler if an allocation fails.
 void Port::accept() {
   if (!acceptor_.is_open()) return;
-  // Connections come in pairs, of which one has most of the work.
-  const std::size_t shard = accepted_ / 2 % sharing_.count;
-  const asio::any_io_executor executor = shard == sharing_.number ? shared_.executor : sharing_.executor_of(shard);
-  acceptor_.async_accept(executor, [this, shard, in_use = shared_.in_use](std::error_code error, Tcp::socket socket) {
-    if (!acceptor_.is_open()) return;
-    if (!error) {
-      is_accept_failing_ = false;
-      ++accepted_;
-      accept();  // first, because an exception must not end it
-      return shared_.guard(
-          [&] { shard == sharing_.number ? take(std::move(socket)) : sharing_.hand_over(shard, std::move(socket)); });
+  bool has_worked = false;
+  shared_.guard([&] { has_worked = accept_waiting(); });
+  const auto again = [this, in_use = shared_.in_use](std::error_code) { accept(); };
+  if (has_worked) return base::with_retries([&] { acceptor_.async_wait(Tcp::acceptor::wait_read, again); });
+  accept_again_.expires_after(kAcceptPause);
+  base::with_retries([&] { accept_again_.async_wait(again); });
+}
+
+bool Port::accept_waiting() {
+  constexpr int kAcceptsOfTurn = 16;  // then the connections have their turn
+  for (int count = 0; count < kAcceptsOfTurn; ++count) {
+    // Connections come in pairs, of which one has most of the work.
+    const std::size_t shard = accepted_ / 2 % sharing_.count;
+    Tcp::socket socket(shard == sharing_.number ? shared_.executor : sharing_.executor_of(shard));
+    std::error_code error;
+    acceptor_.accept(socket, error);
+    if (error == asio::error::would_block || error == asio::error::connection_aborted) return true;
+    if (error && !std::exchange(is_accept_failing_, true)) {
+      shared_.sink.log(LogLevel::error, "cannot accept connections of other nodes: " + error.message());
     }
-    if (!std::exchange(is_accept_failing_, true)) {
-      shared_.guard(
-          [&] { shared_.sink.log(LogLevel::error, "cannot accept connections of other nodes: " + error.message()); });
-    }
-    accept_again_.expires_after(kAcceptPause);
-    base::with_retries(
-        [&] { accept_again_.async_wait([this, in_use = shared_.in_use](std::error_code) { accept(); }); });
-  });
+    if (error) return false;
+    is_accept_failing_ = false;
+    ++accepted_;
+    shard == sharing_.number ? take(std::move(socket)) : sharing_.hand_over(shard, std::move(socket));
+  }
+  return true;
 }
 
 void Port::take(Tcp::socket socket) {

@@ -52,6 +52,8 @@ class Port final : public Connection::Owner {
   [[nodiscard]] std::size_t shard_for(const Message& message, PeerLinks* links) const;
 
  private:
+  /// Returns false if the system refuses a connection, for example without file descriptors.
+  [[nodiscard]] bool accept_waiting();
   [[nodiscard]] bool make_room(std::uint64_t number);
   void forget(std::uint64_t number);
   void log_second_disk(const Connection& connection, const Tcp::endpoint& other);
