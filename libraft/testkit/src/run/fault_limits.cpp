@@ -124,6 +124,8 @@ bool FaultLimits::can_corrupt(NodeId id, std::span<const Corruption> corruptions
   // A shared log needs a mark with a roster, and a memo reaches the mark only later.
   const SimulatedLog* const log = find_log(cluster_.simulation(), id);
   if (log != nullptr && !log->is_marked() && (after.is_lost || after.memo != memo_of(id))) return false;
+  // The survey sees no damage in a file that waits for its next use.
+  if (log != nullptr && log->dooms_a_later_salvage(corruptions)) return false;
   // If the end of the log is not recorded yet, a loss there may look like a torn write, or like nothing at all.
   if (std::max(after.last(), after.loss.last) < disk.log.last()) {
     if (disk.is_sealed && is_further) return false;

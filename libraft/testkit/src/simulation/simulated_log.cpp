@@ -106,6 +106,7 @@ bool SimulatedLog::corrupt(const Corruption& corruption) {
   has_unread_damage_ = has_unread_damage_ || (kind != LogFile::snapshot && kind != LogFile::other);
   has_damaged_segment_ = has_damaged_segment_ || kind == LogFile::segment || kind == LogFile::spare;
   was_ever_damaged_ = was_ever_damaged_ || has_damaged_segment_;
+  damaged_paths_.insert(path);
   if (kind == LogFile::roster) ++counts_.rosters_damaged;
   if (kind != LogFile::mark) return true;
   ++counts_.marks_damaged;
@@ -114,6 +115,14 @@ bool SimulatedLog::corrupt(const Corruption& corruption) {
   if (mark.after != before) mark = {*before, {}, files_.contents(other_mark(path))};
   mark.after = files_.contents(path);
   return true;
+}
+
+bool SimulatedLog::dooms_a_later_salvage(std::span<const Corruption> corruptions) const {
+  std::set<std::string> damaged = damaged_paths_;
+  for (const Corruption& corruption : corruptions) damaged.insert(corruption.path);
+  std::map<LogFile, int> counts;
+  for (const std::string& path : files_.paths()) counts[kind_of_log_file(path)] += damaged.contains(path) ? 1 : 0;
+  return counts[LogFile::roster] >= 2 && counts[LogFile::spare] != 0;
 }
 
 void SimulatedLog::forget_damage() {
