@@ -175,8 +175,8 @@ build_programs() {
   build "$1" "${targets[@]}"
 }
 
-# Tests of clusters mostly wait for timers. Meanwhile the sanitized programs are built with the lowest priority. Their own
-# stages then find little left to do, and report any error.
+# Tests of clusters mostly wait for timers. Meanwhile the sanitized programs are built with the lowest priority. Their
+# own stages then find little left to do, and report any error.
 early_build=''
 begin_early_build() {
   [[ " ${stages[*]} " == *' test-release '*' build-asan '*' build-tsan '* ]] || return 0
@@ -280,7 +280,7 @@ stage_simulate() {
     --jobs "$jobs" || failed=1
   echo "hosts of several groups"
   # These failed once.
-  for seed in 1709 2731 7907 8348 9461 803008401 851004523 851005315 871006547 891000475 891003176; do
+  for seed in 1709 2731 7907 8348 9461 803008401 851004523 851005315 871006547 891000475 891003176 896003703; do
     "$sim" --hosts --seed "$seed" --no-shrink || failed=1
   done
   "$sim" --hosts --seeds "$hosts" --first "$first" --jobs "$jobs" || failed=1

@@ -165,8 +165,8 @@ def test_the_sharded_store_spreads_its_keys_and_leaders_and_survives_kills(shell
     wait_until(lambda: has_all(2), "the other nodes serve all groups")
     report = raftctl("groups", "--limit", 1)
     assert report.returncode == 1 and "Host 1 does not answer at http://127.0.0.1:8031." in report.stdout
-    wait_until(lambda: raftctl("groups").stdout.endswith("8031. 60 groups miss it.\n"), "the dead host takes one line",
-               interval_s=0.1)
+    line = r"\n\nHost 1 does not answer at \S* 60 groups miss it, such as .*: node 1 does not answer.$"
+    wait_until(lambda: re.search(line, raftctl("groups").stdout), "the dead host takes one line", interval_s=0.1)
     service.start(1)
     assert service.running.pop(2).stop() == 0
     service.kill(3)

@@ -44,8 +44,10 @@ class Problems {
       if (host.answers()) continue;
       const std::size_t groups = missing_[host.id].size();
       of_hosts += fmt::format("Host {} does not answer at {}.", host.id, host.url);
-      of_hosts +=
-          groups == 0 ? "\n" : fmt::format(" {} {} it.\n", groups, groups == 1 ? "group misses" : "groups miss");
+      if (groups != 0) of_hosts += fmt::format(" {} {} it", groups, groups == 1 ? "group misses" : "groups miss");
+      // This shows that not only its pages are down.
+      if (examples_.contains(host.id)) of_hosts += ", such as " + examples_.at(host.id);
+      of_hosts += groups == 0 ? "\n" : ".\n";
     }
     return of_hosts + of_groups;
   }
@@ -104,6 +106,8 @@ class Problems {
       const std::string problem = text_in(each, "problem");
       if (const auto dead = dead_.find(problem); dead != dead_.end()) {
         missing_[dead->second].insert(number_in(each, "group"));
+        examples_.try_emplace(dead->second,
+                              fmt::format("group {} on host {}: {}", number_in(each, "group"), host.id, problem));
         ++folded;
       } else if (shown < limit_) {
         text += fmt::format("Group {} on host {}: {}.\n", number_in(each, "group"), host.id, problem);
@@ -124,6 +128,7 @@ class Problems {
   const std::uint64_t limit_;
   std::map<std::string, std::string> dead_;                 // the id of a dead host, by the problem that it causes
   std::map<std::string, std::set<std::uint64_t>> missing_;  // the groups that have a host, by its id
+  std::map<std::string, std::string> examples_;             // the first problem that a dead host causes, by its id
 };
 
 }  // namespace

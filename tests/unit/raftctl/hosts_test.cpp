@@ -106,7 +106,8 @@ TEST_CASE("groups and verify sum a dead host up in one line") {
   raftctl::Arguments given;
   given.limit = GENERATE(0u, 20u);
   CHECK(comes_true([&] {
-    return output_of(raftctl::show_groups, url, {}, given).ends_with("\n\n" + silent + " 2 groups miss it.\n");
+    const std::string line = " 2 groups miss it, such as group 1 on host 1: node 3 does not answer.\n";
+    return output_of(raftctl::show_groups, url, {}, given).ends_with("\n\n" + silent + line);
   }));
   CHECK(output_of(raftctl::verify, url, {}) ==
         "Not complete for group 1 and 1 more: Host 3 is down, has failed or lags.\n" + silent +
