@@ -145,6 +145,7 @@ void add_role(Hasher& hasher, const Named& named) {
     hasher.add(role->leader_incarnation.value);
     hasher.add(role->reads.waiting.size());
     hasher.add(role->reads.asked.size());
+    if (role->is_needed_as_candidate) hasher.add(std::uint64_t{1});
   }
   if (const auto* role = std::get_if<PreCandidate>(&state.role)) add_tally(hasher, named, role->tally);
   if (const auto* role = std::get_if<Candidate>(&state.role)) {

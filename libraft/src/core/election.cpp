@@ -103,11 +103,27 @@ bool has_leader(const Context& context) {
   return std::holds_alternative<Leader>(context.state.role) || is_leader_recent(context);
 }
 
+/// A candidate whose joint configuration a later leader has overwritten needs the vote of a learner with a newer log,
+/// and the voters with older logs may need that of the candidate. Then only the learner can win. So it campaigns
+/// without its own vote, as a removed voter does (§4.2.2), and hands over when it has replaced that configuration.
+void note_refusal(Context& context, LogId candidate_last) {
+  State& state = context.state;
+  auto* const follower = std::get_if<Follower>(&state.role);
+  const std::optional<Membership>& goal = state.configuration().goal;
+  if (follower == nullptr || follower->leader || candidate_last.term >= state.log.last().term) return;
+  if (!goal || find(goal->voters, state.self) == nullptr) return;
+  if (find(state.configuration().learners, state.self) == nullptr) return;
+  follower->is_needed_as_candidate = true;
+  if (state.timers.election == kNever) arm_election(context);
+}
+
 }  // namespace
 
 bool may_campaign(const State& state) {
   if (lacks_founding(state)) return false;
   if (is_voter(state.configuration(), state.disk())) return true;
+  const auto* const follower = std::get_if<Follower>(&state.role);
+  if (follower != nullptr && follower->is_needed_as_candidate) return true;
   // A removal counts when it is committed. Until then, the cluster may need this node to elect a leader (§4.2.2).
   const ConfigurationAt* before = state.configurations.before_newest();
   const bool is_committed = state.configurations.newest().at.index <= state.applying.commit;
@@ -119,7 +135,7 @@ void on_election_timeout(Context& context) {
     if (lacks_founding(context.state) && is_voter(context.state.configuration(), context.state.disk())) {
       context.mark(Mark::cluster_awaited);
     }
-    // Learners and nodes outside the configuration never campaign. Learners do notice that the leader is gone. A node
+    // Learners and nodes outside the configuration do not campaign. Learners do notice that the leader is gone. A node
     // that joins may not have the configuration that added it, so it keeps the leader as the only sign of that.
     if (is_member(context.state.configuration(), context.state.self)) {
       become_follower(context, context.state.term, std::nullopt);
@@ -173,6 +189,7 @@ void on_pre_vote(Context& context, const Routing& route, const PreVote& request)
   const bool removed = was_removed(state, route, request.last);
   reply(context, route, PreVoteReply{state.term, request.term, is_granted && !is_unfit, removed}, Rests::on_term_write);
   if (is_granted && !is_unfit) yield_to_candidate(context);
+  note_refusal(context, request.last);
 }
 
 void on_pre_vote_reply(Context& context, const Routing& route, const PreVoteReply& answer) {
@@ -221,6 +238,7 @@ void on_request_vote(Context& context, const Routing& route, const RequestVote& 
   const bool is_free = is_vote_free(context, route);
   if (!is_free) context.mark(Mark::vote_denied_as_given);
   if (!is_up_to_date(context, request.last)) context.mark(Mark::vote_denied_by_newer_log);
+  note_refusal(context, request.last);
   if (!is_free) wait_for_unknown_candidate(context, route, request);
   if (!is_free || !is_up_to_date(context, request.last)) return deny_vote(context, route, request);
   if (lacks_lost_entries(context, request.last, vote_floor(state))) return deny_vote(context, route, request);

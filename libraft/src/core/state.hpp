@@ -70,6 +70,7 @@ struct Follower {
   ForwardedReads reads;                 ///< empty unless the leader is known
   Incarnation leader_incarnation = {};  ///< zero if unknown
   Incarnation leader_founder = {};      ///< the founder that the leader names; zero if unknown
+  bool is_needed_as_candidate = false;  ///< a learner that has refused a candidate; see note_refusal()
   friend bool operator==(const Follower&, const Follower&) = default;
 };
 

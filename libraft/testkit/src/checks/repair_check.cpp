@@ -106,6 +106,8 @@ void RepairCheck::on_core_started(NodeId node, const CoreOptions&, const CoreSta
   const auto metadata = protocol::decode_metadata(start.recovered.memo);
   knows_handshakes_[node] = metadata && metadata->members.at != LogId{};
   if (disk.incarnation == start.recovered.identity.incarnation) return;
+  // Without its memo, a node first returns to the incarnation of its storage, and then takes a new one.
+  if (start.recovered.memo.empty() && without_memo_.contains(node)) return;
   if (disk.is_old_copy || without_memo_.erase(node) != 0) return;
   report("iS15", node, "the node changes its incarnation, but it did not start from an old copy");
 }

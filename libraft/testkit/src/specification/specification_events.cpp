@@ -25,7 +25,9 @@ void Specification::take(const CoreStep& step, const TimeAdvanced&) {
   // A candidate that is not a voter any more may give up.
   if (after.role == Role::follower && after.term == term_ && (is_unfit || !has_voter(members(), self())))
     role_ = Role::follower;
-  if (!may_campaign() || is_unfit) return;
+  // A learner that a change makes a voter may be the only node that can win, although its vote does not count.
+  const bool is_future_voter = members().goal && lists(members().goal->voters, self().node);
+  if (!(may_campaign() || is_future_voter) || is_unfit) return;
   if (!options_.pre_vote) {
     if (after.term != term_ && after.role == Role::candidate) campaign();
     return;
