@@ -18,6 +18,11 @@ inline constexpr unsigned kBumpIndexBits = 14;
 /// The lowest term of a new cluster, and the distance to the old one if the clock is of no use: 2^40 indexes.
 inline constexpr std::uint64_t kBumpTerms = std::uint64_t{1} << 26;
 
+/// Returns true if only a restored or recovered cluster reaches this index.
+[[nodiscard]] constexpr bool is_bumped(LogIndex index) {
+  return index.value >= kBumpTerms << kBumpIndexBits;
+}
+
 /// Returns the start of a cluster whose predecessor is known to have reached the index and the term of `known`.
 ///
 /// The data cannot tell how often they were restored before, so the start follows the clock: 256 terms and 2^22 indexes

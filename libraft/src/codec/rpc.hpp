@@ -211,10 +211,26 @@ struct CheckpointOffer {
   friend bool operator==(const CheckpointOffer&, const CheckpointOffer&) = default;
 };
 
-/// Up to CheckpointOffer, the position of an alternative is its kind on the wire.
+// Other ways than the usual ones.
+
+/// Asks to pass a message on to its receiver, or hands it over.
+struct Relayed {
+  Message message;
+
+  friend bool operator==(const Relayed&, const Relayed&) = default;
+};
+
+/// Answers the Handshake of another cluster: that of the sender began with a recovery or a restore.
+struct Recovered {
+  LogIndex commit;  ///< above each index that an earlier cluster can reach
+
+  friend bool operator==(const Recovered&, const Recovered&) = default;
+};
+
+/// Up to Recovered, the position of an alternative is its kind on the wire.
 using Body = std::variant<Declined, Handshake, EntriesWanted, EntriesOffer, SnapshotWanted, SnapshotPart,
                           AddressesWanted, AddressesInUse, Forwarded, ForwardResult, JoinWanted, JoinReply,
-                          CheckpointWanted, CheckpointOffer, Probe, ProbeReply>;
+                          CheckpointWanted, CheckpointOffer, Relayed, Recovered, Probe, ProbeReply>;
 
 /// A request or a reply. Each request that is not attached gets exactly one reply.
 struct Rpc {

@@ -96,6 +96,14 @@ void fields(auto& io, MaybeConst<CheckpointOffer> auto& offer) {
   if (io.presence(checkpoint.digest)) io.fixed(*checkpoint.digest);
 }
 
+void fields(auto& io, MaybeConst<Relayed> auto& relayed) {
+  io.nested(relayed.message, &decode_message);
+}
+
+void fields(auto& io, MaybeConst<Recovered> auto& recovered) {
+  io.varint(recovered.commit.value);
+}
+
 Bytes to_note(const Body& note) {
   std::string bytes;
   Encoder io{Writer(bytes)};

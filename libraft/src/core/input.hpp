@@ -64,12 +64,17 @@ struct RpcReceived {
 struct RoundEnded {
   bool is_busy = false;  ///< another part of the node waits for a peer or for the timers of the core
 };
+/// Replaces Policy::preferred_leader. A quiescent leader follows it when it next wakes.
+struct PreferenceChanged {
+  NodeId leader;
+};
 /// The node gives this core up. Its transport may go on, so the peers get no other sign of that.
 struct Closing {};
 
 /// An input without Effects. Of CoreStatus, it can change only `health`.
-using Notice = std::variant<HealthChanged, PeerRepairing, CommitAwaited, SnapshotOffered, SnapshotCostChanged,
-                            SnapshotPermitted, CampaignPermitted, VotersAnswered, RpcReceived, RoundEnded, Closing>;
+using Notice =
+    std::variant<HealthChanged, PeerRepairing, CommitAwaited, SnapshotOffered, SnapshotCostChanged, SnapshotPermitted,
+                 CampaignPermitted, VotersAnswered, RpcReceived, RoundEnded, PreferenceChanged, Closing>;
 using Input = std::variant<Event, Notice>;
 
 /// What a step wants beyond its Effects.

@@ -54,6 +54,12 @@ void on_notice(Context& context, const Notice& notice) {
                  [&](const VotersAnswered&) { on_voters_answered(context); },
                  [&](const RpcReceived& rpc) { on_rpc_received(context, rpc); },
                  [&](const RoundEnded& round) { on_round_ended(context, round); },
+                 [&](const PreferenceChanged& change) {
+                   if (state.policy.preferred_leader == change.leader) return;
+                   state.policy.preferred_leader = change.leader;
+                   state.preference = {};
+                   if (context.leader() != nullptr) context.leader()->handover_at = kNever;
+                 },
                  [&](const Closing&) {
                    reset_gate(context);
                    if (context.leader() != nullptr) wake_followers(context);

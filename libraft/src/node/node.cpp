@@ -44,10 +44,12 @@ Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomn
 
 Node::~Node() = default;
 
-void Node::share_budget(std::shared_ptr<SharedBudget> budget) {
+void Node::share_budget(std::shared_ptr<SharedBudget> budget, std::shared_ptr<SharedSpace> space) {
   budget_ = std::move(budget);
+  space_ = std::move(space);
   inbox_.charge_to(request_share_.emplace(*budget_));
-  budget_link_ = std::make_unique<BudgetLink>(*budget_, runtime_, [this] { on_permits_changed(); });
+  budget_link_ = std::make_unique<BudgetLink>(
+      *budget_, runtime_, [this] { on_permits_changed(); }, space_.get());
 }
 
 // Calls from any thread.
@@ -62,6 +64,10 @@ void Node::stop(StopOptions options, Completion<> done) {
 
 void Node::abort(Failure failure) {
   inbox_.put(AbortRequest{std::move(failure), detail::make_completion<std::error_code>([](std::error_code) {})});
+}
+
+void Node::follow_placement(std::optional<NodeId> preferred_leader) {
+  inbox_.put(PlacementRequest{preferred_leader, detail::make_completion<std::error_code>([](std::error_code) {})});
 }
 
 void Node::submit(Bytes command, SubmitOptions options, Completion<Applied> done) {
@@ -273,6 +279,13 @@ void Node::take(IncomingRequest&& incoming) {
   if (auto* request = std::get_if<StopRequest>(&incoming.request)) return on_stop(std::move(*request));
   if (auto* request = std::get_if<AbortRequest>(&incoming.request)) {
     if (state_ == NodeState::running) fail(std::move(request->failure));
+    return;
+  }
+  if (const auto* request = std::get_if<PlacementRequest>(&incoming.request)) {
+    reporter_.note_placement();
+    if (!request->preferred_leader) return;
+    options_.preferred_leader = request->preferred_leader;
+    if (driver_) driver_->deliver(core::PreferenceChanged{*request->preferred_leader});
     return;
   }
   const std::error_code error = state_ == NodeState::running ? incoming.refused : refusal();

@@ -75,6 +75,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
 
   /// Fails a running node.
   void abort(Failure failure);
+  /// Says that the hosts place this group. A leader, if given, replaces NodeOptions::preferred_leader.
+  void follow_placement(std::optional<NodeId> preferred_leader);
 
   void submit(Bytes command, SubmitOptions options, Completion<Applied> done);
   void forget_expired_clients(Duration timeout, Completion<Applied> done);
@@ -102,8 +104,9 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void watch_leadership(std::function<void(Term)> watcher) { leadership_watcher_ = std::move(watcher); }
   /// Call it before start(). `pause` lets the background lane rest for at most the given time.
   void pace_snapshots(std::function<void(Duration)> pause) { pause_ = std::move(pause); }
-  /// Call it before the node first runs. Its requests, elections, transfers and restores then count against `budget`.
-  void share_budget(std::shared_ptr<SharedBudget> budget);
+  /// Call it before the node first runs. Its requests, elections, transfers and restores then count against `budget`,
+  /// and its storage against `space`, unless that is null.
+  void share_budget(std::shared_ptr<SharedBudget> budget, std::shared_ptr<SharedSpace> space = nullptr);
 
   /// On the protocol lane, which has `waited` behind many others. The proposals of a node in a host gather longer.
   void on_backlog(Duration waited);
@@ -227,6 +230,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
 
   NodeOptions options_;
   std::shared_ptr<SharedBudget> budget_;       // null outside a host
+  std::shared_ptr<SharedSpace> space_;         // likewise
   std::optional<RequestShare> request_share_;  // outlives all requests
   Components components_;
   SessionMachine machine_;

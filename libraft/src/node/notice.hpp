@@ -20,7 +20,7 @@ namespace libraft::node {
 // From the driver.
 
 struct TransportStarted {};
-/// The host has granted or preempted a permit of this node.
+/// The host has granted or preempted a permit of this node, or the room on its volume has changed.
 struct PermitsChanged {};
 
 // Between client and apply.

@@ -1,5 +1,6 @@
 #include "node/reporter.hpp"
 
+#include "base/index_bump.hpp"
 #include "base/printable.hpp"
 
 #include <libraft/error.hpp>
@@ -95,10 +96,10 @@ void Reporter::on_step(const Event& event, const Effects& effects, const CoreSta
         "them again. Check the disk of node {}.",
         lost->node.value, lost->acknowledged.value, lost->kept.value, lost->node.value);
   }
-  if (const auto& refused = effects.refused) on_refused(*refused);
+  if (const auto& refused = effects.refused) on_refused(*refused, base::is_bumped(after.commit));
   if (!before.is_removed && after.is_removed) {
-    log(LogLevel::warning,
-        "the cluster has removed this node. Stop it. On a host of many groups, remove only this group");
+    log(is_placed_ ? LogLevel::info : LogLevel::warning, "the cluster has removed this node{}",
+        is_placed_ ? "" : ". Stop it. On a host of many groups, remove only this group");
   }
   if (before.loss.last != LogId{} && after.loss.last == LogId{}) {
     ++metrics_.repairs;
@@ -147,15 +148,21 @@ bool Reporter::on_committed_dropped(LogIndex from) {
   return true;
 }
 
-void Reporter::on_refused(const PeerRefused& refused) {
+void Reporter::on_refused(const PeerRefused& refused, bool is_recovered) {
   if (refused.reason == PeerRefused::Reason::second_disk) {
     log(LogLevel::warning,
         "two nodes run with the id {}. The cluster ignores the one whose storage has the incarnation {:016x}. Stop it",
         refused.node.value, refused.incarnation.value);
-  } else if (refused_.insert(refused.incarnation).second) {
+  } else if (!refused_.insert(refused.incarnation).second) {
+    return;
+  } else if (is_recovered) {
+    log(LogLevel::warning,
+        "refused node {}: it is not part of this cluster since its recovery. The side with the older data stops",
+        refused.node.value);
+  } else {
     log(LogLevel::error,
-        "refused node {}: it belongs to another cluster with the id of this one. One of the two was founded by nodes "
-        "that started with empty storages. Find out which, stop those nodes, and keep the data of all nodes",
+        "refused node {}: it belongs to another cluster with the id of this one. One of the two was recovered, or "
+        "founded by nodes that started with empty storages. Find out which, and keep the data of all nodes",
         refused.node.value);
   }
 }

@@ -55,6 +55,10 @@ class Reporter {
     base::with_retries([&] { write(level, fmt::vformat(text, fmt::make_format_args(args...))); });
   }
 
+  /// The hosts create and remove the replicas of this group themselves, so the operator needs no advice about that.
+  void note_placement() { is_placed_ = true; }
+  [[nodiscard]] bool is_placed() const { return is_placed_; }
+
   [[nodiscard]] Metrics& metrics() { return metrics_; }
   [[nodiscard]] Marks& marks() { return marks_; }
   [[nodiscard]] const Marks& marks() const { return marks_; }
@@ -66,13 +70,14 @@ class Reporter {
   void on_leader(const CoreStatus& before, const CoreStatus& after);
   void on_truncated(const PersistBatch& batch, LogId last);
   void on_given_up(const std::vector<NodeId>& voters);
-  void on_refused(const PeerRefused& refused);
+  void on_refused(const PeerRefused& refused, bool is_recovered);
 
   const std::shared_ptr<Observer> observer_;
   const std::shared_ptr<Logger> logger_;
   Metrics metrics_;
   Marks marks_;
   bool is_old_copy_ = false;
+  bool is_placed_ = false;
   Incarnation founder_;            // of the cluster of commit_
   LogIndex commit_;                // unlike that of the core, it outlasts a repair
   LogIndex recovered_;             // the entries up to here were in the log at the start

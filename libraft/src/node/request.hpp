@@ -36,6 +36,11 @@ struct AbortRequest {
   Failure failure;
   Completion<> done;
 };
+/// See Node::follow_placement().
+struct PlacementRequest {
+  std::optional<NodeId> preferred_leader;
+  Completion<> done;
+};
 struct SubmitRequest {
   protocol::Submission call;
   Completion<Applied> done;
@@ -98,7 +103,7 @@ struct VerifyRequest {
 
 using Request = std::variant<StartRequest, StopRequest, ProposeRequest, ReadIndexRequest, QueryRequest,
                              WaitAppliedRequest, WaitLeaderRequest, TransferRequest, ChangeRequest, SnapshotRequest,
-                             BackupRequest, SubmitRequest, AbortRequest, VerifyRequest>;
+                             BackupRequest, SubmitRequest, AbortRequest, VerifyRequest, PlacementRequest>;
 
 template <class... Kinds>
 [[nodiscard]] bool is_one_of(const Request& request) {

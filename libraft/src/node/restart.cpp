@@ -19,8 +19,8 @@ void Node::on_revelation(const protocol::Revelation& revelation) {
     reporter_.marks().hit(Mark::second_cluster_recognized);
     reporter_.log(
         LogLevel::warning,
-        "this node stops serving: it belongs to a second cluster, and the older cluster of node {} lists it as "
-        "a member. If it has acknowledged no write, it joins that cluster",
+        "this node stops serving: it belongs to a second cluster, and that of node {} is the older one, or was "
+        "recovered from it. If this node has acknowledged no write, it joins that cluster",
         revelation.witness.value);
   }
   revelation_ = revelation;

@@ -63,6 +63,7 @@ std::size_t Sender::drop_older_than(Term term) {
 
 void Sender::flush() {
   if (ready_.empty()) return;
+  if (route_) route_(ready_);
   metrics_.messages_sent += ready_.size();
   transport_.send(ready_);
   base::recycle(ready_);

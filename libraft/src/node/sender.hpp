@@ -7,6 +7,8 @@
 #include <libraft/transport.hpp>
 
 #include <cstddef>
+#include <functional>
+#include <utility>
 #include <vector>
 
 namespace libraft::node {
@@ -15,8 +17,11 @@ namespace libraft::node {
 /// the order of submission.
 class Sender {
  public:
-  Sender(Transport& transport, const Identity& self, Metrics& metrics)
-      : transport_(transport), self_(self), metrics_(metrics) {}
+  /// Gets the messages just before they leave, and may change them.
+  using Route = std::function<void(std::vector<Message>&)>;
+
+  Sender(Transport& transport, const Identity& self, Metrics& metrics, Route route = {})
+      : transport_(transport), self_(self), metrics_(metrics), route_(std::move(route)) {}
 
   /// Gives the transport the members, without this node.
   void set_peers(const Configuration& members);
@@ -41,6 +46,7 @@ class Sender {
   Transport& transport_;
   const Identity self_;
   Metrics& metrics_;
+  const Route route_;
   PersistId persisted_;
   std::vector<Outgoing> held_;
   std::vector<Message> ready_;

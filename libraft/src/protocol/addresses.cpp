@@ -18,6 +18,7 @@ bool contains(const std::vector<NodeId>& ids, NodeId id) {
 void Addresses::update(Configuration stored, AddressHistory history) {
   stored_ = std::move(stored);
   history_ = std::move(history);
+  if (is_placed_) history_.unmoved.clear();
   std::erase_if(second_choice_, [this](const auto& choice) {
     const Peer* const member = core::find(stored_, choice.first);
     return member == nullptr || member->address != choice.second || contains(history_.unmoved, choice.first);
@@ -36,10 +37,18 @@ std::optional<std::string> Addresses::try_other(NodeId id) {
 }
 
 void Addresses::take(const Context& context, const PeerLost& lost) {
+  is_placed_ = lost.is_placed;
+  if (is_placed_) history_.unmoved.clear();
   const auto address = try_other(lost.peer);
   if (!address) return;
   context.out.log(LogLevel::info, "trying node {} at {}", lost.peer.value, *address);
   context.out.actions.emplace_back(PeersChanged{});
+}
+
+bool Addresses::is_certain(NodeId id) const {
+  if (core::find(trial_.addresses, id) != nullptr) return false;
+  const Peer* const stored = core::find(stored_, id);
+  return stored == nullptr || find_other(*stored) == nullptr || contains(history_.unmoved, id);
 }
 
 std::vector<Peer> Addresses::listed() const {

@@ -7,10 +7,11 @@
 //     moved        the stored address, and the given one in turns if the member does not answer
 //     not listed   the given address, and the stored one in turns if the member does not answer
 //
+// Under a placement, no member counts as unmoved, because its host may have moved before the group had it.
+//
 // A leader changes stored addresses in two ways (address_changes.cpp):
 // - A trial comes before a requested change. A stored address holds at once, so a wrong one would leave no majority
-// that
-//   could correct it. A leader cannot try its own address. If the majority depends on that, it hands over.
+//   that could correct it. A leader cannot try its own address. If the majority depends on that, it hands over.
 // - A poll finds out that the cluster runs at other addresses now. They may differ between nodes, as with NAT or
 //   proxies. So an address is stored only if the member has it in its options, and each node that lists it agrees.
 #pragma once
@@ -51,6 +52,8 @@ class Addresses {
   /// A poll goes with the heartbeats, so only a trial has a deadline.
   [[nodiscard]] TimePoint next_deadline() const { return std::min(trial_.probe_at, trial_.ends_at); }
   [[nodiscard]] bool is_idle() const { return trial_.ends_at == kNever; }
+  /// Returns false while the member has two addresses that may be right.
+  [[nodiscard]] bool is_certain(NodeId id) const;
 
  private:
   struct Trial {
@@ -92,6 +95,7 @@ class Addresses {
   std::vector<Peer> given_in_use_;
   Trial trial_;
   std::optional<Poll> poll_;
+  bool is_placed_ = false;
 };
 
 }  // namespace libraft::protocol

@@ -1,7 +1,9 @@
 #include "protocol/handshake.hpp"
 
+#include "base/index_bump.hpp"
 #include "codec/rpc_codec.hpp"
 #include "core/members.hpp"
+#include "protocol/relay.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -43,6 +45,21 @@ bool shows_split_brain(const Context& context, const Metadata& metadata, const R
   return context.status.founder == context.self.incarnation && members.voters.size() == 1 && members.learners.empty();
 }
 
+/// A recovery begins above each index that the old cluster can reach. Unlike a term, no empty node can carry an index
+/// from one cluster to the other.
+bool is_superseded(const Context& context, const Routing& route, const rpc::Recovered& other) {
+  return is_of_other_cluster(route, context.members().founder) && core::is_member(context.members(), route.from) &&
+         base::is_bumped(other.commit) && other.commit > context.status.log_last.index;
+}
+
+/// Answers the handshake of another cluster. Returns false if this cluster cannot say so yet.
+bool tell_of_recovery(const Context& context, const rpc::Rpc& rpc) {
+  if (context.core.committed_configuration().value.versions.cluster < kRelayClusterVersion) return false;
+  const rpc::Recovered recovered{context.status.commit};
+  rpc.is_request ? context.reply(rpc.route, recovered) : context.request(rpc.route.from, recovered);
+  return true;
+}
+
 }  // namespace
 
 Handshake::Handshake(const CoreOptions& options, const CoreStart& start, Metadata stored)
@@ -58,9 +75,16 @@ bool Handshake::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   const bool is_answer = !rpc.is_request && !rpc.is_attached && !std::holds_alternative<rpc::ProbeReply>(rpc.body);
   // Anybody can send, so only members are remembered.
   if (is_answer && core::is_member(context.members(), route.from)) replied_.insert(route.from);
+  if (const auto* other = std::get_if<rpc::Recovered>(&rpc.body); other && is_superseded(context, route, *other)) {
+    context.out.actions.emplace_back(Revelation{Revelation::Kind::split_brain, route.from, route.founder});
+    return false;
+  }
   const auto* const handshake = std::get_if<rpc::Handshake>(&rpc.body);
   if (handshake == nullptr) return true;
-  const bool is_split = shows_split_brain(context, metadata_, route, *handshake);
+  // A recovered cluster yields only to a later recovery. A second founding is younger than it, too.
+  const bool is_recovered = base::is_bumped(context.status.commit);
+  if (is_recovered && is_of_other_cluster(route, context.status.founder) && tell_of_recovery(context, rpc)) return true;
+  const bool is_split = !is_recovered && shows_split_brain(context, metadata_, route, *handshake);
   const auto shows_rollback = [&](const rpc::SeenStart& seen) {
     return seen.incarnation == context.self.incarnation && is_rolled_back(metadata_.starts, seen.start);
   };

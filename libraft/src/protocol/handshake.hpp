@@ -3,6 +3,8 @@
 // Raft assumes that no node forgets what it has stored (§3.8). These exchanges find the nodes that have:
 // - A node that could bootstrap a cluster probes its peers first. The answer of an established one is a veto.
 // - Nodes exchange handshakes when they start and with each vote. A leader also sends one to silent members.
+// - A recovered or restored cluster answers the handshake of an old replica with its commit index, which stops that
+// one.
 // - After a restart, a node follows a leader only once that one has seen this start.
 #pragma once
 

@@ -74,6 +74,7 @@ struct StateRestored {};
 /// A member does not answer.
 struct PeerLost {
   NodeId peer;
+  bool is_placed = false;  ///< see Node::follow_placement()
 };
 /// A user wants to change the members. ChangeJudged or ChangeHandedOver repeats the number.
 struct ChangeWanted {

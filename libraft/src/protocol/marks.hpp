@@ -33,6 +33,7 @@ enum class Mark : std::uint8_t {
   commands_forwarded,               ///< the leader took submitted commands of another node
   commands_forwarded_again,         ///< the leader did not answer them in time
   checkpoint_missed,                ///< a member had passed the entry at which it should be compared
+  detour_taken,                     ///< a member answered only through another one
   replica_outvoted,                 ///< a node stopped, because a majority contradicts its replica
 };
 inline constexpr std::size_t kMarkCount = static_cast<std::size_t>(Mark::replica_outvoted) + 1;

@@ -20,7 +20,7 @@ bool is_one_of(const rpc::Body& body) {
 
 bool is_kind_of_request(const rpc::Body& body) {
   return is_one_of<rpc::Handshake, rpc::EntriesWanted, rpc::SnapshotWanted, rpc::AddressesWanted, rpc::Forwarded,
-                   rpc::JoinWanted, rpc::CheckpointWanted>(body);
+                   rpc::JoinWanted, rpc::CheckpointWanted, rpc::Relayed>(body);
 }
 
 void pass_on(const core::Output& wanted, Output& out) {
@@ -78,6 +78,12 @@ const Event* Protocol::step(TimePoint now, Input& input, Effects& effects, Outpu
   return handled;
 }
 
+void Protocol::route(TimePoint now, std::vector<Message>& messages) {
+  Output unused;
+  relay_.on_sending({*options_, self_, core_, status_, now, unused}, messages,
+                    [this](NodeId peer) { return addresses_.is_certain(peer); });
+}
+
 const Event* Protocol::step_core(const Context& context, core::Input& input, Effects& effects) {
   const Event* const event = std::get_if<Event>(&input);
   if (event == nullptr) {
@@ -85,6 +91,8 @@ const Event* Protocol::step_core(const Context& context, core::Input& input, Eff
     if (round != nullptr && !is_idle()) round->is_busy = true;
   } else if (const auto* received = std::get_if<MessageReceived>(event)) {
     if (!on_message(context, received->message)) return nullptr;
+  } else if (const auto* changed = std::get_if<PeerChanged>(event)) {
+    if (!relay_.on_peer_changed(*changed)) return nullptr;
   }
   const core::Output wanted = core::step(core_, context.now, input, effects);
   pass_on(wanted, context.out);
@@ -104,6 +112,7 @@ const Event* Protocol::step_core(const Context& context, core::Input& input, Eff
 bool Protocol::on_message(const Context& context, const Message& message) {
   const NodeId peer = message.route.from;
   const codec::Unpacked unpacked = codec::unpack(message, reads_rpcs_);
+  relay_.on_message(context, message);
   if (unpacked.error) context.out.actions.emplace_back(RpcUnreadable{});
   if (!unpacked.is_for_core) context.out.notices.emplace_back(core::RpcReceived{peer, !is_request(message.body)});
   if (awaits_voters_ && is_request(message.body)) handshake_.ask_latecomer(context, peer);
@@ -125,8 +134,10 @@ void Protocol::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   RepairSource::on_rpc(context, rpc);
   forwarding_.on_rpc(context, rpc);
   joining_.on_rpc(context, rpc, addresses_.in_use());
-  addresses_.on_rpc(context, rpc);
+  // An answer through another member does not prove an address.
+  if (rpc.route.exchange != kRelayedExchange || !is_one_of<rpc::ProbeReply>(rpc.body)) addresses_.on_rpc(context, rpc);
   comparison_.on_rpc(context, rpc);
+  relay_.on_rpc(context, rpc);
 }
 
 void Protocol::on_tick(const Context& context) {
@@ -160,6 +171,7 @@ bool Protocol::is_idle() const {
 void Protocol::follow_members() {
   members_at_ = core_.configuration().at;
   addresses_.update(core_.configuration().value, core_.address_history());
+  relay_.follow(core_.configuration().value, self_.node);
 }
 
 Configuration Protocol::peers() const {

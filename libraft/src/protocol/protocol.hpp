@@ -12,6 +12,7 @@
 #include "protocol/input.hpp"
 #include "protocol/joining.hpp"
 #include "protocol/recovery/repair_source.hpp"
+#include "protocol/relay.hpp"
 
 #include <libraft/core.hpp>
 #include <libraft/export.hpp>
@@ -37,6 +38,8 @@ class LIBRAFT_EXPORT Protocol {
   /// Handles one input, whose data it may take, and adds to `out`. If the core has handled an event, it replaces the
   /// contents of `effects` and returns the event, which lies in `input`. Otherwise it returns null.
   const Event* step(TimePoint now, Input& input, Effects& effects, Output& out);
+  /// Chooses the ways of the messages that leave now; see Relay::on_sending().
+  void route(TimePoint now, std::vector<Message>& messages);
   /// Returns false if a Flush would do nothing.
   [[nodiscard]] bool wants_flush() const { return !forwarding_.is_idle() || awaits_voters_; }
   /// Returns when to pass the next Tick.
@@ -79,6 +82,7 @@ class LIBRAFT_EXPORT Protocol {
   Joining joining_;
   Addresses addresses_;
   Comparison comparison_;
+  Relay relay_;
 };
 
 }  // namespace libraft::protocol

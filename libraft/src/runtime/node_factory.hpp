@@ -16,11 +16,18 @@ struct NodeFactory {
   /// May throw std::system_error.
   using MakeRuntime = std::function<std::unique_ptr<runtime::NodeRuntime>()>;
 
-  /// Like RaftNode::create(). `budget` is that of the host, or null outside a host.
+  /// What a node shares with the others of its host. Both are null outside a host.
+  struct Shared {
+    std::shared_ptr<node::SharedBudget> budget = {};
+    std::shared_ptr<node::SharedSpace> space = {};
+  };
+
+  /// Like RaftNode::create().
   [[nodiscard]] static Result<std::unique_ptr<RaftNode>> create(NodeOptions options, Components components,
-                                                                const MakeRuntime& make_runtime,
-                                                                std::shared_ptr<node::SharedBudget> budget,
+                                                                const MakeRuntime& make_runtime, Shared shared,
                                                                 std::string* reason);
+  /// Returns the inside, whose completions run within its round and must only pass their results on.
+  [[nodiscard]] static node::Node& node_of(RaftNode& node);
 };
 
 }  // namespace libraft::detail

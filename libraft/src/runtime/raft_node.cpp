@@ -103,13 +103,13 @@ using Waiter = std::conditional_t<std::is_same_v<T, Nothing>, BasicWaiter<T>, Ba
 class RaftNode::Impl {
  public:
   Impl(NodeOptions options, Components components, std::unique_ptr<runtime::NodeRuntime> given,
-       std::shared_ptr<node::SharedBudget> budget)
+       detail::NodeFactory::Shared shared)
       : logger(components.logger),
         runtime(std::move(given)),
         node(options, std::move(components), *runtime, draw(options)) {
     runtime->attach(node);
     node.pace_snapshots([this](Duration time) { runtime->pause(time); });
-    if (budget) node.share_budget(std::move(budget));
+    if (shared.budget) node.share_budget(std::move(shared.budget), std::move(shared.space));
     node.watch_leadership([board = leadership](Term term) { board->show(term); });
     leadership->attach([this](std::string reason) { node.abort({errc::state_machine_failed, std::move(reason)}); });
   }
@@ -151,24 +151,27 @@ Result<std::unique_ptr<RaftNode>> RaftNode::create(NodeOptions options, Componen
   const auto make_runtime = [&executors, logger = components.logger] {
     return std::make_unique<runtime::AsioRuntime>(executors, logger);
   };
-  return detail::NodeFactory::create(std::move(options), std::move(components), make_runtime, nullptr, reason);
+  return detail::NodeFactory::create(std::move(options), std::move(components), make_runtime, {}, reason);
 }
 
 Result<std::unique_ptr<RaftNode>> detail::NodeFactory::create(NodeOptions options, Components components,
-                                                              const MakeRuntime& make_runtime,
-                                                              std::shared_ptr<node::SharedBudget> budget,
+                                                              const MakeRuntime& make_runtime, Shared shared,
                                                               std::string* reason) {
   const std::string objection = objection_to(options, components);
   if (reason != nullptr) *reason = objection;
   if (!objection.empty()) return errc::invalid_options;
   try {
     auto impl =
-        std::make_unique<RaftNode::Impl>(std::move(options), std::move(components), make_runtime(), std::move(budget));
+        std::make_unique<RaftNode::Impl>(std::move(options), std::move(components), make_runtime(), std::move(shared));
     return std::unique_ptr<RaftNode>(new RaftNode(std::move(impl)));
   } catch (const std::system_error& failed) {  // no thread, or no source of randomness
     if (reason != nullptr) *reason = failed.what();
     return failed.code();
   }
+}
+
+node::Node& detail::NodeFactory::node_of(RaftNode& node) {
+  return node.impl_->node;
 }
 
 RaftNode::RaftNode(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}

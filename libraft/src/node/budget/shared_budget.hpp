@@ -2,6 +2,7 @@
 #pragma once
 
 #include "node/budget/permit.hpp"
+#include "node/budget/shared_space.hpp"
 
 #include <libraft/runtime.hpp>
 
@@ -10,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <utility>
 
 namespace libraft::node {
@@ -49,14 +51,19 @@ struct SharedBudget {
 /// node, so a late wake-up does no harm.
 class BudgetLink final : private Job {
  public:
-  /// `on_changed` runs on the protocol lane.
-  BudgetLink(SharedBudget& budget, Runtime& runtime, std::function<void()> on_changed)
-      : budget_(budget), runtime_(runtime), on_changed_(std::move(on_changed)) {}
+  /// `on_changed` runs on the protocol lane. `space` may be null.
+  BudgetLink(SharedBudget& budget, Runtime& runtime, std::function<void()> on_changed, SharedSpace* space = nullptr)
+      : budget_(budget), space_(space), runtime_(runtime), on_changed_(std::move(on_changed)) {}
 
   [[nodiscard]] TimePoint now() const { return runtime_.now(); }
   /// `link` is null outside a host.
   friend Permit permit_for(BudgetLink* link, PermitPool SharedBudget::*pool) {
     return link == nullptr ? Permit(nullptr) : Permit(&(link->budget_.*pool), &link->post_);
+  }
+  /// Returns null if the node has a reserve of disk space of its own.
+  friend std::unique_ptr<SharedSpace::Share> share_of_space(BudgetLink* link) {
+    if (link == nullptr || link->space_ == nullptr) return nullptr;
+    return std::make_unique<SharedSpace::Share>(*link->space_, link->post_);
   }
 
  private:
@@ -66,6 +73,7 @@ class BudgetLink final : private Job {
   }
 
   SharedBudget& budget_;
+  SharedSpace* const space_;
   Runtime& runtime_;
   const std::function<void()> on_changed_;
   std::atomic<bool> is_posted_ = false;

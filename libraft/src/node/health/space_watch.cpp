@@ -16,7 +16,12 @@ std::int64_t amount(std::uint64_t bytes) {
 }  // namespace
 
 bool SpaceWatch::on_measured(std::uint64_t free_bytes, const SpaceUsage& usage, TimePoint now) {
-  const std::int64_t free = amount(free_bytes) + amount(usage.incoming) - amount(usage.unwritten);
+  measure(free_bytes, usage);
+  return wants_snapshot(usage, now);
+}
+
+void SpaceWatch::measure(std::uint64_t free_bytes, const SpaceUsage& usage) {
+  const std::int64_t free = free_ = amount(free_bytes) + amount(usage.incoming) - amount(usage.unwritten);
   const std::int64_t next_snapshot = amount(usage.snapshot) + amount(usage.new_log);
   if (usage.is_saving && space_) {
     // The reserve is in use. But another program may fill the volume too.
@@ -24,22 +29,34 @@ bool SpaceWatch::on_measured(std::uint64_t free_bytes, const SpaceUsage& usage, 
     space_->free_bytes = free_bytes;
   } else {
     // The slack grows with the state, because it also bounds how often a snapshot is written.
-    const std::int64_t volume = free + next_snapshot + amount(usage.covered_log);
-    slack_ = std::min(std::max(kSlackBytes, amount(usage.snapshot) / 16), std::max<std::int64_t>(volume / 8, 0));
+    const std::int64_t volume = free + next_snapshot + amount(usage.covered_log) + amount(usage.other_snapshots);
+    const std::int64_t state = amount(usage.snapshot) + amount(usage.other_snapshots);
+    slack_ = std::min(std::max(kSlackBytes, state / 16), std::max<std::int64_t>(volume / 8, 0));
     room_ = free - next_snapshot - slack_;
     space_ = DiskSpace{free_bytes, static_cast<std::uint64_t>(next_snapshot + slack_)};
   }
   measure_at_ = room_ > slack_ ? std::max(room_ / 2, slack_ - 1) : room_ - slack_ / 4;
-  if (!is_snapshot_due(free, usage, now)) return false;
-  attempt_ = Attempt{usage.snapshot_index, free, now};
+}
+
+bool SpaceWatch::wants_snapshot(const SpaceUsage& usage, TimePoint now) {
+  if (!is_snapshot_due(free_, usage, now)) return false;
+  attempt_ = Attempt{usage.snapshot_index, free_, now};
   return true;
+}
+
+void SpaceWatch::follow(const SpaceWatch& volume, std::size_t groups) {
+  space_ = volume.space_;
+  free_ = volume.free_;
+  slack_ = volume.slack_;
+  room_ = volume.room_;
+  groups_ = amount(groups);
 }
 
 bool SpaceWatch::is_snapshot_due(std::int64_t free, const SpaceUsage& usage, TimePoint now) const {
   const auto trailing = trailing_bytes_max();
   if (!trailing || usage.is_saving) return false;
   if (usage.covered_log > *trailing) return false;  // the core removes these entries first, which may be enough
-  if (usage.new_log == 0 || amount(usage.new_log) < slack_ / (room_ > 0 ? 4 : 16)) return false;
+  if (usage.new_log == 0 || amount(usage.new_log) < slack_ / (room_ > 0 ? 4 : 16) / groups_) return false;
   const bool is_repeated = attempt_ && attempt_->snapshot_index == usage.snapshot_index;
   return !is_repeated || now - attempt_->at >= retry_pause_ || free - attempt_->free > slack_ / 4;
 }
@@ -54,7 +71,7 @@ bool SpaceWatch::on_appended(std::uint64_t bytes) {
 
 std::optional<std::uint64_t> SpaceWatch::trailing_bytes_max() const {
   if (!space_ || room_ >= slack_) return std::nullopt;
-  return static_cast<std::uint64_t>(slack_ / 4);
+  return static_cast<std::uint64_t>(slack_ / 4 / groups_);
 }
 
 }  // namespace libraft::node

@@ -12,6 +12,7 @@
 #include <libraft/status.hpp>
 #include <libraft/types.hpp>
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 
@@ -24,8 +25,9 @@ struct SpaceUsage {
   std::uint64_t covered_log = 0;  ///< entries that the snapshot covers
   std::uint64_t new_log = 0;      ///< entries after the snapshot, including `unwritten`
   std::uint64_t unwritten = 0;
-  std::uint64_t incoming = 0;  ///< the stored part of a snapshot from the leader
-  bool is_saving = false;      ///< an own snapshot is using up the reserve
+  std::uint64_t incoming = 0;         ///< the stored part of a snapshot from the leader
+  bool is_saving = false;             ///< an own snapshot is using up the reserve
+  std::uint64_t other_snapshots = 0;  ///< of the groups of a host, which need no room at the same time as `snapshot`
 };
 
 /// Until the first measurement, there is room for everything.
@@ -36,6 +38,11 @@ class SpaceWatch {
 
   /// Takes a measurement. Returns true if the node should take a snapshot now.
   [[nodiscard]] bool on_measured(std::uint64_t free, const SpaceUsage& usage, TimePoint now);
+  /// The two halves of on_measured().
+  void measure(std::uint64_t free_bytes, const SpaceUsage& usage);
+  [[nodiscard]] bool wants_snapshot(const SpaceUsage& usage, TimePoint now);
+  /// Takes the room of a volume that this many groups share. Each of them compacts its part of the slack.
+  void follow(const SpaceWatch& volume, std::size_t groups);
   /// A measurement has failed, so there is room for everything again.
   void forget() { space_.reset(); }
   /// The log has grown. Returns true once if it is time for another measurement.
@@ -57,6 +64,8 @@ class SpaceWatch {
 
   const Duration retry_pause_;
   std::optional<DiskSpace> space_;
+  std::int64_t free_ = 0;
+  std::int64_t groups_ = 1;
   std::int64_t slack_ = 0;
   std::int64_t room_ = 0;
   std::optional<std::int64_t> measure_at_;  // a room

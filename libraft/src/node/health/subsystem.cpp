@@ -43,6 +43,10 @@ void HealthSubsystem::on_step(Step& step) {
 }
 
 void HealthSubsystem::on_notice(Notice& notice) {
+  if (share_ && std::holds_alternative<PermitsChanged>(notice)) {
+    share_->follow(health_.space());
+    follow_room(usage());
+  }
   if (!std::holds_alternative<TransportStarted>(notice)) return;
   has_transport_ = true;
   certificate_expiry_ = node_.transport.certificate_expiry();
@@ -72,17 +76,27 @@ void HealthSubsystem::describe(RoundStatus& status) const {
   status.certificate_expiry = certificate_expiry_;
 }
 
+void HealthSubsystem::close() {
+  maintenance_.close();
+  share_.reset();
+}
+
 // The lanes and the volume.
 
+bool HealthSubsystem::on_appended(std::uint64_t bytes) {
+  if (!share_) return health_.space().on_appended(bytes);
+  return bytes != 0 && share_->on_appended(bytes, health_.space());
+}
+
 void HealthSubsystem::watch_space(const Step& step) {
-  SpaceWatch& space = health_.space();
+  const SpaceWatch& space = health_.space();
   if (const auto& batch = step.effects.persist) {
-    if (space.on_appended(charged_bytes(batch->entries))) maintenance_.measure();
+    if (on_appended(charged_bytes(batch->entries))) maintenance_.measure();
     maintenance_.on_written();
     if (space.is_exhausted()) update_health();
   }
   const auto* const persisted = std::get_if<Persisted>(&step.event);
-  if (persisted != nullptr && space.on_appended(persisted->padding_bytes)) maintenance_.measure();
+  if (persisted != nullptr && on_appended(persisted->padding_bytes)) maintenance_.measure();
   const CoreStatus& status = node_.status;
   const bool has_compacted = status.log_start != step.before.log_start || status.snapshot != step.before.snapshot;
   if (has_compacted && health_.health().trailing_bytes_max) maintenance_.measure();
@@ -90,14 +104,24 @@ void HealthSubsystem::watch_space(const Step& step) {
 
 void HealthSubsystem::on_measured(std::optional<std::uint64_t> free_bytes) {
   if (!free_bytes) return health_.space().forget();
+  if (node_.events.activity().is_disk_full) free_bytes = 0;  // a failed write proves more than a measurement
+  const SpaceUsage used = usage();
+  share_ ? share_->on_measured(*free_bytes, used, health_.space()) : health_.space().measure(*free_bytes, used);
+  follow_room(used);
+}
+
+SpaceUsage HealthSubsystem::usage() const {
   const Activity activity = node_.events.activity();
-  if (activity.is_disk_full) free_bytes = 0;  // a failed write proves more than a measurement
   SpaceUsage usage = usage_of(node_.core);
   usage.unwritten = activity.unwritten_bytes;
   // The storage gets no received snapshot of a DurableState, and the next one of its own is a placeholder.
   if (node_.machine.area() != nullptr) usage.incoming = 0;
   if (activity.is_snapshot_oversized) usage.snapshot = 0;
-  const bool wants_snapshot = health_.space().on_measured(*free_bytes, usage, node_.runtime.now());
+  return usage;
+}
+
+void HealthSubsystem::follow_room(const SpaceUsage& usage) {
+  const bool wants_snapshot = health_.space().wants_snapshot(usage, node_.runtime.now());
   update_health();
   if (wants_snapshot) node_.events.deliver(SnapshotRequested{});
 }
@@ -122,7 +146,9 @@ void HealthSubsystem::watch_peers(const Step& step) {
 }
 
 void HealthSubsystem::report_lost_peers(TimePoint now) {
-  for (const NodeId id : peers_.take_lost(core::awake_time(node_.core, now))) node_.events.post(protocol::PeerLost{id});
+  for (const NodeId id : peers_.take_lost(core::awake_time(node_.core, now))) {
+    node_.events.post(protocol::PeerLost{id, node_.reporter.is_placed()});
+  }
 }
 
 void HealthSubsystem::watch_members() {
@@ -130,7 +156,7 @@ void HealthSubsystem::watch_members() {
   if (std::exchange(members_at_, members.at) == members.at) return;
   node_.reporter.on_members(members);
   const bool was_safe = founding_risk_.empty();
-  founding_risk_ = founding_risk_of(node_.options, members.value);
+  founding_risk_ = node_.reporter.is_placed() ? "" : founding_risk_of(node_.options, members.value);
   if (was_safe && !founding_risk_.empty()) node_.reporter.log(LogLevel::warning, "{}", founding_risk_);
   const Identity& self = node_.protocol.self();
   const bool was_replacing = std::exchange(is_replacing_, is_replacing(members.value, self));

@@ -9,6 +9,7 @@
 #include "node/subsystem.hpp"
 
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -28,7 +29,7 @@ class HealthSubsystem : public Subsystem {
 
   [[nodiscard]] TimePoint next_deadline() const;
   void describe(RoundStatus& status) const;
-  void close() { maintenance_.close(); }
+  void close();
 
  private:
   void watch_space(const Step& step);
@@ -36,9 +37,14 @@ class HealthSubsystem : public Subsystem {
   void report_lost_peers(TimePoint now);
   void watch_members();
   void on_measured(std::optional<std::uint64_t> free_bytes);
+  [[nodiscard]] bool on_appended(std::uint64_t bytes);
+  [[nodiscard]] SpaceUsage usage() const;
+  /// Acts on the room that the SpaceWatch has now.
+  void follow_room(const SpaceUsage& usage);
   void update_health();
 
   HealthWatch health_;
+  std::unique_ptr<SharedSpace::Share> share_ = share_of_space(node_.budget);  // null outside a host
   Maintenance maintenance_;
   PeerWatch peers_;
   RoundTrips round_trips_;

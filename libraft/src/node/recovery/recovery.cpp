@@ -260,10 +260,10 @@ Result<bool> Recovery::has_commands() {
 void Recovery::refuse_second_cluster() {
   failure_ = Failure{
       errc::identity_mismatch,
-      fmt::format("this node started with an empty storage and took part in a second cluster, while the older cluster "
-                  "of node {} still lists it as a member. It may have acknowledged writes (its log ends with entry {}) "
-                  "that the older cluster does not have. Its data are unchanged. Move them aside, and start the node "
-                  "with an empty storage and the setting that the cluster exists (NodeOptions::cluster_exists)",
+      fmt::format("this node belongs to a second cluster beside that of node {}: it was founded again on empty "
+                  "storages, or the other one was recovered from it. This node may have acknowledged writes (its log "
+                  "ends with entry {}) that the other cluster does not have. Its data are unchanged. Move them aside, "
+                  "and start the node with an empty storage and the setting that the cluster exists (cluster_exists)",
                   recovered_.metadata.rival.value, recovered_.state.last.index.value)};
 }
 

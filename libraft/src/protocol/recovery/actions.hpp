@@ -16,7 +16,7 @@ struct StoreMetadata {
 struct Revelation {
   enum class Kind {
     rolled_back,  ///< `witness` has seen a start of this node that its disk does not know
-    split_brain,  ///< `witness` belongs to an older cluster, which lists this node
+    split_brain,  ///< `witness` belongs to an older cluster that lists this node, or to a recovered one
   };
   Kind kind = Kind::rolled_back;
   NodeId witness;

@@ -81,9 +81,13 @@ Outcome<Scrubbed> OpenLog::scrub(Seen& seen, std::size_t bytes) {
 }
 
 Result<std::uint64_t> OpenLog::free_bytes(Seen& seen) {
-  if (is_due(free_bytes_rounds_, seen.free_bytes)) return measure();
+  if (is_due(free_bytes_rounds_, seen.free_bytes) || newest_segment() != cached_for_) return measure();
   const std::lock_guard lock(mutex_);
   return free_bytes_;
+}
+
+std::uint64_t OpenLog::newest_segment() const {
+  return journal_.inspect([](const GroupIndex& index) { return index.end().segment; });
 }
 
 /// Files that wait for their removal or their next use must not make the nodes refuse commands.
@@ -91,6 +95,7 @@ Result<std::uint64_t> OpenLog::measure() {
   auto free = directory_.files().free_bytes(directory_.path());
   const bool is_short = free && *free / kFilesInFreeSpace < journal_.segment_bytes();
   cleaner_.set_short_of_space(is_short);
+  cached_for_ = is_short ? 0 : newest_segment();
   if (is_short) {
     journal_.retired().remove_surplus();
     journal_.retired().remove_spares();

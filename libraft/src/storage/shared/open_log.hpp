@@ -103,6 +103,7 @@ class OpenLog {
  private:
   [[nodiscard]] bool is_due(Rounds& rounds, std::uint64_t& seen) { return rounds.is_due(seen) || claims_ == 1; }
   Result<std::uint64_t> measure();
+  [[nodiscard]] std::uint64_t newest_segment() const;
 
   const Directory directory_;
   Faults faults_;
@@ -119,6 +120,8 @@ class OpenLog {
   Rounds free_bytes_rounds_;
   Rounds reclaim_rounds_;
   std::atomic<std::size_t> claims_{0};
+  /// `free_bytes_` holds until the log leaves this segment. Zero while space is short, because each byte counts then.
+  std::atomic<std::uint64_t> cached_for_{0};
 
   std::mutex scrub_mutex_;  // guards scrub_
   LogScrub scrub_;

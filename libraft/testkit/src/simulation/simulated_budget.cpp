@@ -39,6 +39,12 @@ node::SharedBudget::Limits draw_budget_limits(RandomStream random) {
 SimulatedBudget::SimulatedBudget(std::uint64_t seed, NodeId host)
     : shared_(std::make_shared<node::SharedBudget>(draw_budget_limits({seed, kBudgetLimits, host.value}))) {}
 
+void SimulatedBudget::forget_nodes() {
+  constexpr std::size_t kSnapshotsMax = 8;  // the simulation does not limit them
+  used_.clear();
+  space_ = std::make_shared<node::SharedSpace>(kSnapshotsMax);
+}
+
 void SimulatedBudget::note(GroupId group, const node::PermitsHeld& used) {
   used_[group] = used;
   for (const KindOfPlace& kind : kKindsOfPlaces) {

@@ -19,11 +19,12 @@ class SimulatedBudget {
   SimulatedBudget(std::uint64_t seed, NodeId host);
 
   [[nodiscard]] const std::shared_ptr<node::SharedBudget>& shared() const { return shared_; }
+  [[nodiscard]] const std::shared_ptr<node::SharedSpace>& space() const { return space_; }
 
   /// Notes what the node of `group` does after a job. The nodes report that apart from their tickets.
   void note(GroupId group, const node::PermitsHeld& used);
   /// A new process begins.
-  void forget_nodes() { used_.clear(); }
+  void forget_nodes();
   /// Describes the first time that the nodes did more than a limit allows. Empty if they never did.
   [[nodiscard]] const std::string& excess() const { return excess_; }
   /// Describes a part of the budget that is taken or waited for. Empty if there is none.
@@ -31,6 +32,7 @@ class SimulatedBudget {
 
  private:
   const std::shared_ptr<node::SharedBudget> shared_;
+  std::shared_ptr<node::SharedSpace> space_;  // of the present process
   std::map<GroupId, node::PermitsHeld> used_;
   std::string excess_;
 };

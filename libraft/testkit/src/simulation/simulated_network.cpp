@@ -1,11 +1,13 @@
 #include "simulation/simulated_network.hpp"
 
 #include "base/digest.hpp"
+#include "codec/rpc_codec.hpp"
 
 #include <libraft/codec.hpp>
 
 #include <algorithm>
 #include <bit>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -47,6 +49,15 @@ bool is_readable_by(std::uint32_t release, const Bytes& encoding, const Message&
          (append == nullptr || std::all_of(append->entries.begin(), append->entries.end(), [&](const Entry& entry) {
             return entry.kind != EntryKind::configuration || is_known(entry.data);
           }));
+}
+
+/// Returns the message that `carrier` relays, if any.
+std::optional<Message> relayed_in(const Message& carrier) {
+  if (carrier.note.empty()) return std::nullopt;
+  for (rpc::Rpc& each : codec::unpack(carrier).rpcs) {
+    if (auto* relayed = std::get_if<rpc::Relayed>(&each.body)) return std::move(relayed->message);
+  }
+  return std::nullopt;
 }
 
 bool is_large(const Message& message) {
@@ -106,10 +117,12 @@ void SimulatedNetwork::connect(NodeId from, NodeId to) {
 
 void SimulatedNetwork::send(NodeId from, const Message& message) {
   watchers_of(message).on_sent(message);
+  const std::optional<Message> relayed = relayed_in(message);
+  if (relayed && relayed->route.from == from) watchers_of(message).on_sent(*relayed);
   const NodeId to = message.route.to;
   if (!is_member(to)) return;
   if (is_request(message.body) && !is_at(to, link(from, to).address)) return note("network.wrong_address", from, to);
-  if (link(from, to).loses_large && is_large(message)) return note("network.large_loss", from, to);
+  if (link(from, to).loses_large && is_large(relayed ? *relayed : message)) return note("network.large_loss", from, to);
   std::string encoded;
   encode(message, encoded);
   Frame frame{Bytes(std::move(encoded)), 0, from, to};
@@ -224,6 +237,8 @@ void SimulatedNetwork::on_event(std::uint64_t what) {
     return note("network.refused_by_old_release", frame.from, frame.to);
   }
   watchers_of(*message).on_delivered(*message);
+  const std::optional<Message> relayed = relayed_in(*message);
+  if (relayed && relayed->route.to == frame.to) watchers_of(*message).on_delivered(*relayed);
   sink->receive(std::span(&*message, 1));
 }
 

@@ -105,7 +105,8 @@ void Simulation::World::start(Member& member) {
   member.node = std::make_unique<node::Node>(options_of(member), components_of(member), *member.runtime,
                                              node::Randomness{seed, {seed}});
   if (member.budget) member.budget->forget_nodes();
-  if (is_on_hosts()) member.node->share_budget(first_.member(member.id).budget->shared());
+  if (const auto& budget = first_.member(member.id).budget)
+    member.node->share_budget(budget->shared(), budget->space());
   if (!watchers_.empty()) member.node->listen(*member.steps);
   member.node->watch_leadership([this, id = member.id](Term term) { watchers_.on_settled_leadership(id, term); });
   member.node->act_as_release(member.release.cluster_version);

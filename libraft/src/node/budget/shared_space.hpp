@@ -1,0 +1,64 @@
+// SharedSpace: the one reserve of disk space of all groups in a folder of a host.
+//
+// The rules are those of SpaceWatch, for the sums of all groups. Only a few snapshots are written at a time, and each
+// frees its predecessor, so the reserve needs room for the largest ones only.
+#pragma once
+
+#include "node/health/space_watch.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <set>
+#include <vector>
+
+namespace libraft::node {
+
+/// Invariant: `sum_` and `snapshots_` are made of the last reports of `shares_`. Thread-safe.
+class SharedSpace {
+ public:
+  /// The part of one node. Each function updates `own` from the volume. Use it on the protocol lane of that node.
+  class Share {
+   public:
+    /// Any thread calls `wake` when the node should call follow().
+    Share(SharedSpace& space, const std::function<void()>& wake);
+    ~Share();
+    Share(const Share&) = delete;
+    Share& operator=(const Share&) = delete;
+
+    void on_measured(std::uint64_t free_bytes, const SpaceUsage& usage, SpaceWatch& own);
+    /// Returns true on one node if it is time for another measurement.
+    [[nodiscard]] bool on_appended(std::uint64_t bytes, SpaceWatch& own);
+    void follow(SpaceWatch& own) const;
+
+   private:
+    friend SharedSpace;
+
+    SharedSpace& space_;
+    const std::function<void()>& wake_;
+    SpaceUsage usage_;
+  };
+
+  /// See HostBudget::snapshots_max.
+  explicit SharedSpace(std::size_t snapshots_max) : snapshots_max_(snapshots_max) {}
+
+ private:
+  enum class Level { ample, short_of_space, exhausted };
+
+  // Call these with the lock.
+  void replace(SpaceUsage& old, const SpaceUsage& usage);
+  /// Wakes all nodes if the level has changed, or if more of them may have to compact.
+  void announce(bool has_log_grown);
+
+  const std::size_t snapshots_max_;
+  std::mutex mutex_;
+  // By mutex_:
+  std::vector<Share*> shares_;  // in an order that a simulation repeats
+  SpaceUsage sum_;
+  std::multiset<std::uint64_t, std::greater<>> snapshots_;  // their sizes, without zeros
+  SpaceWatch volume_{Duration::zero()};
+  Level level_ = Level::ample;
+};
+
+}  // namespace libraft::node

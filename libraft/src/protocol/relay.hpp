@@ -1,0 +1,60 @@
+// Relay: takes the messages between two members through a third one while their own link is down.
+//
+// To Raft, this is only a network that delays, loses and reorders (§3.3), so no decision depends on it. See Alfatafta
+// et al., "Toward a Generic Fault Tolerance Technique for Partial Network Partitioning", OSDI 2020.
+#pragma once
+
+#include "protocol/context.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <limits>
+#include <vector>
+
+namespace libraft::protocol {
+
+/// The cluster version from which on members relay messages, and tell old replicas of a recovery.
+inline constexpr std::uint32_t kRelayClusterVersion = 7;
+/// The Routing::exchange of a relayed message, and so of its reply.
+inline constexpr std::uint64_t kRelayedExchange = std::numeric_limits<std::uint64_t>::max();
+
+/// If a member does not answer for an election timeout, the node probes it through those that do. Once a message of it
+/// arrives that way, requests take the same way, until a direct probe is answered or the detour is silent too.
+///
+/// Invariant: a message passes at most one other member, and a reply takes the way of its request.
+class Relay {
+ public:
+  /// Returns false for a member whose address may be wrong. A detour would hide that.
+  using IsAddressCertain = std::function<bool(NodeId)>;
+
+  /// Wraps the messages that take a detour, and adds probes. Their routes are complete, and they may leave now.
+  void on_sending(const Context& context, std::vector<Message>& messages, const IsAddressCertain& is_address_certain);
+  /// Takes each message, also one that on_rpc() has unwrapped.
+  void on_message(const Context& context, const Message& message);
+  void on_rpc(const Context& context, const rpc::Rpc& rpc);
+  /// Returns false if the event is about a link that is not in use, so that nothing else may see it.
+  [[nodiscard]] bool on_peer_changed(const PeerChanged& change);
+  /// Call it when the members have changed.
+  void follow(const Configuration& members, NodeId self);
+
+ private:
+  struct Link {
+    NodeId peer;
+    NodeId via = {};                               ///< that passed on the last message of the peer
+    TimePoint unanswered_since = kNever;           ///< the first request after the last reply
+    TimePoint direct_reply_at = TimePoint::min();  ///< the last one
+    TimePoint probe_at = TimePoint::min();         ///< the next one leaves no earlier
+    std::uint8_t probe_doublings = 0;
+    std::uint8_t direct_probes = 0;  ///< on the present detour
+    bool is_relayed = false;         ///< requests go through `via`
+    bool is_logged = false;
+  };
+
+  [[nodiscard]] Link* find(NodeId peer);
+  void probe(const Context& context, Link& link, const Routing& route, std::vector<Message>& probes) const;
+  void take_detour(const Context& context, Link& link);
+
+  std::vector<Link> links_;  // one for each other member
+};
+
+}  // namespace libraft::protocol
