@@ -17,7 +17,7 @@ BEGIN {
   allow("header:completion", "data")
   allow("header:detail", "data completion detail asio")
   allow("header:node", "data interface completion detail node asio")
-  allow("header:host", "data interface node storage transport")
+  allow("header:host", "data interface node host storage transport")
   allow("header:storage", "data interface codec storage")
   allow("header:transport", "data interface codec transport")
   allow("header:tcp", "data interface codec transport asio")
@@ -31,15 +31,17 @@ BEGIN {
   allow("src:core", "data interface protocol codec src:core src:base")
   allow("src:protocol", "data interface protocol codec src:protocol src:core src:codec src:base fmt")
   allow("src:node", "data interface protocol codec completion src:node src:protocol src:core src:codec src:base fmt")
+  allow("src:routing", "data interface src:routing src:node src:core src:codec src:base")
+  allow("src:placement", "data interface src:placement src:routing src:core src:codec src:base fmt")
   allow("src:threads", "data interface src:threads src:base asio posix")
   allow("src:runtime", "data interface protocol completion detail node asio src:runtime src:threads src:node src:base fmt")
   allow("src:setup", "data interface node storage transport src:setup src:base fmt posix")
-  allow("src:host", "data interface node host storage transport src:storage src:transport src:host src:runtime src:node src:threads src:base fmt asio")
+  allow("src:host", "data interface node host storage transport src:storage src:transport src:host src:placement src:routing src:runtime src:node src:threads src:base fmt asio")
   allow("src:storage", "data interface codec storage src:storage src:base fmt posix")
   allow("src:transport", "data interface codec transport src:transport src:base fmt posix")
   allow("src:tcp", "data interface codec transport src:transport src:tls src:threads src:codec src:base fmt posix asio openssl")
   allow("src:tls", "data interface src:tls src:threads fmt asio openssl")
-  allow("src:testkit", "data interface protocol codec completion storage testkit src:testkit src:node src:protocol src:storage src:core src:codec src:base fmt")
+  allow("src:testkit", "data interface protocol codec completion storage testkit src:testkit src:placement src:routing src:node src:protocol src:storage src:core src:codec src:base fmt")
   allow("src:http", "data interface http src:http src:base src:threads src:tls fmt posix asio openssl rapidjson")
   allow("src:readable", "data interface codec storage http readable src:readable src:http src:base src:storage fmt posix httplib xxhash")
   allow("src:admin", "data interface node host http admin src:admin src:http fmt")
@@ -57,7 +59,7 @@ BEGIN {
   for (i in names) group_of_header[names[i]] = "protocol"
   group_of_header["codec"] = "codec"
   group_of_header["raft_node"] = group_of_header["start_node"] = group_of_header["libraft"] = "node"
-  group_of_header["group_host"] = "host"
+  group_of_header["group_host"] = group_of_header["placement"] = "host"
   group_of_header["detail/completion"] = "completion"
   group_of_header["storage/json_storage"] = group_of_header["transport/http_transport"] = "readable"
 

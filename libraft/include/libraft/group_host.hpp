@@ -4,6 +4,7 @@
 #include <libraft/export.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/observer.hpp>
+#include <libraft/placement.hpp>
 #include <libraft/raft_node.hpp>
 #include <libraft/result.hpp>
 #include <libraft/state_machine.hpp>
@@ -21,6 +22,7 @@
 #include <optional>
 #include <string>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 namespace libraft {
@@ -81,10 +83,12 @@ struct HostBudget {
 struct HostSetup {
   NodeId id = {};           ///< this node, in all of its groups; not zero, and never reused for another node
   std::string folder = {};  ///< the folder of its log and snapshots; it is created if it is missing
-  /// The first voters of each group, with addresses such as "10.0.0.1:7000". List the same ones on all hosts.
+  /// The first hosts, with addresses such as "10.0.0.1:7000". List the same ones on all of them. A host that is added
+  /// later lists itself too. They are also the first voters of each group that GroupHost::create makes.
   std::vector<Peer> members = {};
   /// Makes the state machine of a group, each time that the group starts. Like `adjust` and `make_observer`, it runs in
-  /// the thread that calls start_host() or GroupHost::create, and must not create or remove groups.
+  /// the thread that calls start_host() or GroupHost::create, or in that of the Placement. It must not create or remove
+  /// groups.
   std::function<std::unique_ptr<StateMachine>(GroupId)> make_state_machine = {};
   std::optional<TlsFiles> tls = {};     ///< see TcpOptions::tls
   bool cluster_exists = false;          ///< sets NodeOptions::cluster_exists in all groups; use it after a lost disk
@@ -108,6 +112,12 @@ struct HostSetup {
   ///
   /// The host refuses to start without a folder that it had, unless `cluster_exists` says that its data are lost.
   std::vector<std::string> more_folders = {};
+  /// Names what this host may fail together with, such as a rack. The Placement puts the replicas of a group into
+  /// different zones if it can. At most 256 bytes.
+  std::string zone = {};
+  /// Deletes what the state machine of a group keeps on disk, durably. The Placement calls it after it has removed the
+  /// replica from this host, and again after an exception or a crash. A state in memory needs none.
+  std::function<void(GroupId)> delete_state = {};
 };
 
 /// The options of GroupHost::create.
@@ -131,10 +141,12 @@ struct HostSummary {
   std::size_t elections_waiting = 0;  ///< groups that wait because of HostBudget::elections_max
   std::size_t transfers_waiting = 0;  ///< snapshots that wait because of HostBudget::transfers_max
   std::size_t restores_waiting = 0;   ///< groups that wait because of HostBudget::restores_max
-  /// The address of each host that is a member of any of these groups now. It may differ from HostSetup::members.
+  /// The address of each host that any of these groups or the Placement has now. It may differ from HostSetup::members.
   std::map<NodeId, std::string> hosts = {};
   /// The folders whose logs have not completed a write for half of NodeOptions::disk_stall_max.
   std::vector<std::string> stalled_logs = {};
+  /// True if the host has started empty in a cluster that exists and has yet to get its groups, or has been removed.
+  bool lacks_groups = false;
 };
 
 /// A group that may need an operator.
@@ -154,20 +166,21 @@ class GroupHost;
 [[nodiscard]] LIBRAFT_EXPORT Result<std::unique_ptr<GroupHost>> start_host(HostSetup setup,
                                                                            std::string* reason = nullptr);
 
-/// Runs one member of each of many Raft groups. Each of them is an ordinary RaftNode.
+/// Runs one member of each of many Raft groups, and serves the groups of all hosts.
 ///
 /// ```cpp
 /// const auto make_bank = [](libraft::GroupId) { return std::make_unique<Bank>(); };
 /// auto host = libraft::start_host({id, folder, members, make_bank}).value();
-/// if (auto error = host->create({{1}, {2}, {3}})) return error;
-/// auto done = host->group({2})->submit(libraft::Bytes("transfer alice bob 5"));
+/// if (auto error = host->placement().create_groups({{1}, {2}, {3}})) return error;
+/// auto done = host->submit({2}, libraft::Bytes("transfer alice bob 5"));
 /// ```
 ///
-/// Hosts do not tell each other about groups. Create and remove a group on each of its members.
+/// The Placement chooses the hosts of each group. To choose them yourself, call create() and remove() on each host.
+/// Either way, each member is an ordinary RaftNode.
 ///
-/// **Thread safety.** Any thread may call any function. create(), remove() and stop() block. In an observer or a
-/// handler without an executor, they return `errc::would_deadlock`. Destroy the host after all other calls have
-/// returned.
+/// **Thread safety.** Any thread may call any function. submit(), query(), create(), remove() and stop() block. In an
+/// observer or a handler without an executor, they return `errc::would_deadlock`. Destroy the host after all other
+/// calls have returned.
 ///
 /// **Ownership.** A node that you hold stays valid after its group is removed and after the host is destroyed. Its
 /// requests then end with `errc::stopped`. It keeps its state machine, the lock of the folder and the port.
@@ -183,8 +196,56 @@ class LIBRAFT_EXPORT GroupHost {
   GroupHost(const GroupHost&) = delete;
   GroupHost& operator=(const GroupHost&) = delete;
 
-  /// Creates groups durably, and waits until they run. It skips those that run already, and restarts those that have
-  /// failed or stopped. It does not wait for their leaders. Many groups in one call are faster than many calls.
+  /// Has `group` execute `command` exactly once. It works on every host, with or without a replica.
+  ///
+  /// The host finds a replica that serves, and retries over elections, moves and broken links until the timeout. The
+  /// results and the handler are those of RaftNode::async_submit(), except that a replica on this host may apply the
+  /// command later. Returns `errc::invalid_argument` if all hosts say that there is no such group.
+  ///
+  /// Handler: `void(std::error_code, Applied)`
+  template <class Token>
+  auto async_submit(GroupId group, Bytes command, SubmitOptions options, Token&& token) const {
+    auto begin = [command = std::move(command), options = std::move(options), this, group](Completion done) mutable {
+      begin_submit(group, std::move(command), std::move(options), std::move(done));
+    };
+    return initiate(group, std::move(begin), token);
+  }
+  /// Submits `command`, with default options.
+  template <class Token>
+  auto async_submit(GroupId group, Bytes command, Token&& token) const {
+    return async_submit(group, std::move(command), SubmitOptions(), std::forward<Token>(token));
+  }
+  /// Submits `command` and waits for the result. See async_submit().
+  [[nodiscard]] Result<Applied> submit(GroupId group, Bytes command, SubmitOptions options = SubmitOptions()) const;
+
+  /// Passes `request` to StateMachine::query() of a replica of `group`, on any host, as async_submit() does. The read
+  /// is linearizable unless `options` says otherwise.
+  ///
+  /// An error of the state machine on another host arrives as `errc::bad_query`, unless it is one of libraft or of the
+  /// system.
+  ///
+  /// Handler: `void(std::error_code, Applied)`
+  template <class Token>
+  auto async_query(GroupId group, std::string request, ReadOptions options, Token&& token) const {
+    auto begin = [request = std::move(request), options, this, group](Completion done) mutable {
+      begin_query(group, std::move(request), options, std::move(done));
+    };
+    return initiate(group, std::move(begin), token);
+  }
+  /// Queries `group`, with default options.
+  template <class Token>
+  auto async_query(GroupId group, std::string request, Token&& token) const {
+    return async_query(group, std::move(request), ReadOptions(), std::forward<Token>(token));
+  }
+  /// Queries `group` and waits for the answer. See async_query().
+  [[nodiscard]] Result<Applied> query(GroupId group, std::string request, ReadOptions options = ReadOptions()) const;
+
+  /// Returns the placement of the cluster. It lives as long as this host.
+  [[nodiscard]] Placement& placement() const;
+
+  /// Creates groups durably on this host, and waits until they run. It skips those that run already, and restarts those
+  /// that have failed or stopped. It does not wait for their leaders. Many groups in one call are faster than many
+  /// calls.
   ///
   /// An id is not zero, and is never reused for another group. If this host has removed the group before, it waits for
   /// the leader of the old group, as after a lost disk.
@@ -226,8 +287,26 @@ class LIBRAFT_EXPORT GroupHost {
  private:
   friend Result<std::unique_ptr<GroupHost>> start_host(HostSetup setup, std::string* reason);
 
+  using Completion = detail::Completion<std::error_code, Applied>;
+
   class Impl;
   explicit GroupHost(std::unique_ptr<Impl> impl);
+
+  template <class Begin, class Token>
+  auto initiate(GroupId group, Begin begin, Token& token) const {
+    if constexpr (detail::check_handler<Token, Applied>()) {
+      return asio::async_initiate<Token, void(std::error_code, Applied)>(
+          [](auto handler, detail::HandlerQueue* queue, Begin start) {
+            start(detail::HandlerOperation<decltype(handler), std::error_code, Applied>::create(std::move(handler),
+                                                                                                *queue));
+          },
+          token, &handler_queue(group), std::move(begin));
+    }
+  }
+
+  void begin_submit(GroupId group, Bytes command, SubmitOptions options, Completion done) const;
+  void begin_query(GroupId group, std::string request, ReadOptions options, Completion done) const;
+  [[nodiscard]] detail::HandlerQueue& handler_queue(GroupId group) const;
 
   std::unique_ptr<Impl> impl_;
 };

@@ -52,7 +52,8 @@ void GroupLog::log(GroupId group, LogLevel level, std::string_view line, Time no
     logger_->log(level, fmt::format("{} {} of groups were left out", lines_before - kLinesMax, kind));
   }
   if (number <= kLinesMax) {
-    logger_->log(level_in_host(level), fmt::format("group {}: {}", group.value, line));
+    logger_->log(level_in_host(level), group == GroupId{} ? fmt::format("the placement group: {}", line)
+                                                          : fmt::format("group {}: {}", group.value, line));
   } else if (number == kLinesMax + 1) {
     logger_->log(level, fmt::format("further {} of groups are left out for up to {} s. See the unhealthy groups", kind,
                                     kPeriod.count()));

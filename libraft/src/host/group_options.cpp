@@ -5,12 +5,14 @@
 #include <algorithm>
 #include <chrono>
 #include <set>
+#include <utility>
 #include <vector>
 
 namespace libraft::hosting {
 namespace {
 
 constexpr std::size_t kHostThreadsMax = 1024;
+constexpr std::size_t kZoneBytesMax = 256;
 
 /// The shared log copies the entries behind a snapshot forward, so all groups together keep only about this many.
 constexpr std::uint64_t kTrailingEntriesOfHost = 1u << 18;
@@ -60,6 +62,7 @@ std::string problem_of(const HostSetup& setup) {
     if (!folders.insert(folder).second) return fmt::format("`more_folders` repeats the folder {}", folder);
   }
   if (!setup.make_state_machine) return "`make_state_machine` is empty";
+  if (setup.zone.size() > kZoneBytesMax) return fmt::format("`zone` must have at most {} bytes", kZoneBytesMax);
   if (setup.start_timeout <= Duration::zero()) return "`start_timeout` must be positive";
   const HostBudget& budget = setup.budget;
   if (budget.groups_max == 0 || budget.starts_max == 0 || budget.elections_max == 0) {
@@ -85,26 +88,34 @@ std::string problem_of(const HostSetup& setup) {
   return invalid.empty() ? invalid : "`id` or `members` is invalid: " + invalid;
 }
 
-NodeOptions options_of(GroupId group, const HostSetup& setup, bool is_founded) {
+GroupOptions options_of(GroupId group, const HostSetup& setup, const GroupStart& start) {
   NodeOptions options;
   options.cluster = setup.cluster;
   options.group = group;
   options.id = setup.id;
   options.bootstrap.emplace().voters = setup.members;
-  options.cluster_exists = setup.cluster_exists;
+  options.cluster_exists = setup.cluster_exists && !start.is_trusted;
   options.founds_with_newest_versions = true;
   options.reports_no_leader = true;
   slow_timers_down(options);
   take_share(setup.budget, options);
   if (setup.adjust) setup.adjust(options);
-  if (is_founded) options.cluster_exists = true;
+  const bool has_own_preference = options.preferred_leader || !setup.spreads_leaders;
+  if (start.placed != nullptr && !start.placed->founders.empty()) {
+    options.bootstrap.emplace().voters = start.placed->founders;
+    options.cluster_exists = false;
+  }
+  if (start.placed != nullptr && start.placed->leader != NodeId{} && !has_own_preference) {
+    options.preferred_leader = start.placed->leader;
+  }
+  if (start.is_founded) options.cluster_exists = true;
   const bool has_voters = options.bootstrap && !options.bootstrap->voters.empty();
   if (setup.spreads_leaders && has_voters && !options.preferred_leader) {
     options.preferred_leader = voter_in_turn(group, options.bootstrap->voters);
   }
   // A host that was added later has the same `adjust` as the first voters.
   if (options.cluster_exists && options.bootstrap && !lists(*options.bootstrap, setup.id)) options.bootstrap.reset();
-  return options;
+  return {std::move(options), has_own_preference};
 }
 
 }  // namespace libraft::hosting

@@ -1,6 +1,8 @@
 // The options that a host gives to its groups.
 #pragma once
 
+#include "placement/agent.hpp"
+
 #include <libraft/group_host.hpp>
 #include <libraft/options.hpp>
 
@@ -11,7 +13,19 @@ namespace libraft::hosting {
 /// Returns a sentence that describes the first invalid field, or an empty string.
 [[nodiscard]] std::string problem_of(const HostSetup& setup);
 
-/// Returns the options of `group`, after HostSetup::adjust. `is_founded` says that this host must not found the group.
-[[nodiscard]] NodeOptions options_of(GroupId group, const HostSetup& setup, bool is_founded);
+/// What a host knows about a group that it starts.
+struct GroupStart {
+  bool is_founded = false;  ///< this host must not found it
+  bool is_trusted = false;  ///< HostSetup::cluster_exists does not hold for it
+  const placement::NewReplica* placed = nullptr;
+};
+
+struct GroupOptions {
+  NodeOptions node;
+  bool has_own_preference = false;  ///< the user decides about the preferred leader, and not the placement
+};
+
+/// Returns the options of `group`, after HostSetup::adjust.
+[[nodiscard]] GroupOptions options_of(GroupId group, const HostSetup& setup, const GroupStart& start);
 
 }  // namespace libraft::hosting

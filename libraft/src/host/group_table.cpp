@@ -81,6 +81,14 @@ GroupTable::Contents GroupTable::contents() const {
   return contents;
 }
 
+std::vector<GroupId> GroupTable::groups() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<GroupId> ids;
+  ids.reserve(replicas_.size());
+  for (const auto& [group, replica] : replicas_) ids.push_back(group);
+  return ids;
+}
+
 void GroupTable::request_snapshot(GroupId group) {
   const std::lock_guard lock(mutex_);
   if (!base::with_retries([&] { return snapshots_wanted_.insert(group).second; })) return;

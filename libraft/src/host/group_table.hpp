@@ -24,6 +24,8 @@ struct Replica {
   GroupId group;
   std::shared_ptr<RaftNode> node;
   std::shared_ptr<DiskWorkers::Client> background;  ///< runs the background lane of `node`
+  bool has_own_preference = false;                  ///< see GroupOptions
+  Duration election_timeout = {};
 };
 
 /// Invariant: only the holder of a claim on a group adds or erases its replica, until the table is closed. Thread-safe.
@@ -50,6 +52,17 @@ class GroupTable : public std::enable_shared_from_this<GroupTable> {
   /// Returns a replica without a node if there is none.
   [[nodiscard]] Replica find(GroupId group) const;
   [[nodiscard]] Contents contents() const;
+  /// Calls `use` with the replica, under the lock, so that the caller never destroys a node. Returns false if there is
+  /// none.
+  template <class Use>
+  bool visit(GroupId group, const Use& use) const {
+    const std::lock_guard lock(mutex_);
+    const auto found = replicas_.find(group);
+    if (found != replicas_.end()) use(found->second);
+    return found != replicas_.end();
+  }
+  /// Returns the ids in ascending order.
+  [[nodiscard]] std::vector<GroupId> groups() const;
 
   /// Asks `group` for a snapshot when its turn has come. It never blocks.
   void request_snapshot(GroupId group);

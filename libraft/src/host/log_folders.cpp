@@ -14,6 +14,7 @@ namespace libraft::hosting {
 namespace {
 
 constexpr const char* kListName = "more_folders";
+constexpr const char* kLostLogName = "/log.damaged";
 constexpr const char* kIdName = "folder_id";
 /// Precedes an id in the list while its folder may still lack it.
 constexpr char kPendingSign = '+';
@@ -32,10 +33,18 @@ Failure failure_at(const std::string& path, std::error_code error) {
 }  // namespace
 
 LogFolders::LogFolders(const HostSetup& setup, FileSystem& files, const SharedLogOptions& options)
-    : files_(files), cluster_(setup.cluster), self_(setup.id), accepts_loss_(setup.cluster_exists) {
-  using storage::shared::hosted_log;
-  folders_.push_back({setup.folder, hosted_log(setup.folder + "/log", options)});
-  for (const std::string& path : setup.more_folders) folders_.push_back({path, hosted_log(path + "/log", options)});
+    : files_(files),
+      cluster_(setup.cluster),
+      self_(setup.id),
+      options_(options),
+      accepts_loss_(setup.cluster_exists),
+      has_peers_(setup.members.size() > 1) {
+  const auto add = [&](const std::string& path) {
+    folders_.push_back({path, storage::shared::hosted_log(path + "/log", options),
+                        std::make_shared<node::SharedSpace>(setup.budget.snapshots_max)});
+  };
+  add(setup.folder);
+  std::for_each(setup.more_folders.begin(), setup.more_folders.end(), add);
 }
 
 // The start.
@@ -50,8 +59,21 @@ std::error_code LogFolders::open() {
 LogFolders::Outcome LogFolders::open_all() {
   List listed;
   if (Outcome failure = read_ids(listed)) return failure;
-  for (const std::string& doubt : doubts_about(listed)) {
-    if (!accepts_loss_) return Failure{errc::invalid_options, doubt + ". If its data are lost, set `cluster_exists`"};
+  // A crash may have come between setting a log aside and making a new one.
+  std::size_t unfinished = 0;
+  for (const Folder& folder : folders_) {
+    const Result<bool> exists = files_.exists(folder.path + kLostLogName);
+    if (!exists) return failure_at(folder.path, exists.error());
+    if (!*exists) continue;
+    has_lost_log_ = true;
+    if (!base::is_folder_of_host(files_, folder.path)) ++unfinished;
+    note(folder.path + kLostLogName +
+         " has a log that could not be opened. Until you delete it, `create` founds no group");
+  }
+  const std::vector<std::string> doubts = doubts_about(listed);
+  for (const std::string& doubt : doubts) {
+    if (!accepts_loss_ && doubts.size() > unfinished)
+      return Failure{errc::invalid_options, doubt + ". If its data are lost, set `cluster_exists`"};
     note(doubt + ". Its groups count as lost");
   }
   for (std::size_t number = 0; number < folders_.size(); ++number) {
@@ -107,7 +129,12 @@ LogFolders::Outcome LogFolders::read_ids(List& listed) {
 
 LogFolders::Outcome LogFolders::open_log(std::size_t number) {
   Folder& folder = folders_[number];
-  if (const std::error_code error = folder.log->open()) return Failure{error, folder.log->error_detail()};
+  std::error_code error = folder.log->open();
+  if (error == errc::corrupt_data && has_peers_) {
+    if (Outcome failure = set_aside(folder)) return failure;
+    error = folder.log->open();
+  }
+  if (error) return Failure{error, folder.log->error_detail()};
   note(folder.log->error_detail());
   const std::vector<GroupId> groups = folder.log->groups();
   if (number != 0 && folder.id.empty() && !groups.empty()) {
@@ -123,6 +150,27 @@ LogFolders::Outcome LogFolders::open_log(std::size_t number) {
                    fmt::format("group {} is in both {} and {}. Empty the folder that is outdated", group.value,
                                folders_[home].path, folder.path)};
   }
+  return {};
+}
+
+/// Nothing tells the votes of such a log, so its groups must come back as after a lost disk (§3.8).
+LogFolders::Outcome LogFolders::set_aside(Folder& folder) {
+  std::string aside = folder.path + kLostLogName;
+  for (int number = 2;; ++number) {
+    const Result<bool> exists = files_.exists(aside);
+    if (!exists) return failure_at(aside, exists.error());
+    if (!*exists) break;
+    aside = fmt::format("{}{}.{}", folder.path, kLostLogName, number);
+  }
+  std::error_code error = files_.rename(folder.path + "/log", aside);
+  if (!error) error = files_.sync_directory(folder.path);
+  if (error)
+    return Failure{errc::corrupt_data,
+                   fmt::format("{}. It could not be set aside: {}", folder.log->error_detail(), error.message())};
+  note(fmt::format("{}. The host keeps these files in {}, and goes on as with a lost disk", folder.log->error_detail(),
+                   aside));
+  folder.log = storage::shared::hosted_log(folder.path + "/log", options_);
+  has_lost_log_ = true;
   return {};
 }
 
@@ -225,6 +273,11 @@ std::vector<GroupId> LogFolders::groups_in(const std::string& folder) const {
     if (folders_[home].path == folder) found.push_back(group);
   }
   return found;
+}
+
+std::shared_ptr<node::SharedSpace> LogFolders::space_of(GroupId group) const {
+  const std::lock_guard lock(mutex_);
+  return folders_[homes_.at(group)].space;
 }
 
 std::string LogFolders::error_detail() const {

@@ -4,6 +4,7 @@
 // folder has a random id in the file `folder_id`, and the first folder lists these ids in the file `more_folders`.
 #pragma once
 
+#include "node/budget/shared_space.hpp"
 #include "storage/shared/shared_log.hpp"
 
 #include <libraft/group_host.hpp>
@@ -33,6 +34,10 @@ class LogFolders final : public SharedLog {
   /// Returns HostedLog::busy_for of each folder.
   [[nodiscard]] std::map<std::string, Duration> busy_times() const;
   [[nodiscard]] std::vector<GroupId> groups_in(const std::string& folder) const;
+  /// Returns the reserve of the folder that storage() has chosen.
+  [[nodiscard]] std::shared_ptr<node::SharedSpace> space_of(GroupId group) const;
+  /// Returns true while a folder has a log that could not be opened, and was set aside. It counts as a lost disk.
+  [[nodiscard]] bool has_lost_log() const { return has_lost_log_; }
 
  private:
   using Outcome = std::optional<Failure>;
@@ -42,6 +47,7 @@ class LogFolders final : public SharedLog {
   struct Folder {
     std::string path;
     std::unique_ptr<storage::shared::HostedLog> log;
+    std::shared_ptr<node::SharedSpace> space;
     std::string id = {};  ///< empty for the first folder, and for a new one
     std::size_t groups = 0;
   };
@@ -51,6 +57,7 @@ class LogFolders final : public SharedLog {
   /// Returns a sentence for each folder that seems to have lost its data.
   [[nodiscard]] std::vector<std::string> doubts_about(const List& listed) const;
   [[nodiscard]] Outcome open_log(std::size_t number);
+  [[nodiscard]] Outcome set_aside(Folder& folder);
   [[nodiscard]] Outcome check_owner(const Folder& folder) const;
   [[nodiscard]] Outcome write_ids(const List& listed);
   [[nodiscard]] Outcome write_list(const List& list);
@@ -59,7 +66,10 @@ class LogFolders final : public SharedLog {
   FileSystem& files_;
   const ClusterId cluster_;
   const NodeId self_;
+  const SharedLogOptions options_;
   const bool accepts_loss_;
+  const bool has_peers_;
+  bool has_lost_log_ = false;
   mutable std::mutex mutex_;
   // By mutex_:
   std::vector<Folder> folders_;

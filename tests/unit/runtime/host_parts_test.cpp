@@ -29,7 +29,7 @@ TEST_CASE("the lines of groups name their group, and only so many pass in a peri
 TEST_CASE("groups prefer their voters in turn, unless the user chooses") {
   HostSetup setup{.id = {5}, .members = {{{9}, "c"}, {{2}, "a"}, {{5}, "b"}}};
   const auto preferred = [&setup](std::uint64_t group) {
-    return hosting::options_of({group}, setup, false).preferred_leader.value_or(NodeId{}).value;
+    return hosting::options_of({group}, setup, {}).node.preferred_leader.value_or(NodeId{}).value;
   };
   CHECK(std::vector{preferred(1), preferred(2), preferred(3), preferred(4)} == std::vector<std::uint64_t>{2, 5, 9, 2});
   setup.adjust = [](NodeOptions& options) {
@@ -46,7 +46,7 @@ TEST_CASE("the caches of all groups fit into the budget") {
   HostSetup setup{.id = {1}, .members = {{{1}, "a"}}};
   for (const std::size_t groups : {1u, 1024u, 100'000u}) {
     setup.budget.groups_max = groups;
-    const NodeOptions options = hosting::options_of({1}, setup, false);
+    const NodeOptions options = hosting::options_of({1}, setup, {}).node;
     CHECK(validate(options).empty());
     CHECK(groups * (options.core.entry_cache_bytes + options.session_replies_bytes_max) <= setup.budget.cache_bytes);
   }

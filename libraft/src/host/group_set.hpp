@@ -1,7 +1,4 @@
-// FoundedGroups: the groups that a host must never found, because they exist or have existed.
-//
-// A host that removes a group forgets its votes and entries, as with a lost disk. If a majority did so and created the
-// group again, it would found a second group with the same id, beside the members that still have the first.
+// GroupSet: a durable set of ids of groups.
 #pragma once
 
 #include <libraft/file_system.hpp>
@@ -16,19 +13,27 @@
 namespace libraft::hosting {
 
 /// Keeps an empty file for each group, with the id as its name. Thread-safe.
-class FoundedGroups {
+class GroupSet {
  public:
-  FoundedGroups(FileSystem& files, std::string folder) : files_(files), folder_(std::move(folder)) {}
+  GroupSet(FileSystem& files, std::string folder) : files_(files), folder_(std::move(folder)) {}
 
   [[nodiscard]] const std::string& folder() const { return folder_; }
   [[nodiscard]] Result<bool> contains(GroupId group) const { return files_.exists(path_of(group)); }
 
-  /// Adds groups durably. An empty file consists of its name, so the sync of the folder is enough.
+  /// An empty file consists of its name, so the sync of the folder is enough.
   [[nodiscard]] std::error_code add(std::span<const GroupId> groups) const {
     if (groups.empty()) return {};
     if (const auto error = files_.create_directories(folder_)) return error;
     for (const GroupId group : groups) {
       if (const auto file = files_.open(path_of(group), OpenMode::create_or_truncate); !file) return file.error();
+    }
+    return files_.sync_directory(folder_);
+  }
+  [[nodiscard]] std::error_code erase(std::span<const GroupId> groups) const {
+    const Result<bool> exists = files_.exists(folder_);
+    if (!exists || !*exists) return exists.error();
+    for (const GroupId group : groups) {
+      if (const auto error = files_.remove(path_of(group))) return error;
     }
     return files_.sync_directory(folder_);
   }

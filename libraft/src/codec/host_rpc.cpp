@@ -1,0 +1,114 @@
+#include "codec/host_rpc.hpp"
+
+#include "codec/fields.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace libraft::host_rpc {
+namespace {
+
+using codec::MaybeConst;
+
+/// The RPCs of a group travel with the number zero.
+constexpr std::uint64_t kCarrierNumber = 1;
+constexpr CodecLimits kHostLimits;
+constexpr std::size_t kBatchItemsMax = 1u << 20;
+constexpr std::size_t kClientBytesMax = 256;
+
+enum class Category : std::uint8_t { none, libraft, system };
+
+void error_fields(codec::Encoder& io, std::error_code error) {
+  const bool is_of_system = error.category() == std::generic_category() || error.category() == std::system_category();
+  if (error && !is_of_system && error.category() != raft_category()) error = errc::bad_query;
+  io.choice(!error ? Category::none : is_of_system ? Category::system : Category::libraft, Category::system);
+  io.varint(static_cast<std::uint32_t>(error.value()));
+}
+
+void error_fields(codec::Decoder& io, std::error_code& error) {
+  Category category = Category::none;
+  std::uint32_t value = 0;
+  io.choice(category, Category::system);
+  io.varint(value);
+  if (category == Category::none) return;
+  error = {static_cast<int>(value), category == Category::system ? std::generic_category() : raft_category()};
+}
+
+void timeout_fields(codec::Encoder& io, Duration timeout) {
+  io.varint(static_cast<std::uint64_t>(std::max(timeout, Duration::zero()).count()));
+}
+
+void timeout_fields(codec::Decoder& io, Duration& timeout) {
+  std::uint64_t count = 0;
+  io.varint(count);
+  timeout = Duration(static_cast<Duration::rep>(std::min<std::uint64_t>(count, Duration::max().count())));
+}
+
+void body_fields(auto& io, MaybeConst<Calls> auto& batch) {
+  io.varint(batch.router);
+  for (auto& call : io.count(batch.calls, kBatchItemsMax, sizeof(Call::id))) {
+    io.fixed(call.id);
+    io.varint(call.attempt, call.group.value);
+    io.choice(call.kind, Call::Kind::local_query);
+    io.boolean(call.may_relay);
+    timeout_fields(io, call.timeout);
+    io.text(call.client, kClientBytesMax);
+    io.varint(call.sequence, call.since.value);
+    io.text(call.data);
+  }
+}
+
+void body_fields(auto& io, MaybeConst<Answers> auto& batch) {
+  io.varint(batch.router);
+  for (auto& answer : io.count(batch.answers, kBatchItemsMax, sizeof(Answer::id))) {
+    io.fixed(answer.id);
+    io.varint(answer.attempt);
+    io.choice(answer.kind, Call::Kind::local_query);
+    io.boolean(answer.is_absent, answer.is_relayed);
+    io.varint(answer.leader.value);
+    error_fields(io, answer.error);
+    io.varint(answer.result.index.value, answer.result.term.value);
+    io.text(answer.result.reply);
+  }
+}
+
+void body_fields(auto& io, MaybeConst<Hello> auto& hello) {
+  for (auto& id : io.count(hello.founders, kHostLimits.peers_max, 1)) io.varint(id.value);
+  io.varint(hello.commit.value);
+  io.boolean(hello.is_removed);
+}
+
+}  // namespace
+
+bool is_carrier(const Message& message) {
+  if (const auto* request = std::get_if<ReadIndex>(&message.body)) return *request == ReadIndex{{}, kCarrierNumber};
+  const auto* const reply = std::get_if<ReadIndexReply>(&message.body);
+  return reply != nullptr && reply->term == Term{} && reply->number == kCarrierNumber;
+}
+
+Message pack(const Routing& route, const Body& body, bool is_request) {
+  std::string bytes;
+  codec::Encoder io{codec::Writer(bytes)};
+  io.out.byte(static_cast<std::uint8_t>(body.index()));
+  std::visit([&io](const auto& alternative) { body_fields(io, alternative); }, body);
+  const MessageBody carrier =
+      is_request ? MessageBody(ReadIndex{{}, kCarrierNumber}) : ReadIndexReply{{}, kCarrierNumber, false, {}};
+  return {route, carrier, Bytes(std::move(bytes))};
+}
+
+Result<Body> unpack(const Message& carrier) {
+  codec::Reader in(carrier.note, kHostLimits, nullptr);
+  codec::Decoder io{in};
+  Body body;
+  const std::uint8_t kind = in.byte("the kind");
+  if (kind == 1) body = Answers{};
+  if (kind == 2) body = Hello{};
+  if (kind != body.index()) return errc::unknown_kind;
+  std::visit([&io](auto& alternative) { body_fields(io, alternative); }, body);
+  in.finish();
+  if (in.failed()) return in.error();
+  return body;
+}
+
+}  // namespace libraft::host_rpc

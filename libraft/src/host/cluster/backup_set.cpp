@@ -1,0 +1,150 @@
+#include "host/cluster/backup_set.hpp"
+
+#include "base/digest.hpp"
+#include "base/little_endian.hpp"
+
+#include <libraft/error.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <limits>
+#include <string_view>
+#include <utility>
+
+namespace libraft::hosting {
+namespace {
+
+constexpr std::string_view kSetMagic = "raft-set";
+constexpr std::uint64_t kSetFormat = 1;
+constexpr std::size_t kFieldBytes = 8;
+
+std::string field_of(std::uint64_t number) {
+  std::string bytes(kFieldBytes, '\0');
+  base::put_number(bytes.data(), number);
+  return bytes;
+}
+
+/// A range of a file, which can only be read. `known` has its first bytes, if they were read before.
+class FileRange final : public File {
+ public:
+  struct Range {
+    std::uint64_t offset = 0;
+    std::uint64_t size = std::numeric_limits<std::uint64_t>::max();
+  };
+
+  FileRange(File& file, Range range, std::string known = {}) : file_(file), range_(range), known_(std::move(known)) {}
+
+  Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
+    into = into.first(std::min<std::uint64_t>(into.size(), range_.size - std::min(offset, range_.size)));
+    const std::size_t copied = offset < known_.size() ? known_.copy(into.data(), into.size(), offset) : 0;
+    if (copied == into.size()) return copied;
+    const Result<std::size_t> count = file_.read_at(range_.offset + offset + copied, into.subspan(copied));
+    return count ? Result<std::size_t>(copied + *count) : count;
+  }
+  Result<std::uint64_t> size() override {
+    const Result<std::uint64_t> whole = file_.size();
+    return whole ? Result<std::uint64_t>(std::min(range_.size, *whole - std::min(*whole, range_.offset))) : whole;
+  }
+  std::error_code write_at(std::uint64_t /*offset*/, std::string_view /*bytes*/) override {
+    return errc::invalid_argument;
+  }
+  std::error_code truncate(std::uint64_t /*size*/) override { return errc::invalid_argument; }
+  std::error_code sync() override { return errc::invalid_argument; }
+
+ private:
+  File& file_;
+  const Range range_;
+  const std::string known_;
+};
+
+class SetReader {
+ public:
+  SetReader(File& file, std::string& reason) : file_(file), reason_(reason) {}
+
+  Result<BackupContents> run() {
+    const Result<std::string> magic = read(kSetMagic.size());
+    if (!magic) return magic.error();
+    if (*magic != kSetMagic) {
+      FileRange whole(file_, {}, *magic);
+      const Result<BackupInfo> info = verify_backup(whole, &reason_);
+      return info ? Result<BackupContents>(BackupContents{{{*info, 0}}, false, info->size}) : info.error();
+    }
+    const Result<std::string> head = read(3 * kFieldBytes);
+    if (!head) return head.error();
+    if (head->size() < 3 * kFieldBytes) return fail(errc::corrupt_data, "the backup is incomplete");
+    if (base::digest64(*magic + head->substr(0, 2 * kFieldBytes)) != base::get_number(*head, 2 * kFieldBytes)) {
+      return fail(errc::corrupt_data, "the head of the backup is damaged");
+    }
+    if (base::get_number(*head, 0) != kSetFormat) {
+      return fail(errc::unsupported_version, "a newer release made the backup. Use that release");
+    }
+    return read_parts(base::get_number(*head, kFieldBytes));
+  }
+
+ private:
+  Result<BackupContents> read_parts(std::uint64_t count) {
+    BackupContents contents{{}, true, 0};
+    while (contents.parts.size() < count) {
+      const std::string where = fmt::format("part {} of {}", contents.parts.size() + 1, count);
+      const Result<std::string> size = read(kFieldBytes);
+      if (!size) return size.error();
+      if (size->size() < kFieldBytes)
+        return fail(errc::corrupt_data, "the backup is incomplete: it ends before " + where);
+      FileRange part(file_, {offset_, base::get_number(*size, 0)});
+      const Result<BackupInfo> info = verify_backup(part, &reason_);
+      if (!info)
+        return fail(info.error() == errc::malformed ? errc::corrupt_data : info.error(), where + ": " + reason_);
+      const bool is_in_order = contents.parts.empty() || contents.parts.back().info.source.group < info->source.group;
+      if (!is_in_order || info->size != base::get_number(*size, 0))
+        return fail(errc::corrupt_data, where + " is damaged");
+      contents.parts.push_back({*info, offset_});
+      offset_ += info->size;
+    }
+    contents.size = offset_;
+    const Result<std::string> more = read(1);
+    if (!more) return more.error();
+    return more->empty() ? Result<BackupContents>(std::move(contents))
+                         : fail(errc::corrupt_data, "the backup is too long");
+  }
+
+  /// Returns fewer bytes at the end.
+  Result<std::string> read(std::size_t count) {
+    std::string bytes(count, '\0');
+    const Result<std::size_t> done = file_.read_at(offset_, bytes);
+    if (!done) return fail(done.error(), "the backup could not be read: " + done.error().message());
+    bytes.resize(*done);
+    offset_ += *done;
+    return bytes;
+  }
+
+  std::error_code fail(std::error_code error, std::string reason) {
+    reason_ = std::move(reason);
+    return error;
+  }
+
+  File& file_;
+  std::string& reason_;
+  std::uint64_t offset_ = 0;
+};
+
+}  // namespace
+
+std::string head_of_set(std::uint64_t count) {
+  const std::string head = std::string(kSetMagic) + field_of(kSetFormat) + field_of(count);
+  return head + field_of(base::digest64(head));
+}
+
+std::string head_of_part(std::uint64_t size) {
+  return field_of(size);
+}
+
+Result<BackupContents> verify_backups(File& file, std::string& reason) {
+  return SetReader(file, reason).run();
+}
+
+std::unique_ptr<File> open_part(File& file, const BackupPart& part) {
+  return std::make_unique<FileRange>(file, FileRange::Range{part.offset, part.info.size});
+}
+
+}  // namespace libraft::hosting

@@ -1,0 +1,36 @@
+// The backups of several groups in one file. docs/internals/formats.md has the grammar.
+#pragma once
+
+#include <libraft/backup.hpp>
+#include <libraft/export.hpp>
+#include <libraft/file_system.hpp>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace libraft::hosting {
+
+/// The backup of one group within a file.
+struct BackupPart {
+  BackupInfo info;
+  std::uint64_t offset = 0;
+};
+
+struct BackupContents {
+  std::vector<BackupPart> parts;  ///< ascending by group
+  bool is_set = false;            ///< false for a file with a single backup
+  std::uint64_t size = 0;
+};
+
+/// Returns the beginning of a file with this many backups. Each of them follows its head_of_part().
+[[nodiscard]] LIBRAFT_EXPORT std::string head_of_set(std::uint64_t count);
+[[nodiscard]] LIBRAFT_EXPORT std::string head_of_part(std::uint64_t size);
+
+/// Reads a file of either kind once, in order, and compares it with its checksums. See verify_backup().
+[[nodiscard]] LIBRAFT_EXPORT Result<BackupContents> verify_backups(File& file, std::string& reason);
+/// Returns one part as a file of its own. `file` must outlive it.
+[[nodiscard]] std::unique_ptr<File> open_part(File& file, const BackupPart& part);
+
+}  // namespace libraft::hosting

@@ -1,0 +1,97 @@
+// Placement: checks the arguments of users, and turns their calls into operations.
+#include <libraft/placement.hpp>
+
+#include "base/peer_address.hpp"
+#include "host/cluster/disasters.hpp"
+#include "host/cluster/host_cluster.hpp"
+#include "host/worker_runtime.hpp"
+#include "transport/tcp/address.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <mutex>
+#include <utility>
+
+namespace libraft {
+namespace {
+
+using hosting::hand_out;
+using hosting::Outcome;
+
+/// Sorts the ids, and drops repeated ones.
+Outcome tidy_groups(std::vector<GroupId>& groups) {
+  std::sort(groups.begin(), groups.end());
+  groups.erase(std::unique(groups.begin(), groups.end()), groups.end());
+  if (groups.empty() || groups.front() != GroupId{}) return {};
+  return Failure{errc::invalid_argument, "the id of a group must not be 0"};
+}
+
+}  // namespace
+
+std::error_code Placement::create_groups(std::vector<GroupId> groups, PlacementOptions options, std::string* reason) {
+  const Outcome failure = tidy_groups(groups);
+  return hand_out(
+      failure ? failure : cluster_.run(placement::Create{std::move(groups), options.replicas}, options.timeout),
+      reason);
+}
+
+std::error_code Placement::delete_groups(std::vector<GroupId> groups, PlacementOptions options, std::string* reason) {
+  const Outcome failure = tidy_groups(groups);
+  return hand_out(failure ? failure : cluster_.run(placement::Delete{std::move(groups)}, options.timeout), reason);
+}
+
+std::error_code Placement::move_replica(ReplicaMove move, PlacementOptions options, std::string* reason) {
+  return hand_out(cluster_.run(placement::Move{move.group, move.from, move.to}, options.timeout), reason);
+}
+
+std::error_code Placement::add_host(Peer host, PlacementOptions options, std::string* reason) {
+  constexpr std::size_t kAddressBytesMax = 1024;
+  if (host.id == NodeId{}) return hand_out(Failure{errc::invalid_argument, "the id of a host must not be 0"}, reason);
+  if (host.address.size() > kAddressBytesMax || !transport::split_address(base::without_name(host.address))) {
+    return hand_out(Failure{errc::invalid_argument, "the address must have a name and a port, such as 10.0.0.4:7000"},
+                    reason);
+  }
+  return hand_out(cluster_.run(placement::Add{std::move(host)}, options.timeout), reason);
+}
+
+std::error_code Placement::remove_host(NodeId host, PlacementOptions options, std::string* reason) {
+  return hand_out(cluster_.run(placement::Remove{host}, options.timeout), reason);
+}
+
+std::error_code Placement::rebalance(PlacementOptions options, std::string* reason) {
+  return hand_out(cluster_.run(placement::Rebalance{}, options.timeout), reason);
+}
+
+std::error_code Placement::restore(File& backup, PlacementOptions options, std::string* reason) {
+  if (hosting::WorkerRuntime::is_any_needed_here()) return hand_out(hosting::deadlock_failure(), reason);
+  const std::lock_guard lock(cluster_.disaster_mutex());
+  return hand_out(hosting::restore_groups(cluster_, backup, options), reason);
+}
+
+std::error_code Placement::recover_groups(std::vector<GroupId> groups, PlacementOptions options, std::string* reason) {
+  if (hosting::WorkerRuntime::is_any_needed_here()) return hand_out(hosting::deadlock_failure(), reason);
+  if (const Outcome failure = tidy_groups(groups)) return hand_out(failure, reason);
+  const std::lock_guard lock(cluster_.disaster_mutex());
+  return hand_out(hosting::recover_groups(cluster_, groups, options), reason);
+}
+
+PlacementStatus Placement::status() const {
+  using HostState = placement::HostEntry::State;
+  using GroupState = placement::GroupEntry::State;
+  const std::shared_ptr<const placement::ClusterMap> map = cluster_.placer().map().copy();
+  PlacementStatus status{{}, {}, map->rebalance != LogIndex{}};
+  for (const auto& [id, host] : map->hosts) {
+    if (host.state == HostState::removed) continue;
+    status.hosts.push_back({id, host.address, host.zone, host.has_joined, host.state == HostState::draining});
+  }
+  for (const auto& [id, group] : map->groups) {
+    if (group.state == GroupState::deleted) continue;
+    status.groups.push_back({id, group.state == GroupState::running, group.factor, group.members.voters,
+                             group.members.learners, group.target ? group.target->voters : std::vector<NodeId>(),
+                             group.leader});
+  }
+  return status;
+}
+
+}  // namespace libraft

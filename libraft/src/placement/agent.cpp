@@ -1,0 +1,207 @@
+#include "placement/agent.hpp"
+
+#include "base/index_bump.hpp"
+#include "core/members.hpp"
+
+#include <libraft/error.hpp>
+
+#include <algorithm>
+
+namespace libraft::placement {
+namespace {
+
+using State = GroupEntry::State;
+
+/// Returns true if the status shows the log, or the node will never read it.
+bool is_readable(const Status& status) {
+  return status.state != NodeState::created && status.state != NodeState::starting && status.repair.empty();
+}
+
+/// Returns true if the members of a leader are committed, and do not change.
+bool is_settled(const Status& status) {
+  const Configuration& members = status.configuration;
+  return !members.goal && members.outgoing_voters.empty() && members.founder != Incarnation{} &&
+         status.configuration_at.index <= status.commit && status.commit != LogIndex{};
+}
+
+/// Returns true if the replica knows better than the map that it is a member: it was added again, or was recovered.
+bool is_newer_member(const Status& status, const GroupEntry& entry) {
+  if (!core::is_member(status.configuration, status.identity.node) || status.is_removed) return false;
+  if (status.configuration.founder == entry.founder) return status.configuration_at.index > entry.seen_at;
+  return base::is_bumped(status.log_last.index) && status.log_last.index > entry.seen_at;
+}
+
+/// Returns true if the replica has stopped because it is from before a recovery.
+bool is_superseded(const Status& status, const GroupEntry& entry) {
+  return status.failure && status.failure->error == errc::identity_mismatch && base::is_bumped(entry.seen_at);
+}
+
+ReportGroup report_of(const Status& status, LogIndex commit, LogIndex revision = {}) {
+  const Configuration& members = status.configuration;
+  return {status.identity.group, members.voters, members.learners, members.founder, commit, revision};
+}
+
+}  // namespace
+
+class Agent::Round {
+ public:
+  Round(Agent& agent, const ClusterMap& map, const Local& local)
+      : agent_(agent),
+        map_(map),
+        local_(local),
+        self_(agent.self_.host),
+        orphaned_before_(std::exchange(agent.orphaned_since_, {})),
+        moves_before_(std::exchange(agent.moves_, {})),
+        preferences_before_(std::exchange(agent.preferences_, {})) {}
+
+  Steps run() {
+    for (const GroupId group : local_.groups) {
+      if (const std::optional<Status> status = local_.status_of(group)) look_at(group, *status);
+    }
+    for (const auto& [group, entry] : map_.groups) {
+      if (!std::binary_search(local_.groups.begin(), local_.groups.end(), group)) look_at_absent(group, entry);
+    }
+    // No group is placed before the hosts have joined, so none gets the id of one that they have.
+    const HostEntry* const own = map_.find(self_);
+    const JoinHost& join = agent_.self_;
+    const bool is_known =
+        own == nullptr || (own->has_joined && own->zone == join.zone && own->groups_max == join.groups_max);
+    if (!is_known && !has_unreported_) steps_.commands.emplace_back(join);
+    return std::move(steps_);
+  }
+
+ private:
+  [[nodiscard]] bool must_leave(const GroupEntry& entry) const {
+    return !entry.target && contains(entry.leavers, self_);
+  }
+
+  void look_at_absent(GroupId group, const GroupEntry& entry) {
+    if (must_leave(entry)) return steps_.removals.push_back({group, entry.revision, self_});
+    if (!entry.needs(self_) || entry.state == State::restoring) return;
+    if (entry.members.has(self_) && local_.is_declined(group)) return;
+    // Only a group that has never had a leader is founded. An empty disk must wait for the leader (§3.8).
+    const bool founds = entry.state == State::founding;
+    steps_.creations.push_back(
+        {group, founds ? peers_of(entry.members.voters, {}) : std::vector<Peer>(), entry.leader});
+  }
+
+  void look_at(GroupId group, const Status& status) {
+    const GroupEntry* const entry = map_.find(group);
+    if (entry == nullptr || entry->state == State::wanted) return adopt(status);
+    if (!is_readable(status) && entry->state != State::deleted) return;
+    const bool is_leaver = must_leave(*entry);
+    const bool is_stray = !entry->target && !entry->needs(self_) && (status.is_removed || is_orphan(status, *entry));
+    if (entry->state == State::deleted || is_superseded(status, *entry) || is_stray ||
+        (is_leaver && !is_newer_member(status, *entry))) {
+      return steps_.removals.push_back({group, is_leaver ? entry->revision : LogIndex{}, self_});
+    }
+    if (status.state != NodeState::running) return;
+    prefer(group, status, entry->leader);
+    if (entry->state != State::running || entry->target || is_leaver) steps_.is_waiting = true;
+    if (status.role == Role::leader) lead(group, status, *entry);
+  }
+
+  /// An older copy of a disk brings back replicas that have left, and no leader tells them. One that an operator adds
+  /// by hand has a leader, or no log.
+  [[nodiscard]] bool is_orphan(const Status& status, const GroupEntry& entry) {
+    const bool is_known = status.configuration.founder == entry.founder || base::is_bumped(entry.seen_at);
+    if (status.leader || status.log_last == LogId{} || !is_known || status.log_last.index >= entry.seen_at)
+      return false;
+    const auto before = orphaned_before_.find(status.identity.group);
+    const TimePoint since = before == orphaned_before_.end() ? local_.now : before->second;
+    agent_.orphaned_since_.emplace(status.identity.group, since);
+    return local_.now - since >= agent_.patience_;
+  }
+
+  void adopt(const Status& status) {
+    if (status.state == NodeState::starting) has_unreported_ = true;
+    const Configuration& members = status.configuration;
+    if (status.state != NodeState::running || members.founder == Incarnation{} || status.is_removed) return;
+    has_unreported_ = true;
+    steps_.commands.emplace_back(
+        report_of(status, status.role == Role::leader && is_settled(status) ? status.commit : LogIndex{}));
+  }
+
+  void prefer(GroupId group, const Status& status, NodeId leader) {
+    const std::pair preference(status.identity.incarnation, leader);
+    agent_.preferences_.emplace_hint(agent_.preferences_.end(), group, preference);
+    const auto before = preferences_before_.find(group);
+    if (before == preferences_before_.end() || before->second != preference)
+      steps_.preferences.emplace_back(group, leader);
+  }
+
+  void lead(GroupId group, const Status& status, const GroupEntry& entry) {
+    const Configuration& members = status.configuration;
+    const bool is_of_entry = entry.state == State::running && members.founder == entry.founder;
+    if (is_of_entry && entry.target) return move(group, status, entry);
+    if (!is_settled(status)) return;
+    const ReplicaSet present = replica_set_of(members.voters, members.learners);
+    const bool is_news = is_of_entry ? present != entry.members || entry.seen_at == LogIndex{}
+                                     : entry.state != State::running || base::is_bumped(status.commit);
+    if (is_news && status.commit > entry.seen_at) {
+      steps_.commands.emplace_back(report_of(status, status.commit));
+    } else if (const Membership goal = goal_of(present, members); is_of_entry && !core::is_reached(members, goal)) {
+      steps_.changes.push_back({group, goal, status.configuration_at});  // a host has another address
+    }
+  }
+
+  /// A deposed leader could report members that its successor has changed, and hosts would delete replicas that the
+  /// group needs. So a leader first confirms its term (§6.4). Each later leader then reads this target, or a newer one.
+  void move(GroupId group, const Status& status, const GroupEntry& entry) {
+    Move& move = agent_.moves_[group] = {entry.revision, status.term};
+    const auto before = moves_before_.find(group);
+    if (before != moves_before_.end() && before->second.revision == move.revision && before->second.term == move.term) {
+      move = before->second;
+    }
+    if (!move.is_confirmed) return steps_.confirmations.push_back(group);
+    const Configuration& members = status.configuration;
+    const Membership goal = goal_of(*entry.target, members);
+    if (members.goal ? !core::is_equal(*members.goal, goal) : !core::is_reached(members, goal)) {
+      return steps_.changes.push_back({group, goal, status.configuration_at});
+    }
+    if (!is_settled(status)) return;
+    const auto is_preferred = [&entry](const PeerProgress& each) { return each.id == entry.leader && each.is_active; };
+    if (std::any_of(status.progress.begin(), status.progress.end(), is_preferred) &&
+        !std::exchange(move.has_handed_over, true)) {
+      steps_.transfers.emplace_back(group, entry.leader);
+      return;
+    }
+    steps_.commands.emplace_back(report_of(status, status.commit, entry.revision));
+  }
+
+  [[nodiscard]] Membership goal_of(const ReplicaSet& hosts, const Configuration& present) const {
+    return {peers_of(hosts.voters, present), peers_of(hosts.learners, present)};
+  }
+
+  /// A member keeps its address in the group, unless its host has moved.
+  [[nodiscard]] std::vector<Peer> peers_of(const std::vector<NodeId>& hosts, const Configuration& present) const {
+    std::vector<Peer> peers;
+    for (const NodeId id : hosts) {
+      const HostEntry* const host = map_.find(id);
+      const Peer* const member = core::find(present, id);
+      const bool keeps = member != nullptr && (host == nullptr || !host->has_moved);
+      peers.push_back({id, keeps ? member->address : host != nullptr ? host->address : std::string()});
+    }
+    return peers;
+  }
+
+  Agent& agent_;
+  const ClusterMap& map_;
+  const Local& local_;
+  const NodeId self_;
+  const std::map<GroupId, TimePoint> orphaned_before_;
+  const std::map<GroupId, Move> moves_before_;
+  const std::map<GroupId, std::pair<Incarnation, NodeId>> preferences_before_;
+  Steps steps_;
+  bool has_unreported_ = false;
+};
+
+Steps Agent::decide(const ClusterMap& map, const Local& local) {
+  return Round(*this, map, local).run();
+}
+
+void Agent::on_confirmed(GroupId group) {
+  if (const auto move = moves_.find(group); move != moves_.end()) move->second.is_confirmed = true;
+}
+
+}  // namespace libraft::placement

@@ -1,0 +1,211 @@
+#include "placement/cluster_map.hpp"
+
+#include "base/index_bump.hpp"
+
+#include <utility>
+
+namespace libraft::placement {
+namespace {
+
+using GroupState = GroupEntry::State;
+using HostState = HostEntry::State;
+
+/// Applies one command.
+class Change {
+ public:
+  Change(ClusterMap& map, LogIndex at) : map_(map), at_(at) {}
+
+  void operator()(const AddHost& command) {
+    HostEntry& host = map_.hosts.try_emplace(command.host, HostEntry{command.address}).first->second;
+    if (host.state == HostState::removed) return;
+    host.state = HostState::active;
+    if (std::exchange(host.address, command.address) != command.address) host.has_moved = host.is_moving = true;
+  }
+  void operator()(const ReportHost& report) {
+    HostEntry& host = map_.hosts.try_emplace(report.host, HostEntry{report.address}).first->second;
+    if (host.is_moving && host.address != report.address) return;
+    host.is_moving = false;
+    if (std::exchange(host.address, report.address) != report.address) host.has_moved = true;
+  }
+  void operator()(const JoinHost& command) {
+    const auto found = map_.hosts.find(command.host);
+    if (found == map_.hosts.end()) return;
+    found->second.has_joined = true;
+    found->second.zone = command.zone;
+    found->second.groups_max = command.groups_max;
+  }
+  void operator()(const DrainHost& command) {
+    const auto is_other = [&](const auto& each) { return each.first != command.host && map_.is_active(each.first); };
+    if (!map_.is_active(command.host) || std::none_of(map_.hosts.begin(), map_.hosts.end(), is_other)) return;
+    map_.hosts.at(command.host).state = HostState::draining;
+  }
+  void operator()(const ForgetHost& command) {
+    const HostEntry* const host = map_.find(command.host);
+    const auto needs_it = [&](const auto& each) { return each.second.needs(command.host); };
+    if (host == nullptr || host->state != HostState::draining) return;
+    if (std::any_of(map_.groups.begin(), map_.groups.end(), needs_it)) return;
+    map_.hosts.at(command.host).state = HostState::removed;
+    for (auto& [id, group] : map_.groups) std::erase(group.leavers, command.host);
+  }
+
+  void operator()(const WantGroup& command) {
+    map_.groups.try_emplace(command.group, GroupEntry{.factor = command.factor, .revision = at_});
+  }
+  void operator()(const PlaceGroup& command) {
+    GroupEntry* const group = find(command.group);
+    const auto is_active = [this](NodeId host) { return map_.is_active(host); };
+    if (group == nullptr || group->state != GroupState::wanted) return;
+    if (!std::all_of(command.voters.begin(), command.voters.end(), is_active)) return;
+    group->state = GroupState::founding;
+    group->leader = command.leader;
+    set_members(*group, {command.voters});
+  }
+  /// Another host may take a restore over from one that is leaving.
+  void operator()(const RestoreGroup& command) {
+    if (!map_.is_active(command.host)) return;
+    const auto [found, is_new] = map_.groups.try_emplace(command.group);
+    GroupEntry& group = found->second;
+    const bool is_abandoned = group.state == GroupState::restoring && group.source == command.source &&
+                              !map_.is_active(group.members.voters.front()) && !contains(group.leavers, command.host);
+    if (!is_new && !is_abandoned) return;
+    group.state = GroupState::restoring;
+    group.factor = command.factor;
+    group.source = command.source;
+    set_members(group, {{command.host}});
+  }
+  void operator()(const DeleteGroup& command) {
+    GroupEntry* const group = find(command.group);
+    if (group == nullptr || group->state == GroupState::deleted) return;
+    group->state = GroupState::deleted;
+    set_members(*group, {});
+  }
+
+  /// The group may have reached the old target already. So its hosts keep their data until the new one is reached.
+  void operator()(const MoveGroup& command) {
+    GroupEntry* const group = find(command.group);
+    if (group == nullptr || group->state != GroupState::running || group->revision != command.revision) return;
+    for (const NodeId host : command.target.all()) {
+      if (!group->needs(host) && (!map_.is_active(host) || contains(group->leavers, host))) return;
+    }
+    const std::vector<NodeId> before = group->future().all();
+    group->target = command.target;
+    group->leader = command.leader;
+    group->revision = at_;
+    dismiss(*group, before);
+  }
+
+  void operator()(const ReportGroup& report) {
+    const ReplicaSet members = replica_set_of(report.voters, report.learners);
+    const auto [found, is_new] = map_.groups.try_emplace(report.group);
+    GroupEntry& group = found->second;
+    if (!is_news(group, report, members)) return;
+    for (const auto* peers : {&report.voters, &report.learners}) {
+      for (const Peer& peer : *peers) map_.hosts.try_emplace(peer.id, HostEntry{peer.address});
+    }
+    // An operator who changes the members by hand means their number too. A recovery and a restore begin with one.
+    const bool is_adopted = group.state == GroupState::wanted;
+    const bool is_by_hand = group.state == GroupState::running && !group.target && report.founder == group.founder &&
+                            members.voters != group.members.voters;
+    if (is_adopted || is_by_hand) group.factor = members.voters.size();
+    map_.has_adopted = map_.has_adopted || is_adopted;
+    group.state = GroupState::running;
+    group.founder = report.founder;
+    group.seen_at = std::max(group.seen_at, report.commit);
+    set_members(group, members);
+  }
+  void operator()(const LeaveGroup& command) {
+    GroupEntry* const group = find(command.group);
+    if (group != nullptr && group->revision == command.revision) std::erase(group->leavers, command.host);
+  }
+
+  void operator()(const BeginRebalance& /*command*/) {
+    if (map_.rebalance == LogIndex{}) map_.rebalance = at_;
+  }
+  void operator()(const EndRebalance& command) {
+    if (map_.rebalance == command.begun_at) map_.rebalanced = std::exchange(map_.rebalance, {});
+  }
+
+ private:
+  [[nodiscard]] GroupEntry* find(GroupId id) {
+    const auto found = map_.groups.find(id);
+    return found == map_.groups.end() ? nullptr : &found->second;
+  }
+
+  [[nodiscard]] static bool is_news(const GroupEntry& group, const ReportGroup& report, const ReplicaSet& members) {
+    if (group.state == GroupState::deleted) return false;
+    if (group.state == GroupState::wanted) return true;
+    if (group.state == GroupState::restoring) return members == group.members && report.commit != LogIndex{};
+    if (group.state == GroupState::founding) return report.commit != LogIndex{};
+    // A recovery begins above each index of the old replicas. A second founding does not, and replaces nothing.
+    if (report.founder != group.founder) return base::is_bumped(report.commit) && report.commit > group.seen_at;
+    if (group.target) return report.revision == group.revision && members == *group.target;
+    return report.commit > group.seen_at;
+  }
+
+  void set_members(GroupEntry& group, ReplicaSet members) {
+    std::vector<NodeId> before = group.members.all();
+    for (const NodeId host : group.future().all()) before.push_back(host);
+    group.members = std::move(members);
+    group.target.reset();
+    group.revision = at_;
+    if (!contains(group.members.voters, group.leader)) group.leader = {};
+    dismiss(group, before);
+  }
+
+  /// Makes leavers of those of `hosts` that the group no longer needs.
+  void dismiss(GroupEntry& group, const std::vector<NodeId>& hosts) const {
+    for (const NodeId host : hosts) {
+      const bool is_known = map_.find(host) != nullptr && map_.find(host)->state != HostState::removed;
+      if (is_known && !contains(group.leavers, host)) group.leavers.push_back(host);
+    }
+    std::erase_if(group.leavers, [&group](NodeId host) { return group.needs(host); });
+  }
+
+  ClusterMap& map_;
+  const LogIndex at_;
+};
+
+}  // namespace
+
+std::vector<NodeId> ReplicaSet::all() const {
+  std::vector<NodeId> hosts = voters;
+  hosts.insert(hosts.end(), learners.begin(), learners.end());
+  return hosts;
+}
+
+void ReplicaSet::replace(NodeId from, NodeId to) {
+  for (std::vector<NodeId>* hosts : {&voters, &learners}) {
+    std::replace(hosts->begin(), hosts->end(), from, to);
+    std::sort(hosts->begin(), hosts->end());
+  }
+}
+
+ReplicaSet replica_set_of(const std::vector<Peer>& voters, const std::vector<Peer>& learners) {
+  const auto ids_of = [](const std::vector<Peer>& peers) {
+    std::vector<NodeId> ids(peers.size());
+    std::transform(peers.begin(), peers.end(), ids.begin(), [](const Peer& peer) { return peer.id; });
+    std::sort(ids.begin(), ids.end());
+    return ids;
+  };
+  return {ids_of(voters), ids_of(learners)};
+}
+
+void ClusterMap::apply(const Command& command, LogIndex at) {
+  std::visit(Change(*this, at), command);
+}
+
+const HostEntry* ClusterMap::find(NodeId host) const {
+  const auto found = hosts.find(host);
+  return found == hosts.end() ? nullptr : &found->second;
+}
+
+const GroupEntry* ClusterMap::find(GroupId group) const {
+  const auto found = groups.find(group);
+  return found == groups.end() ? nullptr : &found->second;
+}
+
+bool ClusterMap::is_active(NodeId host) const {
+  return find(host) != nullptr && find(host)->state == HostState::active;
+}
+
+}  // namespace libraft::placement

@@ -1,0 +1,175 @@
+// ClusterMap: the hosts of a cluster, and where its groups live. The placement group replicates it.
+//
+// The configuration of a group is the truth about its members. The map records what its leaders have reported, and the
+// target to which they should change it. Each command checks its conditions when it is applied, and is otherwise
+// ignored. So a command may be late or repeated, and its sender looks at the map to learn the outcome.
+#pragma once
+
+#include <libraft/configuration.hpp>
+#include <libraft/export.hpp>
+#include <libraft/types.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace libraft::placement {
+
+[[nodiscard]] inline bool contains(const std::vector<NodeId>& hosts, NodeId host) {
+  return std::find(hosts.begin(), hosts.end(), host) != hosts.end();
+}
+
+/// The hosts of the replicas of a group. Both lists are ascending.
+struct LIBRAFT_EXPORT ReplicaSet {
+  std::vector<NodeId> voters;
+  std::vector<NodeId> learners = {};
+
+  [[nodiscard]] bool has(NodeId host) const { return contains(voters, host) || contains(learners, host); }
+  [[nodiscard]] std::vector<NodeId> all() const;
+  void replace(NodeId from, NodeId to);
+  friend bool operator==(const ReplicaSet&, const ReplicaSet&) = default;
+};
+
+[[nodiscard]] LIBRAFT_EXPORT ReplicaSet replica_set_of(const std::vector<Peer>& voters,
+                                                       const std::vector<Peer>& learners);
+
+struct HostEntry {
+  enum class State : std::uint8_t { active, draining, removed };
+
+  std::string address;
+  State state = State::active;
+  bool has_moved = false;   ///< `address` replaces the one that the groups have
+  bool is_moving = false;   ///< and the placement group does not have it yet
+  bool has_joined = false;  ///< the host has reported its groups, and the next two fields
+  std::string zone = {};
+  std::uint64_t groups_max = 0;
+
+  friend bool operator==(const HostEntry&, const HostEntry&) = default;
+};
+
+struct GroupEntry {
+  enum class State : std::uint8_t {
+    wanted,     ///< it has no hosts yet
+    founding,   ///< its members found it
+    restoring,  ///< its only member reads it from a backup
+    running,    ///< it has had a leader, so no host founds it
+    deleted,
+  };
+
+  State state = State::wanted;
+  std::uint64_t factor = 0;  ///< the number of voters that it should have
+  ReplicaSet members = {};
+  std::optional<ReplicaSet> target = {};  ///< during a move; it equals `members` if only the leader moves
+  /// Hosts that may still have data of the group. They delete them while there is no target.
+  std::vector<NodeId> leavers = {};
+  NodeId leader = {};        ///< the preferred one; may be zero
+  Incarnation founder = {};  ///< see Configuration::founder
+  LogIndex seen_at = {};     ///< the commit index of the group at which a leader saw `members`; zero if none has
+  std::uint64_t source = 0;  ///< the digest of the backup that it came from, or zero
+  LogIndex revision = {};    ///< the entry of the map that changed `members` or `target` last
+
+  [[nodiscard]] const ReplicaSet& future() const { return target ? *target : members; }
+  /// Returns true if `host` must have a replica.
+  [[nodiscard]] bool needs(NodeId host) const { return members.has(host) || future().has(host); }
+  friend bool operator==(const GroupEntry&, const GroupEntry&) = default;
+};
+
+// Commands. docs/internals/formats.md has their grammar.
+
+/// Adds a host, ends its drain, or changes its address.
+struct AddHost {
+  NodeId host;
+  std::string address;
+};
+/// Tells the address at which the placement group has a member.
+struct ReportHost {
+  NodeId host;
+  std::string address;
+};
+struct JoinHost {
+  NodeId host;
+  std::string zone;
+  std::uint64_t groups_max = 0;
+};
+struct DrainHost {
+  NodeId host;
+};
+/// Removes a draining host that no group needs.
+struct ForgetHost {
+  NodeId host;
+};
+struct WantGroup {
+  GroupId group;
+  std::uint64_t factor = 0;
+};
+/// Gives a wanted group its first voters.
+struct PlaceGroup {
+  GroupId group;
+  std::vector<NodeId> voters;
+  NodeId leader;
+};
+struct RestoreGroup {
+  GroupId group;
+  std::uint64_t factor = 0;
+  NodeId host;
+  std::uint64_t source = 0;
+};
+struct DeleteGroup {
+  GroupId group;
+};
+/// Begins a move, or replaces the target of one.
+struct MoveGroup {
+  GroupId group;
+  LogIndex revision;
+  ReplicaSet target;
+  NodeId leader;
+};
+/// Tells the members that a group has.
+struct ReportGroup {
+  GroupId group;
+  std::vector<Peer> voters;
+  std::vector<Peer> learners;
+  Incarnation founder;
+  LogIndex commit;    ///< zero unless the sender leads
+  LogIndex revision;  ///< of the move that has ended, or zero
+};
+/// A leaver has deleted its data.
+struct LeaveGroup {
+  GroupId group;
+  LogIndex revision;
+  NodeId host;
+};
+struct BeginRebalance {};
+struct EndRebalance {
+  LogIndex begun_at;
+};
+
+/// The position of an alternative is its kind in the log.
+using Command = std::variant<AddHost, ReportHost, JoinHost, DrainHost, ForgetHost, WantGroup, PlaceGroup, RestoreGroup,
+                             DeleteGroup, MoveGroup, ReportGroup, LeaveGroup, BeginRebalance, EndRebalance>;
+
+/// Invariant: the id of a removed host or a deleted group stays, so that it is never used again. No leaver of a group
+/// is needed by it.
+struct LIBRAFT_EXPORT ClusterMap {
+  std::map<NodeId, HostEntry> hosts;
+  std::map<GroupId, GroupEntry> groups;
+  LogIndex rebalance;        ///< the entry that began the rebalance under way, or zero
+  LogIndex rebalanced;       ///< the same for the last one that has ended
+  bool has_adopted = false;  ///< the cluster has groups that the placement has not created
+
+  /// Applies a command of the log entry `at`.
+  void apply(const Command& command, LogIndex at);
+
+  /// These return null if there is none.
+  [[nodiscard]] const HostEntry* find(NodeId host) const;
+  [[nodiscard]] const GroupEntry* find(GroupId group) const;
+  [[nodiscard]] bool is_active(NodeId host) const;
+
+  friend bool operator==(const ClusterMap&, const ClusterMap&) = default;
+};
+
+}  // namespace libraft::placement

@@ -1,0 +1,236 @@
+#include "placement/operations.hpp"
+
+#include "base/peer_address.hpp"
+
+#include <libraft/error.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace libraft::placement {
+namespace {
+
+using State = GroupEntry::State;
+
+constexpr std::size_t kDefaultReplicas = 3;
+
+template <class... Args>
+Progress refuse(fmt::format_string<Args...> text, Args&&... args) {
+  return {.failure = Failure{errc::invalid_argument, fmt::format(text, std::forward<Args>(args)...)}};
+}
+
+std::string groups_text(std::size_t count) {
+  return count == 1 ? "1 group" : fmt::format("{} groups", count);
+}
+
+class Advance {
+ public:
+  explicit Advance(const ClusterMap& map) : map_(map) {
+    for (const auto& [id, host] : map.hosts) {
+      if (!map.is_active(id)) continue;
+      ++active_;
+      if (!host.has_joined) silent_ = id;
+    }
+  }
+
+  Progress operator()(const Create& create) const {
+    const std::size_t factor = factor_of(create.replicas);
+    Progress progress;
+    std::size_t waiting = 0;
+    for (const GroupId id : create.groups) {
+      const GroupEntry* const group = map_.find(id);
+      if (group == nullptr) progress.commands.emplace_back(WantGroup{id, factor});
+      if (group != nullptr && group->state == State::deleted) return refuse_deleted(id);
+      if (group == nullptr || group->state != State::running) ++waiting;
+    }
+    if (Progress refusal = check_room(progress.commands.size(), factor); refusal.failure) return refusal;
+    if (waiting == 0) return progress;
+    progress.waits_for = fmt::format("waiting for a first leader of {}", groups_text(waiting));
+    if (silent_ != NodeId{}) progress.waits_for += ", and " + for_silent().waits_for;
+    return progress;
+  }
+
+  Progress operator()(const Delete& deletion) const {
+    Progress progress;
+    for (const GroupId id : deletion.groups) {
+      const GroupEntry* const group = map_.find(id);
+      if (group == nullptr && silent_ != NodeId{}) progress.waits_for = for_silent().waits_for;
+      if (group != nullptr && group->state != State::deleted) progress.commands.emplace_back(DeleteGroup{id});
+    }
+    if (!progress.commands.empty()) progress.waits_for = "deleting " + groups_text(progress.commands.size());
+    return progress;
+  }
+
+  Progress operator()(Move& move) const {
+    const GroupEntry* const group = map_.find(move.group);
+    if (group == nullptr && silent_ != NodeId{}) return for_silent();
+    if (group == nullptr || group->state == State::deleted) return refuse("there is no group {}", move.group.value);
+    if (move.from == move.to) return refuse("the replica would move from host {} to the same one", move.to.value);
+    if (group->state != State::running || group->seen_at == LogIndex{}) {
+      return {fmt::format("waiting for a leader of group {}", move.group.value)};
+    }
+    const bool is_planned = group->future().has(move.to) && !group->future().has(move.from);
+    if (is_planned && !group->target) return {};
+    const std::string moving = fmt::format("moving group {} to host {}", move.group.value, move.to.value);
+    if (is_planned) {
+      move.has_begun = true;
+      return {moving};
+    }
+    if (move.has_begun) {
+      return {.failure = Failure{errc::cancelled, fmt::format("the cluster has given the move up, because host {} is "
+                                                              "down or is being removed",
+                                                              move.to.value)}};
+    }
+    if (group->target || contains(group->leavers, move.to)) {
+      return {fmt::format("waiting for an earlier move of group {}", move.group.value)};
+    }
+    return begin(move, *group, moving);
+  }
+
+  Progress operator()(const Add& add) const {
+    const auto& [id, address, disk] = add.host;
+    const HostEntry* const host = map_.find(id);
+    if (host != nullptr && host->state == HostEntry::State::removed) {
+      return refuse("host {} was removed, and an id is never used again. Give the host a new id and an empty folder",
+                    id.value);
+    }
+    for (const auto& [other, entry] : map_.hosts) {
+      if (other == id || entry.state == HostEntry::State::removed || !base::is_same_place(entry.address, address))
+        continue;
+      return refuse("host {} has the address {} already. Remove that host first", other.value, address);
+    }
+    const std::string waiting = fmt::format("waiting for host {} to answer at {}", id.value, address);
+    if (!map_.is_active(id) || host->address != address) return {waiting, {AddHost{id, address}}};
+    return {host->has_joined && !host->is_moving ? "" : waiting};
+  }
+
+  Progress operator()(const Remove& removal) const {
+    const HostEntry* const host = map_.find(removal.host);
+    if (host == nullptr) return refuse("there is no host {}", removal.host.value);
+    if (host->state == HostEntry::State::removed) return {};
+    std::size_t left = 0;
+    std::uint64_t needed = 1;
+    for (const auto& [id, group] : map_.groups) {
+      if (group.needs(removal.host)) ++left;
+      if (group.state != State::deleted) needed = std::max(needed, group.factor);
+    }
+    Progress progress{fmt::format("host {} still has {}", removal.host.value, groups_text(left))};
+    if (left == 0) progress.waits_for = fmt::format("waiting for host {} to leave", removal.host.value);
+    if (host->state == HostEntry::State::draining) return progress;
+    if (active_ <= needed) {
+      return refuse("without host {}, there would be {} hosts for groups with {} voters. Add a host first",
+                    removal.host.value, active_ - 1, needed);
+    }
+    progress.commands.emplace_back(DrainHost{removal.host});
+    return progress;
+  }
+
+  Progress operator()(Rebalance& rebalance) const {
+    if (!rebalance.after) rebalance.after = map_.rebalanced;
+    if (map_.rebalanced != *rebalance.after) return {};
+    const auto moves = std::count_if(map_.groups.begin(), map_.groups.end(),
+                                     [](const auto& each) { return each.second.target.has_value(); });
+    Progress progress{moves == 0 ? "planning the next moves"
+                                 : "moving " + groups_text(static_cast<std::size_t>(moves))};
+    if (map_.rebalance == LogIndex{}) progress.commands.emplace_back(BeginRebalance{});
+    return progress;
+  }
+
+  Progress operator()(const Reserve& reserve) const {
+    if (map_.find(reserve.host) == nullptr || !map_.is_active(reserve.host)) {
+      return refuse("host {} is not an active host of the cluster", reserve.host.value);
+    }
+    if (silent_ != NodeId{}) return for_silent();
+    Progress progress;
+    const std::size_t factor = factor_of(reserve.replicas);
+    for (const auto& [id, source] : reserve.sources) {
+      const GroupEntry* const group = map_.find(id);
+      if (group != nullptr && group->state == State::deleted) return refuse_deleted(id);
+      if (group != nullptr && group->source != source) {
+        return refuse("the cluster has a group {} already. Restore into a new cluster, and create no group before",
+                      id.value);
+      }
+      if (group != nullptr && (group->state == State::running || group->members.has(reserve.host))) continue;
+      if (group != nullptr && map_.is_active(group->members.voters.front())) {
+        return refuse("host {} has begun to restore group {}. Repeat the call there, or remove that host",
+                      group->members.voters.front().value, id.value);
+      }
+      progress.commands.emplace_back(RestoreGroup{id, factor, reserve.host, source});
+      progress.waits_for = "reserving the groups";
+    }
+    const Progress refusal = check_room(progress.commands.size(), factor);
+    return refusal.failure ? refusal : progress;
+  }
+
+  Progress operator()(const AwaitVoters& await) const {
+    const auto waiting = std::count_if(await.groups.begin(), await.groups.end(), [this](GroupId id) {
+      const GroupEntry* const group = map_.find(id);
+      if (group == nullptr || group->state == State::deleted) return false;
+      return group->state != State::running || group->target ||
+             group->members.voters.size() < std::min<std::uint64_t>(group->factor, active_);
+    });
+    return {waiting == 0 ? "" : "replicating " + groups_text(static_cast<std::size_t>(waiting))};
+  }
+
+ private:
+  [[nodiscard]] std::size_t factor_of(std::size_t wanted) const {
+    return wanted != 0 ? wanted : std::min(kDefaultReplicas, active_);
+  }
+  [[nodiscard]] static Progress refuse_deleted(GroupId group) {
+    return refuse("group {} was deleted, and an id is never used again", group.value);
+  }
+  /// That host may have groups that the map lacks.
+  [[nodiscard]] Progress for_silent() const {
+    return {fmt::format("waiting for host {}, which is down or has an older release", silent_.value)};
+  }
+
+  [[nodiscard]] Progress check_room(std::size_t groups, std::size_t factor) const {
+    if (groups == 0) return {};
+    if (factor > active_) return refuse("the groups need {} hosts, and the cluster has {}", factor, active_);
+    std::uint64_t needed = groups * factor;
+    for (const auto& [id, group] : map_.groups) needed += group.state == State::deleted ? 0 : group.factor;
+    std::uint64_t room = 0;
+    for (const auto& [id, host] : map_.hosts) {
+      if (map_.is_active(id)) room += host.has_joined ? std::min(host.groups_max, needed) : needed;
+    }
+    if (needed <= room) return {};
+    return {.failure =
+                Failure{errc::overloaded, fmt::format("the hosts have room for {} replicas, and the groups need {}. "
+                                                      "Raise `groups_max` of their budgets, or add hosts",
+                                                      room, needed)}};
+  }
+
+  [[nodiscard]] Progress begin(const Move& move, const GroupEntry& group, const std::string& moving) const {
+    if (!group.members.has(move.from))
+      return refuse("host {} has no replica of group {}", move.from.value, move.group.value);
+    if (group.members.has(move.to))
+      return refuse("host {} has a replica of group {} already", move.to.value, move.group.value);
+    if (!map_.is_active(move.to)) return refuse("host {} is not an active host of the cluster", move.to.value);
+    const auto held = std::count_if(map_.groups.begin(), map_.groups.end(),
+                                    [&](const auto& each) { return each.second.needs(move.to); });
+    if (const HostEntry& host = *map_.find(move.to);
+        host.has_joined && static_cast<std::uint64_t>(held) >= host.groups_max) {
+      return {.failure =
+                  Failure{errc::overloaded, fmt::format("host {} has no room for another group", move.to.value)}};
+    }
+    ReplicaSet target = group.members;
+    target.replace(move.from, move.to);
+    return {moving,
+            {MoveGroup{move.group, group.revision, target, group.leader == move.from ? move.to : group.leader}}};
+  }
+
+  const ClusterMap& map_;
+  std::size_t active_ = 0;
+  NodeId silent_;  // an active host that has not joined
+};
+
+}  // namespace
+
+Progress advance(Operation& operation, const ClusterMap& map) {
+  if (map.hosts.empty()) return {"founding the placement group"};
+  return std::visit(Advance(map), operation);
+}
+
+}  // namespace libraft::placement

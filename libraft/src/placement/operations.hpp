@@ -1,0 +1,65 @@
+// Operations: what a user asks of the cluster. Each looks at the map until it is done, and names the commands that it
+// still needs. So it may be repeated on any host.
+#pragma once
+
+#include "placement/cluster_map.hpp"
+
+#include <libraft/export.hpp>
+#include <libraft/status.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace libraft::placement {
+
+struct Create {
+  std::vector<GroupId> groups;
+  std::size_t replicas = 0;  ///< see PlacementOptions::replicas
+};
+struct Delete {
+  std::vector<GroupId> groups;
+};
+struct Move {
+  GroupId group;
+  NodeId from;
+  NodeId to;
+  bool has_begun = false;
+};
+struct Add {
+  Peer host;
+};
+struct Remove {
+  NodeId host;
+};
+struct Rebalance {
+  std::optional<LogIndex> after = {};  ///< ClusterMap::rebalanced at the beginning
+};
+/// Reserves groups for a restore on `host`. It is done when each is reserved or runs.
+struct Reserve {
+  std::map<GroupId, std::uint64_t> sources;  ///< see GroupEntry::source
+  std::size_t replicas = 0;
+  NodeId host;
+};
+/// Waits until groups run with all their voters, or with one on each host.
+struct AwaitVoters {
+  std::vector<GroupId> groups;
+};
+
+using Operation = std::variant<Create, Delete, Move, Add, Remove, Rebalance, Reserve, AwaitVoters>;
+
+/// The operation is done if it neither waits nor has failed.
+struct Progress {
+  std::string waits_for = {};  ///< a sentence
+  std::vector<Command> commands = {};
+  std::optional<Failure> failure = {};
+};
+
+/// `map` has all commands that were committed when the operation began.
+[[nodiscard]] LIBRAFT_EXPORT Progress advance(Operation& operation, const ClusterMap& map);
+
+}  // namespace libraft::placement

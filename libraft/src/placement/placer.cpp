@@ -1,0 +1,368 @@
+// The inputs, the rounds and the operations of a Placer. placer_node.cpp has the rest of the class.
+#include "placement/placer.hpp"
+
+#include "base/overloaded.hpp"
+#include "placement/map_codec.hpp"
+#include "placement/planner.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace libraft::placement {
+namespace {
+
+// In election timeouts of the placement group.
+constexpr int kIdleTimeouts = 2;
+/// A host that restarts is back by then, so its moves go on.
+constexpr int kDownTimeouts = 10;
+/// The rounds that one election timeout has room for while the host waits for something.
+constexpr int kBusyRounds = 40;
+/// Keeps an entry far below CoreOptions::command_bytes_max.
+constexpr std::size_t kCommandsOfEntry = 250;
+constexpr std::size_t kCommandsOfRound = 4000;
+
+Liveness liveness_of(const Status& leader, Duration down_after) {
+  Liveness hosts{{leader.identity.node}, {}};
+  for (const PeerProgress& follower : leader.progress) {
+    if (follower.silent_for >= down_after) hosts.down.insert(follower.id);
+    // A new leader counts each follower as active at first.
+    if (follower.is_active && follower.versions) hosts.up.insert(follower.id);
+  }
+  return hosts;
+}
+
+}  // namespace
+
+Placer::Placer(Setup setup, Runtime& runtime, Host& host, routing::Channel& channel)
+    : setup_(std::move(setup)),
+      timeout_(setup_.options.core.election_timeout),
+      runtime_(runtime),
+      host_(host),
+      channel_(channel),
+      postbox_(std::make_shared<routing::Postbox<Input>>(runtime, posted_job_)),
+      map_(std::make_shared<SharedMap>([postbox = postbox_] { postbox->put(MapChanged{}); })),
+      is_in_use_(setup_.has_data),
+      agent_(setup_.self, kDownTimeouts * timeout_),
+      // A cluster from before the placement has `cluster_exists`, and yet no placement group.
+      may_found_(!setup_.options.cluster_exists || setup_.has_groups || setup_.has_data) {}
+
+// Any thread.
+
+void Placer::start() {
+  if (setup_.has_data) postbox_->put(MapChanged{});
+}
+
+void Placer::run(Operation operation, Duration timeout, Done done) {
+  const TimePoint now = runtime_.now();
+  ask({std::move(operation), node::deadline_after(now, timeout), std::move(done), now});
+}
+
+void Placer::recover(Duration timeout, Done done) {
+  if (!is_in_use_) return done(std::nullopt);
+  const TimePoint now = runtime_.now();
+  ask({std::nullopt, node::deadline_after(now, timeout), std::move(done), now});
+}
+
+void Placer::ask(Asked asked) {
+  ++operations_open_;
+  Input input(std::move(asked));
+  if (postbox_->put(std::move(input))) return;
+  --operations_open_;
+  std::get<Asked>(input).done(
+      Failure{errc::stopped, "the host has stopped"});  // NOLINT(bugprone-use-after-move): not taken
+}
+
+void Placer::close() {
+  postbox_->put(Closed{});
+  postbox_->close();
+}
+
+void Placer::take(const Routing& route, bool is_request, host_rpc::Hello&& hello) {
+  postbox_->put(Greeted{route, is_request, std::move(hello)});
+}
+
+void Placer::take(const routing::Hosts& hosts) {
+  postbox_->put(hosts);
+}
+
+routing::Whereabouts Placer::whereabouts(GroupId group) const {
+  routing::Whereabouts found{.is_expected = operations_open_ > 0 || (is_in_use_ && !has_synced_)};
+  return map_->read([&](const ClusterMap& map) {
+    if (const GroupEntry* const entry = map.find(group)) {
+      found.hosts = entry->members.voters;
+      found.is_expected = entry->state != GroupEntry::State::deleted;
+    }
+    return found;
+  });
+}
+
+// Inputs.
+
+void Placer::on_posted() noexcept {
+  base::Retrying<std::vector, Input> taken;
+  postbox_->take(taken);
+  for (Input& input : taken) base::with_retries([&] { handle(input); });
+  arm();
+}
+
+void Placer::handle(Input& input) {
+  std::visit(base::Overloaded{
+                 [this](Asked& asked) {
+                   asked_.push_back(std::move(asked));
+                   is_in_use_ = true;
+                   hurry();
+                 },
+                 [this](Greeted& greeted) { on_greeted(greeted); },
+                 [this](routing::Hosts& hosts) {
+                   hosts_ = hosts;
+                   greet_at_ = TimePoint::min();  // a host that has just started may be empty
+                   hurry();
+                 },
+                 [this](MapChanged&) { hurry(); },
+                 [this](MapRead& read) { on_read(read.error); },
+                 [this](StepEnded& step) {
+                   if (step.confirmed != GroupId{}) agent_.on_confirmed(step.confirmed);
+                   if (--round_->steps_open == 0) end_round();
+                 },
+                 [this](Closed&) { is_closed_ = true; },
+             },
+             input);
+  if (is_closed_) end_operations([](const Asked&) { return Failure{errc::interrupted, "the host has stopped"}; });
+}
+
+void Placer::on_timer() noexcept {
+  const TimePoint now = runtime_.now();
+  base::with_retries([&] {
+    end_operations([now](const Asked& asked) -> std::optional<Failure> {
+      if (now < asked.deadline) return std::nullopt;
+      return Failure{errc::timeout, asked.waits_for.empty() ? "waiting for the placement group" : asked.waits_for};
+    });
+    if (!round_ && !is_closed_ && now >= std::max(round_at_, rest_until_)) begin_round();
+  });
+  arm();
+}
+
+void Placer::hurry(Duration pause) {
+  if (is_in_use_) round_at_ = std::min(round_at_, runtime_.now() + pause);
+}
+
+void Placer::arm() {
+  TimePoint deadline = round_ || is_closed_ ? kNever : std::max(round_at_, rest_until_);
+  for (const Asked& asked : asked_) deadline = std::min(deadline, asked.deadline);
+  runtime_.arm(deadline, timer_job_);
+}
+
+std::optional<Status> Placer::status_of(GroupId group) const {
+  std::optional<Status> status;
+  host_.visit(group, [&status](node::Node& node) { status = node.status(); });
+  return status;
+}
+
+// Rounds.
+
+void Placer::begin_round() {
+  const std::optional<Status> own = status_of(routing::kPlacementGroup);
+  Round round{runtime_.now(), is_removed_ ? std::nullopt : opening_for(own), is_removed_ && !has_retired_};
+  if (round.opening) round.options = own_options();
+  if (!is_removed_) greet(own);
+  round_at_ = kNever;
+  round_ = std::move(round);
+  for (Asked& asked : asked_) asked.is_in_round = true;
+  if (round_->opening || round_->retires) return runtime_.submit(Lane::apply, work_job_);
+  ReadOptions options;
+  options.timeout = timeout_;
+  const bool reads = !is_removed_ && host_.visit(routing::kPlacementGroup, [&](node::Node& node) {
+    node.read_index(options,
+                    detail::make_completion<std::error_code, LogIndex>(
+                        [postbox = postbox_](std::error_code error, LogIndex) { postbox->put(MapRead{error}); }));
+  });
+  if (!reads) on_read(errc::stopped);
+}
+
+void Placer::on_read(std::error_code error) {
+  if (is_closed_) return;
+  if (!error) {
+    read_at_ = runtime_.now();
+    may_found_ = false;
+    is_known_to_exist_ = true;
+    return runtime_.submit(Lane::apply, work_job_);
+  }
+  if (is_removed_) {
+    // The host that has asked for its own removal may not see it in the map.
+    for (Asked& asked : std::exchange(asked_, {})) {
+      const Remove* const removal = asked.operation ? std::get_if<Remove>(&*asked.operation) : nullptr;
+      const bool is_done = removal != nullptr && removal->host == setup_.self.host;
+      --operations_open_;
+      asked.done(is_done ? std::nullopt : std::optional(Failure{errc::stopped, "the cluster has removed this host"}));
+    }
+    return round_.reset();
+  }
+  for (Asked& asked : asked_) {
+    asked.waits_for = error == errc::stopped
+                          ? "waiting for another host to tell of the placement group, because `cluster_exists` is set"
+                          : "waiting for a majority of the placement group. If this host is new, add it on another one";
+  }
+  hurry(timeout_ / 8);
+  end_round();
+}
+
+/// On the apply lane.
+void Placer::work() noexcept try {
+  if (round_->retires) return host_.retire();
+  if (round_->opening) {
+    round_->failure = host_.open_placement(*round_->opening, round_->options, map_machine(map_));
+    return;
+  }
+  reconcile();
+} catch (...) {
+  round_->steps = {};
+  round_->failure = node::failure_by_exception();
+}
+
+void Placer::reconcile() {
+  const std::shared_ptr<const ClusterMap> map = map_->copy();
+  const std::vector<GroupId> groups = host_.groups();
+  Steps steps = agent_.decide(*map, {groups, [this](GroupId group) { return status_of(group); },
+                                     [this](GroupId group) { return host_.is_declined(group); }, round_->begun_at});
+  std::vector<GroupId> removed;
+  for (const LeaveGroup& removal : steps.removals) removed.push_back(removal.group);
+  std::sort(removed.begin(), removed.end());
+  if (!removed.empty()) round_->failure = host_.remove(removed);
+  for (const LeaveGroup& removal : steps.removals) {
+    if (!std::binary_search(removed.begin(), removed.end(), removal.group)) continue;
+    steps.is_waiting = true;
+    if (removal.revision != LogIndex{}) steps.commands.emplace_back(removal);
+  }
+  const std::optional<Failure> failure = steps.creations.empty() ? std::nullopt : host_.create(steps.creations);
+  if (failure) round_->failure = failure;
+  if (!failure && !map->hosts.empty()) has_synced_ = true;
+  steps.is_waiting = steps.is_waiting || (!failure && !steps.creations.empty());
+  for (const auto& [group, leader] : steps.preferences) host_.prefer(group, leader);
+
+  if (const std::optional<Status> own = status_of(routing::kPlacementGroup); own && own->role == Role::leader) {
+    const Liveness hosts = liveness_of(*own, kDownTimeouts * timeout_);
+    std::vector<Command> planned = plan(*map, hosts, own->configuration);
+    std::move(planned.begin(), planned.end(), std::back_inserter(steps.commands));
+    if (auto goal = plan_own_members(*map, hosts, own->configuration)) {
+      steps.changes.push_back({routing::kPlacementGroup, *std::move(goal), own->configuration_at});
+    }
+    // The planner gets no signal when the placement group has changed its members.
+    if (!steps.changes.empty() || own->configuration.goal) steps.is_waiting = true;
+  }
+  round_->map = map;
+  round_->steps = std::move(steps);
+}
+
+void Placer::on_worked() noexcept {
+  if (is_closed_) return;
+  const TimePoint now = runtime_.now();
+  // A host with thousands of groups spends at most a fifth of a processor on its rounds.
+  if (round_->map) rest_until_ = now + std::min(timeout_ / 2, 4 * (now - read_at_));
+  base::with_retries([&] {
+    const std::string problem = round_->failure ? round_->failure->reason : "";
+    if (!problem.empty() && problem != last_problem_)
+      host_.log(LogLevel::error, "the placement is held up: " + problem);
+    last_problem_ = problem;
+    if (round_->map) advance_operations(round_->steps.commands);
+  });
+  if (round_->retires) has_retired_ = true;
+  if (round_->opening) open_at_ = now + kDownTimeouts * timeout_;
+  if (round_->opening || round_->retires) hurry(round_->failure ? timeout_ : timeout_ / kBusyRounds);
+  if (round_->opening == Opening::recover && round_->failure) {
+    end_operations([this](const Asked& asked) { return asked.operation ? std::nullopt : round_->failure; });
+  }
+  try {
+    carry_out(round_->steps);
+  } catch (const std::bad_alloc&) {
+    hurry(timeout_);  // the next round decides again
+  }
+  if (round_->steps_open == 0) end_round();
+  arm();
+}
+
+void Placer::advance_operations(std::vector<Command>& commands) {
+  for (auto asked = asked_.begin(); asked != asked_.end();) {
+    Progress progress = asked->operation ? Progress{"waiting for the placement group"} : Progress{};
+    if (asked->is_in_round && asked->operation) progress = advance(*asked->operation, *round_->map);
+    if (!progress.failure && !progress.waits_for.empty()) {
+      std::move(progress.commands.begin(), progress.commands.end(), std::back_inserter(commands));
+      if (asked->is_in_round) asked->waits_for = std::move(progress.waits_for);
+      ++asked;
+      continue;
+    }
+    const Done done = std::move(asked->done);
+    asked = asked_.erase(asked);
+    --operations_open_;
+    done(std::move(progress.failure));
+  }
+}
+
+void Placer::carry_out(Steps& steps) {
+  const auto begin = [this](GroupId group, const std::function<void(node::Node&)>& step) {
+    if (host_.visit(group, step)) ++round_->steps_open;
+  };
+  const auto on_ended = [postbox = postbox_](std::error_code, auto&&...) { postbox->put(StepEnded{}); };
+  for (const GroupId group : steps.confirmations) {
+    ReadOptions options;
+    options.timeout = timeout_;
+    const auto on_read = [postbox = postbox_, group](std::error_code error, LogIndex) {
+      postbox->put(StepEnded{error ? GroupId{} : group});
+    };
+    begin(group, [&](node::Node& node) {
+      node.read_index(options, detail::make_completion<std::error_code, LogIndex>(on_read));
+    });
+  }
+  for (const auto& transfer : steps.transfers) {
+    begin(transfer.first, [&](node::Node& node) {
+      node.transfer_leadership(transfer.second, timeout_, detail::make_completion<std::error_code>(on_ended));
+    });
+  }
+  // A change goes on by itself, and the next rounds see how far it is.
+  for (Steps::Change& change : steps.changes) {
+    ChangeOptions options;
+    options.timeout = kIdleTimeouts * timeout_;
+    options.only_after = change.only_after;
+    host_.visit(change.group, [&](node::Node& node) {
+      node.change_membership(std::move(change.goal), options,
+                             detail::make_completion<std::error_code>([](std::error_code) {}));
+    });
+  }
+  std::span<const Command> commands(steps.commands.data(), std::min(steps.commands.size(), kCommandsOfRound));
+  while (!commands.empty()) {
+    const std::size_t count = std::min(commands.size(), kCommandsOfEntry);
+    const Bytes entry = encode_commands(commands.first(count));
+    commands = commands.subspan(count);
+    SubmitOptions options;
+    options.timeout = kIdleTimeouts * timeout_;
+    begin(routing::kPlacementGroup, [&](node::Node& node) {
+      node.submit(entry, options, detail::make_completion<std::error_code, Applied>(on_ended));
+    });
+  }
+  if (steps.is_waiting) hurry(timeout_ / kBusyRounds);
+}
+
+void Placer::end_round() {
+  // A command that the map ignores comes again in each round, and each one causes the next round.
+  if (!round_->steps.commands.empty()) rest_until_ = std::max(rest_until_, round_->begun_at + timeout_ / kBusyRounds);
+  round_.reset();
+  hurry(kIdleTimeouts * timeout_);
+}
+
+void Placer::end_operations(const std::function<std::optional<Failure>(const Asked&)>& failure_of) {
+  for (auto asked = asked_.begin(); asked != asked_.end();) {
+    std::optional<Failure> failure = failure_of(*asked);
+    if (!failure) {
+      ++asked;
+      continue;
+    }
+    const Done done = std::move(asked->done);
+    asked = asked_.erase(asked);
+    --operations_open_;
+    done(std::move(failure));
+  }
+}
+
+}  // namespace libraft::placement

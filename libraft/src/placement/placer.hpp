@@ -1,0 +1,169 @@
+// Placer: runs the placement on one host, in rounds. A round reads the map linearizably, lets the Agent and, on the
+// leader, the planner decide, carries their steps out, and advances the operations of users.
+//
+// The placement group begins with the first operation on any host. Its Hello makes the other hosts start their nodes,
+// also one that is new or has lost its disk. Until then, a host has no such node, and sends nothing.
+#pragma once
+
+#include "placement/agent.hpp"
+#include "placement/host.hpp"
+#include "placement/map_machine.hpp"
+#include "placement/operations.hpp"
+#include "routing/channel.hpp"
+#include "routing/postbox.hpp"
+#include "routing/router.hpp"
+
+#include <libraft/export.hpp>
+#include <libraft/runtime.hpp>
+
+#include <atomic>
+#include <cstddef>
+#include <functional>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace libraft::placement {
+
+/// Any thread may call the public functions. The rest runs on the protocol lane of the runtime, except for work().
+///
+/// Invariant: at most one round runs, and only it touches `agent_` and `round_`.
+class LIBRAFT_EXPORT Placer {
+ public:
+  struct Setup {
+    /// Of the node of the placement group. `bootstrap` lists the first hosts as voters.
+    NodeOptions options;
+    JoinHost self;
+    bool has_data = false;    ///< the host has run the placement group before
+    bool has_groups = false;  ///< its log is not empty
+  };
+  /// Gets nullopt after a success.
+  using Done = std::function<void(std::optional<Failure>)>;
+
+  Placer(Setup setup, Runtime& runtime, Host& host, routing::Channel& channel);
+  /// Call close() first, and let the runtime run dry.
+  ~Placer() { postbox_->close(); }
+  Placer(const Placer&) = delete;
+  Placer& operator=(const Placer&) = delete;
+
+  /// Call it when the channel has started.
+  void start();
+  /// `done` may run inside the call.
+  void run(Operation operation, Duration timeout, Done done);
+  /// Makes this host the only voter of the placement group, unless that has a quorum.
+  void recover(Duration timeout, Done done);
+  /// Ends all operations, and refuses further ones.
+  void close();
+
+  // From the channel.
+  void take(const Routing& route, bool is_request, host_rpc::Hello&& hello);
+  void take(const routing::Hosts& hosts);
+
+  [[nodiscard]] const SharedMap& map() const { return *map_; }
+  [[nodiscard]] routing::Whereabouts whereabouts(GroupId group) const;
+  /// Returns true if the host has started empty, and has yet to create the replicas that the map lists for it.
+  [[nodiscard]] bool lacks_groups() const { return is_in_use_ && !has_synced_ && !setup_.has_groups; }
+  [[nodiscard]] bool is_removed() const { return is_removed_; }
+
+ private:
+  struct Asked {
+    std::optional<Operation> operation;  ///< nullopt for recover()
+    TimePoint deadline;
+    Done done;
+    TimePoint begun_at;
+    std::string waits_for = {};
+    bool is_in_round = false;  ///< it was there before the read of the present round
+  };
+  struct Greeted {
+    Routing route;
+    bool is_request = false;
+    host_rpc::Hello hello;
+  };
+  struct MapChanged {};
+  struct MapRead {
+    std::error_code error;
+  };
+  struct StepEnded {
+    GroupId confirmed;  ///< zero unless a confirmation has succeeded
+  };
+  struct Closed {};
+  using Input = std::variant<Asked, Greeted, routing::Hosts, MapChanged, MapRead, StepEnded, Closed>;
+
+  /// What work() does and leaves.
+  struct Round {
+    TimePoint begun_at;
+    std::optional<Opening> opening = {};
+    bool retires = false;
+    NodeOptions options = {};  ///< for the opening
+    std::shared_ptr<const ClusterMap> map = {};
+    Steps steps = {};
+    std::optional<Failure> failure = {};
+    std::size_t steps_open = 0;
+  };
+  struct WorkJob final : Job {
+    explicit WorkJob(Placer& owner) : placer(owner) {}
+    void run() noexcept override { placer.work(); }
+    void done() noexcept override { placer.on_worked(); }
+    Placer& placer;
+  };
+
+  // placer.cpp: inputs, rounds and operations.
+  void ask(Asked asked);
+  void on_posted() noexcept;
+  void on_timer() noexcept;
+  void handle(Input& input);
+  void hurry(Duration pause = {});
+  void arm();
+  void begin_round();
+  void on_read(std::error_code error);
+  void work() noexcept;
+  void reconcile();
+  void on_worked() noexcept;
+  void carry_out(Steps& steps);
+  void advance_operations(std::vector<Command>& commands);
+  void end_round();
+  void end_operations(const std::function<std::optional<Failure>(const Asked&)>& failure_of);
+  [[nodiscard]] std::optional<Status> status_of(GroupId group) const;
+
+  // placer_node.cpp: the life of the node of the placement group.
+  [[nodiscard]] std::optional<Opening> opening_for(const std::optional<Status>& own);
+  [[nodiscard]] NodeOptions own_options() const;
+  [[nodiscard]] host_rpc::Hello hello_for(NodeId host, const std::optional<Status>& own) const;
+  void greet(const std::optional<Status>& own);
+  void on_greeted(const Greeted& greeted);
+
+  const Setup setup_;
+  const Duration timeout_;  // the election timeout of the placement group; all times follow from it
+  Runtime& runtime_;
+  Host& host_;
+  routing::Channel& channel_;
+  routing::MemberJob<Placer, &Placer::on_posted> posted_job_{*this};
+  routing::MemberJob<Placer, &Placer::on_timer> timer_job_{*this};
+  WorkJob work_job_{*this};
+  const std::shared_ptr<routing::Postbox<Input>> postbox_;
+  const std::shared_ptr<SharedMap> map_;
+  std::atomic<bool> is_in_use_;           // this host has asked for the placement group, or knows of it
+  std::atomic<bool> has_synced_ = false;  // a round has created all replicas that the map lists
+  std::atomic<bool> is_removed_ = false;
+  std::atomic<std::size_t> operations_open_ = 0;
+
+  Agent agent_;
+  std::list<Asked> asked_;
+  routing::Hosts hosts_;
+  std::optional<Round> round_;
+  TimePoint round_at_ = kNever;              // the next one
+  TimePoint rest_until_ = TimePoint::min();  // no round begins earlier
+  TimePoint greet_at_ = TimePoint::min();
+  TimePoint open_at_ = TimePoint::min();  // a node that has failed starts again no earlier
+  TimePoint read_at_ = TimePoint::min();  // the last success
+  std::string last_problem_;              // so that it is logged once
+  bool may_found_;                        // the placement group
+  bool is_known_to_exist_ = false;
+  bool has_retired_ = false;
+  bool is_closed_ = false;
+};
+
+}  // namespace libraft::placement

@@ -1,0 +1,36 @@
+// The planner chooses the hosts of groups. It runs on the leader of the placement group, outside of the state machine,
+// so that a later release may choose differently.
+#pragma once
+
+#include "placement/cluster_map.hpp"
+
+#include <libraft/export.hpp>
+
+#include <cstddef>
+#include <optional>
+#include <set>
+#include <vector>
+
+namespace libraft::placement {
+
+/// The replicas that move to one host at the same time: as many as the default of HostBudget::transfers_max.
+inline constexpr std::size_t kIncomingMovesMax = 8;
+/// The voters of the placement group. All other hosts are its learners.
+inline constexpr std::size_t kPlacementVotersMax = 5;
+
+/// A host that has only just fallen silent is in neither set.
+struct Liveness {
+  std::set<NodeId> up;
+  std::set<NodeId> down;
+};
+
+/// Returns the next commands: for new groups, for drains, for groups with too few voters, and for a rebalance. `own`
+/// has the members of the placement group. No move takes a voter away without adding one.
+[[nodiscard]] LIBRAFT_EXPORT std::vector<Command> plan(const ClusterMap& map, const Liveness& hosts,
+                                                       const Configuration& own);
+
+/// Returns the members to which the placement group should change, if any.
+[[nodiscard]] LIBRAFT_EXPORT std::optional<Membership> plan_own_members(const ClusterMap& map, const Liveness& hosts,
+                                                                        const Configuration& own);
+
+}  // namespace libraft::placement

@@ -1,0 +1,78 @@
+// Channel: the transport between hosts. It carries their RPCs, and the messages of the placement group.
+#pragma once
+
+#include "codec/host_rpc.hpp"
+
+#include <libraft/export.hpp>
+#include <libraft/transport.hpp>
+
+#include <atomic>
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <span>
+#include <system_error>
+#include <vector>
+
+namespace libraft::routing {
+
+/// The other hosts, and whether each can be reached. One counts as reachable until the transport denies it.
+using Hosts = std::map<NodeId, bool>;
+
+/// A host of an older release drops these messages, and the transport reports it as unreachable.
+///
+/// The channel answers from its start, but connects to nobody before its first use. Thread-safe.
+class LIBRAFT_EXPORT Channel final : private MessageSink {
+ public:
+  /// Any thread calls these, one at a time. They must neither block nor call the channel.
+  struct Listener {
+    virtual void on_rpc(const Routing& route, bool is_request, host_rpc::Body&& body) = 0;
+    virtual void on_hosts(const Hosts& hosts) = 0;
+
+   protected:
+    ~Listener() = default;
+  };
+
+  /// `first_hosts` count until the placement group has members.
+  Channel(std::unique_ptr<Transport> transport, const Identity& self, std::vector<Peer> first_hosts);
+  Channel(const Channel&) = delete;
+  Channel& operator=(const Channel&) = delete;
+  virtual ~Channel() { stop(); }
+
+  [[nodiscard]] std::error_code start(Listener& listener);
+  /// Destroys the transport. Afterwards, the listener gets nothing, and messages are dropped.
+  void stop();
+  /// Connects to the other hosts, unless that has happened.
+  void connect();
+
+  void request(NodeId to, const host_rpc::Body& body);
+  void reply(const Routing& request, const host_rpc::Body& body);
+  [[nodiscard]] std::size_t message_bytes_max() const { return limits_.message_bytes_max; }
+  /// Returns the transport for the node of the placement group. Only one may run at a time, and it shares `channel`.
+  [[nodiscard]] static std::unique_ptr<Transport> placement_transport(std::shared_ptr<Channel> channel);
+
+ private:
+  class PlacementTransport;
+
+  void receive(std::span<Message> messages) override;
+  void peer_changed(NodeId peer, PeerEvent event) override;
+  void send(std::span<Message> messages);
+  void set_peers(std::span<const Peer> peers);
+
+  const Identity self_;
+  const std::vector<Peer> first_hosts_;
+  const TransportLimits limits_;
+
+  std::mutex transport_mutex_;  // before `sink_mutex_`, because a transport may report while it sends
+  std::unique_ptr<Transport> transport_;
+  std::atomic<bool> is_connected_ = false;
+
+  std::mutex sink_mutex_;
+  // By sink_mutex_:
+  Listener* listener_ = nullptr;
+  MessageSink* placement_ = nullptr;
+  Hosts hosts_;
+};
+
+}  // namespace libraft::routing

@@ -1,0 +1,83 @@
+// Outbox: gathers the calls and the answers of one turn of a router, so that those for one host share a message.
+#pragma once
+
+#include "codec/host_rpc.hpp"
+#include "routing/channel.hpp"
+
+#include <algorithm>
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
+
+namespace libraft::routing {
+
+/// The router of another host that waits for an answer, or one of this host.
+struct Caller {
+  NodeId host;
+  std::uint64_t exchange = 0;  ///< see Routing::exchange
+  std::uint32_t router = 0;
+
+  friend auto operator<=>(const Caller&, const Caller&) = default;
+};
+
+class Outbox {
+ public:
+  Outbox(Channel& channel, std::uint32_t router)
+      : channel_(channel), router_(router), bytes_max_(std::min(kBatchBytesMax, channel.message_bytes_max())) {}
+
+  void add(NodeId to, host_rpc::Call call) {
+    const std::size_t bytes = call.data.size() + call.client.size() + kItemBytesMax;
+    Batch<host_rpc::Call>& batch = calls_[to];
+    if (batch.bytes + bytes > bytes_max_) send(to, batch);
+    batch.items.push_back(std::move(call));
+    batch.bytes += bytes;
+  }
+  void add(const Caller& to, host_rpc::Answer answer) {
+    if (answer.result.reply.size() > channel_.message_bytes_max()) {
+      answer.error = answer.kind == host_rpc::Call::Kind::submit ? errc::reply_expired : errc::message_too_large;
+      answer.result = {};
+    }
+    const std::size_t bytes = answer.result.reply.size() + kItemBytesMax;
+    Batch<host_rpc::Answer>& batch = answers_[to];
+    if (batch.bytes + bytes > bytes_max_) send(to, batch);
+    batch.items.push_back(std::move(answer));
+    batch.bytes += bytes;
+  }
+  void flush() {
+    for (auto& [to, batch] : std::exchange(answers_, {})) send(to, batch);
+    for (auto& [to, batch] : std::exchange(calls_, {})) send(to, batch);
+  }
+
+ private:
+  /// As much as a connection writes at a time. A single item may be larger.
+  static constexpr std::size_t kBatchBytesMax = 256u << 10;
+  /// The encoding of an item, without its texts.
+  static constexpr std::size_t kItemBytesMax = 80;
+
+  template <class Item>
+  struct Batch {
+    std::vector<Item> items;
+    std::size_t bytes = 0;
+  };
+
+  void send(NodeId to, Batch<host_rpc::Call>& batch) {
+    if (!batch.items.empty()) channel_.request(to, host_rpc::Calls{router_, std::exchange(batch, {}).items});
+  }
+  void send(const Caller& to, Batch<host_rpc::Answer>& batch) {
+    Routing request;
+    request.from = to.host;
+    request.exchange = to.exchange;
+    if (!batch.items.empty()) channel_.reply(request, host_rpc::Answers{to.router, std::exchange(batch, {}).items});
+  }
+
+  Channel& channel_;
+  const std::uint32_t router_;
+  const std::size_t bytes_max_;
+  std::map<NodeId, Batch<host_rpc::Call>> calls_;
+  std::map<Caller, Batch<host_rpc::Answer>> answers_;
+};
+
+}  // namespace libraft::routing

@@ -1,0 +1,342 @@
+#include "routing/router.hpp"
+
+#include "base/overloaded.hpp"
+#include "codec/writer.hpp"
+#include "routing/serve.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace libraft::routing {
+namespace {
+
+/// What an open request takes besides its data.
+constexpr std::size_t kRequestOverheadBytes = 512;
+/// The patience doubles with each pass over the hosts, so that an overloaded group gets few copies.
+constexpr unsigned kPatienceDoublingsMax = 3;
+/// The pause after a pass begins at this part of the patience, and doubles up to half of it.
+constexpr int kFirstPausesInPatience = 64;
+constexpr unsigned kPauseDoublingsMax = 5;
+/// A session that expires within this many times the patience after the last answer of its group fails a command.
+constexpr int kSinceAgeMax = 10;
+
+/// Returns true if another replica, or a later attempt, may do better.
+bool is_about_replica(std::error_code error) {
+  return error == condition::redirect || error == errc::stopped || error == errc::node_failed ||
+         error == errc::not_caught_up || error == errc::timeout || error == errc::interrupted;
+}
+
+/// Returns true if each copy of a command gets this error.
+bool is_about_command(std::error_code error) {
+  return error == errc::sequence_reused || error == errc::command_too_large || error == errc::invalid_argument;
+}
+
+}  // namespace
+
+Router::Router(Setup setup, Runtime& runtime, Replicas& replicas, Channel& channel)
+    : setup_(std::move(setup)),
+      runtime_(runtime),
+      replicas_(replicas),
+      channel_(channel),
+      postbox_(std::make_shared<Postbox<Input>>(runtime, posted_job_)),
+      last_id_(setup_.origin >> 1),
+      outbox_(channel, setup_.number) {}
+
+// Any thread.
+
+void Router::submit(GroupId group, Bytes command, SubmitOptions options, node::Completion<Applied> done) {
+  if (options.client.empty() != (options.sequence == 0) || options.client.size() > SubmitOptions::kClientBytesMax) {
+    return done(errc::invalid_argument, {});
+  }
+  admit({{0,
+          0,
+          group,
+          Kind::submit,
+          false,
+          {},
+          std::move(options.client),
+          options.sequence,
+          options.since,
+          std::move(command)},
+         node::deadline_after(runtime_.now(), options.timeout),
+         std::move(done)});
+}
+
+void Router::query(GroupId group, std::string request, ReadOptions options, node::Completion<Applied> done) {
+  const Kind kind = options.consistency == Consistency::local ? Kind::local_query : Kind::query;
+  admit({{0, 0, group, kind, false, {}, {}, 0, {}, Bytes(std::move(request))},
+         node::deadline_after(runtime_.now(), options.timeout),
+         std::move(done)});
+}
+
+void Router::admit(Request request) {
+  if (request.call.group == kPlacementGroup) return request.done(errc::invalid_argument, {});
+  if (request.call.data.size() > channel_.message_bytes_max()) return request.done(errc::command_too_large, {});
+  channel_.connect();
+  const std::size_t bytes = request.bytes = request.call.data.size() + kRequestOverheadBytes;
+  const std::size_t before = bytes_.fetch_add(bytes);
+  const bool has_room = before == 0 || before + bytes <= setup_.bytes_max;
+  Input input(std::move(request));
+  if (has_room && postbox_->put(std::move(input))) return;
+  bytes_ -= bytes;
+  // NOLINTNEXTLINE(bugprone-use-after-move): the postbox has not taken it
+  std::get<Request>(input).done(has_room ? errc::stopped : errc::overloaded, {});
+}
+
+void Router::take(const Routing& route, host_rpc::Calls&& calls) {
+  postbox_->put(Called{{route.from, route.exchange, calls.router}, std::move(calls.calls)});
+}
+
+void Router::take(const Routing& route, host_rpc::Answers&& answers) {
+  postbox_->put(Answered{route.from, std::move(answers.answers)});
+}
+
+void Router::take(const Hosts& hosts) {
+  postbox_->put(hosts);
+}
+
+void Router::close() {
+  postbox_->put(Closed{});
+  postbox_->close();
+}
+
+// Turns.
+
+void Router::on_posted() noexcept {
+  postbox_->take(taken_);
+  now_ = runtime_.now();
+  for (Input& input : taken_) {
+    try {
+      handle(input);
+    } catch (const std::bad_alloc&) {
+      continue;  // as if a message was lost: the timer of the request repeats it
+    }
+  }
+  taken_.clear();
+  end_turn();
+}
+
+void Router::handle(Input& input) {
+  std::visit(base::Overloaded{
+                 [&](Request& request) { begin(std::move(request)); },
+                 [&](Served& served) {
+                   if (served.caller.host == setup_.self) return on_answer(setup_.self, served.answer);
+                   outbox_.add(served.caller, std::move(served.answer));
+                 },
+                 [&](Called& called) {
+                   for (const host_rpc::Call& call : called.calls) on_call(called.caller, call);
+                 },
+                 [&](Answered& answered) {
+                   for (host_rpc::Answer& answer : answered.answers) on_answer(answered.host, answer);
+                 },
+                 [&](Hosts& hosts) { on_hosts(std::move(hosts)); },
+                 [&](Closed&) {
+                   is_closed_ = true;
+                   while (!requests_.empty()) {
+                     Request& request = requests_.begin()->second;
+                     end(request, request.copies > 0 ? errc::interrupted : errc::stopped);
+                   }
+                 },
+             },
+             input);
+}
+
+void Router::on_timer() noexcept {
+  now_ = runtime_.now();
+  armed_ = kNever;
+  const auto is_alive = [this](std::uint64_t id, TimePoint at) {
+    const auto found = requests_.find(id);
+    return found != requests_.end() && found->second.due_at == at;
+  };
+  for (std::uint64_t id = 0; timers_.take_due(now_, is_alive, id);) {
+    Request& request = requests_.at(id);
+    if (request.asked != NodeId{}) request.is_absent_so_far = false;
+    base::with_retries([&] { advance(request); });
+  }
+  end_turn();
+}
+
+void Router::end_turn() {
+  base::with_retries([this] { outbox_.flush(); });
+  timers_.tidy(requests_.size(), [this](std::uint64_t id, TimePoint at) {
+    const auto found = requests_.find(id);
+    return found != requests_.end() && found->second.due_at == at;
+  });
+  if (timers_.next() < armed_) runtime_.arm(armed_ = timers_.next(), timer_job_);
+}
+
+/// The calls for a host that is lost, and their answers, are lost too.
+void Router::on_hosts(Hosts hosts) {
+  hosts_ = std::move(hosts);
+  for (auto& [id, request] : requests_) {
+    if (request.asked != NodeId{} && !is_reachable(request.asked)) wait(request, Duration::zero());
+  }
+}
+
+bool Router::is_reachable(NodeId host) const {
+  const auto found = hosts_.find(host);
+  return host == setup_.self || (found != hosts_.end() && found->second);
+}
+
+// The side of the caller.
+
+void Router::begin(Request request) {
+  const std::uint64_t id = request.call.id = ++last_id_;
+  Request& open = base::with_retries([&] { return requests_.try_emplace(id, std::move(request)); }).first->second;
+  if (is_closed_) return end(open, errc::stopped);
+  base::with_retries([&] { advance(open); });
+}
+
+void Router::advance(Request& request) {
+  if (now_ >= request.deadline) return end(request, request.copies > 0 ? errc::timeout : request.refusal);
+  bool may_relay = false;
+  const NodeId host = next_host(request, may_relay);
+  host == NodeId{} ? end_pass(request) : ask(request, host, may_relay);
+}
+
+NodeId Router::next_host(Request& request, bool& may_relay) {
+  if (request.position == 0) {
+    ++request.position;
+    const Route& route = routes_[request.call.group];
+    const bool prefers_self = request.call.kind == Kind::local_query || !is_reachable(route.host);
+    request.asked_first = prefers_self ? setup_.self : route.host;
+    may_relay = route.is_relayed && request.relayed_for == NodeId{};
+    if (request.asked_first != request.relayed_for) return request.asked_first;
+  }
+  std::vector<NodeId> hosts = setup_.whereabouts(request.call.group).hosts;
+  const auto add = [&hosts](NodeId host) {
+    if (std::find(hosts.begin(), hosts.end(), host) == hosts.end()) hosts.push_back(host);
+  };
+  add(setup_.self);
+  for (const auto& [host, state] : hosts_) add(host);
+  const bool lacks_link = !std::all_of(hosts.begin(), hosts.end(), [this](NodeId host) { return is_reachable(host); });
+  if (lacks_link) request.is_absent_so_far = false;
+  std::erase_if(hosts, [&](NodeId host) { return !is_reachable(host) || host == request.relayed_for; });
+  while (request.position <= hosts.size()) {
+    const std::size_t at = request.position++ - 1;
+    // One host in each later pass tries those that this one cannot reach.
+    may_relay = lacks_link && request.pass > 0 && at == request.pass % hosts.size() && hosts[at] != setup_.self;
+    if (may_relay || hosts[at] != request.asked_first) return hosts[at];
+  }
+  return {};
+}
+
+void Router::end_pass(Request& request) {
+  if (request.relayed_for != NodeId{}) return end(request, request.copies > 0 ? errc::timeout : request.refusal);
+  // A replica that moves can escape one pass.
+  if (request.is_absent_so_far && request.pass > 0 && request.copies == 0 &&
+      !setup_.whereabouts(request.call.group).is_expected) {
+    return end(request, errc::invalid_argument);
+  }
+  request.asked = {};
+  request.position = 0;
+  request.is_absent_so_far = true;
+  wait(request, setup_.patience / kFirstPausesInPatience * (1 << std::min(request.pass++, kPauseDoublingsMax)));
+}
+
+void Router::ask(Request& request, NodeId host, bool may_relay) {
+  if (request.call.kind == Kind::submit && request.call.client.empty()) name(request);
+  request.asked = host;
+  ++request.call.attempt;
+  wait(request, setup_.patience * (1 << std::min(request.pass, kPatienceDoublingsMax)));
+  host_rpc::Call call = request.call;
+  call.may_relay = may_relay && host != setup_.self;
+  call.timeout = request.deadline == kNever ? Duration::max() : request.deadline - now_;
+  if (call.kind == Kind::submit && call.client.empty()) {
+    call.kind = Kind::locate;
+    call.data = {};
+  }
+  if (call.kind == Kind::submit) ++request.copies;
+  host == setup_.self ? on_call({setup_.self}, call) : outbox_.add(host, std::move(call));
+}
+
+/// The group may have expired an idle session. It then needs an index from after that, and from before the first
+/// attempt, to tell that the command is new. Without a recent one, the command stays without a name until a replica has
+/// told its commit index.
+void Router::name(Request& request) {
+  Route& route = routes_[request.call.group];
+  if (route.since_at < now_ - kSinceAgeMax * setup_.patience) return;
+  if (!request.name) request.name = route.sessions.begin();
+  std::string client(1, '\0');
+  codec::Writer out(client);
+  out.fixed(setup_.origin);
+  out.varint(request.name->session);
+  request.call.client = std::move(client);
+  request.call.sequence = request.name->sequence;
+  request.call.since = route.since;
+}
+
+void Router::wait(Request& request, Duration time) {
+  const TimePoint due_at = std::min(now_ + time, request.deadline);
+  base::with_retries([&] { timers_.add(due_at, request.call.id); });
+  request.due_at = due_at;
+}
+
+void Router::on_answer(NodeId host, host_rpc::Answer& answer) {
+  const auto found = requests_.find(answer.id);
+  if (found == requests_.end()) return;
+  Request& request = found->second;
+  if (answer.error) return on_refusal(request, answer);
+  Route& route = routes_[request.call.group];
+  route.host = is_reachable(answer.leader) ? answer.leader : host;
+  route.is_relayed = answer.is_relayed && route.host == host;
+  route.since = std::max(route.since, answer.result.index);
+  route.since_at = now_;
+  if (answer.kind == request.call.kind) return end(request, {}, std::move(answer.result));
+  if (!request.call.client.empty()) return;  // an earlier answer has told the commit index
+  request.position = 0;
+  advance(request);
+}
+
+void Router::on_refusal(Request& request, const host_rpc::Answer& answer) {
+  const std::error_code error = answer.error;
+  // TCP delivers each call once, so its refusal is certain.
+  if (answer.kind == Kind::submit && error != condition::outcome_unknown && request.copies > 0) --request.copies;
+  const bool is_certain = request.copies == 0 || error == condition::outcome_unknown || is_about_command(error);
+  // A replica from before a recovery has not reached the index that the router has named.
+  const bool is_outdated = error == errc::invalid_since && request.name;
+  if (!is_about_replica(error) && !is_outdated && is_certain) return end(request, error);
+  if (answer.attempt != request.call.attempt || request.asked == NodeId{}) return;
+  request.is_absent_so_far = request.is_absent_so_far && answer.is_absent;
+  if (error == errc::not_caught_up) request.refusal = error;
+  advance(request);
+}
+
+void Router::end(Request& request, std::error_code error, Applied result) {
+  if (const auto route = routes_.find(request.call.group); route != routes_.end()) {
+    if (request.name) route->second.sessions.end(*request.name);
+    // Callers may ask for any number of groups that do not exist.
+    if (route->second.host == NodeId{}) routes_.erase(route);
+  }
+  bytes_ -= request.bytes;
+  node::Completion<Applied> done = std::move(request.done);
+  requests_.erase(request.call.id);
+  done(error, std::move(result));
+}
+
+// The side of the replica.
+
+void Router::on_call(const Caller& caller, const host_rpc::Call& call) {
+  if (is_closed_ || call.group == kPlacementGroup) return;
+  std::optional<host_rpc::Answer> answer =
+      serve(replicas_, call, [postbox = postbox_, caller](host_rpc::Answer&& late) {
+        postbox->put(Served{caller, std::move(late)});
+      });
+  if (!answer) return;
+  if (answer->error && call.may_relay) return relay(caller, call);
+  postbox_->put(Served{caller, *std::move(answer)});
+}
+
+void Router::relay(const Caller& caller, const host_rpc::Call& call) {
+  auto done = [postbox = postbox_, caller,
+               answer = host_rpc::Answer{call.id, call.attempt, call.kind, false, true, {}, {}, {}}](
+                  std::error_code error, Applied result) mutable {
+    answer.error = error;
+    answer.result = std::move(result);
+    postbox->put(Served{caller, std::move(answer)});
+  };
+  admit({call, node::deadline_after(now_, call.timeout),
+         detail::make_completion<std::error_code, Applied>(std::move(done)), 0, caller.host});
+}
+
+}  // namespace libraft::routing

@@ -1,0 +1,162 @@
+// Router: brings the requests of a host to a replica of their group that serves, on this host or another one.
+//
+// A request goes to the host that led the group last. If that host refuses or stays silent, the request goes to each
+// other host in turn, and after a pause again. A command has the same session and sequence number each time, so the
+// group executes it once (§6.3). The router needs no placement group: that only tells it which hosts to ask first.
+#pragma once
+
+#include "base/deadlines.hpp"
+#include "codec/host_rpc.hpp"
+#include "routing/channel.hpp"
+#include "routing/outbox.hpp"
+#include "routing/postbox.hpp"
+#include "routing/replicas.hpp"
+#include "routing/sessions.hpp"
+
+#include <libraft/export.hpp>
+#include <libraft/options.hpp>
+#include <libraft/runtime.hpp>
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <variant>
+#include <vector>
+
+namespace libraft::routing {
+
+/// What the placement says about a group.
+struct Whereabouts {
+  std::vector<NodeId> hosts = {};
+  bool is_expected = false;  ///< it may exist soon, even if no host has it now
+};
+
+/// Any thread may call the public functions. The rest runs on the protocol lane of the runtime.
+///
+/// Invariant: each open request has one entry in `timers_` that is alive, no later than its deadline.
+class LIBRAFT_EXPORT Router {
+ public:
+  struct Setup {
+    NodeId self;
+    std::uint32_t number = 0;   ///< among the routers of the host
+    std::uint64_t origin = 0;   ///< a random number that no other router has used
+    Duration patience{};        ///< how long the first host may take before the next one is asked too
+    std::size_t bytes_max = 0;  ///< of the open requests
+    std::function<Whereabouts(GroupId)> whereabouts;
+  };
+
+  Router(Setup setup, Runtime& runtime, Replicas& replicas, Channel& channel);
+  /// Call close() first, and let the runtime run dry. Otherwise, the open requests never end.
+  ~Router() { postbox_->close(); }
+  Router(const Router&) = delete;
+  Router& operator=(const Router&) = delete;
+
+  /// `done` may run inside the call.
+  void submit(GroupId group, Bytes command, SubmitOptions options, node::Completion<Applied> done);
+  void query(GroupId group, std::string request, ReadOptions options, node::Completion<Applied> done);
+
+  // From the channel.
+  void take(const Routing& route, host_rpc::Calls&& calls);
+  void take(const Routing& route, host_rpc::Answers&& answers);
+  void take(const Hosts& hosts);
+
+  /// Ends all requests, and refuses further ones.
+  void close();
+
+ private:
+  using Kind = host_rpc::Call::Kind;
+
+  /// A request of a user, or a call that this host relays.
+  struct Request {
+    host_rpc::Call call;
+    TimePoint deadline;
+    node::Completion<Applied> done;
+    std::size_t bytes = 0;
+    NodeId relayed_for = {};  ///< zero for a request of a user
+
+    std::optional<Sessions::Name> name = {};  ///< if the router has named the command
+    TimePoint due_at = kNever;                ///< of the next attempt
+    NodeId asked = {};                        ///< by the newest attempt; zero during a pause
+    NodeId asked_first = {};                  ///< in this pass over the hosts
+    std::size_t position = 0;                 ///< in this pass
+    unsigned pass = 0;
+    unsigned copies = 0;                        ///< attempts that may have an effect
+    bool is_absent_so_far = true;               ///< each host in this pass has said that it has no replica
+    std::error_code refusal = errc::no_leader;  ///< the last one
+  };
+  /// What the router knows about a group.
+  struct Route {
+    NodeId host;
+    bool is_relayed = false;  ///< `host` passes the calls on
+    LogIndex since;           ///< a committed index; see SubmitOptions::since
+    TimePoint since_at = TimePoint::min();
+    Sessions sessions;
+  };
+  struct Served {
+    Caller caller;
+    host_rpc::Answer answer;
+  };
+  struct Called {
+    Caller caller;
+    std::vector<host_rpc::Call> calls;
+  };
+  struct Answered {
+    NodeId host;
+    std::vector<host_rpc::Answer> answers;
+  };
+  struct Closed {};
+  using Input = std::variant<Request, Served, Called, Answered, Hosts, Closed>;
+
+  void admit(Request request);
+  void on_posted() noexcept;
+  void on_timer() noexcept;
+  void end_turn();
+  void handle(Input& input);
+  void on_hosts(Hosts hosts);
+
+  // The side of the caller.
+  void begin(Request request);
+  void advance(Request& request);
+  /// Returns the next host of this pass, or zero at its end.
+  [[nodiscard]] NodeId next_host(Request& request, bool& may_relay);
+  void end_pass(Request& request);
+  void ask(Request& request, NodeId host, bool may_relay);
+  void name(Request& request);
+  void wait(Request& request, Duration time);
+  void on_answer(NodeId host, host_rpc::Answer& answer);
+  void on_refusal(Request& request, const host_rpc::Answer& answer);
+  void end(Request& request, std::error_code error, Applied result = {});
+  [[nodiscard]] bool is_reachable(NodeId host) const;
+
+  // The side of the replica.
+  void on_call(const Caller& caller, const host_rpc::Call& call);
+  void relay(const Caller& caller, const host_rpc::Call& call);
+
+  const Setup setup_;
+  Runtime& runtime_;
+  Replicas& replicas_;
+  Channel& channel_;
+  MemberJob<Router, &Router::on_posted> posted_job_{*this};
+  MemberJob<Router, &Router::on_timer> timer_job_{*this};
+  const std::shared_ptr<Postbox<Input>> postbox_;
+  std::atomic<std::size_t> bytes_ = 0;
+
+  base::Retrying<std::vector, Input> taken_;
+  TimePoint now_;
+  TimePoint armed_ = kNever;
+  std::uint64_t last_id_;
+  std::map<std::uint64_t, Request> requests_;  // by id
+  base::Deadlines<std::uint64_t> timers_;
+  std::unordered_map<GroupId, Route> routes_;
+  Hosts hosts_;
+  Outbox outbox_;
+  bool is_closed_ = false;
+};
+
+}  // namespace libraft::routing
