@@ -10,5 +10,6 @@ foreach(page IN ITEMS page_style.css live_view.html host_view.html)
 endforeach()
 configure_file(src/admin/live_view.cpp.in live_view.cpp @ONLY)
 target_sources(libraft_admin PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/live_view.cpp)
-target_include_directories(libraft_admin PRIVATE ${PROJECT_SOURCE_DIR}/libraft/http/src)
+target_include_directories(libraft_admin PRIVATE ${PROJECT_SOURCE_DIR}/libraft/http/src
+                                                 ${PROJECT_SOURCE_DIR}/libraft/src)
 target_link_libraries(libraft_admin PUBLIC libraft_http PRIVATE fmt::fmt)

@@ -62,10 +62,7 @@ class AdminPages::Impl {
     downloads_.end_idle();
     if (auto refused = refusal_of_others(request)) return *std::move(refused);
     if (page.method == "GET" || may_change(request)) return (this->*page.answer)(request);
-    if (request.client.is_read_only) return readable::refuse_read_only();
-    return options_.changes == AdminChanges::nobody
-               ? error_reply(403, "read_only", "These pages do not change the cluster.")
-               : error_reply(403, "not_local", "Changes are accepted only from the machine of this node.");
+    return admin::refusal_of_change(options_, request);
   }
 
   /// As readyz(), but needs no thread while it waits.
@@ -98,11 +95,7 @@ class AdminPages::Impl {
     }
     return std::nullopt;
   }
-  [[nodiscard]] bool may_change(const HttpRequest& request) const {
-    if (request.client.is_read_only) return false;
-    return options_.changes == AdminChanges::everyone ||
-           (options_.changes == AdminChanges::local_only && request.is_local);
-  }
+  [[nodiscard]] bool may_change(const HttpRequest& request) const { return admin::may_change(options_, request); }
   [[nodiscard]] HttpReply metrics(const HttpRequest&) const {
     return admin::metrics_reply(admin::metrics_text(node_.status(), node_.metrics(), labels_));
   }

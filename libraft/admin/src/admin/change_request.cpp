@@ -41,6 +41,13 @@ std::string ChangeRequest::text(std::string_view field, std::string_view word) {
   return {};
 }
 
+std::uint64_t ChangeRequest::number(std::string_view field, std::string_view word) {
+  const readable::json::Value* const value = body_.find(field);
+  if (value == nullptr || value->is_null()) return 0;
+  if (!value->u64()) refuse(word, fmt::format("The field {} is not a whole number.", field));
+  return value->u64().value_or(0);
+}
+
 ChangeRequest::Node ChangeRequest::node(const std::string& name) {
   if (name.empty()) return {};
   // A member that never ran may have no name here, so the pages show it by its id.
@@ -57,6 +64,25 @@ ChangeRequest::Node ChangeRequest::node(const std::string& name) {
                                  in_quotes(labels_.text(member))));
   }
   return {id.value_or(NodeId{}), false};
+}
+
+Peer ChangeRequest::new_node(const AdminOptions& options) {
+  const std::string name = text("id", "bad_id");
+  if (name.empty()) refuse("bad_id", "The id is missing or not a string.");
+  std::string problem;
+  const auto url = readable::parse_typed_url(text("raftUrl", "bad_url"), "http", problem);
+  if (!url) refuse("bad_url", fmt::format("The raftUrl {}. Use http://host:port.", problem));
+  const Node added = node(name);
+  problem = readable::node_name_problem(name);
+  if (readable::printable(name) != name) problem = in_quotes(name) + " contains a control character";
+  if (problem.empty() && readable::unwrapped(name) != name) {
+    problem = in_quotes(name) + " has white space or quotes around it";
+  }
+  if (!added.is_member && !problem.empty()) refuse("bad_id", fmt::format("The id {}.", problem));
+  if (refusal_ || !url) return {};
+  if (options.names && name != labels_.text(added.id)) options.names->add(added.id, name);
+  // The address may contain the name. That must be the one from which the id is made, and not a display name.
+  return {added.id, options.address_of(options.names ? labels_.protocol_name(added.id) : name, url->text())};
 }
 
 void ChangeRequest::refuse(std::string_view word, const std::string& sentence) {

@@ -3,10 +3,12 @@
 
 #include "admin/labels.hpp"
 
+#include <libraft/admin/admin_pages.hpp>
 #include <libraft/configuration.hpp>
 #include <libraft/http/http_server.hpp>
 #include <libraft/http/json.hpp>
 
+#include <cstdint>
 #include <initializer_list>
 #include <optional>
 #include <string>
@@ -30,7 +32,11 @@ class ChangeRequest {
   void read_body(std::string_view body, std::initializer_list<std::string_view> fields);
   /// Returns a field. Empty if it is missing or null. `word` names the error.
   [[nodiscard]] std::string text(std::string_view field, std::string_view word);
+  /// Returns a whole number, or zero if the field is missing or null.
+  [[nodiscard]] std::uint64_t number(std::string_view field, std::string_view word);
   [[nodiscard]] Node node(const std::string& name);
+  /// Returns the node of the fields `id` and `raftUrl`, and remembers its name. Read all other fields before.
+  [[nodiscard]] Peer new_node(const AdminOptions& options);
 
   void refuse(std::string_view word, const std::string& sentence);
   [[nodiscard]] const std::optional<readable::HttpReply>& refusal() const { return refusal_; }

@@ -136,7 +136,8 @@ void HostJson::write_hosts(HostWriter& out, const HostSummary& summary) const {
     out.end_array();
   };
   write("members", present);
-  if (!others.empty()) write("otherMembers", others);
+  if (!others.empty() && host_.placement().status().hosts.empty()) write("otherMembers", others);
+  if (summary.lacks_groups) out.member("lacksGroups", true);
   if (!summary.stalled_logs.empty()) out.member("stalledLogs", summary.stalled_logs.size());
 }
 

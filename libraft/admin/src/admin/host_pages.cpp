@@ -3,6 +3,7 @@
 #include "admin/host_json.hpp"
 #include "admin/labels.hpp"
 #include "admin/metrics_text.hpp"
+#include "admin/placement_pages.hpp"
 #include "admin/replies.hpp"
 #include "http/blocking.hpp"
 #include "http/query.hpp"
@@ -33,6 +34,7 @@ class HostPages::Impl {
     forget_idle_backups();
     const std::string_view path = request.path;
     if (std::find(kHostPaths.begin(), kHostPaths.end(), path) != kHostPaths.end()) return host_reply(request);
+    if (path.starts_with(admin::PlacementPages::kStatusPath)) return placement_.answer(request);
     if (request.query.contains("group")) return answer_for_group(request);
     if (path != "/ui" && !admin::is_probe(path)) {
       if (!path.starts_with("/raft/") && path != "/explain") return admin::no_page_reply(false);
@@ -45,10 +47,12 @@ class HostPages::Impl {
     // A restart or a load balancer would hit all groups, so a single one decides nothing.
     const auto are_all = [&summary](std::size_t groups) { return groups == summary.groups && groups != 0; };
     if (path == "/readyz") {
-      return admin::health_reply("readyz",
-                                 {{"log", summary.stalled_logs.empty() ? "" : "a write does not return"},
-                                  {"leader", are_all(summary.without_leader) ? "no group knows one" : ""}},
-                                 admin::is_verbose(request));
+      return admin::health_reply(
+          "readyz",
+          {{"log", summary.stalled_logs.empty() ? "" : "a write does not return"},
+           {"groups", summary.lacks_groups ? "this host has yet to get its groups, or was removed" : ""},
+           {"leader", are_all(summary.without_leader) ? "no group knows one" : ""}},
+          admin::is_verbose(request));
     }
     const auto failed = summary.states.find(NodeState::failed);
     const bool have_failed = failed != summary.states.end() && are_all(failed->second);
@@ -153,6 +157,7 @@ class HostPages::Impl {
   GroupHost& host_;
   const AdminOptions options_;
   const admin::Labels labels_{options_.names.get()};
+  const admin::PlacementPages placement_{host_, labels_, options_};
   std::mutex mutex_;
   std::map<GroupId, Kept> backups_;             // guarded by mutex_
   std::optional<readable::HttpServer> server_;  // of serve(); destroyed first, because it uses the rest
@@ -176,10 +181,14 @@ void HostPages::install(readable::HttpServer& server) const {
     impl->probe(request, std::move(done));
   };
   AdminPages::route_all(server, handler, probe);
-  for (const std::string_view path : Impl::kHostPaths) {
-    server.route("GET", std::string(path), handler);
-    server.allow_read_only("GET", std::string(path));
-  }
+  // The pages refuse the changes themselves, so that the audit log has the attempt.
+  const auto route = [&](const char* method, std::string_view path) {
+    server.route(method, std::string(path), handler);
+    server.allow_read_only(method, std::string(path));
+  };
+  for (const std::string_view path : Impl::kHostPaths) route("GET", path);
+  route("GET", admin::PlacementPages::kStatusPath);
+  for (const auto& change : admin::PlacementPages::changes) route("POST", change.path);
 }
 
 Result<std::uint16_t> HostPages::serve(readable::HttpServerOptions options) {

@@ -53,26 +53,12 @@ std::string why_refused(const Status& leader, NodeId id) {
 HttpReply MemberChanges::add(const HttpRequest& request) const {
   ChangeRequest asked(labels_, node_.status().configuration);
   asked.read_body(request.body, {"id", "raftUrl", "role", "replaces"});
-  const std::string name = asked.text("id", "bad_id");
-  if (name.empty()) asked.refuse("bad_id", "The id is missing or not a string.");
   const std::string role = readable::in_lower_case(readable::unwrapped(asked.text("role", "bad_role")));
   if (!role.empty() && role != "voter" && role != "learner")
     asked.refuse("bad_role", "The role must be voter or learner.");
-  std::string problem;
-  const auto url = readable::parse_typed_url(asked.text("raftUrl", "bad_url"), "http", problem);
-  if (!url) asked.refuse("bad_url", fmt::format("The raftUrl {}. Use http://host:port.", problem));
-  const ChangeRequest::Node added = asked.node(name);
   const NodeId replaced_id = asked.node(asked.text("replaces", "bad_id")).id;
-  problem = readable::node_name_problem(name);
-  if (readable::printable(name) != name) problem = readable::in_quotes(name) + " contains a control character";
-  if (problem.empty() && readable::unwrapped(name) != name) {
-    problem = readable::in_quotes(name) + " has white space or quotes around it";
-  }
-  if (!added.is_member && !problem.empty()) asked.refuse("bad_id", fmt::format("The id {}.", problem));
+  const Peer peer = asked.new_node(options_);
   if (asked.refusal()) return *asked.refusal();
-  if (options_.names && name != labels_.text(added.id)) options_.names->add(added.id, name);
-  // The address may contain the name. That must be the one from which the id is made, and not a display name.
-  const Peer peer{added.id, options_.address_of(options_.names ? labels_.protocol_name(added.id) : name, url->text())};
   const Membership before = goal_of(node_.status().configuration);
   HttpReply reply = change([&peer, &role, &replaced_id](Membership& goal) {
     const auto is_it = [&peer](const Peer& member) { return member.id == peer.id; };

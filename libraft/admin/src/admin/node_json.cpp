@@ -193,6 +193,7 @@ void write_replica(json::Writer& out, const Status& status, const Labels& labels
   out.member("state", role_word(status.role))
       .member("term", status.term.value)
       .member("lastLogIndex", status.log_last.index.value)
+      .member("lastLogTerm", status.log_last.term.value)
       .member("lastApplied", status.applied.value)
       .member("changing", members.goal.has_value() || !members.outgoing_voters.empty());
   if (status.role == Role::leader) out.member("mayFail", count_spare(status));

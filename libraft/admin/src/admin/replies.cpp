@@ -1,5 +1,7 @@
 #include "admin/replies.hpp"
 
+#include "http/router.hpp"
+
 #include <libraft/http/typed_input.hpp>
 
 #include <charconv>
@@ -62,6 +64,18 @@ HttpReply no_page_reply(bool is_path) {
 
 HttpReply no_group_reply() {
   return readable::error_reply(404, "no_group", "This node is not a member of this group.");
+}
+
+bool may_change(const AdminOptions& options, const HttpRequest& request) {
+  if (request.client.is_read_only) return false;
+  return options.changes == AdminChanges::everyone || (options.changes == AdminChanges::local_only && request.is_local);
+}
+
+HttpReply refusal_of_change(const AdminOptions& options, const HttpRequest& request) {
+  if (request.client.is_read_only) return readable::refuse_read_only();
+  return options.changes == AdminChanges::nobody
+             ? readable::error_reply(403, "read_only", "These pages do not change the cluster.")
+             : readable::error_reply(403, "not_local", "Changes are accepted only from the machine of this node.");
 }
 
 std::optional<std::uint64_t> whole_number(std::string_view text) {

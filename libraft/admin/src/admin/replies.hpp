@@ -31,6 +31,10 @@ namespace libraft::admin {
 [[nodiscard]] readable::HttpReply no_page_reply(bool is_path);
 [[nodiscard]] readable::HttpReply no_group_reply();
 
+[[nodiscard]] bool may_change(const AdminOptions& options, const readable::HttpRequest& request);
+/// Says why may_change() is false.
+[[nodiscard]] readable::HttpReply refusal_of_change(const AdminOptions& options, const readable::HttpRequest& request);
+
 /// Returns nullopt unless the whole text is a decimal number.
 [[nodiscard]] std::optional<std::uint64_t> whole_number(std::string_view text);
 /// Fills in the functions that `options` lacks.

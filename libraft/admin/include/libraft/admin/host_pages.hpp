@@ -23,9 +23,10 @@ namespace libraft {
 /// | `/ui` | the hosts and a map of all groups, for a browser; it reads `/raft/overview` |
 /// | `/raft/groups` | a summary of all groups, and the unhealthy ones |
 /// | `/raft/replicas` | the progress of each group on this host |
+/// | `/raft/placement` | the hosts and the groups of the Placement; the paths below it carry out its operations |
 /// | `/metrics` | sums over all groups for Prometheus, without a series for each group |
 /// | `/livez` | 200 unless all groups have failed |
-/// | `/readyz` | 200 unless a log hangs or all groups lack a leader |
+/// | `/readyz` | 200 unless a log hangs, the host has yet to get its groups, or all of them lack a leader |
 /// | any page of AdminPages, with `?group=7` | the same as for a single node |
 ///
 /// docs/operating/admin_pages.md describes them.

@@ -1,0 +1,192 @@
+#include "admin/placement_pages.hpp"
+
+#include "admin/audit.hpp"
+#include "admin/replies.hpp"
+#include "placement/group_list.hpp"
+
+#include <libraft/error.hpp>
+#include <libraft/http/typed_input.hpp>
+#include <libraft/storage/open_backup.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <map>
+#include <utility>
+#include <vector>
+
+namespace libraft::admin {
+namespace {
+
+using readable::error_reply;
+using readable::HttpReply;
+using readable::HttpRequest;
+
+/// A restore and a recovery run only during their call, and each call begins with work of its own.
+constexpr std::chrono::minutes kRestoreTimeout{10};
+constexpr std::chrono::minutes kRecoveryTimeout{1};
+
+std::vector<GroupId> groups_in(ChangeRequest& asked) {
+  auto groups = placement::parse_group_list(readable::unwrapped(asked.text("groups", "bad_groups")));
+  if (!groups) asked.refuse("bad_groups", fmt::format("The groups {}.", placement::kGroupListRule));
+  return std::move(groups).value_or(std::vector<GroupId>());
+}
+
+std::vector<GroupId> some_groups_in(ChangeRequest& asked) {
+  std::vector<GroupId> groups = groups_in(asked);
+  if (groups.empty()) asked.refuse("bad_groups", "Name the groups, as in \"groups\": \"1-64,70\".");
+  return groups;
+}
+
+NodeId host_in(ChangeRequest& asked, std::string_view field) {
+  const std::string name = asked.text(field, "bad_id");
+  if (name.empty()) asked.refuse("bad_id", fmt::format("The field {} is missing.", field));
+  return asked.node(name).id;
+}
+
+std::string sentence_of(std::string phrase) {
+  if (!phrase.empty() && phrase[0] >= 'a' && phrase[0] <= 'z') phrase[0] = static_cast<char>(phrase[0] - 'a' + 'A');
+  return readable::printable(phrase) + '.';
+}
+
+}  // namespace
+
+const std::array<PlacementPages::Change, 8> PlacementPages::changes{{
+    {"/raft/placement/create-groups", &PlacementPages::create},
+    {"/raft/placement/delete-groups", &PlacementPages::erase},
+    {"/raft/placement/move", &PlacementPages::move},
+    {"/raft/placement/add-host", &PlacementPages::add_host},
+    {"/raft/placement/remove-host", &PlacementPages::remove_host},
+    {"/raft/placement/rebalance", &PlacementPages::rebalance},
+    {"/raft/placement/restore", &PlacementPages::restore},
+    {"/raft/placement/recover", &PlacementPages::recover},
+}};
+
+HttpReply PlacementPages::answer(const HttpRequest& request) const {
+  if (request.path == kStatusPath) {
+    return request.method == "GET" ? readable::json_reply(200, status_json()) : no_page_reply(true);
+  }
+  const auto is_asked = [&request](const Change& change) { return change.path == request.path; };
+  const auto* const change = std::find_if(changes.begin(), changes.end(), is_asked);
+  if (change == changes.end() || request.method != "POST") return no_page_reply(change != changes.end());
+  const AuditedAction action(options_.audit_logger, request);
+  HttpReply reply = may_change(options_, request) ? carry_out(*change, request) : refusal_of_change(options_, request);
+  action.end(reply);
+  return reply;
+}
+
+std::string PlacementPages::status_json() const {
+  const PlacementStatus status = placement_.status();
+  std::vector<GroupId> running;
+  std::vector<GroupId> waiting;
+  std::vector<GroupId> moving;
+  std::map<NodeId, std::size_t> replicas;
+  for (const PlacedGroup& group : status.groups) {
+    (group.is_running ? running : waiting).push_back(group.id);
+    if (!group.target.empty()) moving.push_back(group.id);
+    for (const NodeId host : group.voters) ++replicas[host];
+    for (const NodeId host : group.learners) ++replicas[host];
+  }
+  readable::json::Writer out;
+  out.begin_object().key("hosts").begin_array();
+  for (const PlacedHost& host : status.hosts) {
+    out.begin_object().member("id", labels_.text(host.id)).bytes("raftUrl", options_.url_of({host.id, host.address}));
+    out.bytes("zone", host.zone).member("replicas", replicas[host.id]).member("joined", host.has_joined);
+    out.member("draining", host.is_draining).end_object();
+  }
+  out.end_array().member("running", placement::group_list_text(running));
+  out.member("waiting", placement::group_list_text(waiting)).member("moving", placement::group_list_text(moving));
+  return out.member("rebalancing", status.is_rebalancing).end_object().take().value_or("{}");
+}
+
+HttpReply PlacementPages::carry_out(const Change& change, const HttpRequest& request) const {
+  Configuration hosts;
+  hosts.voters = host_.members();
+  for (const PlacedHost& host : placement_.status().hosts) hosts.voters.push_back({host.id, host.address});
+  Call call{{labels_, hosts}, {.timeout = std::min<std::chrono::milliseconds>(options_.timeout, std::chrono::days(1))}};
+  const std::error_code error = (this->*change.run)(request.body.empty() ? "{}" : request.body, call);
+  if (call.asked.refusal()) return *call.asked.refusal();
+  if (!error) return readable::json_reply(200, R"({"ok":true})");
+  const std::string message = sentence_of(call.reason.empty() ? error.message() : call.reason);
+  if (error == errc::timeout) {
+    readable::json::Writer out;
+    out.begin_object().member("ok", true).member("waiting", message).end_object();
+    return readable::json_reply(202, out.take().value_or("{}"));
+  }
+  if (error == errc::stopped || error == errc::interrupted) return error_reply(503, "unavailable", message);
+  return error_reply(409, error == errc::cancelled ? "cancelled" : "impossible", message);
+}
+
+std::error_code PlacementPages::create(std::string_view body, Call& call) const {
+  call.asked.read_body(body, {"groups", "replicas"});
+  std::vector<GroupId> groups = some_groups_in(call.asked);
+  call.options.replicas = call.asked.number("replicas", "bad_replicas");
+  if (call.asked.refusal()) return {};
+  return placement_.create_groups(std::move(groups), call.options, &call.reason);
+}
+
+std::error_code PlacementPages::erase(std::string_view body, Call& call) const {
+  call.asked.read_body(body, {"groups"});
+  std::vector<GroupId> groups = some_groups_in(call.asked);
+  if (call.asked.refusal()) return {};
+  return placement_.delete_groups(std::move(groups), call.options, &call.reason);
+}
+
+std::error_code PlacementPages::move(std::string_view body, Call& call) const {
+  call.asked.read_body(body, {"groups", "from", "to"});
+  const std::vector<GroupId> groups = some_groups_in(call.asked);
+  if (groups.size() > 1) call.asked.refuse("bad_groups", "A move concerns one group.");
+  const NodeId from = host_in(call.asked, "from");
+  const NodeId to = host_in(call.asked, "to");
+  if (call.asked.refusal()) return {};
+  return placement_.move_replica({groups.front(), from, to}, call.options, &call.reason);
+}
+
+std::error_code PlacementPages::add_host(std::string_view body, Call& call) const {
+  call.asked.read_body(body, {"id", "raftUrl"});
+  const Peer peer = call.asked.new_node(options_);
+  if (call.asked.refusal()) return {};
+  return placement_.add_host(peer, call.options, &call.reason);
+}
+
+std::error_code PlacementPages::remove_host(std::string_view body, Call& call) const {
+  call.asked.read_body(body, {"id"});
+  const NodeId host = host_in(call.asked, "id");
+  if (call.asked.refusal()) return {};
+  return placement_.remove_host(host, call.options, &call.reason);
+}
+
+std::error_code PlacementPages::rebalance(std::string_view body, Call& call) const {
+  call.asked.read_body(body, {});
+  if (call.asked.refusal()) return {};
+  return placement_.rebalance(call.options, &call.reason);
+}
+
+std::error_code PlacementPages::restore(std::string_view body, Call& call) const {
+  call.asked.read_body(body, {"file", "replicas"});
+  const std::string path = call.asked.text("file", "bad_file");
+  call.options.replicas = call.asked.number("replicas", "bad_replicas");
+  std::error_code ignored;  // the opening of a pipe would block
+  if (!path.starts_with('/') || path.find('\0') != std::string::npos ||
+      !std::filesystem::is_regular_file(path, ignored)) {
+    call.asked.refuse("bad_file", fmt::format("{} is not the absolute path of a regular file on host {}.",
+                                              readable::in_quotes(path), labels_.text(host_.id())));
+  }
+  if (call.asked.refusal()) return {};
+  const auto file = open_backup(path);
+  if (!file) return file.error();
+  call.options.timeout = std::max<Duration>(call.options.timeout, kRestoreTimeout);
+  return placement_.restore(**file, call.options, &call.reason);
+}
+
+std::error_code PlacementPages::recover(std::string_view body, Call& call) const {
+  call.asked.read_body(body, {"groups"});
+  std::vector<GroupId> groups = groups_in(call.asked);
+  if (call.asked.refusal()) return {};
+  call.options.timeout = std::max<Duration>(call.options.timeout, kRecoveryTimeout);
+  return placement_.recover_groups(std::move(groups), call.options, &call.reason);
+}
+
+}  // namespace libraft::admin

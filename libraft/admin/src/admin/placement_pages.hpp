@@ -1,0 +1,60 @@
+// PlacementPages: shows the placement of a cluster of hosts, and carries out its operations.
+#pragma once
+
+#include "admin/change_request.hpp"
+#include "admin/labels.hpp"
+
+#include <libraft/admin/admin_pages.hpp>
+#include <libraft/group_host.hpp>
+
+#include <array>
+#include <string>
+#include <string_view>
+#include <system_error>
+
+namespace libraft::admin {
+
+class PlacementPages {
+ public:
+  static constexpr std::string_view kStatusPath = "/raft/placement";
+
+  /// A request, and what Placement has said about it.
+  struct Call {
+    ChangeRequest asked;
+    PlacementOptions options;
+    std::string reason = {};
+  };
+  struct Change {
+    std::string_view path;
+    /// Does nothing if it refuses the request.
+    std::error_code (PlacementPages::*run)(std::string_view body, Call& call) const;
+  };
+  static const std::array<Change, 8> changes;
+
+  /// The arguments must outlive this object.
+  PlacementPages(GroupHost& host, const Labels& labels, const AdminOptions& options)
+      : placement_(host.placement()), host_(host), labels_(labels), options_(options) {}
+
+  /// Answers for kStatusPath and the paths below it.
+  [[nodiscard]] readable::HttpReply answer(const readable::HttpRequest& request) const;
+
+ private:
+  [[nodiscard]] std::string status_json() const;
+  [[nodiscard]] readable::HttpReply carry_out(const Change& change, const readable::HttpRequest& request) const;
+
+  std::error_code create(std::string_view body, Call& call) const;
+  std::error_code erase(std::string_view body, Call& call) const;
+  std::error_code move(std::string_view body, Call& call) const;
+  std::error_code add_host(std::string_view body, Call& call) const;
+  std::error_code remove_host(std::string_view body, Call& call) const;
+  std::error_code rebalance(std::string_view body, Call& call) const;
+  std::error_code restore(std::string_view body, Call& call) const;
+  std::error_code recover(std::string_view body, Call& call) const;
+
+  Placement& placement_;
+  const GroupHost& host_;
+  const Labels& labels_;
+  const AdminOptions& options_;
+};
+
+}  // namespace libraft::admin
