@@ -1,7 +1,9 @@
 // raftctl backup and verify-backup: fetches a backup from a running node into a file or a pipe, and verifies one.
+#include "backup_source.hpp"
 #include "base/printable.hpp"
 #include "commands.hpp"
-#include "download.hpp"
+#include "host/cluster/backup_set.hpp"
+#include "placement/group_list.hpp"
 #include "survey.hpp"
 
 #include <libraft/backup.hpp>
@@ -26,6 +28,7 @@ namespace {
 
 namespace fs = std::filesystem;
 using libraft::BackupInfo;
+using libraft::hosting::BackupContents;
 
 std::string shown_path(const std::string& path) {
   return libraft::base::printable(path);
@@ -46,28 +49,33 @@ ClusterIdentity origin_of(const BackupInfo& info) {
 }
 
 /// Behind a load balancer, another node can have made the backup than the one that was checked.
-BackupInfo verified(libraft::File& file, const Node& node) {
+BackupContents verified(libraft::File& file, const BackupSource& source) {
   std::string reason;
-  const auto info = libraft::verify_backup(file, &reason);
-  if (!info) throw Failure(kNotDone, fmt::format("The backup of {} is not usable: {}.", node.name(), reason));
-  if (!origin_of(*info).differs_from(node.members.cluster)) return *info;
-  throw Failure(kNotDone, fmt::format("{} has sent a backup of the cluster {}, and not of the cluster {}.", node.url,
-                                      origin_of(*info).text(), node.members.cluster.text()));
+  auto contents = libraft::hosting::verify_backups(file, reason);
+  if (!contents) throw Failure(kNotDone, fmt::format("The backup of {} is not usable: {}.", source.name(), reason));
+  for (std::size_t i = 0; i < contents->parts.size(); ++i) {
+    const ClusterIdentity origin = origin_of(contents->parts[i].info);
+    const Node& node = source.makers().at(i);
+    if (!origin.differs_from(node.members.cluster)) continue;
+    throw Failure(kNotDone, fmt::format("{} has sent a backup of the cluster {}, and not of the cluster {}.", node.url,
+                                        origin.text(), node.members.cluster.text()));
+  }
+  return *std::move(contents);
 }
 
 /// Lets verify_backup() read a download, and copies it to a stream meanwhile. The last piece stays back until finish(),
 /// so a backup that fails is also incomplete, even for a pipeline that ignores the exit status.
 class StreamCopy final : public libraft::File {
  public:
-  StreamCopy(Download& download, std::FILE* to, std::string path)
-      : download_(download), to_(to), path_(std::move(path)) {}
+  StreamCopy(BackupSource& source, std::FILE* to, std::string path)
+      : source_(source), to_(to), path_(std::move(path)) {}
 
   libraft::Result<std::size_t> read_at(std::uint64_t, std::span<char> into) override {
     std::size_t done = 0;
-    while (done < into.size() && (taken_ < piece_.size() || !download_.is_complete())) {
+    while (done < into.size() && (taken_ < piece_.size() || !source_.is_complete())) {
       if (taken_ == piece_.size()) {
         write_piece();
-        piece_ = download_.next_piece();
+        piece_ = source_.next_piece();
         taken_ = 0;
       }
       const std::size_t count = piece_.copy(into.data() + done, into.size() - done, taken_);
@@ -93,7 +101,7 @@ class StreamCopy final : public libraft::File {
     if (!is_written) check(last_system_error(), path_);
   }
 
-  Download& download_;
+  BackupSource& source_;
   std::FILE* const to_;
   const std::string path_;
   std::string piece_;
@@ -148,46 +156,62 @@ Node source_of(const Cluster& cluster, const Arguments& given) {
   return std::move(found.contact);
 }
 
-BackupInfo save_to_stream(const Cluster& cluster, const Node& node, const Arguments& given, std::FILE* stream) {
+BackupContents save_to_stream(BackupSource& source, const Arguments& given, std::FILE* stream) {
   static_cast<void>(std::signal(SIGPIPE, SIG_IGN));
-  Download download(cluster, node, given.is_local);
-  StreamCopy copy(download, stream, name_of_stream(given.file));
-  BackupInfo info = verified(copy, node);
+  StreamCopy copy(source, stream, name_of_stream(given.file));
+  BackupContents contents = verified(copy, source);
   copy.finish();
-  return info;
+  return contents;
 }
 
 /// An older backup with the same name stays until the new one is verified and durable.
-BackupInfo save_to_file(const Cluster& cluster, const Node& node, const Arguments& given) {
+BackupContents save_to_file(BackupSource& source, const Arguments& given) {
   Download::defer_stop_signals();
   const auto files = libraft::posix_file_system();
   const std::string part = fmt::format("{}.{}.part", given.file, getpid());
   const auto file = files->open(part, libraft::OpenMode::create);
   check(file.error(), given.file);
-  BackupInfo info;
+  BackupContents contents;
   try {
     std::error_code ignored;  // some file systems have no permissions
     fs::permissions(part, fs::perms::owner_read | fs::perms::owner_write, ignored);
     std::uint64_t offset = 0;
-    for (Download download(cluster, node, given.is_local); !download.is_complete();) {
-      const std::string piece = download.next_piece();
+    while (!source.is_complete()) {
+      const std::string piece = source.next_piece();
       check((*file)->write_at(offset, piece), given.file);
       offset += piece.size();
     }
     check((*file)->sync(), given.file);
-    info = verified(**file, node);
+    contents = verified(**file, source);
     check(files->rename(part, given.file), given.file);
   } catch (const Failure&) {
     static_cast<void>(files->remove(part));
     throw;
   }
   check(files->sync_directory(fs::absolute(given.file).parent_path().string()), given.file);
-  return info;
+  return contents;
 }
 
 std::string contents_of(const std::string& path, const BackupInfo& info) {
   return fmt::format("{} has everything up to entry {}. Its {} bytes are verified.\n",
                      path == "-" ? "The backup" : shown_path(path), info.snapshot.last.index.value, info.size);
+}
+
+Report report_of_set(const std::string& path, const BackupContents& contents, bool is_local) {
+  std::vector<libraft::GroupId> groups;
+  groups.reserve(contents.parts.size());
+  for (const auto& part : contents.parts) groups.push_back(part.info.source.group);
+  std::string text =
+      fmt::format("{} has {} {}. Its {} bytes are verified.\n", path == "-" ? "The backup" : shown_path(path),
+                  groups.size(), groups.size() == 1 ? "group" : "groups", contents.size);
+  json::Writer out;
+  out.begin_object().member("ok", true).member("size", contents.size);
+  out.member("groups", libraft::placement::group_list_text(groups));
+  if (is_local) {
+    out.member("local", true);
+    text += "Each group has the data of one host alone, so acknowledged writes may be missing.\n";
+  }
+  return {std::move(text), out.end_object().take().value_or("{}")};
 }
 
 }  // namespace
@@ -212,9 +236,17 @@ Report back_up(const Cluster& cluster, const Arguments& given) {
   } else if (given.file.empty() || (fs::exists(given.file, ignored) && !fs::is_regular_file(given.file, ignored))) {
     throw Failure(kUsage, fmt::format("'{}' is not the name of a regular file or a pipe.", shown_path(given.file)));
   }
-  const Node node = source_of(cluster, given);
-  const BackupInfo info =
-      stream ? save_to_stream(cluster, node, given, stream.get()) : save_to_file(cluster, node, given);
+  const auto save = [&](BackupSource source) {
+    return stream ? save_to_stream(source, given, stream.get()) : save_to_file(source, given);
+  };
+  std::vector<HostView> endpoints;
+  if (!cluster.group()) endpoints = look_at_hosts(cluster.with_half_the_time(), cluster.urls(), 0);
+  if (std::any_of(endpoints.begin(), endpoints.end(), [](const HostView& host) { return host.answers(); })) {
+    if (!given.node.empty()) throw Failure(kUsage, "A backup of all groups takes no node. Add --group for one group.");
+    return report_of_set(given.file, save({cluster, endpoints, given.is_local}), given.is_local);
+  }
+  const Node node = source_of(cluster.renewed(), given);
+  const BackupInfo info = save({cluster, node, given.is_local}).parts.front().info;
 
   const std::uint64_t last = info.snapshot.last.index.value;
   std::string text = contents_of(given.file, info);
@@ -238,8 +270,10 @@ Report check_backup(const Cluster&, const Arguments& given) {
   const auto file = libraft::open_backup(given.file);
   check(file.error(), given.file);
   std::string reason;
-  const auto info = libraft::verify_backup(**file, &reason);
-  if (!info) throw Failure(kNotDone, fmt::format("{}: {}.", shown_path(given.file), reason));
+  const auto contents = libraft::hosting::verify_backups(**file, reason);
+  if (!contents) throw Failure(kNotDone, fmt::format("{}: {}.", shown_path(given.file), reason));
+  if (contents->is_set) return report_of_set(given.file, *contents, false);
+  const BackupInfo* const info = &contents->parts.front().info;
   const ClusterIdentity origin = origin_of(*info);
   const std::uint64_t group = info->source.group.value;
   json::Writer out;

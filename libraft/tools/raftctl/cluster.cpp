@@ -195,6 +195,10 @@ json::Value content_of(const Answer& answer, const std::string& url) {
   return parsed(answer.body);
 }
 
+bool is_worth_repeating(const Answer& answer) {
+  return outcome_of(answer) == Outcome::not_now || outcome_of(answer) == Outcome::unknown;
+}
+
 std::string error_word_in(const Answer& answer) {
   return answer.status < 400 ? std::string() : text_in(parsed(answer.body), "error");
 }
@@ -406,6 +410,12 @@ Cluster Cluster::renewed() const {
   Cluster copy = *this;
   copy.deadline_ = std::chrono::steady_clock::now() + timeout_;
   return copy;
+}
+
+Cluster Cluster::without_timeout() const {
+  Cluster copy = *this;
+  copy.timeout_ = std::chrono::days(1);
+  return copy.renewed();
 }
 
 Cluster Cluster::for_group(std::uint64_t group, std::vector<std::string> urls) const {

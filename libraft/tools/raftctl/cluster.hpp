@@ -102,6 +102,8 @@ struct Change {
 [[nodiscard]] const json::Array& list_in(const json::Value& object, std::string_view name);
 /// Returns the JSON of a successful answer. Throws Failure for any other one.
 [[nodiscard]] json::Value content_of(const Answer& answer, const std::string& url);
+/// Returns true if the same request can succeed later, or on another node.
+[[nodiscard]] bool is_worth_repeating(const Answer& answer);
 /// Returns the field `error` of an answer, or an empty text.
 [[nodiscard]] std::string error_word_in(const Answer& answer);
 /// Reads a successful answer of /raft/members.
@@ -145,6 +147,8 @@ class Cluster {
   [[nodiscard]] bool pause() const;
   /// Returns the same cluster with the whole timeout left.
   [[nodiscard]] Cluster renewed() const;
+  /// Returns the same cluster for a request that may take hours.
+  [[nodiscard]] Cluster without_timeout() const;
   /// Returns one group on the hosts with these URLs, with the whole timeout left.
   [[nodiscard]] Cluster for_group(std::uint64_t group, std::vector<std::string> urls) const;
   /// Returns the same cluster with half of the time that is left.

@@ -17,6 +17,8 @@ struct Arguments {
   std::string url;       ///< of the new node
   std::string role;      ///< of the new node; empty for the default
   std::string file;      ///< of a backup
+  std::string groups;    ///< a list such as 1-64,70
+  std::uint64_t replicas = 0;
   std::optional<std::uint64_t> entry;
   bool is_watching = false;
   bool waits_not = false;
@@ -47,6 +49,15 @@ struct Report {
 [[nodiscard]] Report forget_clients(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report show_groups(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report wait_until_safe(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report show_placement(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report create_groups(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report delete_groups(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report move_replica(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report add_host(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report remove_host(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report rebalance(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report restore(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report recover(const Cluster& cluster, const Arguments& given);
 
 /// Returns true if a backup with this path leaves no room for a report on the standard output.
 [[nodiscard]] bool is_standard_output(const std::string& path);

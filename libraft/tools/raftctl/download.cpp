@@ -35,7 +35,14 @@ Download::Download(const Cluster& cluster, const Node& node, bool is_local)
     check_interruption();
     answer = patient.send(node, "POST", path);
   }
-  const json::Value begun = content_of(answer, url_);
+  json::Value begun;
+  try {
+    begun = content_of(answer, url_);
+  } catch (const Failure& failure) {
+    check_interruption();
+    if (is_worth_repeating(answer)) throw Unavailable(failure.exit_code, failure.what());
+    throw;
+  }
   query_ = "?id=" + text_in(begun, "id");
   size_ = number_in(begun, "size");
 }

@@ -8,6 +8,11 @@
 
 namespace raftctl {
 
+/// A node cannot begin a backup now, but may later.
+struct Unavailable : Failure {
+  using Failure::Failure;
+};
+
 /// Keeps one connection to the node, which so notices if this process dies. Each request has the whole timeout, because
 /// the size of a backup has no bound. The functions throw Failure.
 class Download {
@@ -19,6 +24,7 @@ class Download {
   Download(const Download&) = delete;
   Download& operator=(const Download&) = delete;
 
+  [[nodiscard]] std::uint64_t size() const { return size_; }
   [[nodiscard]] bool is_complete() const { return offset_ >= size_; }
   /// Returns the next bytes, and shows the progress.
   [[nodiscard]] std::string next_piece();

@@ -41,6 +41,10 @@ class Problems {
       if (number_in(host.summary, "stalledLogs") != 0) {
         of_hosts += fmt::format("The log of host {} hangs. Check its disk.\n", host.id);
       }
+      if (is_set_in(host.summary, "lacksGroups")) {
+        of_hosts +=
+            fmt::format("Host {} lacks its groups. It is starting, has yet to be added, or was removed.\n", host.id);
+      }
       if (host.answers()) continue;
       const std::size_t groups = missing_[host.id].size();
       of_hosts += fmt::format("Host {} does not answer at {}.", host.id, host.url);

@@ -1,5 +1,7 @@
 #include "hosts.hpp"
 
+#include "placement/group_list.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -166,6 +168,15 @@ bool list_replicas(const Cluster& cluster, const HostView& host, const std::func
     }
     if (!is_set_in(page, "more") || after <= before) return true;
   }
+}
+
+json::Value placement_of(const Cluster& cluster, const std::string& url) {
+  const Answer answer = cluster.renewed().send(url, "GET", "/raft/placement");
+  return answer.status == 200 ? content_of(answer, url) : json::Value();
+}
+
+std::vector<libraft::GroupId> groups_in(const json::Value& placement, std::string_view name) {
+  return libraft::placement::parse_group_list(text_in(placement, name)).value_or(std::vector<libraft::GroupId>());
 }
 
 void require_one_cluster(const std::vector<HostView>& hosts) {

@@ -3,6 +3,8 @@
 
 #include "cluster.hpp"
 
+#include <libraft/types.hpp>
+
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -40,6 +42,10 @@ void write_unknown(json::Writer& out, const Hosts& hosts);
 /// Calls `take` for each element of /raft/replicas. Returns false if the host lacks that page, as before release
 /// 0.11.0.
 bool list_replicas(const Cluster& cluster, const HostView& host, const std::function<void(const json::Value&)>& take);
+/// Returns the page /raft/placement of a host. It is null if the host lacks that page or does not answer.
+[[nodiscard]] json::Value placement_of(const Cluster& cluster, const std::string& url);
+/// Returns the groups in a field of that page.
+[[nodiscard]] std::vector<libraft::GroupId> groups_in(const json::Value& placement, std::string_view name);
 /// Throws Failure if two hosts belong to different clusters. Each group has a founder of its own.
 void require_one_cluster(const std::vector<HostView>& hosts);
 /// Throws Failure if another host than `id` has answered.

@@ -2,10 +2,11 @@
 //
 //     commands  what each command does
 //     changes   the commands add, replace, remove and cancel
-//     backup    the commands backup and verify-backup, with download
+//     backup    the commands backup and verify-backup, with backup_source and download
 //     wait      the command wait
 //     verify    the command verify, with verify_groups for hosts
 //     groups    the command groups
+//     placement the commands that add hosts, and create, move, restore and recover groups
 //     hosts     asks hosts of many groups
 //     output    prints text and JSON
 //     survey    checks the cluster and the id of each node
@@ -76,6 +77,44 @@ const std::map<std::string, Action> kActions{
     {"forget-clients", raftctl::forget_clients},
 };
 
+/// These concern the whole cluster of hosts, so they take no --group.
+const std::map<std::string, Action> kPlacementActions{
+    {"placement", raftctl::show_placement},
+    {"create-groups", raftctl::create_groups},
+    {"delete-groups", raftctl::delete_groups},
+    {"move", raftctl::move_replica},
+    {"add-host", raftctl::add_host},
+    {"remove-host", raftctl::remove_host},
+    {"rebalance", raftctl::rebalance},
+    {"restore", raftctl::restore},
+    {"recover", raftctl::recover},
+};
+
+void declare_placement(CommandLine& line, Arguments& given) {
+  (void)line.command("placement", "Show the hosts and the groups that the placement knows, and its moves");
+  CommandLine create = line.command("create-groups", "Create groups on the hosts with the fewest replicas");
+  create.argument("groups", given.groups, "a list such as 1-64,70");
+  line.command("delete-groups", "Delete groups and their data for good")
+      .argument("groups", given.groups, "a list such as 1-64,70");
+  CommandLine move = line.command("move", "Move a replica of a group to another host");
+  move.argument("group", given.groups, "the group");
+  move.argument("from", given.node, "a host that has a replica");
+  move.argument("to", given.new_node, "a host that has none");
+  CommandLine add = line.command("add-host", "Add a host, or tell the cluster the new URL of one");
+  add.argument("host", given.new_node, "the id of the host");
+  add.argument("url", given.url, "the URL of its pages, such as http://10.0.0.4:9080");
+  line.command("remove-host", "Move all replicas off a host, and remove it for good")
+      .argument("host", given.node, "the id of the host");
+  (void)line.command("rebalance", "Spread the replicas and the leaders evenly over the hosts");
+  CommandLine restore = line.command("restore", "Restore all groups of a backup in a new cluster of hosts");
+  restore.argument("file", given.file, "the backup, on the machine of the first endpoint");
+  for (CommandLine* const command : {&create, &restore}) {
+    command->whole_number("--replicas", given.replicas, "the voters of each group (default: 3)", 1);
+  }
+  line.command("recover", "Recover groups that have lost their majority for good; this can lose writes")
+      .argument("groups", given.groups, "a list such as 1-64,70, or 'all' for those without a quorum");
+}
+
 void declare(CommandLine& line, Settings& settings) {
   line.text(
       "--endpoints", settings.endpoints,
@@ -122,6 +161,7 @@ void declare(CommandLine& line, Settings& settings) {
   (void)line.command("forget-clients", "Forget expired clients; their old requests can then run again");
   line.command("groups", "Show hosts of many groups, and their unhealthy groups")
       .whole_number("--limit", given.limit, "list at most N unhealthy groups of each host (default: 20)");
+  declare_placement(line, given);
 }
 
 /// Prints what a shell can offer for the last word.
@@ -234,8 +274,12 @@ int run(int argc, const char* const* argv, Settings& settings) {
     throw Failure(raftctl::kUsage, "'groups' shows all groups. For one of them, use 'status' with --group.");
   }
   if (settings.arguments.is_watching) return watch(settings);
-  const Cluster cluster = settings.cluster();
-  return print_report(kActions.at(line.chosen())(cluster, settings.arguments), settings);
+  const bool is_of_placement = kPlacementActions.contains(line.chosen());
+  if (settings.group && is_of_placement) {
+    throw Failure(raftctl::kUsage, fmt::format("'{}' takes no --group. See its --help.", line.chosen()));
+  }
+  const Action action = (is_of_placement ? kPlacementActions : kActions).at(line.chosen());
+  return print_report(action(settings.cluster(), settings.arguments), settings);
 }
 
 }  // namespace

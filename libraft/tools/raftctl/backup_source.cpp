@@ -1,0 +1,98 @@
+#include "backup_source.hpp"
+
+#include "host/cluster/backup_set.hpp"
+#include "output.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace raftctl {
+
+BackupSource::BackupSource(const Cluster& cluster, Node node, bool is_local)
+    : cluster_(cluster), is_local_(is_local), is_set_(false), makers_{std::move(node)} {}
+
+BackupSource::BackupSource(const Cluster& cluster, const std::vector<HostView>& endpoints, bool is_local)
+    : cluster_(cluster), is_local_(is_local), is_set_(true) {
+  find_groups(endpoints);
+  if (left_.empty()) throw Failure(kNotDone, "The hosts have no groups.");
+}
+
+void BackupSource::find_groups(const std::vector<HostView>& endpoints) {
+  const Hosts hosts = find_hosts(cluster_, endpoints, 0);
+  std::map<std::uint64_t, std::uint64_t> applied_max;
+  bool is_placed = false;
+  const HostView* silent = hosts.unknown.empty() ? nullptr : &hosts.unknown.front();
+  for (const HostView& host : hosts.present) {
+    if (!host.answers()) {
+      silent = &host;
+      continue;
+    }
+    host_urls_.push_back(host.url);
+    const auto take = [&](const json::Value& replica) {
+      std::vector<std::string>& urls = left_[number_in(replica, "group")];
+      std::uint64_t& most = applied_max[number_in(replica, "group")];
+      const std::uint64_t applied = number_in(replica, "lastApplied");
+      const bool is_best = is_local_ ? applied > most : text_in(replica, "state") == "leader";
+      most = std::max(most, applied);
+      urls.insert(is_best ? urls.begin() : urls.end(), host.url);
+    };
+    if (!list_replicas(cluster_, host, take)) {
+      throw Failure(kNotDone, fmt::format("Host {} is too old to list its groups. Name one with --group.", host.id));
+    }
+    const json::Value placement = placement_of(cluster_, host.url);
+    is_placed = is_placed || !list_in(placement, "hosts").empty();
+    for (const libraft::GroupId group : groups_in(placement, "running")) left_.try_emplace(group.value);
+  }
+  if (silent == nullptr || is_placed) return;
+  write_text(stderr, fmt::format("Warning: Host {} does not answer. If it has groups that no other host has, the "
+                                 "backup lacks them.\n",
+                                 silent->id));
+}
+
+bool BackupSource::is_complete() const {
+  return download_ && download_->is_complete() && left_.empty();
+}
+
+std::string BackupSource::next_piece() {
+  if (!is_set_ && !download_) download_.emplace(cluster_, makers_.front(), is_local_);
+  if (download_ && !download_->is_complete()) return download_->next_piece();
+  if (!is_set_) throw Failure(kNotDone, makers_.front().url + " has sent an empty backup.");
+  const std::size_t count = makers_.size() + left_.size();
+  const std::string head = makers_.empty() ? libraft::hosting::head_of_set(count) : "";
+  if (10 * makers_.size() / count != 10 * (makers_.size() + 1) / count) {
+    write_text(stderr, fmt::format("Saving group {} of {}.\n", makers_.size() + 1, count));
+  }
+  begin_group();
+  return head + libraft::hosting::head_of_part(download_ ? download_->size() : 0);
+}
+
+void BackupSource::begin_group() {
+  auto [group, urls] = *left_.begin();
+  for (const std::string& url : host_urls_) {
+    if (std::find(urls.begin(), urls.end(), url) == urls.end()) urls.push_back(url);
+  }
+  std::string problem = "None of its hosts answers.";
+  const Cluster patient = cluster_.renewed();
+  do {
+    for (const std::string& url : urls) {
+      const Cluster hosts = cluster_.for_group(group, {url});
+      std::string ignored;
+      std::optional<Node> node = hosts.look_at(url, ignored);
+      if (!node) continue;
+      try {
+        download_.emplace(hosts, *node, is_local_);
+      } catch (const Unavailable& failure) {
+        problem = failure.what();
+        continue;
+      }
+      makers_.push_back(*std::move(node));
+      left_.erase(left_.begin());
+      return;
+    }
+  } while (patient.pause());
+  throw Failure(kNotDone, fmt::format("Group {} cannot be saved. {}", group, problem));
+}
+
+}  // namespace raftctl

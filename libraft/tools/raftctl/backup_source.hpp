@@ -1,0 +1,42 @@
+// BackupSource: the bytes of a backup file, from one node or from all groups of a cluster of hosts.
+#pragma once
+
+#include "download.hpp"
+#include "hosts.hpp"
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace raftctl {
+
+/// It asks for one backup at a time, and for none before the first piece. The functions throw Failure.
+class BackupSource {
+ public:
+  BackupSource(const Cluster& cluster, Node node, bool is_local);
+  /// Takes each group that a host or the placement knows now. It fails if one of them may be missing.
+  BackupSource(const Cluster& cluster, const std::vector<HostView>& endpoints, bool is_local);
+
+  [[nodiscard]] bool is_complete() const;
+  [[nodiscard]] std::string next_piece();
+  /// Returns the node of each backup that has begun.
+  [[nodiscard]] const std::vector<Node>& makers() const { return makers_; }
+  [[nodiscard]] std::string name() const { return is_set_ ? "the hosts" : makers_.front().name(); }
+
+ private:
+  void find_groups(const std::vector<HostView>& endpoints);
+  /// Tries the hosts of the first group that is left, and then all others, because the group may have moved.
+  void begin_group();
+
+  const Cluster cluster_;
+  const bool is_local_;
+  const bool is_set_;
+  std::vector<std::string> host_urls_;
+  std::map<std::uint64_t, std::vector<std::string>> left_;  // the URLs of the replicas of each group, the best first
+  std::vector<Node> makers_;
+  std::optional<Download> download_;
+};
+
+}  // namespace raftctl
