@@ -5,12 +5,16 @@
 #include <libraft/http/http_server.hpp>
 #include <libraft/libraft.hpp>
 
+#include <algorithm>
+#include <cstdlib>
+#include <future>
 #include <iomanip>
 #include <iostream>
 #include <map>
 #include <sstream>
 #include <stdexcept>
 #include <string>
+#include <vector>
 
 using namespace libraft::readable;
 
@@ -61,15 +65,14 @@ class Shard final : public libraft::StateMachine {
   std::map<std::string, std::string, std::less<>> values_;
 };
 
-// Every node answers for every key: a write finds the leader of its group, and a read is linearizable.
+// Every host answers for every key, with or without a replica. A write is applied once, and a read is linearizable.
 // A client that waits for its reply needs no thread.
 void handle(const libraft::GroupHost& host, const HttpRequest& request, const HttpAnswer& answer) {
   const std::string key = request.parameter("key");
   if (key.empty()) return answer(error_reply(400, "no_key", "Name a key, as in /values?key=color."));
   const libraft::GroupId shard = shard_of(key);
-  const std::shared_ptr<libraft::RaftNode> node = host.group(shard);
   if (request.method == "GET") {
-    return node->async_query(key, [answer](std::error_code error, const libraft::Applied& found) {
+    return host.async_query(shard, key, [answer](std::error_code error, const libraft::Applied& found) {
       if (error) return answer(error_reply(error));
       if (found.reply.empty()) return answer(error_reply(404, "not_found", "This key has no value."));
       answer({200, std::string(found.reply.view().substr(1)) + '\n', {}, "text/plain"});
@@ -77,49 +80,78 @@ void handle(const libraft::GroupHost& host, const HttpRequest& request, const Ht
   }
   std::ostringstream command;
   command << (request.method == "PUT" ? "put " : "delete ") << std::quoted(key) << std::quoted(request.body);
-  node->async_submit(libraft::Bytes(command.str()), [answer, shard](std::error_code error, const libraft::Applied&) {
+  host.async_submit(shard, libraft::Bytes(command.str()), [answer, shard](std::error_code error, libraft::Applied) {
     if (error) return answer(error_reply(error));
     answer({200, "done in group " + std::to_string(shard.value) + '\n', {}, "text/plain"});
   });
 }
 
-void serve(std::uint64_t number) {
+// The pages of a host have the port of its Raft address plus 1000.
+std::string with_port_plus(int offset, const std::string& address) {
+  const std::size_t port = address.rfind(':') + 1;
+  return address.substr(0, port) + std::to_string(std::atoi(address.c_str() + port) + offset);
+}
+
+// Waits until the other hosts run. Each of them may ask, because a repeated call changes nothing.
+void create_shards(libraft::GroupHost& host) {
+  std::vector<libraft::GroupId> shards(kShards);
+  for (std::uint64_t i = 0; i < kShards; ++i) shards[i] = {i + 1};
+  std::string reason;
+  if (host.placement().create_groups(shards, {.timeout = std::chrono::days(1)}, &reason)) {
+    std::cerr << "The groups are not complete: " << reason << '\n';
+  }
+}
+
+void serve(std::uint64_t number, const std::vector<std::string>& addresses, const std::string& mode) {
   const libraft::StopSignals signals;
   libraft::HostSetup setup;
   setup.id = {number};
   setup.folder = "shards-" + std::to_string(number);
-  setup.members = {{{1}, "127.0.0.1:7031"}, {{2}, "127.0.0.1:7032"}, {{3}, "127.0.0.1:7033"}};
+  for (const std::string& address : addresses) setup.members.push_back({{setup.members.size() + 1}, address});
   setup.make_state_machine = [](libraft::GroupId) { return std::make_unique<Shard>(); };
+  setup.cluster_exists = mode == "--join";
   const auto host = libraft::start_host(std::move(setup)).value();
 
-  // After the first start, the host has these groups already, and the call changes nothing.
-  std::vector<libraft::GroupId> shards(kShards);
-  for (std::uint64_t i = 0; i < kShards; ++i) shards[i] = {i + 1};
-  if (std::string reason; host->create(shards, {}, &reason)) throw std::runtime_error(reason);
-
-  const auto url = [](libraft::NodeId id) { return "http://127.0.0.1:" + std::to_string(8030 + id.value); };
-  const libraft::HostPages pages(*host, {.url_of = [&](const libraft::Peer& peer) { return url(peer.id); }});
-  HttpServer server({.port = static_cast<std::uint16_t>(8030 + number), .body_bytes_max = 64u << 10});
+  // Through these pages, raftctl adds and removes hosts, makes and restores backups, and recovers groups.
+  const libraft::HostPages pages(
+      *host, {.changes = libraft::AdminChanges::local_only,
+              .url_of = [](const libraft::Peer& peer) { return "http://" + with_port_plus(1000, peer.address); },
+              .address_of = [](auto&, auto& url) { return with_port_plus(-1000, url.substr(url.find("//") + 2)); }});
+  const std::string own = with_port_plus(1000, addresses[number - 1]);
+  const auto port = static_cast<std::uint16_t>(std::stoul(own.substr(own.rfind(':') + 1)));
+  HttpServer server({.address = own.substr(0, own.rfind(':')), .port = port, .body_bytes_max = 64u << 10});
   for (const char* method : {"GET", "PUT", "DELETE"}) {
     server.route(method, "/values", [&](auto& request, const auto& answer) { handle(*host, request, answer); });
   }
   pages.install(server);
-  if (const auto error = server.start()) throw std::system_error(error, url({number}));
-  std::cout << "Node " << number << " runs. See its groups at " << url({number}) << "/raft/groups" << std::endl;
+  std::future<void> creation;
+  if (const auto error = server.start()) throw std::system_error(error, own);
+  if (mode.empty() && host->groups().empty()) creation = std::async(std::launch::async, create_shards, std::ref(*host));
+  std::cout << "Node " << number << " runs. See its groups at http://" << own << "/ui" << std::endl;
 
   signals.wait();
+  const auto error = host->stop();
   server.stop();
-  if (const auto error = host->stop()) throw std::system_error(error, "the host did not stop");
+  if (error) throw std::system_error(error, "the host did not stop");
 }
 
 int main(int argc, char** argv) {
-  const std::string number = argc == 2 ? argv[1] : "";
-  if (number != "1" && number != "2" && number != "3") {
-    std::cerr << "Usage: sharded 1|2|3\n";
+  std::vector<std::string> words(argv + std::min(argc, 2), argv + argc);
+  const std::string mode = !words.empty() && words.back().starts_with('-') ? words.back() : "";
+  if (!mode.empty()) words.pop_back();
+  if (words.empty()) words = {"127.0.0.1:7031", "127.0.0.1:7032", "127.0.0.1:7033"};
+  std::size_t number = words.size();
+  while (number > 0 && (argc < 2 || argv[1] != std::to_string(number))) --number;
+  if (number == 0 || (!mode.empty() && mode != "--join" && mode != "--empty")) {
+    std::cerr << "Usage: sharded NUMBER [ADDRESS...] [--join | --empty]\n"
+                 "  NUMBER   the position of this host among the addresses, from 1 on\n"
+                 "  ADDRESS  of each host (default: 127.0.0.1:7031 127.0.0.1:7032 127.0.0.1:7033)\n"
+                 "  --join   the cluster exists: this host is new, or has lost its disk\n"
+                 "  --empty  create no groups, so that the cluster can restore a backup\n";
     return 2;
   }
   try {
-    serve(std::stoull(number));
+    serve(number, words, mode);
   } catch (const std::exception& error) {
     std::cerr << error.what() << '\n';
     return 1;

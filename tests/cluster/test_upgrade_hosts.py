@@ -1,57 +1,15 @@
 """Rolling upgrades of hosts with a shared log: the example `sharded`. Its ports are fixed, so it gets a sandbox."""
 
-import json
 import re
 
 import pytest
 
-from harness import Reply, fetch, wait_until
+from harness import wait_until
 from harness.releases import NEW_VERSION
+from harness.sharded import GROUPS, Host, addresses
 from harness.workload import Workload
 
 pytestmark = pytest.mark.parametrize("release", ["0.10.0"])  # release 0.1.0 has no hosts
-
-GROUPS = range(1, 61)
-
-
-class Host:
-    """A process of `sharded`. It answers a Workload as a kvserver does."""
-
-    def __init__(self, shell, number):
-        self.shell, self.number, self.name, self.process = shell, number, f"h{number}", None
-
-    def start(self, program):
-        self.process = self.shell.start(program, self.number)
-        self.process.wait_printed("runs. See its groups")
-
-    def wait_until_safe(self):
-        """Needs one host of this release, because older ones do not list their groups."""
-        self.shell.run("raftctl", "wait", "--endpoints", f"127.0.0.1:{8030 + self.number}", "--timeout", 120)
-
-    def ask(self, method, path, body=None):
-        return fetch(method, f"http://127.0.0.1:{8030 + self.number}{path}", body)
-
-    def statuses(self):
-        replies = [self.ask("GET", f"/raft/status?group={group}") for group in GROUPS]
-        return [reply.json if reply.status == 200 else {} for reply in replies]
-
-    def files(self):
-        folder = self.shell.cwd / f"shards-{self.number}"
-        return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
-
-    def put(self, key, value):
-        reply = self.ask("PUT", f"/values?key={key}", value.encode())
-        assert reply.status in (0, 200, 503, 504), f"{self.name} answers a write with {reply}"
-        return reply if reply.status in (0, 200) else Reply(0, reply.text)  # the outcome counts as unknown
-
-    def get(self, key, _consistency="linearizable"):
-        reply = self.ask("GET", f"/values?key={key}")
-        return Reply(200, json.dumps({"value": reply.text.rstrip("\n")})) if reply.status == 200 else reply
-
-    def read(self, key):
-        reply = self.get(key)
-        assert reply.status in (200, 404), f"{self.name} cannot read {key}: {reply}"
-        return reply.json.get("value")
 
 
 @pytest.fixture
@@ -77,7 +35,7 @@ def wait_settled(hosts, version):
 
 def write_snapshots(hosts):
     """Fills one group until each host has a new snapshot of it, and so more than one file in its log. The pages of the
-    example are read-only, so they take no snapshot on request."""
+    old example are read-only, so they take no snapshot on request."""
     def write():
         return hosts[0].put("large", "v" * 60_000)
 
@@ -125,7 +83,15 @@ def test_hosts_upgrade_and_go_back_under_load_and_lose_nothing(hosts, shell, old
         switch(load, first, new, crashes=True)  # its log now has records from before and after the rise
         wait_settled(hosts, NEW_VERSION)
 
-    load.check(hosts, kvserver.with_name("raft_linearizability"), shell.cwd / "history")
+        # The placement adopts the groups that the old release has created.
+        fourth = Host(shell, 4)
+        fourth.start(new, *addresses(1, 2, 3, 4), "--join")
+        first.raftctl("add-host", 4, fourth.url)
+        first.raftctl("move", 7, 1, 4)
+        assert first.ask("GET", "/raft/placement").json["running"] == "1-60"
+        load.wait_progress()
+
+    load.check([*hosts, fourth], kvserver.with_name("raft_linearizability"), shell.cwd / "history")
 
 
 def test_the_old_release_refuses_a_shared_log_after_idle_groups_raised_their_version(hosts, shell, old_release,
