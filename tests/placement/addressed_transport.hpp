@@ -1,0 +1,60 @@
+// AddressedTransport: lets a simulated endpoint reach a host only at the address that the host has now.
+#pragma once
+
+#include <libraft/transport.hpp>
+
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <utility>
+
+namespace placement_test {
+
+/// A host changes its address only while it is down. Replies need none, because they use the connection of the request.
+class AddressedTransport final : public libraft::Transport, private libraft::MessageSink {
+ public:
+  using Addresses = std::map<libraft::NodeId, std::string>;
+
+  AddressedTransport(std::unique_ptr<Transport> endpoint, const Addresses& present)
+      : endpoint_(std::move(endpoint)), present_(present) {}
+
+  [[nodiscard]] libraft::TransportLimits limits() const override { return {}; }
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return libraft::kNewestClusterVersion; }
+  std::error_code start(const libraft::Identity& self, MessageSink& sink) override {
+    sink_ = &sink;
+    return endpoint_->start(self, *this);
+  }
+  void set_peers(std::span<const libraft::Peer> peers) override {
+    const Addresses before = std::exchange(known_, {});
+    std::vector<libraft::Peer> unchanged;
+    for (const libraft::Peer& peer : peers) {
+      known_[peer.id] = peer.address;
+      if (before.contains(peer.id) && before.at(peer.id) == peer.address) unchanged.push_back(peer);
+    }
+    endpoint_->set_peers(unchanged);  // so that it reports on the others anew
+    endpoint_->set_peers(peers);
+  }
+  void send(std::span<libraft::Message> messages) override {
+    for (libraft::Message& message : messages) {
+      if (!libraft::is_request(message.body) || finds(message.route.to)) endpoint_->send({&message, 1});
+    }
+  }
+  void stop() noexcept override { endpoint_->stop(); }
+
+ private:
+  [[nodiscard]] bool finds(libraft::NodeId host) const {
+    return known_.contains(host) && known_.at(host) == present_.at(host);
+  }
+  void receive(std::span<libraft::Message> messages) override { sink_->receive(messages); }
+  void peer_changed(libraft::NodeId peer, libraft::PeerEvent event) override {
+    sink_->peer_changed(peer, finds(peer) ? event : libraft::PeerEvent::unreachable);
+  }
+
+  const std::unique_ptr<Transport> endpoint_;
+  const Addresses& present_;
+  Addresses known_;
+  MessageSink* sink_ = nullptr;
+};
+
+}  // namespace placement_test

@@ -1,0 +1,366 @@
+#include "placement/trial.hpp"
+
+#include "placement/cluster.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <memory>
+#include <set>
+#include <utility>
+
+namespace placement_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::uint64_t kGroups = 6;
+constexpr Duration kTick = 50ms;
+constexpr int kTicks = 240;
+constexpr Duration kPatience = 60s;
+
+/// Each trial has one of these, because a group of three survives the loss of only one disk.
+enum class Event { none, upgrade, wiped_founder, lost_disk, swapped_disk, older_disk, new_address, disaster };
+constexpr std::uint64_t kEvents = 8;
+
+class Trial {
+ public:
+  Trial(std::uint64_t seed, bool traces)
+      : random_(seed, 101, 0),
+        event_(static_cast<Event>(seed % kEvents)),
+        founders_(3 + random_.below(2)),
+        cluster_(seed, founders_, traces) {}
+
+  std::string run() {
+    begin();
+    const auto event_at = static_cast<int>(random_.below(event_ == Event::wiped_founder ? 8 : kTicks));
+    const std::uint64_t fault_pause = 8 + random_.below(24);
+    for (int tick = 0; tick < kTicks; ++tick) {
+      if (tick == event_at / 2 || tick == event_at) strike(tick == event_at);
+      if (random_.below(fault_pause) == 0) inject_fault();
+      if (random_.below(10) == 0) end_fault();
+      if (random_.below(8) == 0) operate();
+      serve_clients();
+      cluster_.run_for(kTick);
+    }
+    heal();
+    complete_operations();
+    check_end();
+    return ledger().violation();
+  }
+
+ private:
+  [[nodiscard]] Ledger& ledger() { return cluster_.stage.ledger; }
+  [[nodiscard]] NodeId any_host() { return {1 + random_.below(Cluster::kHosts)}; }
+  [[nodiscard]] NodeId any_started() { return *std::next(started_.begin(), draw_below(started_.size())); }
+  [[nodiscard]] GroupId any_group() { return {1 + random_.below(kGroups)}; }
+  [[nodiscard]] std::ptrdiff_t draw_below(std::size_t bound) {
+    return static_cast<std::ptrdiff_t>(random_.below(bound));
+  }
+  [[nodiscard]] placement::Add addition_of(NodeId host) { return {{host, cluster_.stage.addresses.at(host)}}; }
+
+  void start(NodeId id) {
+    started_.insert(id);
+    // An upgrade takes some restarts.
+    if (!cluster_.host(id).is_up() && random_.below(2) == 0) old_.erase(id);
+    cluster_.host(id).start(old_.contains(id));
+  }
+
+  void begin() {
+    const bool has_zones = random_.below(3) == 0;
+    for (SimulatedHost& host : cluster_.hosts) {
+      if (has_zones) host.setup.zone = std::to_string(host.setup.id.value % 3);
+      host.machine().set_drift(static_cast<std::int32_t>(random_.below(2000)) - 1000);
+    }
+    kit::LinkFaults faults;
+    faults.loss_ppm = random_.below(2) == 0 ? 0 : 20'000;
+    faults.tail_ppm = random_.below(2) == 0 ? 0 : 10'000;
+    faults.tail_max = 2s;
+    cluster_.network.set_all(faults);
+    for (NodeId id{1}; id.value <= founders_; ++id.value) {
+      started_.insert(id);
+      cluster_.host(id).start(event_ == Event::upgrade);
+    }
+    wanted_ = {{1}, {2}, {3}};
+    if (event_ != Event::upgrade)
+      return ask(cluster_.host({1}), placement::Create{{wanted_.begin(), wanted_.end()}, kFactor});
+    old_ = started_;
+    for (const NodeId id : started_) {
+      for (const GroupId group : wanted_) cluster_.host(id).create_by_hand(group);
+    }
+    cluster_.run_for(2s);
+  }
+
+  // Faults.
+
+  void inject_fault() {
+    const NodeId id = any_started();
+    const NodeId other = any_started();
+    SimulatedHost& host = cluster_.host(id);
+    const libraft::TimePoint until = cluster_.stage.heap.now() + random_.between(10ms, 2s);
+    const std::uint64_t kind = random_.below(7);
+    cluster_.stage.trace(fmt::format("fault {} on host {}, with host {}", kind, id.value, other.value));
+    if (kind == 0) host.crash();
+    if (kind == 1 && host.is_up()) host.disk.power_off_at(random_.below(20));
+    if (kind == 2) host.machine().pause_until(until);
+    if (kind == 3) host.machine().stall_until(until);
+    if (kind == 4 && id != other) cluster_.network.cut(id, other, true);
+    if (kind == 5 && id != other) cluster_.network.clog(id, other);
+    for (const NodeId each : started_) {
+      if (kind != 6 || each == id) continue;
+      cluster_.network.cut(id, each, true);
+      cluster_.network.cut(each, id, true);
+    }
+  }
+
+  void end_fault() {
+    if (random_.below(2) == 0) return cluster_.network.heal();
+    for (const NodeId id : started_) {
+      if (!lost_.contains(id)) start(id);
+    }
+  }
+
+  void heal() {
+    cluster_.stage.trace("all faults end");
+    cluster_.network.heal();
+    cluster_.network.set_all({});
+    for (const NodeId id : started_) {
+      cluster_.host(id).disk.forget_faults();
+      if (old_.erase(id) != 0) cluster_.host(id).crash();
+      if (!lost_.contains(id)) start(id);
+    }
+  }
+
+  /// Most events have two steps.
+  void strike(bool is_second) {
+    if (victim_ == NodeId{}) victim_ = any_started();
+    SimulatedHost& host = cluster_.host(victim_);
+    if (event_ == Event::disaster && is_second) return suffer_disaster();
+    if (event_ == Event::none || event_ == Event::upgrade || event_ == Event::disaster) return;
+    const bool keeps_image = event_ == Event::swapped_disk || event_ == Event::older_disk;
+    if (!is_second && !keeps_image) return;
+    host.crash();
+    cluster_.stage.trace(fmt::format("event {} on host {}", static_cast<int>(event_), victim_.value));
+    if (event_ == Event::new_address) {
+      cluster_.relocate(host);
+      added_.insert(victim_);
+    } else if (image_) {
+      host.restore(*image_);
+    } else {
+      image_ = host.image();
+      if (event_ != Event::older_disk) host.restore({kit::FaultFileSystem().image(), {}});
+      host.setup.cluster_exists =
+          host.setup.cluster_exists || event_ == Event::lost_disk || event_ == Event::swapped_disk;
+    }
+    start(victim_);
+  }
+
+  /// Two hosts are lost in the middle of whatever goes on. The operator recovers what lacks a quorum.
+  void suffer_disaster() {
+    heal();
+    if (!complete(placement::Create{{{1}}, kFactor})) return;
+    for (int i = 0; i < 3; ++i) operate();
+    cluster_.run_for(random_.between(1ms, 300ms));
+    lost_ = {any_started(), any_started()};
+    for (const NodeId id : lost_) cluster_.host(id).crash();
+    cluster_.run_for(5s);
+    if (SimulatedHost* const host = survivor_of(libraft::routing::kPlacementGroup)) {
+      const auto has_ended = std::make_shared<bool>();
+      host->placer()->recover(kPatience, [has_ended](const Outcome&) { *has_ended = true; });
+      cluster_.run_until([&] { return *has_ended; }, kPatience);
+      cluster_.run_for(3s);  // for the moves that go on now
+    }
+    for (GroupId group{1}; group.value <= kGroups; ++group.value) {
+      SimulatedHost* const host = survivor_of(group);
+      if (host == nullptr) continue;
+      ledger().expect_recovery(group, host->status(group).value_or(libraft::Status()).commit);
+      host->crash(kit::Unsynced::kept);
+      if (const Outcome failure = host->recover(group)) ledger().fail("iM5", failure->reason);
+      host->start();
+      cluster_.run_for(3s);
+    }
+    if (random_.below(2) == 0) lost_.clear();
+  }
+
+  /// Returns the host with the newest log of a group that has no leader, or null.
+  SimulatedHost* survivor_of(GroupId group) {
+    SimulatedHost* best = nullptr;
+    std::pair<libraft::Term, LogIndex> newest;
+    for (SimulatedHost& host : cluster_.hosts) {
+      const libraft::Status status = host.status(group).value_or(libraft::Status());
+      if (status.role == libraft::Role::leader) return nullptr;
+      const std::pair last(status.log_last.term, status.log_last.index);
+      if (last <= newest || status.is_removed) continue;
+      best = &host;
+      newest = last;
+    }
+    return best;
+  }
+
+  // The operator and the clients.
+
+  void ask(SimulatedHost& host, placement::Operation operation) {
+    cluster_.stage.trace(fmt::format("operation {} on host {}", operation.index(), host.setup.id.value));
+    if (host.placer() != nullptr) host.placer()->run(std::move(operation), 3s, [](const Outcome&) {});
+  }
+
+  void operate() {
+    SimulatedHost& host = cluster_.host(any_started());
+    const GroupId group = any_group();
+    const NodeId other = any_host();
+    const std::uint64_t kind = random_.below(16);
+    if (kind < 3 && !deleted_.contains(group)) {
+      wanted_.insert(group);
+      ask(host, placement::Create{{group}, kFactor});
+    } else if (kind == 3 && group.value > 2 && wanted_.erase(group) != 0) {
+      deleted_.insert(group);
+      ledger().expect_deletion(group);
+      ask(host, placement::Delete{{group}});
+    } else if (kind >= 4 && kind < 8 && !removed_.contains(other) && !lost_.contains(other)) {
+      start(other);
+      added_.insert(other);
+      ask(host, addition_of(other));
+    } else if (kind >= 8 && kind < 10 && started_.contains(other) && started_.size() > removed_.size() + kFactor) {
+      removed_.insert(other);
+      ask(host, placement::Remove{other});
+    } else if (kind >= 10 && kind < 14) {
+      ask(host, placement::Move{group, any_started(), any_started()});
+    } else {
+      ask(host, placement::Rebalance{});
+    }
+  }
+
+  void serve_clients() {
+    SimulatedHost& host = cluster_.host(any_started());
+    if (host.router() != nullptr) cluster_.ask(host, any_group(), random_.below(3) == 0, [](auto) {});
+  }
+
+  // The end.
+
+  /// Returns false if the cluster refuses the operation. Each attempt uses the next of the first hosts that remain.
+  bool complete(const placement::Operation& operation) {
+    const libraft::TimePoint end = cluster_.stage.heap.now() + kPatience;
+    std::string reason;
+    while (cluster_.stage.heap.now() < end && ledger().violation().empty()) {
+      SimulatedHost& host = cluster_.host(any_started());
+      if (host.placer() == nullptr || host.is_retired()) continue;
+      const auto result = std::make_shared<std::optional<Outcome>>();
+      host.placer()->run(operation, 2s, [result](Outcome outcome) { *result = std::move(outcome); });
+      cluster_.run_until([&] { return result->has_value(); }, 5s);
+      const Outcome failure = result->value_or(libraft::Failure{});
+      if (!failure || failure->error == libraft::errc::invalid_argument) return !failure;
+      reason = failure->reason;
+      cluster_.stage.trace(fmt::format("host {}: {}", host.setup.id.value, reason));
+    }
+    ledger().fail("iM5", fmt::format("operation {} does not end: {}", operation.index(), reason));
+    return false;
+  }
+
+  void complete_operations() {
+    lost_.clear();
+    heal();
+    cluster_.run_for(5s);  // earlier operations end, and so cannot undo later ones
+    if (event_ == Event::new_address && !complete(addition_of(victim_))) removed_.insert(victim_);
+    for (const NodeId id : added_) {
+      if (!removed_.contains(id) && !complete(addition_of(id))) ledger().fail("iM5", "a host is refused");
+    }
+    for (const NodeId id : removed_) complete(placement::Remove{id});
+    if (!complete(placement::Create{{wanted_.begin(), wanted_.end()}, kFactor}))
+      ledger().fail("iM5", "a group is refused");
+    complete(placement::Delete{{deleted_.begin(), deleted_.end()}});
+    complete(placement::Rebalance{});
+  }
+
+  /// Says how the replicas differ from what the operator has asked for.
+  [[nodiscard]] std::string problem_of_end() {
+    std::shared_ptr<const placement::ClusterMap> map;
+    for (const NodeId id : started_) {
+      const auto own = cluster_.host(id).status(libraft::routing::kPlacementGroup);
+      if (own && own->role == libraft::Role::leader) map = cluster_.host(id).placer()->map().copy();
+    }
+    if (!map) return "the placement has no leader";
+    active_.clear();
+    for (const NodeId id : started_) {
+      if (!map->is_active(id)) continue;
+      active_.push_back(id);
+      std::vector<GroupId> listed;
+      for (const auto& [group, entry] : map->groups) {
+        if (entry.members.has(id) && wanted_.contains(group)) listed.push_back(group);
+      }
+      // A host keeps a replica without a log, because an operator may be about to add it by hand.
+      std::vector<GroupId> held = cluster_.host(id).groups();
+      std::erase_if(held, [&](GroupId group) {
+        return cluster_.host(id).status(group).value_or(libraft::Status()).log_last == libraft::LogId{};
+      });
+      if (listed != held) return fmt::format("host {} has other groups than the map", id.value);
+    }
+    for (const GroupId group : wanted_) {
+      const placement::GroupEntry* const entry = map->find(group);
+      if (entry == nullptr || entry->members.voters.size() < kFactor)
+        return fmt::format("{} lacks voters", group.value);
+      for (const NodeId id : entry->members.voters) {
+        const libraft::Status status = cluster_.host(id).status(group).value_or(libraft::Status());
+        if (status.leader && (entry->leader == NodeId{} || status.leader == entry->leader) &&
+            placement::replica_set_of(status.configuration.voters, status.configuration.learners) == entry->members) {
+          continue;
+        }
+        return fmt::format("group {} on host {} has other members or another leader than the map", group.value,
+                           id.value);
+      }
+    }
+    return {};
+  }
+
+  void check_end() {
+    std::string problem;
+    for (auto waited = 0s; !(problem = problem_of_end()).empty(); ++waited) {
+      if (waited >= kPatience || !ledger().violation().empty()) return ledger().fail("iM5", problem);
+      cluster_.run_for(1s);
+    }
+    // With one link down, each host still serves each group.
+    const NodeId one = active_[random_.below(active_.size())];
+    const NodeId other = active_[random_.below(active_.size())];
+    cluster_.stage.trace(fmt::format("the link between {} and {} is down", one.value, other.value));
+    cluster_.network.cut(one, other, one != other);
+    cluster_.network.cut(other, one, one != other);
+    cluster_.run_for(3s);
+    for (const GroupId group : wanted_) {
+      for (const NodeId id : active_) static_cast<void>(serve(id, group, false));
+      ledger().check_state(group, serve(one, group, true));
+    }
+  }
+
+  std::uint64_t serve(NodeId host, GroupId group, bool is_query) {
+    const auto answer = std::make_shared<std::optional<std::optional<std::uint64_t>>>();
+    cluster_.ask(cluster_.host(host), group, is_query, [answer](auto length) { answer->emplace(length); });
+    cluster_.run_until([&] { return answer->has_value(); }, kPatience);
+    const std::optional<std::uint64_t> length = answer->value_or(std::nullopt);
+    if (!length) ledger().fail("iM6", fmt::format("host {} does not serve group {}", host.value, group.value));
+    return length.value_or(0);
+  }
+
+  kit::RandomStream random_;
+  const Event event_;
+  const std::uint64_t founders_;
+  Cluster cluster_;
+  std::set<NodeId> started_;
+  std::set<NodeId> old_;   // run the old release
+  std::set<NodeId> lost_;  // stay down
+  std::set<NodeId> added_;
+  std::set<NodeId> removed_;
+  std::vector<NodeId> active_;  // at the end
+  std::set<GroupId> wanted_;
+  std::set<GroupId> deleted_;
+  NodeId victim_;
+  std::optional<SimulatedHost::Image> image_;
+};
+
+}  // namespace
+
+std::string run_trial(std::uint64_t seed, bool traces) {
+  return Trial(seed, traces).run();
+}
+
+}  // namespace placement_test
