@@ -35,10 +35,26 @@ int serve(const std::string& folder) {
   return done && !host->remove({{3}}) && !host->stop() ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
+int place(const std::string& folder) {
+  const libraft::NodeId id{1};
+  const std::vector<libraft::Peer> members{{id, "127.0.0.1:0"}};
+  // sample: placement
+  const auto make = [](libraft::GroupId) { return std::make_unique<Shard>(); };
+  auto host = libraft::start_host({.id = id, .folder = folder, .members = members, .make_state_machine = make}).value();
+
+  if (std::string reason; host->placement().create_groups({{1}, {2}, {3}}, {}, &reason)) {
+    std::cerr << reason << '\n';
+    return EXIT_FAILURE;
+  }
+  const libraft::Result<libraft::Applied> done = host->submit({2}, libraft::Bytes("add"));
+  // end of sample
+  return done && !host->stop() ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
 int main() {
   std::string folder = std::filesystem::temp_directory_path() / "libraft-sample-XXXXXX";
   if (::mkdtemp(folder.data()) == nullptr) return EXIT_FAILURE;
-  const int status = serve(folder);
+  const int status = serve(folder + "/by-hand") == EXIT_SUCCESS ? place(folder + "/placed") : EXIT_FAILURE;
   std::filesystem::remove_all(folder);
   return status;
 }
