@@ -52,6 +52,17 @@ struct ThreeVoters {
 
 }  // namespace
 
+TEST_CASE_METHOD(ThreeVoters, "a follower without a link to the leader serves through the third voter") {
+  nodes.cut(leader, mover, true);
+  nodes.cut(mover, leader, true);
+  nodes.run_for(10s);
+  result = errc::timeout;
+  nodes.submit(mover, Bytes("up"), {}, [this](std::error_code error, const Applied&) { result = error; });
+  nodes.run_for(1s);
+  CHECK(!result);
+  CHECK(has_first_leader());
+}
+
 TEST_CASE("each change of addresses strikes, and the cluster survives it") {
   testkit::Service service;
   service.machine = [] { return std::make_unique<Counter>(); };

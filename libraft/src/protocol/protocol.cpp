@@ -137,7 +137,7 @@ void Protocol::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   // An answer through another member does not prove an address.
   if (rpc.route.exchange != kRelayedExchange || !is_one_of<rpc::ProbeReply>(rpc.body)) addresses_.on_rpc(context, rpc);
   comparison_.on_rpc(context, rpc);
-  relay_.on_rpc(context, rpc);
+  relay_.on_rpc(context, rpc, [this](NodeId peer) { return addresses_.is_certain(peer); });
 }
 
 void Protocol::on_tick(const Context& context) {

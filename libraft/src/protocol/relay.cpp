@@ -99,7 +99,7 @@ void Relay::on_message(const Context& context, const Message& message) {
   context.out.log(LogLevel::info, "node {} answers directly again", link->peer.value);
 }
 
-void Relay::on_rpc(const Context& context, const rpc::Rpc& rpc) {
+void Relay::on_rpc(const Context& context, const rpc::Rpc& rpc, const IsAddressCertain& is_address_certain) {
   const auto* const relayed = std::get_if<rpc::Relayed>(&rpc.body);
   if (relayed == nullptr) return;
   context.reply(rpc.route, rpc::Declined{});
@@ -117,7 +117,7 @@ void Relay::on_rpc(const Context& context, const rpc::Rpc& rpc) {
       route.to_incarnation == Incarnation{} || route.to_incarnation == context.self.incarnation;
   if (link == nullptr || route.from == rpc.route.from || !is_for_this_disk) return;
   link->via = rpc.route.from;
-  take_detour(context, *link);
+  if (is_address_certain(link->peer)) take_detour(context, *link);
   if (link->is_relayed && link->direct_probes == kQuietProbes && !std::exchange(link->is_logged, true)) {
     context.out.log(LogLevel::warning, "node {} answers only through node {}. Check the network and its address",
                     link->peer.value, link->via.value);

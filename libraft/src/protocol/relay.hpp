@@ -31,7 +31,7 @@ class Relay {
   void on_sending(const Context& context, std::vector<Message>& messages, const IsAddressCertain& is_address_certain);
   /// Takes each message, also one that on_rpc() has unwrapped.
   void on_message(const Context& context, const Message& message);
-  void on_rpc(const Context& context, const rpc::Rpc& rpc);
+  void on_rpc(const Context& context, const rpc::Rpc& rpc, const IsAddressCertain& is_address_certain);
   /// Returns false if the event is about a link that is not in use, so that nothing else may see it.
   [[nodiscard]] bool on_peer_changed(const PeerChanged& change);
   /// Call it when the members have changed.
