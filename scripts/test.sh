@@ -284,6 +284,8 @@ stage_simulate() {
     "$sim" --hosts --seed "$seed" --no-shrink || failed=1
   done
   "$sim" --hosts --seeds "$hosts" --first "$first" --jobs "$jobs" || failed=1
+  echo "the placement of groups"
+  seq "$first" 50 $((first + hosts / 2 - 1)) | xargs -P "$jobs" -I FIRST build/release/bin/placement_sim FIRST 50 || failed=1
   return "$failed"
 }
 
@@ -328,7 +330,10 @@ stage_combinations() {
 }
 
 # Without RocksDB, the target does not exist, and the stage fails.
-stage_rocksdb() { build release rocksdb_test && build/release/bin/rocksdb_test build/rocksdb-data 5120; }
+stage_rocksdb() {
+  build release rocksdb_test shared_store_test && build/release/bin/shared_store_test &&
+    build/release/bin/rocksdb_test build/rocksdb-data 5120
+}
 
 stage_build_old() { bash scripts/old-release.sh servers; }
 

@@ -41,10 +41,10 @@ BEGIN {
   allow("src:transport", "data interface codec transport src:transport src:base fmt posix")
   allow("src:tcp", "data interface codec transport src:transport src:tls src:threads src:codec src:base fmt posix asio openssl")
   allow("src:tls", "data interface src:tls src:threads fmt asio openssl")
-  allow("src:testkit", "data interface protocol codec completion storage testkit src:testkit src:placement src:routing src:node src:protocol src:storage src:core src:codec src:base fmt")
+  allow("src:testkit", "data interface protocol codec completion storage testkit src:testkit src:node src:protocol src:storage src:core src:codec src:base fmt")
   allow("src:http", "data interface http src:http src:base src:threads src:tls fmt posix asio openssl rapidjson")
   allow("src:readable", "data interface codec storage http readable src:readable src:http src:base src:storage fmt posix httplib xxhash")
-  allow("src:admin", "data interface node host http admin src:admin src:http fmt")
+  allow("src:admin", "data interface node host storage http admin src:admin src:http src:placement fmt")
   # Examples use public headers only, like any user.
   allow("example", "data interface protocol codec node host storage transport http readable admin testkit own asio fmt xxhash httplib rapidjson posix other")
 

@@ -1,5 +1,5 @@
 // Ledger: what the replicas and the clients of a simulated cluster of hosts have seen, and the invariants about it.
-// docs/internals/testing.md lists them.
+// docs/internals/checks.md lists them.
 #pragma once
 
 #include <libraft/components.hpp>

@@ -1,4 +1,4 @@
-// placement_sim: simulates clusters of hosts whose placement changes under faults. See docs/internals/testing.md.
+// placement_sim: simulates clusters of hosts whose placement changes under faults. See docs/internals/checks.md.
 #include "placement/trial.hpp"
 
 #include <fmt/format.h>
@@ -22,7 +22,8 @@ int main(int argc, char** argv) try {
     const std::string violation = placement_test::run_trial(seed, words.size() == 1);
     if (violation.empty()) continue;
     ++failed;
-    fmt::print("seed {}: {}\n", seed, violation);
+    const std::size_t colon = violation.find(':');
+    fmt::print("VIOLATION of {} by seed {}\n {}\n", violation.substr(0, colon), seed, violation.substr(colon + 1));
     static_cast<void>(std::fflush(stdout));
   }
   fmt::print("{} of {} seeds have passed\n", count - failed, count);

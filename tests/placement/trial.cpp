@@ -1,5 +1,6 @@
 #include "placement/trial.hpp"
 
+#include "core/members.hpp"
 #include "placement/cluster.hpp"
 
 #include <fmt/format.h>
@@ -35,10 +36,12 @@ class Trial {
 
   std::string run() {
     begin();
-    const auto event_at = static_cast<int>(random_.below(event_ == Event::wiped_founder ? 8 : kTicks));
+    auto event_at = static_cast<int>(random_.below(event_ == Event::wiped_founder ? 8 : kTicks));
+    int first_step_at = event_at / 2;
     const std::uint64_t fault_pause = 8 + random_.below(24);
     for (int tick = 0; tick < kTicks; ++tick) {
-      if (tick == event_at / 2 || tick == event_at) strike(tick == event_at);
+      if (tick == first_step_at && !strike(false)) event_at = std::max(event_at, ++first_step_at + 1);
+      if (tick == event_at && !strike(true)) ++event_at;
       if (random_.below(fault_pause) == 0) inject_fault();
       if (random_.below(10) == 0) end_fault();
       if (random_.below(8) == 0) operate();
@@ -133,14 +136,33 @@ class Trial {
     }
   }
 
-  /// Most events have two steps.
-  void strike(bool is_second) {
+  /// A group survives the loss of a disk that has voted only if the other voters have recorded its incarnation.
+  [[nodiscard]] bool may_lose_disk() {
+    for (const NodeId id : started_) {
+      if (!cluster_.host(id).is_up()) return false;
+      for (GroupId group{0}; group.value <= kGroups; ++group.value) {
+        const libraft::Status status = cluster_.host(id).status(group).value_or(libraft::Status());
+        const libraft::Peer* const member = libraft::core::find(status.configuration.voters, victim_);
+        const auto own = cluster_.host(victim_).status(group);
+        if (status.state == libraft::NodeState::starting) return false;
+        if (id == victim_ || member == nullptr || !own || own->term == libraft::Term{}) continue;
+        if (member->incarnation == libraft::Incarnation{} || status.configuration_at.index > status.commit)
+          return false;
+      }
+    }
+    return true;
+  }
+
+  /// Some events have two steps. Returns false if the step must not happen now.
+  bool strike(bool is_second) {
     if (victim_ == NodeId{}) victim_ = any_started();
     SimulatedHost& host = cluster_.host(victim_);
-    if (event_ == Event::disaster && is_second) return suffer_disaster();
-    if (event_ == Event::none || event_ == Event::upgrade || event_ == Event::disaster) return;
+    if (event_ == Event::disaster && is_second) suffer_disaster();
+    if (event_ == Event::none || event_ == Event::upgrade || event_ == Event::disaster) return true;
     const bool keeps_image = event_ == Event::swapped_disk || event_ == Event::older_disk;
-    if (!is_second && !keeps_image) return;
+    if (!is_second && !keeps_image) return true;
+    const bool loses_data = event_ != Event::new_address && (is_second || event_ == Event::swapped_disk);
+    if (loses_data && !may_lose_disk()) return false;
     host.crash();
     cluster_.stage.trace(fmt::format("event {} on host {}", static_cast<int>(event_), victim_.value));
     if (event_ == Event::new_address) {
@@ -155,6 +177,7 @@ class Trial {
           host.setup.cluster_exists || event_ == Event::lost_disk || event_ == Event::swapped_disk;
     }
     start(victim_);
+    return true;
   }
 
   /// Two hosts are lost in the middle of whatever goes on. The operator recovers what lacks a quorum.

@@ -1,4 +1,4 @@
-# Only the stage "rocksdb" of scripts/test.sh builds and runs this test. That stage fails if the target is missing.
+# Only the stage "rocksdb" of scripts/test.sh builds and runs these tests. That stage fails if the target is missing.
 find_library(ROCKSDB_LIBRARY rocksdb)
 find_path(ROCKSDB_INCLUDE_DIR rocksdb/db.h)
 if(NOT ROCKSDB_LIBRARY OR NOT ROCKSDB_INCLUDE_DIR)
@@ -10,3 +10,9 @@ target_include_directories(rocksdb_test SYSTEM PRIVATE ${ROCKSDB_INCLUDE_DIR})
 target_link_libraries(rocksdb_test PRIVATE libraft ${ROCKSDB_LIBRARY})
 set_target_properties(rocksdb_test PROPERTIES CXX_EXTENSIONS OFF)
 libraft_warnings(rocksdb_test)
+
+add_executable(shared_store_test EXCLUDE_FROM_ALL shared_store_test.cpp)
+target_include_directories(shared_store_test SYSTEM PRIVATE ${ROCKSDB_INCLUDE_DIR})
+target_link_libraries(shared_store_test PRIVATE libraft ${ROCKSDB_LIBRARY})
+target_include_directories(shared_store_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+libraft_test_options(shared_store_test)
