@@ -74,7 +74,7 @@ else()
 endif()
 libraft_library(libraft OUTPUT_NAME raft-cpp EXPORT_NAME libraft
   DIRS protocol protocol/recovery
-       node node/apply node/budget node/client node/health node/lanes node/log node/recovery node/snapshot node/state
+       node node/apply node/budget node/space node/client node/health node/lanes node/log node/recovery node/snapshot node/state
        routing placement host host/cluster runtime setup storage storage/segment storage/shared storage/wal
        threads tls transport transport/tcp transport/tcp/shared ${tls})
 target_link_libraries(libraft PUBLIC libraft_core Asio::Asio Threads::Threads PRIVATE fmt::fmt)

@@ -4,7 +4,7 @@
 // folder has a random id in the file `folder_id`, and the first folder lists these ids in the file `more_folders`.
 #pragma once
 
-#include "node/budget/shared_space.hpp"
+#include "node/space/shared_space.hpp"
 #include "storage/shared/shared_log.hpp"
 
 #include <libraft/group_host.hpp>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "node/budget/permit.hpp"
-#include "node/budget/shared_space.hpp"
+#include "node/space/shared_space.hpp"
 
 #include <libraft/runtime.hpp>
 

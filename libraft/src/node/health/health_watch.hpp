@@ -2,8 +2,8 @@
 #pragma once
 
 #include "node/event_sink.hpp"
-#include "node/health/space_watch.hpp"
 #include "node/reporter.hpp"
+#include "node/space/space_watch.hpp"
 
 #include <libraft/core.hpp>
 #include <libraft/options.hpp>

@@ -4,7 +4,7 @@
 // frees its predecessor, so the reserve needs room for the largest ones only.
 #pragma once
 
-#include "node/health/space_watch.hpp"
+#include "node/space/space_watch.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "node/budget/shared_space.hpp"
+#include "node/space/shared_space.hpp"
 
 #include <algorithm>
 #include <utility>

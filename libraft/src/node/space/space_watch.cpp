@@ -1,4 +1,4 @@
-#include "node/health/space_watch.hpp"
+#include "node/space/space_watch.hpp"
 
 #include <algorithm>
 
