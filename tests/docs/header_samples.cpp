@@ -152,8 +152,14 @@ std::error_code shard(libraft::NodeId id, const std::string& folder, const std::
   // sample: group_host.hpp
   const auto make_bank = [](libraft::GroupId) { return std::make_unique<Bank>(); };
   auto host = libraft::start_host({id, folder, members, make_bank}).value();
-  if (auto error = host->create({{1}, {2}, {3}})) return error;
-  auto done = host->group({2})->submit(libraft::Bytes("transfer alice bob 5"));
+  if (auto error = host->placement().create_groups({{1}, {2}, {3}})) return error;
+  auto done = host->submit({2}, libraft::Bytes("transfer alice bob 5"));
+  // end of sample
+  // sample: placement.hpp
+  libraft::Placement& placement = host->placement();
+  if (auto error = placement.create_groups({{1}, {2}, {3}})) return error;
+  if (auto error = placement.add_host({{4}, "10.0.0.4:7000"})) return error;
+  if (auto error = placement.rebalance()) return error;
   // end of sample
   return done.error();
 }

@@ -133,6 +133,7 @@ class LIBRAFT_EXPORT Placer {
   [[nodiscard]] NodeOptions own_options() const;
   [[nodiscard]] host_rpc::Hello hello_for(NodeId host, const std::optional<Status>& own) const;
   void greet(const std::optional<Status>& own);
+  void hand_over_if_moved(const Status& own);
   void on_greeted(const Greeted& greeted);
 
   const Setup setup_;

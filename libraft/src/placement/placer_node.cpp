@@ -1,6 +1,8 @@
 // When a Placer starts the node of the placement group, and how it tells other hosts to start theirs.
 #include "placement/placer.hpp"
 
+#include "base/peer_address.hpp"
+#include "core/members.hpp"
 #include "placement/planner.hpp"
 
 #include <algorithm>
@@ -59,6 +61,7 @@ host_rpc::Hello Placer::hello_for(NodeId host, const std::optional<Status>& own)
   hello.is_removed = map_->read([host](const ClusterMap& map) {
     return map.find(host) != nullptr && map.find(host)->state == HostEntry::State::removed;
   });
+  hello.is_missed = hosts_.contains(host) && !hosts_.at(host);
   return hello;
 }
 
@@ -74,6 +77,17 @@ void Placer::greet(const std::optional<Status>& own) {
   }
 }
 
+/// A host at a new address reaches the others, so it can win an election. But they cannot read the map through it, and
+/// so could never record that address.
+void Placer::hand_over_if_moved(const Status& own) {
+  const Peer* const stored = core::find(own.configuration, setup_.self.host);
+  const Peer* const given = core::find(setup_.options.bootstrap->voters, setup_.self.host);
+  if (own.role != Role::leader || stored == nullptr || base::is_same_place(stored->address, given->address)) return;
+  host_.visit(routing::kPlacementGroup, [this](node::Node& node) {
+    node.transfer_leadership({}, timeout_, detail::make_completion<std::error_code>([](std::error_code) {}));
+  });
+}
+
 void Placer::on_greeted(const Greeted& greeted) {
   const host_rpc::Hello& hello = greeted.hello;
   const std::optional<Status> own = status_of(routing::kPlacementGroup);
@@ -86,6 +100,7 @@ void Placer::on_greeted(const Greeted& greeted) {
     is_in_use_ = true;
     return hurry();
   }
+  if (own && hello.is_missed) hand_over_if_moved(*own);
   if (own || is_removed_) return;
   if (hello.commit != LogIndex{}) {
     may_found_ = false;

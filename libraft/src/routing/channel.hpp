@@ -1,7 +1,7 @@
 // Channel: the transport between hosts. It carries their RPCs, and the messages of the placement group.
 #pragma once
 
-#include "codec/host_rpc.hpp"
+#include "routing/host_rpc.hpp"
 
 #include <libraft/export.hpp>
 #include <libraft/transport.hpp>

@@ -1,8 +1,8 @@
 // Outbox: gathers the calls and the answers of one turn of a router, so that those for one host share a message.
 #pragma once
 
-#include "codec/host_rpc.hpp"
 #include "routing/channel.hpp"
+#include "routing/host_rpc.hpp"
 
 #include <algorithm>
 #include <compare>

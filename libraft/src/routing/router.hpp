@@ -6,8 +6,8 @@
 #pragma once
 
 #include "base/deadlines.hpp"
-#include "codec/host_rpc.hpp"
 #include "routing/channel.hpp"
+#include "routing/host_rpc.hpp"
 #include "routing/outbox.hpp"
 #include "routing/postbox.hpp"
 #include "routing/replicas.hpp"

@@ -1,7 +1,7 @@
 // Makes the call of a router on a replica of this host.
 #pragma once
 
-#include "codec/host_rpc.hpp"
+#include "routing/host_rpc.hpp"
 #include "routing/replicas.hpp"
 
 #include <functional>

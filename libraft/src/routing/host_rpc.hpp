@@ -62,6 +62,7 @@ struct Hello {
   std::vector<NodeId> founders;  ///< ascending; empty unless the sender is founding the group
   LogIndex commit;               ///< of the group on the sender; not zero once it is founded
   bool is_removed = false;       ///< the cluster has removed the receiver
+  bool is_missed = false;        ///< the sender cannot connect to the receiver
 };
 
 /// The position of an alternative is its kind on the wire.

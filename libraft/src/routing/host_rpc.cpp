@@ -1,4 +1,4 @@
-#include "codec/host_rpc.hpp"
+#include "routing/host_rpc.hpp"
 
 #include "codec/fields.hpp"
 
@@ -76,7 +76,7 @@ void body_fields(auto& io, MaybeConst<Answers> auto& batch) {
 void body_fields(auto& io, MaybeConst<Hello> auto& hello) {
   for (auto& id : io.count(hello.founders, kHostLimits.peers_max, 1)) io.varint(id.value);
   io.varint(hello.commit.value);
-  io.boolean(hello.is_removed);
+  io.boolean(hello.is_removed, hello.is_missed);
 }
 
 }  // namespace
