@@ -21,6 +21,8 @@ constexpr std::uint64_t kGroups = 6;
 constexpr Duration kTick = 50ms;
 constexpr int kTicks = 240;
 constexpr Duration kPatience = 60s;
+/// A leader may distrust the preferred one for 192 election timeouts.
+constexpr Duration kHandoverPatience = 90s;
 
 /// Each trial has one of these, because a group of three survives the loss of only one disk.
 enum class Event { none, upgrade, wiped_founder, lost_disk, swapped_disk, older_disk, new_address, disaster };
@@ -339,7 +341,7 @@ class Trial {
   void check_end() {
     std::string problem;
     for (auto waited = 0s; !(problem = problem_of_end()).empty(); ++waited) {
-      if (waited >= kPatience || !ledger().violation().empty()) return ledger().fail("iM5", problem);
+      if (waited >= kHandoverPatience || !ledger().violation().empty()) return ledger().fail("iM5", problem);
       cluster_.run_for(1s);
     }
     // With one link down, each host still serves each group.
