@@ -80,7 +80,7 @@ void handle(const libraft::GroupHost& host, const HttpRequest& request, const Ht
   }
   std::ostringstream command;
   command << (request.method == "PUT" ? "put " : "delete ") << std::quoted(key) << std::quoted(request.body);
-  host.async_submit(shard, libraft::Bytes(command.str()), [answer, shard](std::error_code error, libraft::Applied) {
+  host.async_submit(shard, libraft::Bytes(command.str()), [answer, shard](std::error_code error, const auto&) {
     if (error) return answer(error_reply(error));
     answer({200, "done in group " + std::to_string(shard.value) + '\n', {}, "text/plain"});
   });
@@ -89,7 +89,7 @@ void handle(const libraft::GroupHost& host, const HttpRequest& request, const Ht
 // The pages of a host have the port of its Raft address plus 1000.
 std::string with_port_plus(int offset, const std::string& address) {
   const std::size_t port = address.rfind(':') + 1;
-  return address.substr(0, port) + std::to_string(std::atoi(address.c_str() + port) + offset);
+  return address.substr(0, port) + std::to_string(std::strtol(address.c_str() + port, nullptr, 10) + offset);
 }
 
 // Waits until the other hosts run. Each of them may ask, because a repeated call changes nothing.

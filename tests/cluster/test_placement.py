@@ -134,6 +134,21 @@ def test_recovered_groups_never_yield_to_their_lost_hosts(hosts):
     assert values_on(hosts[2]) == VALUES | {"key0": "after"}
 
 
+def test_a_recovery_keeps_the_newest_placement_and_names_groups_without_a_survivor(hosts):
+    for number in (4, 5):
+        add(hosts[number], hosts[1])
+    hosts[1].raftctl("create-groups", 70, "--replicas", 1)  # on one of the new hosts
+    hosts[1].process.crash()
+    hosts[2].raftctl("delete-groups", "2-60")
+    for number in (2, 3, 4, 5):
+        hosts[number].process.crash()
+    for number in (1, 2):
+        join(hosts[number])
+
+    assert "has data of 70." in hosts[1].raftctl("recover", "all", status=1)
+    assert "Groups running: 1,70\n" in hosts[2].raftctl("placement")
+
+
 def test_groups_are_created_moved_and_deleted_and_mistakes_change_nothing(hosts):
     first = hosts[1]
     add(hosts[4], first)
@@ -149,9 +164,10 @@ def test_groups_are_created_moved_and_deleted_and_mistakes_change_nothing(hosts)
             (["create-groups", "72"], 1, "was deleted"), (["create-groups", 80, "--replicas", 5], 1, "need 5 hosts"),
             (["create-groups", "100-9000"], 1, "Raise `groups_max`"), (["move", 6, 1, 2], 1, "has a replica"),
             (["move", 80, 1, 4], 1, "no group 80"), (["move", "6-7", 1, 4], 1, "one group"),
+            (["move", 6, 9, 2], 1, "no host 9"),
             (["move", 6, "x", 4], 1, "must be a number"), (["remove-host", 9], 1, "no host 9"),
             (["add-host", 5, hosts[4].url], 1, "has the address"), (["add-host", 5, "ftp://x"], 1, "http://host:port"),
-            (["recover", 80], 1, "has a replica of 80"), (["rebalance", "--group", 1], 2, "takes no --group")]:
+            (["recover", 80], 1, "has data of 80"), (["rebalance", "--group", 1], 2, "takes no --group")]:
         assert sentence in first.raftctl(*words, status=status)
     assert first.ask("POST", "/raft/placement/create-groups", b'{"groups": [1]}').status == 400
     assert first.ask("GET", "/raft/placement/rebalance").status == 405

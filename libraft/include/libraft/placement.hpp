@@ -64,6 +64,7 @@ struct PlacementStatus {
   std::vector<PlacedHost> hosts;    ///< without removed ones
   std::vector<PlacedGroup> groups;  ///< without deleted ones
   bool is_rebalancing = false;      ///< true while a rebalance is under way
+  LogId log_last = {};              ///< the end of the log of the placement on this host; zero if it has none
 };
 
 /// Decides where the groups of a cluster live. Get it from GroupHost::placement() of any host.
@@ -125,7 +126,8 @@ class LIBRAFT_EXPORT Placement {
   /// **Acknowledged writes that this host had not received are lost.** So call it only if a majority is lost for good,
   /// and on the survivor with the newest log. Other replicas stop when they hear of the recovery, and are deleted.
   ///
-  /// It first waits three election timeouts for a quorum. It needs no placement, and founds none.
+  /// It first waits three election timeouts for a quorum. It needs no placement, and founds none. If several hosts
+  /// survive, call it first without groups on the one with the newest PlacementStatus::log_last.
   [[nodiscard]] std::error_code recover_groups(std::vector<GroupId> groups, PlacementOptions options = {},
                                                std::string* reason = nullptr);
 

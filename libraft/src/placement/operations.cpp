@@ -67,6 +67,7 @@ class Advance {
     const GroupEntry* const group = map_.find(move.group);
     if (group == nullptr && silent_ != NodeId{}) return for_silent();
     if (group == nullptr || group->state == State::deleted) return refuse("there is no group {}", move.group.value);
+    if (map_.find(move.from) == nullptr) return refuse("there is no host {}", move.from.value);
     if (move.from == move.to) return refuse("the replica would move from host {} to the same one", move.to.value);
     if (group->state != State::running || group->seen_at == LogIndex{}) {
       return {fmt::format("waiting for a leader of group {}", move.group.value)};
@@ -120,8 +121,8 @@ class Advance {
     if (left == 0) progress.waits_for = fmt::format("waiting for host {} to leave", removal.host.value);
     if (host->state == HostEntry::State::draining) return progress;
     if (active_ <= needed) {
-      return refuse("without host {}, there would be {} hosts for groups with {} voters. Add a host first",
-                    removal.host.value, active_ - 1, needed);
+      return refuse("without host {}, too few would be left: the groups need {}. Add a host first", removal.host.value,
+                    needed);
     }
     progress.commands.emplace_back(DrainHost{removal.host});
     return progress;

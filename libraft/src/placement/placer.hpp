@@ -63,6 +63,7 @@ class LIBRAFT_EXPORT Placer {
   void take(const routing::Hosts& hosts);
 
   [[nodiscard]] const SharedMap& map() const { return *map_; }
+  [[nodiscard]] std::optional<Status> status_of(GroupId group) const;
   [[nodiscard]] routing::Whereabouts whereabouts(GroupId group) const;
   /// Returns true if the host has started empty, and has yet to create the replicas that the map lists for it.
   [[nodiscard]] bool lacks_groups() const { return is_in_use_ && !has_synced_ && !setup_.has_groups; }
@@ -126,7 +127,6 @@ class LIBRAFT_EXPORT Placer {
   void advance_operations(std::vector<Command>& commands);
   void end_round();
   void end_operations(const std::function<std::optional<Failure>(const Asked&)>& failure_of);
-  [[nodiscard]] std::optional<Status> status_of(GroupId group) const;
 
   // placer_node.cpp: the life of the node of the placement group.
   [[nodiscard]] std::optional<Opening> opening_for(const std::optional<Status>& own);

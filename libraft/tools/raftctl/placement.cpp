@@ -30,6 +30,7 @@ struct Operation {
   std::string name;  ///< the end of its path
   std::vector<std::pair<const char*, std::string>> texts = {};
   std::uint64_t replicas = 0;
+  bool is_long = false;  ///< it runs only during its request, which therefore has no timeout
 
   [[nodiscard]] Answer send(const Cluster& cluster, const std::string& url) const {
     json::Writer out;
@@ -38,7 +39,7 @@ struct Operation {
     if (replicas != 0) out.member("replicas", replicas);
     const std::optional<std::string> body = out.end_object().take();
     if (!body) throw Failure(kUsage, "An argument is not valid UTF-8.");
-    return cluster.send(url, "POST", "/raft/placement/" + name, *body);
+    return (is_long ? cluster.without_timeout() : cluster).send(url, "POST", "/raft/placement/" + name, *body);
   }
 };
 
@@ -74,7 +75,7 @@ void carry_out(const Cluster& cluster, const Operation& operation, const std::ve
     state = text_in(content_of(answer, url), "waiting");
     if (answer.status == 200) return;
     may_have_begun = true;
-    if (!seen.insert(state).second) continue;
+    if (!seen.insert(state).second && operation.name != "restore") continue;
     write_text(stderr, state + '\n');
     attempt.emplace(cluster.renewed());
   } while (attempt->pause());
@@ -97,9 +98,16 @@ std::string counted(std::size_t groups) {
   return groups == 1 ? "1 group" : fmt::format("{} groups", groups);
 }
 
+/// The term and the index, as an election compares them (§3.6.1).
+using LogEnd = std::pair<std::uint64_t, std::uint64_t>;
+
+LogEnd log_end_in(const json::Value& object) {
+  return {number_in(object, "lastLogTerm"), number_in(object, "lastLogIndex")};
+}
+
 struct Survivor {
   const HostView* host = nullptr;
-  std::pair<std::uint64_t, std::uint64_t> log_end = {};  ///< term and index, as an election compares them (§3.6.1)
+  LogEnd log_end = {};
   bool has_leader = false;
   std::size_t answering = 0;
   std::size_t members = 0;
@@ -108,13 +116,33 @@ struct Survivor {
   [[nodiscard]] bool may_lack_quorum() const { return !has_leader || 2 * answering <= members; }
 };
 
-std::map<GroupId, Survivor> survivors_on(const Cluster& cluster, const std::vector<HostView>& hosts) {
-  std::map<GroupId, Survivor> survivors;
+/// Returns the placement, after its recovery from the newest copy if it has no quorum.
+json::Value recovered_placement(const Cluster& cluster, const std::vector<HostView>& hosts) {
+  const HostView* best = nullptr;
+  LogEnd newest;
   for (const HostView& host : hosts) {
-    for (const GroupId group : groups_in(placement_of(cluster, host.url), "running")) survivors.try_emplace(group);
+    const LogEnd log_end = log_end_in(placement_of(cluster, host.url));
+    if (log_end <= newest) continue;
+    best = &host;
+    newest = log_end;
+  }
+  if (best == nullptr) return {};
+  write_text(stderr, fmt::format("Checking the placement on host {}, which has its newest log.\n", best->id));
+  carry_out(cluster, {.name = "recover", .is_long = true}, {*best});
+  return placement_of(cluster, best->url);
+}
+
+std::map<GroupId, Survivor> survivors_on(const Cluster& cluster, const std::vector<HostView>& hosts,
+                                         const json::Value& placement) {
+  std::map<GroupId, Survivor> survivors;
+  for (const GroupId group : groups_in(placement, "running")) survivors.try_emplace(group);
+  for (const GroupId group : groups_in(placement, "waiting")) survivors.try_emplace(group);
+  for (const HostView& host : hosts) {
     list_replicas(cluster, host, [&](const json::Value& replica) {
+      // The host is about to delete a group that the placement lacks.
+      if (!placement.is_null() && !survivors.contains({number_in(replica, "group")})) return;
       Survivor& best = survivors[{number_in(replica, "group")}];
-      const std::pair log_end(number_in(replica, "lastLogTerm"), number_in(replica, "lastLogIndex"));
+      const LogEnd log_end = log_end_in(replica);
       best.has_leader = best.has_leader || text_in(replica, "state") == "leader";
       ++best.answering;
       best.members = std::max(best.members, 1 + list_in(replica, "peers").size());
@@ -150,7 +178,7 @@ Report show_placement(const Cluster& cluster, const Arguments& /*given*/) {
 Report create_groups(const Cluster& cluster, const Arguments& given) {
   const std::vector<GroupId> groups = typed_groups(given.groups);
   carry_out(cluster, {"create-groups", {{"groups", group_list_text(groups)}}, given.replicas}, hosts_of(cluster));
-  return success(fmt::format("The cluster has the {}.", counted(groups.size())));
+  return success(fmt::format("These groups run: {}.", group_list_text(groups)));
 }
 
 Report delete_groups(const Cluster& cluster, const Arguments& given) {
@@ -185,8 +213,9 @@ Report rebalance(const Cluster& cluster, const Arguments& /*given*/) {
 Report restore(const Cluster& cluster, const Arguments& given) {
   if (given.file.empty()) throw Failure(kUsage, "The name of the file is empty.");
   const HostView host = hosts_of(cluster).front();
-  const Operation operation{"restore", {{"file", std::filesystem::absolute(given.file).string()}}, given.replicas};
-  auto done = std::async(std::launch::async, [&] { carry_out(cluster.without_timeout(), operation, {host}); });
+  const Operation operation{
+      "restore", {{"file", std::filesystem::absolute(given.file).string()}}, given.replicas, true};
+  auto done = std::async(std::launch::async, [&] { carry_out(cluster, operation, {host}); });
   std::string shown;
   while (done.wait_for(kRestoreProgressInterval) == std::future_status::timeout) {
     const json::Value placement = placement_of(cluster, host.url);
@@ -204,9 +233,11 @@ Report recover(const Cluster& cluster, const Arguments& given) {
   const bool takes_all = libraft::readable::in_lower_case(libraft::readable::unwrapped(given.groups)) == "all";
   std::vector<GroupId> groups = takes_all ? std::vector<GroupId>() : typed_groups(given.groups);
   const std::vector<HostView> hosts = hosts_of(cluster);
-  std::map<GroupId, Survivor> survivors = survivors_on(cluster, hosts);
-  for (const auto& [group, survivor] : survivors) {
-    if (takes_all && survivor.may_lack_quorum()) groups.push_back(group);
+  std::map<GroupId, Survivor> survivors = survivors_on(cluster, hosts, recovered_placement(cluster, hosts));
+  for (auto& [group, survivor] : survivors) {
+    if (!takes_all || !survivor.may_lack_quorum()) continue;
+    groups.push_back(group);
+    if (survivor.log_end == LogEnd{}) survivor.host = nullptr;  // it would refuse, and so hold up its other groups
   }
   std::map<const HostView*, std::vector<GroupId>> shares;
   std::vector<GroupId> lost;
@@ -214,17 +245,18 @@ Report recover(const Cluster& cluster, const Arguments& given) {
     const HostView* const host = survivors[group].host;
     (host == nullptr ? lost : shares[host]).push_back(group);
   }
-  if (shares.empty()) shares.try_emplace(&hosts.front());  // for the placement itself
-  Report report;
+  std::vector<std::future<void>> calls;
   for (const auto& [host, share] : shares) {
-    const std::string list = group_list_text(share);
-    if (!list.empty()) write_text(stderr, fmt::format("Host {} has the newest log of {}.\n", host->id, list));
-    carry_out(cluster.without_timeout(), {"recover", {{"groups", list}}}, {*host});
+    const Operation operation{"recover", {{"groups", group_list_text(share)}}, 0, true};
+    write_text(stderr, fmt::format("Host {} has the newest log of {}.\n", host->id, group_list_text(share)));
+    calls.push_back(std::async(std::launch::async, carry_out, cluster, operation, std::vector{*host}));
   }
-  report.text = fmt::format("The placement and {} have a quorum. Remove each lost host with 'raftctl remove-host'.\n",
-                            counted(groups.size() - lost.size()));
+  for (std::future<void>& call : calls) call.get();
+  Report report;
+  report.text = shares.empty() ? "No group that these hosts have lacks a quorum.\n"
+                               : "These groups have a quorum now. Remove each lost host with 'raftctl remove-host'.\n";
   if (!lost.empty()) {
-    report.text += fmt::format("No host that answers has a replica of {}.\n", group_list_text(lost));
+    report.text += fmt::format("No host that answers has data of {}.\n", group_list_text(lost));
     report.exit_code = kNotDone;
   }
   json::Writer out;

@@ -98,6 +98,7 @@ std::string PlacementPages::status_json() const {
   }
   out.end_array().member("running", placement::group_list_text(running));
   out.member("waiting", placement::group_list_text(waiting)).member("moving", placement::group_list_text(moving));
+  out.member("lastLogIndex", status.log_last.index.value).member("lastLogTerm", status.log_last.term.value);
   return out.member("rebalancing", status.is_rebalancing).end_object().take().value_or("{}");
 }
 

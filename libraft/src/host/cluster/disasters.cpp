@@ -111,6 +111,8 @@ Outcome restore_groups(HostCluster& cluster, File& backup, const PlacementOption
 
 Outcome recover_groups(HostCluster& cluster, const std::vector<GroupId>& groups, const PlacementOptions& options) {
   LocalGroups& local = cluster.local();
+  const TimePoint deadline = node::deadline_after(runtime::steady_now(), options.timeout);
+  if (cluster.placer().is_removed()) return Failure{errc::invalid_argument, "the cluster has removed this host"};
   for (const GroupId group : groups) {
     const Replica replica = local.table->find(group);
     const Status status = replica.node ? replica.node->status() : Status();
@@ -138,6 +140,12 @@ Outcome recover_groups(HostCluster& cluster, const std::vector<GroupId>& groups,
               fmt::format("recovered {} groups from this host alone. Writes that it lacked are lost", lost.size()));
   }
   keep_first(outcome, promise->get_future().get());
+  for (const GroupId group : lost) {
+    const std::shared_ptr<RaftNode> node = outcome ? nullptr : local.table->find(group).node;
+    if (node && node->wait_leader(time_until(deadline)).error() == errc::timeout) {
+      outcome = Failure{errc::timeout, fmt::format("waiting for a leader of the recovered group {}", group.value)};
+    }
+  }
   return outcome;
 }
 

@@ -81,6 +81,7 @@ PlacementStatus Placement::status() const {
   using GroupState = placement::GroupEntry::State;
   const std::shared_ptr<const placement::ClusterMap> map = cluster_.placer().map().copy();
   PlacementStatus status{{}, {}, map->rebalance != LogIndex{}};
+  status.log_last = cluster_.placer().status_of(routing::kPlacementGroup).value_or(Status()).log_last;
   for (const auto& [id, host] : map->hosts) {
     if (host.state == HostState::removed) continue;
     status.hosts.push_back({id, host.address, host.zone, host.has_joined, host.state == HostState::draining});
