@@ -186,6 +186,7 @@ void SimulatedHost::erase(GroupId group) {
 void SimulatedHost::start_replica(GroupId group, bool is_trusted, const placement::NewReplica* placed) {
   start_node(libraft::hosting::options_of(group, setup, {founded_.contains(group), is_trusted, placed}).node,
              {transport(group), storage(group), stage_.ledger.machine(group), nullptr, nullptr});
+  if (is_trusted) slot(group).node->follow_placement({});
 }
 
 void SimulatedHost::start_node(const libraft::NodeOptions& options, libraft::Components components) {
@@ -197,7 +198,6 @@ void SimulatedHost::start_node(const libraft::NodeOptions& options, libraft::Com
   own.node = std::make_unique<libraft::node::Node>(options, std::move(components), own.runtime,
                                                    libraft::node::Randomness{draw(), {draw()}});
   if (is_old_) own.node->act_as_release(kOldClusterVersion);
-  if (placer_) own.node->follow_placement({});
   own.node->start(libraft::detail::make_completion<std::error_code>([](std::error_code) {}));
 }
 
@@ -272,6 +272,7 @@ Outcome SimulatedHost::open_placement(placement::Opening opening, const libraft:
   if (Outcome failure = opening == placement::Opening::recover ? recover(kPlacementGroup) : Outcome()) return failure;
   start_node(options, {libraft::routing::Channel::placement_transport(channel_), storage(kPlacementGroup),
                        std::move(machine), nullptr, nullptr});
+  slot(kPlacementGroup).node->follow_placement({});
   return {};
 }
 

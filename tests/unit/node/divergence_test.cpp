@@ -199,9 +199,11 @@ TEST_CASE("a node with a new disk outvotes nobody until it is a voter again") {
 TEST_CASE("a node that has missed its verdict gets it later, even if the cluster is idle") {
   ComparedWorld world(3, stop_for_replies);
   bool is_cut_off = true;
-  filter(world[1], [&](const Message& message) {
+  const auto passes = [&](const Message& message) {
     return message.route.to != NodeId{3} || !is_cut_off || world[1].logger->count("has diverged") == 0;
-  });
+  };
+  filter(world[1], passes);
+  filter(world[2], passes);  // it would relay the verdict
   world.begin();
   world[3].machine->misread = "a";
   world.write("a");

@@ -118,6 +118,7 @@ TEST_CASE("a cut link blocks only one direction") {
   cluster.recorder.delivered.clear();
   cluster.simulation.cut({1}, {2}, true);
   CHECK(cluster.recorder.faults["network.cut"] == 1);
+  cluster.simulation.cut({3}, {2}, true);  // node 3 would relay the messages
   cluster.simulation.run_for(20s);
   std::set<std::pair<NodeId, NodeId>> links;
   const TimePoint cut_at{cluster.simulation.now() - 19s};
