@@ -46,7 +46,7 @@ std::string founding_risk_of(const NodeOptions& options, const Configuration& me
   return fmt::format(
       "with empty storages, {} of the {} first voters in the settings of this node would found a second cluster, "
       "without a majority of the {} present voters. Say in the settings that the cluster exists "
-      "(cluster_exists)",
+      "(NodeOptions::cluster_exists)",
       founders, first.size(), members.voters.size());
 }
 

@@ -17,13 +17,13 @@ struct Arguments {
   std::string url;       ///< of the new node
   std::string role;      ///< of the new node; empty for the default
   std::string file;      ///< of a backup
-  std::string groups;    ///< a list such as 1-64,70
-  std::uint64_t replicas = 0;
   std::optional<std::uint64_t> entry;
   bool is_watching = false;
   bool waits_not = false;
   std::uint64_t limit = 20;  ///< of the unhealthy groups of each host
   bool is_local = false;     ///< a backup needs no quorum
+  std::string groups = {};   ///< a list such as 1-64,70
+  std::uint64_t replicas = 0;
 };
 
 /// The output of a command.

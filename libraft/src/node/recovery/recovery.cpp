@@ -258,15 +258,17 @@ Result<bool> Recovery::has_commands() {
 }
 
 void Recovery::refuse_second_cluster() {
-  const char* const advice =
-      "Its data are unchanged. Move them aside, and start the node with an empty storage and the setting that the "
-      "cluster exists (cluster_exists). After a recovery, a host with a placement deletes them by itself";
+  const char* const on_hosts = recovered_.state.identity.group == GroupId{}
+                                   ? ""
+                                   : ". After a recovery, a host with a placement deletes them by itself";
   failure_ = Failure{
       errc::identity_mismatch,
       fmt::format("this node belongs to a second cluster beside that of node {}: it was founded again on empty "
                   "storages, or the other one was recovered from it. This node may have acknowledged writes (its log "
-                  "ends with entry {}) that the other cluster does not have. {}",
-                  recovered_.metadata.rival.value, recovered_.state.last.index.value, advice)};
+                  "ends with entry {}) that the other cluster does not have. Its data are unchanged. Move them aside, "
+                  "and start the node with an empty storage and the setting that the cluster exists "
+                  "(NodeOptions::cluster_exists){}",
+                  recovered_.metadata.rival.value, recovered_.state.last.index.value, on_hosts)};
 }
 
 void Recovery::note_start() {
