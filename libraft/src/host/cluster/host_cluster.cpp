@@ -72,6 +72,8 @@ Outcome HostCluster::start() {
   if (const std::error_code error = channel_->start(*this))
     return failure_of(error, "the transport could not be started");
   placer_->start();
+  // Otherwise a recovery could take this host for one without a copy of the placement.
+  if (has_placement_data_) host_.wait_opened(setup.start_timeout);
   return {};
 }
 

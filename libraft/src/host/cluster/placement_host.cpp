@@ -7,6 +7,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace libraft::hosting {
@@ -44,7 +46,20 @@ Outcome PlacementHost::open_placement(placement::Opening opening, const NodeOpti
                                       std::unique_ptr<StateMachine> machine) {
   const threads::ThreadPool::Blocking blocking;
   const std::lock_guard lock(life_mutex_);
-  if (is_stopped_) return {};
+  Outcome outcome = is_stopped_ ? Outcome() : start_node(opening, options, std::move(machine));
+  const std::lock_guard node_lock(node_mutex_);
+  has_opened_ = true;
+  opened_.notify_all();
+  return outcome;
+}
+
+void PlacementHost::wait_opened(Duration timeout) {
+  std::unique_lock lock(node_mutex_);
+  opened_.wait_for(lock, std::min<Duration>(timeout, std::chrono::days(1)), [this] { return has_opened_; });
+}
+
+Outcome PlacementHost::start_node(placement::Opening opening, const NodeOptions& options,
+                                  std::unique_ptr<StateMachine> machine) {
   end_node(stop_at_once());
   local_.note_placement();
   Outcome failure;

@@ -7,6 +7,7 @@
 
 #include <libraft/raft_node.hpp>
 
+#include <condition_variable>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -26,6 +27,8 @@ class PlacementHost final : public placement::Host {
   [[nodiscard]] Result<bool> has_data();
   [[nodiscard]] const std::string& error_detail() const { return detail_; }
   void use(std::shared_ptr<routing::Channel> channel) { channel_ = std::move(channel); }
+  /// Waits until the first open_placement() has ended, but at most for `timeout`.
+  void wait_opened(Duration timeout);
   /// Stops the node for good.
   void stop(const StopOptions& options);
 
@@ -43,7 +46,9 @@ class PlacementHost final : public placement::Host {
   void log(LogLevel level, const std::string& line) override { local_.log(level, line); }
 
  private:
-  /// Call it with `life_mutex_`.
+  // Call these with `life_mutex_`.
+  [[nodiscard]] Outcome start_node(placement::Opening opening, const NodeOptions& options,
+                                   std::unique_ptr<StateMachine> machine);
   void end_node(const StopOptions& options);
 
   LocalGroups& local_;
@@ -53,6 +58,8 @@ class PlacementHost final : public placement::Host {
   bool is_stopped_ = false;
   std::mutex node_mutex_;
   std::unique_ptr<RaftNode> node_;  // changes under both
+  bool has_opened_ = false;         // by node_mutex_
+  std::condition_variable opened_;
 };
 
 }  // namespace libraft::hosting
