@@ -4,6 +4,7 @@
 #include "host/group_options.hpp"
 #include "storage/wal/wal_storage.hpp"
 
+#include <libraft/backup.hpp>
 #include <libraft/storage/recover_cluster.hpp>
 
 #include <fmt/format.h>
@@ -250,11 +251,50 @@ void SimulatedHost::prefer(GroupId group, NodeId leader) {
   });
 }
 
+std::chrono::system_clock::time_point SimulatedHost::wall_time() const {
+  return std::chrono::sys_days(std::chrono::year(2026) / 1 / 1) + stage_.heap.now().time_since_epoch();
+}
+
+void SimulatedHost::back_up(GroupId group, std::string& file) {
+  const auto save = [&file](std::error_code error, libraft::Backup backup) {
+    std::string bytes(error ? 0 : backup.info().size, '\0');
+    for (std::span<char> rest(bytes); !rest.empty();) {
+      const libraft::Result<std::size_t> count = backup.read(rest);
+      if (!count || *count == 0) return;
+      rest = rest.subspan(*count);
+    }
+    if (file.empty()) file = std::move(bytes);
+  };
+  visit(group, [&save](libraft::node::Node& node) {
+    node.backup({}, libraft::detail::make_completion<std::error_code, libraft::Backup>(save));
+  });
+}
+
+void SimulatedHost::restore_if_due(GroupId group, const std::string& backup) {
+  const auto is_due = [&](const placement::ClusterMap& map) {
+    const placement::GroupEntry* const entry = map.find(group);
+    return entry != nullptr && entry->state == placement::GroupEntry::State::restoring && entry->members.has(setup.id);
+  };
+  if (!placer_ || is_retired_ || !placer_->map().read(is_due)) return;
+  if (const auto own = status(group)) {
+    if (own->state < libraft::NodeState::running || own->log_last != libraft::LogId{}) return;
+    slot(group).end();  // a crash has cut the restore short
+  }
+  stage_.trace(fmt::format("host {} restores group {}", setup.id.value, group.value));
+  kit::FaultFileSystem elsewhere;
+  elsewhere.put("/backup", backup);
+  founded_.insert(group);
+  erase(group);
+  const libraft::RestoredNode node{
+      {setup.cluster, group, setup.id, {draw()}}, stage_.addresses.at(setup.id), wall_time()};
+  const auto file = elsewhere.open("/backup", libraft::OpenMode::read).value();
+  if (libraft::restore_backup(*file, *storage(group), node)) start_replica(group, true, nullptr);
+}
+
 Outcome SimulatedHost::recover(GroupId group) {
   stage_.trace(fmt::format("host {} recovers group {}", setup.id.value, group.value));
   kit::FaultFileSystem spare;
-  const auto now = std::chrono::sys_days(std::chrono::year(2026) / 1 / 1) + stage_.heap.now().time_since_epoch();
-  const libraft::RecoveredCluster cluster{setup.cluster, {draw()}, stage_.addresses.at(setup.id), true, now};
+  const libraft::RecoveredCluster cluster{setup.cluster, {draw()}, stage_.addresses.at(setup.id), true, wall_time()};
   std::string reason;
   if (const auto error = libraft::recover_cluster(*storage(group), *wal_in(spare, group), cluster, &reason)) {
     return libraft::Failure{error, reason};

@@ -60,6 +60,10 @@ class SimulatedHost final : private placement::Host, private libraft::routing::C
   void create_by_hand(GroupId group) { start_replica(group, false, nullptr); }
   /// Replaces the log of a group by a recovery from it. The host must be down, except for the placement group.
   [[nodiscard]] Outcome recover(GroupId group);
+  /// Begins a backup of a group, whose bytes go to `file` unless it fails.
+  void back_up(GroupId group, std::string& file);
+  /// Does what Placement::restore does for one group, if the map has reserved it for this host.
+  void restore_if_due(GroupId group, const std::string& backup);
 
   [[nodiscard]] Image image() const { return {disk.files().image(), founded_}; }
   void restore(const Image& image);
@@ -115,6 +119,7 @@ class SimulatedHost final : private placement::Host, private libraft::routing::C
   [[nodiscard]] std::unique_ptr<libraft::Storage> storage(GroupId group);
   [[nodiscard]] bool has_log(GroupId group);
   void erase(GroupId group);
+  [[nodiscard]] std::chrono::system_clock::time_point wall_time() const;
   [[nodiscard]] std::uint64_t draw() { return random_.draw() | 1; }
 
   Stage& stage_;

@@ -18,14 +18,15 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::uint64_t kGroups = 6;
+constexpr GroupId kRestoredGroup{kGroups + 1};
 constexpr Duration kTick = 50ms;
 constexpr int kTicks = 240;
 constexpr Duration kPatience = 60s;
 /// A leader may distrust the preferred one for 192 election timeouts.
 constexpr Duration kHandoverPatience = 90s;
 
-/// Each trial has one of these, because a group of three survives the loss of only one disk.
-enum class Event { none, upgrade, wiped_founder, lost_disk, swapped_disk, older_disk, new_address, disaster };
+/// Each trial has only one of these, because a group of three survives the loss of only one disk.
+enum class Event { restore, upgrade, wiped_founder, lost_disk, swapped_disk, older_disk, new_address, disaster };
 constexpr std::uint64_t kEvents = 8;
 
 class Trial {
@@ -47,6 +48,7 @@ class Trial {
       if (random_.below(fault_pause) == 0) inject_fault();
       if (random_.below(10) == 0) end_fault();
       if (random_.below(8) == 0) operate();
+      if (event_ == Event::restore && tick >= first_step_at && tick % 4 == 0) advance_restore();
       serve_clients();
       cluster_.run_for(kTick);
     }
@@ -160,10 +162,15 @@ class Trial {
     if (victim_ == NodeId{}) victim_ = any_started();
     SimulatedHost& host = cluster_.host(victim_);
     if (event_ == Event::disaster && is_second) suffer_disaster();
-    if (event_ == Event::none || event_ == Event::upgrade || event_ == Event::disaster) return true;
+    if (event_ == Event::restore || event_ == Event::upgrade || event_ == Event::disaster) return true;
     const bool keeps_image = event_ == Event::swapped_disk || event_ == Event::older_disk;
     if (!is_second && !keeps_image) return true;
     const bool loses_data = event_ != Event::new_address && (is_second || event_ == Event::swapped_disk);
+    // A rollback is recognized only if the other members have seen a later start of the disk.
+    if (event_ == Event::older_disk && is_second) {
+      heal();
+      cluster_.run_for(3s);
+    }
     if (loses_data && !may_lose_disk()) return false;
     host.crash();
     cluster_.stage.trace(fmt::format("event {} on host {}", static_cast<int>(event_), victim_.value));
@@ -257,6 +264,30 @@ class Trial {
     }
   }
 
+  /// Restores a backup of group 1 as another group. The operator tries any host, and all but one refuse.
+  void advance_restore() {
+    SimulatedHost& host = cluster_.host(any_started());
+    if (backup_.empty()) return host.back_up({1}, backup_);
+    ledger().expect_recovery(kRestoredGroup, {});
+    host.restore_if_due(kRestoredGroup, backup_);
+    ask(host, placement::Reserve{{{kRestoredGroup, 1}}, kFactor, host.setup.id});
+  }
+
+  void complete_restore() {
+    const auto has_leader = [](const SimulatedHost& host) {
+      return host.status(kRestoredGroup).value_or(libraft::Status()).leader.has_value();
+    };
+    for (Duration waited{}; std::none_of(cluster_.hosts.begin(), cluster_.hosts.end(), has_leader); waited += kTick) {
+      if (waited >= kPatience) return ledger().fail("iM5", "the restore does not end");
+      advance_restore();
+      cluster_.run_for(kTick);
+    }
+    wanted_.insert(kRestoredGroup);
+    // The routers of a real restore are new, and so have no session in the backup.
+    for (const NodeId id : started_) cluster_.host(id).crash();
+    heal();
+  }
+
   void serve_clients() {
     SimulatedHost& host = cluster_.host(any_started());
     if (host.router() != nullptr) cluster_.ask(host, any_group(), random_.below(3) == 0, [](auto) {});
@@ -291,6 +322,7 @@ class Trial {
     for (const NodeId id : added_) {
       if (!removed_.contains(id) && !complete(addition_of(id))) ledger().fail("iM5", "a host is refused");
     }
+    if (event_ == Event::restore && complete(placement::Create{{{1}}, kFactor})) complete_restore();
     for (const NodeId id : removed_) complete(placement::Remove{id});
     if (!complete(placement::Create{{wanted_.begin(), wanted_.end()}, kFactor}))
       ledger().fail("iM5", "a group is refused");
@@ -369,6 +401,7 @@ class Trial {
   kit::RandomStream random_;
   const Event event_;
   const std::uint64_t founders_;
+  std::string backup_;  // outlives the hosts
   Cluster cluster_;
   std::set<NodeId> started_;
   std::set<NodeId> old_;   // run the old release

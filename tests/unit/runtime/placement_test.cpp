@@ -69,6 +69,24 @@ TEST_CASE_METHOD(HostCluster, "hosts route the requests of groups that were crea
   CHECK(running[3]->placement().rebalance() == errc::stopped);
 }
 
+TEST_CASE_METHOD(HostCluster, "the placement follows changes that are made by hand") {
+  start_all();
+  Placement& placement = running[1]->placement();
+  REQUIRE(!placement.create_groups({{1}}, {.replicas = 1}));
+  const auto voters = [&placement] { return placement.status().groups.at(0).voters; };
+  const Peer old_peer = peers.at(voters().at(0).value - 1);
+  const Peer new_peer = peers.at(old_peer.id.value % 3);
+  GroupHost& old_host = *running[old_peer.id.value];
+  GroupHost& new_host = *running[new_peer.id.value];
+  CHECK(routed_count(old_host, 1) == "1");
+
+  REQUIRE(!new_host.create({{1}}, {.groups_exist = true}));
+  REQUIRE(!old_host.group({1})->change_membership({{new_peer}, {}}));
+  CHECK(comes_true([&] { return voters() == std::vector{new_peer.id} && !old_host.group({1}); }));
+  CHECK(!old_host.remove({{1}}));
+  CHECK(routed_count(old_host, 1) == "2");
+}
+
 TEST_CASE_METHOD(HostCluster, "a host whose log has lost both marks keeps it aside, and gets its groups back") {
   start_all();
   REQUIRE(!running[1]->placement().create_groups(range(1, 3)));
