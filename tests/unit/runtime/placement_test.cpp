@@ -69,6 +69,23 @@ TEST_CASE_METHOD(HostCluster, "hosts route the requests of groups that were crea
   CHECK(running[3]->placement().rebalance() == errc::stopped);
 }
 
+TEST_CASE_METHOD(HostCluster, "a host reaches the only replica of a group through a third host") {
+  asio::ip::tcp::socket refusing(context, {asio::ip::address_v4::loopback(), 0});
+  for (const Peer& peer : peers) {
+    HostSetup setup = setup_of(peer.id.value);
+    setup.adjust = [first = peers[0]](NodeOptions& options) { options.bootstrap.emplace().voters = {first}; };
+    if (peer.id == NodeId{3})
+      setup.members[0].address = "127.0.0.1:" + std::to_string(refusing.local_endpoint().port());
+    start(std::move(setup));
+  }
+  REQUIRE(!running[1]->create({{1}}));
+  CHECK(count_up(*running[1], 1) == "1");
+  SubmitOptions options;
+  options.timeout = std::chrono::seconds(30);
+  REQUIRE(reply_of(running[3]->submit({1}, Bytes("up"), options)) == "2");
+  CHECK(reply_of(running[3]->query({1}, "")) == "2");
+}
+
 TEST_CASE_METHOD(HostCluster, "the placement follows changes that are made by hand") {
   start_all();
   Placement& placement = running[1]->placement();
