@@ -36,6 +36,11 @@ bool is_superseded(const Status& status, const GroupEntry& entry) {
   return status.failure && status.failure->error == errc::identity_mismatch && base::is_bumped(entry.seen_at);
 }
 
+/// Returns true if a full volume has kept the node from starting. A running node waits for space by itself.
+bool has_lacked_space(const Status& status) {
+  return status.failure && status.failure->error == errc::no_space && status.log_last == LogId{};
+}
+
 ReportGroup report_of(const Status& status, LogIndex commit, LogIndex revision = {}) {
   const Configuration& members = status.configuration;
   return {status.identity.group, members.voters, members.learners, members.founder, commit, revision};
@@ -50,6 +55,7 @@ class Agent::Round {
         map_(map),
         local_(local),
         self_(agent.self_.host),
+        may_restart_(local.now >= agent.restart_at_),
         orphaned_before_(std::exchange(agent.orphaned_since_, {})),
         moves_before_(std::exchange(agent.moves_, {})),
         preferences_before_(std::exchange(agent.preferences_, {})) {}
@@ -94,6 +100,10 @@ class Agent::Round {
     if (entry->state == State::deleted || is_superseded(status, *entry) || is_stray ||
         (is_leaver && !is_newer_member(status, *entry))) {
       return steps_.removals.push_back({group, is_leaver ? entry->revision : LogIndex{}, self_});
+    }
+    if (has_lacked_space(status) && may_restart_) {
+      agent_.restart_at_ = local_.now + agent_.patience_;
+      return look_at_absent(group, *entry);
     }
     if (status.state != NodeState::running) return;
     prefer(group, status, entry->leader);
@@ -189,6 +199,7 @@ class Agent::Round {
   const ClusterMap& map_;
   const Local& local_;
   const NodeId self_;
+  const bool may_restart_;
   const std::map<GroupId, TimePoint> orphaned_before_;
   const std::map<GroupId, Move> moves_before_;
   const std::map<GroupId, std::pair<Incarnation, NodeId>> preferences_before_;

@@ -52,7 +52,8 @@ class LIBRAFT_EXPORT Agent {
     TimePoint now;
   };
 
-  /// A replica that the map does not list is deleted when it has heard of no leader for `patience`.
+  /// A replica that the map does not list is deleted when it has heard of no leader for `patience`. One that could
+  /// not start on a full volume starts again at that interval.
   Agent(JoinHost self, Duration patience) : self_(std::move(self)), patience_(patience) {}
 
   /// `map` has all commands that were committed when the last round ended. The statuses are newer still.
@@ -71,6 +72,7 @@ class LIBRAFT_EXPORT Agent {
 
   const JoinHost self_;
   const Duration patience_;
+  TimePoint restart_at_ = TimePoint::min();
   std::map<GroupId, TimePoint> orphaned_since_;
   std::map<GroupId, Move> moves_;
   std::map<GroupId, std::pair<Incarnation, NodeId>> preferences_;  // that the running nodes have

@@ -1,0 +1,86 @@
+// The agent of host 1, without nodes: the test supplies the status of its replica of group 1.
+#include "placement/agent.hpp"
+
+#include "support/catch.hpp"
+
+#include <libraft/error.hpp>
+
+#include <array>
+#include <chrono>
+
+namespace libraft::placement {
+namespace {
+
+constexpr std::chrono::seconds kAgentPatience{20};
+
+struct OneReplica {
+  OneReplica() {
+    entry.state = GroupEntry::State::running;
+    entry.members = {{{1}, {2}, {3}}};
+    entry.founder = replica.configuration.founder = {7};
+    entry.seen_at = {10};
+    entry.revision = {1};
+    replica.identity.group = {1};
+    replica.identity.node = {1};
+    replica.state = NodeState::running;
+    replica.term = {2};
+    replica.commit = {5};
+    replica.log_last = {{5}, {2}};
+    for (const NodeId id : entry.members.voters) replica.configuration.voters.push_back({id, "host"});
+  }
+
+  Steps round(Duration later = {}) {
+    now += later;
+    const std::array groups{GroupId{1}};
+    return agent.decide(map, {groups, [this](GroupId) { return replica; }, [](GroupId) { return false; }, now});
+  }
+
+  Agent agent{JoinHost{{1}, {}, 10}, kAgentPatience};
+  ClusterMap map;
+  GroupEntry& entry = map.groups[{1}];
+  Status replica;
+  TimePoint now;
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(OneReplica, "a leader confirms its term for each target before it changes the members") {
+  replica.role = Role::leader;
+  entry.target = {{{1}, {2}, {4}}};
+  const auto confirms_first = [this] {
+    const Steps before = round();
+    agent.on_confirmed({1});
+    const Steps after = round();
+    return before.changes.empty() && before.confirmations.size() == 1 && after.changes.size() == 1;
+  };
+  CHECK(confirms_first());
+  entry.revision = {2};
+  CHECK(confirms_first());
+  replica.term = {4};
+  CHECK(confirms_first());
+}
+
+TEST_CASE_METHOD(OneReplica, "a host deletes a replica from an older disk when no leader has claimed it for long") {
+  entry.members = {{{2}, {3}, {4}}};
+  CHECK(round().removals.empty());
+  replica.leader = NodeId{2};
+  CHECK(round(kAgentPatience).removals.empty());
+  replica.leader.reset();
+  CHECK(round(kAgentPatience).removals.empty());
+  CHECK(round(kAgentPatience).removals.size() == 1);
+  replica.log_last.index = entry.seen_at;  // it may know more than the map
+  CHECK(round(kAgentPatience).removals.empty());
+}
+
+TEST_CASE_METHOD(OneReplica, "a replica that could not start on a full volume starts again at intervals") {
+  replica.state = NodeState::failed;
+  replica.log_last = {};
+  replica.failure = Failure{errc::no_space, "the storage could not be formatted"};
+  CHECK(round().creations.size() == 1);
+  CHECK(round(kAgentPatience / 2).creations.empty());
+  CHECK(round(kAgentPatience / 2).creations.size() == 1);
+  replica.failure = Failure{errc::io_error, "the storage could not be formatted"};
+  CHECK(round(kAgentPatience).creations.empty());
+}
+
+}  // namespace libraft::placement
