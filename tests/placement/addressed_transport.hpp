@@ -1,8 +1,11 @@
 // AddressedTransport: lets a simulated endpoint reach a host only at the address that the host has now.
 #pragma once
 
+#include "routing/host_rpc.hpp"
+
 #include <libraft/transport.hpp>
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <span>
@@ -16,8 +19,9 @@ class AddressedTransport final : public libraft::Transport, private libraft::Mes
  public:
   using Addresses = std::map<libraft::NodeId, std::string>;
 
-  AddressedTransport(std::unique_ptr<Transport> endpoint, const Addresses& present)
-      : endpoint_(std::move(endpoint)), present_(present) {}
+  /// `repeats` says whether to send a message of a group twice. Calls between hosts rely on TCP, which never does that.
+  AddressedTransport(std::unique_ptr<Transport> endpoint, const Addresses& present, std::function<bool()> repeats)
+      : endpoint_(std::move(endpoint)), present_(present), repeats_(std::move(repeats)) {}
 
   [[nodiscard]] libraft::TransportLimits limits() const override { return {}; }
   [[nodiscard]] std::uint32_t newest_cluster_version() const override { return libraft::kNewestClusterVersion; }
@@ -37,7 +41,12 @@ class AddressedTransport final : public libraft::Transport, private libraft::Mes
   }
   void send(std::span<libraft::Message> messages) override {
     for (libraft::Message& message : messages) {
-      if (!libraft::is_request(message.body) || finds(message.route.to)) endpoint_->send({&message, 1});
+      if (libraft::is_request(message.body) && !finds(message.route.to)) continue;
+      if (!libraft::host_rpc::is_carrier(message) && repeats_()) {
+        libraft::Message copy = message;
+        endpoint_->send({&copy, 1});
+      }
+      endpoint_->send({&message, 1});
     }
   }
   void stop() noexcept override { endpoint_->stop(); }
@@ -53,6 +62,7 @@ class AddressedTransport final : public libraft::Transport, private libraft::Mes
 
   const std::unique_ptr<Transport> endpoint_;
   const Addresses& present_;
+  const std::function<bool()> repeats_;
   Addresses known_;
   MessageSink* sink_ = nullptr;
 };

@@ -36,7 +36,7 @@ bool Cluster::run_until(const std::function<bool()>& condition, Duration limit) 
     if (stage.heap.next_time() > end) break;
     stage.heap.run_next();
     for (SimulatedHost& each : hosts) {
-      if (each.disk.has_lost_power()) each.crash();
+      if (each.folder().disk.has_lost_power()) each.crash();
     }
   }
   stage.heap.move_to(end);

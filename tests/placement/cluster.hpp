@@ -12,6 +12,9 @@
 
 namespace placement_test {
 
+/// The operator creates the groups from 1 to this one.
+inline constexpr std::uint64_t kGroups = 6;
+
 class Cluster {
  public:
   static constexpr std::uint64_t kHosts = 6;

@@ -2,13 +2,12 @@
 
 #include "base/index_bump.hpp"
 #include "host/group_options.hpp"
-#include "storage/wal/wal_storage.hpp"
 
 #include <libraft/backup.hpp>
-#include <libraft/storage/recover_cluster.hpp>
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -37,19 +36,12 @@ class Tracer final : public libraft::Logger {
   const std::string prefix_;
 };
 
-std::string folder_of(GroupId group) {
-  return fmt::format("/group-{}", group.value);
-}
-
-std::unique_ptr<libraft::Storage> wal_in(libraft::FileSystem& files, GroupId group) {
-  return libraft::storage::wal::storage_in({kit::with_quota_tracker(files), folder_of(group)}, {.segment_bytes = 8192});
-}
-
 void shorten_times(libraft::NodeOptions& options) {
   options.core.heartbeat_interval = 100ms;
   options.core.election_timeout = 400ms;
   options.core.snapshot_after_bytes = 1024;
   options.core.trailing_entries = 5;
+  options.scrub_pause = 4s;
 }
 
 }  // namespace
@@ -65,7 +57,11 @@ SimulatedHost::Slot::Slot(Slot& machine, GroupId id)
     : host(machine.host), group(id), runtime(machine.runtime, *this, host.draw(), kWorkDelayMax) {}
 
 void SimulatedHost::Slot::on_protocol_ran(NodeId /*host*/) {
-  const libraft::Core* const core = node && group != kPlacementGroup ? node->core() : nullptr;
+  host.folder_.log.poll();
+  if (!node || group == kPlacementGroup) return;
+  host.budget_.note(group, node->permits_held());
+  if (!host.budget_.excess().empty()) host.stage_.ledger.fail("iB7", host.budget_.excess());
+  const libraft::Core* const core = node->core();
   if (core == nullptr || core->configuration().at.index > core->status().commit) return;
   host.stage_.ledger.on_committed(group, core->status().commit, core->configuration().value);
 }
@@ -77,11 +73,18 @@ void SimulatedHost::Slot::end() {
 }
 
 SimulatedHost::SimulatedHost(Stage& stage, NodeId id)
-    : disk(stage.seed, id),
-      stage_(stage),
+    : stage_(stage),
       random_(stage.seed, 100, id.value),
       machine_(*this, id),
-      routing_(machine_, {}) {
+      routing_(machine_, {}),
+      folder_(machine_.runtime, stage.seed, id,
+              [this](GroupId group) {
+                visit(group, [](libraft::node::Node& node) {
+                  node.snapshot(10s, libraft::detail::make_completion<std::error_code, libraft::LogId>(
+                                         [](std::error_code, libraft::LogId) {}));
+                });
+              }),
+      budget_(stage.seed, id) {
   setup.id = id;
   setup.adjust = [](libraft::NodeOptions& options) {
     shorten_times(options);
@@ -96,11 +99,14 @@ void SimulatedHost::start(bool is_old) {
   stage_.trace(fmt::format("host {} starts", setup.id.value));
   is_old_ = is_old;
   is_retired_ = false;
-  disk.begin_life();
-  const bool has_placement = has_log(kPlacementGroup);
-  for (GroupId group{1}; group.value <= kGroupIdMax; ++group.value) {
-    if (has_log(group)) start_replica(group, has_placement, nullptr);
+  budget_.forget_nodes();
+  if (const Outcome failure = folder_.open()) {
+    stage_.trace(failure->reason);
+    if (!folder_.disk.may_refuse_writes()) stage_.ledger.fail("iM5", "a host does not start: " + failure->reason);
+    return crash();
   }
+  const bool has_placement = folder_.has_placement();
+  for (const GroupId group : folder_.groups()) start_replica(group, has_placement, nullptr);
   if (!is_old) start_placement(has_placement);
 }
 
@@ -129,7 +135,7 @@ void SimulatedHost::start_placement(bool has_data) {
 void SimulatedHost::crash(kit::Unsynced unsynced) {
   if (!std::exchange(is_up_, false)) return;
   stage_.trace(fmt::format("host {} crashes", setup.id.value));
-  disk.files().power_off();
+  folder_.disk.files().power_off();
   for (auto& [group, each] : slots_) each.end();
   if (channel_) channel_->stop();
   router_.reset();
@@ -137,12 +143,14 @@ void SimulatedHost::crash(kit::Unsynced unsynced) {
   channel_.reset();
   routing_.end();
   machine_.end();
-  static_cast<void>(disk.crash(unsynced));
+  folder_.crash(unsynced);
 }
 
-void SimulatedHost::restore(const Image& image) {
-  disk.files().restore(image.files);
-  founded_ = image.founded;
+void SimulatedHost::hang_state_machines_until(libraft::TimePoint time) {
+  machine_.runtime.hang_until(time);
+  for (auto& [group, each] : slots_) {
+    if (random_.below(2) == 0) each.runtime.hang_until(time);
+  }
 }
 
 void SimulatedHost::on_rpc(const libraft::Routing& route, bool is_request, libraft::host_rpc::Body&& body) {
@@ -163,30 +171,22 @@ SimulatedHost::Slot& SimulatedHost::slot(GroupId group) {
 }
 
 std::unique_ptr<libraft::Transport> SimulatedHost::transport(GroupId group) {
-  return std::make_unique<AddressedTransport>(stage_.endpoints->transport(setup.id, group), stage_.addresses);
+  return std::make_unique<AddressedTransport>(stage_.endpoints->transport(setup.id, group), stage_.addresses,
+                                              [this] { return random_.chance(stage_.duplication_ppm); });
 }
 
-std::unique_ptr<libraft::Storage> SimulatedHost::storage(GroupId group) {
-  return wal_in(disk.files(), group);
-}
-
-bool SimulatedHost::has_log(GroupId group) {
-  const auto exists = disk.files().exists(folder_of(group));
-  if (!exists || !*exists) return false;
-  const auto state = storage(group)->open();
-  return !state || state->has_value();
-}
-
-void SimulatedHost::erase(GroupId group) {
-  if (disk.files().power_is_off()) return;
-  for (const std::string& path : disk.files().paths()) {
-    if (path.starts_with(folder_of(group) + '/')) disk.files().erase(path);
-  }
+/// Ends a node while the host goes on.
+void SimulatedHost::drop(GroupId group) {
+  folder_.log.finish_writes();
+  slot(group).end();
+  if (group != kPlacementGroup) budget_.note(group, {});
 }
 
 void SimulatedHost::start_replica(GroupId group, bool is_trusted, const placement::NewReplica* placed) {
-  start_node(libraft::hosting::options_of(group, setup, {founded_.contains(group), is_trusted, placed}).node,
-             {transport(group), storage(group), stage_.ledger.machine(group), nullptr, nullptr});
+  const libraft::Result<bool> is_founded = folder_.founded.contains(group);
+  if (!is_founded) return;  // the power has failed
+  start_node(libraft::hosting::options_of(group, setup, {*is_founded, is_trusted, placed}).node,
+             {transport(group), folder_.storage(group), stage_.ledger.machine(group), nullptr, nullptr});
   if (is_trusted) slot(group).node->follow_placement({});
 }
 
@@ -198,6 +198,7 @@ void SimulatedHost::start_node(const libraft::NodeOptions& options, libraft::Com
   Slot& own = slot(options.group);
   own.node = std::make_unique<libraft::node::Node>(options, std::move(components), own.runtime,
                                                    libraft::node::Randomness{draw(), {draw()}});
+  if (options.group != kPlacementGroup) own.node->share_budget(budget_.shared(), budget_.space());
   if (is_old_) own.node->act_as_release(kOldClusterVersion);
   own.node->start(libraft::detail::make_completion<std::error_code>([](std::error_code) {}));
 }
@@ -226,21 +227,28 @@ std::vector<GroupId> SimulatedHost::groups() {
 Outcome SimulatedHost::create(std::span<const placement::NewReplica> replicas) {
   for (const placement::NewReplica& replica : replicas) {
     stage_.trace(fmt::format("host {} creates group {}", setup.id.value, replica.group.value));
-    if (replica.founders.empty()) founded_.insert(replica.group);
-    start_replica(replica.group, true, &replica);
+    if (const auto error = replica.founders.empty() ? folder_.founded.add({&replica.group, 1}) : std::error_code{})
+      return libraft::Failure{error, "a group could not be noted"};
+    if (const auto own = status(replica.group); own && own->state > libraft::NodeState::running) drop(replica.group);
+    if (!slot(replica.group).node) start_replica(replica.group, true, &replica);
   }
   return {};
 }
 
 Outcome SimulatedHost::remove(std::vector<GroupId>& groups) {
-  for (const GroupId group : groups) {
+  for (const GroupId group : std::exchange(groups, {})) {
     stage_.trace(fmt::format("host {} deletes group {}", setup.id.value, group.value));
-    if (const auto own = status(group)) {
+    const auto own = status(group);
+    const std::vector<GroupId> stored = folder_.groups();
+    std::error_code error;
+    if (own || std::binary_search(stored.begin(), stored.end(), group)) error = folder_.founded.add({&group, 1});
+    if (!error && own) {
       stage_.ledger.on_replica_deleted(group, setup.id, libraft::base::is_bumped(own->log_last.index));
-      founded_.insert(group);
+      drop(group);
     }
-    slot(group).end();
-    erase(group);
+    if (!error) error = folder_.erase(group);
+    if (error) return libraft::Failure{error, "a group could not be deleted: " + error.message()};
+    groups.push_back(group);
   }
   return {};
 }
@@ -278,39 +286,40 @@ void SimulatedHost::restore_if_due(GroupId group, const std::string& backup) {
   if (!placer_ || is_retired_ || !placer_->map().read(is_due)) return;
   if (const auto own = status(group)) {
     if (own->state < libraft::NodeState::running || own->log_last != libraft::LogId{}) return;
-    slot(group).end();  // a crash has cut the restore short
+    drop(group);  // a crash has cut the restore short
   }
   stage_.trace(fmt::format("host {} restores group {}", setup.id.value, group.value));
   kit::FaultFileSystem elsewhere;
   elsewhere.put("/backup", backup);
-  founded_.insert(group);
-  erase(group);
+  if (folder_.founded.add({&group, 1}) || folder_.erase(group)) return;
   const libraft::RestoredNode node{
       {setup.cluster, group, setup.id, {draw()}}, stage_.addresses.at(setup.id), wall_time()};
   const auto file = elsewhere.open("/backup", libraft::OpenMode::read).value();
-  if (libraft::restore_backup(*file, *storage(group), node)) start_replica(group, true, nullptr);
+  if (libraft::restore_backup(*file, *folder_.storage(group), node)) start_replica(group, true, nullptr);
+}
+
+libraft::RecoveredCluster SimulatedHost::recovered_cluster() {
+  return {setup.cluster, {draw()}, stage_.addresses.at(setup.id), true, wall_time()};
 }
 
 Outcome SimulatedHost::recover(GroupId group) {
   stage_.trace(fmt::format("host {} recovers group {}", setup.id.value, group.value));
-  kit::FaultFileSystem spare;
-  const libraft::RecoveredCluster cluster{setup.cluster, {draw()}, stage_.addresses.at(setup.id), true, wall_time()};
-  std::string reason;
-  if (const auto error = libraft::recover_cluster(*storage(group), *wal_in(spare, group), cluster, &reason)) {
-    return libraft::Failure{error, reason};
-  }
-  erase(group);
-  for (const std::string& path : spare.paths()) disk.files().put(path, spare.contents(path).value_or(""));
-  founded_.insert(group);
+  drop(group);
+  if (const auto error = folder_.founded.add({&group, 1})) return libraft::Failure{error, "a group could not be noted"};
+  if (Outcome failure = folder_.recover(group, recovered_cluster())) return failure;
+  start_replica(group, true, nullptr);
   return {};
 }
 
 Outcome SimulatedHost::open_placement(placement::Opening opening, const libraft::NodeOptions& options,
                                       std::unique_ptr<libraft::StateMachine> machine) {
-  slot(kPlacementGroup).end();
-  if (opening == placement::Opening::discard) erase(kPlacementGroup);
-  if (Outcome failure = opening == placement::Opening::recover ? recover(kPlacementGroup) : Outcome()) return failure;
-  start_node(options, {libraft::routing::Channel::placement_transport(channel_), storage(kPlacementGroup),
+  drop(kPlacementGroup);
+  if (const auto error = opening == placement::Opening::discard ? folder_.erase(kPlacementGroup) : std::error_code{})
+    return libraft::Failure{error, "the placement group could not be deleted"};
+  if (opening == placement::Opening::recover) {
+    if (Outcome failure = folder_.recover(kPlacementGroup, recovered_cluster())) return failure;
+  }
+  start_node(options, {libraft::routing::Channel::placement_transport(channel_), folder_.storage(kPlacementGroup),
                        std::move(machine), nullptr, nullptr});
   slot(kPlacementGroup).node->follow_placement({});
   return {};
@@ -322,7 +331,7 @@ void SimulatedHost::retire() {
     if (each.node && group != kPlacementGroup) {
       stage_.ledger.on_replica_deleted(group, setup.id, libraft::base::is_bumped(each.node->status().log_last.index));
     }
-    each.end();
+    drop(group);
   }
 }
 

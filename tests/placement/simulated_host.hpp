@@ -2,10 +2,11 @@
 #pragma once
 
 #include "placement/addressed_transport.hpp"
+#include "placement/host_folder.hpp"
 #include "placement/ledger.hpp"
 #include "placement/placer.hpp"
 #include "routing/router.hpp"
-#include "simulation/simulated_disk.hpp"
+#include "simulation/simulated_budget.hpp"
 #include "simulation/simulated_endpoints.hpp"
 
 #include <libraft/group_host.hpp>
@@ -15,17 +16,14 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <vector>
 
 namespace placement_test {
 
-namespace kit = libraft::testkit;
 namespace placement = libraft::placement;
 using libraft::Duration;
-using Outcome = std::optional<libraft::Failure>;
 
 /// What the hosts of one simulation share.
 struct Stage {
@@ -35,38 +33,32 @@ struct Stage {
   Ledger ledger = {};
   AddressedTransport::Addresses addresses = {};
   kit::SimulatedEndpoints* endpoints = nullptr;
+  std::uint32_t duplication_ppm = 0;
 
   void trace(const std::string& line) const;
 };
 
-/// Each group has a log of its own, which the host deletes at one stroke. `raft_sim --hosts` has the shared log.
+/// Takes the place of LocalGroups and HostCluster, which need threads.
 class SimulatedHost final : private placement::Host, private libraft::routing::Channel::Listener {
  public:
-  /// All that a host keeps over a crash.
-  struct Image {
-    kit::DiskImage files;
-    std::set<GroupId> founded;
-  };
-
   SimulatedHost(Stage& stage, NodeId id);
   SimulatedHost(const SimulatedHost&) = delete;
   SimulatedHost& operator=(const SimulatedHost&) = delete;
   virtual ~SimulatedHost() { crash(); }
 
-  /// Uses `setup`. With `is_old`, it acts as release 0.10.0, which has neither a router nor a placer.
+  /// Uses `setup`. With `is_old`, it acts as release 0.10.0, which has neither a router nor a placer. The host
+  /// stays down if its log cannot be opened.
   void start(bool is_old = false);
   void crash(kit::Unsynced unsynced = kit::Unsynced::drawn);
   /// Starts a group as GroupHost::create does.
   void create_by_hand(GroupId group) { start_replica(group, false, nullptr); }
-  /// Replaces the log of a group by a recovery from it. The host must be down, except for the placement group.
+  /// Does what Placement::recover_groups does for a group of a user.
   [[nodiscard]] Outcome recover(GroupId group);
+  void hang_state_machines_until(libraft::TimePoint time);
   /// Begins a backup of a group, whose bytes go to `file` unless it fails.
   void back_up(GroupId group, std::string& file);
   /// Does what Placement::restore does for one group, if the map has reserved it for this host.
   void restore_if_due(GroupId group, const std::string& backup);
-
-  [[nodiscard]] Image image() const { return {disk.files().image(), founded_}; }
-  void restore(const Image& image);
 
   [[nodiscard]] bool is_up() const { return is_up_; }
   [[nodiscard]] bool is_retired() const { return is_retired_; }
@@ -77,8 +69,9 @@ class SimulatedHost final : private placement::Host, private libraft::routing::C
   [[nodiscard]] std::vector<GroupId> groups() override;
   [[nodiscard]] kit::SimulatedRuntime& machine() { return machine_.runtime; }
 
+  [[nodiscard]] HostFolder& folder() { return folder_; }
+
   libraft::HostSetup setup;
-  kit::SimulatedDisk disk;
 
  private:
   /// Lasts as long as the simulation, because events refer to it.
@@ -89,7 +82,7 @@ class SimulatedHost final : private placement::Host, private libraft::routing::C
     Slot& operator=(const Slot&) = delete;
     virtual ~Slot() = default;
     void on_protocol_ran(NodeId /*host*/) override;
-    void on_lane_ran(NodeId /*host*/) override {}
+    void on_lane_ran(NodeId /*host*/) override { host.folder_.log.poll(); }
     void end();
 
     SimulatedHost& host;
@@ -116,9 +109,8 @@ class SimulatedHost final : private placement::Host, private libraft::routing::C
   void start_placement(bool has_data);
   [[nodiscard]] Slot& slot(GroupId group);
   [[nodiscard]] std::unique_ptr<libraft::Transport> transport(GroupId group);
-  [[nodiscard]] std::unique_ptr<libraft::Storage> storage(GroupId group);
-  [[nodiscard]] bool has_log(GroupId group);
-  void erase(GroupId group);
+  void drop(GroupId group);
+  [[nodiscard]] libraft::RecoveredCluster recovered_cluster();
   [[nodiscard]] std::chrono::system_clock::time_point wall_time() const;
   [[nodiscard]] std::uint64_t draw() { return random_.draw() | 1; }
 
@@ -126,8 +118,9 @@ class SimulatedHost final : private placement::Host, private libraft::routing::C
   kit::RandomStream random_;
   Slot machine_;  // runs the placer
   Slot routing_;
+  HostFolder folder_;
+  kit::SimulatedBudget budget_;
   std::map<GroupId, Slot> slots_;
-  std::set<GroupId> founded_;
   std::shared_ptr<libraft::routing::Channel> channel_;
   std::unique_ptr<placement::Placer> placer_;
   std::unique_ptr<libraft::routing::Router> router_;

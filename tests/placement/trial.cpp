@@ -1,7 +1,7 @@
 #include "placement/trial.hpp"
 
-#include "core/members.hpp"
 #include "placement/cluster.hpp"
+#include "placement/nemesis.hpp"
 
 #include <fmt/format.h>
 
@@ -17,7 +17,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::uint64_t kGroups = 6;
 constexpr GroupId kRestoredGroup{kGroups + 1};
 constexpr Duration kTick = 50ms;
 constexpr int kTicks = 240;
@@ -25,34 +24,31 @@ constexpr Duration kPatience = 60s;
 /// A leader may distrust the preferred one for 192 election timeouts.
 constexpr Duration kHandoverPatience = 90s;
 
-/// Each trial has only one of these, because a group of three survives the loss of only one disk.
-enum class Event { restore, upgrade, wiped_founder, lost_disk, swapped_disk, older_disk, new_address, disaster };
-constexpr std::uint64_t kEvents = 8;
-
 class Trial {
  public:
   Trial(std::uint64_t seed, bool traces)
       : random_(seed, 101, 0),
         event_(static_cast<Event>(seed % kEvents)),
         founders_(3 + random_.below(2)),
-        cluster_(seed, founders_, traces) {}
+        cluster_(seed, founders_, traces),
+        nemesis_(cluster_, event_) {}
 
   std::string run() {
     begin();
     auto event_at = static_cast<int>(random_.below(event_ == Event::wiped_founder ? 8 : kTicks));
     int first_step_at = event_at / 2;
-    const std::uint64_t fault_pause = 8 + random_.below(24);
+    const std::uint64_t fault_pause = 4 + random_.below(16);
     for (int tick = 0; tick < kTicks; ++tick) {
-      if (tick == first_step_at && !strike(false)) event_at = std::max(event_at, ++first_step_at + 1);
-      if (tick == event_at && !strike(true)) ++event_at;
-      if (random_.below(fault_pause) == 0) inject_fault();
-      if (random_.below(10) == 0) end_fault();
+      if (tick == first_step_at && !nemesis_.strike(false)) event_at = std::max(event_at, ++first_step_at + 1);
+      if (tick == event_at && !strike()) ++event_at;
+      if (random_.below(fault_pause) == 0) nemesis_.inject_fault();
+      if (random_.below(6) == 0) nemesis_.end_fault();
       if (random_.below(8) == 0) operate();
       if (event_ == Event::restore && tick >= first_step_at && tick % 4 == 0) advance_restore();
       serve_clients();
       cluster_.run_for(kTick);
     }
-    heal();
+    nemesis_.heal();
     complete_operations();
     check_end();
     return ledger().violation();
@@ -61,142 +57,41 @@ class Trial {
  private:
   [[nodiscard]] Ledger& ledger() { return cluster_.stage.ledger; }
   [[nodiscard]] NodeId any_host() { return {1 + random_.below(Cluster::kHosts)}; }
-  [[nodiscard]] NodeId any_started() { return *std::next(started_.begin(), draw_below(started_.size())); }
+  [[nodiscard]] NodeId any_started() { return nemesis_.any_started(); }
   [[nodiscard]] GroupId any_group() { return {1 + random_.below(kGroups)}; }
-  [[nodiscard]] std::ptrdiff_t draw_below(std::size_t bound) {
-    return static_cast<std::ptrdiff_t>(random_.below(bound));
-  }
   [[nodiscard]] placement::Add addition_of(NodeId host) { return {{host, cluster_.stage.addresses.at(host)}}; }
-
-  void start(NodeId id) {
-    started_.insert(id);
-    // An upgrade takes some restarts.
-    if (!cluster_.host(id).is_up() && random_.below(2) == 0) old_.erase(id);
-    cluster_.host(id).start(old_.contains(id));
-  }
 
   void begin() {
     const bool has_zones = random_.below(3) == 0;
     for (SimulatedHost& host : cluster_.hosts) {
       if (has_zones) host.setup.zone = std::to_string(host.setup.id.value % 3);
-      host.machine().set_drift(static_cast<std::int32_t>(random_.below(2000)) - 1000);
     }
-    kit::LinkFaults faults;
-    faults.loss_ppm = random_.below(2) == 0 ? 0 : 20'000;
-    faults.tail_ppm = random_.below(2) == 0 ? 0 : 10'000;
-    faults.tail_max = 2s;
-    cluster_.network.set_all(faults);
-    for (NodeId id{1}; id.value <= founders_; ++id.value) {
-      started_.insert(id);
-      cluster_.host(id).start(event_ == Event::upgrade);
-    }
+    nemesis_.begin(founders_);
     wanted_ = {{1}, {2}, {3}};
     if (event_ != Event::upgrade)
       return ask(cluster_.host({1}), placement::Create{{wanted_.begin(), wanted_.end()}, kFactor});
-    old_ = started_;
-    for (const NodeId id : started_) {
+    for (const NodeId id : nemesis_.started()) {
       for (const GroupId group : wanted_) cluster_.host(id).create_by_hand(group);
     }
     cluster_.run_for(2s);
   }
 
-  // Faults.
-
-  void inject_fault() {
-    const NodeId id = any_started();
-    const NodeId other = any_started();
-    SimulatedHost& host = cluster_.host(id);
-    const libraft::TimePoint until = cluster_.stage.heap.now() + random_.between(10ms, 2s);
-    const std::uint64_t kind = random_.below(7);
-    cluster_.stage.trace(fmt::format("fault {} on host {}, with host {}", kind, id.value, other.value));
-    if (kind == 0) host.crash();
-    if (kind == 1 && host.is_up()) host.disk.power_off_at(random_.below(20));
-    if (kind == 2) host.machine().pause_until(until);
-    if (kind == 3) host.machine().stall_until(until);
-    if (kind == 4 && id != other) cluster_.network.cut(id, other, true);
-    if (kind == 5 && id != other) cluster_.network.clog(id, other);
-    for (const NodeId each : started_) {
-      if (kind != 6 || each == id) continue;
-      cluster_.network.cut(id, each, true);
-      cluster_.network.cut(each, id, true);
-    }
-  }
-
-  void end_fault() {
-    if (random_.below(2) == 0) return cluster_.network.heal();
-    for (const NodeId id : started_) {
-      if (!lost_.contains(id)) start(id);
-    }
-  }
-
-  void heal() {
-    cluster_.stage.trace("all faults end");
-    cluster_.network.heal();
-    cluster_.network.set_all({});
-    for (const NodeId id : started_) {
-      cluster_.host(id).disk.forget_faults();
-      if (old_.erase(id) != 0) cluster_.host(id).crash();
-      if (!lost_.contains(id)) start(id);
-    }
-  }
-
-  /// A group survives the loss of a disk that has voted only if the other voters have recorded its incarnation.
-  [[nodiscard]] bool may_lose_disk() {
-    for (const NodeId id : started_) {
-      if (!cluster_.host(id).is_up()) return false;
-      for (GroupId group{0}; group.value <= kGroups; ++group.value) {
-        const libraft::Status status = cluster_.host(id).status(group).value_or(libraft::Status());
-        const libraft::Peer* const member = libraft::core::find(status.configuration.voters, victim_);
-        const auto own = cluster_.host(victim_).status(group);
-        if (status.state == libraft::NodeState::starting) return false;
-        if (id == victim_ || member == nullptr || !own || own->term == libraft::Term{}) continue;
-        if (member->incarnation == libraft::Incarnation{} || status.configuration_at.index > status.commit)
-          return false;
-      }
-    }
-    return true;
-  }
-
-  /// Some events have two steps. Returns false if the step must not happen now.
-  bool strike(bool is_second) {
-    if (victim_ == NodeId{}) victim_ = any_started();
-    SimulatedHost& host = cluster_.host(victim_);
-    if (event_ == Event::disaster && is_second) suffer_disaster();
-    if (event_ == Event::restore || event_ == Event::upgrade || event_ == Event::disaster) return true;
-    const bool keeps_image = event_ == Event::swapped_disk || event_ == Event::older_disk;
-    if (!is_second && !keeps_image) return true;
-    const bool loses_data = event_ != Event::new_address && (is_second || event_ == Event::swapped_disk);
-    // A rollback is recognized only if the other members have seen a later start of the disk.
-    if (event_ == Event::older_disk && is_second) {
-      heal();
-      cluster_.run_for(3s);
-    }
-    if (loses_data && !may_lose_disk()) return false;
-    host.crash();
-    cluster_.stage.trace(fmt::format("event {} on host {}", static_cast<int>(event_), victim_.value));
-    if (event_ == Event::new_address) {
-      cluster_.relocate(host);
-      added_.insert(victim_);
-    } else if (image_) {
-      host.restore(*image_);
-    } else {
-      image_ = host.image();
-      if (event_ != Event::older_disk) host.restore({kit::FaultFileSystem().image(), {}});
-      host.setup.cluster_exists =
-          host.setup.cluster_exists || event_ == Event::lost_disk || event_ == Event::swapped_disk;
-    }
-    start(victim_);
+  /// Takes the second step of the event. Returns false if it must not happen now.
+  bool strike() {
+    if (event_ == Event::disaster) suffer_disaster();
+    if (!nemesis_.strike(true)) return false;
+    if (event_ == Event::new_address) added_.insert(nemesis_.victim());
     return true;
   }
 
   /// Two hosts are lost in the middle of whatever goes on. The operator recovers what lacks a quorum.
   void suffer_disaster() {
-    heal();
+    nemesis_.heal();
     if (!complete(placement::Create{{{1}}, kFactor})) return;
     for (int i = 0; i < 3; ++i) operate();
     cluster_.run_for(random_.between(1ms, 300ms));
-    lost_ = {any_started(), any_started()};
-    for (const NodeId id : lost_) cluster_.host(id).crash();
+    nemesis_.lost = {any_started(), any_started()};
+    for (const NodeId id : nemesis_.lost) cluster_.host(id).crash();
     cluster_.run_for(5s);
     if (SimulatedHost* const host = survivor_of(libraft::routing::kPlacementGroup)) {
       const auto has_ended = std::make_shared<bool>();
@@ -208,12 +103,10 @@ class Trial {
       SimulatedHost* const host = survivor_of(group);
       if (host == nullptr) continue;
       ledger().expect_recovery(group, host->status(group).value_or(libraft::Status()).commit);
-      host->crash(kit::Unsynced::kept);
       if (const Outcome failure = host->recover(group)) ledger().fail("iM5", failure->reason);
-      host->start();
       cluster_.run_for(3s);
     }
-    if (random_.below(2) == 0) lost_.clear();
+    if (random_.below(2) == 0) nemesis_.lost.clear();
   }
 
   /// Returns the host with the newest log of a group that has no leader, or null.
@@ -250,11 +143,12 @@ class Trial {
       deleted_.insert(group);
       ledger().expect_deletion(group);
       ask(host, placement::Delete{{group}});
-    } else if (kind >= 4 && kind < 8 && !removed_.contains(other) && !lost_.contains(other)) {
-      start(other);
+    } else if (kind >= 4 && kind < 8 && !removed_.contains(other) && !nemesis_.lost.contains(other)) {
+      nemesis_.start(other);
       added_.insert(other);
       ask(host, addition_of(other));
-    } else if (kind >= 8 && kind < 10 && started_.contains(other) && started_.size() > removed_.size() + kFactor) {
+    } else if (kind >= 8 && kind < 10 && nemesis_.started().contains(other) &&
+               nemesis_.started().size() > removed_.size() + kFactor) {
       removed_.insert(other);
       ask(host, placement::Remove{other});
     } else if (kind >= 10 && kind < 14) {
@@ -274,18 +168,22 @@ class Trial {
   }
 
   void complete_restore() {
-    const auto has_leader = [](const SimulatedHost& host) {
-      return host.status(kRestoredGroup).value_or(libraft::Status()).leader.has_value();
+    const auto is_running = [](const placement::ClusterMap& map) {
+      const placement::GroupEntry* const entry = map.find(kRestoredGroup);
+      return entry != nullptr && entry->state == placement::GroupEntry::State::running;
     };
-    for (Duration waited{}; std::none_of(cluster_.hosts.begin(), cluster_.hosts.end(), has_leader); waited += kTick) {
+    const auto has_ended = [&](const SimulatedHost& host) {
+      return host.placer() != nullptr && host.placer()->map().read(is_running);
+    };
+    for (Duration waited{}; std::none_of(cluster_.hosts.begin(), cluster_.hosts.end(), has_ended); waited += kTick) {
       if (waited >= kPatience) return ledger().fail("iM5", "the restore does not end");
       advance_restore();
       cluster_.run_for(kTick);
     }
     wanted_.insert(kRestoredGroup);
     // The routers of a real restore are new, and so have no session in the backup.
-    for (const NodeId id : started_) cluster_.host(id).crash();
-    heal();
+    for (const NodeId id : nemesis_.started()) cluster_.host(id).crash();
+    nemesis_.heal();
   }
 
   void serve_clients() {
@@ -315,10 +213,10 @@ class Trial {
   }
 
   void complete_operations() {
-    lost_.clear();
-    heal();
+    nemesis_.lost.clear();
+    nemesis_.heal();
     cluster_.run_for(5s);  // earlier operations end, and so cannot undo later ones
-    if (event_ == Event::new_address && !complete(addition_of(victim_))) removed_.insert(victim_);
+    if (event_ == Event::new_address && !complete(addition_of(nemesis_.victim()))) removed_.insert(nemesis_.victim());
     for (const NodeId id : added_) {
       if (!removed_.contains(id) && !complete(addition_of(id))) ledger().fail("iM5", "a host is refused");
     }
@@ -333,13 +231,13 @@ class Trial {
   /// Says how the replicas differ from what the operator has asked for.
   [[nodiscard]] std::string problem_of_end() {
     std::shared_ptr<const placement::ClusterMap> map;
-    for (const NodeId id : started_) {
+    for (const NodeId id : nemesis_.started()) {
       const auto own = cluster_.host(id).status(libraft::routing::kPlacementGroup);
       if (own && own->role == libraft::Role::leader) map = cluster_.host(id).placer()->map().copy();
     }
     if (!map) return "the placement has no leader";
     active_.clear();
-    for (const NodeId id : started_) {
+    for (const NodeId id : nemesis_.started()) {
       if (!map->is_active(id)) continue;
       active_.push_back(id);
       std::vector<GroupId> listed;
@@ -403,16 +301,12 @@ class Trial {
   const std::uint64_t founders_;
   std::string backup_;  // outlives the hosts
   Cluster cluster_;
-  std::set<NodeId> started_;
-  std::set<NodeId> old_;   // run the old release
-  std::set<NodeId> lost_;  // stay down
+  Nemesis nemesis_;
   std::set<NodeId> added_;
   std::set<NodeId> removed_;
   std::vector<NodeId> active_;  // at the end
   std::set<GroupId> wanted_;
   std::set<GroupId> deleted_;
-  NodeId victim_;
-  std::optional<SimulatedHost::Image> image_;
 };
 
 }  // namespace

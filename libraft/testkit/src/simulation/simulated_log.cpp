@@ -51,7 +51,7 @@ void SimulatedLog::open() {
 
 void SimulatedLog::close() {
   runtime_.end_life();
-  const bool must_mark = log_ && log_->is_usable() && !disk_.may_refuse_writes();
+  const bool must_mark = is_usable() && !disk_.may_refuse_writes();
   const std::uint64_t writes = files_.calls(FileCall::write_at);
   is_marked_ = log_ && log_->is_marked();
   log_.reset();
@@ -73,6 +73,10 @@ void SimulatedLog::poll() {
   if (is_turn_due_ || !log_ || !log_->has_work()) return;
   is_turn_due_ = true;
   runtime_.submit(Lane::storage, turn_job_);
+}
+
+void SimulatedLog::finish_writes() {
+  while (log_->waiting() != 0) log_->take_turn();
 }
 
 void SimulatedLog::take_turn() {

@@ -51,6 +51,9 @@ class SimulatedLog final : private SimulatedRuntime::Host {
   void close();
   /// The log must be open.
   [[nodiscard]] SharedLog& log() { return *log_; }
+  [[nodiscard]] bool is_usable() const { return log_ && log_->is_usable(); }
+  /// Takes turns until no write waits, so that a storage may be destroyed while the log stays open.
+  void finish_writes();
   /// Schedules a turn if the log has work. Call it after each job that may have used the log.
   void poll();
   /// Runs blocking calls on a thread of the host, which pauses and stalls with the others.
