@@ -1,5 +1,6 @@
-// What concerns a host as a whole: its id, its log and its end.
+// What concerns a host as a whole: its id, its log, its volume and its end.
 #include <libraft/storage/posix_file_system.hpp>
+#include <libraft/testkit/fault_file_system.hpp>
 
 #include "support/catch.hpp"
 #include "support/hanging_files.hpp"
@@ -54,7 +55,57 @@ struct CallingMachine final : StateMachine {
   std::function<void()> on_end;
 };
 
+/// Keeps all commands, and answers each query with their size.
+class Hoarder final : public StateMachine {
+ public:
+  void apply(ApplyBatch& batch) override {
+    for (AppliedCommand& command : batch) kept_ += command.command();
+  }
+  std::unique_ptr<SnapshotTask> begin_snapshot() override { return snapshot_of(Bytes(kept_)); }
+  std::error_code restore(SnapshotReader& snapshot) override {
+    const auto all = read_all(snapshot, 1u << 30);
+    if (all) kept_ = all->view();
+    return all.error();
+  }
+  Result<Bytes> query(std::string_view /*request*/) override { return Bytes(std::to_string(kept_.size())); }
+
+ private:
+  std::string kept_;
+};
+
 }  // namespace
+
+TEST_CASE_METHOD(HostCluster, "the groups of a host keep one reserve of space, and restart on a full volume") {
+  constexpr std::uint64_t kGroups = 16;
+  constexpr std::uint64_t kVolumeBytes = 8u << 20;
+  testkit::FaultFileSystem files;
+  files.set_bytes_max(kVolumeBytes);
+  HostSetup setup = setup_alone();
+  setup.make_state_machine = [](GroupId) { return std::make_unique<Hoarder>(); };
+  setup.adjust_log = [&files](SharedLogOptions& log) {
+    log.files = &files;
+    log.segment_bytes = 64u << 10;
+  };
+  auto host = start_host(setup).value();
+  REQUIRE(!host->create(range(1, kGroups)));
+
+  const Bytes command(std::string(8u << 10, 'c'));
+  std::uint64_t acknowledged = 0;
+  std::error_code error;
+  while (!(error = host->group({1 + acknowledged % kGroups})->submit(command).error())) ++acknowledged;
+  CHECK(error == errc::no_space);
+  // An eighth of the whole volume is slack, and the next snapshots need room too.
+  const std::uint64_t state_bytes = acknowledged * command.size();
+  CHECK(state_bytes > kVolumeBytes / 8);
+  CHECK(host->group({1})->status().space.value_or(DiskSpace()).reserve_bytes > kVolumeBytes / 8);
+
+  host.reset();
+  host = start_host(setup).value();
+  std::uint64_t found = 0;
+  for (const GroupId group : range(1, kGroups))
+    found += std::stoull(std::string(host->group(group)->query("").value().reply.view()));
+  CHECK(found == state_bytes);
+}
 
 TEST_CASE_METHOD(HostsWithHangingDisk, "a host hands over the quiescent groups of a log that hangs, and only those") {
   create_on_all(range(1, 6));  // the even ones are in the second folder
