@@ -66,7 +66,7 @@ class PairsSnapshot final : public libraft::SnapshotTask {
 
   std::error_code save(libraft::SnapshotSink& sink, const libraft::StopFlag& stop) override {
     if (const auto error = sink.write("pairs 1\n")) return error;
-    return pairs_.for_each([&](const libraft::CopyOnWriteMap::Pair& pair) -> std::error_code {
+    return pairs_.consume([&](const libraft::CopyOnWriteMap::Pair& pair) -> std::error_code {
       if (stop.requested()) return libraft::errc::cancelled;
       std::string record = std::to_string(pair.key().size()) + ' ' + std::to_string(pair.value().size()) + '\n';
       return sink.write(record.append(pair.key()).append(pair.value()));

@@ -38,7 +38,7 @@ class MapSnapshot final : public libraft::SnapshotTask {
       chunk.clear();
       return error;
     };
-    const std::error_code error = pairs_.for_each([&](const Pair& pair) {
+    const std::error_code error = pairs_.consume([&](const Pair& pair) {
       append(chunk, pair);
       return chunk.size() < kChunkBytes ? std::error_code{} : flush();
     });

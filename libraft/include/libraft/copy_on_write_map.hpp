@@ -54,6 +54,11 @@ class LIBRAFT_EXPORT CopyOnWriteMap {
     [[nodiscard]] std::size_t size() const { return size_; }
     /// Calls `visit` for each pair in ascending order of the keys. Stops at the first error, and returns it.
     [[nodiscard]] std::error_code for_each(const std::function<std::error_code(const Pair&)>& visit) const;
+    /// Works like for_each(), but releases each pair soon after its visit. The view is empty afterwards.
+    ///
+    /// Prefer it in SnapshotTask::save. Otherwise the end of the view frees all replaced pairs at once, which can delay
+    /// the commands of a busy node.
+    [[nodiscard]] std::error_code consume(const std::function<std::error_code(const Pair&)>& visit);
 
    private:
     friend CopyOnWriteMap;

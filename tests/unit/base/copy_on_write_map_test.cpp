@@ -56,6 +56,27 @@ TEST_CASE("an empty CopyOnWriteMap has nothing to find, erase or visit") {
   CHECK(pairs_of(map.capture()).empty());
 }
 
+TEST_CASE("consuming a view visits its pairs in order, and leaves its copies and the map as they are") {
+  CopyOnWriteMap map = numbered_map(5000);
+  CopyOnWriteMap::View view = map.capture();
+  CopyOnWriteMap::View copy = view;
+  const PairList expected = pairs_of(view);
+  PairList visited;
+  CHECK_FALSE(view.consume([&](const CopyOnWriteMap::Pair& pair) {
+    visited.emplace_back(pair.key(), pair.value());
+    map.put({pair.key(), "new"});
+    return std::error_code{};
+  }));
+  CHECK(visited == expected);
+  CHECK(view.size() == 0);
+  CHECK(pairs_of(view).empty());
+  CHECK(pairs_of(copy) == expected);
+  CHECK(copy.consume([](const CopyOnWriteMap::Pair&) { return make_error_code(libraft::errc::cancelled); }) ==
+        libraft::errc::cancelled);
+  CHECK(map.size() == 5000);
+  CHECK(map.find("4999") == "new");
+}
+
 TEST_CASE("a CopyOnWriteMap sorts its keys as unsigned bytes") {
   const PairList sorted = {{"", ""}, {std::string(1, '\0'), "nul"}, {"a", ""}, {"ab", "c"}, {"\xff", "high"}};
   CopyOnWriteMap map;

@@ -143,6 +143,20 @@ std::error_code CopyOnWriteMap::View::for_each(const std::function<std::error_co
   return root_ ? root_->for_each(visit) : std::error_code{};
 }
 
+std::error_code CopyOnWriteMap::View::consume(const std::function<std::error_code(const Pair&)>& visit) {
+  std::vector<std::shared_ptr<const Page>> unvisited;  // the next one is last
+  if (root_) unvisited.push_back(std::move(root_));
+  size_ = 0;
+  while (!unvisited.empty()) {
+    const std::shared_ptr<const Page> page = std::move(unvisited.back());
+    unvisited.pop_back();
+    for (auto child = page->children.rbegin(); child != page->children.rend(); ++child)
+      unvisited.push_back(child->page);
+    if (const std::error_code error = page->is_leaf() ? page->for_each(visit) : std::error_code{}) return error;
+  }
+  return {};
+}
+
 CopyOnWriteMap::CopyOnWriteMap(CopyOnWriteMap&& other) noexcept
     : root_(std::move(other.root_)), size_(std::exchange(other.size_, 0)), generation_(other.generation_) {}
 
