@@ -43,6 +43,9 @@ class Advance {
       const GroupEntry* const group = map_.find(id);
       if (group == nullptr) progress.commands.emplace_back(WantGroup{id, factor});
       if (group != nullptr && group->state == State::deleted) return refuse_deleted(id);
+      // The removal of a host and this operation may have passed their checks at the same time.
+      if (group != nullptr && group->state == State::wanted && group->factor > active_)
+        return check_room(1, group->factor);
       if (group == nullptr || group->state != State::running) ++waiting;
     }
     if (Progress refusal = check_room(progress.commands.size(), factor); refusal.failure) return refusal;

@@ -3,6 +3,7 @@
 
 #include "placement/group_list.hpp"
 #include "placement/map_codec.hpp"
+#include "placement/operations.hpp"
 #include "support/catch.hpp"
 
 #include <algorithm>
@@ -98,6 +99,14 @@ TEST_CASE_METHOD(Planned, "the replicas of a group avoid sharing a zone, even at
     for (const NodeId host : group.members.voters) zones.insert(map.find(host)->zone);
     CHECK(zones.size() == 3);
   }
+}
+
+TEST_CASE_METHOD(Planned, "a creation that has raced with the removal of a host says that hosts are missing") {
+  for (std::uint64_t id = 1; id <= 3; ++id) add_host(id);
+  apply(DrainHost{{2}});
+  apply(WantGroup{{1}, 3});
+  Operation creation = Create{{{1}}, 3};
+  CHECK(advance(creation, map).failure.value_or(Failure()).reason == "the groups need 3 hosts, and the cluster has 2");
 }
 
 TEST_CASE("the commands of the placement keep their encoding") {
