@@ -36,9 +36,9 @@ bool is_superseded(const Status& status, const GroupEntry& entry) {
   return status.failure && status.failure->error == errc::identity_mismatch && base::is_bumped(entry.seen_at);
 }
 
-/// Returns true if a full volume has kept the node from starting. A running node waits for space by itself.
+/// Returns true if a full volume has ended the node, mostly at its start. A running node waits for space.
 bool has_lacked_space(const Status& status) {
-  return status.failure && status.failure->error == errc::no_space && status.log_last == LogId{};
+  return status.failure && status.failure->error == errc::no_space;
 }
 
 ReportGroup report_of(const Status& status, LogIndex commit, LogIndex revision = {}) {
@@ -94,8 +94,10 @@ class Agent::Round {
   void look_at(GroupId group, const Status& status) {
     const GroupEntry* const entry = map_.find(group);
     if (entry == nullptr || entry->state == State::wanted) return adopt(status);
-    if (!is_readable(status) && entry->state != State::deleted) return;
     const bool is_leaver = must_leave(*entry);
+    // A replica that has left may have no peer for its repair. If it were a member again, a leader would report that.
+    const bool is_beyond_repair = is_leaver && !status.repair.empty() && has_waited_in_vain(group);
+    if (!is_readable(status) && entry->state != State::deleted && !is_beyond_repair) return;
     const bool is_stray = !entry->target && !entry->needs(self_) && (status.is_removed || is_orphan(status, *entry));
     if (entry->state == State::deleted || is_superseded(status, *entry) || is_stray ||
         (is_leaver && !is_newer_member(status, *entry))) {
@@ -117,9 +119,14 @@ class Agent::Round {
     const bool is_known = status.configuration.founder == entry.founder || base::is_bumped(entry.seen_at);
     if (status.leader || status.log_last == LogId{} || !is_known || status.log_last.index >= entry.seen_at)
       return false;
-    const auto before = orphaned_before_.find(status.identity.group);
+    return has_waited_in_vain(status.identity.group);
+  }
+
+  /// Returns true if each round has called it for the group, for as long as the patience lasts.
+  [[nodiscard]] bool has_waited_in_vain(GroupId group) {
+    const auto before = orphaned_before_.find(group);
     const TimePoint since = before == orphaned_before_.end() ? local_.now : before->second;
-    agent_.orphaned_since_.emplace(status.identity.group, since);
+    agent_.orphaned_since_.emplace(group, since);
     return local_.now - since >= agent_.patience_;
   }
 

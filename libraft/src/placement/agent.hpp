@@ -52,8 +52,8 @@ class LIBRAFT_EXPORT Agent {
     TimePoint now;
   };
 
-  /// A replica that the map does not list is deleted when it has heard of no leader for `patience`. One that could
-  /// not start on a full volume starts again at that interval.
+  /// A replica that the map does not list is deleted when it has heard of no leader for `patience`. One that has
+  /// failed on a full volume starts again at that interval.
   Agent(JoinHost self, Duration patience) : self_(std::move(self)), patience_(patience) {}
 
   /// `map` has all commands that were committed when the last round ended. The statuses are newer still.

@@ -72,9 +72,19 @@ TEST_CASE_METHOD(OneReplica, "a host deletes a replica from an older disk when n
   CHECK(round(kAgentPatience).removals.empty());
 }
 
-TEST_CASE_METHOD(OneReplica, "a replica that could not start on a full volume starts again at intervals") {
+TEST_CASE_METHOD(OneReplica, "a host deletes a replica that waits for a repair only if it has left its group") {
+  replica.repair = "waits for a peer";
+  replica.configuration = {};
+  CHECK(round().removals.empty());
+  CHECK(round(kAgentPatience).removals.empty());
+  entry.members = {{{2}, {3}, {4}}};
+  entry.leavers = {{1}};
+  CHECK(round().removals.empty());
+  CHECK(round(kAgentPatience).removals.size() == 1);
+}
+
+TEST_CASE_METHOD(OneReplica, "a replica that has failed on a full volume starts again at intervals") {
   replica.state = NodeState::failed;
-  replica.log_last = {};
   replica.failure = Failure{errc::no_space, "the storage could not be formatted"};
   CHECK(round().creations.size() == 1);
   CHECK(round(kAgentPatience / 2).creations.empty());
