@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <iterator>
 
@@ -164,7 +165,7 @@ bool Nemesis::strike(bool is_second) {
 bool Nemesis::may_lose_disk() {
   for (const NodeId id : started_) {
     SimulatedHost& host = cluster_.host(id);
-    if (!host.is_up() || host.folder().disk.may_refuse_writes()) return false;
+    if (!host.is_up()) return false;
     for (GroupId group{0}; group.value <= kGroups; ++group.value) {
       const libraft::Status status = host.status(group).value_or(libraft::Status());
       const libraft::Peer* const member = libraft::core::find(status.configuration.voters, victim_);
@@ -172,7 +173,9 @@ bool Nemesis::may_lose_disk() {
       if (status.state == libraft::NodeState::starting) return false;
       if (id == victim_ || member == nullptr || !own || own->term == libraft::Term{}) continue;
       if (status.configuration.voters.size() < kFactor) return false;
-      if (member->incarnation == libraft::Incarnation{} || status.configuration_at.index > status.commit) return false;
+      if (member->incarnation == libraft::Incarnation{} ||
+          status.configuration_at.index > std::min(status.commit, host.durable_index(group)))
+        return false;
     }
   }
   return true;

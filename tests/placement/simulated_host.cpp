@@ -216,6 +216,14 @@ std::optional<libraft::Status> SimulatedHost::status(GroupId group) const {
   return found->second.node->status();
 }
 
+LogIndex SimulatedHost::durable_index(GroupId group) {
+  LogIndex durable;
+  visit(group, [&durable](const libraft::node::Node& node) {
+    if (node.core() != nullptr) durable = node.core()->status().durable;
+  });
+  return durable;
+}
+
 std::vector<GroupId> SimulatedHost::groups() {
   std::vector<GroupId> ids;
   for (const auto& [group, each] : slots_) {

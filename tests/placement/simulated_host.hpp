@@ -66,6 +66,7 @@ class SimulatedHost final : private placement::Host, private libraft::routing::C
   [[nodiscard]] placement::Placer* placer() const { return placer_.get(); }
   [[nodiscard]] libraft::routing::Router* router() const { return router_.get(); }
   [[nodiscard]] std::optional<libraft::Status> status(GroupId group) const;
+  [[nodiscard]] LogIndex durable_index(GroupId group);
   [[nodiscard]] std::vector<GroupId> groups() override;
   [[nodiscard]] kit::SimulatedRuntime& machine() { return machine_.runtime; }
 
