@@ -168,6 +168,9 @@ class Planner {
       successor != NodeId{} ? set.replace(host, successor) : static_cast<void>(std::erase(set.learners, host));
     }
     fill(id, group, set);
+    // The group may have reached its target unreported. So the target loses a voter only if one of its hosts is down.
+    const bool may_shrink = std::any_of(future.begin(), future.end(), [this](NodeId host) { return is_down(host); });
+    if (set.voters.size() < group.future().voters.size() && !may_shrink) return;
     if (set != group.future()) begin_move(id, group, std::move(set));
   }
 

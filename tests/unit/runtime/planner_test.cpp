@@ -101,6 +101,19 @@ TEST_CASE_METHOD(Planned, "the replicas of a group avoid sharing a zone, even at
   }
 }
 
+TEST_CASE_METHOD(Planned, "a group that grows keeps a draining host in its target, unless that host is down") {
+  for (std::uint64_t id = 1; id <= 3; ++id) add_host(id);
+  apply(WantGroup{{1}, 3});
+  apply(PlaceGroup{{1}, {{1}}, {1}});
+  apply(ReportGroup{{1}, {{{1}, "host:1"}}, {}, {7}, {5}, {}});
+  apply(plan(map, hosts, {}).at(0));
+  apply(DrainHost{{3}});
+  CHECK(plan(map, hosts, {}).empty());
+  hosts = {{{1}, {2}}, {{3}}};
+  apply(plan(map, hosts, {}).at(0));
+  CHECK(map.find(GroupId{1})->future().voters == std::vector<NodeId>{{1}, {2}});
+}
+
 TEST_CASE_METHOD(Planned, "a creation that has raced with the removal of a host says that hosts are missing") {
   for (std::uint64_t id = 1; id <= 3; ++id) add_host(id);
   apply(DrainHost{{2}});
