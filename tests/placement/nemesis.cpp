@@ -140,10 +140,7 @@ bool Nemesis::strike(bool is_second) {
     case Event::disaster:
       return true;
     case Event::new_address:
-      if (!is_second) return true;
-      host.crash();
-      cluster_.relocate(host);
-      start(victim_);
+      if (is_second) relocate(host);
       return true;
     case Event::wiped_founder:
     case Event::lost_disk:
@@ -159,6 +156,18 @@ bool Nemesis::strike(bool is_second) {
       return !is_second || damage(host);
   }
   return true;
+}
+
+/// If all hosts restart, the moved one may win elections before any other knows its address.
+void Nemesis::relocate(SimulatedHost& host) {
+  host.crash();
+  cluster_.relocate(host);
+  random_.below(2) == 0 ? start(victim_) : restart_all();
+}
+
+void Nemesis::restart_all() {
+  for (const NodeId id : started_) cluster_.host(id).crash();
+  heal();
 }
 
 /// A group survives the loss of a disk that has voted only if two other voters have stored its incarnation.

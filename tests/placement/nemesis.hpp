@@ -35,6 +35,8 @@ class Nemesis {
   void inject_fault();
   void end_fault();
   void heal();
+  /// Ends all faults, too.
+  void restart_all();
   /// Takes one of the two steps of the event, if that is a fault of one host. Returns false if it must not happen now.
   bool strike(bool is_second);
 
@@ -50,6 +52,7 @@ class Nemesis {
   void restart_after_error(NodeId id);
   [[nodiscard]] bool may_lose_disk();
   bool replace_disk(SimulatedHost& host, bool is_second);
+  void relocate(SimulatedHost& host);
   bool damage(SimulatedHost& host);
   void lose_entries(SimulatedHost& host);
 

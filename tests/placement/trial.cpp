@@ -182,8 +182,7 @@ class Trial {
     }
     wanted_.insert(kRestoredGroup);
     // The routers of a real restore are new, and so have no session in the backup.
-    for (const NodeId id : nemesis_.started()) cluster_.host(id).crash();
-    nemesis_.heal();
+    nemesis_.restart_all();
   }
 
   void serve_clients() {
@@ -193,13 +192,13 @@ class Trial {
 
   // The end.
 
-  /// Returns false if the cluster refuses the operation. Each attempt uses the next of the first hosts that remain.
-  bool complete(const placement::Operation& operation) {
+  /// Returns false if the cluster refuses the operation. Each attempt uses any host that remains, but `except`.
+  bool complete(const placement::Operation& operation, NodeId except = {}) {
     const libraft::TimePoint end = cluster_.stage.heap.now() + kPatience;
     std::string reason;
     while (cluster_.stage.heap.now() < end && ledger().violation().empty()) {
       SimulatedHost& host = cluster_.host(any_started());
-      if (host.placer() == nullptr || host.is_retired()) continue;
+      if (host.placer() == nullptr || host.is_retired() || host.setup.id == except) continue;
       const auto result = std::make_shared<std::optional<Outcome>>();
       host.placer()->run(operation, 2s, [result](Outcome outcome) { *result = std::move(outcome); });
       cluster_.run_until([&] { return result->has_value(); }, 5s);
@@ -216,7 +215,8 @@ class Trial {
     nemesis_.lost.clear();
     nemesis_.heal();
     cluster_.run_for(5s);  // earlier operations end, and so cannot undo later ones
-    if (event_ == Event::new_address && !complete(addition_of(nemesis_.victim()))) removed_.insert(nemesis_.victim());
+    if (event_ == Event::new_address && !complete(addition_of(nemesis_.victim()), nemesis_.victim()))
+      removed_.insert(nemesis_.victim());
     for (const NodeId id : added_) {
       if (!removed_.contains(id) && !complete(addition_of(id))) ledger().fail("iM5", "a host is refused");
     }
@@ -226,6 +226,7 @@ class Trial {
       ledger().fail("iM5", "a group is refused");
     complete(placement::Delete{{deleted_.begin(), deleted_.end()}});
     complete(placement::Rebalance{});
+    if (event_ == Event::new_address) nemesis_.restart_all();  // the others still list the old address
   }
 
   /// Says how the replicas differ from what the operator has asked for.

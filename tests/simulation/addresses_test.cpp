@@ -63,6 +63,18 @@ TEST_CASE_METHOD(ThreeVoters, "a follower without a link to the leader serves th
   CHECK(has_first_leader());
 }
 
+// A detour would end the search for the right one.
+TEST_CASE_METHOD(ThreeVoters, "a member that may be at either of two addresses gets no detour") {
+  network_of(nodes).set_place(mover, "elsewhere");
+  REQUIRE(!ask_for("elsewhere"));
+  nodes.cut(leader, mover, true);
+  nodes.cut(mover, leader, true);
+  nodes.run_for(10s);
+  CHECK(has_first_leader());
+  for (const PeerProgress& follower : nodes.status(leader).progress)
+    CHECK(follower.is_active == (follower.id == other));
+}
+
 TEST_CASE("each change of addresses strikes, and the cluster survives it") {
   testkit::Service service;
   service.machine = [] { return std::make_unique<Counter>(); };
