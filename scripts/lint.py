@@ -3,6 +3,8 @@
 
 C++ gets clang-tidy. Python gets flake8, and mypy unless it is a test. The exit status is 1 if there is a finding, and 2
 if the linters cannot run.
+
+clang-tidy skips sources that were clean with the same headers and flags. ~/.cache/libraft-lint lists them.
 """
 
 import argparse
@@ -16,9 +18,12 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
+
+from lib.lint_cache import LintCache
 
 ROOT = Path(__file__).resolve().parents[1]
 BUILD = ROOT / "build/lint"
@@ -35,6 +40,7 @@ class CannotRun(Exception):
 class TidyResult:
     findings: list[str]
     included: set[Path]
+    is_cached: bool = False
 
 
 def main() -> int:
@@ -90,13 +96,15 @@ def lint_cpp(files: list[Path]) -> bool:
     output_of("cmake", "--preset", "clang", "-B", str(BUILD), "-DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON")
     tidy = Tidy(files)
     with ThreadPoolExecutor(int(os.environ.get("LIBRAFT_JOBS") or os.cpu_count() or 1)) as pool:
-        results = list(pool.map(tidy.check_together, tidy.batches([file for file in files if file.suffix == ".cpp"])))
+        results = list(pool.map(tidy.check_changed, tidy.batches([file for file in files if file.suffix == ".cpp"])))
         # A header that a new source includes was checked with that source.
         included = {file for result in results for file in result.included}
-        results += pool.map(tidy.check, [file for file in files if file.suffix != ".cpp" and file not in included])
+        results += pool.map(tidy.check_changed,
+                            [[file] for file in files if file.suffix != ".cpp" and file not in included])
     findings = {finding.partition("\n")[0]: finding for result in results for finding in result.findings}
     print("".join(findings.values()), end="")
-    print(f"clang-tidy: {len(findings)} findings")
+    cached = sum(result.is_cached for result in results)
+    print(f"clang-tidy: {len(findings)} findings; {cached} of {len(results)} batches were unchanged since a clean run")
     return not findings
 
 
@@ -110,6 +118,8 @@ class Tidy:
         self._flags = {Path(command["file"]): tuple(shlex.split(command["command"])[1:-4]) for command in commands}
         self._include_flags = dict.fromkeys(
             flag for flags in self._flags.values() for flag in flags if flag.startswith("-I"))
+        settings = "".join(file.read_text() for file in (ROOT / ".clang-tidy", Path(__file__)))
+        self._cache = LintCache(ROOT, output_of("clang-tidy", "--version") + settings, self._files)
 
     def batches(self, sources: list[Path]) -> list[list[Path]]:
         """Groups the sources that have the same compiler flags. The largest batch comes first."""
@@ -118,6 +128,17 @@ class Tidy:
             groups.setdefault(self._flags.get(source, source), []).append(source)
         return sorted((group[at:at + BATCH_FILES_MAX] for group in groups.values()
                        for at in range(0, len(group), BATCH_FILES_MAX)), key=len, reverse=True)
+
+    def check_changed(self, sources: list[Path]) -> TidyResult:
+        # A file without a command may borrow any other.
+        flags = list(self._flags.get(sources[0]) or sorted({flag for each in self._flags.values() for flag in each}))
+        if (included := self._cache.find(sources, flags)) is not None:
+            return TidyResult([], included, is_cached=True)
+        begun = time.time()
+        result = self.check_together(sources)
+        if not result.findings:
+            self._cache.add(sources, flags, result.included, begun)
+        return result
 
     def check_together(self, sources: list[Path]) -> TidyResult:
         """Checks the sources as one file, because clang-tidy spends most of its time on the headers that they share."""

@@ -139,9 +139,11 @@ use_huge_pages() { export GLIBC_TUNABLES=${GLIBC_TUNABLES:-glibc.malloc.hugetlb=
 stage_setup() { bash scripts/setup.sh; }
 
 configure() { # preset, options
-  local preset=$1 launcher=()
+  local preset=$1 cache=ccache launcher=()
   shift
-  command -v ccache >/dev/null && launcher=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
+  # The precompiled headers of clang contain absolute paths, so its builds gain nothing from the script.
+  [ "$preset" != release ] || cache="bash;$project_root/scripts/lib/cached_compiler.sh"
+  command -v ccache >/dev/null && launcher=("-DCMAKE_CXX_COMPILER_LAUNCHER=$cache")
   cmake --preset "$preset" "${launcher[@]}" "$@" >"$logs/configure-$preset.log" 2>&1 || {
     cat "$logs/configure-$preset.log"
     return 1
@@ -232,11 +234,15 @@ run_sanitized() {
 }
 
 # Tests that run a whole program have names such as "fuzz: codec runs its corpus". The long tests try our own checks on
-# storages and cores with deliberate bugs.
+# storages and cores with deliberate bugs, or repeat the code of shorter tests many times.
 stage_test_asan() {
   local tools=': test_(tools|storage_crash)\.py::|test_http_framing.*\[3000\]|^unit: pytest collects'
-  run_sanitized asan "^($asan_programs):|^(docs|fuzz): [a-z_]* runs|$tools" \
-    'crash states: .* is caught$|the specification refuses a step (of a real core|that changes members)'
+  local long='crash states: .* is caught$|the specification refuses a step (of a real core|that changes members)'
+  long+='|json storage: .*(power failure|at each call)|the first start of a recovered|durable storage recovers from every'
+  long+='|^simulation: (each fault that destroys|a correct service|a correct durable state machine survives errors'
+  long+='|a node whose log lost|all groups of a host recover|iL5|a state without a stored copy survives power'
+  long+='|a cluster that cannot tell|the number of jobs|test_tools)'
+  run_sanitized asan "^($asan_programs):|^(docs|fuzz): [a-z_]* runs|$tools" "$long"
 }
 
 # The long tests search crash states in a single thread.

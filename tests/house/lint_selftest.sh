@@ -6,7 +6,7 @@ set -u
 catch_exit
 make_scratch lint
 cd "$scratch" || exit 1
-export GIT_CONFIG_GLOBAL=/dev/null GIT_CEILING_DIRECTORIES=${scratch%/*}
+export GIT_CONFIG_GLOBAL=/dev/null GIT_CEILING_DIRECTORIES=${scratch%/*} XDG_CACHE_HOME=$scratch/build/cache
 
 expect_equal() { [ "$2" = "$3" ] || fail "$1: found '$2', wanted '$3'"; }
 expect_contains() { [[ "$2" == *"$3"* ]] || fail "$1: there is no '$3' in '$2'"; }
@@ -21,7 +21,7 @@ lint() {
 mkdir -p scripts/lib
 cp "$project_root"/{.clang-tidy,.flake8,.gitignore,mypy.ini} .
 cp "$project_root"/scripts/{lint.py,old-release.sh,python.sh} scripts
-cp "$project_root/scripts/lib/common.sh" scripts/lib
+cp "$project_root"/scripts/lib/{common.sh,__init__.py,lint_cache.py} scripts/lib
 echo '{"version": 3, "configurePresets": [{"name": "clang", "generator": "Ninja"}]}' >CMakePresets.json
 printf '%s\n' 'cmake_minimum_required(VERSION 3.22)' 'project(small CXX)' 'set(CMAKE_EXPORT_COMPILE_COMMANDS ON)' \
   'file(GLOB sources *.cpp)' "add_library(small \${sources})" >CMakeLists.txt
@@ -45,6 +45,17 @@ expect_equal "the new files" "$output" $'clean.cpp\ntest_new.py'
 commit clean
 lint
 expect_equal "the exit status after: $output" "$status" 0
+
+note "- a clean result holds until a header changes"
+touch -d '1 minute ago' later.hpp
+echo '#include "later.hpp"' >>clean.cpp
+lint clean.cpp later.hpp
+lint clean.cpp later.hpp
+expect_contains "the summary" "$output" "1 of 1 batches were unchanged"
+needless_copy Later >later.hpp
+lint clean.cpp later.hpp
+expect_equal "the exit status" "$status" 1
+: >later.hpp
 
 note "- new C++ files with faults"
 needless_copy Alone >alone.hpp
