@@ -10,6 +10,7 @@
       <tab type="user" url="@ref tour" title="Five-minute tour"/>
       <tab type="user" url="@ref examples" title="Examples"/>
       <tab type="user" url="@ref comparison" title="Comparison"/>
+      <tab type="user" url="@ref migrating" title="Coming from NuRaft or braft"/>
       <tab type="user" url="@ref packages" title="Building and packages"/>
       <tab type="user" url="@ref errors" title="Errors"/>
       <tab type="user" url="@ref sessions" title="Exactly-once writes"/>
