@@ -105,6 +105,7 @@ kit::Corruption HostFolder::damage(kit::RandomStream& random) {
 }
 
 void HostFolder::lose_shared_log() {
+  disk.files().crash(1);  // keeps all pending changes, so that no power failure brings a deleted file back
   erase_files(kit::kLogFolder);
   log.forget_damage();
 }
