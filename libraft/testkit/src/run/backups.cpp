@@ -52,10 +52,7 @@ void Backups::read_block(const std::shared_ptr<Reading>& reading) {
 }
 
 bool Backups::may_fail_to_read(NodeId id) {
-  Simulation& simulation = cluster_.simulation();
-  if (damaged_.contains(id) || cluster_.has_had_state_fault(id)) return true;
-  return (cluster_.has_disks() && simulation.disk(id)->power_is_off()) ||
-         (cluster_.has_durable_machines() && simulation.state_machine_disk(id).power_is_off());
+  return damaged_.contains(id) || cluster_.has_had_state_fault(id) || cluster_.has_lost_power(id);
 }
 
 void Backups::judge(Reading& reading) {

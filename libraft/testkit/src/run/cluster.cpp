@@ -172,6 +172,11 @@ bool Cluster::is_running(NodeId id) const {
   return simulation_.is_up(id) && simulation_.status(id).state != NodeState::failed;
 }
 
+bool Cluster::has_lost_power(NodeId id) {
+  return (has_disks() && simulation_.disk(id)->power_is_off()) ||
+         (has_durable_machines() && simulation_.state_machine_disk(id).power_is_off());
+}
+
 std::string Cluster::situation(const ConfigurationAt& members) const {
   std::string text;
   for (const NodeId id : ids_) {

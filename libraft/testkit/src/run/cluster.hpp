@@ -35,6 +35,8 @@ class Cluster {
   [[nodiscard]] bool is_up(NodeId id) const { return simulation_.is_up(id); }
   /// Returns whether the node is up and has not failed.
   [[nodiscard]] bool is_running(NodeId id) const;
+  /// Returns whether a disk of the node has lost its power. If the node is paused, it crashes only when it runs again.
+  [[nodiscard]] bool has_lost_power(NodeId id);
   /// How often the node was started. The number identifies its current life.
   [[nodiscard]] std::uint64_t lives(NodeId id) const { return lives_.at(id); }
   [[nodiscard]] bool has_disks() const { return has_disks_; }

@@ -396,7 +396,9 @@ void Nemesis::revive(NodeId id) {
   Simulation& simulation = cluster_.simulation();
   // Without a scrub, only a start is sure to find damage.
   const bool must_look = settings_.scrub_bytes_per_second == 0 && limits_.is_impaired(id);
-  const bool must_end = cluster_.is_up(id) && (is_stopping(id) || !cluster_.is_running(id) || must_look);
+  // The reader of a backup uses the disk, so the power can fail while the node is paused.
+  const bool must_end =
+      cluster_.is_up(id) && (is_stopping(id) || !cluster_.is_running(id) || cluster_.has_lost_power(id) || must_look);
   if (simulation.is_damaged(id) || must_end) {
     cluster_.crash(id);
     simulation.mend(id);
