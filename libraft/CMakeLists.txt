@@ -74,9 +74,9 @@ else()
 endif()
 libraft_library(libraft OUTPUT_NAME raft-cpp EXPORT_NAME libraft
   DIRS protocol protocol/recovery
-       node node/apply node/budget node/space node/client node/health node/lanes node/log node/recovery node/snapshot node/state
-       routing placement host host/cluster runtime setup storage storage/segment storage/shared storage/wal
-       threads tls transport transport/tcp transport/tcp/shared ${tls})
+       node node/apply node/budget node/space node/client node/feed node/health node/lanes node/log node/recovery
+       node/snapshot node/state platform routing placement host host/cluster runtime setup
+       storage storage/segment storage/shared storage/wal threads tls transport transport/tcp transport/tcp/shared ${tls})
 target_link_libraries(libraft PUBLIC libraft_core Asio::Asio Threads::Threads PRIVATE fmt::fmt)
 if(Asio_VERSION_NUMBER)
   configure_file(${PROJECT_SOURCE_DIR}/cmake/asio_version.hpp.in generated/libraft/detail/asio_version.hpp @ONLY)

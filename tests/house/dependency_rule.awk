@@ -33,8 +33,9 @@ BEGIN {
   allow("src:node", "data interface protocol codec completion src:node src:protocol src:core src:codec src:base fmt")
   allow("src:routing", "data interface src:routing src:node src:core src:codec src:base")
   allow("src:placement", "data interface src:placement src:routing src:core src:codec src:base fmt")
+  allow("src:platform", "data src:platform posix")
   allow("src:threads", "data interface src:threads src:base asio posix")
-  allow("src:runtime", "data interface protocol completion detail node asio src:runtime src:threads src:node src:base fmt")
+  allow("src:runtime", "data interface protocol completion detail node asio src:runtime src:threads src:node src:platform src:base fmt")
   allow("src:setup", "data interface node storage transport src:setup src:base fmt posix")
   allow("src:host", "data interface node host storage transport src:storage src:transport src:host src:placement src:routing src:runtime src:node src:threads src:base fmt asio")
   allow("src:storage", "data interface codec storage src:storage src:base fmt posix")
@@ -48,7 +49,7 @@ BEGIN {
   # Examples use public headers only, like any user.
   allow("example", "data interface protocol codec node host storage transport http readable admin testkit own asio fmt xxhash httplib rapidjson posix other")
 
-  split("bytes configuration divergence entry error export identity message options result status tls types versions", names, " ")
+  split("bytes configuration divergence entry error export feed identity message options result status tls types versions", names, " ")
   for (i in names) group_of_header[names[i]] = "data"
   split("transport storage salvage backup file_system state_machine runtime components logger observer leader_job", names, " ")
   for (i in names) group_of_header[names[i]] = "interface"
@@ -66,7 +67,7 @@ BEGIN {
   # In the core, a file includes files of its own or a lower level, without circles.
   split("members quorum term_runs log_sizes entry_cache inflight_window snapshot_window marks announcement input", names, " ")
   for (i in names) core_level[names[i]] = 1
-  split("log progress vote_tally address_history", names, " ")
+  split("log progress vote_tally address_history attributes", names, " ")
   for (i in names) core_level[names[i]] = 2
   split("progress_tracker configuration_history", names, " ")
   for (i in names) core_level[names[i]] = 3
@@ -205,7 +206,7 @@ FNR == 1 {
 
 # Returns the folder below node/, or nothing for a file that all of node/ shares.
 function subsystem_of(name) {
-  return match(name, /node\/(apply|client|health|log|snapshot|recovery)\//) ? substr(name, RSTART + 5, RLENGTH - 6) : ""
+  return match(name, /node\/(apply|client|feed|health|log|snapshot|recovery)\//) ? substr(name, RSTART + 5, RLENGTH - 6) : ""
 }
 
 function is_above_subsystems(name) {

@@ -221,6 +221,7 @@ void add_snapshots(Hasher& hasher, const Named& named, const Snapshots& snapshot
   hasher.add(snapshots.is_taking ? 1 : 0);
   hasher.add(snapshots.is_wanted ? 1 : 0);
   if (snapshots.cost != 0) hasher.add(snapshots.cost);
+  if (snapshots.held_from != LogIndex{}) hasher.add(snapshots.held_from.value);
 }
 
 }  // namespace

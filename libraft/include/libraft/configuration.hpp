@@ -1,9 +1,12 @@
 // The members of a cluster.
 #pragma once
 
+#include <libraft/export.hpp>
 #include <libraft/types.hpp>
 #include <libraft/versions.hpp>
 
+#include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -36,6 +39,30 @@ struct Membership {
   std::vector<Peer> learners;  ///< they receive the log and answer reads, but do not vote
 
   friend bool operator==(const Membership&, const Membership&) = default;
+};
+
+/// The priority and the metadata of a member. The guide is docs/using/leadership.md.
+struct MemberAttributes {
+  /// The maximum size of `metadata` in bytes. Each configuration entry and each snapshot has a copy.
+  static constexpr std::size_t kMetadataBytesMax = 1024;
+
+  NodeId id;  ///< the member
+  /// The healthy voter with the highest priority leads. A voter with zero leads only until another one has its entries.
+  /// The priority never decides a vote.
+  std::uint32_t priority = 1;
+  std::string metadata = {};  ///< any text of your service, such as a zone or the address for clients
+
+  friend bool operator==(const MemberAttributes&, const MemberAttributes&) = default;
+};
+
+/// A change of the attributes of one member. A field without a value stays as it is. See
+/// RaftNode::async_update_member().
+struct MemberUpdate {
+  NodeId id;                                   ///< the member
+  std::optional<std::uint32_t> priority = {};  ///< see MemberAttributes::priority
+  std::optional<std::string> metadata = {};    ///< see MemberAttributes::metadata
+
+  friend bool operator==(const MemberUpdate&, const MemberUpdate&) = default;
 };
 
 /// Records which members have moved, so that a node knows whether NodeOptions::bootstrap still has their addresses.
@@ -76,6 +103,9 @@ struct Configuration {
   /// The learners that the change in progress has added, and that leave again if it is cancelled. The leader maintains
   /// the list. It is empty before cluster version 7.
   std::vector<NodeId> joiners = {};
+  /// The attributes of the members that do not have the default ones, ascending by id. Read them with attributes_of().
+  /// Those in NodeOptions::bootstrap take effect when the cluster reaches kAttributesClusterVersion.
+  std::vector<MemberAttributes> attributes = {};
 
   friend bool operator==(const Configuration&, const Configuration&) = default;
 };
@@ -83,6 +113,9 @@ struct Configuration {
 #if defined(__GNUC__) && !defined(__clang__)
 #pragma GCC diagnostic pop
 #endif
+
+/// Returns the attributes of the member `id`, or the default ones.
+[[nodiscard]] LIBRAFT_EXPORT MemberAttributes attributes_of(const Configuration& configuration, NodeId id);
 
 /// A configuration and the log entry that introduced it. The bootstrap configuration has the LogId zero.
 struct ConfigurationAt {

@@ -56,6 +56,8 @@ struct CoreStart {
   /// Above kBaseClusterVersion, a leader with an empty log asks the members for their versions before it appends the
   /// first entry, and refuses proposals with `errc::overloaded` meanwhile.
   std::uint32_t founding_version_max = kBaseClusterVersion;
+  /// The members get these attributes if this node raises the cluster to kAttributesClusterVersion.
+  std::vector<MemberAttributes> first_attributes = {};
 };
 
 /// Returns the recovered state for a log that is kept in memory, for programs that drive a Core without a Storage.

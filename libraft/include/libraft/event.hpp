@@ -61,6 +61,8 @@ struct ChangeRequested {
   std::optional<LogId> only_after;
   /// Accepts a goal even if half or more of its voters are members that do not answer now.
   bool allow_silent_majority = false;
+  /// If set, the leader makes this change instead, and ignores `goal`.
+  std::optional<MemberUpdate> update = {};
 
   friend bool operator==(const ChangeRequested&, const ChangeRequested&) = default;
 };

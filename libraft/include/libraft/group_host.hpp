@@ -147,6 +147,8 @@ struct HostSummary {
   std::vector<std::string> stalled_logs = {};
   /// True if the host has started empty in a cluster that exists and has yet to get its groups, or has been removed.
   bool lacks_groups = false;
+  /// The value of each option that is the same in all groups; see GroupHost::set_options.
+  LiveOptions options = {};
 };
 
 /// A group that may need an operator.
@@ -178,9 +180,9 @@ class GroupHost;
 /// The Placement chooses the hosts of each group. To choose them yourself, call create() and remove() on each host.
 /// Either way, each member is an ordinary RaftNode.
 ///
-/// **Thread safety.** Any thread may call any function. submit(), query(), create(), remove() and stop() block. In an
-/// observer or a handler without an executor, they return `errc::would_deadlock`. Destroy the host after all other
-/// calls have returned.
+/// **Thread safety.** Any thread may call any function. submit(), query(), create(), remove(), set_options() and
+/// stop() block. In an observer or a handler without an executor, they return `errc::would_deadlock`. Destroy the host
+/// after all other calls have returned.
 ///
 /// **Ownership.** A node that you hold stays valid after its group is removed and after the host is destroyed. Its
 /// requests then end with `errc::stopped`. It keeps its state machine, the lock of the folder and the port.
@@ -261,6 +263,13 @@ class LIBRAFT_EXPORT GroupHost {
   /// After an error, such as `errc::timeout` for a state machine that does not return, call it again. `reason`, if
   /// given, receives a sentence about the error.
   [[nodiscard]] std::error_code remove(std::vector<GroupId> groups, std::string* reason = nullptr);
+
+  /// Changes options of all groups on this host until it stops, as RaftNode::set_options does. The change also applies
+  /// to groups that start later, after HostSetup::adjust.
+  ///
+  /// Returns `errc::invalid_options` and changes nothing if the result would be invalid for any group. `reason`, if
+  /// given, receives a sentence about the error.
+  [[nodiscard]] std::error_code set_options(const LiveOptions& change, std::string* reason = nullptr);
 
   /// Stops all groups at the same time, as RaftNode::stop does, and releases them. Their data stay.
   ///

@@ -9,6 +9,7 @@
 #include <libraft/divergence.hpp>
 #include <libraft/durable_state.hpp>
 #include <libraft/error.hpp>
+#include <libraft/feed.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/observer.hpp>
 #include <libraft/options.hpp>

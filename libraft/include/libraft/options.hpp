@@ -122,6 +122,11 @@ struct CoreOptions {
   /// Set it if the size of your state varies widely: the more a snapshot costs to send, the longer a follower may be
   /// away without needing one.
   std::uint64_t snapshot_bytes_per_trailing_entry = 0;
+  /// The maximum size in bytes of the entries that stay in the log for a reader of the feed, although the newest
+  /// snapshot covers them. Zero disables this. See RaftNode::hold_log.
+  ///
+  /// If the volume runs short of space, the node removes these entries too.
+  std::uint64_t held_bytes_max = 0;
 
   friend bool operator==(const CoreOptions&, const CoreOptions&) = default;
 };
@@ -241,10 +246,28 @@ struct NodeOptions {
   /// A request wakes the group at once, and so does a transport that reports the leader as unreachable. If the leader
   /// ends unnoticed, an election follows after two of these intervals. See docs/using/quiescence.md.
   Duration sleep_interval = Duration::zero();
-  /// The voter that should lead whenever it is healthy and has all entries. Use the same value on all members.
+  /// The voter that should lead whenever it is healthy and has all entries. Use the same value on all members. It wins
+  /// only among voters of equal priority (MemberAttributes::priority).
   ///
   /// Another leader hands over to it, also after RaftNode::transfer_leadership. See docs/using/leadership.md.
   std::optional<NodeId> preferred_leader;
+};
+
+/// The options that can change while a node runs. Each field has the meaning of the option with the same name.
+///
+/// In RaftNode::set_options, a field without a value stays as it is. In Status::options, all fields have values.
+struct LiveOptions {
+  std::optional<Duration> election_timeout = {};                    ///< see CoreOptions
+  std::optional<Duration> heartbeat_interval = {};                  ///< see CoreOptions
+  std::optional<std::uint64_t> snapshot_after_entries = {};         ///< see CoreOptions
+  std::optional<std::uint64_t> snapshot_after_bytes = {};           ///< see CoreOptions
+  std::optional<std::uint64_t> snapshot_growth_factor = {};         ///< see CoreOptions
+  std::optional<std::uint64_t> trailing_entries = {};               ///< see CoreOptions; counts from the next snapshot
+  std::optional<std::uint64_t> trailing_bytes_max = {};             ///< see CoreOptions; counts from the next snapshot
+  std::optional<std::uint64_t> snapshot_bytes_per_second_max = {};  ///< see CoreOptions
+  std::optional<std::uint64_t> scrub_bytes_per_second = {};         ///< see NodeOptions
+
+  friend bool operator==(const LiveOptions&, const LiveOptions&) = default;
 };
 
 /// Returns a sentence that describes the first invalid option, or an empty string if all options are valid.
@@ -313,6 +336,10 @@ class ReadOptions {
 
   Consistency consistency = Consistency::linearizable;  ///< which writes the read must see
   Duration timeout = std::chrono::seconds(3);           ///< after this time, the read ends with `errc::not_caught_up`
+  /// Unless it is zero, this replaces `consistency`: the read sees every write that was acknowledged at least this long
+  /// before it began. The node answers by itself if it knows that its state is that recent, and otherwise makes a
+  /// linearizable read. See docs/using/reads.md.
+  Duration max_age = Duration::zero();
 };
 
 /// The options of RaftNode::backup.

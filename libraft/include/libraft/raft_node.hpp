@@ -7,6 +7,7 @@
 #include <libraft/detail/handler_operation.hpp>
 #include <libraft/detail/handler_signature.hpp>
 #include <libraft/export.hpp>
+#include <libraft/feed.hpp>
 #include <libraft/leader_job.hpp>
 #include <libraft/options.hpp>
 #include <libraft/result.hpp>
@@ -254,6 +255,32 @@ class LIBRAFT_EXPORT RaftNode {
   [[nodiscard]] Result<Applied> query(std::string request, ReadOptions options = ReadOptions());
 
   /// @}
+  /// @name The feed of commands
+  /// @{
+
+  /// Returns the commands from the entry `from` on, exactly as StateMachine::apply() got them, and waits for new ones
+  /// if there are none. It works on every member, and never delays a commit. The guide is docs/using/feed.md.
+  ///
+  /// Returns `errc::compacted` if this node can no longer deliver the entry `from`, and `errc::timeout` if the storage
+  /// does not answer within NodeOptions::disk_stall_max.
+  ///
+  /// Handler: `void(std::error_code, CommandBatch)`
+  template <class Token>
+  auto async_read_commands(LogIndex from, FeedOptions options, Token&& token) {
+    return initiate<CommandBatch>(
+        [from, options](RaftNode& node, Completion<CommandBatch> done) {
+          node.begin_read_commands(from, options, std::move(done));
+        },
+        token);
+  }
+  /// Reads commands and waits for the result. See async_read_commands().
+  [[nodiscard]] Result<CommandBatch> read_commands(LogIndex from, FeedOptions options = FeedOptions());
+
+  /// Keeps the entries from `from` on in the log of this node, up to CoreOptions::held_bytes_max, and releases the
+  /// earlier ones. It returns immediately. After each start, the node holds its whole log until the first call.
+  void hold_log(LogIndex from);
+
+  /// @}
   /// @name Waiting for the cluster
   /// @{
 
@@ -379,6 +406,38 @@ class LIBRAFT_EXPORT RaftNode {
   /// Cancels the change of members and waits. See async_cancel_membership_change().
   [[nodiscard]] std::error_code cancel_membership_change(ChangeOptions options = ChangeOptions());
 
+  /// Changes the priority or the metadata of a member, and completes when that is committed. Call it on the leader.
+  ///
+  /// Returns `errc::invalid_argument` if the node is no member or the metadata is too long, and `errc::cluster_too_old`
+  /// before kAttributesClusterVersion. After `errc::timeout` or `errc::leadership_lost`, repeat the call.
+  ///
+  /// Handler: `void(std::error_code)`
+  template <class Token>
+  auto async_update_member(MemberUpdate update, Duration timeout, Token&& token) {
+    return initiate<>(
+        [update = std::move(update), timeout](RaftNode& node, Completion<> done) mutable {
+          node.begin_update_member(std::move(update), timeout, std::move(done));
+        },
+        token);
+  }
+  /// Changes the attributes of a member and waits. See async_update_member().
+  [[nodiscard]] std::error_code update_member(MemberUpdate update, Duration timeout = std::chrono::seconds(10));
+
+  /// Changes options of this node until it stops. The guide is docs/operating/live_options.md.
+  ///
+  /// Returns `errc::invalid_options` and changes nothing if the result would be invalid. `reason`, unless it is null,
+  /// then receives a sentence that names the problem. It must exist until the handler is called.
+  ///
+  /// Handler: `void(std::error_code)`
+  template <class Token>
+  auto async_set_options(LiveOptions change, std::string* reason, Token&& token) {
+    return initiate<>([change, reason](RaftNode& node,
+                                       Completion<> done) { node.begin_set_options(change, reason, std::move(done)); },
+                      token);
+  }
+  /// Changes options and waits until they are in force. See async_set_options().
+  [[nodiscard]] std::error_code set_options(const LiveOptions& change, std::string* reason = nullptr);
+
   /// Takes a snapshot and completes when it is durable. The result is the last entry that the snapshot covers.
   ///
   /// The snapshot covers at least everything that is applied at the time of the call. Returns `errc::no_snapshot` if
@@ -489,11 +548,14 @@ class LIBRAFT_EXPORT RaftNode {
   void begin_propose(Bytes command, ProposeOptions options, Completion<Applied> done);
   void begin_read_index(ReadOptions options, Completion<LogIndex> done);
   void begin_query(std::string request, ReadOptions options, Completion<Applied> done);
+  void begin_read_commands(LogIndex from, FeedOptions options, Completion<CommandBatch> done);
   void begin_wait_applied(LogIndex index, Duration timeout, Completion<LogIndex> done);
   void begin_wait_leader(Duration timeout, Completion<NodeId> done);
   void begin_transfer_leadership(std::optional<NodeId> target, Duration timeout, Completion<> done);
   void begin_change_membership(Membership goal, ChangeOptions options, Completion<> done);
   void begin_cancel_membership_change(ChangeOptions options, Completion<> done);
+  void begin_update_member(MemberUpdate update, Duration timeout, Completion<> done);
+  void begin_set_options(const LiveOptions& change, std::string* reason, Completion<> done);
   void begin_snapshot(Duration timeout, Completion<LogId> done);
   void begin_backup(BackupOptions options, Completion<Backup> done);
   void begin_verify(Duration timeout, Completion<Verification> done);

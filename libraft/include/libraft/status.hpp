@@ -4,6 +4,7 @@
 #include <libraft/configuration.hpp>
 #include <libraft/divergence.hpp>
 #include <libraft/export.hpp>
+#include <libraft/options.hpp>
 #include <libraft/transport.hpp>
 #include <libraft/types.hpp>
 
@@ -139,7 +140,8 @@ struct Status {
   std::optional<std::chrono::system_clock::time_point> certificate_expiry = {};
   /// The members whose replicas differ from others, as a leader last reported them.
   std::vector<Divergence> divergences = {};
-  bool is_asleep = false;  ///< true while the node is idle and its timers rest; see NodeOptions::sleep_interval
+  bool is_asleep = false;    ///< true while the node is idle and its timers rest; see NodeOptions::sleep_interval
+  LiveOptions options = {};  ///< the values in force; see RaftNode::set_options
 };
 
 /// Counts durations by their length.

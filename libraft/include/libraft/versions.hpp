@@ -23,6 +23,8 @@ inline constexpr std::uint32_t kComparisonsClusterVersion = 6;
 inline constexpr std::uint32_t kAlignedWritesClusterVersion = 7;
 /// The cluster version from which on a change of members records the nodes that it adds; see Configuration::joiners.
 inline constexpr std::uint32_t kJoinersClusterVersion = 7;
+/// The cluster version from which on members have a priority and metadata; see MemberAttributes.
+inline constexpr std::uint32_t kAttributesClusterVersion = 7;
 /// The newest cluster version that this release supports.
 inline constexpr std::uint32_t kNewestClusterVersion = 7;
 

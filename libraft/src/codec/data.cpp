@@ -47,6 +47,42 @@ std::vector<NodeId> read_ids(Reader& in, std::string_view what) {
   return ids;
 }
 
+// The optional parts of a configuration.
+constexpr std::uint8_t kHasGoal = 1;
+constexpr std::uint8_t kHasAttributes = 2;
+
+std::uint8_t read_parts(Reader& in) {
+  if (in.version() < kAttributesClusterVersion) return in.boolean("the presence of a goal") ? kHasGoal : 0;
+  const std::size_t start = in.at();
+  const std::uint8_t parts = in.byte("the parts of a configuration");
+  if (parts > (kHasGoal | kHasAttributes)) in.fail(errc::malformed, "an unknown part of a configuration", start);
+  return parts;
+}
+
+void write_attributes(Writer& out, const std::vector<MemberAttributes>& attributes) {
+  out.varint(attributes.size());
+  for (const MemberAttributes& member : attributes) {
+    out.fixed(member.id.value);
+    out.varint(member.priority);
+    out.text(member.metadata);
+  }
+}
+
+std::vector<MemberAttributes> read_attributes(Reader& in) {
+  constexpr std::size_t kBytesMin = 10;  // id, priority, length
+  const std::size_t start = in.at();
+  std::vector<MemberAttributes> attributes(in.count("the number of attributes", in.limits().peers_max, kBytesMin));
+  if (attributes.empty()) in.fail(errc::malformed, "an empty list of attributes", start);
+  for (MemberAttributes& member : attributes) {
+    member.id.value = in.fixed("the id of a node");
+    const std::uint64_t priority = in.varint("a priority");
+    member.priority = static_cast<std::uint32_t>(priority);
+    if (member.priority != priority) in.fail(errc::malformed, "a priority with more than 32 bits");
+    member.metadata = in.bytes("the metadata of a member", MemberAttributes::kMetadataBytesMax).view();
+  }
+  return attributes;
+}
+
 }  // namespace
 
 void write(Writer& out, const Routing& route) {
@@ -129,7 +165,9 @@ void write(Writer& out, const Configuration& configuration) {
   write_peers(out, configuration.voters);
   write_peers(out, configuration.outgoing_voters);
   write_peers(out, configuration.learners);
-  out.boolean(configuration.goal.has_value());
+  const bool has_attributes =
+      !configuration.attributes.empty() && configuration.versions.cluster >= kAttributesClusterVersion;
+  out.byte(static_cast<std::uint8_t>((configuration.goal ? kHasGoal : 0) | (has_attributes ? kHasAttributes : 0)));
   if (configuration.goal) {
     write_peers(out, configuration.goal->voters);
     write_peers(out, configuration.goal->learners);
@@ -141,6 +179,7 @@ void write(Writer& out, const Configuration& configuration) {
   write_ids(out, configuration.addresses.moved);
   if (configuration.goal && configuration.versions.cluster >= kJoinersClusterVersion)
     write_ids(out, configuration.joiners);
+  if (has_attributes) write_attributes(out, configuration.attributes);
 }
 
 Configuration read_configuration(Reader& in) {
@@ -149,7 +188,8 @@ Configuration read_configuration(Reader& in) {
   configuration.outgoing_voters = read_peers(in, "the number of outgoing voters");
   configuration.learners = read_peers(in, "the number of learners");
   if (in.version() == kFirstVersion) return configuration;
-  if (in.boolean("the presence of a goal")) {
+  const std::uint8_t parts = read_parts(in);
+  if ((parts & kHasGoal) != 0) {
     configuration.goal.emplace();
     configuration.goal->voters = read_peers(in, "the number of voters in the goal");
     configuration.goal->learners = read_peers(in, "the number of learners in the goal");
@@ -167,6 +207,7 @@ Configuration read_configuration(Reader& in) {
   if (configuration.goal && in.version() >= kJoinersClusterVersion) {
     configuration.joiners = read_ids(in, "the number of joiners");
   }
+  if ((parts & kHasAttributes) != 0) configuration.attributes = read_attributes(in);
   return configuration;
 }
 

@@ -1,5 +1,7 @@
 #include "core/campaign_gate.hpp"
 
+#include "core/attributes.hpp"
+
 namespace libraft::core {
 namespace {
 
@@ -76,7 +78,7 @@ void reset_gate(Context& context) {
 
 /// When a process dies, thousands of quiescent groups wake at once, and their messages take longer than the turns of
 /// hurry_election(). Two voters would then grant each other's pre-vote (§9.6), split the vote, and wait for a timeout.
-/// A wait for a permit upsets those turns too. So the lower id goes first, unless the other log may be newer (§3.6.1).
+/// A wait for a permit upsets those turns too. So the earlier turn wins, unless the other log may be newer (§3.6.1).
 bool is_rival_pre_vote(const Context& context, const Message& message) {
   const State& state = context.state;
   const auto* const request = std::get_if<PreVote>(&message.body);
@@ -85,7 +87,8 @@ bool is_rival_pre_vote(const Context& context, const Message& message) {
   const bool is_hurried = state.may_quiesce() && state.timers.lost_term == state.term && is_recent;
   if (!is_hurried && state.gate.phase != Phase::campaigning) return false;
   if (request->last > state.log.last() || state.loss() != LogLoss{}) return false;
-  return message.route.from > state.self && request->term.value == state.term.value + 1;
+  return campaigns_before(state.configuration(), state.self, message.route.from) &&
+         request->term.value == state.term.value + 1;
 }
 
 }  // namespace libraft::core

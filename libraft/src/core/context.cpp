@@ -2,6 +2,7 @@
 
 #include "base/assert.hpp"
 #include "core/announcement.hpp"
+#include "core/attributes.hpp"
 
 #include <libraft/codec.hpp>
 
@@ -55,6 +56,13 @@ void append_configuration(Context& context, Configuration configuration) {
     note_successor(addresses, state.configuration(), configuration);
     configuration.addresses = std::move(addresses);
   }
+  const auto can_have_attributes = [](const Configuration& of) {
+    return of.versions.cluster >= kAttributesClusterVersion;
+  };
+  if (can_have_attributes(configuration) && !can_have_attributes(state.configuration())) {
+    configuration.attributes = state.first_attributes;
+  }
+  normalize_attributes(configuration);
   std::string data;
   encode(configuration, data);
   const LogId id{next(state.log.last().index), state.term};

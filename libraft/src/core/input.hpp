@@ -68,13 +68,21 @@ struct RoundEnded {
 struct PreferenceChanged {
   NodeId leader;
 };
+/// See RaftNode::set_options. The result is valid.
+struct OptionsChanged {
+  LiveOptions change;
+};
+/// See RaftNode::hold_log.
+struct LogHeld {
+  LogIndex from;
+};
 /// The node gives this core up. Its transport may go on, so the peers get no other sign of that.
 struct Closing {};
 
 /// An input without Effects. Of CoreStatus, it can change only `health`.
-using Notice =
-    std::variant<HealthChanged, PeerRepairing, CommitAwaited, SnapshotOffered, SnapshotCostChanged, SnapshotPermitted,
-                 CampaignPermitted, VotersAnswered, RpcReceived, RoundEnded, PreferenceChanged, Closing>;
+using Notice = std::variant<HealthChanged, PeerRepairing, CommitAwaited, SnapshotOffered, SnapshotCostChanged,
+                            SnapshotPermitted, CampaignPermitted, VotersAnswered, RpcReceived, RoundEnded,
+                            PreferenceChanged, OptionsChanged, LogHeld, Closing>;
 using Input = std::variant<Event, Notice>;
 
 /// What a step wants beyond its Effects.
@@ -84,10 +92,11 @@ struct Output {
 
   Permit permit = Permit::keep;
   std::vector<NodeId> probes;  ///< send each a PreVote of term zero, which wakes it and which each release answers
-  /// Pass a TransferRequested for this node, the preferred leader, after the proposals that wait.
+  /// Pass a TransferRequested for this node, which has a higher rank, after the proposals that wait.
   std::optional<NodeId> handover;
-  bool needs_time = false;  ///< pass a TimeAdvanced, because a notice has made something due
-  bool is_dropped = false;  ///< the core has treated the message as lost
+  bool is_by_priority = false;  ///< otherwise, that node is the preferred leader
+  bool needs_time = false;      ///< pass a TimeAdvanced, because a notice has made something due
+  bool is_dropped = false;      ///< the core has treated the message as lost
 };
 
 [[nodiscard]] LIBRAFT_EXPORT Core make_core(const CoreOptions& options, const CoreStart& start, const Policy& policy);

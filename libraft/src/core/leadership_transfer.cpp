@@ -1,9 +1,11 @@
 #include "core/leadership_transfer.hpp"
 
+#include "core/attributes.hpp"
 #include "core/election.hpp"
 #include "core/impairments.hpp"
 #include "core/role_transition.hpp"
 
+#include <tuple>
 #include <utility>
 
 namespace libraft::core {
@@ -16,13 +18,18 @@ bool can_lead(const Context& context, NodeId id, const Progress& progress) {
   return voter != nullptr && is_same(*voter, {id, progress.disk()});
 }
 
-/// The voter that has most of the log, heard lately. An impaired one is the last choice.
+/// The voter that has most of the log, heard lately. An impaired one is the last choice. If there are priorities, the
+/// highest one among the voters that keep up goes first.
 std::optional<NodeId> most_advanced(const Context& context, const Leader& leader) {
   std::optional<NodeId> best;
-  std::pair<bool, LogIndex> best_rank;
+  std::tuple<bool, std::optional<std::uint32_t>, LogIndex> best_rank;
+  const Configuration& configuration = context.state.configuration();
   for (const auto& [id, progress] : leader.followers) {
     if (!is_active(context.state, progress) || !can_lead(context, id, progress)) continue;
-    const std::pair rank(progress.impairment() == Impairment::none, progress.match());
+    std::optional<std::uint32_t> priority;
+    if (!configuration.attributes.empty() && !is_behind(context.state, progress))
+      priority = priority_of(configuration, id);
+    const std::tuple rank(progress.impairment() == Impairment::none, priority, progress.match());
     if (!best || rank > best_rank) {
       best = id;
       best_rank = rank;
@@ -109,6 +116,9 @@ void on_timeout_now(Context& context, const Routing& route) {
       std::holds_alternative<Follower>(context.state.role) || std::holds_alternative<PreCandidate>(context.state.role);
   if (!is_free || !may_campaign(context.state) || is_stuck(context.state)) return;
   context.mark(Mark::transfer_obeyed);
+  // The last transfer of this node has not failed, so nothing delays its next one.
+  if (priority_of(context.state.configuration(), context.state.self) == 0)
+    context.state.preference.forgiven_at = TimePoint::min();
   campaign(context, true);
 }
 

@@ -1,6 +1,8 @@
 #include "core/membership.hpp"
 
+#include "core/attributes.hpp"
 #include "core/cluster_version.hpp"
+#include "core/preferred_leader.hpp"
 #include "core/timers.hpp"
 
 #include <libraft/codec.hpp>
@@ -89,6 +91,27 @@ Configuration with_goal(Configuration configuration, Membership goal) {
   return configuration;
 }
 
+/// Returns the configuration with the update, or nullopt if it is refused. An update that changes nothing gets an entry
+/// too, because only its commit proves that no later leader has set other values.
+std::optional<Configuration> begin_update(Context& context, const ChangeRequested& request) {
+  const ConfigurationAt& now = context.state.configurations.newest();
+  Configuration next = now.value;
+  update_attributes(next, *request.update);
+  std::error_code error;
+  if (now.value.versions.cluster < kAttributesClusterVersion) {
+    error = errc::cluster_too_old;
+  } else if (request.only_after.value_or(now.at) != now.at) {
+    error = errc::membership_changed;
+  } else if (!is_member(next, request.update->id) || !is_storable(next)) {
+    error = errc::invalid_argument;
+  }
+  context.effects.changes.push_back({request.id, error});
+  if (error) return std::nullopt;
+  // An operator has decided anew, so earlier transfers delay no handover.
+  if (request.update->priority) reset_preference(context);
+  return next;
+}
+
 /// Begins the oldest change that waits. Returns nullopt if none of them needs one.
 std::optional<Configuration> begin_change(Context& context) {
   base::Queue<ChangeRequested>& changes = context.leader()->changes;
@@ -96,6 +119,10 @@ std::optional<Configuration> begin_change(Context& context) {
   while (!changes.empty()) {
     ChangeRequested request = std::move(changes.front());
     changes.pop_front();
+    if (request.update) {
+      if (auto updated = begin_update(context, request)) return updated;
+      continue;
+    }
     std::error_code error = refusal(context, request);
     Configuration next = with_goal(now, std::move(request.goal));
     if (!error && !is_storable(next)) error = errc::invalid_argument;

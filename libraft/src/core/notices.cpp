@@ -1,11 +1,17 @@
 #include "core/notices.hpp"
 
+#include "base/api/live_options.hpp"
 #include "base/assert.hpp"
 #include "base/overloaded.hpp"
 #include "core/campaign_gate.hpp"
+#include "core/impairments.hpp"
 #include "core/patience.hpp"
 #include "core/preferred_leader.hpp"
 #include "core/quiescence.hpp"
+#include "core/timers.hpp"
+
+#include <algorithm>
+#include <chrono>
 
 namespace libraft::core {
 namespace {
@@ -30,6 +36,46 @@ void on_snapshot_permitted(Context& context, NodeId follower) {
   const SendingSnapshot& sending = *progress->snapshot();
   const std::optional<SnapshotMeta>& newest = context.state.snapshots.newest;
   on_snapshot_offered(context, {follower, sending.stored == 0 && newest ? *newest : sending.meta});
+}
+
+/// Lets each wait that is a multiple of the election timeout fall with it.
+void shorten_waits(Context& context, Duration timeout_before) {
+  State& state = context.state;
+  const double ratio = std::chrono::duration<double>(state.options.election_timeout) / timeout_before;
+  const auto shorten = [ratio](TimePoint& end, TimePoint now) {
+    if (end > now && end != kNever) end = now + std::chrono::duration_cast<Duration>((end - now) * ratio);
+  };
+  Timers& timers = state.timers;
+  for (TimePoint* end : {&timers.snapshot_retry, &timers.install_retry, &state.gate.until}) shorten(*end, context.now);
+  for (TimePoint* end : {&state.preference.forgiven_at, &state.preference.distrusted_until})
+    shorten(*end, context.real_now);
+  if (timers.rest_until - context.now > commit_patience(state.options))
+    timers.rest_until = context.now + commit_patience(state.options);
+  Leader* const leader = context.leader();
+  if (leader == nullptr) return;
+  shorten(leader->next_offer, context.now);
+  shorten(leader->handover_at, context.real_now);
+  // The followers had no reason to answer more often than the old heartbeats asked them to.
+  timers.timeout_lowered = context.now;
+}
+
+/// Safety never depends on these options (§3.9), so they apply at once.
+void on_options_changed(Context& context, const LiveOptions& change) {
+  State& state = context.state;
+  const CoreOptions before = state.options;
+  base::each_core_option(change, state.options, base::kAssignIfSet);
+  if (state.options == before) return;
+  wake_for_notice(context);
+  context.output.needs_time = true;
+  Timers& timers = state.timers;
+  if (state.options.election_timeout != before.election_timeout && timers.election != kNever) arm_election(context);
+  if (state.options.election_timeout < before.election_timeout) shorten_waits(context, before.election_timeout);
+  Leader* const leader = context.leader();
+  if (leader == nullptr) return;
+  arm_quorum_check(context);
+  timers.heartbeat = std::min(timers.heartbeat, context.now);
+  if (state.options.snapshot_bytes_per_second_max == before.snapshot_bytes_per_second_max) return;
+  for (auto& [id, progress] : leader->followers) progress.end_throttling(context.now);
 }
 
 }  // namespace
@@ -57,9 +103,10 @@ void on_notice(Context& context, const Notice& notice) {
                  [&](const PreferenceChanged& change) {
                    if (state.policy.preferred_leader == change.leader) return;
                    state.policy.preferred_leader = change.leader;
-                   state.preference = {};
-                   if (context.leader() != nullptr) context.leader()->handover_at = kNever;
+                   reset_preference(context);
                  },
+                 [&](const OptionsChanged& options) { on_options_changed(context, options.change); },
+                 [&](const LogHeld& hold) { state.snapshots.held_from = hold.from; },
                  [&](const Closing&) {
                    reset_gate(context);
                    if (context.leader() != nullptr) wake_followers(context);

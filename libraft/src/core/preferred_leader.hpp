@@ -1,4 +1,5 @@
-// Brings leadership to Policy::preferred_leader, by an early election or by a transfer (thesis §3.10).
+// Brings leadership to the voter of the highest rank, by an early election or by a transfer (thesis §3.10). The rank is
+// the priority of a voter; among equal ones, Policy::preferred_leader is the highest. No vote depends on it.
 //
 // The waits are on the clock of the driver, so they also pass during quiescence.
 #pragma once
@@ -7,14 +8,16 @@
 
 namespace libraft::core {
 
-/// At the start: lets the preferred node wait for VotersAnswered.
+/// At the start: lets the node of the highest rank wait for VotersAnswered.
 void begin_preference(State& state);
-/// On the preferred node, once after its start: all voters are up and none leads, so the election timeout expires now.
+/// On that node, once after its start: all voters are up and none leads, so the election timeout expires now.
 void on_voters_answered(Context& context);
-/// After each event: notes whether the preferred node leads, and whether it does so well.
+/// After each event: notes whether a node of a higher rank leads, and whether it does so well.
 void watch_preferred_leader(Context& context);
+/// The ranks have changed, so earlier transfers no longer count.
+void reset_preference(Context& context);
 
-/// On another leader, with each heartbeat: asks for a transfer once the preferred node has been fit for a while.
+/// On a leader, with each heartbeat: asks for a transfer once a voter of a higher rank has been fit for a while.
 void consider_handover(Context& context);
 /// Returns true if this node leads and will ask for a transfer soon.
 [[nodiscard]] bool is_handover_near(const Context& context);

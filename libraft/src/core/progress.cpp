@@ -166,6 +166,11 @@ void Progress::part_sent(const CoreOptions& options, TimePoint now) {
   sending.next_part_at = now + time_for(bytes, options.snapshot_bytes_per_second_max);
 }
 
+void Progress::end_throttling(TimePoint now) {
+  if (auto* sending = std::get_if<SendingSnapshot>(&mode_))
+    sending->next_part_at = std::min(sending->next_part_at, now);
+}
+
 bool Progress::is_part_late(const CoreOptions& options, TimePoint now) const {
   const auto* sending = std::get_if<SendingSnapshot>(&mode_);
   return sending != nullptr && sending->sent != sending->stored &&

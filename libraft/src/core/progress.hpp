@@ -176,6 +176,8 @@ class Progress {
   [[nodiscard]] TimePoint next_part_at(const CoreOptions& options) const;
   /// The part at `snapshot()->sent` was sent.
   void part_sent(const CoreOptions& options, TimePoint now);
+  /// The limit on the speed has changed, so the next part need not wait for the old one.
+  void end_throttling(TimePoint now);
   /// A reply to a part has arrived. Returns true if all parts are answered, and some of them were refused, because they
   /// arrived in the wrong order.
   bool part_answered();

@@ -39,6 +39,10 @@ std::uint64_t log_bytes(const Core& core, LogIndex after, LogIndex last) {
   return state_of(core).log.sizes().between(after, last);
 }
 
+std::optional<Entries> cached_entries(const Core& core, LogIndex first, LogIndex last, std::size_t bytes_max) {
+  return state_of(core).log.slice(first, last.value - first.value + 1, bytes_max);
+}
+
 SnapshotStatus snapshot_status(const Core& core) {
   const Snapshots& snapshots = state_of(core).snapshots;
   return {snapshots.newest, snapshots.incoming ? snapshots.incoming->stored : 0, snapshots.is_wanted,

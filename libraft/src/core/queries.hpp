@@ -27,6 +27,10 @@ namespace libraft::core {
 [[nodiscard]] LIBRAFT_EXPORT std::span<const LogId> term_runs(const Core& core);
 /// Returns the approximate size of the entries in (after, last].
 [[nodiscard]] LIBRAFT_EXPORT std::uint64_t log_bytes(const Core& core, LogIndex after, LogIndex last);
+/// Returns entries from `first` up to `last`, within `bytes_max` but at least one, or nullopt if `first` is not in
+/// memory.
+[[nodiscard]] LIBRAFT_EXPORT std::optional<Entries> cached_entries(const Core& core, LogIndex first, LogIndex last,
+                                                                   std::size_t bytes_max);
 
 struct SnapshotStatus {
   const std::optional<SnapshotMeta>& newest;  ///< valid until the next step

@@ -124,6 +124,10 @@ void wake_for(Context& context, const Event& event) {
              event);
 }
 
+void wake_for_notice(Context& context) {
+  wake(context);
+}
+
 void on_rpc_received(Context& context, const RpcReceived& rpc) {
   if (rpc.is_reply) take_reply_as_report(context, rpc.from);
   wake(context);

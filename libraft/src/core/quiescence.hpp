@@ -24,6 +24,8 @@ namespace libraft::core {
 
 /// Wakes the node if `event` needs its timers. Call it before the event is handled, because it can move `context.now`.
 void wake_for(Context& context, const Event& event);
+/// Does the same for a notice that needs the timers.
+void wake_for_notice(Context& context);
 void on_rpc_received(Context& context, const RpcReceived& rpc);
 /// On a follower: probes a leader whose heartbeat is late.
 void probe_silent_leader(Context& context);

@@ -58,10 +58,21 @@ std::uint64_t trailing_bytes_max(const State& state) {
   return std::min(state.options.trailing_bytes_max, state.health.trailing_bytes_max.value_or(~std::uint64_t{0}));
 }
 
+/// Returns up to which entry the reader of the feed lets the log be compacted, if a snapshot covers `covered`.
+LogIndex released_upto(const State& state, LogIndex covered) {
+  if (state.options.held_bytes_max == 0) return covered;
+  const std::uint64_t bytes_max =
+      std::min(state.options.held_bytes_max, state.health.trailing_bytes_max.value_or(~std::uint64_t{0}));
+  const LogIndex released = previous(std::max(state.snapshots.held_from, LogIndex{1}));
+  return std::max(released, state.log.sizes().lowest_within(covered, bytes_max));
+}
+
 /// Frees space without a new snapshot, for which there may be no room.
 void trim_log(Context& context) {
   State& state = context.state;
-  const LogIndex point = state.log.sizes().lowest_within(newest_index(state.snapshots), trailing_bytes_max(state));
+  const LogIndex covered = newest_index(state.snapshots);
+  const LogIndex point =
+      std::min(state.log.sizes().lowest_within(covered, trailing_bytes_max(state)), released_upto(state, covered));
   if (!state.snapshots.newest || point <= state.log.start().index || context.effects.persist) return;
   context.mark(Mark::log_trimmed_for_space);
   PersistBatch& write = batch(context);
@@ -214,7 +225,7 @@ void on_snapshot_saved(Context& context, const SnapshotSaved& saved) {
   PersistBatch& write = batch(context);
   write.publish = saved.meta;
   PendingPublish publishing{write.id, saved.meta, std::nullopt, false};
-  const LogIndex point = compaction_point(context, saved.meta);
+  const LogIndex point = std::min(compaction_point(context, saved.meta), released_upto(state, saved.meta.last.index));
   if (point > state.log.start().index) {
     publishing.compact_to = state.log.id_at(point);
     write.new_start = publishing.compact_to;

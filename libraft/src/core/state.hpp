@@ -133,7 +133,7 @@ struct Leader {
   CommitWatch commit_watch;
   TimePoint next_offer;              ///< an impaired leader begins no transfer earlier
   std::optional<Founding> founding;  ///< exactly while the log is empty
-  TimePoint handover_at = kNever;    ///< to the preferred leader, if that stays fit; on the clock of the driver
+  TimePoint handover_at = kNever;    ///< to a voter of a higher rank, if one stays fit; on the clock of the driver
   friend bool operator==(const Leader&, const Leader&) = default;
 };
 
@@ -154,6 +154,7 @@ struct Timers {
   TimePoint snapshot_retry;     ///< no snapshot is taken earlier
   TimePoint install_retry;      ///< and none is accepted earlier, because the disk was full
   TimePoint rest_until;         ///< the node does not campaign earlier, because its entries did not come through
+  TimePoint timeout_lowered = TimePoint::min();  ///< when election_timeout last fell; earlier silence does not count
   friend bool operator==(const Timers&, const Timers&) = default;
 };
 
@@ -195,6 +196,7 @@ struct Snapshots {
   bool is_taking = false;  ///< a TakeSnapshot is in progress
   bool is_wanted = false;  ///< asked for by the user
   std::uint64_t cost = 0;  ///< see Core::set_snapshot_cost
+  LogIndex held_from;      ///< see LogHeld
 
   /// A snapshot from the leader waits for its write. The state machine gets no entries until it has the snapshot.
   [[nodiscard]] bool is_installing() const { return publishing && publishing->is_install; }
@@ -278,11 +280,14 @@ struct CampaignGate {
 
 /// See preferred_leader.hpp. The times are on the clock of the driver.
 struct Preference {
-  std::optional<Term> first_term;                 ///< the term at the start, while this node may still campaign early
-  int wait_timeouts = 0;                          ///< before the next transfer
-  TimePoint forgiven_at = TimePoint::min();       ///< when the earlier transfers no longer count
-  TimePoint without_entry_since = kNever;         ///< the preferred node leads, but no entry of its term has arrived
-  TimePoint distrusted_until = TimePoint::min();  ///< because it has led like that
+  std::optional<Term> first_term;            ///< the term at the start, while this node may still campaign early
+  int wait_timeouts = 0;                     ///< before the next transfer
+  TimePoint forgiven_at = TimePoint::min();  ///< when the earlier transfers no longer count
+  TimePoint without_entry_since = kNever;    ///< a node of a higher rank leads, but no entry of its term has arrived
+  NodeId distrusted;                         ///< the last one that has led like that
+  TimePoint distrusted_until = TimePoint::min();  ///< it gets no leadership before
+  NodeId last_leader;                             ///< the last one that this node has followed, if there are priorities
+  NodeId last_successor;                          ///< the target of its last transfer
   friend bool operator==(const Preference&, const Preference&) = default;
 };
 
@@ -293,8 +298,9 @@ struct State {
   Policy policy;
   NodeId self;
   Incarnation incarnation;
-  MemberVersions versions;             ///< of this node
-  std::uint32_t founding_version_max;  ///< see CoreStart
+  MemberVersions versions;                         ///< of this node
+  std::uint32_t founding_version_max;              ///< see CoreStart
+  std::vector<MemberAttributes> first_attributes;  ///< likewise
   ConfigurationHistory configurations;
   bool is_removed = false;         ///< another node said that the cluster has removed this one
   bool has_reported_loss = false;  ///< of entries that this node had acknowledged

@@ -1,5 +1,6 @@
 #include "core/timers.hpp"
 
+#include "core/attributes.hpp"
 #include "core/patience.hpp"
 
 #include <algorithm>
@@ -15,14 +16,27 @@ std::uint64_t draw(RandomState& random) {
   return z ^ (z >> 31);
 }
 
-void arm_election(Context& context) {
-  if (context.state.is_removed) return;  // until a leader proves the opposite
-  const Duration least = context.state.options.election_timeout;
-  const auto extra = draw(context.state.random) % static_cast<std::uint64_t>(least.count());
-  context.state.timers.election = context.now + least + Duration(static_cast<Duration::rep>(extra));
-}
-
 namespace {
+
+/// If the leader ends unnoticed, the voters time out in the order of their priorities. Each has a part of the usual
+/// range, so none waits longer than without priorities. Later attempts use the whole range (§3.4).
+Duration in_share_of_range(const State& state, Duration drawn) {
+  const auto* const follower = std::get_if<Follower>(&state.role);
+  if (follower == nullptr || !follower->leader) return drawn;
+  const Configuration& configuration = state.configuration();
+  const std::uint32_t own = priority_of(configuration, state.self);
+  int higher = 0;
+  int equal = 1;
+  int all = 1;
+  for (const Peer& voter : configuration.voters) {
+    if (voter.id == state.self || voter.id == follower->leader) continue;
+    const std::uint32_t priority = priority_of(configuration, voter.id);
+    higher += priority > own ? 1 : 0;
+    equal += priority == own ? 1 : 0;
+    ++all;
+  }
+  return (higher * state.options.election_timeout + equal * drawn) / all;
+}
 
 /// After the loss of a leader, the voters campaign one after the other. An election takes a few round trips and writes,
 /// which fit into such a turn.
@@ -32,15 +46,28 @@ Duration turn(const CoreOptions& options) {
 
 }  // namespace
 
+void arm_election(Context& context) {
+  State& state = context.state;
+  if (state.is_removed) return;  // until a leader proves the opposite
+  const Duration least = state.options.election_timeout;
+  Duration extra(static_cast<Duration::rep>(draw(state.random) % static_cast<std::uint64_t>(least.count())));
+  if (!state.configuration().attributes.empty()) extra = in_share_of_range(state, extra);
+  state.timers.election = context.now + least + extra;
+}
+
 void hurry_election(Context& context) {
   Timers& timers = context.state.timers;
   if (timers.hurried_rounds == 0) return;
   --timers.hurried_rounds;
   const Duration one = turn(context.state.options);
-  std::vector<NodeId> ids = members(context.state.configuration());
+  const Configuration& configuration = context.state.configuration();
+  std::vector<NodeId> ids = members(configuration);
   auto turns = static_cast<std::ptrdiff_t>(ids.size());
   if (const auto* follower = std::get_if<Follower>(&context.state.role)) {  // the first round
     if (follower->leader) std::erase(ids, *follower->leader);
+    std::erase_if(ids,
+                  [&](NodeId id) { return id != context.state.self && find(configuration.learners, id) != nullptr; });
+    std::sort(ids.begin(), ids.end(), [&](NodeId a, NodeId b) { return campaigns_before(configuration, a, b); });
     turns = std::find(ids.begin(), ids.end(), context.state.self) - ids.begin();
   }
   timers.election = std::min(timers.election, context.now + one / 4 + one * turns);
@@ -57,7 +84,8 @@ void arm_quorum_check(Context& context) {
   const TimePoint heard =
       context.leader()->followers.quorum(context.state.configuration(), context.state.disk(), TimePoint::max(),
                                          [](const Progress& progress) { return progress.heard_at(); });
-  if (heard != TimePoint::max()) timers.quorum = heard + context.state.options.election_timeout;
+  if (heard == TimePoint::max()) return;
+  timers.quorum = std::max(heard, timers.timeout_lowered) + context.state.options.election_timeout;
 }
 
 void stop_timers(Context& context) {

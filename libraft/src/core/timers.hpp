@@ -9,8 +9,8 @@ namespace libraft::core {
 [[nodiscard]] std::uint64_t draw(RandomState& random);
 /// Draws a new election timeout, uniform in [1x, 2x) (thesis §3.4).
 void arm_election(Context& context);
-/// If the leader's connection was lost, begins the next election soon. The voters take turns, so that they do not split
-/// the votes.
+/// If the leader's connection was lost, begins the next election soon. The voters take turns in the order of their
+/// priorities, so that they do not split the votes.
 void hurry_election(Context& context);
 /// On a leader: sets the deadline of the next heartbeat.
 void arm_heartbeat(Context& context);

@@ -102,6 +102,10 @@ std::error_code GroupHost::remove(std::vector<GroupId> groups, std::string* reas
   return hosting::hand_out(impl_->local.remove(std::move(groups)), reason);
 }
 
+std::error_code GroupHost::set_options(const LiveOptions& change, std::string* reason) {
+  return hosting::hand_out(impl_->local.set_options(change), reason);
+}
+
 Placement& GroupHost::placement() const {
   return impl_->cluster.placement();
 }

@@ -1,5 +1,7 @@
 #include "host/group_options.hpp"
 
+#include "base/api/live_options.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -86,6 +88,14 @@ std::string problem_of(const HostSetup& setup) {
   options.bootstrap.emplace().voters = setup.members;
   const std::string invalid = validate(options);
   return invalid.empty() ? invalid : "`id` or `members` is invalid: " + invalid;
+}
+
+std::string objection_without_groups(const LiveOptions& changed) {
+  NodeOptions options;
+  options.id = {1};
+  slow_timers_down(options);
+  base::overlay(changed, options);
+  return validate(options);
 }
 
 GroupOptions options_of(GroupId group, const HostSetup& setup, const GroupStart& start) {

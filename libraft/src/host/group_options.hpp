@@ -28,4 +28,7 @@ struct GroupOptions {
 /// Returns the options of `group`, after HostSetup::adjust.
 [[nodiscard]] GroupOptions options_of(GroupId group, const HostSetup& setup, const GroupStart& start);
 
+/// Says why a group with the default options of a host could not start with these changes. Empty if it could.
+[[nodiscard]] std::string objection_without_groups(const LiveOptions& changed);
+
 }  // namespace libraft::hosting

@@ -25,7 +25,6 @@ struct Replica {
   std::shared_ptr<RaftNode> node;
   std::shared_ptr<DiskWorkers::Client> background;  ///< runs the background lane of `node`
   bool has_own_preference = false;                  ///< see GroupOptions
-  Duration election_timeout = {};
 };
 
 /// Invariant: only the holder of a claim on a group adds or erases its replica, until the table is closed. Thread-safe.

@@ -1,5 +1,7 @@
 #include "host/host_summary.hpp"
 
+#include "base/api/live_options.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -41,6 +43,10 @@ std::string problem_of(const Status& status) {
 }
 
 void add_status(const Status& status, HostSummary& summary) {
+  if (summary.groups == 0) summary.options = status.options;
+  base::each_live_option(summary.options, status.options, [](auto& common, const auto& value) {
+    if (common != value) common.reset();
+  });
   ++summary.groups;
   add_hosts(status, summary.hosts);
   ++summary.states[status.state];

@@ -1,5 +1,6 @@
 #include "host/local_groups.hpp"
 
+#include "base/api/live_options.hpp"
 #include "base/exception_text.hpp"
 #include "base/peer_address.hpp"
 #include "base/printable.hpp"
@@ -278,12 +279,13 @@ Outcome LocalGroups::start(GroupId group, const Batch& batch, const placement::N
   if (options.cluster != setup.cluster || options.group != group || options.id != setup.id) {
     return refuse(errc::invalid_options, "`adjust` must not change `cluster`, `group` or `id`");
   }
+  std::unique_lock options_lock(options_mutex_);
+  base::overlay(changed_options_, options);
   components.storage = log_->storage(group);
   const std::size_t worker = workers_.assign(group, options.preferred_leader == setup.id);
   components.transport = tcp_->transport_on(worker);
   components.logger = lines_->logger_of(group);
-  Replica replica{group, nullptr, disk_workers_->limited_client(), chosen.has_own_preference,
-                  options.core.election_timeout};
+  Replica replica{group, nullptr, disk_workers_->limited_client(), chosen.has_own_preference};
   const auto make_runtime = [&] {
     return std::make_unique<WorkerRuntime>(workers_.all()[worker], disk_, replica.background);
   };
@@ -297,6 +299,7 @@ Outcome LocalGroups::start(GroupId group, const Batch& batch, const placement::N
   replica.node = *std::move(node);
   if (is_placed_) detail::NodeFactory::node_of(*replica.node).follow_placement({});
   table->add(replica);
+  options_lock.unlock();
   log_watch.add_limit(stall_max);
   if (!window_->start(*replica.node, leader_patience, batch)) return Failure{errc::stopped, "the host has stopped"};
   return {};
@@ -307,6 +310,42 @@ void LocalGroups::prefer(GroupId group, NodeId leader) {
     const bool replaces = leader != NodeId{} && !replica.has_own_preference;
     detail::NodeFactory::node_of(*replica.node).follow_placement(replaces ? std::optional(leader) : std::nullopt);
   });
+}
+
+// Options.
+
+Outcome LocalGroups::set_options(const LiveOptions& change) {
+  if (threads::ThreadPool::must_not_block()) return deadlock_failure();
+  const threads::ThreadPool::Blocking blocking;
+  std::vector<Replica> replicas;  // end after the lock
+  const std::lock_guard lock(options_mutex_);
+  replicas = table->contents().replicas;
+  LiveOptions changed = changed_options_;
+  base::overlay(change, changed);
+  if (const std::string objection = replicas.empty() ? objection_without_groups(changed) : ""; !objection.empty()) {
+    return Failure{errc::invalid_options, objection};
+  }
+  for (const Replica& replica : replicas) {
+    const std::string objection = detail::NodeFactory::node_of(*replica.node).objection_to(change);
+    if (objection.empty()) continue;
+    return Failure{errc::invalid_options, fmt::format("group {}: {}", replica.group.value, objection)};
+  }
+  changed_options_ = changed;
+  std::vector<std::future<std::error_code>> results;
+  for (const Replica& replica : replicas) {
+    std::promise<std::error_code> promise;
+    results.push_back(promise.get_future());
+    replica.node->async_set_options(
+        change, nullptr, [promise = std::move(promise)](std::error_code error) mutable { promise.set_value(error); });
+  }
+  Outcome outcome;
+  for (std::future<std::error_code>& result : results) {
+    // A group that has stopped or failed gets the change with its next start.
+    if (const std::error_code error = result.get(); error == errc::invalid_options || error == errc::overloaded) {
+      outcome = failure_of(error, "a group has refused the options, which the others have taken");
+    }
+  }
+  return outcome;
 }
 
 // Removed groups.

@@ -49,6 +49,7 @@ class LocalGroups {
   // For the user.
   [[nodiscard]] Outcome create(std::vector<GroupId> groups, const CreateOptions& options);
   [[nodiscard]] Outcome remove(std::vector<GroupId> groups);
+  [[nodiscard]] Outcome set_options(const LiveOptions& change);
 
   // For the placement; see placement::Host.
   [[nodiscard]] Outcome create_placed(std::span<const placement::NewReplica> replicas);
@@ -111,6 +112,8 @@ class LocalGroups {
   std::optional<GroupSet> declined_;  // the user has removed them, so the placement must not create them again
   std::atomic<bool> is_placed_ = false;
   std::mutex stop_mutex_;
+  std::mutex options_mutex_;     // a new node is in the table before a change that it lacks looks there
+  LiveOptions changed_options_;  // by options_mutex_
   // Between open() and stop(), only the holders of claims use these:
   bool is_opening_ = true;  // the groups that start have data
   std::unique_ptr<LogFolders> log_;

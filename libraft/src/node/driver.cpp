@@ -54,13 +54,19 @@ void Driver::post(Notice&& notice) {
 }
 
 void Driver::take(Request&& request) {
-  clients().take(std::move(request));
+  auto* const feed = std::get_if<FeedRequest>(&request);
+  feed != nullptr ? subsystems_.get<FeedSubsystem>().take(std::move(*feed)) : clients().take(std::move(request));
   wake();
 }
 
 void Driver::on_permits_changed() {
   post(PermitsChanged{});
   deliver(TimeAdvanced{});
+}
+
+void Driver::on_options_changed(const LiveOptions& change) {
+  post(OptionsChanged{});
+  deliver(core::OptionsChanged{change});
 }
 
 void Driver::on_time(TimePoint now) {
@@ -269,6 +275,11 @@ void Driver::close() {
   } catch (...) {
     return;  // the node ends anyway, perhaps because its transport throws
   }
+}
+
+void Driver::end_requests(std::error_code harmless) {
+  clients().end_all(is_step_broken_ ? errc::interrupted : harmless);
+  subsystems_.get<FeedSubsystem>().end_all(harmless);
 }
 
 void Driver::release() noexcept {

@@ -8,6 +8,7 @@
 #include "node/apply/subsystem.hpp"
 #include "node/budget/subsystem.hpp"
 #include "node/client/subsystem.hpp"
+#include "node/feed/subsystem.hpp"
 #include "node/health/subsystem.hpp"
 #include "node/log/subsystem.hpp"
 #include "node/snapshot/subsystem.hpp"
@@ -57,6 +58,8 @@ class Driver final : private EventSink {
   void on_backlog(Duration waited) { clients().on_backlog(waited); }
   /// Call it when the BudgetLink reports a change.
   void on_permits_changed();
+  /// Call it when Environment::options have taken this change.
+  void on_options_changed(const LiveOptions& change);
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline() const;
 
@@ -73,7 +76,7 @@ class Driver final : private EventSink {
   /// Asks a restore to end early. Call it after close(), if no other core will follow.
   void cancel_restore() { subsystems_.get<ApplySubsystem>().cancel_restore(); }
   /// Ends all requests: with errc::interrupted if they may have had an effect, otherwise with `harmless`.
-  void end_requests(std::error_code harmless) { clients().end_all(is_step_broken_ ? errc::interrupted : harmless); }
+  void end_requests(std::error_code harmless);
   /// See Subsystem::release().
   void release() noexcept;
   /// Captures the state machine for the next core. Returns nullopt if it has failed. Call it on the apply lane, after
@@ -116,7 +119,8 @@ class Driver final : private EventSink {
   Sender sender_;
   const Services services_;
   // Each sees the effects of a step before the later ones take them.
-  Subsystems<HealthSubsystem, SnapshotSubsystem, LogSubsystem, ApplySubsystem, ClientSubsystem, CampaignSubsystem>
+  Subsystems<HealthSubsystem, SnapshotSubsystem, LogSubsystem, ApplySubsystem, ClientSubsystem, FeedSubsystem,
+             CampaignSubsystem>
       subsystems_;
 
   std::vector<Notice> notices_;

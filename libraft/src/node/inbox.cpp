@@ -39,7 +39,7 @@ std::size_t charged_bytes(const Request& request) {
 }
 
 bool must_not_be_refused(const Request& request) {
-  return is_one_of<StartRequest, StopRequest, AbortRequest, PlacementRequest>(request);
+  return is_one_of<StartRequest, StopRequest, AbortRequest, PlacementRequest, OptionsRequest>(request);
 }
 
 void Inbox::receive(std::span<Message> messages) {

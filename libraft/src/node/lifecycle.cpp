@@ -53,6 +53,7 @@ std::unique_ptr<Recovery> Node::make_recovery() {
   plan.genesis.versions = {};
   plan.genesis.addresses = {};
   plan.genesis.joiners = {};
+  plan.genesis.attributes = {};
   plan.held = held_ ? &*held_ : nullptr;
   plan.is_damaged = damage_.has_value();
   plan.revelation = revelation_;
@@ -102,6 +103,7 @@ void Node::begin_to_run(const Recovered& recovered) {
   start.versions = versions_.announced;
   if (options_.founds_with_newest_versions) start.founding_version_max = versions_.of_parts;
   start.cluster_exists = options_.cluster_exists;
+  if (options_.bootstrap) start.first_attributes = options_.bootstrap->attributes;
   start.founder = recovered.metadata.founder;
   held_.reset();
   announcer_.reset();

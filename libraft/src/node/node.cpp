@@ -1,6 +1,7 @@
 // The way from the inbox to the driver. lifecycle.cpp and restart.cpp have the rest of the class.
 #include "node/node.hpp"
 
+#include "base/api/live_options.hpp"
 #include "base/memory/retry.hpp"
 #include "core/queries.hpp"
 
@@ -24,6 +25,10 @@ CoreOptions within(const TransportLimits& limits, CoreOptions core) {
   return core;
 }
 
+Consistency consistency_of(const ReadOptions& options) {
+  return options.max_age == Duration::zero() ? options.consistency : Consistency::linearizable;
+}
+
 }  // namespace
 
 Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomness randomness)
@@ -39,6 +44,7 @@ Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomn
       parked_(options_.inbox_messages_max),
       inbox_({options_.inbox_messages_max, options_.inbox_bytes_max}, runtime, inbox_job_, components_.logger) {
   options_.core = within(components_.transport->limits(), options_.core);
+  if (options_.core.held_bytes_max != 0) machine_.store_apply_history();
   publish_life();
 }
 
@@ -91,12 +97,21 @@ void Node::propose(Bytes command, ProposeOptions options, Completion<Applied> do
 
 void Node::read_index(ReadOptions options, Completion<LogIndex> done) {
   const TimePoint deadline = deadline_after(runtime_.now(), options.timeout);
-  inbox_.put(ReadIndexRequest{options.consistency, deadline, std::move(done)});
+  inbox_.put(ReadIndexRequest{consistency_of(options), deadline, std::move(done), options.max_age});
 }
 
 void Node::query(std::string request, ReadOptions options, Completion<Applied> done) {
   const TimePoint deadline = deadline_after(runtime_.now(), options.timeout);
-  inbox_.put(QueryRequest{std::move(request), options.consistency, deadline, std::move(done)});
+  inbox_.put(QueryRequest{std::move(request), consistency_of(options), deadline, std::move(done), options.max_age});
+}
+
+void Node::read_commands(LogIndex from, FeedOptions options, Completion<CommandBatch> done) {
+  inbox_.put(FeedRequest{std::max(from, LogIndex{1}), std::min(options.bytes_max, FeedOptions::kBytesMax),
+                         deadline_after(runtime_.now(), options.wait), std::move(done)});
+}
+
+void Node::hold_log(LogIndex from) {
+  inbox_.put(HoldRequest{from, {}});
 }
 
 void Node::wait_applied(LogIndex index, Duration timeout, Completion<LogIndex> done) {
@@ -129,6 +144,23 @@ void Node::cancel_membership_change(ChangeOptions options, Completion<> done) {
                            .is_cancellation = true});
 }
 
+void Node::update_member(MemberUpdate update, Duration timeout, Completion<> done) {
+  inbox_.put(UpdateRequest{std::move(update), deadline_after(runtime_.now(), timeout), std::move(done)});
+}
+
+void Node::set_options(const LiveOptions& change, std::string* reason, Completion<> done) try {
+  inbox_.put(OptionsRequest{std::make_unique<LiveOptions>(change), reason, std::move(done)});
+} catch (const std::bad_alloc&) {
+  end_with(done, errc::overloaded);
+}
+
+std::string Node::objection_to(const LiveOptions& change) const {
+  const std::lock_guard lock(options_mutex_);
+  NodeOptions changed = options_;
+  base::overlay(change, changed);
+  return validate(changed);
+}
+
 void Node::snapshot(Duration timeout, Completion<LogId> done) {
   inbox_.put(SnapshotRequest{deadline_after(runtime_.now(), timeout), std::move(done)});
 }
@@ -155,7 +187,10 @@ void Node::verify(Duration timeout, Completion<Verification> done) {
 }
 
 Status Node::status() const {
-  return board_.status();
+  Status status = board_.status();
+  const std::lock_guard lock(options_mutex_);
+  status.options = base::live_options_of(options_);
+  return status;
 }
 
 Metrics Node::metrics() const {
@@ -281,11 +316,10 @@ void Node::take(IncomingRequest&& incoming) {
     if (state_ == NodeState::running) fail(std::move(request->failure));
     return;
   }
-  if (const auto* request = std::get_if<PlacementRequest>(&incoming.request)) {
-    reporter_.note_placement();
-    if (!request->preferred_leader) return;
-    options_.preferred_leader = request->preferred_leader;
-    if (driver_) driver_->deliver(core::PreferenceChanged{*request->preferred_leader});
+  if (const auto* request = std::get_if<PlacementRequest>(&incoming.request)) return on_placement(*request);
+  if (auto* request = std::get_if<OptionsRequest>(&incoming.request)) return on_set_options(std::move(*request));
+  if (const auto* request = std::get_if<HoldRequest>(&incoming.request)) {
+    if (driver_) driver_->deliver(core::LogHeld{request->from});  // the next core begins by holding everything
     return;
   }
   const std::error_code error = state_ == NodeState::running ? incoming.refused : refusal();
@@ -294,6 +328,29 @@ void Node::take(IncomingRequest&& incoming) {
   if (error) return end_with(incoming.request, error);
   parked_.take(std::move(incoming.request));
   arm();
+}
+
+void Node::on_placement(const PlacementRequest& request) {
+  reporter_.note_placement();
+  if (!request.preferred_leader) return;
+  {
+    const std::lock_guard lock(options_mutex_);
+    options_.preferred_leader = request.preferred_leader;
+  }
+  if (driver_) driver_->deliver(core::PreferenceChanged{*request.preferred_leader});
+}
+
+void Node::on_set_options(OptionsRequest request) {
+  if (failure_ || stopping_ != Stopping::no) return end_with(request.done, refusal());
+  const std::string objection = objection_to(*request.change);
+  if (request.reason != nullptr) *request.reason = objection;
+  if (!objection.empty()) return end_with(request.done, errc::invalid_options);
+  {
+    const std::lock_guard lock(options_mutex_);
+    base::overlay(*request.change, options_);
+  }
+  if (driver_) driver_->on_options_changed(*request.change);
+  request.done({});
 }
 
 std::error_code Node::refusal() const {

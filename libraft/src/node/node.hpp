@@ -83,6 +83,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void propose(Bytes command, ProposeOptions options, Completion<Applied> done);
   void read_index(ReadOptions options, Completion<LogIndex> done);
   void query(std::string request, ReadOptions options, Completion<Applied> done);
+  void read_commands(LogIndex from, FeedOptions options, Completion<CommandBatch> done);
+  void hold_log(LogIndex from);
   void wait_applied(LogIndex index, Duration timeout, Completion<LogIndex> done);
   void wait_leader(Duration timeout, Completion<NodeId> done);
   /// Completes when another node is known to lead.
@@ -90,6 +92,11 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   /// Completes when the cluster has the members of `goal`.
   void change_membership(Membership goal, ChangeOptions options, Completion<> done);
   void cancel_membership_change(ChangeOptions options, Completion<> done);
+  void update_member(MemberUpdate update, Duration timeout, Completion<> done);
+  /// `reason` may be null.
+  void set_options(const LiveOptions& change, std::string* reason, Completion<> done);
+  /// Says why set_options() would refuse the change now. Empty if it would not.
+  [[nodiscard]] std::string objection_to(const LiveOptions& change) const;
   /// Completes when the newest snapshot is durable and covers everything that is applied now.
   void snapshot(Duration timeout, Completion<LogId> done);
   void backup(BackupOptions options, Completion<Backup> done);
@@ -180,6 +187,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void take(Message&& message);
   void take(const PeerNotice& notice);
   void take(IncomingRequest&& incoming);
+  void on_placement(const PlacementRequest& request);
+  void on_set_options(OptionsRequest request);
   [[nodiscard]] bool is_for_this_node(const Routing& route) const;
   [[nodiscard]] std::error_code refusal() const;
   void on_round() override;
@@ -228,6 +237,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   /// Returns a number other than zero that no other start of this node has drawn.
   [[nodiscard]] std::uint64_t draw();
 
+  mutable std::mutex options_mutex_;  // for changes of options_, and for other threads that read them
   NodeOptions options_;
   std::shared_ptr<SharedBudget> budget_;       // null outside a host
   std::shared_ptr<SharedSpace> space_;         // likewise

@@ -22,6 +22,8 @@ namespace libraft::node {
 struct TransportStarted {};
 /// The host has granted or preempted a permit of this node, or the room on its volume has changed.
 struct PermitsChanged {};
+/// Some of the LiveOptions in Services::options have new values.
+struct OptionsChanged {};
 
 // Between client and apply.
 
@@ -83,8 +85,8 @@ struct BackupOpened {
 };
 
 /// An input goes to the protocol, and each other kind to all subsystems.
-using Notice = std::variant<protocol::Input, TransportStarted, PermitsChanged, RunQuery, QueryAnswered, StateAdvanced,
-                            SnapshotBegun, BeginCapture, CaptureBegun, SendCapture, CloseCapture, SnapshotAwaited,
-                            OpenBackup, BackupOpened>;
+using Notice = std::variant<protocol::Input, TransportStarted, PermitsChanged, OptionsChanged, RunQuery, QueryAnswered,
+                            StateAdvanced, SnapshotBegun, BeginCapture, CaptureBegun, SendCapture, CloseCapture,
+                            SnapshotAwaited, OpenBackup, BackupOpened>;
 
 }  // namespace libraft::node

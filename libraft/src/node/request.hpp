@@ -8,11 +8,13 @@
 #include <libraft/components.hpp>
 #include <libraft/detail/completion.hpp>
 #include <libraft/error.hpp>
+#include <libraft/feed.hpp>
 #include <libraft/options.hpp>
 #include <libraft/status.hpp>
 #include <libraft/types.hpp>
 
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <string>
 #include <system_error>
@@ -41,6 +43,24 @@ struct PlacementRequest {
   std::optional<NodeId> preferred_leader;
   Completion<> done;
 };
+struct OptionsRequest {
+  std::unique_ptr<LiveOptions> change;  ///< apart, because each request is as large as the largest kind
+  std::string* reason = nullptr;
+  Completion<> done;
+};
+/// See RaftNode::hold_log().
+struct HoldRequest {
+  LogIndex from;
+  Completion<> done;
+};
+struct FeedRequest {
+  LogIndex from;
+  std::size_t bytes_max = 0;
+  TimePoint deadline;  ///< of the wait for new entries
+  Completion<CommandBatch> done;
+
+  void end_empty() { done({}, {{}, from}); }
+};
 struct SubmitRequest {
   protocol::Submission call;
   Completion<Applied> done;
@@ -57,12 +77,14 @@ struct ReadIndexRequest {
   Consistency consistency;
   TimePoint deadline;
   Completion<LogIndex> done;
+  Duration max_age = {};  ///< weakens a linearizable read
 };
 struct QueryRequest {
   std::string query;
   Consistency consistency;
   TimePoint deadline;
   Completion<Applied> done;
+  Duration max_age = {};  ///< weakens a linearizable read
 };
 struct WaitAppliedRequest {
   LogIndex index;
@@ -87,6 +109,11 @@ struct ChangeRequest {
   Completion<> done;
   bool is_cancellation = false;  ///< the protocol lane derives `goal` from the change in progress
 };
+struct UpdateRequest {
+  MemberUpdate update;
+  TimePoint deadline;
+  Completion<> done;
+};
 struct SnapshotRequest {
   TimePoint deadline;
   Completion<LogId> done;
@@ -103,7 +130,8 @@ struct VerifyRequest {
 
 using Request = std::variant<StartRequest, StopRequest, ProposeRequest, ReadIndexRequest, QueryRequest,
                              WaitAppliedRequest, WaitLeaderRequest, TransferRequest, ChangeRequest, SnapshotRequest,
-                             BackupRequest, SubmitRequest, AbortRequest, VerifyRequest, PlacementRequest>;
+                             BackupRequest, SubmitRequest, AbortRequest, VerifyRequest, PlacementRequest, UpdateRequest,
+                             OptionsRequest, HoldRequest, FeedRequest>;
 
 template <class... Kinds>
 [[nodiscard]] bool is_one_of(const Request& request) {
@@ -117,6 +145,13 @@ template <class... Kinds>
     return kNever;
   };
   return std::visit(of, request);
+}
+
+/// Returns ReadOptions::max_age, or zero for other requests than reads.
+[[nodiscard]] inline Duration max_age_of(const Request& request) {
+  if (const auto* read = std::get_if<ReadIndexRequest>(&request)) return read->max_age;
+  const auto* const query = std::get_if<QueryRequest>(&request);
+  return query == nullptr ? Duration::zero() : query->max_age;
 }
 
 /// Returns the error of a request that still waits at its deadline.

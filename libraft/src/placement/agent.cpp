@@ -178,7 +178,9 @@ class Agent::Round {
     }
     if (!is_settled(status)) return;
     const auto is_preferred = [&entry](const PeerProgress& each) { return each.id == entry.leader && each.is_active; };
-    if (std::any_of(status.progress.begin(), status.progress.end(), is_preferred) &&
+    const bool is_outranked =
+        attributes_of(members, entry.leader).priority < attributes_of(members, status.identity.node).priority;
+    if (!is_outranked && std::any_of(status.progress.begin(), status.progress.end(), is_preferred) &&
         !std::exchange(move.has_handed_over, true)) {
       steps_.transfers.emplace_back(group, entry.leader);
       return;

@@ -27,7 +27,8 @@ void pass_on(const core::Output& wanted, Output& out) {
   for (const NodeId peer : wanted.probes) out.send(rpc::request_to(peer, {}, rpc::Probe{}));
   if (wanted.permit != core::Output::Permit::keep) out.actions.emplace_back(CampaignPermit{wanted.permit});
   if (wanted.handover) {
-    out.log(LogLevel::info, "handing over to node {}, the preferred leader", wanted.handover->value);
+    out.log(LogLevel::info, "handing over to node {}, {}", wanted.handover->value,
+            wanted.is_by_priority ? "which has a higher priority" : "the preferred leader");
     out.actions.emplace_back(HandOver{*wanted.handover});
   }
   if (wanted.needs_time) out.events.emplace_back(TimeAdvanced{});

@@ -50,12 +50,13 @@ void body_fields(auto& io, MaybeConst<Calls> auto& batch) {
   for (auto& call : io.count(batch.calls, kBatchItemsMax, sizeof(Call::id))) {
     io.fixed(call.id);
     io.varint(call.attempt, call.group.value);
-    io.choice(call.kind, Call::Kind::local_query);
+    io.choice(call.kind, Call::Kind::bounded_query);
     io.boolean(call.may_relay);
     timeout_fields(io, call.timeout);
     io.text(call.client, kClientBytesMax);
     io.varint(call.sequence, call.since.value);
     io.text(call.data);
+    if (call.kind == Call::Kind::bounded_query) timeout_fields(io, call.max_age);
   }
 }
 
@@ -64,7 +65,7 @@ void body_fields(auto& io, MaybeConst<Answers> auto& batch) {
   for (auto& answer : io.count(batch.answers, kBatchItemsMax, sizeof(Answer::id))) {
     io.fixed(answer.id);
     io.varint(answer.attempt);
-    io.choice(answer.kind, Call::Kind::local_query);
+    io.choice(answer.kind, Call::Kind::bounded_query);
     io.boolean(answer.is_absent, answer.is_relayed);
     io.varint(answer.leader.value);
     error_fields(io, answer.error);

@@ -22,6 +22,7 @@ struct Call {
     submit,
     query,
     local_query,
+    bounded_query,
   };
 
   std::uint64_t id = 0;       ///< the answer repeats it
@@ -33,7 +34,11 @@ struct Call {
   std::string client;  ///< these three are those of SubmitOptions
   std::uint64_t sequence = 0;
   LogIndex since;
-  Bytes data;  ///< the command or the query
+  Bytes data;             ///< the command or the query
+  Duration max_age = {};  ///< of a bounded query
+
+  /// Returns true if a replica without a leader may be able to answer.
+  [[nodiscard]] bool accepts_stale_state() const { return kind == Kind::local_query || kind == Kind::bounded_query; }
 };
 
 struct Answer {

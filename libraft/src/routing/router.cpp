@@ -63,8 +63,9 @@ void Router::submit(GroupId group, Bytes command, SubmitOptions options, node::C
 }
 
 void Router::query(GroupId group, std::string request, ReadOptions options, node::Completion<Applied> done) {
-  const Kind kind = options.consistency == Consistency::local ? Kind::local_query : Kind::query;
-  admit({{0, 0, group, kind, false, {}, {}, 0, {}, Bytes(std::move(request))},
+  Kind kind = options.consistency == Consistency::local ? Kind::local_query : Kind::query;
+  if (options.max_age != Duration::zero()) kind = Kind::bounded_query;
+  admit({{0, 0, group, kind, false, {}, {}, 0, {}, Bytes(std::move(request)), options.max_age},
          node::deadline_after(runtime_.now(), options.timeout),
          std::move(done)});
 }
@@ -198,7 +199,7 @@ NodeId Router::next_host(Request& request, bool& may_relay) {
   if (request.position == 0) {
     ++request.position;
     const Route& route = routes_[request.call.group];
-    const bool prefers_self = request.call.kind == Kind::local_query || !is_reachable(route.host);
+    const bool prefers_self = request.call.accepts_stale_state() || !is_reachable(route.host);
     request.asked_first = prefers_self ? setup_.self : route.host;
     may_relay = route.is_relayed && request.relayed_for == NodeId{};
     if (request.asked_first != request.relayed_for) return request.asked_first;

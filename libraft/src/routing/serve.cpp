@@ -28,6 +28,7 @@ void begin(node::Node& node, const host_rpc::Call& call, node::Completion<Applie
   ReadOptions options;
   options.timeout = call.timeout;
   if (call.kind == Kind::local_query) options.consistency = Consistency::local;
+  options.max_age = call.max_age;
   node.query(std::string(call.data.view()), options, std::move(done));
 }
 
@@ -44,8 +45,8 @@ std::optional<host_rpc::Answer> serve(Replicas& replicas, const host_rpc::Call& 
   const bool is_here = replicas.visit(call.group, [&work](node::Node& node) {
     host_rpc::Answer& answer = *work.answer;
     answer.leader = node.leader().value_or(NodeId{});
-    if (answer.leader == NodeId{} && answer.kind != Kind::local_query) return;
-    if (answer.kind == Kind::locate || answer.kind == Kind::local_query) {
+    if (answer.leader == NodeId{} && !work.call.accepts_stale_state()) return;
+    if (answer.kind == Kind::locate || work.call.accepts_stale_state()) {
       const Status status = node.status();
       if (!has_data(status)) return;
       answer.result.index = status.commit;

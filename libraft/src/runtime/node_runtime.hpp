@@ -1,6 +1,8 @@
 // NodeRuntime: what RaftNode needs of its threads, beyond the Runtime of its node.
 #pragma once
 
+#include "platform/boot_clock.hpp"
+
 #include <libraft/detail/handler_operation.hpp>
 #include <libraft/runtime.hpp>
 
@@ -14,6 +16,7 @@ namespace libraft::runtime {
 
 /// Its destructor waits as shut_down() does, unless abandon() was called.
 struct NodeRuntime : Runtime, detail::HandlerQueue {
+  [[nodiscard]] TimePoint boot_time() const noexcept final { return platform::boot_time(); }
   /// Names the node, before any work.
   virtual void attach(node::Node& /*node*/) {}
   /// On the background lane. Rests for at most `time`.

@@ -212,6 +212,14 @@ Result<Applied> RaftNode::query(std::string request, ReadOptions options) {
   return impl_->wait_for<Applied>(&node::Node::query, std::move(request), options);
 }
 
+Result<CommandBatch> RaftNode::read_commands(LogIndex from, FeedOptions options) {
+  return impl_->wait_for<CommandBatch>(&node::Node::read_commands, from, options);
+}
+
+void RaftNode::hold_log(LogIndex from) {
+  impl_->node.hold_log(from);
+}
+
 Result<LogIndex> RaftNode::wait_applied(LogIndex index, Duration timeout) {
   return impl_->wait_for<LogIndex>(&node::Node::wait_applied, index, timeout);
 }
@@ -234,6 +242,14 @@ std::error_code RaftNode::change_membership(Membership goal, ChangeOptions optio
 
 std::error_code RaftNode::cancel_membership_change(ChangeOptions options) {
   return impl_->wait_for(&node::Node::cancel_membership_change, options).error();
+}
+
+std::error_code RaftNode::update_member(MemberUpdate update, Duration timeout) {
+  return impl_->wait_for(&node::Node::update_member, std::move(update), timeout).error();
+}
+
+std::error_code RaftNode::set_options(const LiveOptions& change, std::string* reason) {
+  return impl_->wait_for(&node::Node::set_options, change, reason).error();
 }
 
 Result<LogId> RaftNode::snapshot(Duration timeout) {
@@ -296,6 +312,10 @@ void RaftNode::begin_query(std::string request, ReadOptions options, Completion<
   impl_->node.query(std::move(request), options, std::move(done));
 }
 
+void RaftNode::begin_read_commands(LogIndex from, FeedOptions options, Completion<CommandBatch> done) {
+  impl_->node.read_commands(from, options, std::move(done));
+}
+
 void RaftNode::begin_wait_applied(LogIndex index, Duration timeout, Completion<LogIndex> done) {
   impl_->node.wait_applied(index, timeout, std::move(done));
 }
@@ -314,6 +334,14 @@ void RaftNode::begin_change_membership(Membership goal, ChangeOptions options, C
 
 void RaftNode::begin_cancel_membership_change(ChangeOptions options, Completion<> done) {
   impl_->node.cancel_membership_change(options, std::move(done));
+}
+
+void RaftNode::begin_update_member(MemberUpdate update, Duration timeout, Completion<> done) {
+  impl_->node.update_member(std::move(update), timeout, std::move(done));
+}
+
+void RaftNode::begin_set_options(const LiveOptions& change, std::string* reason, Completion<> done) {
+  impl_->node.set_options(change, reason, std::move(done));
 }
 
 void RaftNode::begin_snapshot(Duration timeout, Completion<LogId> done) {

@@ -178,6 +178,24 @@ TEST_CASE("from version 7 on, a configuration with a goal ends with its joiners"
   CHECK(decode_configuration(Bytes(encoded(configuration))).value() == configuration);
 }
 
+TEST_CASE("from version 7 on, a configuration may end with attributes") {
+  Configuration configuration = sample_configuration();
+  configuration.goal.reset();
+  configuration.versions = {7, 300};
+  const std::string plain = encoded(configuration);
+  configuration.attributes = {{{9}, 3, "zone"}};
+  const std::string with = encoded(configuration);
+  const std::string attributes = "\1\x09" + std::string(7, '\0') + "\3\4zone";
+  REQUIRE(with.size() == plain.size() + attributes.size());
+  CHECK(with.ends_with(attributes));
+  CHECK(decode_configuration(Bytes(with)).value() == configuration);
+  const std::string head = with.substr(0, plain.size());
+  CHECK(decode_configuration(Bytes(head + '\0')).error() == errc::malformed);
+  CHECK(decode_configuration(Bytes('\6' + with.substr(1))).error() == errc::malformed);
+  configuration.attributes.front().metadata.resize(MemberAttributes::kMetadataBytesMax + 1);
+  CHECK(decode_configuration(Bytes(encoded(configuration))).error() == errc::message_too_large);
+}
+
 TEST_CASE("a note wraps the bytes of its message in version 4, and has one encoding") {
   const std::string plain = encoded(Message{sample_route(), TimeoutNow{{5}}});
   const std::string noted = "\4\x40" + plain + "\2hi";

@@ -281,3 +281,17 @@ TEST_CASE("with no_space_max, a restore that finds no space for so long fails th
   REQUIRE(test.follower.status().failure);
   CHECK(test.follower.status().failure->error == errc::no_space);
 }
+
+TEST_CASE("a reader of the feed holds the log only while the volume has room") {
+  WalWorld world(1, [](NodeOptions& options) { options.core.held_bytes_max = 1u << 30; });
+  world.disk(world[1]).set_bytes_max(kVolumeBytes);
+  Member& node = world.start();
+  for (int i = 0; i < 600; ++i) {
+    REQUIRE(write_block(world, node)->is_done());
+    forget_commands(world, 1);
+  }
+  auto [done, batch] = make_request<CommandBatch>();
+  node.node->read_commands({1}, {}, std::move(done));
+  world.run();
+  CHECK(batch->error == errc::compacted);
+}

@@ -19,6 +19,7 @@ Configuration members_in_version(std::uint32_t version) {
   members.learners = {{{4}, "b"}};
   members.goal = Membership{members.learners, {}};
   members.joiners = {{4}};
+  members.attributes = {{{1}, 0, "\xff"}, {{4}, 3, "zone \"a\""}};
   return members;
 }
 

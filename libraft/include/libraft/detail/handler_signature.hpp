@@ -11,6 +11,7 @@
 namespace libraft {
 struct Applied;
 class Backup;
+struct CommandBatch;
 struct Verification;
 }  // namespace libraft
 
@@ -36,6 +37,8 @@ consteval bool check_handler() {
     static_assert(fits, "the completion handler must be callable as void(std::error_code, libraft::Backup)");
   } else if constexpr (std::is_same_v<Given, HandlerResults<Verification>>) {
     static_assert(fits, "the completion handler must be callable as void(std::error_code, libraft::Verification)");
+  } else if constexpr (std::is_same_v<Given, HandlerResults<CommandBatch>>) {
+    static_assert(fits, "the completion handler must be callable as void(std::error_code, libraft::CommandBatch)");
   } else {
     static_assert(std::is_same_v<Given, HandlerResults<LogId>>, "add the signature of the new request above");
     static_assert(fits, "the completion handler must be callable as void(std::error_code, libraft::LogId)");

@@ -71,6 +71,30 @@ std::vector<NodeId> read_ids(json::Fields& from, std::string_view member) {
   return ids;
 }
 
+void write_attributes(json::Writer& to, const std::vector<MemberAttributes>& attributes) {
+  to.key("attributes").begin_array();
+  for (const MemberAttributes& member : attributes) {
+    to.begin_object().member("id", to_hex(member.id.value)).member("priority", member.priority);
+    to.bytes("metadata", member.metadata).end_object();
+  }
+  to.end_array();
+}
+
+std::vector<MemberAttributes> read_attributes(json::Fields& from) {
+  const json::Array& elements = from.array("attributes");
+  if (elements.size() > CodecLimits{}.peers_max) from.fail("attributes", "has too many elements");
+  std::vector<MemberAttributes> attributes;
+  for (std::size_t i = 0; i < elements.size() && from.ok(); ++i) {
+    json::Fields element = from.element("attributes", elements, i);
+    const std::uint64_t priority = element.u64("priority");
+    MemberAttributes member{{element.hex("id")}, static_cast<std::uint32_t>(priority), element.bytes("metadata")};
+    if (member.priority != priority) element.fail("priority", "is too large");
+    if (member.metadata.size() > MemberAttributes::kMetadataBytesMax) element.fail("metadata", "is too long");
+    attributes.push_back(std::move(member));
+  }
+  return attributes;
+}
+
 Versions read_versions(json::Fields& from) {
   const std::uint64_t cluster = from.u64("clusterVersion");
   const std::uint64_t state_machine = from.u64("stateMachineVersion");
@@ -97,6 +121,7 @@ void write_members(json::Writer& to, const Configuration& configuration, const N
   write_ids(to, "unmoved", configuration.addresses.unmoved);
   write_ids(to, "moved", configuration.addresses.moved);
   if (!configuration.joiners.empty()) write_ids(to, "joiners", configuration.joiners);
+  if (!configuration.attributes.empty()) write_attributes(to, configuration.attributes);
 }
 
 Configuration read_members(json::Fields& from, NodeNames* names) {
@@ -116,6 +141,9 @@ Configuration read_members(json::Fields& from, NodeNames* names) {
   configuration.addresses = {read_ids(from, "unmoved"), read_ids(from, "moved")};
   const bool can_have_joiners = configuration.goal && configuration.versions.cluster >= kJoinersClusterVersion;
   if (can_have_joiners && from.has("joiners")) configuration.joiners = read_ids(from, "joiners");
+  if (configuration.versions.cluster >= kAttributesClusterVersion && from.has("attributes")) {
+    configuration.attributes = read_attributes(from);
+  }
   return configuration;
 }
 

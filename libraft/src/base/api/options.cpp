@@ -19,6 +19,14 @@ std::string validate_configuration(const Configuration& configuration, NodeId se
       }
     }
   }
+  std::set<NodeId> without_attributes = seen;
+  for (const MemberAttributes& member : configuration.attributes) {
+    const std::string what = "bootstrap: the attributes of node " + std::to_string(member.id.value);
+    if (without_attributes.erase(member.id) == 0) return what + " are there twice, or it is no member.";
+    if (member.metadata.size() > MemberAttributes::kMetadataBytesMax) {
+      return what + " have more than " + std::to_string(MemberAttributes::kMetadataBytesMax) + " bytes of metadata.";
+    }
+  }
   if (configuration.voters.empty()) return "bootstrap: there is no voter.";
   if (!configuration.outgoing_voters.empty()) return "bootstrap: a new cluster has no outgoing voters.";
   if (!seen.contains(self)) return "bootstrap: this node is not a member.";

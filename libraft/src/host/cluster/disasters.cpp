@@ -62,9 +62,10 @@ void drop_those_with_quorum(LocalGroups& local, std::vector<GroupId>& groups) {
     for (const GroupId group : groups) {
       const Replica replica = local.table->find(group);
       if (!replica.node) continue;
-      is_late = is_late && runtime::steady_now() >= begin + kQuorumTimeouts * replica.election_timeout;
+      const Duration timeout = replica.node->status().options.election_timeout.value_or(Duration{});
+      is_late = is_late && runtime::steady_now() >= begin + kQuorumTimeouts * timeout;
       ReadOptions options;
-      options.timeout = replica.election_timeout;
+      options.timeout = timeout;
       reads.emplace_back(group, replica.node->async_read_index(options, asio::use_future));
     }
     for (auto& [group, read] : reads) {

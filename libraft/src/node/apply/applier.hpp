@@ -56,6 +56,7 @@ class Applier final : private Job {
         lane_members_(members),
         lane_version_(members.value.versions.state_machine) {
     machine_.continue_after(applied.index);
+    machine_.apply_history().continue_after(applied.index, members);
     report_filter(machine_.filter_fill_ppm());
   }
 

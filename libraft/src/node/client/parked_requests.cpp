@@ -10,7 +10,8 @@ namespace {
 bool waits_for_core(const Request& request) {
   if (const auto* read = std::get_if<ReadIndexRequest>(&request)) return read->consistency == Consistency::local;
   if (const auto* query = std::get_if<QueryRequest>(&request)) return query->consistency == Consistency::local;
-  return is_one_of<WaitAppliedRequest, WaitLeaderRequest, SnapshotRequest, BackupRequest, SubmitRequest>(request);
+  return is_one_of<WaitAppliedRequest, WaitLeaderRequest, SnapshotRequest, BackupRequest, SubmitRequest, FeedRequest>(
+      request);
 }
 
 }  // namespace
@@ -25,7 +26,8 @@ void ParkedRequests::take(Request&& request) {
 void ParkedRequests::on_time(TimePoint now) {
   while (next_deadline() <= now) {
     auto late = parked_.extract(parked_.begin());
-    end_with(late.mapped(), late_error_of(late.mapped()));
+    auto* const feed = std::get_if<FeedRequest>(&late.mapped());
+    feed != nullptr ? feed->end_empty() : end_with(late.mapped(), late_error_of(late.mapped()));
   }
 }
 

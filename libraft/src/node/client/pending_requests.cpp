@@ -1,6 +1,7 @@
 #include "node/client/pending_requests.hpp"
 
 #include "base/assert.hpp"
+#include "core/attributes.hpp"
 #include "core/members.hpp"
 
 #include <libraft/error.hpp>
@@ -137,7 +138,8 @@ void PendingRequests::on_backup_opened(RequestId id, Result<Backup> backup) {
 
 void PendingRequests::on_change_begun(RequestId id, std::error_code error) {
   if (error || !waiters_.contains(id)) return end(id, error);
-  if (std::get<ChangeRequest>(waiters_.at(id).request).is_cancellation) {
+  const auto* const change = std::get_if<ChangeRequest>(&waiters_.at(id).request);
+  if (change != nullptr && change->is_cancellation) {
     for (const RequestId other : changes_) waiters_.at(other).is_cancelled = true;
   }
   changes_.insert(id);
@@ -148,6 +150,10 @@ void PendingRequests::on_members(const ConfigurationAt& newest, const Configurat
   const std::vector<RequestId> ids(changes_.begin(), changes_.end());
   for (const RequestId id : ids) {
     const Waiter& change = waiters_.at(id);
+    if (std::holds_alternative<UpdateRequest>(change.request)) {
+      judge_update(id, newest, committed);
+      continue;
+    }
     const Membership& goal = std::get<ChangeRequest>(change.request).goal;
     // The next change can begin in the step that completes this one.
     const bool is_done = !committed.value.goal && core::is_reached(committed.value, goal);
@@ -158,6 +164,16 @@ void PendingRequests::on_members(const ConfigurationAt& newest, const Configurat
     const std::error_code error = change.is_cancelled ? errc::cancelled : errc::membership_changed;
     end(id, is_done ? std::error_code{} : error);
   }
+}
+
+/// The first call follows the step that has appended the entry.
+void PendingRequests::judge_update(RequestId id, const ConfigurationAt& newest, const ConfigurationAt& committed) {
+  Waiter& waiter = waiters_.at(id);
+  if (waiter.index == LogIndex{}) waiter.index = newest.at.index;
+  const MemberUpdate& update = std::get<UpdateRequest>(waiter.request).update;
+  if (committed.at.index >= waiter.index && core::has_attributes(committed.value, update)) return end(id, {});
+  const bool is_replaced = newest.at.index < waiter.index || !core::has_attributes(newest.value, update);
+  if (is_replaced) end(id, errc::leadership_lost);
 }
 
 void PendingRequests::add_wait_snapshot(LogIndex index, SnapshotRequest request) {
@@ -251,7 +267,7 @@ void PendingRequests::end_all(std::error_code harmless) {
   by_index_.clear();
   for (auto* ids : {&leader_waits_, &accepted_transfers_, &changes_, &snapshot_waits_}) ids->clear();
   for (auto& [id, waiter] : waiters) {
-    const bool has_effect = is_one_of<TransferRequest, ChangeRequest, SnapshotRequest>(waiter.request);
+    const bool has_effect = is_one_of<TransferRequest, ChangeRequest, UpdateRequest, SnapshotRequest>(waiter.request);
     end_with(waiter.request, has_effect ? make_error_code(errc::interrupted) : harmless);
   }
 }

@@ -62,6 +62,10 @@ class PendingRequests {
   /// The core confirmed the group at `index`. `applied` is the last index applied now.
   void on_read_confirmed(RequestId group, LogIndex index, LogIndex applied);
   void on_read_refused(RequestId group, std::error_code error);
+  /// Takes a read for which an earlier confirmation at `index` is enough.
+  void add_confirmed_read(Request request, LogIndex index, LogIndex applied) {
+    await_applied(add(std::move(request)), index, applied);
+  }
   /// Adds a query that needs no confirmation.
   void add_local_query(QueryRequest request) { on_index_reached(add(std::move(request)), {}); }
   void on_query_answered(RequestId id, Result<Bytes> answer, LogId seen);
@@ -70,7 +74,7 @@ class PendingRequests {
 
   // Others.
 
-  /// Takes a transfer, a change or a backup.
+  /// Takes a transfer, a change, an update or a backup.
   [[nodiscard]] RequestId add(Request request);
   /// Ends a request, unless it has timed out. Only a transfer or a change may end without an error.
   void end(RequestId id, std::error_code error);
@@ -111,7 +115,7 @@ class PendingRequests {
   };
   struct Waiter {
     Request request;
-    LogIndex index = {};        ///< that must be applied, or that a snapshot must cover
+    LogIndex index = {};        ///< that must be applied, that a snapshot must cover, or of the entry of an update
     bool is_cancelled = false;  ///< a cancellation has replaced the goal of this change in the log
   };
   using Waiters = std::map<RequestId, Waiter>;
@@ -126,6 +130,7 @@ class PendingRequests {
   [[nodiscard]] Request take(RequestId id);
   void end_proposal(Proposal& proposal, std::error_code error, Applied applied);
   [[nodiscard]] Proposal* find_proposal(std::uint64_t index);
+  void judge_update(RequestId id, const ConfigurationAt& newest, const ConfigurationAt& committed);
   void await_applied(RequestId id, LogIndex index, LogIndex applied);
   void on_index_reached(RequestId id, LogIndex applied);
   [[nodiscard]] bool is_alive(const DeadlineKey& key, TimePoint at);

@@ -34,11 +34,14 @@ Requests::Requests(const NodeOptions& options, NodeId self, const Parts& parts)
 // From the caller to the core.
 
 void Requests::take(Request&& request) {
-  // stop() needs a transfer even if the node is overloaded. Queries that timed out still occupy the state machine.
-  const bool has_bound = !std::holds_alternative<TransferRequest>(request);
-  const std::size_t waiting = std::max(size(), pending_.queries());
-  if (has_bound && waiting >= options_.inbox_messages_max) return end_with(request, errc::overloaded);
+  // stop() needs a transfer even if the node is overloaded.
+  if (is_full() && !std::holds_alternative<TransferRequest>(request)) return end_with(request, errc::overloaded);
   std::visit([this](auto& alternative) { take(std::move(alternative)); }, request);
+}
+
+/// Queries that timed out still occupy the state machine.
+bool Requests::is_full() const {
+  return std::max(size(), pending_.queries()) >= options_.inbox_messages_max;
 }
 
 void Requests::take(ProposeRequest&& request) {
@@ -93,6 +96,15 @@ void Requests::take(QueryRequest request) {
   pending_.add_read(read_group(), std::move(request));
 }
 
+void Requests::take_bounded(Request&& read, TimePoint now) {
+  if (is_full()) return end_with(read, errc::overloaded);
+  const Duration max_age = max_age_of(read);
+  const std::optional<LogIndex> index = freshness_.index_within(max_age, now, status_.applied);
+  if (!index || freshness_.is_refresh_due(max_age, now)) freshness_.on_requested(read_group(), now);
+  if (!index) return pending_.add_read(read_group(), std::move(read));
+  pending_.add_confirmed_read(std::move(read), *index, status_.applied);
+}
+
 RequestId Requests::read_group() {
   if (!read_group_) read_group_ = pending_.begin_read_group();
   return *read_group_;
@@ -121,6 +133,13 @@ void Requests::take(ChangeRequest request) {
   event.goal = request.goal;
   event.only_after = request.only_after;
   event.allow_silent_majority = request.allow_silent_majority;
+  event.id = pending_.add(std::move(request));
+  changes_.push_back(std::move(event));
+}
+
+void Requests::take(UpdateRequest request) {
+  ChangeRequested event;
+  event.update = request.update;
   event.id = pending_.add(std::move(request));
   changes_.push_back(std::move(event));
 }
@@ -207,6 +226,7 @@ Event Requests::propose() {
 void Requests::on_step(const Event& event, const Effects& effects, const CoreStatus& before) {
   if (effects.proposal) on_proposal_outcome(*effects.proposal);
   for (const ReadOutcome& outcome : effects.reads) {
+    freshness_.on_outcome(outcome, status_.applied);
     if (outcome.error) {
       const bool has_no_leader = options_.reports_no_leader && outcome.error == errc::not_leader;
       pending_.on_read_refused(outcome.id, has_no_leader ? errc::no_leader : outcome.error);

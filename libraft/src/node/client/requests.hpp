@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/memory/queue.hpp"
+#include "node/client/freshness.hpp"
 #include "node/client/pending_requests.hpp"
 #include "node/reporter.hpp"
 #include "node/request.hpp"
@@ -49,6 +50,8 @@ class Requests {
 
   /// Takes a request. It may end in this call.
   void take(Request&& request);
+  /// Takes a read that has a maximum age. `now` is Runtime::boot_time().
+  void take_bounded(Request&& read, TimePoint now);
   /// Call it only while this node leads a cluster that allows envelopes.
   void take(SubmittedBatch batch);
   [[nodiscard]] bool has_event() const;
@@ -95,12 +98,14 @@ class Requests {
   void take(WaitLeaderRequest request);
   void take(TransferRequest request);
   void take(ChangeRequest request);
+  void take(UpdateRequest request);
   void take(SnapshotRequest request);
   /// The subsystem or the node takes the other kinds.
   template <class Other>
   requires requires(Other other) { other.done; }
   void take(Other request) { end_with(request.done, errc::invalid_argument); }
   [[nodiscard]] std::size_t group_bytes_max() const { return protocol::proposal_bytes_max(options_.core); }
+  [[nodiscard]] bool is_full() const;
   [[nodiscard]] bool is_crowded() const;
   [[nodiscard]] ProposalGroup& group_for(std::optional<Term> only_in_term, std::size_t bytes);
   [[nodiscard]] bool is_holding() const;
@@ -126,6 +131,7 @@ class Requests {
   std::vector<SubmittedBatch> submitted_;  // likewise
   bool has_envelopes_ = false;             // the next entry may have one
   std::optional<RequestId> read_group_;
+  Freshness freshness_;
   std::list<TransferRequested> transfers_;
   std::list<ChangeRequested> changes_;
   bool wants_snapshot_ = false;

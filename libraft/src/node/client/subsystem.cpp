@@ -38,6 +38,8 @@ void ClientSubsystem::take(Request&& request) {
     if (verifications_.size() >= node_.options.inbox_messages_max) return end_with(request, errc::overloaded);
     verifications_.emplace(++last_number_, std::move(verification->done));
     node_.events.post(protocol::VerifyWanted{last_number_, verification->deadline});
+  } else if (max_age_of(request) != Duration::zero()) {
+    requests_.take_bounded(std::move(request), node_.runtime.boot_time());
   } else {
     const auto* const snapshot = std::get_if<SnapshotRequest>(&request);
     if (snapshot != nullptr && node_.status.snapshot.index < node_.status.applied) {

@@ -25,6 +25,10 @@ double in_seconds(Duration duration) {
 HealthWatch::HealthWatch(const NodeOptions& options, Reporter& reporter)
     : options_(options), reporter_(reporter), space_(kSnapshotRetryTimeouts * options.core.election_timeout) {}
 
+void HealthWatch::on_options_changed() {
+  space_.set_retry_pause(kSnapshotRetryTimeouts * options_.core.election_timeout);
+}
+
 /// A node reports a stall after half of its bound. So if one command is slow on all nodes, the leader knows that before
 /// it would hand over.
 bool HealthWatch::update(const Activity& lanes, TimePoint now) {

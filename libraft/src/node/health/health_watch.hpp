@@ -17,6 +17,7 @@ class HealthWatch {
  public:
   HealthWatch(const NodeOptions& options, Reporter& reporter);
 
+  void on_options_changed();
   [[nodiscard]] SpaceWatch& space() { return space_; }
   [[nodiscard]] const SpaceWatch& space() const { return space_; }
 

@@ -44,7 +44,8 @@ void Maintenance::on_time(TimePoint now) {
 
 /// A leader wakes earlier, and needs no timer for this.
 TimePoint Maintenance::next_deadline_in_sleep() const {
-  if (tends_due_ > 0 || !is_metadata_stored_ || is_unverified_) return next_at_;
+  const bool is_verifying = is_unverified_ && options_.scrub_bytes_per_second != 0;
+  if (tends_due_ > 0 || !is_metadata_stored_ || is_verifying) return next_at_;
   return deadline_after(deadline_after(next_at_, options_.sleep_interval), options_.sleep_interval);
 }
 
@@ -132,6 +133,10 @@ void Maintenance::scrub_at_once() {
   scrub_at_ = runtime_.now();
 }
 
+void Maintenance::on_options_changed() {
+  if (is_in_pass_) scrub_at_ = std::min(scrub_at_, runtime_.now());
+}
+
 void Maintenance::scrub() {
   constexpr auto kStepsPerSecond = static_cast<std::uint64_t>(std::chrono::seconds(1) / kInterval);
   const std::uint64_t share = std::max<std::uint64_t>(options_.scrub_bytes_per_second / kStepsPerSecond, 1);
@@ -150,6 +155,7 @@ void Maintenance::on_scrubbed(const Attempt& result) {
     return parts_.events.fail(result.error, "the scrub found damage: " + result.detail);
   if (result.error) parts_.reporter.log(LogLevel::warning, "the scrub could not read the storage: {}", result.detail);
   parts_.reporter.metrics().bytes_scrubbed += result.scrubbed.bytes;
+  is_in_pass_ = !result.scrubbed.is_complete;
   if (result.error && is_unverified_) {
     constexpr Duration kRetryPause = std::chrono::seconds(10);
     // A shared log reports the damage of other groups like this, and its pass has moved on.
@@ -158,7 +164,7 @@ void Maintenance::on_scrubbed(const Attempt& result) {
   } else if (result.scrubbed.is_complete) {
     is_unverified_ = false;
     scrub_at_ = deadline_after(runtime_.now(), options_.scrub_pause);
-  } else {
+  } else if (options_.scrub_bytes_per_second != 0) {
     // A step verifies whole records, so it may have read more than its share.
     const std::chrono::duration<double> share(static_cast<double>(result.scrubbed.bytes) /
                                               static_cast<double>(options_.scrub_bytes_per_second));

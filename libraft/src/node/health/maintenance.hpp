@@ -42,6 +42,9 @@ class Maintenance {
   /// Begins the first pass without a pause, and keeps its speed in sleep, because the start has not verified the data.
   void scrub_at_once();
 
+  /// Ends a wait of the scrub that its old speed has caused.
+  void on_options_changed();
+
   /// The storage takes two calls of `tend` to see that its log is idle.
   void on_written() {
     tends_due_ = 2;
@@ -84,6 +87,7 @@ class Maintenance {
   unsigned tends_due_ = 0;
   bool may_have_retired_ = true;  // the storage may have files to free
   bool is_unverified_ = false;    // until the pass of scrub_at_once() is complete
+  bool is_in_pass_ = false;       // so `scrub_at_` follows from the speed
   TimePoint next_at_;
   TimePoint scrub_at_;
 };

@@ -23,6 +23,7 @@ class PeerWatch {
   PeerWatch(NodeId self, Duration silence_max, Reporter& reporter)
       : self_(self), silence_max_(silence_max), reporter_(reporter) {}
 
+  void set_silence_max(Duration silence_max) { silence_max_ = silence_max; }
   void on_message(NodeId from, TimePoint now);
   /// The transport says whether it can reach a peer.
   void on_reachable(NodeId peer, bool is_reachable);
@@ -44,7 +45,7 @@ class PeerWatch {
   [[nodiscard]] Heard& find(NodeId peer, TimePoint now);
 
   const NodeId self_;
-  const Duration silence_max_;
+  Duration silence_max_;
   Reporter& reporter_;
   std::vector<Heard> heard_;
   std::set<NodeId> unreachable_;

@@ -47,6 +47,11 @@ void HealthSubsystem::on_notice(Notice& notice) {
     share_->follow(health_.space());
     follow_room(usage());
   }
+  if (std::holds_alternative<OptionsChanged>(notice)) {
+    health_.on_options_changed();
+    maintenance_.on_options_changed();
+    peers_.set_silence_max(kSilentElectionTimeouts * node_.options.core.election_timeout);
+  }
   if (!std::holds_alternative<TransportStarted>(notice)) return;
   has_transport_ = true;
   certificate_expiry_ = node_.transport.certificate_expiry();

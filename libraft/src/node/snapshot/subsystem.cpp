@@ -26,8 +26,7 @@ SnapshotSubsystem::SnapshotSubsystem(const Services& node)
                       node.is_state_stored);
   }
   if (node.budget != nullptr) {
-    permits_.emplace(
-        FollowerPermits::Parts{node.core, node.status, node.events, *node.budget, node.options.core.election_timeout});
+    permits_.emplace(FollowerPermits::Parts{node.core, node.status, node.events, *node.budget, node.options.core});
   }
 }
 

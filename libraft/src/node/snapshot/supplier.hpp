@@ -30,10 +30,7 @@ class Supplier {
   };
 
   Supplier(const CoreOptions& options, Errands& errands, Parts parts)
-      : options_(options),
-        errands_(errands),
-        parts_(std::move(parts)),
-        permits_(parts_.budget, options.election_timeout) {}
+      : options_(options), errands_(errands), parts_(std::move(parts)), permits_(parts_.budget, options) {}
 
   void serve(const protocol::SupplyEntries& supply);
   void serve(const Routing& route, const rpc::SnapshotWanted& wanted);

@@ -64,9 +64,9 @@ void FollowerPermits::keep_positions() {
 }
 
 void FollowerPermits::release_if_due(NodeId follower, Transfer& transfer, TimePoint now) {
-  if (blocks_others(transfer, now, parts_.election_timeout)) {
+  if (blocks_others(transfer, now, parts_.options.election_timeout)) {
     // The pause grows, so that urgent transfers which never end cannot share all the time among them.
-    transfer.urgent_from = now + ++transfer.stalls * kTransferStallTimeouts * parts_.election_timeout;
+    transfer.urgent_from = now + ++transfer.stalls * kTransferStallTimeouts * parts_.options.election_timeout;
     transfer.permit.release();
   } else if (transfer.permit.is_preempted()) {
     positions_[follower] = transfer.permit.request().position;
@@ -116,9 +116,9 @@ RepairPermits::Verdict RepairPermits::admit(const Asked& asked) {
   const TimePoint now = link_->now();
   Transfer& transfer = transfers_.try_emplace(asked.route.from, link_).first->second;
   transfer.last = asked;
-  transfer.forget_at = now + kAskerSilenceTimeouts * election_timeout_;
+  transfer.forget_at = now + kAskerSilenceTimeouts * options_.election_timeout;
   if (asked.wanted.offset > transfer.offset) advance_to(transfer, asked.wanted.offset, now);
-  if (blocks_others(transfer, now, election_timeout_)) transfer.permit.release();
+  if (blocks_others(transfer, now, options_.election_timeout)) transfer.permit.release();
   if (transfer.permit.is_held()) return Verdict::serve;
   // No transfer preempts this one, because a peer that gives up loses the parts that it has.
   const bool is_permitted = transfer.permit.acquire({.peer = asked.route.from});

@@ -34,7 +34,7 @@ class FollowerPermits {
     const CoreStatus& status;  ///< after the last step
     EventSink& events;
     BudgetLink& link;  ///< a step must follow each change that it reports
-    Duration election_timeout;
+    const CoreOptions& options;
   };
 
   explicit FollowerPermits(const Parts& parts) : parts_(parts) {}
@@ -81,7 +81,7 @@ class RepairPermits {
   };
 
   /// Without a link, each request is served at once.
-  RepairPermits(BudgetLink* link, Duration election_timeout) : link_(link), election_timeout_(election_timeout) {}
+  RepairPermits(BudgetLink* link, const CoreOptions& options) : link_(link), options_(options) {}
 
   [[nodiscard]] Verdict admit(const Asked& asked);
   /// Returns the last request of a peer whose wait is over. Call it when the link reports a change.
@@ -103,7 +103,7 @@ class RepairPermits {
   };
 
   BudgetLink* const link_;
-  const Duration election_timeout_;
+  const CoreOptions& options_;
   std::map<NodeId, Transfer> transfers_;
 };
 

@@ -35,6 +35,7 @@ class SpaceWatch {
  public:
   /// A snapshot that has failed is repeated after `retry_pause`, or when the free space has grown.
   explicit SpaceWatch(Duration retry_pause) : retry_pause_(retry_pause) {}
+  void set_retry_pause(Duration retry_pause) { retry_pause_ = retry_pause; }
 
   /// Takes a measurement. Returns true if the node should take a snapshot now.
   [[nodiscard]] bool on_measured(std::uint64_t free, const SpaceUsage& usage, TimePoint now);
@@ -62,7 +63,7 @@ class SpaceWatch {
 
   [[nodiscard]] bool is_snapshot_due(std::int64_t free, const SpaceUsage& usage, TimePoint now) const;
 
-  const Duration retry_pause_;
+  Duration retry_pause_;
   std::optional<DiskSpace> space_;
   std::int64_t free_ = 0;
   std::int64_t groups_ = 1;

@@ -40,6 +40,7 @@ void SessionMachine::apply(ApplyBatch& batch) {
   const auto is_wrapped = [this](const AppliedCommand& entry) {
     return is_enveloped(entry.id().index, entry.command());
   };
+  apply_history_.on_applied(batch.last().index);
   if (std::none_of(batch.begin(), batch.end(), is_wrapped)) return execute(batch);
 
   struct Judged {
@@ -61,6 +62,7 @@ void SessionMachine::apply(ApplyBatch& batch) {
       // The reply of a client needs the digest of its command.
       commands.emplace_back(entry.id(), envelope.has_client() ? envelope.command : std::move(envelope.command));
     }
+    if (verdict != Verdict::execute) apply_history_.on_skipped(index);
     judged.push_back({std::move(envelope), verdict});
   }
   ApplyBatch executed(std::move(commands), batch.last(), batch.state_machine_version());
@@ -120,13 +122,14 @@ void SessionMachine::settle(const protocol::Envelope& envelope, Verdict verdict)
 }
 
 void SessionMachine::on_members(const ConfigurationAt& members) {
+  apply_history_.on_members(members);
   if (!envelopes_after_ && protocol::allows_envelopes(members)) envelopes_after_ = members.at.index;
   if (!digests_after_ && members.value.versions.cluster >= protocol::kSessionMaintenanceClusterVersion)
     digests_after_ = members.at.index;
 }
 
 std::unique_ptr<SnapshotTask> SessionMachine::begin_snapshot() {
-  if (area_ || !table_.empty()) are_snapshots_plain_ = false;
+  if (area_ || has_trailer()) are_snapshots_plain_ = false;
   if (area_) return std::make_unique<PlaceholderTask>(*area_, encoded_sessions());
   return with_sessions(machine_.begin_snapshot());
 }
@@ -138,11 +141,12 @@ std::unique_ptr<SnapshotTask> SessionMachine::with_sessions(std::unique_ptr<Snap
 
 std::string SessionMachine::encoded_sessions() const {
   std::string trailer;
-  if (!table_.empty()) {
+  if (has_trailer()) {
     codec::Writer out(trailer);
     table_.write(out);
     replies_.write(out);
     if (digests_after_) replies_.write_digests(out);
+    if (digests_after_ && stores_apply_history_) apply_history_.write(out);
   }
   return trailer;
 }
@@ -159,6 +163,11 @@ std::error_code SessionMachine::restore(SnapshotReader& snapshot) {
 }
 
 void SessionMachine::clear() {
+  clear_sessions();
+  apply_history_.begin_after({}, {});
+}
+
+void SessionMachine::clear_sessions() {
   envelopes_after_.reset();
   digests_after_.reset();
   has_loaded_placeholder_ = false;
@@ -167,7 +176,8 @@ void SessionMachine::clear() {
 }
 
 Result<std::uint64_t> SessionMachine::load(SnapshotReader& snapshot) {
-  clear();
+  clear_sessions();
+  apply_history_.begin_after(snapshot.meta().last.index, snapshot.meta().configuration);
   on_members(snapshot.meta().configuration);
   if (!envelopes_after_) return snapshot.meta().size;
   const auto trailer = read_trailer(snapshot);
@@ -178,18 +188,21 @@ Result<std::uint64_t> SessionMachine::load(SnapshotReader& snapshot) {
   codec::Reader in(trailer->data, limits, nullptr);
   table_.read(in);
   replies_.read(in, trailer->data.size());
+  if (in.at() < trailer->data.size()) apply_history_.read(in, snapshot.meta().last.index);
   in.finish();
   if (in.failed()) return in.error();
   return trailer->state_size;
 }
 
 void SessionMachine::replay(const Entry& entry) {
+  apply_history_.on_applied(entry.id.index);
   if (entry.kind == EntryKind::configuration) {
     if (auto members = decode_configuration(entry.data)) on_members({entry.id, *std::move(members)});
   } else if (entry.kind == EntryKind::command && is_enveloped(entry.id.index, entry.data.view())) {
     const protocol::Envelope envelope = envelope_at(entry.id.index, entry.data);
-    if (!envelope.session.empty() && table_.admit(envelope, entry.id.index) == Verdict::execute)
-      replies_.erase(envelope);
+    if (envelope.session.empty()) return;
+    const bool was_executed = table_.admit(envelope, entry.id.index) == Verdict::execute;
+    was_executed ? replies_.erase(envelope) : apply_history_.on_skipped(entry.id.index);
   }
 }
 

@@ -1,6 +1,7 @@
 // SessionMachine: stands between the node and the user's state machine, and lets each submitted command through once.
 #pragma once
 
+#include "node/state/apply_history.hpp"
 #include "node/state/reply_cache.hpp"
 #include "node/state/session_table.hpp"
 #include "node/state/transfer_area.hpp"
@@ -58,6 +59,11 @@ class SessionMachine final : public StateMachine {
   /// See ReplyHistory::sums(). It covers only executions, because the replies to repeats may differ between nodes.
   [[nodiscard]] std::vector<std::uint64_t> reply_sums() const;
 
+  /// Any lane may use it, as far as the class allows.
+  [[nodiscard]] ApplyHistory& apply_history() { return apply_history_; }
+  /// Puts that history into the snapshots, so that the feed reaches behind them after a restart. Call it first.
+  void store_apply_history() { stores_apply_history_ = true; }
+
   /// Any thread. Returns true if all snapshots that begin_snapshot() has returned have a state and no sessions.
   [[nodiscard]] bool are_snapshots_plain() const { return are_snapshots_plain_; }
 
@@ -91,6 +97,8 @@ class SessionMachine final : public StateMachine {
   [[nodiscard]] bool is_enveloped(LogIndex index, std::string_view entry) const {
     return protocol::has_envelope(entry) && envelopes_after_ && index > *envelopes_after_;
   }
+  void clear_sessions();
+  [[nodiscard]] bool has_trailer() const { return !table_.empty() || (stores_apply_history_ && digests_after_); }
   [[nodiscard]] std::string encoded_sessions() const;
   [[nodiscard]] std::unique_ptr<SnapshotTask> with_sessions(std::unique_ptr<SnapshotTask> state) const;
   void execute(ApplyBatch& batch);
@@ -103,6 +111,8 @@ class SessionMachine final : public StateMachine {
   SessionTable table_;
   ReplyCache replies_;
   std::optional<protocol::ReplyHistory> history_;
+  ApplyHistory apply_history_;
+  bool stores_apply_history_ = false;
   std::uint64_t origin_ = 0;
   std::vector<protocol::Settled> settled_;
   std::atomic<bool> are_snapshots_plain_ = true;

@@ -1,0 +1,50 @@
+// The feed: the committed commands of a node, for watches, indexes and replication to other systems.
+#pragma once
+
+#include <libraft/bytes.hpp>
+#include <libraft/types.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+namespace libraft {
+
+/// @addtogroup run_a_node
+/// @{
+
+/// A command, exactly as StateMachine::apply() got it.
+struct CommittedCommand {
+  LogId id;                                 ///< its entry in the log, the same on all members
+  Bytes command;                            ///< the command, without the head of its session
+  std::uint32_t state_machine_version = 0;  ///< see ApplyBatch::state_machine_version()
+
+  friend bool operator==(const CommittedCommand&, const CommittedCommand&) = default;
+};
+
+/// The result of RaftNode::read_commands.
+struct CommandBatch {
+  /// The commands before `next`, in the order of the log. Their indexes have gaps, because other entries and repeated
+  /// requests are left out. It may be empty.
+  std::vector<CommittedCommand> commands;
+  LogIndex next;  ///< the index from which to read next
+};
+
+/// The options of RaftNode::read_commands.
+class FeedOptions {
+ public:
+  FeedOptions() {}
+
+  /// No batch is larger, whatever `bytes_max` says. So a reader delays the reads for followers only briefly.
+  static constexpr std::size_t kBytesMax = 16u << 20;
+
+  /// The maximum size in bytes of the entries that one batch covers. A single one is delivered even if it is larger.
+  std::size_t bytes_max = 1u << 20;
+  /// How long the node waits for new entries. After this time, the result is an empty batch.
+  Duration wait = std::chrono::seconds(1);
+};
+
+/// @}
+
+}  // namespace libraft

@@ -1,0 +1,45 @@
+// FeedSubsystem: delivers the applied commands to the readers of the feed.
+#pragma once
+
+#include "node/feed/feed.hpp"
+#include "node/subsystem.hpp"
+
+#include <memory>
+#include <utility>
+
+namespace libraft::node {
+
+class FeedSubsystem : public Subsystem {
+ public:
+  explicit FeedSubsystem(const Services& node) : Subsystem(node) {}
+
+  /// Takes a request. The next round serves it.
+  void take(FeedRequest&& request) {
+    if (!feed_) feed_ = std::make_unique<Feed>(node_);
+    feed_->take(std::move(request));
+  }
+  /// See Feed::end_all().
+  void end_all(std::error_code error) {
+    if (feed_) feed_->end_all(error);
+  }
+
+  void begin() { node_.machine.apply_history().forget_upto(node_.status.log_start.index); }
+  void on_step(Step& step) {
+    if (node_.status.log_start != step.before.log_start) begin();
+  }
+  void on_time(TimePoint now) {
+    if (feed_) feed_->on_time(now);
+  }
+  void end_round() {
+    if (feed_) feed_->serve();
+  }
+  [[nodiscard]] TimePoint next_deadline() const { return feed_ ? feed_->next_deadline() : kNever; }
+  void close() {
+    if (feed_) feed_->close();
+  }
+
+ private:
+  std::unique_ptr<Feed> feed_;  // null until the first request
+};
+
+}  // namespace libraft::node
