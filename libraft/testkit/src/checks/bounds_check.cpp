@@ -43,12 +43,13 @@ void BoundsCheck::on_core_ended(NodeId node) {
   terms_.erase(node);
   pre_votes_.erase(node);
   sending_.erase(node);
+  held_from_.erase(node);
 }
 
 void BoundsCheck::on_stepped(NodeId node, const Core& core) {
   count();
   const core::State& state = core::state_of(core);
-  options_.try_emplace(node, state.options);
+  note_options(node, state);
   Terms& terms = terms_.try_emplace(node, Terms{state.term, state.term, 1}).first->second;
   terms.now = state.term;
   const Configuration& members = core.configuration().value;
@@ -62,6 +63,15 @@ void BoundsCheck::on_stepped(NodeId node, const Core& core) {
            fmt::format("{} bytes of durable entries are cached; at most {} are allowed", log.cached_bytes(),
                        state.options.entry_cache_bytes));
   }
+}
+
+/// A decision under the options of any earlier moment may still be carried out, so the most lenient ones count.
+void BoundsCheck::note_options(NodeId node, const core::State& state) {
+  CoreOptions& known = options_.try_emplace(node, state.options).first->second;
+  known.trailing_entries = std::max(known.trailing_entries, state.options.trailing_entries);
+  known.election_timeout = std::min(known.election_timeout, state.options.election_timeout);
+  known.snapshot_after_entries = state.options.snapshot_after_entries;
+  if (known.held_bytes_max != 0 && !state.snapshots.publishing) held_from_[node] = state.snapshots.held_from;
 }
 
 /// The decision what to keep is made when the publication begins, so it counts until that ends.
@@ -200,6 +210,7 @@ void BoundsCheck::on_published(NodeId node, const SnapshotMeta& meta, const Writ
   if (error || options == options_.end() || sending_.contains(node)) return;
   if (!terms_.contains(node)) return;  // between two cores, a node saves its state without compacting
   const LogIndex start = ledger_.disks[node].log.start().index;
+  if (options->second.held_bytes_max != 0 && next(start) >= held_from_[node]) return;
   const std::uint64_t bytes_per_entry = options->second.snapshot_bytes_per_trailing_entry;
   const bool keeps_more = bytes_per_entry != 0 && meta.size > core::kSmallSnapshotBytes;
   const std::uint64_t max =

@@ -42,6 +42,7 @@ class BoundsCheck final : public Watcher {
   void judge_pre_vote(NodeId node, Term term, const CoreOptions& options);
   void judge_leader(NodeId node, const core::State& state);
   void judge_apply(NodeId node, const core::State& state);
+  void note_options(NodeId node, const core::State& state);
   void note_transfers(NodeId node, const core::State& state);
   void judge_requests(NodeId node, const NodeOptions& options, const node::Gauges& gauges);
   void judge_storage(NodeId node, const NodeOptions& options, const node::Gauges& gauges);
@@ -65,7 +66,8 @@ class BoundsCheck final : public Watcher {
   std::int64_t second_ = 0;
   std::uint64_t events_ = 0;  // in this second
   std::map<NodeId, CoreOptions> options_;
-  std::set<NodeId> sending_;  ///< leaders with a follower that receives a snapshot
+  std::map<NodeId, LogIndex> held_from_;  // by the reader of the feed
+  std::set<NodeId> sending_;              ///< leaders with a follower that receives a snapshot
   /// While a disk does not respond, the leader of each new term may fill another window.
   struct Terms {
     Term now;

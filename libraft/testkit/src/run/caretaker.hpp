@@ -50,6 +50,8 @@ class Caretaker {
 
   /// The time when all requests must have completed, even if a clock is slow.
   [[nodiscard]] TimePoint due() const { return due_; }
+  /// A clock stands still for this long.
+  void postpone(Duration duration) { due_ += duration; }
   [[nodiscard]] std::size_t requests_open() const { return requests_.size(); }
   /// Describes the oldest open request.
   [[nodiscard]] std::string oldest_request() const;

@@ -50,11 +50,11 @@ std::unique_ptr<Model> make_model(const Service& service, FileSystem& files) {
 
 // A snapshot also holds the replies of sessions, which a durable state machine loses in a restart. With a DurableState,
 // a stored snapshot holds nothing else.
-DescribeState state_describer(const Service& service, Cluster* cluster) {
+DescribeState state_describer(const Service& service, Cluster* cluster, bool holds_log) {
   FaultFileSystem files;
   const bool differ =
       service.durable_machine && (service.uses_submit || service.durable_machine(files)->durable_state() != nullptr);
-  if (!service.describe_state && !differ) return {};
+  if (!service.describe_state && !differ && !holds_log) return {};
   return [&service, cluster](NodeId id) -> std::optional<std::string> {
     // The description could meet the fault itself.
     if (cluster->has_had_state_fault(id) && state_disk_of(cluster->simulation(), id).may_refuse_writes()) return {};
@@ -133,6 +133,7 @@ SimulationOptions Cluster::options_of(const Settings& settings) const {
     node.core.torn_write_patience = patience_;
     node.cluster_exists = told_.contains(id);
     if (const auto given = given_.find(id); given != given_.end()) node.bootstrap = given->second;
+    if (adjust_last) adjust_last(node);
   };
   return options;
 }

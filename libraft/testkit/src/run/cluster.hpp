@@ -10,6 +10,7 @@
 #include <libraft/testkit/simulation.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -27,6 +28,9 @@ class Cluster {
   [[nodiscard]] Simulation& simulation() { return simulation_; }
   [[nodiscard]] const Simulation& simulation() const { return simulation_; }
   [[nodiscard]] const std::vector<NodeId>& ids() const { return ids_; }
+
+  /// Changes the options of each start, after all others. It may be empty.
+  std::function<void(NodeOptions&)> adjust_last;
 
   void start(NodeId id);
   /// Crashes the node. Whether unsynced data is lost depends on the settings.
@@ -99,6 +103,7 @@ class Cluster {
 /// `files` is for a model that is a durable state machine.
 [[nodiscard]] std::unique_ptr<Model> make_model(const Service& service, FileSystem& files);
 /// Returns an empty function if the bytes of the snapshots can be compared. Does not use `cluster` yet.
-[[nodiscard]] DescribeState state_describer(const Service& service, Cluster* cluster);
+/// With `holds_log`, the snapshots contain a history that depends on the log of their node.
+[[nodiscard]] DescribeState state_describer(const Service& service, Cluster* cluster, bool holds_log = false);
 
 }  // namespace libraft::testkit

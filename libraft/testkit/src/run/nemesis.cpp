@@ -1,5 +1,6 @@
 #include "run/nemesis.hpp"
 
+#include "simulation/node_access.hpp"
 #include "simulation/simulated_log.hpp"
 
 #include <libraft/error.hpp>
@@ -224,7 +225,11 @@ void Nemesis::strike_process(const FaultEvent& event, const Target& target, Node
       return crash_again(node, target.count, event.draw);
     case Fault::pause:
       count(event.fault);
-      return hold(node, event.lasts, false);
+      hold(node, event.lasts, false);
+      if (!settings_.faults.contains(Fault::suspend) || Random(event.draw, 1).chance(250000)) return;
+      report(Fault::suspend, node);
+      caretaker_.postpone(event.lasts);
+      return suspend_clock(simulation, node);
     case Fault::stop:
       count(event.fault);
       return stop_for(node, event.lasts);

@@ -96,6 +96,12 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
     {"cluster.recover", "at the end, a new cluster begins from one survivor, and old nodes return", 200000, false},
     {"process.late_boots", "all nodes lose power, and their boots are further apart than every timeout", 100000, false},
     {"disk.last_copy", "at the end, one voter keeps the last write, and it boots or repairs slowly", 250000, false},
+    {"clock.suspend", "the monotonic clock of a paused node stands still", 200000, false},
+    {"request.priorities", "the members have priorities and metadata, and an administrator changes them", 150000,
+     false},
+    {"request.options", "an administrator changes options of running nodes, also to invalid ones", 120000, false},
+    {"request.feed", "each node has a reader of its feed, which may hold the log back", 150000, false},
+    {"request.bounded_reads", "clients read with a maximum age", 120000, false},
 }};
 
 constexpr const KindOfFault& kind_of(Fault fault) {

@@ -88,9 +88,14 @@ enum class Fault : std::uint8_t {
   restore,  // this and the next one share a last phase
   recover,
   late_boots,
-  last_copy,  // strikes once, when all else is healed
+  last_copy,   // strikes once, when all else is healed
+  suspend,     // changes some pauses
+  priorities,  // from here on, they are workloads that last as long as the faults
+  live_options,
+  feed,
+  bounded_reads,
 };
-inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::last_copy) + 1;
+inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::bounded_reads) + 1;
 inline constexpr std::size_t kFaultsOfTheWholeRun = static_cast<std::size_t>(Fault::partition);
 [[nodiscard]] constexpr bool needs_hosts(Fault fault) {
   return fault >= Fault::group_restart && fault <= Fault::group_turnover;
@@ -100,7 +105,7 @@ inline constexpr std::size_t kFaultsOfTheWholeRun = static_cast<std::size_t>(Fau
 }
 [[nodiscard]] constexpr bool is_of_the_whole_run(Fault fault) {
   return static_cast<std::size_t>(fault) < kFaultsOfTheWholeRun ||
-         (fault >= Fault::sleep && fault <= Fault::async_writes);
+         (fault >= Fault::sleep && fault <= Fault::async_writes) || fault >= Fault::priorities;
 }
 
 [[nodiscard]] std::string_view name_of(Fault fault);
@@ -135,7 +140,11 @@ enum class Purpose : std::uint64_t {
   storing = 9000,
   backups,
   disaster,
-  last_copy = 9500
+  last_copy = 9500,
+  priorities = 9600,
+  live_options,
+  feed,
+  bounded_reads
 };
 [[nodiscard]] inline Random stream(std::uint64_t seed, Purpose purpose, std::uint64_t part = 0) {
   return Random(seed, static_cast<std::uint64_t>(purpose) + part);

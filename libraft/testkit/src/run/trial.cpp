@@ -1,6 +1,10 @@
 #include "run/trial.hpp"
 
+#include "run/bounded_read_workload.hpp"
+#include "run/feed_workload.hpp"
 #include "run/host_settings.hpp"
+#include "run/options_workload.hpp"
+#include "run/priority_workload.hpp"
 #include "run/stored_machine.hpp"
 
 #include <libraft/error.hpp>
@@ -28,7 +32,7 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
                .disks = service.memory ? nullptr : &disks_,
                .specification = settings_.specification,
                .is_patient = settings_.is_patient,
-               .describe_state = state_describer(service, &cluster_),
+               .describe_state = state_describer(service, &cluster_, held_bytes_of(settings_) != 0),
                .has_unread_damage = [this](NodeId id) { return cluster_.has_unread_damage(id); },
                .is_state_disk_to_blame = std::bind_front(&Cluster::is_state_disk_to_blame, &cluster_)}),
       watcher_(watcher),
@@ -64,6 +68,7 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
   clients_.misuse.on_violation = [this](const char* rule, std::string sentence) { find(rule, std::move(sentence)); };
   caretaker_.on_broken = [this](std::string sentence) { find("iX1", std::move(sentence)); };
   caretaker_.on_wrong_cancellation = [this](std::string sentence) { find("iX6", std::move(sentence)); };
+  add_workloads();
   if (!settings_.hosts) return;
   GuestGroup::Hosts hosts{cluster_, watcher, {}, {}, {}};
   hosts.is_serving = [this](NodeId id) { return cluster_.is_up(id) && !nemesis_.is_stopping(id); };
@@ -76,6 +81,19 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
   machine_limits_.guests_of = [this](NodeId id) { return guests_->tenants_of(id); };
   nemesis_.strike_group = [this](const FaultEvent& event) { return guests_->strike(event); };
   agenda_.is_over = [this] { return checks_.verdicts().has_violation() || guests_->violator() != nullptr; };
+}
+
+void Trial::add_workloads() {
+  const Workload::Parts parts{cluster_, agenda_, settings_, std::bind_front(&Trial::find, this)};
+  const auto is_on = [this](Fault fault) { return settings_.faults.contains(fault); };
+  if (is_on(Fault::priorities)) workloads_.push_back(std::make_unique<PriorityWorkload>(parts));
+  if (is_on(Fault::live_options)) workloads_.push_back(std::make_unique<OptionsWorkload>(parts));
+  if (is_on(Fault::feed)) workloads_.push_back(std::make_unique<FeedWorkload>(parts));
+  if (is_on(Fault::bounded_reads)) workloads_.push_back(std::make_unique<BoundedReadWorkload>(parts));
+  for (const auto& workload : workloads_) watch(cluster_.simulation(), *workload);
+  cluster_.adjust_last = [this](NodeOptions& options) {
+    for (const auto& workload : workloads_) workload->adjust(options);
+  };
 }
 
 std::vector<Watcher*> Trial::watchers_of_clients() {

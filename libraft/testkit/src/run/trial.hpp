@@ -16,6 +16,7 @@
 #include "run/nemesis.hpp"
 #include "run/plan.hpp"
 #include "run/settings.hpp"
+#include "run/workload.hpp"
 #include "simulation/watcher.hpp"
 
 #include <cstdint>
@@ -69,6 +70,8 @@ class Trial final : private Watcher {
   /// An administrator removes the broken nodes, which then return as strangers. Only in some runs.
   void replace_broken(const std::set<NodeId>& core);
   void heal_all();
+  /// Runs until a voter with the highest priority leads (iL17).
+  bool await_priority();
   /// Has one host rewrite its whole log (iG2), and then crashes it, so that all groups depend on the copies.
   void renew_log();
   /// Crashes a host or cuts it off, for good, while its further groups sleep.
@@ -111,6 +114,7 @@ class Trial final : private Watcher {
   /// Turns a violation that the checks have noticed into the finding.
   void take_verdict();
 
+  void add_workloads();
   [[nodiscard]] std::vector<Watcher*> watchers_of_clients();
   [[nodiscard]] std::map<std::string, std::uint64_t> faults() const;
   /// Chooses the quorum for recover_core(), and sometimes more nodes.
@@ -141,6 +145,7 @@ class Trial final : private Watcher {
   Backups backups_;
   Disaster disaster_;
   Clients clients_;
+  std::vector<std::unique_ptr<Workload>> workloads_;
   std::optional<HostGroups> guests_;  // only on hosts
   std::optional<Finding> finding_;
   std::string state_;

@@ -5,6 +5,7 @@
 #include "core/members.hpp"
 #include "run/diverging.hpp"
 #include "run/last_copy.hpp"
+#include "run/priority_workload.hpp"
 #include "run/refounding.hpp"
 #include "run/relocation.hpp"
 
@@ -49,6 +50,7 @@ void Trial::begin() {
   clients_.begin();
   caretaker_.begin();
   backups_.begin(plan_);
+  for (const auto& workload : workloads_) workload->begin();
   Plan faults = plan_;
   std::erase_if(faults, [](const FaultEvent& event) { return event.fault == Fault::backup; });
   nemesis_.begin(faults);
@@ -60,6 +62,7 @@ void Trial::be_faulty() {
     disaster_.strike(cluster_, limits_);
   }
   run_to(TimePoint(settings_.under_faults));
+  for (const auto& workload : workloads_) workload->stop();
 }
 
 std::set<NodeId> Trial::draw_core() {
@@ -210,6 +213,7 @@ void Trial::heal_all() {
   const bool is_held = !cluster_.simulation().status(ids.front()).version_hold.empty();
   if (!is_held && !await([&] { return liveness.judge_versions(releases_.newest(), transfer); })) return;
   if (!liveness.judge_elections()) return take_verdict();
+  if (!await_priority()) return;
   liveness.begin(ids, timeout_max());
   await_even(all, {});
   // A node retries a failed snapshot after ten election timeouts.
@@ -221,6 +225,17 @@ void Trial::heal_all() {
   if (settings_.faults.contains(Fault::sleep)) await([&] { return checks_.sleep().judge_rest(); });
   await_guests();
   if (guests_) await([this] { return guests_->budgets().judge_release(timeout_max()); });
+}
+
+bool Trial::await_priority() {
+  // After transfers that did not last, a leader waits for up to 192 election timeouts, and its successor may too.
+  const TimePoint end = agenda_.now() + 250 * timeout_max();
+  return await([&] {
+    const Configuration& members = checks_.ledger().history.committed_configuration().value;
+    if (members.attributes.empty() || has_highest_priority(members, cluster_.simulation().leader())) return true;
+    if (agenda_.now() >= end) find("iL17", "no voter with the highest priority leads: " + situation());
+    return false;
+  });
 }
 
 void Trial::renew_log() {
@@ -385,6 +400,7 @@ void Trial::begin_new_cluster() {
 void Trial::run_unchecked(const std::function<std::optional<BrokenRule>()>& phase) {
   for (Watcher* const watcher : std::initializer_list<Watcher*>{&checks_, this, &limits_, &nemesis_, &backups_})
     unwatch(cluster_.simulation(), *watcher);
+  for (const auto& workload : workloads_) unwatch(cluster_.simulation(), *workload);
   watch(cluster_.simulation(), checks_.mark_counter());
   if (const auto broken = phase()) take(*broken);
 }

@@ -11,13 +11,18 @@ TimePoint SimulatedClock::when(TimePoint deadline) const {
 
 void SimulatedClock::set_drift(TimePoint now, std::int32_t ppm) {
   local_base_ = local(now);
-  base_ = now;
+  base_ = std::max(base_, now);
   drift_ppm_ = ppm;
 }
 
 void SimulatedClock::jump(TimePoint now, Duration by) {
   local_base_ = local(now) + by;
-  base_ = now;
+  base_ = std::max(base_, now);
+}
+
+void SimulatedClock::stand_still(TimePoint now, TimePoint until) {
+  local_base_ = local(now);
+  base_ = until;
 }
 
 }  // namespace libraft::testkit

@@ -3,6 +3,7 @@
 
 #include <libraft/types.hpp>
 
+#include <algorithm>
 #include <cstdint>
 
 namespace libraft::testkit {
@@ -10,7 +11,7 @@ namespace libraft::testkit {
 /// Converts the time of the simulation (true time) to the time that this clock shows (local time), and back.
 class SimulatedClock {
  public:
-  [[nodiscard]] TimePoint local(TimePoint now) const { return local_base_ + scaled(now - base_); }
+  [[nodiscard]] TimePoint local(TimePoint now) const { return local_base_ + scaled(std::max(now, base_) - base_); }
   /// Returns the true time when the clock will show `deadline`, if its speed does not change.
   [[nodiscard]] TimePoint when(TimePoint deadline) const;
 
@@ -18,6 +19,8 @@ class SimulatedClock {
   void set_drift(TimePoint now, std::int32_t ppm);
   /// Moves the clock forward by `by`.
   void jump(TimePoint now, Duration by);
+  /// Lets the clock stand still until the true time `until`.
+  void stand_still(TimePoint now, TimePoint until);
 
  private:
   static constexpr std::int64_t kMillion = 1000000;
@@ -30,7 +33,7 @@ class SimulatedClock {
     return Duration(span.count() + span.count() / kMillion * drift_ppm_ + rounded);
   }
 
-  TimePoint base_{};        // the true time when the speed last changed or the clock jumped
+  TimePoint base_{};        // the true time when the speed last changed, the clock jumped, or it goes on
   TimePoint local_base_{};  // what the clock showed at base_
   std::int64_t drift_ppm_ = 0;
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 namespace libraft::testkit {
 namespace {
@@ -49,6 +50,14 @@ void SimulatedRuntime::end_life() {
   for (LaneQueue& lane : lanes_) lane = {};
   protocol_free_ = heap_.now();
   paused_until_ = {};
+  if (std::exchange(suspended_until_, {}) > heap_.now()) clock_.stand_still(heap_.now(), heap_.now());
+}
+
+void SimulatedRuntime::suspend() {
+  if (paused_until_ <= heap_.now()) return;
+  clock_.stand_still(heap_.now(), suspended_until_ = paused_until_);
+  schedule_timer();
+  for (SimulatedRuntime* const guest : guests_) guest->schedule_timer();
 }
 
 void SimulatedRuntime::finish_posts() {
@@ -57,12 +66,14 @@ void SimulatedRuntime::finish_posts() {
 
 void SimulatedRuntime::set_drift(std::int32_t ppm) {
   clock_.set_drift(heap_.now(), ppm);
+  boot_clock_.set_drift(heap_.now(), ppm);
   schedule_timer();
   for (SimulatedRuntime* const guest : guests_) guest->schedule_timer();
 }
 
 void SimulatedRuntime::jump(Duration by) {
   clock_.jump(heap_.now(), by);
+  boot_clock_.jump(heap_.now(), by);
   schedule_timer();
   for (SimulatedRuntime* const guest : guests_) guest->schedule_timer();
 }

@@ -49,6 +49,8 @@ class SimulatedRuntime final : public Runtime, private EventTarget {
 
   /// The end of a life also ends the pause.
   void pause_until(TimePoint time) { paused_until_ = time > paused_until_ ? time : paused_until_; }
+  /// Turns the pause into a suspension of the machine, during which now() stands still.
+  void suspend();
   [[nodiscard]] bool is_paused() const { return machine_->paused_until_ > heap_.now(); }
 
   // Faults that stay when a life ends.
@@ -66,6 +68,7 @@ class SimulatedRuntime final : public Runtime, private EventTarget {
 
   // Runtime
   [[nodiscard]] TimePoint now() const noexcept override { return machine_->clock_.local(heap_.now()); }
+  [[nodiscard]] TimePoint boot_time() const noexcept override { return machine_->boot_clock_.local(heap_.now()); }
   void post(Job& job) override;
   void submit(Lane lane, Job& job) override;
   void arm(TimePoint deadline, Job& job) override;
@@ -107,6 +110,8 @@ class SimulatedRuntime final : public Runtime, private EventTarget {
   bool is_inside_ = false;
 
   SimulatedClock clock_;
+  SimulatedClock boot_clock_;  // never stands still
+  TimePoint suspended_until_{};
   TimePoint stalled_until_{};
   TimePoint hung_until_{};
   std::uint32_t slowness_ = 1;

@@ -1,6 +1,7 @@
 #include <libraft/testkit/simulation.hpp>
 
 #include "simulation/backup_requests.hpp"
+#include "simulation/node_access.hpp"
 #include "simulation/simulated_disk.hpp"
 #include "simulation/simulation_world.hpp"
 
@@ -84,6 +85,14 @@ void request_backup(Simulation& simulation, NodeId at, const BackupOptions& opti
     done(error ? nullptr : member.backups.emplace_back(std::make_shared<libraft::Backup>(std::move(backup))));
   };
   member.node->backup(options, detail::make_completion<std::error_code, libraft::Backup>(std::move(keep)));
+}
+
+node::Node& node_of(Simulation& simulation, NodeId id) {
+  return *SimulationAccess::world(simulation).member(id).node;
+}
+
+void suspend_clock(Simulation& simulation, NodeId id) {
+  SimulationAccess::world(simulation).member(id).runtime->suspend();
 }
 
 SimulatedNetwork& network_of(Simulation& simulation) {

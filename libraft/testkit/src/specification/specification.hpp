@@ -207,6 +207,8 @@ class Specification {
   void judge_voters(const Configuration& before, const Configuration& after);
   void judge_disks(const std::vector<Peer>& before, const std::vector<Peer>& after);
   void judge_caught_up(const std::vector<Peer>& before, const std::vector<Peer>& after);
+  void judge_attributes(const Configuration& before, const Configuration& after);
+  void judge_update(const ChangeOutcome& outcome, const MemberUpdate& update);
   void judge_goal(const Configuration& before, const Configuration& after);
   void judge_change(const ChangeOutcome&);
 

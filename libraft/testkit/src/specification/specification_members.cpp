@@ -27,6 +27,10 @@ bool is_valid(const std::vector<Peer>& voters, const std::vector<Peer>& learners
   return !voters.empty() && ids.size() == voters.size() + learners.size() && ids.count(NodeId{}) == 0;
 }
 
+MemberAttributes updated(const MemberAttributes& old, const MemberUpdate& update) {
+  return {update.id, update.priority.value_or(old.priority), update.metadata.value_or(old.metadata)};
+}
+
 }  // namespace
 
 void Specification::judge_refused(const CoreStep& step) {
@@ -162,6 +166,7 @@ void Specification::append_configuration(const CoreStep& step) {
   judge_founding(before, *after);
   judge_voters(before, *after);
   judge_goal(before, *after);
+  judge_attributes(before, *after);
   members_.append({log_.last(), *after});
   update_followers();
   is_commit_late_ = true;
@@ -264,6 +269,40 @@ void Specification::judge_goal(const Configuration& before, const Configuration&
   }
 }
 
+/// The attributes of a member change only as requested, or when the cluster gets its first ones. They end with it.
+void Specification::judge_attributes(const Configuration& before, const Configuration& after) {
+  for (const MemberAttributes& member : after.attributes) {
+    must(has_member(after, member.id), "node {} has attributes, and is no member", member.id.value);
+  }
+  if (before.versions.cluster < kAttributesClusterVersion) return;
+  for (const auto* list : {&before.attributes, &after.attributes}) {
+    for (const MemberAttributes& member : *list) {
+      const MemberAttributes old = attributes_of(before, member.id);
+      const MemberAttributes now = attributes_of(after, member.id);
+      const bool is_asked = std::any_of(changes_.begin(), changes_.end(), [&](const auto& change) {
+        const std::optional<MemberUpdate>& update = change.second.asked.update;
+        return update && now == updated(old, *update);
+      });
+      must(now == old || is_asked || !has_member(after, member.id),
+           "the attributes of node {} change, and nobody asked for it", member.id.value);
+    }
+  }
+}
+
+void Specification::judge_update(const ChangeOutcome& outcome, const MemberUpdate& update) {
+  if (outcome.error) {
+    const Configuration& then = members_.at(turn_.configuration_at.index).value;
+    must(outcome.error != errc::not_leader || role_ != Role::leader, "a leader refuses update {} as not_leader",
+         outcome.id.value);
+    must(outcome.error != errc::cluster_too_old || then.versions.cluster < kAttributesClusterVersion,
+         "update {} is refused for a version that the cluster has", outcome.id.value);
+    return;
+  }
+  const MemberAttributes now = attributes_of(members(), update.id);
+  must(has_led() && turn_.has_configuration && has_member(members(), update.id) && now == updated(now, update),
+       "update {} is said to be in the log, and is not", outcome.id.value);
+}
+
 /// A change succeeds when its goal is in the log. If it fails, nothing of it is.
 void Specification::judge_change(const ChangeOutcome& outcome) {
   const auto [oldest, end] = changes_.equal_range(outcome.id);
@@ -272,6 +311,7 @@ void Specification::judge_change(const ChangeOutcome& outcome) {
   const Change change = found->second;
   changes_.erase(found);
   const ChangeRequested& asked = change.asked;
+  if (asked.update) return judge_update(outcome, *asked.update);
   const bool is_expected = !asked.only_after || *asked.only_after == turn_.configuration_at;
   const bool is_goal_valid = is_valid(asked.goal.voters, asked.goal.learners);
   const std::error_code error = outcome.error;
