@@ -172,3 +172,19 @@ def test_groups_are_created_moved_and_deleted_and_mistakes_change_nothing(hosts)
     assert first.ask("POST", "/raft/placement/create-groups", b'{"groups": [1]}').status == 400
     assert first.ask("GET", "/raft/placement/rebalance").status == 405
     assert first.raftctl("placement") == before
+
+
+def test_a_host_in_maintenance_leads_no_group_and_all_hosts_take_new_options(hosts):
+    def leads():
+        shown = hosts[1].shell.attempt("raftctl", "--endpoints", hosts[1].url, "groups", "-o", "json").stdout
+        return [each.get("leads") for each in json.loads(shown).get("hosts", [])]
+
+    wait_spread(hosts[1], dict.fromkeys((1, 2, 3), (60, 20)))
+    assert "2 has the priority 0 in all of its groups." in hosts[1].raftctl("set-member", 2, "--priority", 0)
+    wait_until(lambda: (now := leads())[1:2] == [0] and sum(now) == 60, "the others lead all groups", interval_s=0.2)
+    assert max(leads()) < 40, "one host has got all of these leaders"
+    assert "member of no group" in hosts[1].raftctl("set-member", 9, "--priority", 0, status=1)
+
+    hosts[1].raftctl("set-options", "--trailing-entries", 9)
+    shown = json.loads(hosts[3].raftctl("options", "-o", "json"))
+    assert [shown[host]["trailingEntries"] for host in "123"] == [9, 9, 9]

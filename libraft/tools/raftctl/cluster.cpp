@@ -209,6 +209,8 @@ Members members_in(const Answer& answer) {
   for (const json::Value& one : list_in(content, "members")) {
     members.list.push_back({text_in(one, "id"), text_in(one, "role"), text_in(one, "raftUrl"),
                             text_in(one, "clientUrl"), text_in(one, "name")});
+    if (one.find("priority") != nullptr) members.list.back().priority = number_in(one, "priority");
+    members.list.back().metadata = text_in(one, "metadata");
   }
   members.is_changing = is_set_in(content, "changing");
   members.new_voters = texts_in(content, "newVoters");

@@ -44,7 +44,9 @@ struct Member {
   std::string role;
   std::string raft_url;
   std::string client_url;
-  std::string name;  ///< in messages; empty if the pages do not tell it
+  std::string name;                            ///< in messages; empty if the pages do not tell it
+  std::optional<std::uint64_t> priority = {};  ///< nullopt if no member has attributes
+  std::string metadata = {};
 
   [[nodiscard]] bool is_named(const std::string& text) const;
 };

@@ -174,8 +174,13 @@ Report show_status(const Cluster& cluster, const Arguments&) {
 
 Report show_members(const Cluster& cluster, const Arguments&) {
   const Members members = checked_survey(cluster).contact.members;
-  std::vector<std::array<std::string, 4>> rows{{"NODE", "ROLE", "URL", "URL FOR CLIENTS"}};
-  for (const Member& one : members.list) rows.push_back({one.id, one.role, one.raft_url, one.client_url});
+  const bool has_attributes = !members.list.empty() && members.list.front().priority;
+  std::vector<std::array<std::string, 6>> rows{
+      {"NODE", "ROLE", "URL", "URL FOR CLIENTS", has_attributes ? "PRIORITY" : "", has_attributes ? "METADATA" : ""}};
+  for (const Member& one : members.list) {
+    rows.push_back({one.id, one.role, one.raft_url, one.client_url, one.priority ? std::to_string(*one.priority) : "",
+                    one.metadata});
+  }
   return {table(rows) + change_in(members), members.json};
 }
 
@@ -208,6 +213,12 @@ Report transfer(const Cluster& cluster, const Arguments& given) {
   while (!leader || (given.node.empty() && leader->name() == before)) {
     if (!cluster.pause()) throw Failure(kUnknown, "The leader has handed over, but the new one does not answer.");
     leader = cluster.leader(contact);
+  }
+  const Member* const target = find(leader->members, given.node);
+  if (target != nullptr && target->id != leader->name() && target->priority) {
+    throw Failure(kNotDone, fmt::format("{} leads now, and not {}. A voter with a higher priority gets leadership; see "
+                                        "'raftctl members'.",
+                                        leader->name(), given.node));
   }
   json::Writer out;
   out.begin_object().member("leaderId", leader->name()).end_object();

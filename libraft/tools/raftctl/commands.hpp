@@ -3,12 +3,31 @@
 
 #include "cluster.hpp"
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
 
 namespace raftctl {
+
+/// An option of the nodes that can change while they run.
+struct LiveOption {
+  const char* flag;
+  const char* field;  ///< of the page /raft/options
+  const char* help;
+};
+inline constexpr std::array kLiveOptions{
+    LiveOption{"--election-timeout-ms", "electionTimeoutMs", "how long a follower waits for its leader"},
+    LiveOption{"--heartbeat-interval-ms", "heartbeatIntervalMs", "the longest pause between two messages of a leader"},
+    LiveOption{"--snapshot-after-entries", "snapshotAfterEntries", "take a snapshot after N entries; 0 disables this"},
+    LiveOption{"--snapshot-after-bytes", "snapshotAfterBytes", "take a snapshot after N bytes; 0 disables this"},
+    LiveOption{"--snapshot-growth-factor", "snapshotGrowthFactor", "wait until the log is N times the last snapshot"},
+    LiveOption{"--trailing-entries", "trailingEntries", "keep N entries behind a snapshot"},
+    LiveOption{"--trailing-bytes-max", "trailingBytesMax", "keep at most N bytes behind a snapshot"},
+    LiveOption{"--snapshot-bytes-per-second-max", "snapshotBytesPerSecondMax", "limit transfers; 0 means no limit"},
+    LiveOption{"--scrub-bytes-per-second", "scrubBytesPerSecond", "the speed of the scrub; 0 disables it"},
+};
 
 /// The arguments and options of all commands.
 struct Arguments {
@@ -24,6 +43,9 @@ struct Arguments {
   bool is_local = false;     ///< a backup needs no quorum
   std::string groups = {};   ///< a list such as 1-64,70
   std::uint64_t replicas = 0;
+  std::optional<std::uint64_t> priority = {};
+  std::optional<std::string> metadata = {};
+  std::array<std::optional<std::uint64_t>, kLiveOptions.size()> options = {};
 };
 
 /// The output of a command.
@@ -42,6 +64,9 @@ struct Report {
 [[nodiscard]] Report replace(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report cancel(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report transfer(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report set_member(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report show_options(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report set_options(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report take_snapshots(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report back_up(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report check_backup(const Cluster& cluster, const Arguments& given);

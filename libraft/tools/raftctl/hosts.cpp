@@ -140,6 +140,13 @@ Hosts find_hosts(const Cluster& cluster, const std::vector<HostView>& endpoints,
   return search.result();
 }
 
+std::vector<HostView> hosts_for_all_groups(const Cluster& cluster) {
+  if (cluster.group()) return {};
+  const std::vector<HostView> endpoints = look_at_hosts(cluster, cluster.urls(), 0);
+  if (std::none_of(endpoints.begin(), endpoints.end(), [](const HostView& host) { return host.answers(); })) return {};
+  return find_hosts(cluster, endpoints, 0).present;
+}
+
 std::string remarks_on_unknown(const Hosts& hosts) {
   std::string text;
   for (const HostView& host : hosts.unknown) {

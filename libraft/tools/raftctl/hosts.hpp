@@ -36,6 +36,8 @@ struct Hosts {
 /// Follows the members of the groups from the `endpoints` on, of which one must answer. Throws Failure otherwise, and
 /// if a URL leads to another host than expected.
 [[nodiscard]] Hosts find_hosts(const Cluster& cluster, const std::vector<HostView>& endpoints, std::uint64_t limit);
+/// Returns the hosts if the endpoints are hosts and no group is named, and otherwise nothing. Throws as find_hosts().
+[[nodiscard]] std::vector<HostView> hosts_for_all_groups(const Cluster& cluster);
 /// Returns a line for each of Hosts::unknown.
 [[nodiscard]] std::string remarks_on_unknown(const Hosts& hosts);
 void write_unknown(json::Writer& out, const Hosts& hosts);

@@ -2,6 +2,8 @@
 //
 //     commands  what each command does
 //     changes   the commands add, replace, remove and cancel
+//     attributes the command set-member
+//     options   the commands options and set-options
 //     backup    the commands backup and verify-backup, with backup_source and download
 //     wait      the command wait
 //     verify    the command verify, with verify_groups for hosts
@@ -75,6 +77,9 @@ const std::map<std::string, Action> kActions{
     {"groups", raftctl::show_groups},
     {"cancel", raftctl::cancel},
     {"forget-clients", raftctl::forget_clients},
+    {"set-member", raftctl::set_member},
+    {"options", raftctl::show_options},
+    {"set-options", raftctl::set_options},
 };
 
 /// These concern the whole cluster of hosts, so they take no --group.
@@ -115,6 +120,21 @@ void declare_placement(CommandLine& line, Arguments& given) {
       .argument("groups", given.groups, "a list such as 1-64,70, or 'all' for those without a quorum");
 }
 
+void declare_tuning(CommandLine& line, Arguments& given) {
+  CommandLine member = line.command("set-member", "Change the priority or the metadata of a member");
+  member.argument("node", given.node, "the member");
+  member.whole_number("--priority", given.priority,
+                      "the healthy voter with the highest one leads; 0 avoids leadership");
+  member.text("--metadata", given.metadata, "any text, such as a zone");
+  line.command("options", "Show the options that can change without a restart")
+      .text("node", given.node, "the node (default: all members)");
+  CommandLine options = line.command("set-options", "Change options of running nodes, until they restart");
+  options.text("node", given.node, "the node (default: all members)");
+  for (std::size_t i = 0; i < raftctl::kLiveOptions.size(); ++i) {
+    options.whole_number(raftctl::kLiveOptions[i].flag, given.options[i], raftctl::kLiveOptions[i].help);
+  }
+}
+
 void declare(CommandLine& line, Settings& settings) {
   line.text(
       "--endpoints", settings.endpoints,
@@ -146,6 +166,7 @@ void declare(CommandLine& line, Settings& settings) {
   (void)line.command("cancel", "Cancel the change of members that is in progress, and keep all voters");
   line.command("transfer", "Make another node the leader")
       .text("node", given.node, "the new leader (default: the old leader chooses)");
+  declare_tuning(line, given);
   line.command("explain", "Say in words whether the cluster works, and if not, why")
       .whole_number("--entry", given.entry, "also say whether the log entry N is committed", 1);
   line.command("snapshot", "Let nodes save a snapshot now, and shorten their logs")

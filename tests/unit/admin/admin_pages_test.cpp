@@ -159,7 +159,8 @@ TEST_CASE("the pages refuse changes unless the program allows them") {
   Nodes cluster;
   AdminOptions options;
   const AdminPages read_only(cluster.node(cluster.leader));
-  for (const char* page : {"/raft/transfer", "/raft/members", "/raft/snapshot", "/raft/forget-clients"}) {
+  for (const char* page : {"/raft/transfer", "/raft/members", "/raft/snapshot", "/raft/forget-clients",
+                           "/raft/attributes", "/raft/options"}) {
     CHECK_THAT(read_only.respond("POST", page, "", "{}").body, contains_text("read_only"));
   }
   options.changes = AdminChanges::local_only;

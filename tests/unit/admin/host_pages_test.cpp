@@ -218,4 +218,51 @@ TEST_CASE_METHOD(HostWithPages, "the pages of a node write their audit log to th
   CHECK(lines->has("group 1: audit: POST /raft/transfer body 'a\\x0ab' by a client without a certificate: status 403"));
 }
 
+TEST_CASE_METHOD(HostWithPages, "a host changes the options of all groups or of none, also of those that start later") {
+  using std::chrono::milliseconds;
+  const auto post = [this](std::string_view body) { return pages.respond("POST", "/raft/options", "", body, true); };
+  const auto options_of = [this](std::uint64_t group) { return host.group({group})->status().options; };
+  REQUIRE_FALSE(host.group({4})->set_options({.heartbeat_interval = milliseconds(250)}));
+  const LiveOptions before = options_of(1);
+  CHECK_THAT(post(R"({"electionTimeoutMs":500,"trailingEntries":7})").body,
+             contains_text("group 4: sleep_interval needs"));
+  for (const char* wrong : {R"({"trailingentries":7})", R"({"trailingEntries":"7"})", R"({"trailingEntries":-1})", "[]",
+                            R"({"electionTimeoutMs":18446744073709551615})"}) {
+    CHECK(post(wrong).status == 400);
+  }
+  CHECK(pages.respond("POST", "/raft/options", "", R"({"trailingEntries":7})").status == 403);
+  CHECK(options_of(1) == before);
+  CHECK_THAT(post(R"({"trailingEntries":7})").body, contains_text(R"("trailingEntries":7)"));
+  REQUIRE_FALSE(host.create({{6}}));
+  for (std::uint64_t group = 1; group <= 6; ++group) CHECK(options_of(group).trailing_entries == 7U);
+  CHECK(host.summary().options.election_timeout == milliseconds(1000));
+  CHECK_FALSE(host.summary().options.heartbeat_interval);
+}
+
+TEST_CASE_METHOD(HostWithPages, "metadata stay text in the pages, and wrong attributes are refused") {
+  const auto post = [this](std::string_view body) {
+    return pages.respond("POST", "/raft/attributes", "group=1", body, true);
+  };
+  CHECK_THAT(post(R"({"id":"1","metadata":"<b>\"\n"})").body, contains_text(R"("priority":1,"metadata":"<b>\"\n")"));
+  for (const std::string& wrong : std::vector<std::string>{
+           R"({"id":"1"})", R"({"priority":1})", R"({"id":"9","priority":1})", R"({"id":"1","priority":4294967296})",
+           R"({"id":"1","Priority":1})", R"({"id":"1","metadata":")" + std::string(1025, 'x') + "\"}"}) {
+    CHECK(post(wrong).status == 400);
+  }
+  CHECK(attributes_of(host.group({1})->status().configuration, {1}) == MemberAttributes{{1}, 1, "<b>\"\n"});
+}
+
+TEST_CASE_METHOD(HostCluster, "a host without a replica routes a query with its maximum age") {
+  start(setup_of(2));
+  HostSetup alone = setup_of(1);
+  alone.adjust = [peer = peers[0]](NodeOptions& options) { options.bootstrap->voters = {peer}; };
+  GroupHost& owner = start(std::move(alone));
+  REQUIRE_FALSE(owner.create({{1}}));
+  REQUIRE(count_up(owner, 1) == "1");
+  ReadOptions options;
+  options.timeout = std::chrono::seconds(60);
+  options.max_age = std::chrono::nanoseconds(1);
+  CHECK(running.at(2)->query({1}, "", options).value().reply.view() == "1");
+}
+
 }  // namespace libraft::test::hosts

@@ -1,5 +1,6 @@
 #include <libraft/admin/admin_pages.hpp>
 
+#include "admin/attribute_pages.hpp"
 #include "admin/audit.hpp"
 #include "admin/downloads.hpp"
 #include "admin/explain.hpp"
@@ -7,6 +8,7 @@
 #include "admin/member_changes.hpp"
 #include "admin/metrics_text.hpp"
 #include "admin/node_json.hpp"
+#include "admin/option_pages.hpp"
 #include "admin/replies.hpp"
 #include "http/query.hpp"
 #include "http/router.hpp"
@@ -45,7 +47,7 @@ class AdminPages::Impl {
     std::string_view path;
     HttpReply (Impl::*answer)(const HttpRequest&) const;
   };
-  static constexpr std::size_t kPages = 17;
+  static constexpr std::size_t kPages = 20;
   static const std::array<Page, kPages> pages;
 
   [[nodiscard]] HttpReply answer(const Page& page, const HttpRequest& request) const {
@@ -137,6 +139,15 @@ class AdminPages::Impl {
   [[nodiscard]] HttpReply remove(const HttpRequest& request) const { return changes_.remove(request); }
   [[nodiscard]] HttpReply cancel(const HttpRequest&) const { return changes_.cancel(); }
   [[nodiscard]] HttpReply transfer(const HttpRequest& request) const { return changes_.transfer(request); }
+  [[nodiscard]] HttpReply update(const HttpRequest& request) const {
+    return admin::update_member(node_, labels_, options_, request);
+  }
+  [[nodiscard]] HttpReply options(const HttpRequest&) const { return admin::options_reply(node_.status().options); }
+  [[nodiscard]] HttpReply set_options(const HttpRequest& request) const {
+    return admin::change_options(
+        request, [this](const LiveOptions& change, std::string* reason) { return node_.set_options(change, reason); },
+        [this] { return node_.status().options; });
+  }
   [[nodiscard]] HttpReply begin_backup(const HttpRequest& request) const { return downloads_.begin(request); }
   [[nodiscard]] HttpReply backup_piece(const HttpRequest& request) const { return downloads_.piece(request); }
   [[nodiscard]] HttpReply end_backup(const HttpRequest& request) const { return downloads_.end(request); }
@@ -212,6 +223,9 @@ const std::array<AdminPages::Impl::Page, AdminPages::Impl::kPages> AdminPages::I
     {"DELETE", "/raft/members", &Impl::remove},
     {"POST", "/raft/cancel", &Impl::cancel},
     {"POST", "/raft/transfer", &Impl::transfer},
+    {"POST", "/raft/attributes", &Impl::update},
+    {"GET", "/raft/options", &Impl::options},
+    {"POST", "/raft/options", &Impl::set_options},
     {"POST", "/raft/snapshot", &Impl::snapshot},
     {"POST", "/raft/verify", &Impl::verify},
     {"POST", "/raft/forget-clients", &Impl::forget_clients},

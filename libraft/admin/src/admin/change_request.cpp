@@ -33,6 +33,11 @@ void ChangeRequest::read_body(std::string_view body, std::initializer_list<std::
   body_ = *std::move(value);
 }
 
+bool ChangeRequest::has(std::string_view field) const {
+  const readable::json::Value* const value = body_.find(field);
+  return value != nullptr && !value->is_null();
+}
+
 std::string ChangeRequest::text(std::string_view field, std::string_view word) {
   const readable::json::Value* const value = body_.find(field);
   if (value == nullptr || value->is_null()) return {};

@@ -30,6 +30,8 @@ class ChangeRequest {
 
   /// Reads a JSON object that may have these fields. Ignores others, unless only their letter case differs.
   void read_body(std::string_view body, std::initializer_list<std::string_view> fields);
+  /// Returns false if the field is missing or null.
+  [[nodiscard]] bool has(std::string_view field) const;
   /// Returns a field. Empty if it is missing or null. `word` names the error.
   [[nodiscard]] std::string text(std::string_view field, std::string_view word);
   /// Returns a whole number, or zero if the field is missing or null.

@@ -1,8 +1,11 @@
 #include <libraft/admin/host_pages.hpp>
 
+#include "admin/attribute_pages.hpp"
+#include "admin/audit.hpp"
 #include "admin/host_json.hpp"
 #include "admin/labels.hpp"
 #include "admin/metrics_text.hpp"
+#include "admin/option_pages.hpp"
 #include "admin/placement_pages.hpp"
 #include "admin/replies.hpp"
 #include "http/blocking.hpp"
@@ -36,6 +39,7 @@ class HostPages::Impl {
     if (std::find(kHostPaths.begin(), kHostPaths.end(), path) != kHostPaths.end()) return host_reply(request);
     if (path.starts_with(admin::PlacementPages::kStatusPath)) return placement_.answer(request);
     if (request.query.contains("group")) return answer_for_group(request);
+    if (path == "/raft/options" || path == "/raft/attributes") return answer_for_all_groups(request);
     if (path != "/ui" && !admin::is_probe(path)) {
       if (!path.starts_with("/raft/") && path != "/explain") return admin::no_page_reply(false);
       return readable::error_reply(400, "needs_group", "This node hosts many groups. Name one, as in ?group=1.");
@@ -125,6 +129,24 @@ class HostPages::Impl {
       kept->second.used_at = std::chrono::steady_clock::now();
     }
     return reply;
+  }
+
+  [[nodiscard]] Reply answer_for_all_groups(const Request& request) const {
+    if (request.method == "GET" && request.path == "/raft/options")
+      return admin::options_reply(host_.summary().options);
+    if (request.method != "POST") return admin::no_page_reply(true);
+    const admin::AuditedAction action(options_.audit_logger, request);
+    Reply reply =
+        admin::may_change(options_, request) ? change_all_groups(request) : admin::refusal_of_change(options_, request);
+    action.end(reply);
+    return reply;
+  }
+
+  [[nodiscard]] Reply change_all_groups(const Request& request) const {
+    if (request.path == "/raft/attributes") return admin::update_member(host_, labels_, options_, request);
+    return admin::change_options(
+        request, [this](const LiveOptions& change, std::string* reason) { return host_.set_options(change, reason); },
+        [this] { return host_.summary().options; });
   }
 
   void forget_idle_backups() {

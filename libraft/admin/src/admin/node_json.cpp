@@ -2,6 +2,7 @@
 
 #include "admin/availability.hpp"
 #include "admin/health.hpp"
+#include "admin/option_pages.hpp"
 #include "admin/pending_change.hpp"
 
 #include <libraft/admin/admin_pages.hpp>
@@ -144,6 +145,9 @@ std::string members_json(const Status& status, const Labels& labels, const UrlOf
           .member("raftUrl", present_url(peer, status, url_of))
           .member("clientUrl", labels.client_url(peer.id));
       if (const std::string name = labels.protocol_name(peer.id); !name.empty()) out.member("name", name);
+      const MemberAttributes attributes = attributes_of(members, peer.id);
+      if (!members.attributes.empty()) out.member("priority", attributes.priority);
+      if (!attributes.metadata.empty()) out.bytes("metadata", attributes.metadata);
       out.end_object();
     }
   };
@@ -184,6 +188,7 @@ std::string status_json(const Status& status, const Metrics& metrics, const Labe
   write_versions(out, status.own_versions);
   if (status.role == Role::leader) write_progress(out, status, labels);
   write_peers(out, status, labels, url_of);
+  if (status.options != LiveOptions{}) write_options(out, status.options);
   out.end_object();
   return out.take().value_or("{}");
 }

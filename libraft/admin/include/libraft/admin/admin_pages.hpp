@@ -70,6 +70,8 @@ struct AdminOptions {
 /// | `/raft/members` | the members; also adds and removes them |
 /// | `/raft/cancel` | cancels the change of members that is in progress |
 /// | `/raft/transfer` | hands leadership over |
+/// | `/raft/attributes` | changes the priority or the metadata of a member |
+/// | `/raft/options` | the LiveOptions of this node; also changes them |
 /// | `/raft/snapshot` | takes a snapshot of this node |
 /// | `/raft/verify` | compares the replicas of all members; protected like a change |
 /// | `/raft/forget-clients` | clears the filter of expired clients |

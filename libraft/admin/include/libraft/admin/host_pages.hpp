@@ -24,6 +24,7 @@ namespace libraft {
 /// | `/raft/groups` | a summary of all groups, and the unhealthy ones |
 /// | `/raft/replicas` | the progress of each group on this host |
 /// | `/raft/placement` | the hosts and the groups of the Placement; the paths below it carry out its operations |
+/// | `/raft/options`, `/raft/attributes` | the same as for a single node, but for all groups |
 /// | `/metrics` | sums over all groups for Prometheus, without a series for each group |
 /// | `/livez` | 200 unless all groups have failed |
 /// | `/readyz` | 200 unless a log hangs, the host has yet to get its groups, or all of them lack a leader |

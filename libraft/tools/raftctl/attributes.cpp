@@ -1,0 +1,78 @@
+// raftctl set-member: changes the priority or the metadata of a member, in one group or in all groups of hosts.
+#include "commands.hpp"
+#include "hosts.hpp"
+#include "survey.hpp"
+
+#include <libraft/versions.hpp>
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace raftctl {
+namespace {
+
+constexpr char kAttributesPath[] = "/raft/attributes";
+
+std::string body_of_update(const Arguments& given) {
+  if (!given.priority && !given.metadata) throw Failure(kUsage, "Give --priority, --metadata, or both.");
+  json::Writer out;
+  out.begin_object().member("id", given.node);
+  if (given.priority) out.member("priority", *given.priority);
+  if (given.metadata) out.member("metadata", *given.metadata);
+  std::optional<std::string> body = out.end_object().take();
+  if (!body) throw Failure(kUsage, "An argument is not valid UTF-8.");
+  return *std::move(body);
+}
+
+std::string outcome_of_update(const Arguments& given, std::string_view where) {
+  const std::string priority = given.priority ? fmt::format("the priority {}", *given.priority) : "";
+  return fmt::format("{} has {}{}{}{}.\n", given.node, priority, given.priority && given.metadata ? " and " : "",
+                     given.metadata ? "the new metadata" : "", where);
+}
+
+/// Each host updates the groups that it leads. Leaders move meanwhile, so it asks until no host lacks the values.
+Report update_on_hosts(const Cluster& cluster, const std::vector<HostView>& hosts, const Arguments& given,
+                       const std::string& body) {
+  std::string silent;
+  for (const HostView& host : hosts) {
+    if (!host.answers())
+      silent +=
+          fmt::format("Host {} does not answer. Groups without a replica on another host are unchanged.\n", host.id);
+  }
+  do {
+    std::uint64_t replicas = 0;
+    bool is_complete = true;
+    for (const HostView& host : hosts) {
+      if (!host.answers()) continue;
+      const Answer answer = cluster.send(host.url, "POST", kAttributesPath, body);
+      const json::Value counts = is_worth_repeating(answer) ? json::Value() : content_of(answer, host.url);
+      if (is_set_in(counts, "clusterTooOld")) {
+        throw Failure(kUnknown, fmt::format("Some groups lack cluster version {}, so they are unchanged.",
+                                            libraft::kAttributesClusterVersion));
+      }
+      replicas += number_in(counts, "groups");
+      is_complete = is_complete && !counts.is_null() && number_in(counts, "remaining") == 0;
+    }
+    if (is_complete && replicas == 0) throw Failure(kNotDone, fmt::format("{} is a member of no group.", given.node));
+    if (is_complete) return {outcome_of_update(given, " in all of its groups") + silent, R"({"ok":true})"};
+  } while (cluster.pause());
+  throw Failure(kUnknown, "Not all groups have confirmed the change in time. See 'raftctl groups', and repeat it.");
+}
+
+}  // namespace
+
+Report set_member(const Cluster& cluster, const Arguments& given) {
+  Change change;
+  change.path = kAttributesPath;
+  change.body = body_of_update(given);
+  if (const std::vector<HostView> hosts = hosts_for_all_groups(cluster); !hosts.empty()) {
+    return update_on_hosts(cluster, hosts, given, change.body);
+  }
+  const Node contact = checked_survey(cluster).contact;
+  require_member(contact.members, given.node);
+  const Answer answer = cluster.change(change, contact);
+  return {outcome_of_update(given, ""), answer.body};
+}
+
+}  // namespace raftctl
