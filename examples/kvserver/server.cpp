@@ -59,10 +59,7 @@ class RaftKvNode final : public KvNode {
     options.timeout = timeout;
     node_.async_propose(std::move(command), options, std::move(done));
   }
-  void query(std::string key, libraft::Consistency consistency, libraft::Duration timeout, Done done) override {
-    libraft::ReadOptions options;
-    options.consistency = consistency;
-    options.timeout = timeout;
+  void query(std::string key, const libraft::ReadOptions& options, Done done) override {
     node_.async_query(std::move(key), options, std::move(done));
   }
   [[nodiscard]] libraft::Status status() const override { return node_.status(); }

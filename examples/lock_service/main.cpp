@@ -118,6 +118,36 @@ auto reply_through(const HttpAnswer& answer, const char* prefix = "") {
   };
 }
 
+// A client that waits until a lock is free. It looks at the locks again only when the feed has a command for its lock.
+struct Waiter {
+  void look() const {
+    node->async_query("", [*this](std::error_code error, const libraft::Applied& locks) {
+      if (error) return answer(error_reply(error));
+      std::istringstream lines{std::string(locks.reply.view())};
+      for (Lock lock; lines >> lock;) {
+        if (lock.name == name) return watch(next(locks.index));
+      }
+      answer({200, "free\n", {}, "text/plain"});
+    });
+  }
+  void watch(libraft::LogIndex from) const {
+    if (std::chrono::steady_clock::now() >= deadline) return answer({409, "still held\n", {}, "text/plain"});
+    node->async_read_commands(from, {}, [*this](std::error_code error, const libraft::CommandBatch& batch) {
+      for (const libraft::CommittedCommand& each : batch.commands) {
+        std::string verb, lock;
+        std::istringstream(std::string(each.command.view())) >> verb >> lock;
+        if (lock == name) return look();
+      }
+      error ? look() : watch(batch.next);  // after errc::compacted, the state has what the feed lacks
+    });
+  }
+
+  libraft::RaftNode* node;
+  HttpAnswer answer;
+  std::string name = {};
+  std::chrono::steady_clock::time_point deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+};
+
 void serve(std::uint64_t number) {
   const std::vector<libraft::Peer> members{{{1}, "127.0.0.1:7011"}, {{2}, "127.0.0.1:7012"}, {{3}, "127.0.0.1:7013"}};
   const libraft::NodeSetup setup{.id = {number}, .folder = "locks-" + std::to_string(number), .members = members};
@@ -131,6 +161,11 @@ void serve(std::uint64_t number) {
       node->async_submit(libraft::Bytes(verb + ' ' + std::string(request.body)), reply_through(answer));
     });
   }
+  server.route("POST", "/wait", [&](const HttpRequest& request, const HttpAnswer& answer) {
+    Waiter waiter{node.get(), answer};
+    std::istringstream(std::string(request.body)) >> waiter.name;
+    waiter.name.empty() ? answer({400, "Send: LOCK\n", {}, "text/plain"}) : waiter.look();
+  });
   server.route("GET", "/locks", [&](const HttpRequest&, const HttpAnswer& answer) {
     node->async_query("", reply_through(answer, "200 "));  // linearizable, on every node
   });

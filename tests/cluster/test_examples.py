@@ -90,9 +90,13 @@ def test_a_lock_survives_the_leader_and_ends_unless_it_is_renewed(shell):
     service.kill(service.leader())
     assert ask("acquire", "ship zoro 9") == "held by luffy"
     assert ask("renew", f"ship {held}") == "done"
-    token = wait_until(lambda: re.fullmatch(r"\d+", ask("acquire", "boat zoro 60")), "the short lock ends")[0]
+    assert ask("wait", "boat") == "free"
+    token = wait_until(lambda: re.fullmatch(r"\d+", ask("acquire", "boat zoro 60")), "zoro gets the lock")[0]
     assert int(token) > int(short)
     assert ask("renew", f"boat {short}") == "this token does not hold the lock"
+    assert ask("acquire", "raft usopp 1").isdigit()
+    assert ask("wait", "raft") == "free"
+    assert ask("acquire", "raft robin 60").isdigit()
 
 
 def test_the_database_refuses_unsafe_statements_and_survives_kills(shell):

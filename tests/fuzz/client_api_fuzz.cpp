@@ -30,7 +30,7 @@ struct OneAnswer final : KvNode {
     const bool is_set = proposed->rfind("1 set", 0) == 0;
     done(error, {{17}, {3}, libraft::Bytes(is_set ? "stored" : "deleted")});
   }
-  void query(std::string key, libraft::Consistency, libraft::Duration, Done done) override {
+  void query(std::string key, const libraft::ReadOptions&, Done done) override {
     asked = std::move(key);
     done(error, {{16}, {2}, libraft::Bytes(asked->size() % 2 == 0 ? "=" + *asked : std::string())});
   }

@@ -5,12 +5,11 @@
 
 #include <libraft/admin/admin_pages.hpp>
 #include <libraft/http/json.hpp>
+#include <libraft/http/read_parameters.hpp>
 #include <libraft/http/session_headers.hpp>
-#include <libraft/http/typed_input.hpp>
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -145,18 +144,11 @@ void ClientApi::get(const HttpRequest& request, HttpAnswer answer) {
   if (auto refused = not_serving()) return answer(*std::move(refused));
   const std::string key = request.parameter("key");
   if (auto wrong = key_error(key)) return answer(*std::move(wrong));
-  const std::string consistency = libraft::readable::in_lower_case(request.parameter("consistency", "local"));
-  const auto is_misspelled = [](const auto& each) {
-    return each.first != "consistency" && libraft::readable::in_lower_case(each.first) == "consistency";
-  };
-  if (std::any_of(request.query.begin(), request.query.end(), is_misspelled)) {
-    return answer(error_reply(400, "bad_consistency", "Write the name of the parameter as consistency."));
-  }
-  const bool is_linearizable = consistency == "linearizable";
-  if (!is_linearizable && consistency != "local") {
-    return answer(error_reply(400, "bad_consistency", "The consistency must be local or linearizable."));
-  }
-  node_.query(key, is_linearizable ? libraft::Consistency::linearizable : libraft::Consistency::local, request_timeout_,
+  libraft::ReadOptions options;
+  options.consistency = libraft::Consistency::local;
+  options.timeout = request_timeout_;
+  if (auto wrong = libraft::readable::read_consistency(request, options)) return answer(*std::move(wrong));
+  node_.query(key, options,
               [this, key, answer = std::move(answer)](std::error_code error, const libraft::Applied& seen) {
                 if (error) return answer(read_error(error));
                 answer(libraft::readable::lazy_reply(seen.reply.size(), [seen, key] { return found(seen, key); }));

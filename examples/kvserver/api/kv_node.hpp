@@ -21,7 +21,7 @@ struct KvNode {
 
   virtual void submit(libraft::Bytes command, libraft::SubmitOptions options, Done done) = 0;
   virtual void propose(libraft::Bytes command, libraft::Duration timeout, Done done) = 0;
-  virtual void query(std::string key, libraft::Consistency consistency, libraft::Duration timeout, Done done) = 0;
+  virtual void query(std::string key, const libraft::ReadOptions& options, Done done) = 0;
   [[nodiscard]] virtual libraft::Status status() const = 0;
 };
 

@@ -27,14 +27,16 @@ struct ScriptedNode final : kvserver::KvNode {
     const bool is_set = std::holds_alternative<kvserver::SetCommand>(*kvserver::decode(proposed.back()));
     done(error, {{17}, {3}, libraft::Bytes(answer ? *answer : is_set ? "stored" : "deleted")});
   }
-  void query(std::string key, libraft::Consistency consistency, libraft::Duration, Done done) override {
-    asked.emplace_back(key, consistency);
+  void query(std::string key, const libraft::ReadOptions& options, Done done) override {
+    asked.emplace_back(key, options.consistency);
+    max_age = options.max_age;
     done(error, {{16}, {2}, libraft::Bytes(answer.value_or("=luffy"))});
   }
   libraft::Status status() const override { return now; }
 
   std::error_code error;
   std::optional<std::string> answer;
+  libraft::Duration max_age{};
   libraft::Status now;
   std::vector<std::string> proposed;
   std::vector<libraft::Duration> timeouts;
@@ -157,6 +159,17 @@ TEST_CASE_METHOD(ApiFixture, "a read is local unless it asks to be linearizable"
                                                                        {"a", Consistency::local}});
   CHECK(refused(get("key=a&consistency=strong")) == Refused{400, "bad_consistency"});
   CHECK(refused(get("key=a&consistency=")) == Refused{400, "bad_consistency"});
+}
+
+TEST_CASE_METHOD(ApiFixture, "a read may state its maximum age, and no spelling of that is ignored") {
+  CHECK(get("key=a&maxAgeMs=1500").status == 200);
+  CHECK(node.max_age == std::chrono::milliseconds(1500));
+  CHECK(get("key=a&maxAgeMs=0").status == 200);
+  CHECK((node.max_age.count() == 0 && node.asked.back().second == libraft::Consistency::linearizable));
+  for (const char* wrong : {"maxAgeMs=", "maxAgeMs=-1", "maxAgeMs=1s", "maxAgeMs=99999999999", "maxagems=5",
+                            "max_age_ms=5", "max-age=5", "maxAgeMs=5&consistency=local"}) {
+    CHECK(refused(get("key=a&"s + wrong)) == Refused{400, "bad_max_age"});
+  }
 }
 
 TEST_CASE_METHOD(ApiFixture, "a body that is not exactly one JSON object is refused and changes nothing") {

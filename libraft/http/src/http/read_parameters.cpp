@@ -1,0 +1,57 @@
+#include <libraft/http/read_parameters.hpp>
+
+#include <libraft/http/typed_input.hpp>
+
+#include <algorithm>
+#include <charconv>
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+namespace libraft::readable {
+namespace {
+
+/// Ignoring such a parameter would give the client an older answer than it has asked for.
+bool is_misspelled_in(const HttpRequest& request, const std::string& name) {
+  return std::any_of(request.query.begin(), request.query.end(), [&name](const auto& each) {
+    std::string letters = in_lower_case(each.first);
+    std::erase_if(letters, [](char c) { return c == '_' || c == '-'; });
+    return each.first != name && (letters == in_lower_case(name) || letters + "ms" == in_lower_case(name));
+  });
+}
+
+std::optional<HttpReply> read_max_age(const HttpRequest& request, ReadOptions& options) {
+  if (request.query.contains("consistency")) {
+    return error_reply(400, "bad_max_age", "Send either maxAgeMs or consistency.");
+  }
+  const std::string text(unwrapped(request.parameter("maxAgeMs")));
+  std::uint32_t milliseconds = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), milliseconds);
+  if (error != std::errc() || end != text.data() + text.size()) {
+    return error_reply(400, "bad_max_age", "maxAgeMs must be a whole number of milliseconds, up to 4294967295.");
+  }
+  options.consistency = Consistency::linearizable;
+  options.max_age = std::chrono::milliseconds(milliseconds);
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<HttpReply> read_consistency(const HttpRequest& request, ReadOptions& options) {
+  if (is_misspelled_in(request, "consistency")) {
+    return error_reply(400, "bad_consistency", "Write the name of the parameter as consistency.");
+  }
+  if (is_misspelled_in(request, "maxAgeMs")) {
+    return error_reply(400, "bad_max_age", "Write the name of the parameter as maxAgeMs.");
+  }
+  if (request.query.contains("maxAgeMs")) return read_max_age(request, options);
+  if (!request.query.contains("consistency")) return std::nullopt;
+  const std::string consistency = in_lower_case(request.parameter("consistency"));
+  if (consistency != "local" && consistency != "linearizable") {
+    return error_reply(400, "bad_consistency", "The consistency must be local or linearizable.");
+  }
+  options.consistency = consistency == "local" ? Consistency::local : Consistency::linearizable;
+  return std::nullopt;
+}
+
+}  // namespace libraft::readable
