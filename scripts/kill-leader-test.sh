@@ -2,10 +2,11 @@
 # Kills the leader several times, or replaces it in another way, and measures how long it takes until another node accepts
 # a write.
 #
-# Usage: scripts/kill-leader-test.sh [--rounds N] [--event NAME] [--binary FILE]
+# Usage: scripts/kill-leader-test.sh [--rounds N] [--event NAME] [--priorities] [--binary FILE]
 #   --rounds N     default 5
 #   --event NAME   what happens to the leader: kill (default), pause (its process hangs), or transfer (it hands
 #                  leadership over)
+#   --priorities   give n3, n2 and n1 the priorities 3, 2 and 1, and count how often the highest survivor is elected
 #   --binary FILE  the kvserver to run; default: the variable KVSERVER, or a release build
 #
 # The nodes inherit the environment. With KV_TRANSPORT=tcp, they notice at once that a process has ended.
@@ -23,11 +24,17 @@ set -u
 
 rounds=5
 event='kill'
+has_priorities=false
 while [ $# -gt 0 ]; do
   case "$1" in
     -h | --help)
       print_usage
       exit 0
+      ;;
+    --priorities)
+      has_priorities=true
+      shift
+      continue
       ;;
     --rounds | --event | --binary) [ $# -gt 1 ] || die "$1 needs a value" ;;
     *) die "unknown option '$1' (see --help)" ;;
@@ -94,6 +101,21 @@ end_event() {
   esac
 }
 
+# set_priority I: asks all nodes to give node I the priority I. Only the leader does that.
+set_priority() {
+  local i status give_up=$((SECONDS + 30))
+  while [ "$SECONDS" -lt "$give_up" ]; do
+    for ((i = 1; i <= cluster_size; i++)); do
+      send $((cluster_raft_base + i)) POST /raft/attributes "{\"id\":\"n$1\",\"priority\":$1}" || continue
+      status=
+      read -r -t 10 status <&"$connection"
+      exec {connection}>&-
+      [[ "$status" != *" 200 "* ]] || return 0
+    done
+  done
+  fail "no node accepted a priority within 30 s"
+}
+
 ensure_kvserver
 need_programs curl jq awk
 catch_exit
@@ -101,8 +123,21 @@ make_scratch kill-leader
 
 start_cluster 3
 write_acknowledged round0 written
+if "$has_priorities"; then
+  set_priority 3
+  set_priority 2
+  # The handover must be over before the first round.
+  for ((i = 0; i < 300 && LEADER != 3; i++)); do
+    sleep 0.1
+    wait_leader
+  done
+  [ "$LEADER" -eq 3 ] || fail "n3 has the highest priority, but n$LEADER leads"
+  wait_converged
+fi
 times=()
+expected=0
 for ((round = 1; round <= rounds; round++)); do
+  wait_leader
   old=$LEADER
   old_term=$LEADER_TERM
   begin=${EPOCHREALTIME/[.,]/}
@@ -112,6 +147,7 @@ for ((round = 1; round <= rounds; round++)); do
   wait_leader
   [ "$LEADER" -ne "$old" ] || fail "the other nodes still name the old n$old as their leader"
   [ "$LEADER_TERM" -gt "$old_term" ] || fail "the new leader's term $LEADER_TERM is not above $old_term"
+  [ "$LEADER" -ne $((old == 3 ? 2 : 3)) ] || [ "$LEADER_TERM" -ne $((old_term + 1)) ] || expected=$((expected + 1))
   note "round $round: n$LEADER leads after n$old, in term $LEADER_TERM, and accepted a write after $((times[-1] / 1000)) ms"
   end_event "$old"
   wait_converged
@@ -122,4 +158,5 @@ for ((round = 0; round <= rounds; round++)); do
 done
 printf '%s\n' "${times[@]}" | sort -n | awk '{ t[NR] = $1 / 1000 } END {
   printf "time until the next write: shortest %.0f ms, median %.0f ms, longest %.0f ms\n", t[1], t[int((NR + 1) / 2)], t[NR] }'
+! "$has_priorities" || note "the survivor with the highest priority won $expected of $rounds first elections"
 note "PASS: $rounds leaders replaced, every acknowledged write is on all nodes"

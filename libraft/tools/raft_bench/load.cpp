@@ -58,6 +58,7 @@ void Load::run_until(const std::function<bool()>& is_done) {
 }
 
 void Load::start() {
+  if (settings_.reads_feed) feed_reader_ = std::thread([this] { follow_feed(*nodes_.front()); });
   if (settings_.rate) {
     pacer_ = std::thread([this] { pace(*settings_.rate); });
   } else {
@@ -80,11 +81,29 @@ void Load::pace(double rate) {
   }
 }
 
+void Load::follow_feed(RaftNode& node) {
+  FeedOptions options;
+  options.wait = std::chrono::milliseconds(100);
+  for (LogIndex from = next(node.status().applied); !is_stopping_;) {
+    node.hold_log(from);
+    const Result<CommandBatch> batch = node.read_commands(from, options);
+    if (!batch) {
+      const std::lock_guard lock(mutex_);
+      if (!error_) error_ = batch.error();
+      return;
+    }
+    from = batch->next;
+  }
+}
+
 void Load::begin(RaftNode& node, Clock::time_point due) {
   // Spreads the reads evenly.
   const bool is_read = begun_++ * settings_.reads_percent % 100 + settings_.reads_percent >= 100;
   if (is_read) {
-    node.async_read_index([this, &node, due](std::error_code error, LogIndex) { complete(node, due, error); });
+    ReadOptions options;
+    options.max_age =
+        std::chrono::duration_cast<Duration>(std::chrono::duration<double, std::milli>(settings_.max_age_ms));
+    node.async_read_index(options, [this, &node, due](std::error_code error, LogIndex) { complete(node, due, error); });
   } else {
     propose(node, due);
   }
@@ -122,6 +141,7 @@ void Load::complete(RaftNode& node, Clock::time_point due, std::error_code error
 void Load::stop() {
   is_stopping_ = true;
   if (pacer_.joinable()) pacer_.join();
+  if (feed_reader_.joinable()) feed_reader_.join();
   std::unique_lock lock(mutex_);
   idle_.wait(lock, [this] { return in_flight_ == 0; });
   const bool is_overload = settings_.rate && (error_ == errc::overloaded || error_ == errc::timeout);

@@ -47,6 +47,7 @@ class Load {
   void propose(RaftNode& node, Clock::time_point due);
   void complete(RaftNode& node, Clock::time_point due, std::error_code error);
   void pace(double rate);
+  void follow_feed(RaftNode& node);
   void stop();
   [[nodiscard]] Latencies result(double seconds);
 
@@ -55,6 +56,7 @@ class Load {
   const Bytes command_;
   const bool submits_;
   std::thread pacer_;  // with a rate
+  std::thread feed_reader_;
   std::atomic<std::uint64_t> begun_ = 0;
   std::atomic<std::uint64_t> refusals_{0};
   std::atomic<bool> is_stopping_ = false;

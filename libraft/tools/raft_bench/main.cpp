@@ -72,6 +72,10 @@ std::string load_problem(const Settings& settings, const std::string& limit) {
     return "--node follower needs --call submit or --reads 100";
   }
   if (settings.reads_percent > 100) return "--reads takes at most 100";
+  if (settings.max_age_ms > 0 && settings.reads_percent == 0) return "--max-age-ms needs --reads";
+  if (settings.max_age_ms > 3'600'000) return "--max-age-ms takes at most 3600000";
+  if (settings.reads_feed && (settings.groups != 0 || settings.transfer))
+    return "--feed works with neither --groups nor --transfer";
   if (settings.rate && *settings.rate <= 0) return "--rate must be above 0";
   const std::size_t overhead = settings.call == "submit" ? libraft::SubmitOptions::kOverheadBytes : 0;
   const std::size_t bytes_max = libraft::CoreOptions().command_bytes_max - overhead;
@@ -252,6 +256,9 @@ void declare_options(libraft::tools::CommandLine& command_line, Settings& settin
                       "they were due");
   command_line.whole_number("--bytes", settings.command_bytes, "size of a command (default: 256)", 1);
   command_line.whole_number("--reads", settings.reads_percent, "how many percent are linearizable reads (default: 0)");
+  command_line.number("--max-age-ms", settings.max_age_ms, "let the reads accept a state of this age (default: 0)");
+  command_line.flag("--feed", settings.reads_feed,
+                    "let a thread read all commands from the feed, and hold the log for it");
   command_line.whole_number("--seconds", settings.seconds, "length of the measurement (default: 5)", 1);
   command_line.choice("--call", settings.call, {"propose", "submit"}, "how commands are written (default: propose)");
   command_line.choice(

@@ -20,6 +20,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <limits>
 #include <system_error>
 #include <utility>
 
@@ -52,6 +53,7 @@ Running Members::start(std::size_t number) const {
     const auto failure = running.node->status().failure;
     throw std::system_error(error, failure ? failure->reason : "a node did not start");
   }
+  running.node->hold_log({std::numeric_limits<std::uint64_t>::max()});  // until a reader of its feed begins
   return running;
 }
 
@@ -63,6 +65,7 @@ NodeOptions Members::options(std::size_t number) const {
     options.bootstrap.emplace().voters.assign(peers_.begin(),
                                               peers_.begin() + static_cast<std::ptrdiff_t>(settings_.nodes));
   }
+  if (settings_.reads_feed) options.core.held_bytes_max = 1024 * kMebibyte;
   if (!settings_.has_default_snapshots()) {
     options.core.snapshot_after_entries = settings_.snapshot_entries.value_or(0);
     options.core.snapshot_after_bytes = 0;

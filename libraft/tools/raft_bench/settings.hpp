@@ -38,6 +38,8 @@ struct Settings {
   std::uint64_t logs = 1;                         ///< the folders of each host
   bool counts_allocations = false;
   bool has_stuck_group = false;  ///< the state machines of the first group never return
+  double max_age_ms = 0;         ///< of the reads; zero for linearizable ones
+  bool reads_feed = false;       ///< a thread follows the feed of the node that takes the operations
 
   [[nodiscard]] bool has_default_snapshots() const { return !snapshot_entries && !snapshot_seconds; }
 };
