@@ -16,6 +16,8 @@
       <tab type="user" url="@ref sessions" title="Exactly-once writes"/>
       <tab type="user" url="@ref membership" title="Changing the members"/>
       <tab type="user" url="@ref leadership" title="Leadership"/>
+      <tab type="user" url="@ref feed" title="The feed of commands"/>
+      <tab type="user" url="@ref reads" title="Reads of bounded age"/>
       <tab type="user" url="@ref storage" title="Storage"/>
       <tab type="user" url="@ref transport" title="Transport and TLS"/>
       <tab type="user" url="@ref monitoring" title="Monitoring"/>
@@ -35,6 +37,7 @@
       <tab type="user" url="@ref upgrading" title="Upgrading"/>
       <tab type="user" url="@ref security" title="Security"/>
       <tab type="user" url="@ref raftctl" title="raftctl"/>
+      <tab type="user" url="@ref live_options" title="Live options"/>
       <tab type="user" url="@ref admin_pages" title="Admin endpoints"/>
       <tab type="user" url="@ref kvserver" title="The kvserver"/>
       <tab type="user" url="@ref kubernetes" title="Kubernetes"/>
