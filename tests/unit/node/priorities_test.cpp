@@ -6,7 +6,7 @@ namespace libraft::test::priorities {
 namespace {
 
 /// The voters 1, 2, 3 and so on get these priorities.
-auto with_priorities(std::vector<std::uint32_t> priorities, Duration sleep_interval = {}) {
+auto with_priorities(const std::vector<std::uint32_t>& priorities, Duration sleep_interval = {}) {
   return [=](NodeOptions& options) {
     options.founds_with_newest_versions = true;
     options.sleep_interval = sleep_interval;
