@@ -287,7 +287,7 @@ stage_simulate() {
   echo "hosts of several groups"
   # These failed once.
   for seed in 1709 2731 7907 8348 9461 803008401 851004523 851005315 871006547 891000475 891003176 896003703 \
-    904006314; do
+    904006314 906009297; do
     "$sim" --hosts --seed "$seed" --no-shrink || failed=1
   done
   "$sim" --hosts --seeds "$hosts" --first "$first" --jobs "$jobs" || failed=1

@@ -46,7 +46,8 @@ void shorten_waits(Context& context, Duration timeout_before) {
     if (end > now && end != kNever) end = now + std::chrono::duration_cast<Duration>((end - now) * ratio);
   };
   Timers& timers = state.timers;
-  for (TimePoint* end : {&timers.snapshot_retry, &timers.install_retry, &state.gate.until}) shorten(*end, context.now);
+  shorten(state.gate.until, context.now);
+  for (TimePoint* end : {&timers.snapshot_retry, &timers.install_retry}) shorten(*end, context.real_now);
   for (TimePoint* end : {&state.preference.forgiven_at, &state.preference.distrusted_until})
     shorten(*end, context.real_now);
   if (timers.rest_until - context.now > commit_patience(state.options))
@@ -68,6 +69,8 @@ void on_options_changed(Context& context, const LiveOptions& change) {
   wake_for_notice(context);
   context.output.needs_time = true;
   Timers& timers = state.timers;
+  // A leader that has timed out stays so, or this node would refuse the votes that replace it (§4.2.3).
+  if (context.now - timers.leader_heard >= before.election_timeout) timers.has_heard_leader = false;
   if (state.options.election_timeout != before.election_timeout && timers.election != kNever) arm_election(context);
   if (state.options.election_timeout < before.election_timeout) shorten_waits(context, before.election_timeout);
   Leader* const leader = context.leader();

@@ -197,7 +197,7 @@ void maybe_take_snapshot(Context& context) {
   if (state.health.trailing_bytes_max && !snapshots.is_taking && !is_restoring(state) && !may_install)
     trim_log(context);
   if (snapshots.is_taking || snapshots.publishing || snapshots.incoming) return;
-  if (context.now < state.timers.snapshot_retry || !is_due(state)) return;
+  if (context.real_now < state.timers.snapshot_retry || !is_due(state)) return;
   // A snapshot covers only durable entries. Otherwise, a crash could leave a snapshot of entries that the log has lost.
   if (state.applying.handed_out > state.log.durable()) context.mark(Mark::snapshot_waits_for_disk);
   if (state.applying.handed_out > state.log.durable() || state.applying.handed_out <= state.log.start().index) return;
@@ -216,7 +216,7 @@ void on_snapshot_saved(Context& context, const SnapshotSaved& saved) {
   state.snapshots.is_taking = false;
   if (saved.error) {
     context.mark(Mark::snapshot_not_saved);
-    state.timers.snapshot_retry = context.now + kRetryAfterTimeouts * state.options.election_timeout;
+    state.timers.snapshot_retry = context.real_now + kRetryAfterTimeouts * state.options.election_timeout;
     return;
   }
   // A snapshot from the leader may have replaced this one. Only one snapshot is stored at a time.
@@ -357,7 +357,7 @@ void on_install_snapshot(Context& context, const Routing& route, const InstallSn
     const bool is_known = incoming && incoming->meta == request.meta && !incoming->has_failed;
     answer(context, route, last, false, is_known ? incoming->stored : 0, Rests::on_term_write);
   };
-  if (is_restoring(state) || !has_room_for(state, request) || context.now < state.timers.install_retry) {
+  if (is_restoring(state) || !has_room_for(state, request) || context.real_now < state.timers.install_retry) {
     return refuse(Mark::snapshot_chunk_waits);
   }
   const bool is_new = !incoming || incoming->meta != request.meta;
@@ -391,7 +391,8 @@ void on_snapshot_chunk_stored(Context& context, const SnapshotChunkStored& store
     context.mark(Mark::snapshot_chunk_not_stored);
     incoming->has_failed = true;
     if (stored.error == errc::no_space) {
-      context.state.timers.install_retry = context.now + kRetryAfterTimeouts * context.state.options.election_timeout;
+      context.state.timers.install_retry =
+          context.real_now + kRetryAfterTimeouts * context.state.options.election_timeout;
     }
     if (is_last) incoming.reset();
     return answer(context, route, meta.last, false, 0, Rests::on_term_write);

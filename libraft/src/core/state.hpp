@@ -151,7 +151,7 @@ struct Timers {
   unsigned hurried_rounds = 0;  ///< how many pre-votes can still follow soon, because the leader's connection was lost
   TimePoint leader_lost;        ///< when the connection of a leader was lost last,
   Term lost_term;               ///< and its term
-  TimePoint snapshot_retry;     ///< no snapshot is taken earlier
+  TimePoint snapshot_retry;     ///< no snapshot is taken earlier; on the clock of the driver, like the next
   TimePoint install_retry;      ///< and none is accepted earlier, because the disk was full
   TimePoint rest_until;         ///< the node does not campaign earlier, because its entries did not come through
   TimePoint timeout_lowered = TimePoint::min();  ///< when election_timeout last fell; earlier silence does not count

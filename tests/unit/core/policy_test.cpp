@@ -60,6 +60,29 @@ TEST_CASE("a quiescent follower has its deadlines on the clock of the driver, an
   CHECK(core::awake_time(voter.core, voter.now) == TimePoint(250ms));
 }
 
+TEST_CASE("the pause after a snapshot that failed also passes while the core is quiescent") {
+  Voter voter({.quiescence_interval = 60s});
+  voter.step(SnapshotRequested{});
+  REQUIRE(voter.effects.take_snapshot);
+  voter.step(SnapshotSaved{errc::no_space, {}});
+  voter.hear_leader();
+  voter.step(core::RoundEnded{});
+  REQUIRE(core::is_quiescent(voter.core));
+  voter.now += 60s;
+  voter.step(SnapshotRequested{});
+  CHECK(voter.effects.take_snapshot);
+}
+
+TEST_CASE("a longer election timeout does not make a leader recent again that has timed out") {
+  Voter voter({});
+  voter.hear_leader();
+  voter.time_out();
+  voter.step(core::OptionsChanged{{.election_timeout = 60s}});
+  voter.step(received(3, 2, PreVote{Term{2}, kLast}));
+  REQUIRE(voter.effects.messages.size() == 1);
+  CHECK(std::get<PreVoteReply>(voter.effects.messages.front().message.body).granted);
+}
+
 TEST_CASE("an auxiliary RPC wakes a quiescent core until the next heartbeat") {
   Voter voter({.quiescence_interval = 60s});
   voter.hear_leader();
