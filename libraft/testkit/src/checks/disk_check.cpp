@@ -5,6 +5,7 @@
 #include <libraft/error.hpp>
 
 #include <algorithm>
+#include <iterator>
 
 namespace libraft::testkit {
 
@@ -134,7 +135,10 @@ void DiskCheck::on_disk_swapped(NodeId node) {
 
 /// The next life of the node may find any earlier state of the disk.
 void DiskCheck::on_disk_restored(NodeId node) {
-  const DiskShadow lost = ledger_.disks[node];
+  DiskShadow lost = ledger_.disks[node];
+  // A deleted folder was lost when its node ended, before the copy took its place.
+  const auto [first, end] = ledger_.lost_disks.equal_range(node);
+  if (lost.incarnation == Incarnation{} && first != end) lost = std::prev(end)->second;
   on_disk_lost(node);
   DiskShadow& disk = ledger_.disks[node];
   disk.incarnation = lost.incarnation;
