@@ -38,6 +38,11 @@ void FeedWorkload::on_core_step(NodeId id, const node::CoreStep& step) {
   if (installs || step.after.health.trailing_bytes_max) excuse(id);
 }
 
+/// Damage may have cut the log short of the snapshot, which then replaces it.
+void FeedWorkload::on_recovered(NodeId id, const std::optional<RecoveredState>& state) {
+  if (state && state->snapshot && state->last.index < state->snapshot->last.index) excuse(id);
+}
+
 void FeedWorkload::excuse(NodeId id) {
   readers_[id].is_held = false;
   readers_[id].excused_upto = next(last_applied_);

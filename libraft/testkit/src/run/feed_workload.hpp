@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 
 namespace libraft::testkit {
 
@@ -29,6 +30,7 @@ class FeedWorkload final : public Workload {
   void on_started(NodeId id, std::uint64_t) override { readers_[id].is_reading = false; }
   void on_core_step(NodeId id, const node::CoreStep& step) override;
   void on_core_ended(NodeId id) override { excuse(id); }
+  void on_recovered(NodeId id, const std::optional<RecoveredState>& state) override;
   void on_salvaged(NodeId id, const Damage&) override { excuse(id); }
   void on_entries_lost(NodeId id, LogIndex) override { excuse(id); }
   void on_disk_lost(NodeId id) override { excuse(id); }
