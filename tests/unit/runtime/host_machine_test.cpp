@@ -102,8 +102,10 @@ TEST_CASE_METHOD(HostCluster, "the groups of a host keep one reserve of space, a
   host.reset();
   host = start_host(setup).value();
   std::uint64_t found = 0;
-  for (const GroupId group : range(1, kGroups))
+  for (const GroupId group : range(1, kGroups)) {
+    REQUIRE(host->group(group)->wait_leader(std::chrono::seconds(60)));  // even a single voter must store its vote
     found += std::stoull(std::string(host->group(group)->query("").value().reply.view()));
+  }
   CHECK(found == state_bytes);
 }
 
