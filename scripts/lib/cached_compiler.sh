@@ -3,11 +3,23 @@
 # CMake joins sources by their absolute paths, so this compiles a copy of the joined file with relative ones.
 set -euo pipefail
 source=${*: -1}
+root=${BASH_SOURCE[0]%/scripts/lib/*}
+relative_root=$(realpath --relative-to=. "$root")
+set -- "${@/#-fsanitize-ignorelist="$root"/-fsanitize-ignorelist=$relative_root}"
+
+# A precompiled header of clang contains absolute paths. So each clone makes its own, and ccache knows it by a checksum
+# of its inputs.
+export CCACHE_PCH_EXTSUM=1
+if [[ $source == */cmake_pch.hxx.cxx && $* == *-emit-pch* && $* =~ -MF\ ([^ ]+)\ -o\ ([^ ]+) ]]; then
+  "$@"
+  sed '1s/^[^:]*://; s/\\$//' "${BASH_REMATCH[1]}" | xargs cat | sha256sum >"${BASH_REMATCH[2]}.sum"
+  exit
+fi
+
 # ccache would count an old precompiled header as an input of the new one, which no other clone could then share.
 [[ $source != */cmake_pch.hxx.cxx ]] || rm -f "${source%.cxx}.gch"
 [[ $source =~ ([^/]+)\.dir/Unity/([^/]+)$ ]] || exec ccache "$@"
 copy=.${BASH_REMATCH[1]}-${BASH_REMATCH[2]}
-root=${BASH_SOURCE[0]%/scripts/lib/*}
 text=$(<"$source")
-printf '%s\n' "${text//"\"$root/"/\"$(realpath --relative-to=. "$root")/}" >"$copy"
+printf '%s\n' "${text//"\"$root/"/\"$relative_root/}" >"$copy"
 exec ccache "${@:1:$#-1}" "$copy"
