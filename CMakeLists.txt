@@ -28,6 +28,7 @@ endif()
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 include(GNUInstallDirs)
+include(platform)
 include(warnings)
 include(sanitizers)
 include(compile_time)

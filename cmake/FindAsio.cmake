@@ -40,6 +40,12 @@ else()
   target_include_directories(Asio::Asio INTERFACE "${Asio_INCLUDE_DIR}")
 endif()
 target_compile_definitions(Asio::Asio INTERFACE ASIO_STANDALONE)
+if(WIN32)
+  target_link_libraries(Asio::Asio INTERFACE ws2_32 mswsock)
+  if(NOT CMAKE_CXX_FLAGS MATCHES "_WIN32_WINNT")  # without it, Asio warns and assumes Windows 7
+    target_compile_definitions(Asio::Asio INTERFACE _WIN32_WINNT=0x0A00)
+  endif()
+endif()
 if(Asio_VERSION VERSION_LESS 1.24)  # with clang, older versions do not find <coroutine> of libstdc++
   target_compile_definitions(Asio::Asio INTERFACE "$<$<CXX_COMPILER_ID:Clang,AppleClang>:ASIO_HAS_CO_AWAIT=1>")
 endif()

@@ -1,5 +1,7 @@
 # The options for LIBRAFT_SANITIZE, which apply to all targets.
-if(LIBRAFT_SANITIZE STREQUAL "address")
+if(LIBRAFT_SANITIZE AND MSVC)
+  message(FATAL_ERROR "LIBRAFT_SANITIZE needs g++ or clang.")
+elseif(LIBRAFT_SANITIZE STREQUAL "address")
   add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=undefined -fno-omit-frame-pointer)
   add_link_options(-fsanitize=address,undefined)
   if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")

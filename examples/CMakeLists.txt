@@ -1,6 +1,8 @@
 add_subdirectory(counter)
 if(LIBRAFT_BUILD_READABLE)
   add_subdirectory(kvserver)
+endif()
+if(LIBRAFT_BUILD_READABLE AND NOT WIN32)
   add_subdirectory(lock_service)
   add_subdirectory(replicated_sqlite)
   add_subdirectory(sharded)

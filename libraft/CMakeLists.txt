@@ -41,6 +41,12 @@ function(libraft_compiled name)
     PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/libraft/src)
   target_link_libraries(${name} PRIVATE $<BUILD_INTERFACE:libraft_xxhash>)
   libraft_warnings(${name})
+  if(NOT name STREQUAL libraft_core)
+    libraft_needs_exceptions(${name})
+  endif()
+  if(WIN32 AND BUILD_SHARED_LIBS)
+    target_compile_definitions(${name} PRIVATE LIBRAFT_BUILDS_DLL)
+  endif()
 endfunction()
 
 # libraft_library(target OUTPUT_NAME file EXPORT_NAME name DIRS folder...): adds a library from these folders of src.
@@ -52,7 +58,7 @@ function(libraft_library name)
   set_target_properties(${name} PROPERTIES
     OUTPUT_NAME ${ARG_OUTPUT_NAME} EXPORT_NAME ${ARG_EXPORT_NAME}
     VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
-    DEFINE_SYMBOL "" INSTALL_RPATH $ORIGIN)
+    DEFINE_SYMBOL "" INSTALL_RPATH ${LIBRAFT_ORIGIN})
   if(CMAKE_SYSTEM_NAME STREQUAL "Linux" AND NOT LIBRAFT_SANITIZE)  # reports a missing LIBRAFT_EXPORT
     target_link_options(${name} PRIVATE $<$<STREQUAL:$<TARGET_PROPERTY:${name},TYPE>,SHARED_LIBRARY>:-Wl,--no-undefined>)
   endif()
@@ -75,7 +81,7 @@ endif()
 libraft_library(libraft OUTPUT_NAME raft-cpp EXPORT_NAME libraft
   DIRS protocol protocol/recovery
        node node/apply node/budget node/space node/client node/feed node/health node/lanes node/log node/recovery
-       node/snapshot node/state platform routing placement host host/cluster runtime setup
+       node/snapshot node/state ${LIBRAFT_PLATFORM_DIRS} routing placement host host/cluster runtime setup
        storage storage/segment storage/shared storage/wal threads tls transport transport/tcp transport/tcp/shared ${tls})
 target_link_libraries(libraft PUBLIC libraft_core Asio::Asio Threads::Threads PRIVATE fmt::fmt)
 if(Asio_VERSION_NUMBER)

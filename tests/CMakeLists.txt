@@ -16,8 +16,14 @@ function(libraft_test_options name)
   target_link_libraries(${name} PRIVATE libraft_xxhash fmt::fmt Catch2::Catch2WithMain)
   set_target_properties(${name} PROPERTIES CXX_EXTENSIONS OFF)
   libraft_warnings(${name})
-  target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)  # -O3 would only make the build slower
-  if(LIBRAFT_SANITIZE)
+  libraft_has_small_numbers(${name})
+  if(WIN32)
+    target_link_libraries(${name} PRIVATE Asio::Asio)  # whose macros must match the precompiled header
+  endif()
+  if(NOT MSVC)
+    target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)  # -O3 would only make the build slower
+  endif()
+  if(LIBRAFT_SANITIZE OR DEFINED PACKAGE_HEADERS)  # which scripts/platforms.sh sets
     target_compile_options(${name} PRIVATE -O0)  # halves the time to compile a test; the library stays optimised
   endif()
 endfunction()
@@ -52,17 +58,21 @@ libraft_precompile(test_headers <algorithm> <map> <libraft/core.hpp> <libraft/st
 function(libraft_test name)
   cmake_parse_arguments(ARG "" "DIR" "LABELS;LIBRARIES;SOURCES" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_DIR}/*.cpp)
+  if(WIN32)
+    list(FILTER sources EXCLUDE REGEX "/posix_[a-z_]*[.]cpp$")
+  endif()
   if(NOT sources)
     return()
   endif()
   add_executable(${name} ${sources} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE ${ARG_LIBRARIES})
   libraft_test_options(${name})
+  libraft_program(${name})
   libraft_link_first(${name} ${ARG_LIBRARIES})
   target_precompile_headers(${name} REUSE_FROM test_headers)
   # The inner quotes keep the space at the end of the prefix.
   catch_discover_tests(${name} ${catch_arguments} TEST_PREFIX "'${name}: '" PROPERTIES LABELS "${ARG_LABELS}"
-    ENVIRONMENT "LIBRAFT_SOURCE=${PROJECT_SOURCE_DIR}")
+    SKIP_REGULAR_EXPRESSION "^skipped:" ENVIRONMENT "LIBRAFT_SOURCE=${PROJECT_SOURCE_DIR}")
 endfunction()
 
 # The hash of a core, which the explorer and the tests of the core use.
@@ -71,6 +81,7 @@ target_include_directories(protocol_digest PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} $
 target_link_libraries(protocol_digest PUBLIC libraft_core)
 set_target_properties(protocol_digest PROPERTIES CXX_EXTENSIONS OFF)
 libraft_warnings(protocol_digest)
+libraft_has_small_numbers(protocol_digest)
 
 # A cluster of cores without nodes, which several tests and a fuzzer use.
 add_library(core_cluster STATIC
@@ -79,6 +90,7 @@ target_include_directories(core_cluster PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${PR
 target_link_libraries(core_cluster PUBLIC libraft_core)
 set_target_properties(core_cluster PROPERTIES CXX_EXTENSIONS OFF)
 libraft_warnings(core_cluster)
+libraft_has_small_numbers(core_cluster)
 
 libraft_test(unit_core DIR unit/core LABELS unit LIBRARIES libraft_core)
 libraft_test(unit_codec DIR unit/codec LABELS unit LIBRARIES libraft_core)
@@ -105,7 +117,7 @@ libraft_test(conformance DIR conformance LABELS conformance LIBRARIES libraft_su
 libraft_test(simulation DIR simulation LABELS simulation LIBRARIES libraft_testkit
   SOURCES unit/testkit/whole_file_storage.cpp)
 add_subdirectory(placement)
-if(TARGET libraft_http)
+if(TARGET libraft_http AND LIBRAFT_TLS)
   libraft_test(unit_http DIR unit/http LABELS unit LIBRARIES libraft_http OpenSSL::SSL)
   target_include_directories(unit_http PRIVATE ${PROJECT_SOURCE_DIR}/libraft/http/src)
   if(NOT LIBRAFT_SANITIZE STREQUAL "thread")  # which lets no program replace operator new
@@ -133,6 +145,10 @@ endif()
 # This program replaces operator new, as the sanitizers do.
 if(NOT LIBRAFT_SANITIZE AND CMAKE_SYSTEM_NAME STREQUAL "Linux" AND TARGET libraft_readable)
   libraft_test(allocation DIR allocation LABELS unit LIBRARIES libraft_readable)
+endif()
+add_subdirectory(platforms)
+if(CMAKE_CROSSCOMPILING)  # the other tests start programs themselves
+  return()
 endif()
 foreach(part IN ITEMS fuzz cluster compatibility install house docs rocksdb)
   add_subdirectory(${part})

@@ -5,7 +5,6 @@
 #include <libraft/http/typed_input.hpp>
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <array>
 
@@ -65,7 +64,7 @@ std::span<const Variable> variables() {
 std::vector<std::string> unknown_variables() {
   std::vector<std::string_view> known;
   for (const Variable& variable : kVariables) known.push_back(variable.name);
-  return libraft::readable::unknown_variables(environ, known, {"KV_", "RAFT_", "KVSTORE_"});
+  return libraft::readable::unknown_variables(known, {"KV_", "RAFT_", "KVSTORE_"});
 }
 
 std::string with_variable_names(std::string_view sentence) {

@@ -40,6 +40,11 @@ struct StartRefused {
 /// Prints the sentence and returns the exit code.
 [[nodiscard]] int report(const StartRefused& refused);
 
+/// Reads `text` as UTF-8, which std::filesystem would not do on Windows.
+inline std::filesystem::path path_of(std::string_view text) {
+  return std::u8string(text.begin(), text.end());
+}
+
 /// One environment variable, as --help shows it.
 struct Variable {
   std::string_view name;
@@ -94,7 +99,7 @@ struct Config {
   bool is_folder_literal = false;  ///< the folder has the quotes or white space of its settings in its name
 
   /// RAFT_DATA_DIR/<NODE_ID>.
-  [[nodiscard]] std::filesystem::path folder() const { return data_dir / node_id; }
+  [[nodiscard]] std::filesystem::path folder() const { return data_dir / path_of(node_id); }
   /// The protocol name that this node would have with other settings. PEER_IDS and KV_JOIN name a node by its NODE_ID.
   /// Without them, it is named by its port.
   [[nodiscard]] std::string other_name() const;

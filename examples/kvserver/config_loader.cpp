@@ -89,12 +89,12 @@ void Loader::load_folder() {
   config_.node_id = name ? text("NODE_ID").value_or("") : fmt::format("node-{}", config_.client_port);
   const std::string why = node_name_problem(config_.node_id);
   if (!why.empty()) return fail(fmt::format("NODE_ID: {}. Choose another name.", why));
-  if (const auto dir = path("RAFT_DATA_DIR")) config_.data_dir = *dir;
+  if (const auto dir = path("RAFT_DATA_DIR")) config_.data_dir = path_of(*dir);
 
   // Releases before 0.4.0 took quotes, white space and "~" literally. Their data must not be left behind.
   const std::string dir = literal_("RAFT_DATA_DIR").value_or("");
-  const std::filesystem::path old_dir = dir.empty() ? config_.data_dir : std::filesystem::path(dir);
-  const std::filesystem::path old_folder = old_dir / name.value_or(config_.node_id);
+  const std::filesystem::path old_dir = dir.empty() ? config_.data_dir : path_of(dir);
+  const std::filesystem::path old_folder = old_dir / path_of(name.value_or(config_.node_id));
   std::error_code ignored;
   if (old_folder == config_.folder() || !std::filesystem::exists(old_folder, ignored)) return;
   if (std::filesystem::exists(config_.folder(), ignored)) {

@@ -71,7 +71,7 @@ std::optional<StartRefused> open_data(libraft::DataFolder& data, Config& config,
   if (!data.state()) return std::nullopt;
   std::error_code ignored;
   if (data.state()->identity.node == node_id_of(config.other_name()) &&
-      std::filesystem::exists(config.folder() / alias_file(config), ignored)) {
+      std::filesystem::exists(config.folder() / path_of(alias_file(config)), ignored)) {
     config.self.name = config.other_name();
     names.add(node_id_of(config.self.name), config.self.name);
   }
@@ -81,7 +81,8 @@ std::optional<StartRefused> open_data(libraft::DataFolder& data, Config& config,
 std::optional<StartRefused> format_for(libraft::DataFolder& data, const Config& config, libraft::ClusterId cluster,
                                        const std::string& name) {
   if (name != config.self.name) {
-    const auto error = libraft::replace_file(*libraft::posix_file_system(), config.folder(), alias_file(config), "");
+    const auto error =
+        libraft::replace_file(*libraft::posix_file_system(), config.folder().string(), alias_file(config), "");
     if (error) return refusal_of(data.explain_folder_error(error));
   }
   if (data.format(cluster, node_id_of(name))) return refusal_of(data.problem());

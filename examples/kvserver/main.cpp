@@ -14,11 +14,8 @@
 #include <libraft/start_node.hpp>
 
 #include <fmt/format.h>
-#include <getopt.h>
 
-#include <algorithm>
 #include <array>
-#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
@@ -51,33 +48,40 @@ int refuse_argument(const char* what, const char* word) {
   return kvserver::report({kvserver::kExitConfig, fmt::format("{} '{}'. See 'kvserver --help'.", what, word)});
 }
 
+/// Returns the letter of the first option that begins with `word`, or 0.
+char letter_of(std::string_view word) {
+  constexpr std::array kOptions{"-h", "--help", "--version", "--check-config", "--recover", "--restore", "--demo"};
+  for (std::size_t i = 0; i < kOptions.size(); ++i) {
+    if (std::string_view(kOptions[i]).starts_with(word)) return "hhvcrbd"[i];
+  }
+  return 0;
+}
+
 int run(int argc, char** argv) {
-  const std::array<option, 9> options{
-      {{"help", no_argument, nullptr, 'h'},
-       {"version", no_argument, nullptr, 'v'},
-       {"check-config", no_argument, nullptr, 'c'},
-       {"recover", no_argument, nullptr, 'r'},
-       {"r", no_argument, nullptr, 'r'},  // abbreviations that --restore would make ambiguous
-       {"re", no_argument, nullptr, 'r'},
-       {"restore", required_argument, nullptr, 'b'},
-       {"demo", no_argument, nullptr, 'd'},
-       {}}};
-  int command = 0;  // the letter of the last option, but no option overrides --check-config
+  char command = 0;  // the letter of the last option, but no option overrides --check-config
   std::string backup;
-  for (int chosen = 0; (chosen = getopt_long(argc, argv, ":h", options.data(), nullptr)) != -1;) {
-    if (chosen == '?') return refuse_argument("unrecognized option", argv[std::max(optind - 1, 1)]);
-    if (chosen == ':') return refuse_argument("a file must follow", argv[optind - 1]);
+  const char* unexpected = nullptr;
+  for (int i = 1; i < argc; ++i) {
+    const std::string_view word = argv[i];
+    if (word == "--" && i + 1 == argc) break;
+    if (word == "--" || word == "-" || !word.starts_with('-')) {
+      unexpected = unexpected != nullptr ? unexpected : argv[i];
+      continue;
+    }
+    const std::string_view name = word.substr(0, word.find('='));
+    const char chosen = letter_of(name);
+    if (chosen == 0 || (name != word && chosen != 'b')) return refuse_argument("unrecognized option", argv[i]);
+    if (chosen == 'b' && name == word && i + 1 == argc) return refuse_argument("a file must follow", argv[i]);
     if (chosen == 'h') print_help();
     if (chosen == 'v') fmt::print("kvserver {}\n", KVSERVER_VERSION);
     if (chosen == 'h' || chosen == 'v') return 0;
-    if (chosen == 'b') backup = optarg;
+    if (chosen == 'b') backup = name == word ? argv[++i] : word.substr(name.size() + 1);
     if (command != 'c') command = chosen;
   }
-  if (optind != argc) return refuse_argument("unexpected argument", argv[optind]);
-  if (command == 'd') return kvserver::run_demo();
-  // A signal ends the other commands at once. The first process of a container would ignore it without a handler.
-  for (const int number : {SIGINT, SIGTERM}) std::signal(number, [](int received) { std::_Exit(128 + received); });
-  if (sigset_t none; command != 0 && sigemptyset(&none) == 0) pthread_sigmask(SIG_SETMASK, &none, nullptr);
+  if (unexpected != nullptr) return refuse_argument("unexpected argument", unexpected);
+  if (command == 'd') return kvserver::run_demo(argv[0]);
+  // A signal ends the other commands at once.
+  if (command != 0) libraft::StopSignals::release();
   const auto loaded = kvserver::load_config([](const char* name) {
     const char* const value = std::getenv(name);
     return value == nullptr ? std::nullopt : std::optional<std::string>(value);

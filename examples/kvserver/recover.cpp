@@ -71,7 +71,7 @@ int restore(Config config, const std::string& backup) {
   }
   // A wrong path must not leave a new folder behind. The writer of a pipe would take this look for the only reader.
   std::error_code error;
-  if (!std::filesystem::is_fifo(backup, error)) error = libraft::open_backup(backup).error();
+  if (!std::filesystem::is_fifo(path_of(backup), error)) error = libraft::open_backup(backup).error();
   if (error) return refuse(fmt::format("{}: {}.", backup, error.message()));
   const auto names = std::make_shared<NodeNames>();
   libraft::DataFolder data = data_folder_of(config, names);

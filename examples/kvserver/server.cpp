@@ -359,8 +359,10 @@ void Server::stop() {
 }  // namespace
 
 int serve(const Config& config) {
+#ifndef _WIN32
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);  // a write beyond the limit for file sizes then returns an error
+#endif
   // The process exits in time even if the start takes long or a client does not read its answer. Acknowledged writes
   // survive this, as they survive kill -9. The object is static, so that it also limits the end of the process.
   static const libraft::StopSignals signals(kStopMax, [] { std::_Exit(0); });

@@ -95,7 +95,7 @@ std::string with_port_plus(int offset, const std::string& address) {
 // Waits until the other hosts run. Each of them may ask, because a repeated call changes nothing.
 void create_shards(libraft::GroupHost& host) {
   std::vector<libraft::GroupId> shards(kShards);
-  for (std::uint64_t i = 0; i < kShards; ++i) shards[i] = {i + 1};
+  for (std::size_t i = 0; i < kShards; ++i) shards[i] = {i + 1};
   std::string reason;
   if (host.placement().create_groups(shards, {.timeout = std::chrono::days(1)}, &reason)) {
     std::cerr << "The groups are not complete: " << reason << '\n';
@@ -117,7 +117,7 @@ void serve(std::uint64_t number, const std::vector<std::string>& addresses, cons
       *host, {.changes = libraft::AdminChanges::local_only,
               .url_of = [](const libraft::Peer& peer) { return "http://" + with_port_plus(1000, peer.address); },
               .address_of = [](auto&, auto& url) { return with_port_plus(-1000, url.substr(url.find("//") + 2)); }});
-  const std::string own = with_port_plus(1000, addresses[number - 1]);
+  const std::string own = with_port_plus(1000, addresses[static_cast<std::size_t>(number - 1)]);
   const auto port = static_cast<std::uint16_t>(std::stoul(own.substr(own.rfind(':') + 1)));
   HttpServer server({.address = own.substr(0, own.rfind(':')), .port = port, .body_bytes_max = 64u << 10});
   for (const char* method : {"GET", "PUT", "DELETE"}) {

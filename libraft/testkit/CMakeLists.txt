@@ -11,6 +11,8 @@ libraft_library(libraft_testkit OUTPUT_NAME raft-cpp-testkit EXPORT_NAME testkit
 target_sources(libraft_testkit PRIVATE $<TARGET_OBJECTS:libraft_suites>)
 target_link_libraries(libraft_testkit PUBLIC libraft PRIVATE fmt::fmt)
 target_compile_definitions(libraft_testkit PRIVATE LIBRAFT_VERSION="${PROJECT_VERSION}")
+libraft_has_small_numbers(libraft_suites)
+libraft_has_small_numbers(libraft_testkit)
 
 libraft_precompile(libraft_suites <algorithm> <functional> <map> <vector> <libraft/storage.hpp> <fmt/format.h>)
 libraft_precompile(libraft_testkit <algorithm> <map> <set> <libraft/core.hpp> <libraft/testkit/simulation.hpp> <fmt/format.h>)

@@ -26,28 +26,28 @@ BEGIN {
   allow("header:readable", "data interface http readable")
   allow("header:admin", "data interface node host http admin")
   # Sources of the library.
-  allow("src:base", "data interface src:base xxhash posix")
+  allow("src:base", "data interface src:base xxhash")
   allow("src:codec", "data codec src:codec src:base")
   allow("src:core", "data interface protocol codec src:core src:base")
   allow("src:protocol", "data interface protocol codec src:protocol src:core src:codec src:base fmt")
   allow("src:node", "data interface protocol codec completion src:node src:protocol src:core src:codec src:base fmt")
-  allow("src:routing", "data interface src:routing src:node src:core src:codec src:base")
+  allow("src:routing", "data interface src:routing src:platform src:node src:core src:codec src:base")
   allow("src:placement", "data interface src:placement src:routing src:core src:codec src:base fmt")
-  allow("src:platform", "data src:platform posix")
-  allow("src:threads", "data interface src:threads src:base asio posix")
+  allow("src:platform", "data interface src:platform fmt asio httplib system")
+  allow("src:threads", "data interface src:threads src:platform src:base asio")
   allow("src:runtime", "data interface protocol completion detail node asio src:runtime src:threads src:node src:platform src:base fmt")
-  allow("src:setup", "data interface node storage transport src:setup src:base fmt posix")
-  allow("src:host", "data interface node host storage transport src:storage src:transport src:host src:placement src:routing src:runtime src:node src:threads src:base fmt asio")
-  allow("src:storage", "data interface codec storage src:storage src:base fmt posix")
-  allow("src:transport", "data interface codec transport src:transport src:base fmt posix")
-  allow("src:tcp", "data interface codec transport src:transport src:tls src:threads src:codec src:base fmt posix asio openssl")
-  allow("src:tls", "data interface src:tls src:threads fmt asio openssl")
-  allow("src:testkit", "data interface protocol codec completion storage testkit src:testkit src:node src:protocol src:storage src:core src:codec src:base fmt")
-  allow("src:http", "data interface http src:http src:base src:threads src:tls fmt posix asio openssl rapidjson")
-  allow("src:readable", "data interface codec storage http readable src:readable src:http src:base src:storage fmt posix httplib xxhash")
-  allow("src:admin", "data interface node host storage http admin src:admin src:http src:placement fmt")
+  allow("src:setup", "data interface node storage transport src:setup src:platform src:base fmt")
+  allow("src:host", "data interface node host storage transport src:storage src:transport src:host src:placement src:routing src:runtime src:node src:threads src:platform src:base fmt asio")
+  allow("src:storage", "data interface codec storage src:storage src:platform src:base fmt")
+  allow("src:transport", "data interface codec transport src:transport src:base fmt")
+  allow("src:tcp", "data interface codec transport src:transport src:tls src:threads src:codec src:platform src:base fmt asio openssl")
+  allow("src:tls", "data interface src:tls src:threads src:platform fmt asio openssl")
+  allow("src:testkit", "data interface protocol codec completion storage testkit src:testkit src:node src:protocol src:storage src:core src:codec src:platform src:base fmt")
+  allow("src:http", "data interface http src:http src:base src:threads src:tls src:platform fmt asio openssl rapidjson")
+  allow("src:readable", "data interface codec storage http readable src:readable src:http src:base src:storage src:platform fmt httplib xxhash")
+  allow("src:admin", "data interface node host storage http admin src:admin src:http src:placement src:platform src:base fmt")
   # Examples use public headers only, like any user.
-  allow("example", "data interface protocol codec node host storage transport http readable admin testkit own asio fmt xxhash httplib rapidjson posix other")
+  allow("example", "data interface protocol codec node host storage transport http readable admin testkit own asio fmt xxhash httplib rapidjson system other")
 
   split("bytes configuration divergence entry error export feed identity message options result status tls types versions", names, " ")
   for (i in names) group_of_header[names[i]] = "data"
@@ -62,6 +62,7 @@ BEGIN {
   group_of_header["raft_node"] = group_of_header["start_node"] = group_of_header["libraft"] = "node"
   group_of_header["group_host"] = group_of_header["placement"] = "host"
   group_of_header["detail/completion"] = "completion"
+  group_of_header["detail/throw_exception"] = "data"
   group_of_header["storage/json_storage"] = group_of_header["transport/http_transport"] = "readable"
 
   # In the core, a file includes files of its own or a lower level, without circles.
@@ -125,7 +126,8 @@ function group_of(target, quote,   dir) {
   if (target ~ /^rapidjson\//) return "rapidjson"
   if (target ~ /^[a-z_0-9]+$/) return ""
   if (target ~ /^(arpa|linux|net|netinet|sys)\// ||
-      target ~ /^(dirent|errno|fcntl|netdb|poll|pthread|sched|signal|unistd)\.h$/) return "posix"
+      target ~ /^(dirent|errno|fcntl|netdb|poll|pthread|sched|signal|unistd)\.h$/ ||
+      target ~ /^(crt_externs|mstcpip|pthread_np|windows|winsock2|ws2tcpip)\.h$/) return "system"
   return "other"
 }
 
@@ -195,6 +197,7 @@ FNR == 1 {
   target = substr(line, 2)
   sub(/[>"].*/, "", target)
   if (layer == "src:codec" && target == "libraft/salvage.hpp") next  # for IndexRange
+  if (layer ~ /^src:/ && target == "platform/compiler.hpp") next  # which calls no system
   group = group_of(target, quote)
   if (group != "" && !((layer, group) in allowed)) breach(layer " may not include " target " (" group ")")
   if (layer == "src:node" && group == "src:node") check_node_arrow(target)
@@ -202,6 +205,11 @@ FNR == 1 {
   if (group != "src:core") next
   if (layer == "src:core") check_core_arrow(target)
   if (!sees_core_state()) core_header_at[path ":" FNR] = stem(target)
+}
+
+/^[ \t]*#[ \t]*(el)?if.*(_WIN32|_MSC_VER|__MINGW|__APPLE__|__FreeBSD__|__linux__|__unix__|__GLIBC__)/ {
+  is_exempt = layer == "src:platform" || layer == "example" || path == "libraft/include/libraft/export.hpp"
+  if (!is_exempt) breach("only platform/ may ask for the system")
 }
 
 # Returns the folder below node/, or nothing for a file that all of node/ shares.

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 #include <httplib.h>
 
+#include <array>
 #include <chrono>
 #include <csignal>
 #include <cstdint>
@@ -82,7 +83,7 @@ int find_free_ports() {
 
 class Demo {
  public:
-  Demo();
+  explicit Demo(const char* program);
   ~Demo();
   Demo(const Demo&) = delete;
   Demo& operator=(const Demo&) = delete;
@@ -108,7 +109,7 @@ class Demo {
   std::thread writer_;
 };
 
-Demo::Demo() {
+Demo::Demo(const char* program) {
   std::string peers;
   for (int i = 1; i <= kNodes; ++i) peers += (i > 1 ? "," : "") + url_of(first_port_ + 1000 + i);
   for (int i = 1; i <= kNodes; ++i) {
@@ -122,7 +123,7 @@ Demo::Demo() {
                                             "KV_TRANSPORT=tcp",
                                             "RAFT_SNAPSHOT_THRESHOLD=2000",
                                             "RAFT_DATA_DIR=" + folder_.path().string()};
-    nodes_.push_back(std::make_unique<NodeProcess>(name, settings, folder_.path()));
+    nodes_.push_back(std::make_unique<NodeProcess>(program, name, settings, folder_.path()));
   }
   add_pages();
   if (const auto error = server_.start()) throw std::system_error(error, "cannot serve the page of the demo");
@@ -220,23 +221,27 @@ void Demo::write_until_end() {
 
 }  // namespace
 
-int run_demo() {
+int run_demo(const char* program) {
   std::signal(SIGPIPE, SIG_IGN);
+  constexpr std::array kEndSignals{SIGINT, SIGTERM, SIGHUP};
   sigset_t ends;
   sigemptyset(&ends);
-  for (const int signal : {SIGINT, SIGTERM, SIGHUP}) sigaddset(&ends, signal);
+  for (const int signal : kEndSignals) sigaddset(&ends, signal);
   pthread_sigmask(SIG_BLOCK, &ends, nullptr);  // before any thread starts
 
-  Demo demo;
+  Demo demo(program);
   auto leader = demo.leader();
   const auto give_up = std::chrono::steady_clock::now() + kStartMax;
-  while (leader.wait_for(std::chrono::seconds(0)) == std::future_status::timeout) {
+  while (leader.wait_for(std::chrono::milliseconds(50)) == std::future_status::timeout) {
     if (std::chrono::steady_clock::now() > give_up) {
       fmt::print(stderr, "kvserver: the nodes of the demo accepted no write within {} s.\n", kStartMax.count());
       return 1;
     }
-    const timespec pause{0, 50'000'000};
-    if (sigtimedwait(&ends, nullptr, &pause) > 0) return 0;
+    sigset_t pending;
+    sigpending(&pending);
+    for (const int signal : kEndSignals) {
+      if (sigismember(&pending, signal) == 1) return 0;
+    }
   }
   const std::string url = leader.get();
   fmt::print(

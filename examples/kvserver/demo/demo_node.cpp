@@ -1,7 +1,9 @@
 #include "demo/demo_node.hpp"
 
-#include <sys/prctl.h>
 #include <unistd.h>
+#ifdef __linux__
+#include <sys/prctl.h>
+#endif
 
 #include <atomic>
 #include <csignal>
@@ -51,7 +53,9 @@ class CuttableTransport final : public libraft::Transport, private libraft::Mess
 std::unique_ptr<libraft::Transport> with_demo_commands(std::unique_ptr<libraft::Transport> transport) {
   const char* const folder = std::getenv(kDemoVariable);
   if (folder == nullptr) return transport;
+#ifdef __linux__
   ::prctl(PR_SET_PDEATHSIG, SIGCONT);  // a paused node must wake up to notice that the demo has ended
+#endif
   auto cuttable = std::make_unique<CuttableTransport>(std::move(transport));
   std::thread([&cuttable = *cuttable, folder] {  // the process ends before the transport does
     for (char command = 0; ::read(STDIN_FILENO, &command, 1) == 1;) cuttable.cut_off(command == kCutOff);

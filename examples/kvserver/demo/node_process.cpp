@@ -14,6 +14,8 @@
 #include <system_error>
 #include <utility>
 
+extern "C" char** environ;  // not all systems declare it
+
 namespace kvserver {
 namespace {
 
@@ -35,8 +37,12 @@ std::vector<std::string> other_variables() {
 
 }  // namespace
 
-NodeProcess::NodeProcess(std::string name, std::vector<std::string> settings, std::filesystem::path folder)
-    : name_(std::move(name)), settings_(std::move(settings)), log_(std::move(folder) / (name_ + ".log")) {
+NodeProcess::NodeProcess(std::string program, std::string name, std::vector<std::string> settings,
+                         std::filesystem::path folder)
+    : program_(std::move(program)),
+      name_(std::move(name)),
+      settings_(std::move(settings)),
+      log_(std::move(folder) / (name_ + ".log")) {
   start();
 }
 
@@ -49,14 +55,24 @@ void NodeProcess::start() {
   environment.push_back(nullptr);
 
   std::array<int, 2> pipe{};
-  require(::pipe2(pipe.data(), O_CLOEXEC) == 0 ? 0 : errno, "cannot make a pipe");
+  require(::pipe(pipe.data()) == 0 ? 0 : errno, "cannot make a pipe");
+  for (const int end : pipe) ::fcntl(end, F_SETFD, FD_CLOEXEC);  // the demo starts one node at a time
   posix_spawn_file_actions_t files;
   require(::posix_spawn_file_actions_init(&files), "cannot start a node");
   ::posix_spawn_file_actions_adddup2(&files, pipe[0], STDIN_FILENO);
   ::posix_spawn_file_actions_addopen(&files, STDERR_FILENO, log_.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0600);
-  std::string program = std::filesystem::read_symlink("/proc/self/exe");
+  posix_spawnattr_t attributes;
+  ::posix_spawnattr_init(&attributes);
+#ifndef __linux__
+  // If the demo is killed, the group is orphaned, and the system wakes a paused node. See also demo_node.cpp.
+  ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP);
+#endif
+  std::error_code has_no_proc;
+  std::string program = std::filesystem::read_symlink("/proc/self/exe", has_no_proc);
+  if (has_no_proc) program = program_;
   std::array<char*, 2> arguments{program.data(), nullptr};
-  const int error = ::posix_spawn(&pid_, program.c_str(), &files, nullptr, arguments.data(), environment.data());
+  const int error = ::posix_spawnp(&pid_, program.c_str(), &files, &attributes, arguments.data(), environment.data());
+  ::posix_spawnattr_destroy(&attributes);
   ::posix_spawn_file_actions_destroy(&files);
   ::close(pipe[0]);
   if (error != 0) ::close(pipe[1]);

@@ -14,8 +14,9 @@ namespace kvserver {
 /// Invariant: unless the state is "killed", `pid_` is a child of this process, and `control_` is connected to it.
 class NodeProcess {
  public:
-  /// Starts a kvserver with `settings`, which have the form NAME=value. Its log goes to a file in `folder`.
-  NodeProcess(std::string name, std::vector<std::string> settings, std::filesystem::path folder);
+  /// Starts this program again, with `settings`, which have the form NAME=value. `program` is argv[0]. The log goes to
+  /// a file in `folder`.
+  NodeProcess(std::string program, std::string name, std::vector<std::string> settings, std::filesystem::path folder);
   ~NodeProcess() { kill(); }
   NodeProcess(const NodeProcess&) = delete;
   NodeProcess& operator=(const NodeProcess&) = delete;
@@ -33,6 +34,7 @@ class NodeProcess {
  private:
   void start();
 
+  const std::string program_;
   const std::string name_;
   const std::vector<std::string> settings_;
   const std::filesystem::path log_;

@@ -74,8 +74,9 @@ libraft::Result<Pair> read_pair(libraft::SnapshotScanner& text) {
   if (*key_bytes > text.remaining() || *value_bytes > text.remaining()) return libraft::errc::corrupt_data;
   const auto line = text.bytes(*key_bytes + 1 + *value_bytes + 1);
   if (!line) return line.error();
-  if ((*line)[*key_bytes] != ' ' || line->back() != '\n') return libraft::errc::corrupt_data;
-  return Pair(line->substr(0, *key_bytes), line->substr(*key_bytes + 1, *value_bytes));
+  const auto key_end = static_cast<std::size_t>(*key_bytes);
+  if ((*line)[key_end] != ' ' || line->back() != '\n') return libraft::errc::corrupt_data;
+  return Pair(line->substr(0, key_end), line->substr(key_end + 1, line->size() - key_end - 2));
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // Result<T>: a value, or the error that prevented it.
 #pragma once
 
+#include <libraft/detail/throw_exception.hpp>
 #include <libraft/error.hpp>
 
 #include <concepts>
@@ -57,7 +58,7 @@ class [[nodiscard]] Result {
 
   /// Returns the value, or throws std::system_error if there is none.
   [[nodiscard]] T value() && {
-    if (!*this) throw std::system_error(error());
+    if (!*this) detail::throw_exception(std::system_error(error()));
     return std::get<0>(std::move(state_));
   }
 

@@ -66,7 +66,7 @@ class [[nodiscard]] StartedNode {
   [[nodiscard]] RaftNode* operator->() const noexcept { return node_.get(); }
   /// Returns the node, or throws std::system_error with the reason.
   [[nodiscard]] std::unique_ptr<RaftNode> value() && {
-    if (!node_) throw std::system_error(failure_.error, failure_.reason);
+    if (!node_) detail::throw_exception(std::system_error(failure_.error, failure_.reason));
     return std::move(node_);
   }
 
@@ -103,7 +103,8 @@ LIBRAFT_EXPORT StartedNode start_node(NodeSetup setup, std::unique_ptr<StateMach
 [[nodiscard]] LIBRAFT_EXPORT std::shared_ptr<Logger> background_logger(std::string name,
                                                                        LogLevel level = LogLevel::info);
 
-/// Waits for SIGTERM and SIGINT, so that a service can stop its node gracefully.
+/// Waits for SIGTERM and SIGINT, so that a service can stop its node gracefully. On Windows, it waits for Ctrl-C and
+/// the other control events of the console.
 ///
 /// Create it, or call hold(), before any other thread starts. A thread that has not inherited the blocked signals would
 /// let them end the process. Use one such object in a process. The signals stay blocked after its end.
@@ -113,6 +114,9 @@ class LIBRAFT_EXPORT StopSignals {
  public:
   /// Blocks both signals in this thread and in those that it starts. A signal then waits for a StopSignals.
   static void hold();
+  /// Lets either signal end the process at once, with the status 128 plus its number. Unlike the default action, this
+  /// also works in the first process of a container. Call it in the thread that has called hold().
+  static void release();
 
   /// Calls hold(), and starts a thread that takes the first signal. If this object still exists `stop_max` after that
   /// signal, the thread calls `on_overdue`, which may end the process and must not throw.

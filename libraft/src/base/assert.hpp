@@ -2,11 +2,12 @@
 // node fail and leaves the process running. Never use it for input from disk or network.
 #pragma once
 
+#include <libraft/export.hpp>
+
 namespace libraft::base {
 
 // Visible in a shared build, since the libraries on top of the core assert too.
-[[noreturn, gnu::visibility("default")]] void assertion_failed(const char* condition, const char* rule,
-                                                               const char* file, int line);
+[[noreturn]] LIBRAFT_EXPORT void assertion_failed(const char* condition, const char* rule, const char* file, int line);
 
 }  // namespace libraft::base
 

@@ -1,6 +1,7 @@
 #include "core/commit.hpp"
 
 #include "base/assert.hpp"
+#include "base/to_size.hpp"
 
 #include <algorithm>
 
@@ -59,8 +60,8 @@ void hand_out_committed(Context& context) {
   while (!state.snapshots.is_installing() && has_room(state) && applying.handed_out < apply_limit(state) &&
          applying.log_read == RequestId{}) {
     const LogIndex first = next(applying.handed_out);
-    const std::size_t count =
-        std::min<std::size_t>(state.options.apply_entries_max, apply_limit(state).value - applying.handed_out.value);
+    const std::size_t count = std::min<std::size_t>(
+        state.options.apply_entries_max, base::to_size(apply_limit(state).value - applying.handed_out.value));
     auto entries = state.log.next_block(first, count, state.options.apply_bytes_max);
     if (entries) {
       hand_out(context, std::move(*entries));
@@ -100,7 +101,7 @@ bool on_log_read_for_apply(Context& context, const LogRead& read) {
   // A snapshot that is installed cancels the read, so the entries must be there.
   RAFT_ASSERT(!read.error && !read.entries.empty(), "durable entries can be read");
   RAFT_ASSERT(read.entries.front().id.index == next(applying.handed_out), "the entries read are those asked for");
-  const auto count = static_cast<std::size_t>(apply_limit(context.state).value - applying.handed_out.value);
+  const auto count = base::to_size(apply_limit(context.state).value - applying.handed_out.value);
   hand_out(context, read.entries.slice(0, count));
   return true;
 }

@@ -1,6 +1,7 @@
 #include "core/entry_cache.hpp"
 
 #include "base/assert.hpp"
+#include "base/to_size.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -106,7 +107,7 @@ Entries EntryCache::slice(LogIndex first, std::size_t entries_max, std::size_t b
   LogIndex end = next(parts.back().back().id.index);
   std::size_t bytes = charged_bytes(parts.back());
   while (end <= last() && end.value - first.value < entries_max && bytes < bytes_max) {
-    Entries part = slice_of_block(end, entries_max - (end.value - first.value), bytes_max - bytes);
+    Entries part = slice_of_block(end, base::to_size(entries_max - (end.value - first.value)), bytes_max - bytes);
     bytes += charged_bytes(part);
     if (bytes > bytes_max) break;
     end = next(part.back().id.index);
@@ -118,11 +119,11 @@ Entries EntryCache::slice(LogIndex first, std::size_t entries_max, std::size_t b
       !merged_.empty() && merged_.front().id.index <= first && merged_.back().id.index >= previous(end);
   if (!is_merged) {
     std::vector<Entry> entries;
-    entries.reserve(end.value - first.value);
+    entries.reserve(base::to_size(end.value - first.value));
     for (const Entries& part : parts) entries.insert(entries.end(), part.begin(), part.end());
     merged_ = Entries(std::move(entries));
   }
-  return merged_.slice(position(merged_, first), end.value - first.value);
+  return merged_.slice(position(merged_, first), base::to_size(end.value - first.value));
 }
 
 bool operator==(const EntryCache& a, const EntryCache& b) {

@@ -1,5 +1,6 @@
 #include "core/queries.hpp"
 
+#include "base/to_size.hpp"
 #include "core/impairments.hpp"
 #include "core/quiescence.hpp"
 
@@ -40,7 +41,7 @@ std::uint64_t log_bytes(const Core& core, LogIndex after, LogIndex last) {
 }
 
 std::optional<Entries> cached_entries(const Core& core, LogIndex first, LogIndex last, std::size_t bytes_max) {
-  return state_of(core).log.slice(first, last.value - first.value + 1, bytes_max);
+  return state_of(core).log.slice(first, base::to_size(last.value - first.value + 1), bytes_max);
 }
 
 SnapshotStatus snapshot_status(const Core& core) {

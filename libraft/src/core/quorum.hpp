@@ -4,8 +4,10 @@
 #include "core/members.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <functional>
+#include <span>
 #include <vector>
 
 namespace libraft::core {
@@ -19,9 +21,10 @@ namespace detail {
 
 template <class Value, class ValueOf>
 Value majority_value(const std::vector<Peer>& voters, const ValueOf& value_of) {
-  static thread_local std::vector<Value> values;  // reused, because a leader calls this for each acknowledgement
-  values.clear();
-  for (const Peer& peer : voters) values.push_back(value_of(peer));
+  std::array<Value, 9> few;  // a leader calls this for each acknowledgement, so usual clusters need no allocation
+  std::vector<Value> many(voters.size() > few.size() ? voters.size() : 0);
+  const std::span<Value> values(many.empty() ? few.data() : many.data(), voters.size());
+  for (std::size_t i = 0; i < voters.size(); ++i) values[i] = value_of(voters[i]);
   std::sort(values.begin(), values.end(), std::greater<>());
   return values[majority(values.size()) - 1];
 }

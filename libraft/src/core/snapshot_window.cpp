@@ -1,5 +1,7 @@
 #include "core/snapshot_window.hpp"
 
+#include "base/to_size.hpp"
+
 #include <algorithm>
 
 namespace libraft::core {
@@ -28,7 +30,7 @@ SnapshotWindow::SnapshotWindow(const CoreOptions& options) {
 }
 
 std::size_t SnapshotWindow::part_bytes(const CoreOptions& options) const {
-  return std::min<std::uint64_t>(options.snapshot_chunk_bytes, bytes_ / fewest_parts(options));
+  return base::to_size(std::min<std::uint64_t>(options.snapshot_chunk_bytes, bytes_ / fewest_parts(options)));
 }
 
 bool SnapshotWindow::has_room(const CoreOptions& options, std::uint64_t stored) const {

@@ -30,7 +30,7 @@ constexpr std::chrono::milliseconds kCollectingMax{10};
 /// Takes the place of a state machine that could not be made, so that its node fails and the host shows why.
 class MissingMachine final : public StateMachine {
  public:
-  explicit MissingMachine(std::exception_ptr thrown) { thrown_.swap(thrown); }
+  explicit MissingMachine(std::exception_ptr thrown) { std::swap(thrown_, thrown); }
 
   [[nodiscard]] std::optional<LogIndex> durable_index() const override { std::rethrow_exception(thrown_); }
   void apply(ApplyBatch& /*batch*/) override { std::rethrow_exception(thrown_); }

@@ -1,6 +1,7 @@
 #include "host/workers.hpp"
 
-#include "threads/processors.hpp"
+#include "platform/process.hpp"
+#include "platform/processors.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -11,7 +12,7 @@ Workers::Workers(const HostBudget& budget, const std::shared_ptr<Logger>& logger
   // A worker has seven descriptors, and all workers may take a quarter of those of the process.
   constexpr std::size_t kDescriptorsPerWorker = 28;
   const std::size_t fitting =
-      std::min(threads::usable_processors() - 1, threads::usable_descriptors() / kDescriptorsPerWorker);
+      std::min(platform::usable_processors() - 1, platform::usable_descriptors() / kDescriptorsPerWorker);
   const std::size_t wanted = budget.workers != 0 ? budget.workers : fitting;
   loads_.resize(std::clamp<std::size_t>(wanted, 1, budget.groups_max));
   while (workers_.size() < loads_.size()) {

@@ -1,6 +1,7 @@
 #include "placement/operations.hpp"
 
 #include "base/peer_address.hpp"
+#include "base/to_size.hpp"
 
 #include <libraft/error.hpp>
 
@@ -45,7 +46,7 @@ class Advance {
       if (group != nullptr && group->state == State::deleted) return refuse_deleted(id);
       // The removal of a host and this operation may have passed their checks at the same time.
       if (group != nullptr && group->state == State::wanted && group->factor > active_)
-        return check_room(1, group->factor);
+        return check_room(1, base::to_size(group->factor));
       if (group == nullptr || group->state != State::running) ++waiting;
     }
     if (Progress refusal = check_room(progress.commands.size(), factor); refusal.failure) return refusal;

@@ -3,6 +3,7 @@
 
 #include "base/assert.hpp"
 #include "base/little_endian.hpp"
+#include "base/to_size.hpp"
 
 #include <libraft/options.hpp>
 
@@ -39,7 +40,7 @@ struct HeadReader {
 
   std::string_view bytes(std::uint64_t count) {
     has_failed = has_failed || count > rest.size();
-    const std::string_view part = rest.substr(0, count);
+    const std::string_view part = rest.substr(0, base::to_size(count));
     rest.remove_prefix(part.size());
     return part;
   }

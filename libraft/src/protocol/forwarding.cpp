@@ -1,5 +1,6 @@
 #include "protocol/forwarding.hpp"
 
+#include "base/to_size.hpp"
 #include "protocol/envelope.hpp"
 
 #include <libraft/error.hpp>
@@ -53,12 +54,12 @@ void Forwarding::take(const Context& context, Submitted&& submitted) {
 
 Forwarding::Call* Forwarding::find(std::uint64_t ticket) {
   if (ticket < first_ || ticket >= end_ticket()) return nullptr;
-  Call& call = calls_[ticket - first_];
+  Call& call = calls_[base::to_size(ticket - first_)];
   return call.is_open ? &call : nullptr;
 }
 
 bool Forwarding::may_be_appended(std::uint64_t ticket) const {
-  return ticket < end_ticket() && (ticket < first_ || calls_[ticket - first_].copies > 0);
+  return ticket < end_ticket() && (ticket < first_ || calls_[base::to_size(ticket - first_)].copies > 0);
 }
 
 // Calls that are held back.
@@ -145,7 +146,7 @@ std::vector<Bytes> Forwarding::gather(const Context& context, Batch& batch) {
   std::vector<Bytes> entries;
   entries.reserve(tickets.size());
   for (const std::uint64_t ticket : tickets) {
-    Call& call = calls_[ticket - first_];
+    Call& call = calls_[base::to_size(ticket - first_)];
     call.batch = batch.number;
     ++call.copies;
     entries.push_back(call.submission.command);
@@ -158,7 +159,7 @@ void Forwarding::wrap(const Context& context, const std::vector<std::uint64_t>& 
   std::string text;
   std::vector<std::pair<Call*, std::size_t>> ends;
   for (const std::uint64_t ticket : tickets) {
-    Call& call = calls_[ticket - first_];
+    Call& call = calls_[base::to_size(ticket - first_)];
     if (std::exchange(call.is_wrapped, true)) continue;
     if (ends.empty()) text.reserve(bytes);
     const Submission& request = call.submission;
@@ -249,7 +250,7 @@ void Forwarding::take(const Context& context, CommandsSettled&& settled) {
   std::size_t kept = 0;
   for (Settled& each : results) {
     if (!each.has_client && each.ticket - first_unnamed_ >= unnamed_.size()) continue;
-    if (!each.has_client) each.ticket = unnamed_[each.ticket - first_unnamed_];
+    if (!each.has_client) each.ticket = unnamed_[base::to_size(each.ticket - first_unnamed_)];
     if (find(each.ticket) == nullptr) continue;
     forget(each.ticket);
     Settled& place = results[kept++];
@@ -265,7 +266,7 @@ void Forwarding::end(const Context& context, std::uint64_t ticket, std::error_co
 }
 
 void Forwarding::forget(std::uint64_t ticket) {
-  Call& call = calls_[ticket - first_];
+  Call& call = calls_[base::to_size(ticket - first_)];
   call.is_open = false;
   call.submission.command = {};
   --open_;

@@ -1,6 +1,7 @@
 #include "routing/host_rpc.hpp"
 
 #include "codec/fields.hpp"
+#include "platform/errors.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -23,7 +24,7 @@ void error_fields(codec::Encoder& io, std::error_code error) {
   const bool is_of_system = error.category() == std::generic_category() || error.category() == std::system_category();
   if (error && !is_of_system && error.category() != raft_category()) error = errc::bad_query;
   io.choice(!error ? Category::none : is_of_system ? Category::system : Category::libraft, Category::system);
-  io.varint(static_cast<std::uint32_t>(error.value()));
+  io.varint(error && is_of_system ? platform::to_linux_number(error) : static_cast<std::uint32_t>(error.value()));
 }
 
 void error_fields(codec::Decoder& io, std::error_code& error) {
@@ -32,7 +33,8 @@ void error_fields(codec::Decoder& io, std::error_code& error) {
   io.choice(category, Category::system);
   io.varint(value);
   if (category == Category::none) return;
-  error = {static_cast<int>(value), category == Category::system ? std::generic_category() : raft_category()};
+  error = category == Category::system ? platform::from_linux_number(value)
+                                       : std::error_code(static_cast<int>(value), raft_category());
 }
 
 void timeout_fields(codec::Encoder& io, Duration timeout) {

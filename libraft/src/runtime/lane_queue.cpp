@@ -20,7 +20,12 @@ thread_local const LaneQueue* lane_of_job = nullptr;
 /// True if `executor` is a strand of the user's executor, and the calling thread runs it. Asio does not check the type.
 bool is_within(const asio::any_io_executor& executor) {
   using Strand = asio::strand<asio::any_io_executor>;
-  return executor.target_type() == typeid(Strand) && executor.target<Strand>()->running_in_this_thread();
+#if defined(ASIO_NO_TYPEID)
+  static const void* const type = asio::any_io_executor(Strand(executor)).target_type();
+#else
+  const std::type_info& type = typeid(Strand);
+#endif
+  return executor.target_type() == type && executor.target<Strand>()->running_in_this_thread();
 }
 
 void call(const Work& work) {

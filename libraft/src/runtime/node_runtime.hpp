@@ -1,7 +1,7 @@
 // NodeRuntime: what RaftNode needs of its threads, beyond the Runtime of its node.
 #pragma once
 
-#include "platform/boot_clock.hpp"
+#include "platform/clock.hpp"
 
 #include <libraft/detail/handler_operation.hpp>
 #include <libraft/runtime.hpp>

@@ -1,6 +1,7 @@
 // RaftNode: node::Node on a NodeRuntime, and the blocking forms of its requests.
 #include "base/memory/retry.hpp"
 #include "node/node.hpp"
+#include "platform/compiler.hpp"
 #include "runtime/asio_runtime.hpp"
 #include "runtime/leadership_board.hpp"
 #include "runtime/node_factory.hpp"
@@ -90,12 +91,20 @@ using Waiter = std::conditional_t<std::is_same_v<T, Nothing>, BasicWaiter<T>, Ba
 }
 
 /// The incarnation is random even if the options have a seed, because it must differ from that of every other disk.
-[[nodiscard]] node::Randomness draw(const NodeOptions& options) {
-  thread_local std::random_device source;  // making one takes 60 µs on a virtual machine
+[[nodiscard]] node::Randomness draw(const NodeOptions& options, std::random_device& source) {
   node::Randomness randomness;
   randomness.seed = options.random_seed ? *options.random_seed : random_number(source);
   randomness.incarnation = {random_number(source)};
   return randomness;
+}
+
+[[nodiscard]] node::Randomness draw(const NodeOptions& options) {
+  if (platform::kHasThreadLocalDestructors) {
+    thread_local std::random_device source;  // making one takes 60 µs on a virtual machine
+    return draw(options, source);
+  }
+  std::random_device source;
+  return draw(options, source);
 }
 
 }  // namespace

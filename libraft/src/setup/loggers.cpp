@@ -1,8 +1,9 @@
 // The loggers that write to the standard error.
 #include <libraft/start_node.hpp>
 
-#include "base/pipe_guard.hpp"
 #include "base/printable.hpp"
+#include "platform/clock.hpp"
+#include "platform/signals.hpp"
 #include "setup/stderr_queue.hpp"
 
 #include <fmt/format.h>
@@ -11,7 +12,6 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
-#include <ctime>
 
 namespace libraft {
 namespace {
@@ -23,28 +23,27 @@ const char* name_of(LogLevel level) {
   return kLevelNames[static_cast<std::size_t>(level)];
 }
 
-/// `calendar` is the time of the line in some time zone.
-std::string time_of(const LogLine& line, const std::tm& calendar) {
-  std::array<char, 32> time{};
-  std::strftime(time.data(), time.size(), "%FT%T", &calendar);
-  return fmt::format("{}.{:03}", time.data(), line.time.time_since_epoch() / std::chrono::milliseconds(1) % 1000);
+/// Returns the time of the line in a zone that is `offset` ahead of UTC.
+std::string time_of(const LogLine& line, std::chrono::seconds offset) {
+  const auto time = std::chrono::floor<std::chrono::milliseconds>(line.time + offset);
+  const auto day = std::chrono::floor<std::chrono::days>(time);
+  const std::chrono::year_month_day date(day);
+  const std::chrono::hh_mm_ss clock(time - day);
+  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}", int{date.year()}, unsigned{date.month()},
+                     unsigned{date.day()}, clock.hours().count(), clock.minutes().count(), clock.seconds().count(),
+                     clock.subseconds().count());
 }
 
 std::string in_utc(const LogLine& line) {
-  const std::time_t seconds = std::chrono::system_clock::to_time_t(line.time);
-  std::tm utc{};
-  gmtime_r(&seconds, &utc);
   // A line can contain the texts of peers and exceptions, which must not forge other lines.
-  return fmt::format("{}Z {} libraft: {}\n", time_of(line, utc), name_of(line.level), base::printable(line.text));
+  return fmt::format("{}Z {} libraft: {}\n", time_of(line, {}), name_of(line.level), base::printable(line.text));
 }
 
 std::string in_local_time(const std::string& name, const LogLine& line) {
-  const std::time_t seconds = std::chrono::system_clock::to_time_t(line.time);
-  std::tm local{};
-  localtime_r(&seconds, &local);
-  const long offset_minutes = std::abs(local.tm_gmtoff) / 60;
-  return fmt::format("{}{}{:02}:{:02} {} {} {}\n", time_of(line, local), local.tm_gmtoff < 0 ? '-' : '+',
-                     offset_minutes / 60, offset_minutes % 60, name_of(line.level), name, base::printable(line.text));
+  const std::chrono::seconds offset = platform::utc_offset(std::chrono::floor<std::chrono::seconds>(line.time));
+  const auto minutes = std::abs(offset.count()) / 60;
+  return fmt::format("{}{}{:02}:{:02} {} {} {}\n", time_of(line, offset), offset.count() < 0 ? '-' : '+', minutes / 60,
+                     minutes % 60, name_of(line.level), name, base::printable(line.text));
 }
 
 class StderrLogger final : public Logger {
@@ -55,7 +54,7 @@ class StderrLogger final : public Logger {
   void log(LogLevel level, std::string_view line) noexcept override {
     try {
       const std::string text = in_utc({std::chrono::system_clock::now(), level, std::string(line)});
-      const base::PipeGuard guard;
+      const platform::PipeGuard guard;
       if (std::fwrite(text.data(), 1, text.size(), stderr) != text.size()) ++dropped_;
     } catch (...) {  // a line that cannot be written must not stop the node
       ++dropped_;
@@ -98,7 +97,7 @@ std::shared_ptr<Logger> stderr_logger(LogLevel level) {
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is released
 std::shared_ptr<Logger> background_logger(std::string name, LogLevel level) {
-  ::tzset();  // localtime_r() need not read the time zone
+  platform::load_time_zone();
   return std::make_shared<BackgroundLogger>(std::bind_front(in_local_time, base::printable(name)), level);
 }
 

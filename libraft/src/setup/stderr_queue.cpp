@@ -1,12 +1,11 @@
 #include "setup/stderr_queue.hpp"
 
-#include <fmt/format.h>
-#include <poll.h>
-#include <pthread.h>
-#include <unistd.h>
+#include "platform/files.hpp"
+#include "platform/process.hpp"
+#include "platform/signals.hpp"
 
-#include <cerrno>
-#include <csignal>
+#include <fmt/format.h>
+
 #include <utility>
 
 namespace libraft::setup {
@@ -17,21 +16,9 @@ constexpr std::size_t kLinesWaitingMax = 8192;
 /// A reader that has taken no line for this long counts as stalled.
 constexpr std::chrono::seconds kReaderPatience{1};
 
-/// Does not use stdio, whose lock would make every other user of stderr wait too. Returns false if the line is lost.
+/// Returns false if the line is lost.
 bool write_to_stderr(const LogLine& line, const LineFormat& format) noexcept try {
-  const std::string text = format(line);
-  for (std::string_view rest = text; !rest.empty();) {
-    const ssize_t count = ::write(STDERR_FILENO, rest.data(), rest.size());
-    if (count > 0) {
-      rest.remove_prefix(static_cast<std::size_t>(count));
-    } else if (count < 0 && errno == EAGAIN) {  // another user of the pipe has set O_NONBLOCK
-      pollfd room{STDERR_FILENO, POLLOUT, 0};
-      ::poll(&room, 1, -1);
-    } else if (count == 0 || errno != EINTR) {
-      return false;
-    }
-  }
-  return true;
+  return platform::write_to_stderr(format(line));
 } catch (...) {
   return false;
 }
@@ -48,12 +35,12 @@ bool report_dropped(std::uint64_t count, const LogLine& next, const LineFormat& 
 std::shared_ptr<StderrQueue> StderrQueue::shared() {
   static std::mutex mutex;
   static std::weak_ptr<StderrQueue> known;
-  static pid_t process = 0;  // a child of fork() does not have the thread
+  static std::uint64_t process = 0;  // a child of fork() does not have the thread
   const std::lock_guard lock(mutex);
   std::shared_ptr<StderrQueue> queue = known.lock();
-  if (!queue || process != ::getpid()) {
+  if (!queue || process != platform::process_id()) {
     known = queue = std::make_shared<StderrQueue>();
-    process = ::getpid();
+    process = platform::process_id();
   }
   return queue;
 }
@@ -72,17 +59,11 @@ StderrQueue::~StderrQueue() {
   if (thread_.joinable()) is_idle ? thread_.join() : thread_.detach();
 }
 
-/// The thread blocks all signals. So it takes none that the program waits for, and SIGPIPE becomes an error of a write.
 void StderrQueue::start_thread() noexcept {
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
   try {
-    thread_ = std::thread([state = state_] { state->write_lines(); });
+    thread_ = platform::thread_without_signals([state = state_] { state->write_lines(); });
   } catch (...) {  // NOLINT(bugprone-empty-catch): the lines wait, and the next one tries again
   }
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }
 
 void StderrQueue::add(LogLevel level, std::string_view text, const std::shared_ptr<const LineFormat>& format) noexcept {

@@ -1,9 +1,12 @@
 #include <libraft/start_node.hpp>
 
+#include "platform/signals.hpp"
+
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
 #include <csignal>
+#include <cstdlib>
 #include <mutex>
 #include <thread>
 
@@ -15,21 +18,11 @@ Duration within_a_century(Duration time) {
   return std::min<Duration>(time, std::chrono::years(100));
 }
 
-sigset_t signals_to_stop() {
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGTERM);
-  sigaddset(&signals, SIGINT);
-  return signals;
-}
-
 }  // namespace
 
 struct StopSignals::State {
   void watch(Duration stop_max, const std::function<void()>& on_overdue) {
-    const sigset_t signals = signals_to_stop();
-    int signal = 0;
-    sigwait(&signals, &signal);
+    platform::wait_for_stop_signal();
     std::unique_lock lock(mutex);
     has_come = true;
     changed.notify_all();
@@ -46,8 +39,12 @@ struct StopSignals::State {
 };
 
 void StopSignals::hold() {
-  const sigset_t signals = signals_to_stop();
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  platform::hold_stop_signals();
+}
+
+void StopSignals::release() {
+  for (const int number : {SIGINT, SIGTERM}) std::signal(number, [](int received) { std::_Exit(128 + received); });
+  platform::release_stop_signals();
 }
 
 StopSignals::StopSignals(Duration stop_max, std::function<void()> on_overdue) : state_(std::make_unique<State>()) {
@@ -59,8 +56,7 @@ StopSignals::~StopSignals() {
   {
     const std::lock_guard lock(state_->mutex);
     state_->is_ending = true;
-    // Only this thread gets the signal, and it has blocked it, so the signal ends nothing but its sigwait().
-    if (!state_->has_come) pthread_kill(state_->thread.native_handle(), SIGINT);
+    if (!state_->has_come) platform::end_wait_for_stop_signal(state_->thread);
   }
   state_->changed.notify_all();
   state_->thread.join();

@@ -5,17 +5,17 @@
 #include "base/index_bump.hpp"
 #include "base/little_endian.hpp"
 #include "base/memory/retry.hpp"
-#include "storage/posix_error.hpp"
+#include "base/to_size.hpp"
+#include "platform/errors.hpp"
+#include "platform/files.hpp"
+#include "platform/paths.hpp"
 
 #include <libraft/codec.hpp>
 #include <libraft/error.hpp>
 #include <libraft/storage/open_backup.hpp>
 #include <libraft/storage/posix_file_system.hpp>
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <poll.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -87,10 +87,10 @@ class BackupFile {
     const auto field = [&fixed](Field which) { return base::get_number(*fixed, offset_of(which)); };
     const std::uint64_t meta_bytes = field(Field::meta_bytes);
     if (meta_bytes > kMetaBytesMax) return fail(errc::corrupt_data, "the head of the backup is damaged");
-    const auto rest = read(kFixedBytes, meta_bytes + kNumberBytes);
+    const auto rest = read(kFixedBytes, base::to_size(meta_bytes + kNumberBytes));
     if (!rest) return rest.error();
     const std::string head = *fixed + *rest;
-    const std::string_view checked = std::string_view(head).substr(0, kFixedBytes + meta_bytes);
+    const std::string_view checked = std::string_view(head).substr(0, base::to_size(kFixedBytes + meta_bytes));
     if (base::digest64(checked) != base::get_number(head, checked.size())) {
       return fail(errc::corrupt_data, "the head of the backup is damaged");
     }
@@ -116,7 +116,7 @@ class BackupFile {
   std::error_code read_data(const BackupInfo& info, const Sink& sink) {
     base::Digest digest;
     for (std::uint64_t at = info.size - info.snapshot.size; at < info.size; at += kBlockBytes) {
-      const auto block = read(at, std::min<std::uint64_t>(kBlockBytes, info.size - at));
+      const auto block = read(at, base::to_size(std::min<std::uint64_t>(kBlockBytes, info.size - at)));
       if (!block) return block.error();
       digest.update(*block);
       if (const auto error = sink(*block)) return error;
@@ -167,36 +167,27 @@ std::error_code ignore_block(std::string_view) {
 /// A pipe, a device or the standard input. It can only be read, and only in order.
 class InputStream final : public File {
  public:
-  explicit InputStream(int descriptor) : descriptor_(descriptor) {}
-  ~InputStream() override { ::close(descriptor_); }
-  InputStream(const InputStream&) = delete;
-  InputStream& operator=(const InputStream&) = delete;
+  explicit InputStream(platform::ReadSome read) : read_(std::move(read)) {}
 
   Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
     if (offset != position_) return std::make_error_code(std::errc::invalid_seek);
     std::size_t done = 0;
     while (done < into.size()) {
-      const ssize_t count = ::read(descriptor_, into.data() + done, into.size() - done);
-      if (count == 0) break;
-      if (count > 0) {
-        done += static_cast<std::size_t>(count);
-        position_ += static_cast<std::uint64_t>(count);
-      } else if (errno == EAGAIN) {  // another process that shares the stream has made it non-blocking
-        pollfd wanted{descriptor_, POLLIN, 0};
-        ::poll(&wanted, 1, -1);
-      } else if (errno != EINTR) {
-        return storage::posix_error(errno);
-      }
+      const auto count = read_(into.subspan(done));
+      if (!count) return count;
+      if (*count == 0) break;
+      done += *count;
+      position_ += *count;
     }
     return done;
   }
   Result<std::uint64_t> size() override { return std::make_error_code(std::errc::invalid_seek); }
-  std::error_code write_at(std::uint64_t, std::string_view) override { return storage::posix_error(EBADF); }
-  std::error_code truncate(std::uint64_t) override { return storage::posix_error(EBADF); }
-  std::error_code sync() override { return storage::posix_error(EBADF); }
+  std::error_code write_at(std::uint64_t, std::string_view) override { return platform::file_error(EBADF); }
+  std::error_code truncate(std::uint64_t) override { return platform::file_error(EBADF); }
+  std::error_code sync() override { return platform::file_error(EBADF); }
 
  private:
-  const int descriptor_;
+  const platform::ReadSome read_;
   std::uint64_t position_ = 0;
 };
 
@@ -259,10 +250,10 @@ const BackupInfo& Backup::info() const {
 Result<std::size_t> Backup::read(std::span<char> into) {
   State& state = *state_;
   if (state.error) return state.error;
-  into = into.first(std::min<std::uint64_t>(into.size(), state.info.size - state.offset));
+  into = into.first(base::to_size(std::min<std::uint64_t>(into.size(), state.info.size - state.offset)));
   if (into.empty()) return std::size_t{0};
   if (state.offset < state.head.size()) {
-    const std::size_t count = state.head.copy(into.data(), into.size(), state.offset);
+    const std::size_t count = state.head.copy(into.data(), into.size(), base::to_size(state.offset));
     state.offset += count;
     return count;
   }
@@ -279,14 +270,13 @@ Result<std::size_t> Backup::read(std::span<char> into) {
 Result<std::unique_ptr<File>> open_backup(const std::string& path) {
   // posix_file_system() follows no link. A file that has lost its name, such as /dev/fd/3, is read as a stream.
   std::error_code error;
-  const std::filesystem::path target = path == "-" ? "" : std::filesystem::canonical(path, error);
+  const std::filesystem::path target = path == "-" ? "" : std::filesystem::canonical(platform::path_of(path), error);
   if (std::filesystem::is_regular_file(target, error) || std::filesystem::is_directory(target, error)) {
-    return posix_file_system()->open(target, OpenMode::read);
+    return posix_file_system()->open(platform::text_of(target), OpenMode::read);
   }
-  const int descriptor =
-      path == "-" ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0) : ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY);
-  if (descriptor < 0) return storage::posix_error(errno);
-  return std::make_unique<InputStream>(descriptor);
+  auto stream = platform::open_input(path);
+  if (!stream) return stream.error();
+  return std::make_unique<InputStream>(*std::move(stream));
 }
 
 Result<BackupInfo> verify_backup(File& backup, std::string* reason) {

@@ -2,6 +2,9 @@
 
 #include "base/host_folder.hpp"
 #include "base/printable.hpp"
+#include "platform/errors.hpp"
+#include "platform/files.hpp"
+#include "platform/paths.hpp"
 #include "storage/opened_storage.hpp"
 #include "storage/replacement.hpp"
 
@@ -11,16 +14,17 @@
 #include <libraft/storage/wal_storage.hpp>
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <random>
 #include <string_view>
 #include <utility>
 
 namespace libraft {
 namespace {
+
+using platform::is_lack_of_space;
+using platform::text_of;
 
 /// Returns a number for a new cluster or incarnation. It is not zero.
 std::uint64_t random_id() {
@@ -30,11 +34,6 @@ std::uint64_t random_id() {
 
 ClusterId renewed(ClusterId cluster) {
   return {cluster.value ^ (random_id() & DataFolder::kRenewedIdBits)};
-}
-
-bool is_lack_of_space(std::error_code error) {
-  return error == errc::no_space || error == std::errc::no_space_on_device ||
-         error == std::error_condition(EDQUOT, std::generic_category());
 }
 
 // Whether another folder would solve the problem. It would not if a single file in a usable folder is unreadable: the
@@ -77,14 +76,13 @@ Result<std::filesystem::path> DataFolder::prepare() {
   storage_.reset();
   has_looked_ = false;
   // Without this check, the node would start, and fail when it first votes.
-  if (::access(path_.c_str(), R_OK | W_OK | X_OK) != 0 && errno != ENOENT) {
-    const std::error_code error(errno, std::generic_category());
+  if (const std::error_code error = platform::check_folder_access(text_of(path_))) {
     return fail(error, explain_folder_error(error));
   }
-  if (base::is_folder_of_host(*posix_file_system(), path_)) {
+  if (base::is_folder_of_host(*posix_file_system(), text_of(path_))) {
     return fail(errc::invalid_argument,
                 {FolderProblem::Cause::folder,
-                 path_.string() + " has the data of a host, which a single node cannot open. Choose another folder."});
+                 text_of(path_) + " has the data of a host, which a single node cannot open. Choose another folder."});
   }
   auto kept = storage::finish_replacement(*posix_file_system(), path_);
   if (!kept) return fail_replacement(kept.error());
@@ -101,7 +99,7 @@ std::error_code DataFolder::open_lazily() {
 
 std::error_code DataFolder::open_storage(bool is_lazy) {
   if (const std::error_code error = prepare().error()) return error;
-  auto stored = make_storage_(path_);
+  auto stored = make_storage_(text_of(path_));
   storage::Opened opened = is_lazy ? stored->open_lazily() : stored->open();
   storage::Opened found =
       opened.error() == errc::corrupt_data && stored->can_salvage() ? salvaged_state(*stored) : opened;
@@ -171,7 +169,7 @@ Result<BackupInfo> DataFolder::restore(const std::string& backup, ClusterId clus
 }
 
 FolderProblem DataFolder::explain_storage_error(std::error_code error, const std::string& detail) const {
-  const std::string folder = path_.string();
+  const std::string folder = text_of(path_);
   if (is_lack_of_space(error) || is_about_folder(folder, error, detail)) return explain_folder_error(error);
   std::string what = detail.empty() ? error.message() : detail;
   if (error == errc::corrupt_data) {
@@ -187,15 +185,15 @@ FolderProblem DataFolder::explain_storage_error(std::error_code error, const std
 FolderProblem DataFolder::explain_folder_error(std::error_code error) const {
   if (is_lack_of_space(error)) {
     return {FolderProblem::Cause::space,
-            fmt::format("{}: no space is left on the volume. Make room, and start the node again.", path_.string())};
+            fmt::format("{}: no space is left on the volume. Make room, and start the node again.", text_of(path_))};
   }
   return {FolderProblem::Cause::folder, fmt::format("cannot use the folder {}: {}. Check its path and its permissions.",
-                                                    path_.string(), error.message())};
+                                                    text_of(path_), error.message())};
 }
 
 std::error_code DataFolder::close_with(Content content) {
   const auto refuse = [this](std::string_view what) {
-    return fail(errc::invalid_argument, data_problem(fmt::format("{} {}", path_.string(), what)));
+    return fail(errc::invalid_argument, data_problem(fmt::format("{} {}", text_of(path_), what)));
   };
   if (!storage_) return refuse("is not open.");
   if (content == Content::empty && !is_empty()) return refuse("has data. Move them away first.");
@@ -205,7 +203,7 @@ std::error_code DataFolder::close_with(Content content) {
 }
 
 std::unique_ptr<Storage> DataFolder::make_draft() const {
-  return make_storage_(storage::draft_folder(path_));
+  return make_storage_(text_of(storage::draft_folder(path_)));
 }
 
 Result<std::filesystem::path> DataFolder::accept_draft() {
@@ -221,7 +219,7 @@ std::error_code DataFolder::replace_empty_data() {
   const auto [has_wal, has_json] = kinds_of_logs_in(storage::draft_folder(path_));
   if ((had_wal && !has_wal) || (had_json && !has_json)) {
     storage_.reset();
-    return discard_draft(errc::invalid_argument, path_.string() + " has the data of another kind of storage");
+    return discard_draft(errc::invalid_argument, text_of(path_) + " has the data of another kind of storage");
   }
   const auto kept = accept_draft();
   if (kept) storage::discard_empty_data(*kept);
@@ -238,11 +236,11 @@ std::error_code DataFolder::discard_draft(std::error_code error, const std::stri
 std::error_code DataFolder::fail_replacement(std::error_code error) {
   if (is_lack_of_space(error)) return fail(error, explain_folder_error(error));
   if (error == errc::locked) {
-    return fail(error, data_problem(fmt::format("{}: another process uses this folder. Stop it.", path_.string())));
+    return fail(error, data_problem(fmt::format("{}: another process uses this folder. Stop it.", text_of(path_))));
   }
   return fail(error, data_problem(fmt::format("{}: the data cannot be replaced: {}. Remove the cause, delete nothing, "
                                               "and start the node. It completes the replacement or keeps the old data.",
-                                              path_.string(), error.message())));
+                                              text_of(path_), error.message())));
 }
 
 std::error_code DataFolder::fail(std::error_code error, FolderProblem problem) {

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "base/to_size.hpp"
 #include "storage/batch_rules.hpp"
 #include "storage/configurations_in_log.hpp"
 
@@ -148,7 +149,7 @@ class Reader final : public SnapshotReader {
   Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
     const std::string& bytes = snapshot_->bytes;
     if (offset >= bytes.size()) return std::size_t{0};
-    const std::size_t count = std::min<std::size_t>(into.size(), bytes.size() - offset);
+    const std::size_t count = std::min<std::size_t>(into.size(), base::to_size(bytes.size() - offset));
     std::copy_n(bytes.data() + offset, count, into.begin());
     return count;
   }
@@ -208,7 +209,7 @@ class MemoryStorage final : public Storage {
     std::vector<Entry> found;
     std::size_t bytes = 0;
     for (auto index = first; index <= last; index = next(index)) {
-      const Entry& entry = log.entries[index.value - log.start.index.value - 1];
+      const Entry& entry = log.entries[base::to_size(index.value - log.start.index.value - 1)];
       bytes += charged_bytes(entry);
       if (bytes > bytes_max && !found.empty()) break;
       found.push_back(entry);

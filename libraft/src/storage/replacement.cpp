@@ -1,5 +1,7 @@
 #include "storage/replacement.hpp"
 
+#include "platform/paths.hpp"
+
 #include <algorithm>
 #include <array>
 #include <string>
@@ -9,6 +11,8 @@
 namespace libraft::storage {
 namespace {
 
+using platform::path_of;
+using platform::text_of;
 using std::filesystem::path;
 
 constexpr std::string_view kWorkName = "replacement";
@@ -18,7 +22,7 @@ constexpr std::string_view kFolderLockName = "lock";  // both storages lock this
 bool is_storage_file(const path& name) {
   constexpr std::array<std::string_view, 5> kTypes{".wal", ".json", ".jsonl", ".tmp", ".part"};
   return name == "snapshot" || name == "mark.1" || name == "mark.2" ||
-         std::find(kTypes.begin(), kTypes.end(), name.extension().string()) != kTypes.end();
+         std::find(kTypes.begin(), kTypes.end(), text_of(name.extension())) != kTypes.end();
 }
 
 /// Invariant: after an error, no step changes anything.
@@ -27,9 +31,9 @@ class ReplacementSteps {
   ReplacementSteps(FileSystem& files, const path& folder) : files_(files), folder_(folder), work_(folder / kWorkName) {}
 
   Result<path> run(bool accepts_draft) {
-    const auto lock = files_.lock(folder_ / kFolderLockName);
+    const auto lock = files_.lock(text_of(folder_ / kFolderLockName));
     if (!lock) return lock.error();
-    if (accepts_draft) error_ = files_.rename(work_ / "draft", work_ / "new");
+    if (accepts_draft) rename(work_ / "draft", work_ / "new");
     // The process that made the last step may have crashed before it synced.
     sync(work_);
     sync(folder_);
@@ -44,19 +48,20 @@ class ReplacementSteps {
 
  private:
   void move_old_files_out() {
-    if (!error_) error_ = files_.create_directories(work_ / "old");
+    if (!error_) error_ = files_.create_directories(text_of(work_ / "old"));
     std::vector<std::string> names = names_in(folder_);
-    std::erase_if(names,
-                  [this](const std::string& name) { return !is_storage_file(name) && !exists(work_ / "new" / name); });
+    std::erase_if(names, [this](const std::string& name) {
+      return !is_storage_file(path_of(name)) && !exists(work_ / "new" / path_of(name));
+    });
     move(names, folder_, work_ / "old");
-    if (!error_) error_ = files_.rename(work_ / "new", work_ / "ready");
+    rename(work_ / "new", work_ / "ready");
     sync(work_);
   }
 
   path keep_old_files() {
     path kept = folder_ / "before-recovery";
     for (int number = 2; exists(kept); ++number) kept = folder_ / ("before-recovery-" + std::to_string(number));
-    if (!error_) error_ = files_.rename(work_ / "old", kept);
+    rename(work_ / "old", kept);
     sync(folder_);
     return kept;
   }
@@ -64,26 +69,30 @@ class ReplacementSteps {
   /// The new names become durable first, so that a power failure leaves no file without a name.
   void move(const std::vector<std::string>& names, const path& from, const path& to) {
     for (const std::string& name : names) {
-      if (!error_ && name != kFolderLockName) error_ = files_.rename(from / name, to / name);
+      if (name != kFolderLockName) rename(from / path_of(name), to / path_of(name));
     }
     sync(to);
     sync(from);
   }
 
+  void rename(const path& from, const path& to) {
+    if (!error_) error_ = files_.rename(text_of(from), text_of(to));
+  }
+
   std::vector<std::string> names_in(const path& place) {
-    auto names = files_.list(place);
+    auto names = files_.list(text_of(place));
     if (!error_) error_ = names.error();
     return error_ ? std::vector<std::string>() : *std::move(names);
   }
 
   bool exists(const path& place) {
-    const auto found = files_.exists(place);
+    const auto found = files_.exists(text_of(place));
     if (!error_) error_ = found.error();
     return !error_ && *found;
   }
 
   void sync(const path& place) {
-    if (!error_) error_ = files_.sync_directory(place);
+    if (!error_) error_ = files_.sync_directory(text_of(place));
   }
 
   FileSystem& files_;
@@ -108,19 +117,19 @@ void discard_empty_data(const path& kept) {
   std::error_code error;  // what cannot be removed does no harm
   const std::vector<path> files(std::filesystem::directory_iterator(kept, error), {});
   for (const path& file : files) {
-    const std::string name = file.filename().string();
+    const std::string name = text_of(file.filename());
     const bool is_segment = file.extension() == ".wal" && name.find_first_not_of("0123456789abcdef") == 16;
     if (is_segment || std::find(kNames.begin(), kNames.end(), name) != kNames.end()) {
       std::filesystem::remove(file, error);
-    } else if (!std::filesystem::exists(kept.parent_path() / name, error)) {
-      std::filesystem::rename(file, kept.parent_path() / name, error);
+    } else if (!std::filesystem::exists(kept.parent_path() / file.filename(), error)) {
+      std::filesystem::rename(file, kept.parent_path() / file.filename(), error);
     }
   }
   std::filesystem::remove(kept, error);
 }
 
 Result<path> finish_replacement(FileSystem& files, const path& folder) {
-  const auto is_begun = files.exists(folder / kWorkName);
+  const auto is_begun = files.exists(text_of(folder / kWorkName));
   if (!is_begun) return is_begun.error();
   return *is_begun ? ReplacementSteps(files, folder).run(false) : path();
 }

@@ -1,9 +1,7 @@
 #include "threads/thread_pool.hpp"
 
-#include "threads/processors.hpp"
-
-#include <pthread.h>
-#include <unistd.h>
+#include "platform/process.hpp"
+#include "platform/processors.hpp"
 
 #include <algorithm>
 #include <exception>
@@ -21,27 +19,20 @@ thread_local bool lacks_relief = false;
 /// If more threads than this block, the next one takes over at once. Otherwise, the delays of many hung disks add up.
 constexpr std::size_t kBlockedWithDelayMax = 2;
 
-void name_this_thread(const std::string& name) {
-#if defined(__APPLE__)
-  pthread_setname_np(name.c_str());
-#else
-  pthread_setname_np(pthread_self(), name.c_str());
-#endif
-}
-
 }  // namespace
 
 std::shared_ptr<ThreadPool> ThreadPool::shared() {
   static std::mutex mutex;
   static std::weak_ptr<ThreadPool> known;
-  static pid_t process = 0;  // a child of fork() has none of the threads
+  static std::uint64_t process = 0;  // a child of fork() has none of the threads
   const std::lock_guard lock(mutex);
   std::shared_ptr<ThreadPool> pool = known.lock();
-  if (!pool || process != ::getpid()) {
+  if (!pool || process != platform::process_id()) {
     // The other half of the processors is for threads that write to disks, and for the rest of the program.
-    pool = std::make_shared<ThreadPool>(Options{.active_max = std::max<std::size_t>(usable_processors() / 2, 1)});
+    pool = std::make_shared<ThreadPool>(
+        Options{.active_max = std::max<std::size_t>(platform::usable_processors() / 2, 1)});
     known = pool;
-    process = ::getpid();
+    process = platform::process_id();
   }
   return pool;
 }
@@ -96,7 +87,7 @@ void ThreadPool::add_thread() {
 void ThreadPool::run(std::size_t number) noexcept {
   here = this;
   { const std::lock_guard lock(mutex_); }  // waits until add_thread() has counted this thread
-  name_this_thread(options_.name + "-" + std::to_string(number));
+  platform::name_this_thread(options_.name + "-" + std::to_string(number));
   while (!context_.stopped()) {
     try {
       work();
@@ -144,7 +135,7 @@ void ThreadPool::wake() {
   if (active_ == 0) alarm_.ring();
 }
 
-void ThreadPool::watch(int socket) {
+void ThreadPool::watch(platform::SocketHandle socket) {
   alarm_.watch(socket);
 }
 

@@ -5,7 +5,7 @@
 // blocks and there is work for them (docs/decisions/0019 and 0021).
 #pragma once
 
-#include "threads/alarm.hpp"
+#include "platform/alarm.hpp"
 
 #include <libraft/export.hpp>
 #include <libraft/logger.hpp>
@@ -88,7 +88,7 @@ class LIBRAFT_EXPORT ThreadPool {
   /// Wakes a resting thread if none is active. Call it when you post urgent work without schedule().
   void wake();
   /// Lets input on `socket` wake a resting thread. Call it for each socket that uses the pool.
-  void watch(int socket);
+  void watch(platform::SocketHandle socket);
 
   /// Exceptions that nobody catches go to the newest logger that still exists.
   void report_to(const std::shared_ptr<Logger>& logger);
@@ -100,7 +100,7 @@ class LIBRAFT_EXPORT ThreadPool {
   ///
   /// Asio runs deferred functions only after the current one has ended. So never wait for a function that this one has
   /// deferred, and do not defer any within the section.
-  class Blocking {
+  class LIBRAFT_EXPORT Blocking {
    public:
     explicit Blocking(Relief relief = Relief::at_once);
     ~Blocking();
@@ -138,7 +138,7 @@ class LIBRAFT_EXPORT ThreadPool {
 
   const Options options_;
   std::atomic<std::size_t> unwatched_{0};  // Unwatched objects, and functions from other threads that have not begun
-  Alarm alarm_;
+  platform::Alarm alarm_;
   asio::io_context context_;
   asio::executor_work_guard<Executor> work_{context_.get_executor()};
   std::atomic<std::size_t> active_{0};  // threads that neither rest nor block

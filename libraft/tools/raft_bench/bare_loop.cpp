@@ -141,7 +141,8 @@ BareLoop::BareLoop(const Settings& settings, std::uint64_t self, const std::vect
   options.snapshot_after_bytes = 0;
   options.heartbeat_interval = kBareElectionTimeout / 4;
   options.election_timeout = kBareElectionTimeout;
-  options.entry_cache_bytes = std::min(options.entry_cache_bytes, HostBudget().cache_bytes / 4 * 3 / settings.groups);
+  options.entry_cache_bytes =
+      std::min<std::uint64_t>(options.entry_cache_bytes, HostBudget().cache_bytes / 4 * 3 / settings.groups);
   now_ = bare_now();
   groups_.reserve(settings.groups);
   for (std::uint64_t id = 1; id <= settings.groups; ++id) {
@@ -207,7 +208,8 @@ void BareLoop::receive() {
   for (std::size_t i = 0; i < links_.size(); ++i) {
     polled[i] = {links_[i].socket, static_cast<short>(links_[i].output.empty() ? POLLIN : POLLIN | POLLOUT), 0};
   }
-  ::poll(polled.data(), links_.size(), unsynced_.empty() ? static_cast<int>(kBareTick.count()) : 0);
+  ::poll(polled.data(), static_cast<nfds_t>(links_.size()),
+         unsynced_.empty() ? static_cast<int>(kBareTick.count()) : 0);
   now_ = bare_now();
   for (std::size_t i = 0; i < links_.size(); ++i) {
     if ((polled[i].revents & POLLIN) == 0) continue;

@@ -27,6 +27,9 @@ void update_resources(Meter& meter) {
     return static_cast<std::uint64_t>(time.tv_sec * 1'000'000 + time.tv_usec);
   };
   meter.cpu_us = us(usage.ru_utime) + us(usage.ru_stime);
+#if defined(__APPLE__)
+  usage.ru_maxrss /= 1024;  // it counts bytes
+#endif
   meter.rss_kib = static_cast<std::uint64_t>(usage.ru_maxrss);
 }
 
@@ -50,7 +53,7 @@ void Cluster::run(const Scenario& scenario) {
 
 std::span<const Meter> Cluster::meters(const RaftNode& node) {
   update_resources(board_.meters[settings_.in_process ? 0 : node.status().identity.node.value - 1]);
-  return {board_.meters.data(), settings_.nodes};
+  return std::span(board_.meters).first(settings_.nodes);
 }
 
 void Cluster::await_applied(LogIndex index, std::size_t count) const {

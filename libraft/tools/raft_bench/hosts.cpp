@@ -48,12 +48,17 @@ class LeaderCounter final : public Observer {
 };
 
 double cpu_seconds_of(pid_t process) {
+#if defined(__APPLE__)
+  static_cast<void>(process);
+  throw std::runtime_error("macOS does not tell the processor time of a host");
+#else
   clockid_t clock = 0;
   timespec time{};
   if (::clock_getcpuclockid(process, &clock) != 0 || ::clock_gettime(clock, &time) != 0) {
     throw std::runtime_error("cannot read the processor time of a host");
   }
   return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) / 1e9;
+#endif
 }
 
 /// Each group gets its share of the window, and its leader keeps that many operations in flight.
@@ -153,6 +158,7 @@ std::vector<HostReport> Hosts::ask(Order order) const {
 }
 
 Resources Hosts::resources() const {
+  if (!std::filesystem::exists("/proc/self/fd")) throw std::runtime_error("the measurement of hosts needs Linux");
   Resources most;
   for (const Process& process : processes_) {
     const std::string folder = fmt::format("/proc/{}", process.id);

@@ -182,7 +182,7 @@ double measure_replicator(const Settings& settings, double seconds) {
     log.append(batch);
     ++batches;
     while (std::cmp_less(std::count(acknowledged.begin(), acknowledged.end(), batches), settings.nodes / 2)) {
-      ::poll(followers.data(), followers.size(), -1);
+      ::poll(followers.data(), static_cast<nfds_t>(followers.size()), -1);
       for (std::size_t i = 0; i < followers.size(); ++i) {
         if ((followers[i].revents & POLLIN) != 0 && read_all(followers[i].fd, &done, 1)) ++acknowledged[i];
       }

@@ -9,6 +9,7 @@
 #include <libraft/options.hpp>
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdint>

@@ -25,7 +25,7 @@ void require(bool is_done, const char* what) {
 
 /// Returns a socket that is bound to a free port of 127.0.0.1, and its address.
 std::pair<int, sockaddr_in> bound_socket() {
-  const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int socket = ::socket(AF_INET, SOCK_STREAM, 0);
   require(socket >= 0, "cannot create a socket");
   sockaddr_in address{};
   address.sin_family = AF_INET;
@@ -79,7 +79,7 @@ std::vector<std::uint16_t> free_ports(std::size_t count) {
 std::pair<int, int> connected_sockets() {
   const auto [listener, address] = bound_socket();
   require(::listen(listener, 1) == 0, "cannot listen");
-  const int client = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int client = ::socket(AF_INET, SOCK_STREAM, 0);
   require(client >= 0 && ::connect(client, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0,
           "cannot connect");
   const int server = ::accept(listener, nullptr, nullptr);

@@ -1,7 +1,7 @@
 #include "cluster.hpp"
 
-#include "base/pipe_guard.hpp"
 #include "base/printable.hpp"
+#include "platform/signals.hpp"
 
 #include <libraft/http/node_names.hpp>
 #include <libraft/http/typed_input.hpp>
@@ -245,7 +245,7 @@ struct Cluster::Connection {
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
   ~Connection() {
-    const libraft::base::PipeGuard guard;  // TLS writes a last message
+    const libraft::platform::PipeGuard guard;  // TLS writes a last message
     client.reset();
   }
 
@@ -334,7 +334,7 @@ Answer Cluster::send(const std::string& url, const std::string& method, const st
   const milliseconds time_left = std::max(left, milliseconds(1));
   // Only a change may take long, because its answer comes when it is complete.
   const milliseconds patience = method == "GET" ? std::min(time_left, kPatience) : time_left;
-  const libraft::base::PipeGuard guard;
+  const libraft::platform::PipeGuard guard;
   Connection own;
   std::unique_ptr<httplib::ClientImpl>& client = kept_ ? kept_->client : own.client;
   if (!client) client = client_of(*place, tls_);

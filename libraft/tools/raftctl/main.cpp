@@ -280,7 +280,7 @@ int run(int argc, const char* const* argv, Settings& settings) {
     return raftctl::kDone;
   }
   const std::vector<std::string_view> known{"RAFTCTL_ENDPOINTS", "RAFTCTL_CACERT", "RAFTCTL_CERT", "RAFTCTL_KEY"};
-  for (const std::string& sentence : libraft::readable::unknown_variables(environ, known, {"RAFTCTL_"})) {
+  for (const std::string& sentence : libraft::readable::unknown_variables(known, {"RAFTCTL_"})) {
     write_text(stderr, fmt::format("Warning: {}\n", sentence));
   }
   if (const auto end = line.parse(argc, argv)) {

@@ -1,5 +1,6 @@
-#include "threads/processors.hpp"
+#include "platform/processors.hpp"
 
+#include "platform/linux/cpu_quota.hpp"
 #include "support/catch.hpp"
 #include "support/temporary_directory.hpp"
 
@@ -12,7 +13,7 @@
 #include <map>
 #include <string>
 
-namespace libraft::threads {
+namespace libraft::platform {
 namespace {
 
 std::size_t quota_with(const std::string& groups, std::map<std::string, std::string> files) {
@@ -58,4 +59,4 @@ TEST_CASE("an affinity mask limits the usable processors") {
 #endif
 
 }  // namespace
-}  // namespace libraft::threads
+}  // namespace libraft::platform

@@ -8,7 +8,7 @@
 
 #include <cerrno>
 
-#include "storage/posix_error.hpp"
+#include "platform/errors.hpp"
 #include "support/catch.hpp"
 #include "support/temporary_directory.hpp"
 
@@ -119,8 +119,8 @@ TEST_CASE("a lock of another process is released when that process ends") {
 }
 
 TEST_CASE("a full device or quota returns no_space, and other errors keep their number") {
-  CHECK(storage::posix_error(ENOSPC) == errc::no_space);
-  CHECK(storage::posix_error(EDQUOT) == errc::no_space);
-  CHECK(storage::posix_error(EIO) == std::error_code(EIO, std::system_category()));
-  CHECK(storage::posix_error(EFBIG) == std::errc::file_too_large);
+  CHECK(platform::file_error(ENOSPC) == errc::no_space);
+  CHECK(platform::file_error(EDQUOT) == errc::no_space);
+  CHECK(platform::file_error(EIO) == std::error_code(EIO, std::system_category()));
+  CHECK(platform::file_error(EFBIG) == std::errc::file_too_large);
 }

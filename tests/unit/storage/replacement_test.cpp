@@ -43,7 +43,7 @@ struct DraftedFolder {
     Contents found;
     for (const auto& file : std::filesystem::recursive_directory_iterator(folder)) {
       if (file.is_regular_file())
-        std::getline(std::ifstream(file.path()), found[file.path().lexically_relative(folder)]);
+        std::getline(std::ifstream(file.path()), found[file.path().lexically_relative(folder).generic_string()]);
     }
     return found;
   }
@@ -85,7 +85,7 @@ TEST_CASE("after crashes at any steps of a replacement, the next start finds the
 
 TEST_CASE_METHOD(DraftedFolder, "a replacement changes nothing while a node uses the folder") {
   const auto files = libraft::posix_file_system();
-  const auto lock = files->lock(folder / "lock");
+  const auto lock = files->lock((folder / "lock").string());
   const Contents drafted = contents();
   CHECK(libraft::storage::replace_data(*files, folder).error() == libraft::errc::locked);
   CHECK(libraft::storage::finish_replacement(*files, folder).error() == libraft::errc::locked);

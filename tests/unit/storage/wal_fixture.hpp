@@ -54,7 +54,7 @@ class BadSectors final : public storage::ForwardingFileSystem {
    public:
     BadFile(std::unique_ptr<File> file, std::uint64_t bad) : ForwardingFile(std::move(file)), bad_(bad) {}
     Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
-      if (offset < bad_ + kBytes && offset + into.size() > bad_) return std::error_code(EIO, std::system_category());
+      if (offset < bad_ + kBytes && offset + into.size() > bad_) return std::make_error_code(std::errc::io_error);
       return ForwardingFile::read_at(offset, into);
     }
     Result<std::size_t> read_from_device(std::uint64_t at, std::span<char> into) override { return read_at(at, into); }

@@ -1,5 +1,6 @@
 #include "admin/downloads.hpp"
 
+#include "base/to_size.hpp"
 #include "http/blocking.hpp"
 
 #include <libraft/http/json.hpp>
@@ -77,7 +78,7 @@ HttpReply Downloads::piece(const HttpRequest& request) {
   const std::string offset = parameter(request, "offset");
   const std::uint64_t next = download->offset + download->last_piece.size();
   if (offset == std::to_string(next)) {
-    std::string piece(std::min(kPieceBytes, download->backup.info().size - next), '\0');
+    std::string piece(base::to_size(std::min(kPieceBytes, download->backup.info().size - next)), '\0');
     for (std::span<char> rest(piece); !rest.empty();) {
       const auto count = download->backup.read(rest);
       if (!count || *count == 0) {

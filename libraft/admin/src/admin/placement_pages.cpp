@@ -2,7 +2,9 @@
 
 #include "admin/audit.hpp"
 #include "admin/replies.hpp"
+#include "base/to_size.hpp"
 #include "placement/group_list.hpp"
+#include "platform/paths.hpp"
 
 #include <libraft/error.hpp>
 #include <libraft/http/typed_input.hpp>
@@ -123,7 +125,7 @@ HttpReply PlacementPages::carry_out(const Change& change, const HttpRequest& req
 std::error_code PlacementPages::create(std::string_view body, Call& call) const {
   call.asked.read_body(body, {"groups", "replicas"});
   std::vector<GroupId> groups = some_groups_in(call.asked);
-  call.options.replicas = call.asked.number("replicas", "bad_replicas");
+  call.options.replicas = base::to_size(call.asked.number("replicas", "bad_replicas"));
   if (call.asked.refusal()) return {};
   return placement_.create_groups(std::move(groups), call.options, &call.reason);
 }
@@ -168,10 +170,11 @@ std::error_code PlacementPages::rebalance(std::string_view body, Call& call) con
 std::error_code PlacementPages::restore(std::string_view body, Call& call) const {
   call.asked.read_body(body, {"file", "replicas"});
   const std::string path = call.asked.text("file", "bad_file");
-  call.options.replicas = call.asked.number("replicas", "bad_replicas");
+  call.options.replicas = base::to_size(call.asked.number("replicas", "bad_replicas"));
   std::error_code ignored;  // the opening of a pipe would block
-  if (!path.starts_with('/') || path.find('\0') != std::string::npos ||
-      !std::filesystem::is_regular_file(path, ignored)) {
+  const std::filesystem::path place = platform::path_of(path);
+  if (!place.is_absolute() || path.find('\0') != std::string::npos ||
+      !std::filesystem::is_regular_file(place, ignored)) {
     call.asked.refuse("bad_file", fmt::format("{} is not the absolute path of a regular file on host {}.",
                                               readable::in_quotes(path), labels_.text(host_.id())));
   }

@@ -1,5 +1,6 @@
 #include "http/chunked_body.hpp"
 
+#include "base/to_size.hpp"
 #include "http/http_head.hpp"
 
 #include <algorithm>
@@ -62,7 +63,7 @@ ChunkedBody::State ChunkedBody::take_size(std::string_view line) {
   const auto [stop, error] = std::from_chars(digits.data(), end, bytes, 16);
   if (error != std::errc() || stop != end || digits.size() > kChunkSizeDigitsMax) return State::malformed;
   if (bytes > body_bytes_max_ - size_) return State::too_large;
-  chunk_left_ = bytes;
+  chunk_left_ = base::to_size(bytes);
   next_line_ = bytes == 0 ? Line::trailer : Line::end_of_chunk;
   return charge(line.size() - digits.size());
 }

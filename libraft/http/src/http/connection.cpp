@@ -1,10 +1,8 @@
 #include "http/connection.hpp"
 
+#include "base/to_size.hpp"
 #include "http/reply_text.hpp"
-
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/socket.h>
+#include "platform/sockets.hpp"
 
 #include <fmt/format.h>
 #include <asio/dispatch.hpp>
@@ -25,6 +23,9 @@ using std::chrono::milliseconds;
 
 constexpr std::size_t kBufferBytesMin = 4096;
 constexpr milliseconds kFarewell{1000};
+/// The system would take megabytes of a reply that nobody reads. They count for the memory of a container, but not for
+/// the budget. Bytes in flight are not limited, so a fast client stays fast.
+constexpr int kUnsentBytesMax = 32 << 10;
 
 /// A client on this machine connects through a loopback address, or from the address to which it connects.
 bool is_from_this_machine(const asio::ip::tcp::socket& socket) {
@@ -34,15 +35,6 @@ bool is_from_this_machine(const asio::ip::tcp::socket& socket) {
   if (client == socket.local_endpoint(error).address()) return true;
   const bool is_mapped = client.is_v6() && client.to_v6().is_v4_mapped();
   return is_mapped ? make_address_v4(asio::ip::v4_mapped, client.to_v6()).is_loopback() : client.is_loopback();
-}
-
-/// The system would take megabytes of a reply that nobody reads. They count for the memory of a container, but not for
-/// the budget. Bytes in flight are not limited, so a fast client stays fast.
-void limit_unsent_bytes([[maybe_unused]] asio::ip::tcp::socket& socket) {
-#if defined(TCP_NOTSENT_LOWAT)
-  constexpr int kUnsentBytesMax = 32 << 10;
-  ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kUnsentBytesMax, sizeof kUnsentBytesMax);
-#endif
 }
 
 bool is_read(const HttpHead& head) {
@@ -154,7 +146,7 @@ void Connection::start(std::unique_ptr<TlsSession> tls, Place place) {
     std::error_code ignored;
     socket_.non_blocking(true, ignored);
     socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
-    limit_unsent_bytes(socket_);
+    platform::limit_unsent_bytes(socket_.native_handle(), kUnsentBytesMax);
     pool_.watch(socket_.native_handle());
     is_local_ = is_from_this_machine(socket_);
     client_.address = socket_.remote_endpoint(ignored).address().to_string();
@@ -222,7 +214,7 @@ void Connection::read() {
   // rest.
   std::size_t wanted = kBufferBytesMin;
   if (head_bytes_ != 0)
-    wanted = chunks_ ? chunks_->chunk_bytes_left() + wanted : head_bytes_ + head_.body_bytes - size_;
+    wanted = chunks_ ? chunks_->chunk_bytes_left() + wanted : base::to_size(head_bytes_ + head_.body_bytes - size_);
   const std::size_t room = std::min(wanted, std::max(size_, kBufferBytesMin));
   if (buffer_.size() < size_ + room && !grow(size_ + room)) {
     return refuse_rest(error_reply(503, "overloaded", "Too many large requests are being served."));
@@ -370,7 +362,7 @@ void Connection::ask_handler() {
 void Connection::call_handler() {
   if (phase_ == Phase::ended) return;
   const auto question = std::make_shared<Question>(shared_from_this());
-  const std::string_view body = std::string_view(buffer_).substr(head_bytes_, head_.body_bytes);
+  const std::string_view body = std::string_view(buffer_).substr(head_bytes_, base::to_size(head_.body_bytes));
   try {
     host_.handle(head_, body, is_local_, [question](HttpReply reply) { question->answer(std::move(reply)); });
   } catch (...) {  // the end of the question answers
@@ -436,7 +428,7 @@ void Connection::send(const HttpReply& reply) {
 
 /// Frees its memory before the reply is sent, because the client may read slowly.
 void Connection::drop_request() {
-  const std::size_t done = head_bytes_ + head_.body_bytes;
+  const std::size_t done = base::to_size(head_bytes_ + head_.body_bytes);
   size_ -= done;
   std::copy_n(buffer_.data() + done, size_, buffer_.data());
   head_bytes_ = 0;

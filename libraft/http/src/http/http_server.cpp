@@ -3,13 +3,13 @@
 #include "http/connection.hpp"
 #include "http/handler_threads.hpp"
 #include "http/router.hpp"
-#include "threads/processors.hpp"
+#include "platform/acceptor.hpp"
+#include "platform/process.hpp"
+#include "platform/processors.hpp"
+#include "platform/sockets.hpp"
 #include "threads/thread_pool.hpp"
 
 #include <libraft/error.hpp>
-
-#include <fcntl.h>
-#include <sys/resource.h>
 
 #include <asio/post.hpp>
 
@@ -47,16 +47,10 @@ struct Places {
 
 /// Connections may use at most half of the descriptors of the process, because the node needs some for its files.
 Places places_of(const HttpServerOptions& options) {
-  constexpr rlim_t kReserved = 256;
-  const rlim_t wanted = 2 * (options.connections_max + kReserveMax) + kReserved;
-  rlimit descriptors{};
-  if (::getrlimit(RLIMIT_NOFILE, &descriptors) != 0) return {options.connections_max, kReserveMax};
-  if (descriptors.rlim_cur < wanted && descriptors.rlim_cur < descriptors.rlim_max) {
-    descriptors.rlim_cur = std::min(wanted, descriptors.rlim_max);
-    ::setrlimit(RLIMIT_NOFILE, &descriptors);
-    ::getrlimit(RLIMIT_NOFILE, &descriptors);
-  }
-  const rlim_t spare = descriptors.rlim_cur > 2 * kReserved ? (descriptors.rlim_cur - kReserved) / 2 : kReserved / 2;
+  constexpr std::size_t kReserved = 256;
+  const std::size_t descriptors =
+      platform::raise_usable_descriptors(2 * (options.connections_max + kReserveMax) + kReserved);
+  const std::size_t spare = descriptors > 2 * kReserved ? (descriptors - kReserved) / 2 : kReserved / 2;
   const std::size_t reserve = std::min<std::size_t>(kReserveMax, spare / 4);
   return {std::min<std::size_t>(options.connections_max, spare - reserve), reserve};
 }
@@ -134,9 +128,10 @@ class Listener final : public ConnectionHost {
   const Places places_;
   ByteBudget bodies_{options_.bodies_bytes_max};
   ByteBudget replies_{options_.replies_bytes_max};
-  const std::vector<Strand> large_bodies_ = strands_on(*pool_, std::min(threads::usable_processors(), kLargeBodiesMax));
+  const std::vector<Strand> large_bodies_ =
+      strands_on(*pool_, std::min(platform::usable_processors(), kLargeBodiesMax));
   std::atomic<std::size_t> large_count_{0};
-  tcp::acceptor acceptor_{asio::make_strand(pool_->executor())};
+  platform::Acceptor acceptor_{asio::make_strand(pool_->executor())};
   asio::steady_timer accept_again_{acceptor_.get_executor()};
   std::uint64_t last_number_ = 0;  // of a connection; used on the strand of `acceptor_`
 
@@ -158,14 +153,13 @@ std::error_code Listener::listen() {
   if (error) return std::make_error_code(std::errc::invalid_argument);
   const tcp::endpoint endpoint(address, options_.port);
   acceptor_.open(endpoint.protocol(), error);
-  if (!error) ::fcntl(acceptor_.native_handle(), F_SETFD, FD_CLOEXEC);
-  // Not SO_REUSEPORT: two servers could then share a port, and each would get half of the requests.
-  if (!error) acceptor_.set_option(tcp::acceptor::reuse_address(true), error);
+  if (!error) platform::keep_from_children(acceptor_.native_handle());
+  if (!error) platform::allow_rebinding(acceptor_.native_handle());
   if (!error) acceptor_.bind(endpoint, error);
   // If many clients connect at once and the queue is full, each client waits a second before it retries.
   if (!error) acceptor_.listen(asio::socket_base::max_listen_connections, error);
   if (!error) acceptor_.non_blocking(true, error);
-  if (error) return {error.value(), std::system_category()};  // Asio's own category does not equal std::errc
+  if (error) return platform::socket_error(error);
   pool_->watch(acceptor_.native_handle());
   asio::post(acceptor_.get_executor(), [this, in_use = in_use_] { accept(in_use); });
   return {};
@@ -179,8 +173,7 @@ Listener::~Listener() {
   }
   for (const Connections* each : {&regular_, &reserve_}) for_each(*each, &Connection::close_soon);
   pool_->schedule(acceptor_.get_executor(), [this, in_use = in_use_] {
-    std::error_code ignored;
-    acceptor_.close(ignored);  // so that new clients look elsewhere at once
+    acceptor_.stop_listening();  // so that new clients look elsewhere at once
     accept_again_.cancel();
   });
   in_use_.reset();
@@ -220,7 +213,7 @@ void Listener::accept(const std::shared_ptr<void>& in_use) {
   while (!is_ending()) {
     const bool has_failed = !accept_waiting(in_use);
     try {
-      if (!has_failed) return acceptor_.async_wait(tcp::acceptor::wait_read, again);
+      if (!has_failed) return acceptor_.async_wait_for_client(again);
       accept_again_.expires_after(kPauseAfterFailure);
       return accept_again_.async_wait(again);
     } catch (const std::bad_alloc&) {
@@ -236,7 +229,7 @@ bool Listener::accept_waiting(const std::shared_ptr<void>& in_use) {
     for (int count = 0; count < kAcceptsOfTurn; ++count) {
       const auto connection = std::make_shared<Connection>(*this, *pool_, in_use, ++last_number_);
       std::error_code error;
-      acceptor_.accept(connection->socket(), error);
+      acceptor_.accept_client(connection->socket(), error);
       if (error) return error == asio::error::would_block || error == asio::error::connection_aborted;
       on_accepted(connection);
     }
@@ -247,7 +240,7 @@ bool Listener::accept_waiting(const std::shared_ptr<void>& in_use) {
 }
 
 void Listener::on_accepted(const std::shared_ptr<Connection>& connection) {
-  ::fcntl(connection->socket().native_handle(), F_SETFD, FD_CLOEXEC);
+  platform::keep_from_children(connection->socket().native_handle());
   auto session = tls_ ? tls_->session_on(connection->socket()) : nullptr;
   bool has_room = false;
   std::shared_ptr<Connection> evicted;

@@ -1,5 +1,7 @@
 #include <libraft/http/settings.hpp>
 
+#include "platform/process.hpp"
+
 #include <libraft/http/http_server.hpp>
 #include <libraft/http/typed_input.hpp>
 
@@ -136,6 +138,11 @@ std::vector<std::string> unknown_variables(const char* const* environment, const
   }
   std::sort(sentences.begin(), sentences.end());
   return sentences;
+}
+
+std::vector<std::string> unknown_variables(const std::vector<std::string_view>& known,
+                                           const std::vector<std::string_view>& prefixes) {
+  return unknown_variables(platform::environment(), known, prefixes);
 }
 
 }  // namespace libraft::readable

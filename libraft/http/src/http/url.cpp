@@ -1,8 +1,8 @@
 #include <libraft/http/url.hpp>
 
-#include <libraft/http/typed_input.hpp>
+#include "platform/socket_api.hpp"
 
-#include <arpa/inet.h>
+#include <libraft/http/typed_input.hpp>
 
 #include <algorithm>
 #include <array>

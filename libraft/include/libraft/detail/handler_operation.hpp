@@ -2,6 +2,7 @@
 // called from the queue of the protocol lane.
 #pragma once
 
+#include <libraft/detail/asio_config.hpp>
 #include <libraft/detail/completion.hpp>
 #include <libraft/error.hpp>
 
@@ -81,13 +82,14 @@ class HandlerOperation final : public CompletionOperation<Args...>, public Ready
 
   [[nodiscard]] static Completion<Args...> create(Handler handler, HandlerQueue& queue) {
     Allocator allocator(asio::get_associated_allocator(handler));
-    const auto memory = Traits::allocate(allocator, 1);
-    try {
-      return Completion<Args...>(::new (std::to_address(memory)) HandlerOperation(std::move(handler), queue));
-    } catch (...) {
-      Traits::deallocate(allocator, memory, 1);
-      throw;
-    }
+    const auto release = [&allocator](HandlerOperation* unused) {
+      Traits::deallocate(allocator, std::pointer_traits<typename Traits::pointer>::pointer_to(*unused), 1);
+    };
+    std::unique_ptr<HandlerOperation, decltype(release)> memory(std::to_address(Traits::allocate(allocator, 1)),
+                                                                release);
+    auto* const operation = ::new (memory.get()) HandlerOperation(std::move(handler), queue);
+    static_cast<void>(memory.release());
+    return Completion<Args...>(operation);
   }
 
   void complete(Args... args) override {

@@ -1,6 +1,7 @@
 // Reports a completion handler with the wrong signature in one sentence, in place of the many lines that Asio needs.
 #pragma once
 
+#include <libraft/detail/asio_config.hpp>
 #include <libraft/types.hpp>
 
 #include <asio/async_result.hpp>

@@ -2,12 +2,12 @@
 
 #include "base/printable.hpp"
 #include "http_transport/sighting.hpp"
+#include "platform/http_client.hpp"
 
 #include <libraft/http/json.hpp>
 #include <libraft/http/url.hpp>
 
 #include <fmt/format.h>
-#include <httplib.h>
 
 #include <future>
 #include <memory>

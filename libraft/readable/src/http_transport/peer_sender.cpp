@@ -1,11 +1,10 @@
 #include "http_transport/peer_sender.hpp"
 
-#include "base/pipe_guard.hpp"
 #include "http_transport/message_json.hpp"
+#include "platform/http_client.hpp"
+#include "platform/signals.hpp"
 
 #include <libraft/http/url.hpp>
-
-#include <httplib.h>
 
 #include <algorithm>
 #include <atomic>
@@ -73,7 +72,7 @@ class PeerSender::Worker {
 
  private:
   void run() {
-    const base::PipeGuard guard;
+    const platform::PipeGuard guard;
     bool is_writable = false;
     while (const auto request = queue_.pop(is_writable)) {
       if (is_writable) owner_.host_.peer_changed(owner_.peer_, PeerEvent::writable);

@@ -1,5 +1,7 @@
 #include "json_storage/lines.hpp"
 
+#include "base/to_size.hpp"
+
 #include <algorithm>
 #include <span>
 
@@ -16,7 +18,7 @@ Result<bool> LineScanner::fill() {
   const std::size_t had = buffer_.size();
   // Doubles the buffer, so that a long line takes linear time.
   const auto wanted = std::min<std::uint64_t>(std::max(kBlockBytes, had), end_ - at);
-  buffer_.resize(had + wanted);
+  buffer_.resize(base::to_size(had + wanted));
   const auto got = file_->read_at(at, std::span<char>(buffer_).subspan(had));
   buffer_.resize(had + (got ? *got : 0));
   if (!got) return got.error();

@@ -1,5 +1,6 @@
 #include "json_storage/log.hpp"
 
+#include "base/to_size.hpp"
 #include "json_storage/lines.hpp"
 
 #include <fmt/format.h>
@@ -23,7 +24,7 @@ std::error_code final_error(std::error_code error) {
 std::error_code copy_bytes(File& from, std::uint64_t offset, std::uint64_t count, File& to, std::uint64_t at) {
   std::string block;
   while (count > 0) {
-    block.resize(std::min<std::uint64_t>(kCopyBytes, count));
+    block.resize(base::to_size(std::min<std::uint64_t>(kCopyBytes, count)));
     const auto got = from.read_at(offset, std::span<char>(block));
     if (!got) return got.error();
     if (*got != block.size()) return errc::io_error;

@@ -1,6 +1,7 @@
 #include "json_storage/snapshot.hpp"
 
 #include "base/digest.hpp"
+#include "base/to_size.hpp"
 #include "json/append_string.hpp"
 #include "json/base64.hpp"
 #include "json/hex.hpp"
@@ -142,7 +143,7 @@ class MemoryReader final : public SnapshotReader {
   Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
     const std::string& data = snapshot_->data;
     if (offset >= data.size()) return std::size_t{0};
-    return data.copy(into.data(), into.size(), offset);
+    return data.copy(into.data(), into.size(), base::to_size(offset));
   }
 
  private:

@@ -1,4 +1,6 @@
 // Whole files on a FileSystem.
+#include "base/to_size.hpp"
+
 #include <libraft/error.hpp>
 #include <libraft/file_system.hpp>
 
@@ -21,7 +23,7 @@ Result<std::string> read_file(FileSystem& files, const std::string& path, std::u
   if (!size) return size.error();
   if (*size > bytes_max) return errc::message_too_large;
 
-  std::string contents(static_cast<std::size_t>(*size), '\0');
+  std::string contents(base::to_size(*size), '\0');
   std::size_t done = 0;
   while (done < contents.size()) {
     const auto count = (*file)->read_at(done, std::span(contents).subspan(done));

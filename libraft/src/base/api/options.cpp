@@ -1,13 +1,15 @@
 // Validates options.
 #include <libraft/options.hpp>
 
+#include "base/to_size.hpp"
+
 #include <set>
 
 namespace libraft {
 namespace {
 
 /// No batch has more entries. With larger limits, sums of indexes could overflow.
-constexpr std::size_t kEntriesMax = std::size_t{1} << 32;
+constexpr std::size_t kEntriesMax = base::to_size(std::uint64_t{1} << 32);
 
 std::string validate_configuration(const Configuration& configuration, NodeId self) {
   std::set<NodeId> seen;

@@ -1,4 +1,6 @@
 // SnapshotScanner. It reads each byte once and in order, because only then does the node verify the digest.
+#include "base/to_size.hpp"
+
 #include <libraft/error.hpp>
 #include <libraft/snapshot_scanner.hpp>
 
@@ -16,7 +18,7 @@ constexpr std::size_t kDigitsMax = 20;
 
 Result<std::string_view> SnapshotScanner::bytes(std::uint64_t count) {
   if (const std::error_code error = fetch(count)) return error;
-  const std::string_view field = unread().substr(0, static_cast<std::size_t>(count));
+  const std::string_view field = unread().substr(0, base::to_size(count));
   begin_ += field.size();
   return field;
 }
@@ -55,7 +57,7 @@ std::error_code SnapshotScanner::fetch(std::uint64_t count) {
   if (begin_ != 0) std::copy(buffer_.data() + begin_, buffer_.data() + end_, buffer_.data());
   end_ -= begin_;
   begin_ = 0;
-  const auto size = static_cast<std::size_t>(wanted);
+  const auto size = base::to_size(wanted);
   if (buffer_.size() < size) buffer_.resize(size);
   while (end_ < count) {
     const auto got = snapshot_->read_at(fetched_, std::span(buffer_).subspan(end_, size - end_));

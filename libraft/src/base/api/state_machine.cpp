@@ -1,4 +1,6 @@
 // Snapshots that fit into memory.
+#include "base/to_size.hpp"
+
 #include <libraft/error.hpp>
 #include <libraft/state_machine.hpp>
 
@@ -36,7 +38,7 @@ std::unique_ptr<SnapshotTask> snapshot_of(Bytes whole_state) {
 Result<Bytes> read_all(SnapshotReader& reader, std::size_t bytes_max) {
   const std::uint64_t size = reader.meta().size;
   if (size > bytes_max) return errc::message_too_large;
-  std::string all(static_cast<std::size_t>(size), '\0');
+  std::string all(base::to_size(size), '\0');
   std::size_t done = 0;
   while (done < all.size()) {
     const auto count = reader.read_at(done, std::span(all).subspan(done));

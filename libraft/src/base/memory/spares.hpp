@@ -4,6 +4,8 @@
 // in the cache, cost no allocation, and take no memory in an idle node.
 #pragma once
 
+#include "platform/compiler.hpp"
+
 #include <cstddef>
 #include <utility>
 #include <vector>
@@ -13,8 +15,9 @@ namespace libraft::base {
 template <class T>
 class Spares {
  public:
-  /// Returns null while the thread ends.
+  /// Returns null while the thread ends, and if the compiler cannot destroy the spares of a thread.
   [[nodiscard]] static Spares* of_this_thread() {
+    if (!platform::kHasThreadLocalDestructors) return nullptr;
     thread_local Spares spares;
     return has_ended() ? nullptr : &spares;
   }
@@ -28,11 +31,15 @@ class Spares {
   }
   void keep(std::vector<T>& vector) noexcept {
     if (bytes_ + bytes_of(vector) > kBytesMax) return;
+#if defined(__cpp_exceptions)
     try {
       bytes_ += bytes_of(vectors_.emplace_back(std::move(vector)));
     } catch (...) {
       return;  // the caller frees the memory
     }
+#else
+    bytes_ += bytes_of(vectors_.emplace_back(std::move(vector)));
+#endif
   }
 
  private:

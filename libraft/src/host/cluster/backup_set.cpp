@@ -2,6 +2,7 @@
 
 #include "base/digest.hpp"
 #include "base/little_endian.hpp"
+#include "base/to_size.hpp"
 
 #include <libraft/error.hpp>
 
@@ -36,8 +37,9 @@ class FileRange final : public File {
   FileRange(File& file, Range range, std::string known = {}) : file_(file), range_(range), known_(std::move(known)) {}
 
   Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
-    into = into.first(std::min<std::uint64_t>(into.size(), range_.size - std::min(offset, range_.size)));
-    const std::size_t copied = offset < known_.size() ? known_.copy(into.data(), into.size(), offset) : 0;
+    into = into.first(base::to_size(std::min<std::uint64_t>(into.size(), range_.size - std::min(offset, range_.size))));
+    const std::size_t copied =
+        offset < known_.size() ? known_.copy(into.data(), into.size(), base::to_size(offset)) : 0;
     if (copied == into.size()) return copied;
     const Result<std::size_t> count = file_.read_at(range_.offset + offset + copied, into.subspan(copied));
     return count ? Result<std::size_t>(copied + *count) : count;

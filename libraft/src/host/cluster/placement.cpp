@@ -2,6 +2,7 @@
 #include <libraft/placement.hpp>
 
 #include "base/peer_address.hpp"
+#include "base/to_size.hpp"
 #include "host/cluster/disasters.hpp"
 #include "host/cluster/host_cluster.hpp"
 #include "host/worker_runtime.hpp"
@@ -88,7 +89,7 @@ PlacementStatus Placement::status() const {
   }
   for (const auto& [id, group] : map->groups) {
     if (group.state == GroupState::deleted) continue;
-    status.groups.push_back({id, group.state == GroupState::running, group.factor, group.members.voters,
+    status.groups.push_back({id, group.state == GroupState::running, base::to_size(group.factor), group.members.voters,
                              group.members.learners, group.target ? group.target->voters : std::vector<NodeId>(),
                              group.leader});
   }

@@ -2,6 +2,7 @@
 
 #include "base/assert.hpp"
 #include "base/exception_text.hpp"
+#include "base/to_size.hpp"
 #include "node/state/checked_snapshot.hpp"
 #include "node/state/restoring.hpp"
 
@@ -37,7 +38,7 @@ void Applier::apply(std::vector<Entries>&& runs) {
   if (is_closed_ || runs.empty()) return;
   for (Entries& run : runs) {
     if (order_ && order_->at < run.back().id.index) {
-      const std::size_t count = order_->at.value - handed_in_.value;
+      const std::size_t count = base::to_size(order_->at.value - handed_in_.value);
       hand_in(run.slice(0, count));
       run = run.slice(count, run.size());
     }

@@ -1,6 +1,7 @@
 #include "node/client/pending_requests.hpp"
 
 #include "base/assert.hpp"
+#include "base/to_size.hpp"
 #include "core/attributes.hpp"
 #include "core/members.hpp"
 
@@ -68,7 +69,8 @@ PendingRequests::Proposal* PendingRequests::find_proposal(std::uint64_t index) {
   if (proposals_.empty() || index < proposals_.front().id.index.value) return nullptr;  // most have ended
   // Usually, the indexes have no gaps.
   const std::uint64_t guess = index - proposals_.front().id.index.value;
-  if (guess < proposals_.size() && proposals_[guess].id.index.value == index) return &proposals_[guess];
+  if (guess < proposals_.size() && proposals_[base::to_size(guess)].id.index.value == index)
+    return &proposals_[base::to_size(guess)];
   const auto found = std::lower_bound(proposals_.begin(), proposals_.end(), LogIndex{index},
                                       [](const Proposal& proposal, LogIndex at) { return proposal.id.index < at; });
   return found != proposals_.end() && found->id.index == LogIndex{index} ? &*found : nullptr;

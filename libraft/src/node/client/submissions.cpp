@@ -1,5 +1,7 @@
 #include "node/client/submissions.hpp"
 
+#include "base/to_size.hpp"
+
 #include <libraft/error.hpp>
 
 namespace libraft::node {
@@ -20,7 +22,7 @@ void Submissions::take(SubmitRequest&& request, std::size_t others) {
 }
 
 TimePoint Submissions::end(std::uint64_t ticket, std::error_code error, Applied result) {
-  Call call = std::move(calls_[ticket - first_]);
+  Call call = std::move(calls_[base::to_size(ticket - first_)]);
   bytes_ -= call.bytes;
   --open_;
   for (; !calls_.empty() && !calls_.front().done; ++first_) calls_.pop_front();

@@ -1,5 +1,6 @@
 #include "node/health/maintenance.hpp"
 
+#include "base/to_size.hpp"
 #include "node/request.hpp"
 
 #include <libraft/error.hpp>
@@ -141,7 +142,7 @@ void Maintenance::scrub() {
   constexpr auto kStepsPerSecond = static_cast<std::uint64_t>(std::chrono::seconds(1) / kInterval);
   const std::uint64_t share = std::max<std::uint64_t>(options_.scrub_bytes_per_second / kStepsPerSecond, 1);
   const std::uint64_t shares = is_unverified_ ? static_cast<std::uint64_t>(interval() / kInterval) : 1;
-  const std::size_t bytes = std::min<std::uint64_t>(share, SIZE_MAX / shares) * shares;
+  const std::size_t bytes = base::to_size(std::min<std::uint64_t>(share, SIZE_MAX / shares) * shares);
   reads_.add(
       [this, bytes] {
         const auto scrubbed = storage_.scrub(bytes);

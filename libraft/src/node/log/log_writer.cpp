@@ -2,6 +2,7 @@
 
 #include "base/assert.hpp"
 #include "base/exception_text.hpp"
+#include "base/to_size.hpp"
 #include "node/request.hpp"
 
 #include <libraft/error.hpp>
@@ -64,7 +65,7 @@ void MergedWrite::truncate(LogIndex from) {
     bytes_ -= charged_bytes(run);
     const LogIndex first = run.front().id.index;
     if (first < from) {
-      run = run.slice(0, from.value - first.value);
+      run = run.slice(0, base::to_size(from.value - first.value));
       bytes_ += charged_bytes(run);
       return;
     }

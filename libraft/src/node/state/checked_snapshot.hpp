@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/digest.hpp"
+#include "base/to_size.hpp"
 
 #include <libraft/error.hpp>
 #include <libraft/state_machine.hpp>
@@ -50,7 +51,7 @@ class CheckedSnapshot final : public SnapshotReader {
 [[nodiscard]] inline bool is_damaged(SnapshotReader& reader, const StopFlag& stop) {
   constexpr std::uint64_t kPieceBytes = 256u << 10;
   CheckedSnapshot checked(reader, stop);
-  std::vector<char> piece(std::min(kPieceBytes, reader.meta().size));
+  std::vector<char> piece(base::to_size(std::min(kPieceBytes, reader.meta().size)));
   for (std::uint64_t offset = 0; offset < reader.meta().size;) {
     const auto size = checked.read_at(offset, piece);
     if (!size || *size == 0) return size.error() == errc::corrupt_data;

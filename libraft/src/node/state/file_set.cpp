@@ -1,6 +1,7 @@
 #include "node/state/file_set.hpp"
 
 #include "base/little_endian.hpp"
+#include "base/to_size.hpp"
 #include "codec/reader.hpp"
 #include "codec/writer.hpp"
 
@@ -125,7 +126,7 @@ Result<std::shared_ptr<FolderReader>> FolderReader::open(SnapshotFolder folder, 
     const auto needed = FileLayout::head_bytes(head, *rest_bytes);
     if (!needed) return needed.error();
     if (*needed == head.size()) break;
-    head.resize(*needed);
+    head.resize(base::to_size(*needed));
     const auto count = (*rest)->read_at(0, head);
     if (!count) return count.error();
     if (*count != head.size()) return errc::corrupt_data;
@@ -143,7 +144,7 @@ Result<std::shared_ptr<FolderReader>> FolderReader::open(SnapshotFolder folder, 
 
 Result<std::size_t> FolderReader::read_at(std::uint64_t offset, std::span<char> into) {
   if (offset >= meta_.size) return std::size_t{0};
-  into = into.first(std::min<std::uint64_t>(into.size(), meta_.size - offset));
+  into = into.first(base::to_size(std::min<std::uint64_t>(into.size(), meta_.size - offset)));
   const std::lock_guard lock(mutex_);
   for (std::size_t filled = 0; filled < into.size();) {
     const FileLayout::Piece piece = layout_.piece_at(folder_, offset + filled);
@@ -153,7 +154,8 @@ Result<std::size_t> FolderReader::read_at(std::uint64_t offset, std::span<char> 
       file_ = *std::move(file);
       path_ = piece.path;
     }
-    const std::span<char> part = into.subspan(filled, std::min<std::uint64_t>(into.size() - filled, piece.bytes_max));
+    const std::span<char> part =
+        into.subspan(filled, base::to_size(std::min<std::uint64_t>(into.size() - filled, piece.bytes_max)));
     const auto count = file_->read_at(piece.offset, part);
     if (!count) return count;
     if (*count != part.size()) return errc::corrupt_data;  // the file was cut
@@ -165,11 +167,12 @@ Result<std::size_t> FolderReader::read_at(std::uint64_t offset, std::span<char> 
 // Writing.
 
 std::error_code FolderWriter::resume() {
-  std::string block(std::min<std::uint64_t>(kResumeBlockBytes, meta_.size), '\0');
+  std::string block(base::to_size(std::min<std::uint64_t>(kResumeBlockBytes, meta_.size)), '\0');
   while (size_ < meta_.size) {
     const auto piece = open_next();
     if (!piece) return piece.error();
-    const std::span<char> into = std::span(block).first(std::min<std::uint64_t>(block.size(), piece->bytes_max));
+    const std::span<char> into =
+        std::span(block).first(base::to_size(std::min<std::uint64_t>(block.size(), piece->bytes_max)));
     const auto count = file_->read_at(piece->offset, into);
     if (!count) return count.error();
     if (*count == 0) break;
@@ -183,7 +186,7 @@ std::error_code FolderWriter::write(std::string_view bytes) {
   while (!bytes.empty()) {
     const auto piece = open_next();
     if (!piece) return piece.error();
-    const std::string_view part = bytes.substr(0, piece->bytes_max);
+    const std::string_view part = bytes.substr(0, base::to_size(piece->bytes_max));
     if (const auto error = file_->write_at(piece->offset, part)) return error;
     if (const auto error = advance(part)) return error;
     bytes.remove_prefix(part.size());

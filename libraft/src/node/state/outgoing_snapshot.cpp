@@ -1,5 +1,6 @@
 #include "node/state/outgoing_snapshot.hpp"
 
+#include "base/to_size.hpp"
 #include "node/state/snapshot_trailer.hpp"
 
 #include <libraft/error.hpp>
@@ -21,7 +22,8 @@ constexpr std::uint64_t kOutgoingBlocksMax = 1u << 20;
 
 OutgoingSnapshot::OutgoingSnapshot(std::shared_ptr<SnapshotReader> reader, std::size_t chunk_bytes)
     : reader_(std::move(reader)),
-      block_bytes_(std::max<std::uint64_t>(std::min(chunk_bytes, kBlockBytesMax), meta().size / kOutgoingBlocksMax)) {}
+      block_bytes_(base::to_size(
+          std::max<std::uint64_t>(std::min(chunk_bytes, kBlockBytesMax), meta().size / kOutgoingBlocksMax))) {}
 
 Result<Bytes> OutgoingSnapshot::part(std::uint64_t offset, std::size_t bytes_max) {
   if (offset > meta().size) return errc::invalid_argument;
@@ -45,13 +47,13 @@ Result<Bytes> OutgoingSnapshot::part(std::uint64_t offset, std::size_t bytes_max
     const Result<bool> lacks_state = is_placeholder(*reader_);
     if (!lacks_state || *lacks_state) return lacks_state ? errc::no_snapshot : lacks_state.error();
   }
-  return Bytes(*std::move(data)).slice(offset - begin, end - offset);
+  return Bytes(*std::move(data)).slice(base::to_size(offset - begin), base::to_size(end - offset));
 }
 
 /// Reads from the block at `begin` up to the first end of a block at or after `end`.
 Result<std::string> OutgoingSnapshot::read_blocks(std::uint64_t begin, std::uint64_t end) {
   end = std::min(meta().size, (end + block_bytes_ - 1) / block_bytes_ * block_bytes_);
-  std::string data(end - begin, '\0');
+  std::string data(base::to_size(end - begin), '\0');
   for (std::size_t filled = 0; filled < data.size();) {
     const auto count = reader_->read_at(begin + filled, std::span<char>(data).subspan(filled));
     if (!count) return count.error();
@@ -59,13 +61,13 @@ Result<std::string> OutgoingSnapshot::read_blocks(std::uint64_t begin, std::uint
     filled += *count;
   }
   for (std::uint64_t at = begin; at < end && at <= hashed_; at += block_bytes_) {
-    const std::string_view block = std::string_view(data).substr(at - begin, block_bytes_);
+    const std::string_view block = std::string_view(data).substr(base::to_size(at - begin), block_bytes_);
     if (at == hashed_) {
       if (at == head_.size()) head_ += block.substr(0, kPlaceholderHead.size() - head_.size());
       digest_.update(block);
       hashed_ += block.size();
       checksums_.push_back(base::digest64(block));
-    } else if (checksums_[at / block_bytes_] != base::digest64(block)) {
+    } else if (checksums_[base::to_size(at / block_bytes_)] != base::digest64(block)) {
       return errc::corrupt_data;
     }
   }

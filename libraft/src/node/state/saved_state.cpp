@@ -1,6 +1,7 @@
 #include "node/state/saved_state.hpp"
 
 #include "base/digest.hpp"
+#include "base/to_size.hpp"
 #include "node/state/restoring.hpp"
 #include "node/state/session_machine.hpp"
 #include "node/state/snapshot_trailer.hpp"
@@ -59,7 +60,7 @@ class StateInMemory final : public SnapshotSink, public SnapshotReader {
   }
   [[nodiscard]] const SnapshotMeta& meta() const override { return meta_; }
   Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
-    return offset < bytes_.size() ? bytes_.copy(into.data(), into.size(), offset) : std::size_t{0};
+    return offset < bytes_.size() ? bytes_.copy(into.data(), into.size(), base::to_size(offset)) : std::size_t{0};
   }
 
  private:

@@ -1,6 +1,7 @@
 #include "node/state/session_machine.hpp"
 
 #include "node/state/snapshot_trailer.hpp"
+#include "platform/compiler.hpp"
 
 #include <libraft/codec.hpp>
 
@@ -52,7 +53,7 @@ void SessionMachine::apply(ApplyBatch& batch) {
   judged.reserve(batch.size());
   commands.reserve(batch.size());
   // Another thread has written the entries, so each head would be a cache miss of its own.
-  for (const AppliedCommand& entry : batch) __builtin_prefetch(entry.command().data());
+  for (const AppliedCommand& entry : batch) platform::prefetch(entry.command().data());
   for (const AppliedCommand& entry : batch) {
     const LogIndex index = entry.id().index;
     protocol::Envelope envelope =

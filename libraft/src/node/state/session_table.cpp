@@ -1,6 +1,7 @@
 #include "node/state/session_table.hpp"
 
 #include "base/digest.hpp"
+#include "base/to_size.hpp"
 
 #include <libraft/options.hpp>
 
@@ -76,7 +77,8 @@ void SessionTable::expire_oldest(std::uint64_t sessions_max) {
   expired_upto_ = session.used_at;
   if (session.has_client) {
     // A filter that is doubled by a copy of itself still has all its keys.
-    const std::size_t words = std::max<std::size_t>(sessions_max, sessions_.size()) * kFilterWordsPerSession;
+    const std::size_t words =
+        std::max<std::size_t>(base::to_size(sessions_max), sessions_.size()) * kFilterWordsPerSession;
     if (filter_.empty()) filter_.resize(std::bit_ceil(words));
     for (std::size_t size = filter_.size(); size < words; size *= 2) {
       filter_.resize(2 * size);
@@ -84,8 +86,8 @@ void SessionTable::expire_oldest(std::uint64_t sessions_max) {
       filter_ones_ *= 2;
     }
     for (const std::uint64_t bit : filter_bits_of(key, filter_.size())) {
-      filter_ones_ += ~filter_[bit / 64] >> bit % 64 & 1;
-      filter_[bit / 64] |= std::uint64_t{1} << bit % 64;
+      filter_ones_ += ~filter_[base::to_size(bit / 64)] >> bit % 64 & 1;
+      filter_[base::to_size(bit / 64)] |= std::uint64_t{1} << bit % 64;
     }
   }
   sessions_.drop_oldest();
@@ -94,7 +96,8 @@ void SessionTable::expire_oldest(std::uint64_t sessions_max) {
 bool SessionTable::may_have_expired(std::string_view key) const {
   if (filter_.empty()) return false;
   const auto bits = filter_bits_of(key, filter_.size());
-  return std::all_of(bits.begin(), bits.end(), [this](std::uint64_t bit) { return filter_[bit / 64] >> bit % 64 & 1; });
+  return std::all_of(bits.begin(), bits.end(),
+                     [this](std::uint64_t bit) { return filter_[base::to_size(bit / 64)] >> bit % 64 & 1; });
 }
 
 void SessionTable::write(codec::Writer& out) const {

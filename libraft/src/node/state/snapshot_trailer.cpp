@@ -2,6 +2,7 @@
 
 #include "base/digest.hpp"
 #include "base/little_endian.hpp"
+#include "base/to_size.hpp"
 #include "codec/writer.hpp"
 
 #include <algorithm>
@@ -56,7 +57,7 @@ class TrailerTask final : public SnapshotTask {
 };
 
 Result<std::string> read_exactly(SnapshotReader& snapshot, std::uint64_t offset, std::uint64_t count) {
-  std::string bytes(count, '\0');
+  std::string bytes(base::to_size(count), '\0');
   const auto got = snapshot.read_at(offset, bytes);
   if (!got) return got.error();
   if (*got != count) return errc::corrupt_data;
@@ -107,7 +108,8 @@ Result<Trailer> read_trailer(SnapshotReader& snapshot) {
 
 Result<std::size_t> StateReader::read_at(std::uint64_t offset, std::span<char> into) {
   if (offset >= meta_.size) return std::size_t{0};
-  const auto count = whole_.read_at(offset, into.first(std::min<std::uint64_t>(into.size(), meta_.size - offset)));
+  const auto count =
+      whole_.read_at(offset, into.first(base::to_size(std::min<std::uint64_t>(into.size(), meta_.size - offset))));
   if (!count || offset + *count < meta_.size) return count;
   // A CheckedSnapshot compares the digest at the very end. The state machine must learn of damage before it commits.
   const auto rest = read_exactly(whole_, meta_.size, whole_.meta().size - meta_.size);

@@ -1,6 +1,7 @@
 #include "node/state/transfer_area.hpp"
 
 #include "base/digest.hpp"
+#include "base/to_size.hpp"
 
 #include <libraft/codec.hpp>
 #include <libraft/error.hpp>
@@ -53,7 +54,7 @@ std::error_code write_rest(const SnapshotFolder& folder, SnapshotTask& task, con
 
 std::error_code for_each_block(SnapshotReader& snapshot, const StopFlag& stop,
                                const std::function<std::error_code(std::string_view)>& use) {
-  std::string block(std::min<std::uint64_t>(kTransferBlockBytes, snapshot.meta().size), '\0');
+  std::string block(base::to_size(std::min<std::uint64_t>(kTransferBlockBytes, snapshot.meta().size)), '\0');
   for (std::uint64_t offset = 0; offset < snapshot.meta().size;) {
     if (stop.requested()) return errc::cancelled;
     const auto count = snapshot.read_at(offset, block);

@@ -1,5 +1,6 @@
 #include "protocol/recovery/repair_plan.hpp"
 
+#include "base/to_size.hpp"
 #include "core/log_terms.hpp"
 #include "core/members.hpp"
 
@@ -62,7 +63,7 @@ std::size_t RepairPlan::take(const Entries& entries) {
   auto at = holes_.erase(hole);
   if (rest.first <= rest.last) at = holes_.insert(at, rest);
   if (before.first <= before.last) holes_.insert(at, before);
-  return index.value - wanted->range.first.value;
+  return base::to_size(index.value - wanted->range.first.value);
 }
 
 bool RepairPlan::is_missing_applied() const {

@@ -1,5 +1,7 @@
 #include "storage/segment/directory.hpp"
 
+#include "base/to_size.hpp"
+
 #include <libraft/storage/posix_file_system.hpp>
 
 #include <fmt/format.h>
@@ -15,7 +17,8 @@ Result<std::size_t> read_around_bad_sectors(File& file, std::uint64_t offset, st
   std::size_t done = 0;
   while (done < into.size()) {
     const std::uint64_t at = offset + done;
-    const auto sector = into.subspan(done, std::min(kSectorBytes - at % kSectorBytes, into.size() - done));
+    const auto sector =
+        into.subspan(done, std::min(base::to_size(kSectorBytes - at % kSectorBytes), into.size() - done));
     const auto got = file.read_at(at, sector);
     if (!got && !is_unreadable(got.error())) return got.error();
     if (got && *got < sector.size()) return done + *got;

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/little_endian.hpp"
+#include "base/to_size.hpp"
 
 namespace libraft::storage {
 
@@ -95,7 +96,8 @@ class FieldReader {
 
  private:
   std::string_view take(std::uint64_t bytes) {
-    if (bytes <= rest_.size()) return std::exchange(rest_, rest_.substr(bytes)).substr(0, bytes);
+    if (bytes <= rest_.size())
+      return std::exchange(rest_, rest_.substr(base::to_size(bytes))).substr(0, base::to_size(bytes));
     fail();
     return {};
   }

@@ -1,5 +1,7 @@
 #include "storage/segment/manifest_files.hpp"
 
+#include "base/to_size.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -70,7 +72,7 @@ Result<std::string> ManifestFiles::load(const Copy& copy, Access access) const {
   std::string bytes(8, '\0');
   if (const auto error = file->read_exactly(0, bytes)) return error;
   if (manifest_file_bytes(bytes) > file->size) return errc::corrupt_data;
-  bytes.resize(manifest_file_bytes(bytes));
+  bytes.resize(base::to_size(manifest_file_bytes(bytes)));
   if (const auto error = file->read_exactly(0, bytes)) return error;
   return bytes;
 }

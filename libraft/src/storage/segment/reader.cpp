@@ -1,5 +1,7 @@
 #include "storage/segment/reader.hpp"
 
+#include "base/to_size.hpp"
+
 #include <algorithm>
 #include <span>
 
@@ -11,16 +13,16 @@ Result<std::string_view> SegmentReader::peek(std::uint64_t bytes) {
   if (bytes == 0) return std::string_view{};
   const std::uint64_t skip = place_.offset - buffer_at_;
   if (skip + bytes > buffer_.size()) {
-    buffer_.erase(0, std::min<std::uint64_t>(skip, buffer_.size()));
+    buffer_.erase(0, base::to_size(std::min<std::uint64_t>(skip, buffer_.size())));
     buffer_at_ = place_.offset;
     const std::size_t had = buffer_.size();
-    buffer_.resize(std::min(std::max(bytes, block_bytes_), size_ - place_.offset));
+    buffer_.resize(base::to_size(std::min(std::max(bytes, block_bytes_), size_ - place_.offset)));
     const auto got = file_->read_at(buffer_at_ + had, std::span<char>(buffer_).subspan(had));
     if (!got) return got.error();
     buffer_.resize(had + *got);
-    return std::string_view(buffer_).substr(0, bytes);
+    return std::string_view(buffer_).substr(0, base::to_size(bytes));
   }
-  return std::string_view(buffer_).substr(skip, bytes);
+  return std::string_view(buffer_).substr(base::to_size(skip), base::to_size(bytes));
 }
 
 Result<Record> SegmentReader::next() {
@@ -50,7 +52,7 @@ namespace {
 /// Replaces the end markers in `block`, which was read at `place`, with zeros.
 void clear_markers(std::string& block, const Place& place) {
   const std::uint64_t first = (kMarkerDistanceBytes - place.offset % kMarkerDistanceBytes) % kMarkerDistanceBytes;
-  for (std::size_t i = first; i < block.size(); i += kMarkerDistanceBytes) {
+  for (std::size_t i = base::to_size(first); i < block.size(); i += kMarkerDistanceBytes) {
     if (!is_end_marker(std::string_view(block).substr(i), {place.segment, place.offset + i})) continue;
     block.replace(i, kHeaderBytes, kHeaderBytes, '\0');
   }
@@ -63,7 +65,7 @@ Result<Tail> search_tail(InputFile& file, const Place& from) {
   SegmentReader records(file, from);
   for (std::uint64_t at = from.offset; at < file.size; at += kBlockBytes) {
     // Blocks overlap by a header, so that each header lies in one of them.
-    block.resize(std::min(kBlockBytes + kHeaderBytes, file.size - at));
+    block.resize(base::to_size(std::min(kBlockBytes + kHeaderBytes, file.size - at)));
     const auto got = file.read_at(at, block);
     if (!got) return got.error();
     block.resize(*got);

@@ -6,6 +6,7 @@
 
 #include "base/digest.hpp"
 #include "base/little_endian.hpp"
+#include "base/to_size.hpp"
 
 namespace libraft::storage {
 namespace {
@@ -85,14 +86,14 @@ std::optional<Record> parse_record(std::string_view bytes, const Place& place) {
   Record record;
   record.bytes = claimed_bytes(bytes, place);
   if (record.bytes == 0 || record.bytes > bytes.size()) return std::nullopt;
-  bytes = bytes.substr(0, record.bytes);
+  bytes = bytes.substr(0, base::to_size(record.bytes));
   record.checksum = get_number(bytes, 0);
   if (checksum_of(bytes, place) != record.checksum) return std::nullopt;
   record.previous = get_number(bytes, kPreviousAt);
   record.type = static_cast<RecordType>(bytes[kTypeAt]);
   record.begins_write = bytes[kFlagsAt] == kBeginsWrite;
   record.id = {LogIndex{get_number(bytes, kIndexAt)}, Term{get_number(bytes, kTermAt)}};
-  record.data = bytes.substr(kHeaderBytes, get_number(bytes, kLengthAt, 4));
+  record.data = bytes.substr(kHeaderBytes, base::to_size(get_number(bytes, kLengthAt, 4)));
   return record;
 }
 
@@ -103,7 +104,7 @@ bool is_end_marker(std::string_view bytes, const Place& place) {
 
 void fill_unused(std::string& buffer, const Place& place, std::uint64_t size, Layout layout) {
   std::size_t at = buffer.size();
-  buffer.resize(size, '\0');
+  buffer.resize(base::to_size(size), '\0');
   for (; layout == Layout::aligned && at + kHeaderBytes <= size; at += kMarkerDistanceBytes) {
     const std::string_view marker(buffer.data() + at, kHeaderBytes);
     const Place here{place.segment, place.offset + at};
@@ -117,7 +118,8 @@ void fill_unused(std::string& buffer, const Place& place, std::uint64_t size, La
 std::optional<std::string_view> WriteEncoder::finish(Layout layout) {
   if (layout == Layout::packed) return std::nullopt;
   static constexpr std::array<char, kPageBytes> kZeros{};
-  const std::string_view data(kZeros.data(), padded_end(end().offset, layout) - end().offset - kHeaderBytes);
+  const std::string_view data(kZeros.data(),
+                              base::to_size(padded_end(end().offset, layout) - end().offset - kHeaderBytes));
   add(kPaddingRecord, {}, data);
   return data;
 }
@@ -126,7 +128,7 @@ std::optional<std::string_view> WriteEncoder::finish(Layout layout) {
 void WriteEncoder::add(RecordType type, const LogId& id, std::string_view data) {
   const std::size_t at = bytes_.size();
   const Place place{place_.segment, place_.offset + at};
-  const std::size_t size = at + record_bytes(data.size());
+  const std::size_t size = base::to_size(at + record_bytes(data.size()));
   if (data.size() >= kAppendedBytesMin) {
     bytes_.append(kHeaderBytes, '\0').append(data).resize(size, '\0');
   } else {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/to_size.hpp"
 #include "storage/segment/reader.hpp"
 
 namespace libraft::storage {
@@ -34,7 +35,7 @@ std::error_code copy_part(const Directory& directory, const FilePart& part, cons
   if (!to) return to.error();
   std::string block;
   for (std::uint64_t done = 0; done < part.bytes; done += block.size()) {
-    block.assign(std::min<std::uint64_t>(1u << 20, part.bytes - done), '\0');
+    block.assign(base::to_size(std::min<std::uint64_t>(1u << 20, part.bytes - done)), '\0');
     if (const auto got = from->read_at(part.offset + done, block); !got) return got.error();
     if (const auto error = (*to)->write_at(done, block)) return error;
   }

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "base/to_size.hpp"
 #include "storage/segment/fields.hpp"
 
 namespace libraft::storage {
@@ -23,7 +24,7 @@ Outcome<SnapshotMeta> read_trailer(InputFile& file, const Identity& identity) {
   if (const auto got = file.read_at(numbers_at, numbers); !got) return Fault{got.error(), got.error().message()};
   const std::uint64_t bytes = base::get_number(numbers, 24);
   if (bytes > kDescriptionBytesMax || bytes > numbers_at) return damaged;
-  std::string description(bytes, '\0');
+  std::string description(base::to_size(bytes), '\0');
   const std::uint64_t data_bytes = numbers_at - bytes;
   if (const auto got = file.read_at(data_bytes, description); !got) return Fault{got.error(), got.error().message()};
   if (base::digest64(description + numbers.substr(0, 32)) != base::get_number(numbers, 32)) return damaged;
@@ -69,7 +70,7 @@ Fault SnapshotFile::verify(std::uint64_t bytes) {
   std::string block;
   std::error_code error;
   for (const std::uint64_t end = verified + std::min(bytes, meta.size - verified); verified < end && !error;) {
-    block.resize(std::min<std::uint64_t>(1u << 20, end - verified));
+    block.resize(base::to_size(std::min<std::uint64_t>(1u << 20, end - verified)));
     error = input.read_exactly(verified, block);
     digest.update(block);
     verified += block.size();
@@ -82,7 +83,7 @@ Fault SnapshotFile::verify(std::uint64_t bytes) {
 Result<std::size_t> read_snapshot(InputFile& input, const SnapshotMeta& meta, std::uint64_t offset,
                                   std::span<char> into) {
   if (offset >= meta.size) return std::size_t{0};
-  into = into.first(std::min<std::uint64_t>(into.size(), meta.size - offset));
+  into = into.first(base::to_size(std::min<std::uint64_t>(into.size(), meta.size - offset)));
   if (const auto error = input.read_exactly(offset, into)) return as_damage(error);
   return into.size();
 }

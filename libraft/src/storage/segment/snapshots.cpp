@@ -1,6 +1,7 @@
 #include "storage/segment/snapshots.hpp"
 
 #include "base/memory/retry.hpp"
+#include "base/to_size.hpp"
 
 #include <libraft/codec.hpp>
 
@@ -45,7 +46,7 @@ class Snapshots::Writer final : public SnapshotWriter {
     if (!size) return size.error();
     std::string block;
     for (const std::uint64_t end = std::min(*size, size_max); size_ < end; size_ += block.size()) {
-      block.resize(std::min<std::uint64_t>(1u << 20, end - size_));
+      block.resize(base::to_size(std::min<std::uint64_t>(1u << 20, end - size_)));
       const auto got = file_->read_at(size_, block);
       if (!got || *got != block.size()) return checked(got ? make_error_code(errc::io_error) : got.error());
       digest_.update(block);

@@ -1,5 +1,7 @@
 #include "storage/segment/writer.hpp"
 
+#include "base/to_size.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -15,7 +17,7 @@ constexpr std::uint64_t kShortFileBytesMin = 4u << 10;
 constexpr std::uint64_t kAlignedFileBytesMin = 32u << 10;
 
 std::error_code read_exactly(File& file, std::uint64_t offset, std::uint64_t bytes, std::string& into) {
-  into.resize(bytes);
+  into.resize(base::to_size(bytes));
   const auto got = file.read_at(offset, into);
   if (!got) return got.error();
   return *got == bytes ? std::error_code{} : errc::io_error;

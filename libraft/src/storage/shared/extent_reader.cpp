@@ -1,5 +1,7 @@
 #include "storage/shared/extent_reader.hpp"
 
+#include "base/to_size.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -34,7 +36,7 @@ Outcome<std::span<const EntryView>> ExtentReader::read(GroupId group, const Exte
   if (all.empty() || all.front().id.index > extent.first || next(all.back().id.index) < extent.end()) {
     return fail(errc::corrupt_data);
   }
-  const auto entries = all.subspan(extent.first.value - all.front().id.index.value, extent.count);
+  const auto entries = all.subspan(base::to_size(extent.first.value - all.front().id.index.value), extent.count);
   if (journal_.may_be_unverified(extent.segment) && is_outdated(group, extent, entries.back().id)) {
     return fail(errc::corrupt_data);
   }

@@ -11,6 +11,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/to_size.hpp"
 #include "storage/segment/fault.hpp"
 #include "storage/shared/records.hpp"
 
@@ -91,7 +92,7 @@ class GroupIndex {
   void trim(Group& group);
   void erase(Group& group, std::vector<Extent>::iterator from, std::vector<Extent>::iterator to);
   [[nodiscard]] std::uint64_t& live(std::uint64_t segment) {
-    return segments_[segment - segments_.front().number].live;
+    return segments_[base::to_size(segment - segments_.front().number)].live;
   }
 
   std::unordered_map<GroupId, Group> groups_;

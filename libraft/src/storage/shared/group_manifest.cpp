@@ -6,6 +6,7 @@
 #include <array>
 #include <charconv>
 
+#include "base/to_size.hpp"
 #include "storage/segment/fields.hpp"
 
 namespace libraft::storage::shared {
@@ -38,7 +39,7 @@ Result<std::string> load_part(const Directory& directory, const CountedPart& par
   auto file = directory.open(copy_name(part.number, copy), access);
   if (!file) return as_damage(file.error());
   if (file->size < part.bytes) return errc::corrupt_data;
-  std::string items(part.bytes, '\0');
+  std::string items(base::to_size(part.bytes), '\0');
   if (const auto error = file->read_exactly(0, items)) return as_damage(error);
   if (base::digest128(items) != part.digest) return errc::corrupt_data;
   return items;

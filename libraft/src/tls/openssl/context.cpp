@@ -1,5 +1,6 @@
 #include "tls/openssl/context.hpp"
 
+#include "platform/paths.hpp"
 #include "tls/openssl/certificates.hpp"
 
 #include <openssl/err.h>
@@ -30,7 +31,7 @@ std::string cannot_use(const char* option, const std::string& file, std::string_
 
 std::string read_pem(const char* option, const std::string& file, std::string& content) {
   content.clear();
-  std::ifstream in(file, std::ios::binary);
+  std::ifstream in(platform::path_of(file), std::ios::binary);
   std::array<char, 4096> piece{};
   while (in && content.size() <= kPemBytesMax) {
     in.read(piece.data(), piece.size());
@@ -105,7 +106,9 @@ std::string load_pem(Context& context, const Use& use) {
 Validity::Seconds seconds_of(const ASN1_TIME* time) {
   std::tm parts{};
   if (ASN1_TIME_to_tm(time, &parts) != 1) return {};
-  return Validity::Seconds(std::chrono::seconds(::timegm(&parts)));
+  using namespace std::chrono;
+  const sys_days day = year(parts.tm_year + 1900) / (parts.tm_mon + 1) / parts.tm_mday;
+  return day + hours(parts.tm_hour) + minutes(parts.tm_min) + seconds(parts.tm_sec);
 }
 
 /// Makes a handshake of the context with itself, in memory. OpenSSL also loads keys for which TLS 1.3 has no signature.

@@ -1,5 +1,7 @@
 #include "tls/openssl/renewal.hpp"
 
+#include "platform/paths.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -97,7 +99,8 @@ Renewal::Stamps Renewal::stamps_of(const TlsFiles& files) {
   Stamps found;
   for (const std::string* file : {&files.certificate, &files.key, &files.ca}) {
     std::error_code ignored;
-    found[*file] = {std::filesystem::last_write_time(*file, ignored), std::filesystem::file_size(*file, ignored)};
+    const std::filesystem::path path = platform::path_of(*file);
+    found[*file] = {std::filesystem::last_write_time(path, ignored), std::filesystem::file_size(path, ignored)};
   }
   return found;
 }

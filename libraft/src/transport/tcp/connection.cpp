@@ -1,11 +1,7 @@
 #include "transport/tcp/connection.hpp"
 
 #include "base/exception_text.hpp"
-
-#include <fcntl.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/socket.h>
+#include "platform/sockets.hpp"
 
 #include <fmt/format.h>
 
@@ -28,26 +24,8 @@ void configure(Tcp::socket& socket, Duration silence_max) {
   std::error_code ignored;
   socket.set_option(Tcp::no_delay(true), ignored);
   socket.set_option(asio::socket_base::keep_alive(true), ignored);
-  const int handle = socket.native_handle();
-  ::fcntl(handle, F_SETFD, FD_CLOEXEC);
-  [[maybe_unused]] const auto set = [handle](int option, std::int64_t value) {
-    const int number = static_cast<int>(std::min<std::int64_t>(value, std::numeric_limits<int>::max()));
-    ::setsockopt(handle, IPPROTO_TCP, option, &number, sizeof number);
-  };
-  [[maybe_unused]] const auto milliseconds = std::chrono::duration_cast<std::chrono::milliseconds>(silence_max).count();
-#ifdef TCP_USER_TIMEOUT
-  set(TCP_USER_TIMEOUT, milliseconds);
-#endif
-#ifdef TCP_KEEPIDLE
-  constexpr int kProbes = 3;
-  const std::int64_t seconds = std::max<std::int64_t>(1, milliseconds / 1000 / kProbes);
-  set(TCP_KEEPIDLE, seconds);
-  set(TCP_KEEPINTVL, seconds);
-  set(TCP_KEEPCNT, kProbes);
-#endif
-#ifdef TCP_THIN_LINEAR_TIMEOUTS
-  set(TCP_THIN_LINEAR_TIMEOUTS, 1);  // heartbeats arrive soon after a short interruption
-#endif
+  platform::keep_from_children(socket.native_handle());
+  platform::limit_silence(socket.native_handle(), std::chrono::duration_cast<std::chrono::milliseconds>(silence_max));
 }
 
 }  // namespace

@@ -1,11 +1,10 @@
 #include "transport/tcp/name_lookup.hpp"
 
 #include "base/memory/retry.hpp"
-
-#include <netdb.h>
+#include "platform/socket_api.hpp"
+#include "platform/sockets.hpp"
 
 #include <algorithm>
-#include <cerrno>
 #include <cstring>
 #include <mutex>
 #include <system_error>
@@ -60,7 +59,7 @@ NameLookup::Found NameLookup::look_up(const HostAndPort& name) {
   wanted.ai_flags = AI_NUMERICSERV;
   addrinfo* first = nullptr;
   const int error = ::getaddrinfo(name.host.c_str(), std::to_string(name.port).c_str(), &wanted, &first);
-  if (error != 0) return {{}, error == EAI_SYSTEM ? std::generic_category().message(errno) : ::gai_strerror(error)};
+  if (error != 0) return {{}, platform::lookup_error_text(error)};
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> list(first, &::freeaddrinfo);
   Found found;
   for (const addrinfo* each = first; each != nullptr; each = each->ai_next) {

@@ -1,8 +1,7 @@
 #include "transport/tcp/port.hpp"
 
 #include "base/memory/retry.hpp"
-
-#include <fcntl.h>
+#include "platform/sockets.hpp"
 
 #include <libraft/error.hpp>
 
@@ -79,8 +78,8 @@ std::error_code Port::listen(std::string& problem) {
     return errc::invalid_options;
   }
   acceptor_.open(endpoint.protocol(), error);
-  if (!error) ::fcntl(acceptor_.native_handle(), F_SETFD, FD_CLOEXEC);
-  if (!error) acceptor_.set_option(Tcp::acceptor::reuse_address(true), error);
+  if (!error) platform::keep_from_children(acceptor_.native_handle());
+  if (!error) platform::allow_rebinding(acceptor_.native_handle());
   if (!error) acceptor_.bind(endpoint, error);
   if (!error) acceptor_.listen(asio::socket_base::max_listen_connections, error);
   // Without this option, Asio would wait for the next connection after an aborted one.
@@ -90,7 +89,7 @@ std::error_code Port::listen(std::string& problem) {
     const char* const advice = error == asio::error::address_in_use ? "Stop the other process or choose another port"
                                                                     : "Check that the address belongs to this machine";
     problem = fmt::format("cannot listen on {}: {}. {}", listen, error.message(), advice);
-    return {error.value(), std::system_category()};  // Asio's own category does not equal std::errc
+    return platform::socket_error(error);
   }
   shared_.pool.watch(acceptor_.native_handle());
   shared_.sink.log(LogLevel::info, fmt::format("listens for other nodes on {}", to_string(acceptor_.local_endpoint())));
@@ -100,8 +99,7 @@ std::error_code Port::listen(std::string& problem) {
 void Port::close() {
   for (const auto& [number, connection] : incoming_) connection->close();
   incoming_.clear();
-  std::error_code ignored;
-  acceptor_.close(ignored);
+  acceptor_.stop_listening();
   accept_again_.cancel();
   tend_again_.cancel();
 }
@@ -119,7 +117,7 @@ void Port::accept() {
   bool has_worked = false;
   shared_.guard([&] { has_worked = accept_waiting(); });
   const auto again = [this, in_use = shared_.in_use](std::error_code) { accept(); };
-  if (has_worked) return base::with_retries([&] { acceptor_.async_wait(Tcp::acceptor::wait_read, again); });
+  if (has_worked) return base::with_retries([&] { acceptor_.async_wait_for_client(again); });
   accept_again_.expires_after(kAcceptPause);
   base::with_retries([&] { accept_again_.async_wait(again); });
 }
@@ -131,7 +129,7 @@ bool Port::accept_waiting() {
     const std::size_t shard = accepted_ / 2 % sharing_.count;
     Tcp::socket socket(shard == sharing_.number ? shared_.executor : sharing_.executor_of(shard));
     std::error_code error;
-    acceptor_.accept(socket, error);
+    acceptor_.accept_client(socket, error);
     if (error == asio::error::would_block || error == asio::error::connection_aborted) return true;
     if (error && !std::exchange(is_accept_failing_, true)) {
       shared_.sink.log(LogLevel::error, "cannot accept connections of other nodes: " + error.message());

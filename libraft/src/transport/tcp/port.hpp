@@ -1,6 +1,7 @@
 // Port: the connections that other nodes make to this node.
 #pragma once
 
+#include "platform/acceptor.hpp"
 #include "transport/tcp/peer_links.hpp"
 #include "transport/tcp/visitors.hpp"
 
@@ -65,7 +66,7 @@ class Port final : public Connection::Owner {
   Shared& shared_;
   const std::function<void(NodeId)> on_visit_;
   const Sharing sharing_;
-  Tcp::acceptor acceptor_;
+  platform::Acceptor acceptor_;
   asio::steady_timer accept_again_;
   asio::steady_timer tend_again_;
   bool is_accept_failing_ = false;  ///< and the log says so

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/to_size.hpp"
 #include "disk/fault_disk.hpp"
 
 namespace libraft::testkit {
@@ -116,7 +117,7 @@ void SectorChanges::garble(FaultFileSystem& disk, const PendingChange& sector) c
   const std::uint64_t size = disk.contents(sector.path).value_or("").size();
   if (sector.offset >= size) return;
   disk.overwrite(sector.path, sector.offset,
-                 std::string(std::min<std::uint64_t>(sector_bytes_, size - sector.offset), '\xa5'));
+                 std::string(base::to_size(std::min<std::uint64_t>(sector_bytes_, size - sector.offset)), '\xa5'));
 }
 
 }  // namespace libraft::testkit

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/digest.hpp"
+#include "base/to_size.hpp"
 
 namespace libraft::testkit {
 namespace {
@@ -13,8 +14,8 @@ namespace {
 constexpr std::uint64_t kSectorBytes = 512;
 
 void place(std::string& contents, std::uint64_t offset, std::string_view bytes) {
-  if (contents.size() < offset + bytes.size()) contents.resize(offset + bytes.size(), '\0');
-  contents.replace(offset, bytes.size(), bytes);
+  if (contents.size() < offset + bytes.size()) contents.resize(base::to_size(offset + bytes.size()), '\0');
+  contents.replace(base::to_size(offset), bytes.size(), bytes);
 }
 
 }  // namespace
@@ -25,7 +26,7 @@ class DiskModel::Survival {
  public:
   explicit Survival(std::uint64_t seed) : random_(seed) {
     constexpr std::array<std::uint64_t, 5> kOdds{0, 2, 8, 14, 16};
-    odds_ = seed == 0 ? 0 : seed == 1 ? 16 : kOdds[random_.below(kOdds.size())];
+    odds_ = seed == 0 ? 0 : seed == 1 ? 16 : kOdds[base::to_size(random_.below(kOdds.size()))];
     in_order_ = seed > 1 && random_.below(2) == 0;
     may_grow_ = seed > 1;
   }
@@ -143,7 +144,7 @@ void DiskModel::write(FileNumber file, std::uint64_t offset, std::string_view by
 
 void DiskModel::truncate(FileNumber file, std::uint64_t size) {
   FileState& state = files_.at(file);
-  state.current.resize(size, '\0');
+  state.current.resize(base::to_size(size), '\0');
   state.pending.push_back({true, size, {}});
   state.bad_sectors.erase(state.bad_sectors.lower_bound(size), state.bad_sectors.end());
 }
@@ -178,25 +179,27 @@ void DiskModel::overwrite(FileNumber file, std::uint64_t offset, std::string_vie
   for (DataChange& change : state.pending) {
     const std::uint64_t from = std::max(offset, change.offset);
     const std::uint64_t to = std::min<std::uint64_t>(offset + bytes.size(), change.offset + change.bytes.size());
-    if (from < to) place(change.bytes, from - change.offset, bytes.substr(from - offset, to - from));
+    if (from < to)
+      place(change.bytes, from - change.offset, bytes.substr(base::to_size(from - offset), base::to_size(to - from)));
   }
 }
 
 void DiskModel::shorten(FileNumber file, std::uint64_t size) {
   FileState& state = files_.at(file);
-  state.current.resize(std::min<std::uint64_t>(state.current.size(), size));
-  state.durable.resize(std::min<std::uint64_t>(state.durable.size(), size));
+  state.current.resize(base::to_size(std::min<std::uint64_t>(state.current.size(), size)));
+  state.durable.resize(base::to_size(std::min<std::uint64_t>(state.durable.size(), size)));
   state.bad_sectors.erase(state.bad_sectors.lower_bound(size), state.bad_sectors.end());
   // A later sync must not undo the damage.
   std::erase_if(state.pending, [size](const DataChange& change) { return change.offset >= size; });
   for (DataChange& change : state.pending) {
-    change.bytes.resize(std::min<std::uint64_t>(change.bytes.size(), size - change.offset));
+    change.bytes.resize(base::to_size(std::min<std::uint64_t>(change.bytes.size(), size - change.offset)));
   }
 }
 
 void DiskModel::spoil_sector(FileNumber file, std::uint64_t offset) {
   const std::uint64_t sector = offset - offset % kSectorBytes;
-  overwrite(file, sector, std::string(std::min<std::uint64_t>(kSectorBytes, contents(file).size() - sector), '\xa5'));
+  overwrite(file, sector,
+            std::string(base::to_size(std::min<std::uint64_t>(kSectorBytes, contents(file).size() - sector)), '\xa5'));
   files_.at(file).bad_sectors.insert(sector);
 }
 
@@ -283,10 +286,11 @@ void DiskModel::crash_keeping(const std::vector<bool>& kept) {
       }
       const std::uint64_t end = change.offset + change.bytes.size();
       for_each_sector(change, [&](std::uint64_t from, std::uint64_t to) {
-        const std::string_view sector = std::string_view(change.bytes).substr(from - change.offset, to - from);
+        const std::string_view sector =
+            std::string_view(change.bytes).substr(base::to_size(from - change.offset), base::to_size(to - from));
         if (keeps()) place(state.durable, from, sector);
       });
-      if (end > size_before && keeps() && state.durable.size() < end) state.durable.resize(end, '\0');
+      if (end > size_before && keeps() && state.durable.size() < end) state.durable.resize(base::to_size(end), '\0');
     }
   }
   for (auto& [file, state] : files_) {
@@ -317,7 +321,7 @@ DiskDigest DiskModel::digest() const {
 
 void DiskModel::apply(std::string& contents, const DataChange& change) {
   if (change.is_truncation) {
-    contents.resize(change.offset, '\0');
+    contents.resize(base::to_size(change.offset), '\0');
   } else {
     place(contents, change.offset, change.bytes);
   }
@@ -347,11 +351,12 @@ void DiskModel::apply_partly(std::string& contents, const DataChange& change, Su
     return;
   }
   for_each_sector(change, [&](std::uint64_t from, std::uint64_t to) {
-    const std::string_view sector = std::string_view(change.bytes).substr(from - change.offset, to - from);
+    const std::string_view sector =
+        std::string_view(change.bytes).substr(base::to_size(from - change.offset), base::to_size(to - from));
     if (survival.keeps()) place(contents, from, sector);
   });
   const std::uint64_t end = change.offset + change.bytes.size();
-  if (contents.size() < end && survival.keeps_only_growth()) contents.resize(end, '\0');
+  if (contents.size() < end && survival.keeps_only_growth()) contents.resize(base::to_size(end), '\0');
 }
 
 void DiskModel::forget_unreachable() {

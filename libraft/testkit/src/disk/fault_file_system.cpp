@@ -8,8 +8,11 @@
 #include <mutex>
 #include <utility>
 
+#include "base/to_size.hpp"
 #include "disk/fault_disk.hpp"
 #include "disk/fault_state.hpp"
+#include "platform/errors.hpp"
+#include "platform/paths.hpp"
 
 namespace libraft::testkit {
 
@@ -19,12 +22,10 @@ struct DiskImage::Contents {
 
 namespace {
 
-std::error_code system_error(int number) {
-  return {number, std::system_category()};
-}
+using platform::errno_error;
 
 std::string normal(const std::string& path) {
-  std::string text = std::filesystem::path(path).lexically_normal().generic_string();
+  std::string text = platform::text_of(platform::path_of(path).lexically_normal());
   while (text.size() > 1 && text.back() == '/') text.pop_back();
   if (text.rfind("./", 0) == 0) text.erase(0, 2);
   return text == "." ? "" : text;
@@ -46,7 +47,7 @@ class FaultFile final : public File {
     const std::lock_guard lock(impl_->mutex);
     Verdict verdict = enter(FileCall::write_at);
     if (verdict.effect == Verdict::Effect::none) return verdict.error;
-    if (!writable_) return system_error(EBADF);
+    if (!writable_) return errno_error(EBADF);
     if (verdict.effect == Verdict::Effect::failed) bytes = bytes.substr(0, bytes.size() / 2);
     const std::string_view fitting = bytes.substr(0, room(offset, bytes.size()));
     if (fitting.size() < bytes.size() && !verdict.error) verdict.error = errc::no_space;
@@ -62,8 +63,8 @@ class FaultFile final : public File {
     if (const Verdict verdict = enter(FileCall::read_at); verdict.error) return verdict.error;
     const std::string& contents = impl_->disk.contents(file_);
     if (offset >= contents.size()) return std::size_t{0};
-    const std::size_t count = std::min<std::size_t>(into.size(), contents.size() - offset);
-    if (!impl_->disk.is_readable(file_, offset, count)) return system_error(EIO);
+    const std::size_t count = std::min<std::size_t>(into.size(), base::to_size(contents.size() - offset));
+    if (!impl_->disk.is_readable(file_, offset, count)) return errno_error(EIO);
     std::copy_n(contents.data() + offset, count, into.begin());
     auto& watched = impl_->watched;
     if (watched && watched->file == file_ && watched->offset >= offset && watched->offset - offset < count) {
@@ -82,9 +83,9 @@ class FaultFile final : public File {
     const std::lock_guard lock(impl_->mutex);
     const Verdict verdict = enter(FileCall::truncate);
     if (verdict.is_without_effect()) return verdict.error;
-    if (!writable_) return system_error(EBADF);
+    if (!writable_) return errno_error(EBADF);
     const std::uint64_t before = impl_->disk.contents(file_).size();
-    if (size > before && room(before, size - before) < size - before) return errc::no_space;
+    if (size > before && room(before, base::to_size(size - before)) < size - before) return errc::no_space;
     impl_->disk.truncate(file_, size);
     return verdict.error;
   }
@@ -117,7 +118,7 @@ class FaultFile final : public File {
     const std::uint64_t left = impl_->bytes_max > used ? impl_->bytes_max - used : 0;
     const std::uint64_t growth = offset + length - size;
     if (growth <= left) return length;
-    return size + left > offset ? std::min<std::size_t>(size + left - offset, length) : 0;
+    return size + left > offset ? std::min<std::size_t>(base::to_size(size + left - offset), length) : 0;
   }
 
   const std::shared_ptr<Impl> impl_;
@@ -149,17 +150,17 @@ class FaultLock final : public FileLock {
 
 /// Opens or creates the file, depending on `mode`.
 Result<FileNumber> open_file(DiskModel& disk, const std::string& path, OpenMode mode) {
-  if (disk.is_directory(path)) return system_error(EISDIR);
+  if (disk.is_directory(path)) return errno_error(EISDIR);
   const auto found = disk.find(path);
   if (mode == OpenMode::read || mode == OpenMode::write) {
-    if (!found) return system_error(ENOENT);
+    if (!found) return errno_error(ENOENT);
     return *found;
   }
   if (!found) {
-    if (!disk.is_directory(DiskModel::parent_of(path))) return system_error(ENOENT);
+    if (!disk.is_directory(DiskModel::parent_of(path))) return errno_error(ENOENT);
     return disk.create(path);
   }
-  if (mode == OpenMode::create) return system_error(EEXIST);
+  if (mode == OpenMode::create) return errno_error(EEXIST);
   if (!disk.contents(*found).empty()) disk.truncate(*found, 0);
   return *found;
 }
@@ -400,9 +401,9 @@ std::error_code FaultFileSystem::rename(const std::string& from, const std::stri
   if (verdict.is_without_effect()) return verdict.error;
   const std::string source = normal(from);
   const std::string target = normal(to);
-  if (!impl_->disk.find(source)) return system_error(ENOENT);
-  if (impl_->disk.is_directory(target)) return system_error(EISDIR);
-  if (!impl_->disk.is_directory(DiskModel::parent_of(target))) return system_error(ENOENT);
+  if (!impl_->disk.find(source)) return errno_error(ENOENT);
+  if (impl_->disk.is_directory(target)) return errno_error(EISDIR);
+  if (!impl_->disk.is_directory(DiskModel::parent_of(target))) return errno_error(ENOENT);
   if (source != target) impl_->disk.rename(source, target);
   return verdict.error;
 }
@@ -412,7 +413,7 @@ std::error_code FaultFileSystem::remove(const std::string& path) {
   const Verdict verdict = impl_->enter(FileCall::remove);
   if (verdict.is_without_effect()) return verdict.error;
   const std::string name = normal(path);
-  if (impl_->disk.is_directory(name)) return system_error(EISDIR);
+  if (impl_->disk.is_directory(name)) return errno_error(EISDIR);
   if (impl_->disk.find(name)) impl_->disk.remove(name);
   return verdict.error;
 }
@@ -424,7 +425,7 @@ std::error_code FaultFileSystem::create_directories(const std::string& path) {
   std::string name = normal(path);
   if (verdict.effect == Verdict::Effect::cut_off) name = DiskModel::parent_of(name);
   for (std::string part = name; !impl_->disk.is_directory(part); part = DiskModel::parent_of(part)) {
-    if (impl_->disk.find(part)) return system_error(ENOTDIR);
+    if (impl_->disk.find(part)) return errno_error(ENOTDIR);
   }
   impl_->disk.add_directory(name);
   return verdict.error;
@@ -434,7 +435,7 @@ Result<std::vector<std::string>> FaultFileSystem::list(const std::string& path) 
   const std::lock_guard lock(impl_->mutex);
   if (const Verdict verdict = impl_->enter(FileCall::list); verdict.error) return verdict.error;
   const std::string name = normal(path);
-  if (!impl_->disk.is_directory(name)) return system_error(ENOENT);
+  if (!impl_->disk.is_directory(name)) return errno_error(ENOENT);
   return impl_->disk.names_in(name);
 }
 
@@ -443,7 +444,7 @@ std::error_code FaultFileSystem::sync_directory(const std::string& path) {
   const Verdict verdict = impl_->enter(FileCall::sync_directory);
   if (verdict.error) return verdict.error;
   const std::string name = normal(path);
-  if (!impl_->disk.is_directory(name)) return system_error(ENOENT);
+  if (!impl_->disk.is_directory(name)) return errno_error(ENOENT);
   impl_->disk.sync_directory(name);
   return {};
 }
@@ -455,7 +456,7 @@ Result<std::unique_ptr<FileLock>> FaultFileSystem::lock(const std::string& path)
   const std::string name = normal(path);
   if (impl_->locked.count(name) != 0) return errc::locked;
   if (!impl_->disk.find(name)) {
-    if (!impl_->disk.is_directory(DiskModel::parent_of(name))) return system_error(ENOENT);
+    if (!impl_->disk.is_directory(DiskModel::parent_of(name))) return errno_error(ENOENT);
     impl_->disk.create(name);
   }
   if (verdict.error) return verdict.error;

@@ -1,5 +1,7 @@
 #include "run/arguments.hpp"
 
+#include "base/to_size.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -49,7 +51,7 @@ TakeValue take_whole_number(Value& value, std::uint64_t least = 0) {
     if (!number || *number < least) {
       return fmt::format("\"{}\" is not a whole number from {} to {}.", text, least, ~std::uint64_t{0});
     }
-    value = *number;
+    value = base::to_size(*number);
     return {};
   };
 }

@@ -6,8 +6,8 @@
 
 namespace libraft::testkit {
 
-/// While it exists, handlers for SIGABRT, SIGBUS, SIGFPE, SIGILL and SIGSEGV print "raft_sim: crashed in seed 42" to
-/// the standard error, and pass the signal to the previous handler. A process has at most one at a time.
+/// While it exists, a crash prints "raft_sim: crashed in seed 42" to the standard error, and then goes to the previous
+/// handler. A process has at most one at a time.
 class SeedNote {
  public:
   explicit SeedNote(std::string_view program);

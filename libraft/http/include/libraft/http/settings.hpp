@@ -75,6 +75,9 @@ class LIBRAFT_EXPORT Settings {
 [[nodiscard]] LIBRAFT_EXPORT std::vector<std::string> unknown_variables(const char* const* environment,
                                                                         const std::vector<std::string_view>& known,
                                                                         const std::vector<std::string_view>& prefixes);
+/// Does the same for the environment of this process.
+[[nodiscard]] LIBRAFT_EXPORT std::vector<std::string> unknown_variables(const std::vector<std::string_view>& known,
+                                                                        const std::vector<std::string_view>& prefixes);
 
 /// @}
 

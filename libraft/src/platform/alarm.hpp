@@ -1,10 +1,12 @@
 // Alarm: wakes a resting thread at once, when a socket has input, or after a delay.
 #pragma once
 
+#include "platform/sockets.hpp"
+
 #include <chrono>
 #include <memory>
 
-namespace libraft::threads {
+namespace libraft::platform {
 
 /// Thread-safe. If no thread waits when the alarm rings, the next wait() returns at once. Several rings may count as
 /// one, and the alarm may ring early. On systems other than Linux, it always rings at once.
@@ -25,11 +27,11 @@ class Alarm {
   void ring_on_input();
   void ignore_input();
   /// Watches `socket` until it is closed. This is best effort.
-  void watch(int socket);
+  void watch(SocketHandle socket);
 
  private:
   struct State;
   const std::unique_ptr<State> state_;
 };
 
-}  // namespace libraft::threads
+}  // namespace libraft::platform

@@ -1,21 +1,15 @@
-#include "threads/alarm.hpp"
+#include "platform/alarm.hpp"
 
-#if defined(__linux__)
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
-#else
-#include <semaphore>
-#endif
 
 #include <cerrno>
 #include <cstdint>
 #include <system_error>
 
-namespace libraft::threads {
-
-#if defined(__linux__)
+namespace libraft::platform {
 
 namespace {
 
@@ -70,8 +64,8 @@ void Alarm::ring_within(std::chrono::nanoseconds delay) {
   state_->rings_at = now + delay;
   const auto seconds = std::chrono::floor<std::chrono::seconds>(delay);
   itimerspec when{};
-  when.it_value.tv_sec = seconds.count();
-  when.it_value.tv_nsec = (delay - seconds).count();
+  when.it_value.tv_sec = static_cast<time_t>(seconds.count());
+  when.it_value.tv_nsec = static_cast<long>((delay - seconds).count());
   ::timerfd_settime(state_->timer.number, 0, &when, nullptr);
 }
 
@@ -83,34 +77,11 @@ void Alarm::ignore_input() {
   control(state_->all, EPOLL_CTL_MOD, state_->sockets.number, 0);
 }
 
-void Alarm::watch(int socket) {
+void Alarm::watch(SocketHandle socket) {
   control(state_->sockets, EPOLL_CTL_ADD, socket, EPOLLIN);
 }
-
-#else
-
-struct Alarm::State {
-  std::counting_semaphore<> rings{0};
-};
-
-void Alarm::wait() {
-  state_->rings.acquire();
-}
-void Alarm::ring() {
-  state_->rings.release();
-}
-void Alarm::ring_within(std::chrono::nanoseconds) {
-  ring();
-}
-void Alarm::ring_on_input() {
-  ring();
-}
-void Alarm::ignore_input() {}
-void Alarm::watch(int) {}
-
-#endif
 
 Alarm::Alarm() : state_(std::make_unique<State>()) {}
 Alarm::~Alarm() = default;
 
-}  // namespace libraft::threads
+}  // namespace libraft::platform

@@ -1,4 +1,6 @@
-#include "threads/processors.hpp"
+#include "platform/processors.hpp"
+
+#include "platform/linux/cpu_quota.hpp"
 
 #include <sched.h>
 #include <unistd.h>
@@ -8,7 +10,7 @@
 #include <fstream>
 #include <thread>
 
-namespace libraft::threads {
+namespace libraft::platform {
 namespace {
 
 /// Version 2 of cgroups has the quota and its period in one file, and version 1 in two. No limit is "max" or -1.
@@ -40,18 +42,11 @@ std::size_t cpu_quota(const std::string& root) {
 
 std::size_t usable_processors() {
   std::size_t count = std::max(1U, std::thread::hardware_concurrency());
-#if defined(__linux__)
   cpu_set_t mask;
   if (::sched_getaffinity(0, sizeof mask, &mask) == 0 && CPU_COUNT(&mask) < ::sysconf(_SC_NPROCESSORS_ONLN)) {
     count = static_cast<std::size_t>(CPU_COUNT(&mask));
   }
-#endif
   return std::min(count, cpu_quota());
 }
 
-std::size_t usable_descriptors() {
-  const long limit = ::sysconf(_SC_OPEN_MAX);
-  return limit > 0 ? static_cast<std::size_t>(limit) : SIZE_MAX;
-}
-
-}  // namespace libraft::threads
+}  // namespace libraft::platform

@@ -1,4 +1,4 @@
-#include "storage/btrfs_quota.hpp"
+#include "platform/posix/btrfs_quota.hpp"
 
 #if defined(__linux__) && __has_include(<linux/btrfs.h>)
 
@@ -15,8 +15,14 @@
 #include <fstream>
 #include <memory>
 
-namespace libraft::storage {
+namespace libraft::platform {
 namespace {
+
+/// The request is an int with musl, and an unsigned long with glibc.
+template <class Request>
+bool control(int (*ioctl)(int, Request, ...), int file, unsigned long request, void* argument) {
+  return ioctl(file, static_cast<Request>(request), argument) == 0;
+}
 
 /// Returns the folder in /sys with the numbers of the subvolume, or an empty string. Neither call needs privileges.
 std::string qgroup_folder(int directory) {
@@ -24,8 +30,8 @@ std::string qgroup_folder(int directory) {
   btrfs_ioctl_fs_info_args volume{};
   btrfs_ioctl_ino_lookup_args subvolume{};
   subvolume.objectid = kRootInode;
-  if (::ioctl(directory, BTRFS_IOC_FS_INFO, &volume) != 0) return {};
-  if (::ioctl(directory, BTRFS_IOC_INO_LOOKUP, &subvolume) != 0) return {};
+  if (!control(::ioctl, directory, BTRFS_IOC_FS_INFO, &volume)) return {};
+  if (!control(::ioctl, directory, BTRFS_IOC_INO_LOOKUP, &subvolume)) return {};
   std::string uuid;
   for (std::size_t i = 0; i < sizeof volume.fsid; ++i) {
     uuid += fmt::format("{}{:02x}", i == 4 || i == 6 || i == 8 || i == 10 ? "-" : "", volume.fsid[i]);
@@ -76,11 +82,11 @@ std::optional<std::uint64_t> room_in_btrfs_quota(const std::string& directory, b
   return room ? std::optional(room->free) : std::nullopt;
 }
 
-}  // namespace libraft::storage
+}  // namespace libraft::platform
 
 #else
 
-std::optional<std::uint64_t> libraft::storage::room_in_btrfs_quota(const std::string&, bool) {
+std::optional<std::uint64_t> libraft::platform::room_in_btrfs_quota(const std::string&, bool) {
   return std::nullopt;
 }
 

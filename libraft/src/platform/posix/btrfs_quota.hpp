@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-namespace libraft::storage {
+namespace libraft::platform {
 
 /// Returns the bytes that the quota of the subvolume of `directory` leaves. Returns nullopt for another file system,
 /// without a quota, or if the system does not show it: that needs Linux 5.9 and /sys.
@@ -14,4 +14,4 @@ namespace libraft::storage {
 /// the quota seems to be in use, this function commits first.
 [[nodiscard]] std::optional<std::uint64_t> room_in_btrfs_quota(const std::string& directory, bool has_freed);
 
-}  // namespace libraft::storage
+}  // namespace libraft::platform

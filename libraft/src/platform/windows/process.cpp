@@ -1,0 +1,33 @@
+#include "platform/process.hpp"
+
+#include "platform/windows/win32.hpp"
+
+#include <bit>
+#include <cstdlib>
+
+namespace libraft::platform {
+
+std::uint64_t process_id() {
+  return ::GetCurrentProcessId();
+}
+
+const char* const* environment() {
+  return _environ;
+}
+
+// Windows Server 2016 offers the function only through GetProcAddress.
+void name_this_thread(const std::string& name) {
+  const FARPROC found = ::GetProcAddress(::GetModuleHandleW(L"KernelBase.dll"), "SetThreadDescription");
+  if (found == nullptr) return;
+  std::bit_cast<HRESULT(WINAPI*)(HANDLE, PCWSTR)>(found)(::GetCurrentThread(), to_utf16(name).c_str());
+}
+
+std::size_t usable_descriptors() {
+  return SIZE_MAX;
+}
+
+std::size_t raise_usable_descriptors(std::size_t) {
+  return SIZE_MAX;
+}
+
+}  // namespace libraft::platform
