@@ -5,8 +5,8 @@
 #
 # To run another kvserver than the release build, set the variable KVSERVER to its path.
 set -u
-# shellcheck source=scripts/lib/common.sh
-. "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
+# shellcheck source=scripts/lib/portable.sh
+. "$(dirname "${BASH_SOURCE[0]}")/lib/portable.sh"
 # shellcheck source=scripts/lib/build.sh
 . "$project_root/scripts/lib/build.sh"
 

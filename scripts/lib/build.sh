@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2034,SC2154,SC2120,SC2119  # variables are shared with the calling script
-# Finds or builds the programs of the project. Source common.sh first.
+# Finds or builds the programs of the project. Source common.sh or portable.sh first.
 
 # ensure_kvserver: sets KVSERVER to the path of the program. Unless the caller chose one, it is the release build.
 ensure_kvserver() {
@@ -38,6 +38,8 @@ build_program() { # target
   mkdir -p "$project_root/build"
   if [ ! -e "$build/build.ninja" ]; then
     options=(-DLIBRAFT_BUILD_TESTS=OFF -DLIBRAFT_BUILD_BENCHMARKS=OFF)
+    # Other compilers than those of the tests may have other warnings, and may not be called g++.
+    command -v apt-get >/dev/null || options+=(-DLIBRAFT_WERROR=OFF -DCMAKE_CXX_COMPILER="${CXX:-c++}")
     ! command -v ccache >/dev/null || options+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
     (cd "$project_root" && cmake --preset release "${options[@]}") >"$log" 2>&1 ||
       { tail -n 30 "$log" >&2 && die "cmake failed. Its output is in $log"; }

@@ -1,16 +1,8 @@
 # shellcheck shell=bash disable=SC2034,SC2154,SC2120,SC2119  # variables are shared with the calling script
 # Messages, waiting for conditions, temporary folders and clean-up, for all scripts. Source this file.
 
-unset CDPATH # otherwise cd may print the folder
-project_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-
-note() { printf '%s\n' "$*"; }
-
-# die MESSAGE: exits with 2, after a wrong call or when something is missing.
-die() {
-  printf '%s: %s\n' "$(basename "$0")" "$*" >&2
-  exit 2
-}
+# shellcheck source=scripts/lib/portable.sh
+. "$(dirname "${BASH_SOURCE[0]}")/portable.sh"
 
 # fail MESSAGE: exits with 1, when a test or check failed.
 fail() {
@@ -23,11 +15,6 @@ need_bash() {
   (($1 * 100 + $2 >= 501)) || die "needs bash 5.1 or newer, and this is bash $1.$2"
 }
 need_bash "${BASH_VERSINFO[0]}" "${BASH_VERSINFO[1]}"
-
-# print_usage: prints the first comment of the calling script.
-print_usage() {
-  printf '%s\n' "$(sed -n '2,${/^[^#]/q; /^$/q; /^# shellcheck/q; s/^# \{0,1\}//p;}' "$0")"
-}
 
 # need_programs NAME...: exits if one of them is not installed.
 need_programs() {

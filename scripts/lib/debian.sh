@@ -4,6 +4,9 @@
 # this_release: prints the code name of this Debian release, such as bookworm.
 this_release() { (. /etc/os-release 2>/dev/null && echo "${VERSION_CODENAME:-}"); }
 
+# libcxx_version: prints the version of clang and libc++ to use. The default of Debian 12 lacks parts of C++20.
+libcxx_version() { [ "$(this_release)" = bookworm ] && echo 16 || echo 19; }
+
 # The first Debian mirror that apt uses on this system.
 debian_mirror() {
   local release mirror

@@ -77,7 +77,7 @@ unnamed 'a test' 'a test, and another'
 
 mkdir -p "$scratch/scripts/lib" "$scratch/tests/mutants"
 cp scripts/mutants.sh "$scratch/scripts/"
-cp scripts/lib/common.sh scripts/lib/mutant_runs.sh "$scratch/scripts/lib/"
+cp scripts/lib/{common,portable,mutant_runs}.sh "$scratch/scripts/lib/"
 printf 'old\n' >"$scratch/file"
 patch_of() { # the line that the patch replaces
   printf 'mX9: a bug\nKiller: paper\nCheck: a test\n\n'
