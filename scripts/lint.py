@@ -27,6 +27,7 @@ from lib.lint_cache import LintCache
 
 ROOT = Path(__file__).resolve().parents[1]
 BUILD = ROOT / "build/lint"
+WINDOWS = ROOT / "libraft/src/platform/windows"
 FINDING = re.compile(r"^(?=\S.*:\d+:\d+: (?:warning|error): |error: )", re.MULTILINE)
 BATCH_FILES_MAX = 48
 INCLUDED = re.compile(r"^\.+ (.*)\n", re.MULTILINE)  # what the compiler prints for -H
@@ -118,6 +119,9 @@ class Tidy:
         self._flags = {Path(command["file"]): tuple(shlex.split(command["command"])[1:-4]) for command in commands}
         self._include_flags = dict.fromkeys(
             flag for flags in self._flags.values() for flag in flags if flag.startswith("-I"))
+        self._windows_files = [file for file in files if file.parent == WINDOWS]
+        if self._windows_files:
+            self._flags |= dict.fromkeys(self._windows_files, (*windows_flags(), *self._include_flags))
         settings = "".join(file.read_text() for file in (ROOT / ".clang-tidy", Path(__file__)))
         self._cache = LintCache(ROOT, output_of("clang-tidy", "--version") + settings, self._files)
 
@@ -165,6 +169,8 @@ class Tidy:
         return TidyResult(first.findings + second.findings, first.included | second.included)
 
     def check(self, file: Path) -> TidyResult:
+        if file in self._windows_files:
+            return self._result(file, self._run(str(file), "--", *self._flags[file]))
         # For a file without a command, clang-tidy borrows that of a similar file, which may lack a folder.
         flags = [] if file in self._flags else [f"--extra-arg={flag}" for flag in self._include_flags]
         return self._result(file, self._run("-p", str(BUILD), *flags, str(file)))
@@ -182,6 +188,15 @@ class Tidy:
 
     def _counts(self, finding: str) -> bool:
         return "[clang-diagnostic-error]" in finding or Path(finding.partition(":")[0]).resolve() in self._files
+
+
+def windows_flags() -> list[str]:
+    compiler = "x86_64-w64-mingw32-g++-posix"
+    if not shutil.which(compiler):
+        raise CannotRun(f"the program '{compiler}' is missing. Install it with: scripts/setup.sh --cross")
+    library = Path(output_of(compiler, "-print-file-name=include").strip()) / "c++"
+    return ["-xc++", "-std=c++20", "--target=x86_64-w64-mingw32", f"-isystem{library}",
+            f"-isystem{library}/x86_64-w64-mingw32"]
 
 
 def output_of(*command: str) -> str:

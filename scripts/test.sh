@@ -4,9 +4,9 @@
 # Usage: scripts/test.sh [--quick | --ci | --full] [--stage NAME]...
 #   (no option)   a release build, its tests, and short searches; must pass before each change
 #   --quick       a release build and the tests that need no kvserver processes
-#   --ci          the default run, then the linters and both sanitizers
+#   --ci          the default run, then headers for other platforms, the linters and both sanitizers
 #   --full        all that with a fresh seed, long searches, mutants, fuzzers, upgrades from 0.1.0 and 0.10.0, packages,
-#                 and the other Debian release; hours
+#                 other platforms and the other Debian release; hours
 #   --stage NAME  only this stage, with the programs that are already built; can be repeated
 #   --list        list the stages
 #
@@ -21,9 +21,9 @@ cd "$project_root" || exit 1
 
 quick_stages=(setup build-release test-release)
 default_stages=("${quick_stages[@]}" docs simulate explore)
-ci_stages=("${default_stages[@]}" lint build-asan test-asan build-tsan test-tsan process-sanitized)
+ci_stages=("${default_stages[@]}" portability lint build-asan test-asan build-tsan test-tsan process-sanitized)
 full_stages=("${ci_stages[@]}" combinations rocksdb build-old old-programs upgrade mutants fuzz packages
-  package-managers other-release)
+  package-managers platforms other-release)
 combinations=("json http" "wal tcp" "json tcp" "wal http") # of KV_STORAGE and KV_TRANSPORT
 stages=()
 mode=default
@@ -95,7 +95,7 @@ outcome_of() {
 # builds_for STAGE: the stages that build what it tests. If one of them failed in this run, the stage fails as well.
 builds_for() {
   case "$1" in
-    test-release | simulate | explore | mutants | combinations | old-programs) echo build-release ;;
+    test-release | simulate | explore | mutants | combinations | old-programs | platforms) echo build-release ;;
     test-asan | fuzz) echo build-asan ;;
     test-tsan) echo build-tsan ;;
     process-sanitized) echo "build-asan build-tsan" ;;
@@ -139,10 +139,8 @@ use_huge_pages() { export GLIBC_TUNABLES=${GLIBC_TUNABLES:-glibc.malloc.hugetlb=
 stage_setup() { bash scripts/setup.sh; }
 
 configure() { # preset, options
-  local preset=$1 cache=ccache launcher=()
+  local preset=$1 cache="bash;$project_root/scripts/lib/cached_compiler.sh" launcher=()
   shift
-  # The precompiled headers of clang contain absolute paths, so its builds gain nothing from the script.
-  [ "$preset" != release ] || cache="bash;$project_root/scripts/lib/cached_compiler.sh"
   command -v ccache >/dev/null && launcher=("-DCMAKE_CXX_COMPILER_LAUNCHER=$cache")
   cmake --preset "$preset" "${launcher[@]}" "$@" >"$logs/configure-$preset.log" 2>&1 || {
     cat "$logs/configure-$preset.log"
@@ -203,7 +201,10 @@ stage_build_tsan() { build_programs tsan "$tsan_programs"; }
 
 stage_docs() { bash scripts/docs.sh; }
 
-stage_lint() { use_huge_pages && python3 scripts/lint.py; }
+stage_portability() { use_huge_pages && bash scripts/platforms.sh headers; }
+
+# The sources for Windows need its headers.
+stage_lint() { bash scripts/setup.sh --cross && use_huge_pages && python3 scripts/lint.py; }
 
 run_ctest() { # stage, preset, options
   local report=$logs/$1.xml preset=$2 at_once=$jobs timeout_s=900 # the longest tests take minutes with a sanitizer
@@ -351,6 +352,16 @@ stage_upgrade() { OLD_RELEASES=${OLD_RELEASES:-$project_root/build/old} run_ctes
 stage_packages() { bash scripts/package.sh --test; }
 
 stage_package_managers() { bash tests/install/package_managers_test.sh fetch conan newest docker; }
+
+stage_platforms() {
+  local report failed=0
+  rm -f build/platforms/*.xml
+  bash scripts/platforms.sh || failed=1
+  for report in build/platforms/*.xml; do
+    sed "s|<testcase name=\"|&$(basename "$report" .xml): |" "$report"
+  done >"$logs/platforms.xml"
+  return "$failed"
+}
 
 stage_other_release() {
   bash scripts/other-release.sh bash tests/install/documents_test.sh && bash scripts/other-release.sh

@@ -111,7 +111,8 @@ def test_a_detached_cluster_runs_until_stop_and_keeps_its_data_until_fresh(shell
 def test_the_scripts_explain_themselves_and_refuse_wrong_calls(shell):
     shell.cwd = Path("/")
     for name in ("setup", "run-cluster", "run-node", "watch-leader", "demo", "kill-leader-test", "validate", "chaos",
-                 "fuzz", "measure", "mutants", "test", "docs", "other-release", "old-release", "python"):
+                 "fuzz", "measure", "mutants", "test", "docs", "other-release", "old-release", "python",
+                 "platforms"):
         usage = shell.script(f"{name}.sh", "--help")
         assert f"Usage: scripts/{name}.sh" in usage and not re.search("(?m)^(shellcheck|#)", usage)
         shell.script(f"{name}.sh", "--no-such-option", status=2)
