@@ -15,6 +15,7 @@ if [[ $source == */cmake_pch.hxx.cxx && $* == *-emit-pch* && $* =~ -MF\ ([^ ]+)\
   sed '1s/^[^:]*://; s/\\$//' "${BASH_REMATCH[1]}" | xargs cat | sha256sum >"${BASH_REMATCH[2]}.sum"
   exit
 fi
+[[ $* != *-include-pch* ]] || set -- "${@/#"$PWD"\//}" # ccache does not look behind -Xclang
 
 # ccache would count an old precompiled header as an input of the new one, which no other clone could then share.
 [[ $source != */cmake_pch.hxx.cxx ]] || rm -f "${source%.cxx}.gch"
