@@ -21,7 +21,8 @@ namespace libraft::platform {
 /// Returns true if the device or a quota is full.
 [[nodiscard]] inline bool is_lack_of_space(std::error_code error) {
 #if defined(EDQUOT)
-  if (error == std::error_condition(EDQUOT, std::generic_category())) return true;
+  // std::errc lacks this number, so the two categories need not agree about it.
+  if (error == errno_error(EDQUOT) || error == std::error_code(EDQUOT, std::generic_category())) return true;
 #endif
   return error == errc::no_space || error == std::errc::no_space_on_device;
 }
