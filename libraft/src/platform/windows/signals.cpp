@@ -42,7 +42,7 @@ LONG WINAPI on_unhandled_exception(EXCEPTION_POINTERS* exception) {
 
 // Windows has no SIGPIPE.
 PipeGuard::PipeGuard() = default;
-PipeGuard::~PipeGuard() = default;
+PipeGuard::~PipeGuard() {}
 
 std::thread thread_without_signals(std::function<void()> work) {
   return std::thread(std::move(work));
