@@ -1,4 +1,6 @@
 // Is compiled with -fno-exceptions -fno-rtti.
+#include "with_exceptions.hpp"
+
 #include <libraft/libraft.hpp>
 #include <libraft/storage/memory_storage.hpp>
 #include <libraft/transport/local_transport.hpp>
@@ -74,6 +76,9 @@ bool runs_on_own_context() {
 }  // namespace
 
 int main() {
+  if (!expect(sizeof(asio::detail::thread_info_base) == asio_thread_bytes_with_exceptions(),
+              "Asio has the same layout as in the library"))
+    return 1;
 #ifdef HAS_OWN_IO_CONTEXT
   if (!runs_on_own_context()) return 1;
 #endif

@@ -23,3 +23,16 @@ void asio::detail::throw_exception(const Exception& exception
   ::libraft::detail::throw_exception(exception);
 }
 #endif
+
+// The macro removes members from the state that Asio keeps for each thread. The linker mixes the program's code for
+// that class with the library's, so both need the same layout.
+#if !defined(__cpp_exceptions)
+#if defined(ASIO_DETAIL_THREAD_INFO_BASE_HPP)
+#error "Without exceptions, include libraft before Asio."
+#endif
+#include <asio/detail/throw_exception.hpp>
+#pragma push_macro("ASIO_NO_EXCEPTIONS")
+#undef ASIO_NO_EXCEPTIONS
+#include <asio/detail/thread_info_base.hpp>
+#pragma pop_macro("ASIO_NO_EXCEPTIONS")
+#endif
