@@ -30,6 +30,7 @@ void asio::detail::throw_exception(const Exception& exception
 #if defined(ASIO_DETAIL_THREAD_INFO_BASE_HPP)
 #error "Without exceptions, include libraft before Asio."
 #endif
+#include <asio/detail/memory.hpp>
 #include <asio/detail/throw_exception.hpp>
 #pragma push_macro("ASIO_NO_EXCEPTIONS")
 #undef ASIO_NO_EXCEPTIONS
