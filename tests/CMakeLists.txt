@@ -13,15 +13,13 @@ endif()
 function(libraft_test_options name)
   target_include_directories(${name} PRIVATE
     ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/libraft/src ${PROJECT_SOURCE_DIR}/libraft/testkit/src)
-  target_link_libraries(${name} PRIVATE libraft_xxhash fmt::fmt Catch2::Catch2WithMain)
+  target_link_libraries(${name} PRIVATE libraft_xxhash fmt::fmt Catch2::Catch2WithMain
+                                        Asio::Asio)  # whose macros must match the precompiled header
   set_target_properties(${name} PROPERTIES CXX_EXTENSIONS OFF)
   libraft_warnings(${name})
   libraft_has_small_numbers(${name})
-  if(WIN32)
-    target_link_libraries(${name} PRIVATE Asio::Asio)  # whose macros must match the precompiled header
-  endif()
   if(NOT MSVC)
-    target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)  # -O3 would only make the build slower
+    target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-Og>)  # more would only make the build slower
   endif()
   if(LIBRAFT_SANITIZE OR DEFINED PACKAGE_HEADERS)  # which scripts/platforms.sh sets
     target_compile_options(${name} PRIVATE -O0)  # halves the time to compile a test; the library stays optimised
@@ -52,7 +50,8 @@ add_library(test_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/precompiled.cpp)
 target_link_libraries(test_headers PRIVATE libraft_core)
 libraft_test_options(test_headers)
 target_precompile_headers(test_headers PRIVATE <support/catch.hpp>)
-libraft_precompile(test_headers <algorithm> <map> <libraft/core.hpp> <libraft/storage.hpp>)
+libraft_precompile(test_headers <algorithm> <filesystem> <future> <map> <fmt/format.h> <libraft/core.hpp>
+                   <libraft/raft_node.hpp> <libraft/storage.hpp>)
 
 # libraft_test(name DIR folder [LABELS ...] [LIBRARIES ...] [SOURCES ...]): adds a program with all tests of the folder.
 function(libraft_test name)
@@ -69,6 +68,9 @@ function(libraft_test name)
   libraft_test_options(${name})
   libraft_program(${name})
   libraft_link_first(${name} ${ARG_LIBRARIES})
+  if(NOT CMAKE_CROSSCOMPILING)  # MinGW limits the size of an object file
+    set_target_properties(${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 64)  # the tests of a folder use the same templates
+  endif()
   target_precompile_headers(${name} REUSE_FROM test_headers)
   # The inner quotes keep the space at the end of the prefix.
   catch_discover_tests(${name} ${catch_arguments} TEST_PREFIX "'${name}: '" PROPERTIES LABELS "${ARG_LABELS}"
@@ -105,6 +107,7 @@ libraft_test(unit_explorer DIR unit/explorer LABELS unit LIBRARIES explorer libr
 libraft_test(unit_specification DIR unit/testkit/specification LABELS unit LIBRARIES libraft_testkit)
 # These files define the same names as others, so they cannot be part of a unity build.
 set_source_files_properties(unit/testkit/linearizability_test.cpp unit/testkit/plain_log_storage.cpp
+                            unit/readable/peer_queue_test.cpp unit/readable/peer_sender_test.cpp
                             PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 libraft_test(paper DIR paper LABELS paper LIBRARIES libraft_core)
 add_subdirectory(scenario)
