@@ -4,7 +4,7 @@
 # Usage: scripts/test.sh [--quick | --ci | --full] [--stage NAME]...
 #   (no option)   a release build, its tests, and short searches; must pass before each change
 #   --quick       a release build and the tests that need no kvserver processes
-#   --ci          the default run, then headers for other platforms, the linters and both sanitizers
+#   --ci          the default run, then both sanitizers, headers for other platforms and the linters
 #   --full        all that with a fresh seed, long searches, mutants, fuzzers, upgrades from 0.1.0 and 0.10.0, packages,
 #                 other platforms and the other Debian release; hours
 #   --stage NAME  only this stage, with the programs that are already built; can be repeated
@@ -21,7 +21,7 @@ cd "$project_root" || exit 1
 
 quick_stages=(setup build-release test-release)
 default_stages=("${quick_stages[@]}" docs simulate explore)
-ci_stages=("${default_stages[@]}" portability lint build-asan test-asan build-tsan test-tsan process-sanitized)
+ci_stages=("${default_stages[@]}" build-tsan test-tsan build-asan test-asan process-sanitized portability lint)
 full_stages=("${ci_stages[@]}" combinations rocksdb build-old old-programs upgrade mutants fuzz packages
   package-managers platforms other-release)
 combinations=("json http" "wal tcp" "json tcp" "wal http") # of KV_STORAGE and KV_TRANSPORT
@@ -103,18 +103,13 @@ builds_for() {
   esac
 }
 
-run_stage() {
+# execute_stage NAME: prints and logs its output, and adds its result.
+execute_stage() {
   local name=$1 begin=$SECONDS outcome=passed need
-  echo
-  echo "=== $name"
-  case "$name" in
-    test-release) begin_early_build ;;
-    build-asan) await_early_build ;;
-  esac
   rm -f "$logs/$name.log" "$logs/$name.xml"
   for need in $(builds_for "$name"); do
     if [ "$(outcome_of "$need")" = FAILED ]; then
-      echo "not run, because $need failed"
+      echo "not run, because $need failed" | tee "$logs/$name.log"
       outcome=FAILED
     fi
   done
@@ -123,7 +118,59 @@ run_stage() {
     [ "${PIPESTATUS[0]}" -eq 0 ] || outcome=FAILED
   fi
   results+=("$name|$((SECONDS - begin))|$outcome")
-  echo "=== $name: $outcome after $((SECONDS - begin)) s"
+}
+
+# Tests of threads and processes often wait for timers. So from test-release on, the stages that only compute run beside
+# them, one after the other and with the lowest priority.
+background=()
+background_process=''
+begin_background() { # the stages that follow
+  local name computing='docs build-asan build-tsan portability lint' pipe=$logs/background.$$
+  [ "$mode" = full ] || computing+=' simulate explore' # the long searches have time limits
+  for name in "$@"; do
+    [[ " $computing " != *" $name "* ]] || background+=("$name")
+  done
+  [ "${#background[@]}" -gt 0 ] || return 0
+  mkfifo "$pipe" || die "cannot create $pipe"
+  set -m # a process group of its own, so that it can be ended as a whole
+  (
+    set +m
+    renice -n 19 -p "$BASHPID" >/dev/null
+    for name in "${background[@]}"; do
+      execute_stage "$name" >/dev/null
+      echo "${results[-1]}"
+    done
+  ) >"$pipe" </dev/null &
+  background_process=$!
+  set +m
+  exec {background_results}<"$pipe"
+  rm "$pipe"
+}
+end_background() { [ -z "$background_process" ] || kill -- "-$background_process" 2>/dev/null; }
+
+# await_stage NAME: waits for the next stage of the background, prints its output, and adds its result.
+await_stage() {
+  local result
+  echo "in the background, with the log $logs/$1.log"
+  if read -r -u "$background_results" result; then
+    cat "$logs/$1.log"
+  else
+    echo "the background ended before this stage did"
+    result="$1|0|FAILED"
+  fi
+  results+=("$result")
+  background=("${background[@]:1}")
+  [ "${#background[@]}" -gt 0 ] || background_process=''
+}
+
+run_stage() { # name, the stages that follow
+  local name=$1 seconds outcome
+  echo
+  echo "=== $name"
+  [[ $name != test-release || -n $background_process ]] || begin_background "${@:2}"
+  if [ "$name" = "${background[0]:-}" ]; then await_stage "$name"; else execute_stage "$name"; fi
+  IFS='|' read -r name seconds outcome <<<"${results[-1]}"
+  echo "=== $name: $outcome after $seconds s"
 }
 
 # use_combination "STORAGE TRANSPORT": applies to the kvservers that the scripts of this stage start.
@@ -136,7 +183,8 @@ use_combination() {
 # Speeds up compilers and searches by up to a tenth. Not for tests of processes, some of which measure their memory.
 use_huge_pages() { export GLIBC_TUNABLES=${GLIBC_TUNABLES:-glibc.malloc.hugetlb=1}; }
 
-stage_setup() { bash scripts/setup.sh; }
+# An installation in the background would stall the disk under tests with real timers.
+stage_setup() { bash scripts/setup.sh && { [[ " ${stages[*]} " != *' portability '* ]] || bash scripts/setup.sh --cross; }; }
 
 configure() { # preset, options
   local preset=$1 cache="bash;$project_root/scripts/lib/cached_compiler.sh" launcher=()
@@ -174,24 +222,6 @@ build_programs() {
   echo "targets: ${targets[*]}"
   build "$1" "${targets[@]}"
 }
-
-# Tests of clusters mostly wait for timers. Meanwhile the sanitized programs are built with the lowest priority. Their
-# own stages then find little left to do, and report any error.
-early_build=''
-begin_early_build() {
-  [[ " ${stages[*]} " == *' test-release '*' build-asan '*' build-tsan '* ]] || return 0
-  set -m # a process group of its own, so that it can be ended as a whole
-  nice -n 19 bash scripts/test.sh --stage build-asan --stage build-tsan >"$logs/early-build.log" 2>&1 </dev/null &
-  early_build=$!
-  set +m
-}
-await_early_build() {
-  [ -n "$early_build" ] || return 0
-  echo "waiting for the builds that began beside test-release; see $logs/early-build.log"
-  wait "$early_build"
-  early_build=''
-}
-end_early_build() { [ -z "$early_build" ] || kill -- "-$early_build" 2>/dev/null; }
 
 asan_programs='unit_[a-z_]*|conformance|storage_crash|paper|scenario|simulation|sample_[a-z_]*|fuzz_[a-z_]*|raft_[a-z_]*|http_echo'
 stage_build_asan() { build_programs asan "$asan_programs"; }
@@ -374,9 +404,9 @@ explain_failures() {
 }
 
 catch_exit
-on_exit end_early_build
-for stage in "${stages[@]}"; do
-  run_stage "$stage"
+on_exit end_background
+for at in "${!stages[@]}"; do
+  run_stage "${stages[@]:at}"
 done
 
 # Again at the end, where everybody looks first.
