@@ -29,6 +29,7 @@ ROOT = Path(__file__).resolve().parents[1]
 BUILD = ROOT / "build/lint"
 WINDOWS = ROOT / "libraft/src/platform/windows"
 FINDING = re.compile(r"^(?=\S.*:\d+:\d+: (?:warning|error): |error: )", re.MULTILINE)
+TIDY = "clang-tidy-22" if shutil.which("clang-tidy-22") else "clang-tidy"
 BATCH_FILES_MAX = 48
 INCLUDED = re.compile(r"^\.+ (.*)\n", re.MULTILINE)  # what the compiler prints for -H
 
@@ -91,8 +92,8 @@ def lint_cpp(files: list[Path]) -> bool:
     print(f"clang-tidy: {len(files)} files", flush=True)
     if not files:
         return True
-    if not shutil.which("clang-tidy"):
-        raise CannotRun("the program 'clang-tidy' is missing. Install it with: scripts/setup.sh")
+    if not shutil.which(TIDY) or int(re.findall(r"version (\d+)", output_of(TIDY, "--version"))[0]) < 22:
+        raise CannotRun("clang-tidy 22 or newer is missing. Install it with: scripts/setup.sh")
     # Nothing is built here, so there must be no precompiled headers.
     output_of("cmake", "--preset", "clang", "-B", str(BUILD), "-DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON")
     tidy = Tidy(files)
@@ -123,7 +124,7 @@ class Tidy:
         if self._windows_files:
             self._flags |= dict.fromkeys(self._windows_files, (*windows_flags(), *self._include_flags))
         settings = "".join(file.read_text() for file in (ROOT / ".clang-tidy", Path(__file__)))
-        self._cache = LintCache(ROOT, output_of("clang-tidy", "--version") + settings, self._files)
+        self._cache = LintCache(ROOT, output_of(TIDY, "--version") + settings, self._files)
 
     def batches(self, sources: list[Path]) -> list[list[Path]]:
         """Groups the sources that have the same compiler flags. The largest batch comes first."""
@@ -177,7 +178,7 @@ class Tidy:
 
     @staticmethod
     def _run(*arguments: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run(["clang-tidy", f"--config-file={ROOT}/.clang-tidy", "--quiet", "--header-filter=.*",
+        return subprocess.run([TIDY, f"--config-file={ROOT}/.clang-tidy", "--quiet", "--header-filter=.*",
                                "--extra-arg=-w", "--extra-arg=-H", *arguments], capture_output=True, text=True)
 
     def _result(self, file: Path, run: subprocess.CompletedProcess[str]) -> TidyResult:

@@ -20,7 +20,7 @@ packages=(g++ cmake ninja-build ccache pkg-config libasio-dev libcpp-httplib-dev
   libcli11-dev libxxhash-dev libssl-dev dpkg-dev file curl jq procps ca-certificates)
 # The tests of upgrades build release 0.1.0, whose kvserver needs spdlog.
 test_packages=(git catch2 libbenchmark-dev libsqlite3-dev clang lld llvm clang-format doxygen doxygen-awesome-css shellcheck
-  clang-tidy python3 python3-pytest python3-h11 python3-selenium flake8 mypy iproute2 mount debootstrap
+  clang-tidy-22 python3 python3-pytest python3-h11 python3-selenium python3-yaml flake8 mypy iproute2 mount debootstrap
   e2fsprogs xfsprogs btrfs-progs squashfs-tools systemd-container chromium chromium-driver fish groff-base zsh
   libspdlog-dev librocksdb-dev)
 cross_packages=(g++-arm-linux-gnueabihf g++-mingw-w64-x86-64-posix)

@@ -27,6 +27,7 @@ void print_line(fmt::format_string<Args...> line, Args&&... args) {
 std::string peers_text(const Config& config) {
   if (config.peers.empty()) return "none";
   std::vector<std::string> shown;
+  shown.reserve(config.peers.size());
   for (const Member& peer : config.peers) shown.push_back(fmt::format("{} ({})", peer.name, peer.raft_url));
   return fmt::format("{}", fmt::join(shown, ", "));
 }

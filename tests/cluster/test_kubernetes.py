@@ -12,7 +12,7 @@ import pytest
 
 from harness import PROJECT_ROOT, documents, stays_true, wait_until
 
-yaml = pytest.importorskip("yaml", reason="python3-yaml is missing. On Debian, clang-tidy depends on it.")
+yaml = pytest.importorskip("yaml", reason="python3-yaml is missing. Install it with: scripts/setup.sh")
 
 OBJECTS = {(each["kind"], each["metadata"]["name"]): each
            for each in yaml.safe_load_all((PROJECT_ROOT / "packaging/kubernetes/kvserver.yaml").read_text())}

@@ -189,6 +189,7 @@ class Trial {
     const Clock::time_point begin = Clock::now();
     const std::string program = std::filesystem::read_symlink("/proc/self/exe");
     std::unique_ptr<FILE, int (*)(FILE*)> newcomer(
+        // NOLINTNEXTLINE(bugprone-command-processor): the test starts itself
         ::popen(("'" + program + "' --new '" + folder_of(3) + "'").c_str(), "we"), ::pclose);
     require(newcomer != nullptr, "the new node starts");
     for (auto next = begin; nodes_.at(1)->status().configuration.voters.size() < 3; next += 10ms) {

@@ -305,6 +305,7 @@ class LIBRAFT_EXPORT GroupHost {
   auto initiate(GroupId group, Begin begin, Token& token) const {
     if constexpr (detail::check_handler<Token, Applied>()) {
       return asio::async_initiate<Token, void(std::error_code, Applied)>(
+          // NOLINTNEXTLINE(performance-unnecessary-value-param): the call moves from its captures
           [](auto handler, detail::HandlerQueue* queue, Begin start) {
             start(detail::HandlerOperation<decltype(handler), std::error_code, Applied>::create(std::move(handler),
                                                                                                 *queue));

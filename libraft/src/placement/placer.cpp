@@ -228,6 +228,7 @@ void Placer::reconcile() {
   Steps steps = agent_.decide(*map, {groups, [this](GroupId group) { return status_of(group); },
                                      [this](GroupId group) { return host_.is_declined(group); }, round_->begun_at});
   std::vector<GroupId> removed;
+  removed.reserve(steps.removals.size());
   for (const LeaveGroup& removal : steps.removals) removed.push_back(removal.group);
   std::sort(removed.begin(), removed.end());
   if (!removed.empty()) round_->failure = host_.remove(removed);

@@ -189,6 +189,7 @@ void for_each_crash_state(Node& node, std::set<testkit::DiskDigest>& seen, const
     const auto interrupted = node.disk.image();
     const auto pending = node.disk.pending();
     std::vector<std::size_t> bits;  // of `subset`, for each pending change
+    bits.reserve(pending.size());
     std::size_t names = 0;
     for (std::size_t i = 0; i < pending.size(); ++i) {
       bits.push_back(pending[i].kind == testkit::PendingChange::Kind::name ? names++ : i % kChangesMax);

@@ -373,7 +373,7 @@ void Connection::call_handler() {
   const std::string_view body = std::string_view(buffer_).substr(head_bytes_, base::to_size(head_.body_bytes));
   try {
     host_.handle(head_, body, is_local_, Question::Answer{question});
-  } catch (...) {  // the end of the question answers
+  } catch (...) {  // NOLINT(bugprone-empty-catch): the end of the question answers
   }
 }
 
@@ -394,7 +394,7 @@ void Connection::finish(std::optional<HttpReply> reply) noexcept {
       pool_.wake();
       asio::dispatch(strand_, std::move(next));
     }
-  } catch (const std::bad_alloc&) {  // the connection ends with its timer
+  } catch (const std::bad_alloc&) {  // NOLINT(bugprone-empty-catch): the connection ends with its timer
   }
 }
 

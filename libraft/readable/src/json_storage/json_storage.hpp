@@ -56,7 +56,8 @@ class JsonStorage final : public Storage {
   /// Makes an exception final. The state in memory may then differ from the files, and no mark may record it.
   [[nodiscard]] auto ending_on_throw() {
     return libraft::base::OnThrow([this] {
-      libraft::base::with_retries([this] { fail_for_good(errc::io_error, "", libraft::base::kInterruptedWrite); });
+      libraft::base::with_retries(
+          [this] { (void)fail_for_good(errc::io_error, "", libraft::base::kInterruptedWrite); });
     });
   }
   std::error_code fail(std::error_code error, std::string_view file, std::string_view what);

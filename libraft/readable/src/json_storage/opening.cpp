@@ -266,7 +266,7 @@ void JsonStorage::close() noexcept {
   if (drafts_) ++drafts_->newest;  // cancels the last snapshot writer
   try {
     if (!usable()) (void)record_mark();
-  } catch (const std::exception&) {
+  } catch (const std::exception&) {  // NOLINT(bugprone-empty-catch)
     // Out of memory. As after an error, the older mark stays valid.
   }
   mark_.reset();

@@ -28,7 +28,7 @@ void each_live_option(auto& live, auto& other, const auto& visit) {
 }
 
 inline constexpr auto kAssignIfSet = [](const auto& changed, auto& value) {
-  if (changed) value = *changed;
+  if (changed) value = *changed;  // NOLINT(bugprone-optional-value-conversion): only some values are optional
 };
 
 /// Writes the values that `change` has into `options`, which is a NodeOptions or a LiveOptions.

@@ -57,7 +57,7 @@ class Queue {
   template <class Predicate>
   void erase_if(const Predicate& is_erased) {
     items_.erase(std::remove_if(begin(), end(), is_erased), end());
-    if (size() == 0) clear();
+    if (items_.size() == first_) clear();
   }
   void clear() {
     recycle(items_);

@@ -31,15 +31,13 @@ Outcome tidy_groups(std::vector<GroupId>& groups) {
 }  // namespace
 
 std::error_code Placement::create_groups(std::vector<GroupId> groups, PlacementOptions options, std::string* reason) {
-  const Outcome failure = tidy_groups(groups);
-  return hand_out(
-      failure ? failure : cluster_.run(placement::Create{std::move(groups), options.replicas}, options.timeout),
-      reason);
+  if (const Outcome failure = tidy_groups(groups)) return hand_out(failure, reason);
+  return hand_out(cluster_.run(placement::Create{std::move(groups), options.replicas}, options.timeout), reason);
 }
 
 std::error_code Placement::delete_groups(std::vector<GroupId> groups, PlacementOptions options, std::string* reason) {
-  const Outcome failure = tidy_groups(groups);
-  return hand_out(failure ? failure : cluster_.run(placement::Delete{std::move(groups)}, options.timeout), reason);
+  if (const Outcome failure = tidy_groups(groups)) return hand_out(failure, reason);
+  return hand_out(cluster_.run(placement::Delete{std::move(groups)}, options.timeout), reason);
 }
 
 std::error_code Placement::move_replica(ReplicaMove move, PlacementOptions options, std::string* reason) {

@@ -19,6 +19,7 @@ const char* const* environment() {
 void name_this_thread(const std::string& name) {
   const FARPROC found = ::GetProcAddress(::GetModuleHandleW(L"KernelBase.dll"), "SetThreadDescription");
   if (found == nullptr) return;
+  // NOLINTNEXTLINE(bugprone-bitwise-pointer-cast): g++ warns of a reinterpret_cast between types of functions
   std::bit_cast<HRESULT(WINAPI*)(HANDLE, PCWSTR)>(found)(::GetCurrentThread(), to_utf16(name).c_str());
 }
 

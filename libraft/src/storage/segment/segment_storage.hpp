@@ -47,7 +47,7 @@ class SegmentStorage : public Storage {
   /// Makes an exception final too. The state in memory may then differ from the files, and no manifest may record it.
   [[nodiscard]] auto ending_on_throw() {
     return base::OnThrow([this] {
-      base::with_retries([this] { end_write({errc::io_error, base::kInterruptedWrite}); });
+      base::with_retries([this] { static_cast<void>(end_write({errc::io_error, base::kInterruptedWrite})); });
     });
   }
   template <class T>

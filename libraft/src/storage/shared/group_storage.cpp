@@ -281,7 +281,7 @@ bool GroupStorage::begin(Request request, WriteListener& listener) {
 }
 
 void GroupStorage::on_written(std::error_code error) noexcept {
-  if (error) end_write(std::move(begun_.result));
+  if (error) static_cast<void>(end_write(std::move(begun_.result)));
   listener_->on_written(error);
 }
 

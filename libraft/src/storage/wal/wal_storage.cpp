@@ -112,7 +112,7 @@ Outcome<std::optional<RecoveredState>> WalStorage::load(Opening opening) {
   if (!*scanned) return std::nullopt;
   LogScan& scan = **scanned;
   if (Fault fault = resume(scan)) return lock_.explain(fault);
-  fail({{}, scan.log.remarks});  // the node logs them
+  static_cast<void>(fail({{}, scan.log.remarks}));  // the node logs them
 
   const LogState& log = log_->state();
   RecoveredState state;

@@ -132,7 +132,7 @@ void find_flaws(Context& context, const Use& use) {
   SSL_CTX* const handle = context.ssl.native_handle();
   X509* const own = SSL_CTX_get0_certificate(handle);
   STACK_OF(X509)* intermediates = nullptr;
-  SSL_CTX_get_extra_chain_certs(handle, &intermediates);
+  SSL_CTX_get_extra_chain_certs(handle, static_cast<void*>(&intermediates));
   const Verdict verdict = verify(handle, own, intermediates);
   const auto add = [&](Flaw flaw, std::string_view what) {
     context.lasting_flaws.emplace(flaw, fmt::format("the certificate \"{}\" {}", use.files.certificate, what));
