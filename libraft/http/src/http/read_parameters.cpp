@@ -25,13 +25,13 @@ std::optional<HttpReply> read_max_age(const HttpRequest& request, ReadOptions& o
     return error_reply(400, "bad_max_age", "Send either maxAgeMs or consistency.");
   }
   const std::string text(unwrapped(request.parameter("maxAgeMs")));
-  std::uint32_t milliseconds = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), milliseconds);
+  std::uint32_t age_ms = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), age_ms);
   if (error != std::errc() || end != text.data() + text.size()) {
     return error_reply(400, "bad_max_age", "maxAgeMs must be a whole number of milliseconds, up to 4294967295.");
   }
   options.consistency = Consistency::linearizable;
-  options.max_age = std::chrono::milliseconds(milliseconds);
+  options.max_age = std::chrono::milliseconds(age_ms);
   return std::nullopt;
 }
 
