@@ -200,6 +200,8 @@ def test_a_follower_that_has_no_room_to_restore_a_snapshot_catches_up_when_its_v
     execute("INSERT INTO bulk VALUES (zeroblob(900000))")
     for _ in range(3):
         execute("INSERT INTO bulk SELECT b FROM bulk WHERE b != 1")  # doubles the data, up to 7 MB
+    # The leader keeps its log for a follower that has answered within the election timeout.
+    service.running[leader].wait_printed(f"node {small} at 127.0.0.1:{7020 + small} has not answered")
     with ThreadPoolExecutor(8) as clients:  # the example takes a snapshot after 1000 entries
         list(clients.map(execute, ["SELECT 1"] * 1000))
     wait_until(lambda: service.status(leader)["logBaseIndex"] > absent_at + 1, "the leader compacts its log")
