@@ -106,6 +106,8 @@ struct LIBRAFT_EXPORT FileSystem {
     static_cast<void>(path);
     return std::make_error_code(std::errc::not_supported);
   }
+  /// Removes a directory if it exists and is empty. The change need not be durable. By default, the directory stays.
+  virtual void remove_empty_directory(const std::string& path) { static_cast<void>(path); }
 };
 
 /// Reads a whole file. Returns `errc::message_too_large` if it is longer than `bytes_max`.

@@ -1,6 +1,7 @@
 // GroupHost: many Raft groups in one process, with one log, one port and a few threads.
 #pragma once
 
+#include <libraft/backup.hpp>
 #include <libraft/export.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/observer.hpp>
@@ -21,6 +22,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -88,7 +90,7 @@ struct HostSetup {
   std::vector<Peer> members = {};
   /// Makes the state machine of a group, each time that the group starts. Like `adjust` and `make_observer`, it runs in
   /// the thread that calls start_host() or GroupHost::create, or in that of the Placement. It must not create or remove
-  /// groups.
+  /// groups. GroupHost::back_up_set_aside calls it too.
   std::function<std::unique_ptr<StateMachine>(GroupId)> make_state_machine = {};
   std::optional<TlsFiles> tls = {};     ///< see TcpOptions::tls
   bool cluster_exists = false;          ///< sets NodeOptions::cluster_exists in all groups; use it after a lost disk
@@ -116,7 +118,8 @@ struct HostSetup {
   /// different zones if it can. At most 256 bytes.
   std::string zone = {};
   /// Deletes what the state machine of a group keeps on disk, durably. The Placement calls it after it has removed the
-  /// replica from this host, and again after an exception or a crash. A state in memory needs none.
+  /// replica from this host, and again after an exception or a crash. So does GroupHost::discard_set_aside. A state in
+  /// memory needs none.
   std::function<void(GroupId)> delete_state = {};
 };
 
@@ -149,6 +152,27 @@ struct HostSummary {
   bool lacks_groups = false;
   /// The value of each option that is the same in all groups; see GroupHost::set_options.
   LiveOptions options = {};
+  std::size_t set_aside = 0;          ///< the number of replicas that GroupHost::set_aside lists
+  std::uint64_t set_aside_bytes = 0;  ///< their size
+  /// A sentence about another host whose placement neither descends from that of this host nor is its ancestor. It says
+  /// what to do. Mostly empty.
+  std::string rival = {};
+  /// True while this host keeps routed requests from its own replicas, because they may not be those of the cluster.
+  bool is_contradicted = false;
+};
+
+/// A replica that has had to stop, but may have acknowledged writes that no other one has. The host keeps it until you
+/// discard it. See GroupHost::set_aside.
+struct SetAsideReplica {
+  std::string id;           ///< names it on this host, such as "46-9f3a01c2"; letters, digits and hyphens
+  GroupId group;            ///< zero for the placement group, and for a whole log that could not be opened
+  std::string reason;       ///< a sentence that says why it was set aside
+  std::uint64_t bytes = 0;  ///< the size of its files, without a durable state
+  LogId log_last;           ///< the last entry that a backup of it has; zero if none can be made
+  /// True if its durable state keeps the host from taking a new replica of the group.
+  bool is_in_the_way = false;
+
+  friend bool operator==(const SetAsideReplica&, const SetAsideReplica&) = default;
 };
 
 /// A group that may need an operator.
@@ -180,9 +204,9 @@ class GroupHost;
 /// The Placement chooses the hosts of each group. To choose them yourself, call create() and remove() on each host.
 /// Either way, each member is an ordinary RaftNode.
 ///
-/// **Thread safety.** Any thread may call any function. submit(), query(), create(), remove(), set_options() and
-/// stop() block. In an observer or a handler without an executor, they return `errc::would_deadlock`. Destroy the host
-/// after all other calls have returned.
+/// **Thread safety.** Any thread may call any function. Those that return an error block, except the asynchronous ones.
+/// In an observer or a handler without an executor, they return `errc::would_deadlock`. Destroy the host after all
+/// other calls have returned.
 ///
 /// **Ownership.** A node that you hold stays valid after its group is removed and after the host is destroyed. Its
 /// requests then end with `errc::stopped`. It keeps its state machine, the lock of the folder and the port.
@@ -263,6 +287,19 @@ class LIBRAFT_EXPORT GroupHost {
   /// After an error, such as `errc::timeout` for a state machine that does not return, call it again. `reason`, if
   /// given, receives a sentence about the error.
   [[nodiscard]] std::error_code remove(std::vector<GroupId> groups, std::string* reason = nullptr);
+
+  /// Returns the replicas that this host has set aside, ascending by group. The guide is docs/using/recovery.md.
+  [[nodiscard]] std::vector<SetAsideReplica> set_aside() const;
+  /// Returns a backup with all entries of a replica that is set aside, for Placement::restore or restore_backup().
+  ///
+  /// It applies the entries to a state machine from HostSetup::make_state_machine, which may take long. A replica of
+  /// the same group may run meanwhile. Returns `errc::invalid_argument` for an unknown id, and if no backup of it can
+  /// be made. `reason`, if given, receives a sentence about an error.
+  [[nodiscard]] Result<Backup> back_up_set_aside(std::string_view id, std::string* reason = nullptr);
+  /// Deletes a replica that is set aside, with its durable state. **Writes that only it has are lost.**
+  ///
+  /// Returns `errc::invalid_argument` for an unknown id. `reason`, if given, receives a sentence about an error.
+  [[nodiscard]] std::error_code discard_set_aside(std::string_view id, std::string* reason = nullptr);
 
   /// Changes options of all groups on this host until it stops, as RaftNode::set_options does. The change also applies
   /// to groups that start later, after HostSetup::adjust.

@@ -4,6 +4,7 @@
 #include <libraft/configuration.hpp>
 #include <libraft/export.hpp>
 #include <libraft/file_system.hpp>
+#include <libraft/result.hpp>
 #include <libraft/types.hpp>
 
 #include <chrono>
@@ -30,6 +31,36 @@ struct PlacementOptions {
   std::size_t replicas = 0;
   /// After this time, the call ends with `errc::timeout`. The cluster goes on with what it has recorded.
   Duration timeout = std::chrono::minutes(10);
+  /// The groups that Placement::restore takes from its file. Empty means all.
+  std::vector<GroupId> groups = {};
+};
+
+/// The options of Placement::plan_recovery.
+struct RecoveryOptions {
+  /// The groups to look at. Empty means all. The plan always looks at the placement group too.
+  std::vector<GroupId> groups = {};
+  /// Hosts that you know to run, for example because their admin endpoints answer. The plan takes none of them for
+  /// lost, even if this host cannot reach them.
+  std::vector<NodeId> alive = {};
+  /// How long the call waits for hosts and replicas that are starting.
+  Duration timeout = std::chrono::seconds(30);
+};
+
+/// What a RecoveryPlan does about one group that has shown no quorum.
+struct GroupRecovery {
+  GroupId group;       ///< zero for the placement group
+  NodeId survivor;     ///< the host that becomes its only voter; zero if the group cannot be recovered now
+  std::string reason;  ///< a sentence that says why it is this host, or why there is none
+
+  friend bool operator==(const GroupRecovery&, const GroupRecovery&) = default;
+};
+
+/// The result of Placement::plan_recovery. All lists are ascending.
+struct RecoveryPlan {
+  std::vector<NodeId> answering;      ///< the hosts that have shown their replicas
+  std::vector<NodeId> lost;           ///< the others. **Writes that only they have are missing after the recovery.**
+  std::vector<GroupRecovery> groups;  ///< empty if each group has a quorum
+  RecoveryOptions options = {};       ///< with which the plan was made
 };
 
 /// Names the replica that Placement::move_replica moves.
@@ -115,19 +146,38 @@ class LIBRAFT_EXPORT Placement {
   /// Spreads the replicas, and then the leaders, evenly over the hosts that are up.
   [[nodiscard]] std::error_code rebalance(PlacementOptions options = {}, std::string* reason = nullptr);
 
-  /// Restores all groups of a file that `raftctl backup` has made, and spreads them over the hosts. It verifies the
-  /// whole file first, so that must not be a pipe. The cluster must not have these groups, unless from the same file.
+  /// Restores the groups of a file that `raftctl backup` has made, and spreads them over the hosts. It verifies the
+  /// whole file first, so that must not be a pipe. The other groups serve meanwhile.
+  ///
+  /// The cluster must not have these groups, unless from the same file. But a group that PlacementOptions::groups names
+  /// may exist without a quorum, or may have been deleted. Its remaining replicas are then set aside. The backup of a
+  /// single group also replaces a group of which no answering host has any data.
   ///
   /// Unlike the other operations, a restore pauses when the call ends. Repeat it on the same host.
   [[nodiscard]] std::error_code restore(File& backup, PlacementOptions options = {}, std::string* reason = nullptr);
-  /// Makes this host the only voter of those of `groups` that have no quorum, and does the same for the placement. The
-  /// cluster then adds voters on the hosts that are up. The other groups serve meanwhile.
+
+  /// Asks all hosts for their replicas, and returns what recover() would do. It changes nothing.
   ///
-  /// **Acknowledged writes that this host had not received are lost.** So call it only if a majority is lost for good,
-  /// and on the survivor with the newest log. Other replicas stop when they hear of the recovery, and are deleted.
+  /// The plan leaves a group alone if any host shows a quorum within three election timeouts. For each other group, it
+  /// chooses the host with the newest log. It chooses none while the log of a replica is unknown.
   ///
-  /// It first waits three election timeouts for a quorum. It needs no placement, and founds none. If several hosts
-  /// survive, call it first without groups on the one with the newest PlacementStatus::log_last.
+  /// Returns `errc::no_majority` if a recovery is needed, but a host that runs does not answer this one. Ask another
+  /// host then. It needs no placement, and founds none.
+  [[nodiscard]] Result<RecoveryPlan> plan_recovery(RecoveryOptions options = {}, std::string* reason = nullptr);
+  /// Carries a plan out: makes each survivor the only voter of its group. The cluster then adds voters on the hosts that
+  /// are up, and sets the other replicas aside. The other groups serve meanwhile.
+  ///
+  /// **Acknowledged writes that only the lost hosts have are missing afterwards.** So call it only if these hosts are
+  /// lost for good.
+  ///
+  /// It asks the hosts once more. It returns `errc::cancelled` and changes nothing if other hosts answer than before,
+  /// and skips a group that has a quorum by now. The result lists the groups that it has recovered, and those that
+  /// still lack a quorum. It may list more than the plan, because only a placement with a quorum knows all groups.
+  [[nodiscard]] Result<RecoveryPlan> recover(const RecoveryPlan& plan, PlacementOptions options = {},
+                                             std::string* reason = nullptr);
+  /// Plans a recovery of `groups` and of the placement with this host as their survivor, and carries it out. Prefer
+  /// plan_recovery(), which finds the newest logs. Returns `errc::invalid_argument` if this host has no usable data of
+  /// one of the groups.
   [[nodiscard]] std::error_code recover_groups(std::vector<GroupId> groups, PlacementOptions options = {},
                                                std::string* reason = nullptr);
 
