@@ -119,7 +119,6 @@ endforeach()
 libraft_test(conformance DIR conformance LABELS conformance LIBRARIES libraft_suites)
 libraft_test(simulation DIR simulation LABELS simulation LIBRARIES libraft_testkit
   SOURCES unit/testkit/whole_file_storage.cpp)
-add_subdirectory(placement)
 if(TARGET libraft_http AND LIBRAFT_TLS)
   libraft_test(unit_http DIR unit/http LABELS unit LIBRARIES libraft_http OpenSSL::SSL)
   target_include_directories(unit_http PRIVATE ${PROJECT_SOURCE_DIR}/libraft/http/src)

@@ -166,7 +166,7 @@ struct HostSummary {
 struct SetAsideReplica {
   std::string id;           ///< names it on this host, such as "46-9f3a01c2"; letters, digits and hyphens
   GroupId group;            ///< zero for the placement group, and for a whole log that could not be opened
-  std::string reason;       ///< a sentence that says why it was set aside
+  std::string reason;       ///< why it was set aside, such as "a restore has replaced it"
   std::uint64_t bytes = 0;  ///< the size of its files, without a durable state
   LogId log_last;           ///< the last entry that a backup of it has; zero if none can be made
   /// True if its durable state keeps the host from taking a new replica of the group.

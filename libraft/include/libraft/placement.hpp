@@ -42,7 +42,8 @@ struct RecoveryOptions {
   /// Hosts that you know to run, for example because their admin endpoints answer. The plan takes none of them for
   /// lost, even if this host cannot reach them.
   std::vector<NodeId> alive = {};
-  /// How long the call waits for hosts and replicas that are starting.
+  /// How long the call waits for hosts that are silent, and for replicas that are starting. It always waits for
+  /// elections.
   Duration timeout = std::chrono::seconds(30);
 };
 
@@ -164,8 +165,8 @@ class LIBRAFT_EXPORT Placement {
   /// Returns `errc::no_majority` if a recovery is needed, but a host that runs does not answer this one. Ask another
   /// host then. It needs no placement, and founds none.
   [[nodiscard]] Result<RecoveryPlan> plan_recovery(RecoveryOptions options = {}, std::string* reason = nullptr);
-  /// Carries a plan out: makes each survivor the only voter of its group. The cluster then adds voters on the hosts that
-  /// are up, and sets the other replicas aside. The other groups serve meanwhile.
+  /// Carries a plan out: makes each survivor the only voter of its group. The cluster then adds voters on the hosts
+  /// that are up, and sets the other replicas aside. The other groups serve meanwhile.
   ///
   /// **Acknowledged writes that only the lost hosts have are missing afterwards.** So call it only if these hosts are
   /// lost for good.

@@ -220,9 +220,9 @@ struct Relayed {
   friend bool operator==(const Relayed&, const Relayed&) = default;
 };
 
-/// Answers the Handshake of another cluster: that of the sender began with a recovery or a restore.
+/// Answers the Handshake of another cluster, from which that of the sender was recovered.
 struct Recovered {
-  LogIndex commit;  ///< above each index that an earlier cluster can reach
+  LogIndex commit;  ///< release 0.11.0 yields if it lies beyond its own log
 
   friend bool operator==(const Recovered&, const Recovered&) = default;
 };

@@ -16,13 +16,23 @@ constexpr std::chrono::seconds kSnapshotTurn{5};
 
 }  // namespace
 
-std::error_code GroupTable::claim(std::span<const GroupId> groups) {
-  std::unique_lock lock(mutex_);
+task::Task<Result<GroupTable::Claim>> GroupTable::claim(std::vector<GroupId> groups) {
+  std::sort(groups.begin(), groups.end());
+  groups.erase(std::unique(groups.begin(), groups.end()), groups.end());
   const auto is_claimed = [this](GroupId group) { return claimed_.contains(group); };
-  released_.wait(lock, [&] { return is_closed_ || std::none_of(groups.begin(), groups.end(), is_claimed); });
-  if (is_closed_) return errc::stopped;
-  claimed_.insert(groups.begin(), groups.end());
-  return {};
+  while (true) {
+    const task::Future<task::Done> released = released_.next();
+    {
+      const std::lock_guard lock(mutex_);
+      if (is_closed_) co_return errc::stopped;
+      if (std::none_of(groups.begin(), groups.end(), is_claimed)) {
+        claimed_.insert(groups.begin(), groups.end());
+        break;
+      }
+    }
+    co_await released.get();
+  }
+  co_return Claim(*this, std::move(groups));
 }
 
 bool GroupTable::reserve(std::span<const GroupId> groups) {
@@ -41,14 +51,24 @@ void GroupTable::release(std::span<const GroupId> groups) {
     claimed_.erase(group);
     reserved_.erase(group);
   }
-  released_.notify_all();
+  released_.notify();
 }
 
-void GroupTable::close() {
-  std::unique_lock lock(mutex_);
-  is_closed_ = true;
-  released_.notify_all();
-  released_.wait(lock, [this] { return claimed_.empty(); });
+task::Task<task::Done> GroupTable::close() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_closed_ = true;
+  }
+  released_.notify();
+  while (true) {
+    const task::Future<task::Done> released = released_.next();
+    {
+      const std::lock_guard lock(mutex_);
+      if (claimed_.empty()) break;
+    }
+    co_await released.get();
+  }
+  co_return task::Done();
 }
 
 void GroupTable::add(Replica replica) {
@@ -70,7 +90,7 @@ void GroupTable::erase(const Replica& replica) {
 Replica GroupTable::find(GroupId group) const {
   const std::lock_guard lock(mutex_);
   const auto found = replicas_.find(group);
-  return found == replicas_.end() ? Replica{group, nullptr, nullptr} : found->second;
+  return found == replicas_.end() ? Replica{group} : found->second;
 }
 
 GroupTable::Contents GroupTable::contents() const {
@@ -115,7 +135,8 @@ void GroupTable::begin_snapshots() {
       self->snapshots_wanted_.erase(group);
       self->begin_snapshots();
     };
-    base::with_retries([&] { found->second.node->async_snapshot(kSnapshotTurn, on_end); });
+    base::with_retries(
+        [&] { found->second.node->snapshot(kSnapshotTurn, detail::make_completion<std::error_code, LogId>(on_end)); });
   }
 }
 

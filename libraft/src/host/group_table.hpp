@@ -1,12 +1,12 @@
 // GroupTable: the nodes of a host, and which of them a call is creating or removing.
 #pragma once
 
-#include "host/disk_workers.hpp"
+#include "node/node.hpp"
+#include "task/future.hpp"
 
 #include <libraft/group_host.hpp>
 #include <libraft/raft_node.hpp>
 
-#include <condition_variable>
 #include <cstddef>
 #include <deque>
 #include <map>
@@ -15,6 +15,7 @@
 #include <set>
 #include <span>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 namespace libraft::hosting {
@@ -22,9 +23,9 @@ namespace libraft::hosting {
 /// The member of one group on this host.
 struct Replica {
   GroupId group;
-  std::shared_ptr<RaftNode> node;
-  std::shared_ptr<DiskWorkers::Client> background;  ///< runs the background lane of `node`
-  bool has_own_preference = false;                  ///< see GroupOptions
+  std::shared_ptr<node::Node> node = {};
+  std::shared_ptr<RaftNode> handle = {};  ///< owns `node`, and is what users get; null in the simulator
+  bool has_own_preference = false;        ///< see GroupOptions
 };
 
 /// Invariant: only the holder of a claim on a group adds or erases its replica, until the table is closed. Thread-safe.
@@ -37,13 +38,30 @@ class GroupTable : public std::enable_shared_from_this<GroupTable> {
 
   explicit GroupTable(const HostBudget& budget) : budget_(budget) {}
 
+  /// Keeps other calls from working on some groups, until it is destroyed.
+  class Claim {
+   public:
+    Claim(GroupTable& table, std::vector<GroupId> groups) : table_(&table), groups_(std::move(groups)) {}
+    Claim(Claim&& other) noexcept : table_(std::exchange(other.table_, nullptr)), groups_(std::move(other.groups_)) {}
+    Claim& operator=(Claim&&) = delete;
+    ~Claim() {
+      if (table_ != nullptr) table_->release(groups_);
+    }
+    /// Ascending, so that the waves of all hosts meet.
+    [[nodiscard]] const std::vector<GroupId>& groups() const { return groups_; }
+
+   private:
+    GroupTable* table_;
+    std::vector<GroupId> groups_;
+  };
+
   /// Waits until no other call has claimed any of `groups`, and claims them. Returns `errc::stopped` after close().
-  [[nodiscard]] std::error_code claim(std::span<const GroupId> groups);
+  [[nodiscard]] task::Task<Result<Claim>> claim(std::vector<GroupId> groups);
+  [[nodiscard]] task::Task<Result<Claim>> claim(GroupId group) { return claim(std::vector{group}); }
   /// Keeps room for replicas of these claimed groups until they are released. Returns false if there is too little.
   [[nodiscard]] bool reserve(std::span<const GroupId> groups);
-  void release(std::span<const GroupId> groups);
   /// Refuses further claims, and waits until all are released.
-  void close();
+  [[nodiscard]] task::Task<task::Done> close();
 
   void add(Replica replica);
   /// The caller must hold the node, so that it is not destroyed under the lock.
@@ -67,11 +85,12 @@ class GroupTable : public std::enable_shared_from_this<GroupTable> {
   void request_snapshot(GroupId group);
 
  private:
+  void release(std::span<const GroupId> groups);
   void begin_snapshots();
 
   const HostBudget budget_;
   mutable std::mutex mutex_;
-  std::condition_variable released_;
+  task::Signal released_;
   // Guarded by mutex_:
   std::map<GroupId, Replica> replicas_;
   Metrics erased_;

@@ -1,123 +1,137 @@
-// LocalGroups: opens the parts that the groups of a host share, and creates, removes and stops the nodes on them.
+// LocalGroups: opens the data of a host, and creates, removes and stops the nodes on them.
 #pragma once
 
-#include "host/disk_workers.hpp"
+#include "host/data/foreign_marks.hpp"
+#include "host/data/group_set.hpp"
+#include "host/data/replica_store.hpp"
+#include "host/data/set_aside.hpp"
 #include "host/group_log.hpp"
-#include "host/group_set.hpp"
 #include "host/group_table.hpp"
-#include "host/log_folders.hpp"
-#include "host/log_watch.hpp"
 #include "host/outcome.hpp"
+#include "host/process.hpp"
 #include "host/start_window.hpp"
-#include "host/workers.hpp"
 #include "node/budget/shared_budget.hpp"
 #include "placement/agent.hpp"
-#include "runtime/node_runtime.hpp"
-#include "transport/tcp/shared/shared_tcp.hpp"
+#include "task/task.hpp"
 
+#include <libraft/export.hpp>
 #include <libraft/group_host.hpp>
 
 #include <atomic>
-#include <cstddef>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
 namespace libraft::hosting {
 
+template <class T>
+using Task = task::Task<T>;
+
+/// Returns options that neither hand over nor wait for requests.
+[[nodiscard]] LIBRAFT_EXPORT StopOptions stop_at_once();
+
 /// Invariant: a node leaves the table only after a stop of it has completed.
 ///
-/// Thread-safe after open(). A function that takes groups waits until no other call works on any of them.
-class LocalGroups {
+/// Thread-safe after open(). A task that takes groups waits until no other one works on any of them.
+class LIBRAFT_EXPORT LocalGroups {
  public:
-  /// Throws std::system_error if a thread cannot be created.
-  explicit LocalGroups(HostSetup given);
-  ~LocalGroups();
+  /// `process` outlives this object.
+  LocalGroups(HostSetup given, Process& of_host);
   LocalGroups(const LocalGroups&) = delete;
   LocalGroups& operator=(const LocalGroups&) = delete;
 
-  /// Opens the log and the port.
+  // local_groups.cpp: the start and the end, new groups, and options.
+
+  /// Opens the data and the port.
   [[nodiscard]] Outcome open();
   /// Starts the groups that the log has.
-  [[nodiscard]] Outcome start_stored();
-  [[nodiscard]] Outcome stop(const StopOptions& options);
-
-  // For the user.
-  [[nodiscard]] Outcome create(std::vector<GroupId> groups, const CreateOptions& options);
-  [[nodiscard]] Outcome remove(std::vector<GroupId> groups);
-  [[nodiscard]] Outcome set_options(const LiveOptions& change);
-
-  // For the placement; see placement::Host.
-  [[nodiscard]] Outcome create_placed(std::span<const placement::NewReplica> replicas);
-  [[nodiscard]] Outcome remove_placed(std::vector<GroupId>& groups);
-  [[nodiscard]] bool is_declined(GroupId group) const;
-  void prefer(GroupId group, NodeId leader);
+  [[nodiscard]] Task<Outcome> start_stored();
+  /// Refuses further tasks, and waits for those that work on groups.
+  [[nodiscard]] Task<task::Done> close();
+  /// Call it after close().
+  [[nodiscard]] Task<Outcome> stop(StopOptions options);
   /// Stops all groups, and keeps their data.
-  void retire();
+  [[nodiscard]] Task<Outcome> retire();
+
+  [[nodiscard]] Task<Outcome> create(std::vector<GroupId> groups, CreateOptions options);
+  [[nodiscard]] Task<Outcome> create_placed(std::span<const placement::NewReplica> replicas);
+  /// Checks the change, keeps it for the groups that start later, and calls `apply` for each replica.
+  [[nodiscard]] Outcome set_options(const LiveOptions& change, const std::function<void(const Replica&)>& apply);
+  void prefer(GroupId group, NodeId leader);
+  [[nodiscard]] bool is_declined(GroupId group) const;
+  [[nodiscard]] bool is_closed() const { return is_closed_; }
   /// Says that the host runs the placement group.
   void note_placement() { is_placed_ = true; }
-  /// Stops the node of `group` if there is one, lets `work` change its data in log(), and starts it.
-  [[nodiscard]] Outcome rewrite(GroupId group, const std::function<Outcome()>& work);
 
-  // Between open() and stop().
-  [[nodiscard]] LogFolders& log() { return *log_; }
-  [[nodiscard]] FileSystem& files() { return *files_; }
-  [[nodiscard]] std::unique_ptr<Transport> transport() { return tcp_->transport_on(0); }
+  // removals.cpp: everything that takes data away or replaces them.
 
-  [[nodiscard]] std::size_t workers() const { return workers_.all().size(); }
-  /// Returns a runtime for work that belongs to no group of the user.
-  [[nodiscard]] std::unique_ptr<runtime::NodeRuntime> runtime_on(std::size_t worker) const;
+  [[nodiscard]] Task<Outcome> remove(std::vector<GroupId> groups);
+  /// Keeps in `removals` those that are complete. Also settles what earlier ones have left.
+  [[nodiscard]] Task<Outcome> remove_placed(std::vector<placement::Removal>& removals);
+  /// Makes this host the only voter of a history with this founder, unless it has that already.
+  [[nodiscard]] Task<Outcome> recover(GroupId group, Incarnation founder);
+  /// Unless `is_restored` accepts the founder of the stored replica, sets that aside and lets `write` fill the storage.
+  /// Then starts the group.
+  [[nodiscard]] Task<Outcome> restore(GroupId group, const std::function<bool(Incarnation)>& is_restored,
+                                      const std::function<Outcome(Storage&)>& write);
+  [[nodiscard]] Task<Outcome> discard(std::string id);
+  /// See GroupHost::back_up_set_aside.
+  [[nodiscard]] Task<Result<Backup>> back_up(std::string id, std::string& reason);
+
   [[nodiscard]] std::shared_ptr<Logger> logger_of(GroupId group) const { return lines_->logger_of(group); }
   void log(LogLevel level, std::string_view line) const;
 
   const HostSetup setup;
+  Process& process;
   const std::shared_ptr<GroupTable> table = std::make_shared<GroupTable>(setup.budget);
   const std::shared_ptr<node::SharedBudget> budget;
-  LogWatch log_watch{setup.id, table, setup.logger};
+  ReplicaStore store{setup, process};
+  SetAside set_aside{setup, process, store};
+  ForeignMarks foreign;
 
  private:
   using Groups = std::span<const GroupId>;
   using Batch = std::shared_ptr<StartWindow::Batch>;
 
-  [[nodiscard]] Outcome with_claim(std::vector<GroupId> groups, const std::function<Outcome(Groups)>& work);
-  [[nodiscard]] Outcome open_log();
-  [[nodiscard]] Outcome listen();
   [[nodiscard]] Outcome reserve(Groups groups);
   /// `placed` is empty, or has one element for each of `groups`.
-  [[nodiscard]] Outcome start_new(Groups groups, std::span<const placement::NewReplica> placed);
+  [[nodiscard]] Task<Outcome> start_new(Groups groups, std::span<const placement::NewReplica> placed);
   /// Makes the node of `group`, and begins to start it when the window has room.
-  [[nodiscard]] Outcome start(GroupId group, const Batch& batch, const placement::NewReplica* placed);
-  /// Keeps in `groups` those that have neither a node nor data.
-  [[nodiscard]] Outcome erase(std::vector<GroupId>& groups);
+  [[nodiscard]] Task<Outcome> start(GroupId group, Batch batch, const placement::NewReplica* placed);
+  [[nodiscard]] Outcome make_parts(GroupId group, const placement::NewReplica* placed, Process::Parts& parts,
+                                   bool& has_own_preference);
   /// Stops nodes, and lets go of those that have stopped.
-  [[nodiscard]] Outcome drop(std::vector<Replica> replicas, const StopOptions& options);
-  [[nodiscard]] Outcome drop_ended(Groups groups);
+  [[nodiscard]] Task<Outcome> drop(std::vector<Replica> replicas, StopOptions options);
+  [[nodiscard]] std::vector<Replica> replicas_of(Groups groups) const;
   [[nodiscard]] Outcome note_founded(Groups groups);
-  [[nodiscard]] Outcome delete_data(Groups groups);
 
-  Workers workers_;
-  const std::shared_ptr<DiskWorkers> disk_workers_;
-  const std::shared_ptr<DiskWorkers::Client> disk_ = disk_workers_->client();
+  /// Stops the nodes of claimed groups, after it has noted that they exist.
+  [[nodiscard]] Task<Outcome> end_replicas(Groups groups, StopOptions options);
+  [[nodiscard]] Task<Outcome> delete_data(Groups groups);
+  [[nodiscard]] Outcome delete_state(GroupId group);
+  [[nodiscard]] bool is_gone(GroupId group) const;
+  /// Stops the node of a claimed group, and settles its data.
+  [[nodiscard]] Task<Outcome> clear_for_rewrite(GroupId group);
+
   const std::shared_ptr<GroupLog> lines_ = std::make_shared<GroupLog>(setup.logger);
   const std::shared_ptr<StartWindow> window_ = std::make_shared<StartWindow>(setup.budget);
-  const std::shared_ptr<FileSystem> own_files_;
-  FileSystem* files_ = nullptr;
   /// The groups that this host must never found, because they exist or have existed. A host that removes a group
   /// forgets its votes and entries. If a majority did so and created the group again, it would found a second one.
   std::optional<GroupSet> founded_;
   std::optional<GroupSet> declined_;  // the user has removed them, so the placement must not create them again
   std::atomic<bool> is_placed_ = false;
-  std::mutex stop_mutex_;
   std::mutex options_mutex_;     // a new node is in the table before a change that it lacks looks there
   LiveOptions changed_options_;  // by options_mutex_
-  // Between open() and stop(), only the holders of claims use these:
-  bool is_opening_ = true;  // the groups that start have data
-  std::unique_ptr<LogFolders> log_;
-  std::unique_ptr<transport::ShardedTcp> tcp_;
+  std::mutex replays_mutex_;
+  std::map<GroupId, std::weak_ptr<node::Node>> replays_;  // the nodes of back_up(); by replays_mutex_
+  std::atomic<bool> is_closed_ = false;                   // changes under replays_mutex_
+  bool is_opening_ = true;                                // the groups that start have data
 };
 
 }  // namespace libraft::hosting

@@ -24,6 +24,14 @@ inline void keep_first(Outcome& first, Outcome later) {
   return {error, fmt::format("{}: {}", what, detail.empty() ? error.message() : detail)};
 }
 
+[[nodiscard]] inline Failure stop_failure() {
+  return {errc::stopped, "the host has stopped"};
+}
+
+[[nodiscard]] inline Duration time_left(TimePoint deadline, TimePoint now) {
+  return deadline == kNever ? Duration::max() : deadline - now;
+}
+
 [[nodiscard]] inline Failure deadlock_failure() {
   return {errc::would_deadlock, "this call blocks, so an observer or a handler must not make it"};
 }

@@ -4,9 +4,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <chrono>
-
 namespace libraft::hosting {
 
 struct StartWindow::Batch {
@@ -22,45 +19,56 @@ std::shared_ptr<StartWindow::Batch> StartWindow::begin_batch() {
   return batch;
 }
 
-bool StartWindow::start(RaftNode& node, Duration leader_patience, const std::shared_ptr<Batch>& batch) {
-  {
-    std::unique_lock lock(mutex_);
-    changed_.wait(lock, [&] {
+task::Task<bool> StartWindow::start(node::Node& node, Duration leader_patience, std::shared_ptr<Batch> batch) {
+  while (true) {
+    const task::Future<task::Done> changed = changed_.next();
+    {
+      const std::lock_guard lock(mutex_);
+      if (is_closed_) co_return false;
       const bool may_elect = without_leader_ < budget_.elections_max || timeouts_ != batch->timeouts_before;
-      return is_closed_ || (starting_ < budget_.starts_max && may_elect);
-    });
-    if (is_closed_) return false;
-    ++starting_;
-    ++without_leader_;
-    ++batch->starting;
+      if (starting_ < budget_.starts_max && may_elect) {
+        ++starting_;
+        ++without_leader_;
+        ++batch->starting;
+        break;
+      }
+    }
+    co_await changed.get();
   }
-  // The node still exists in this handler, because that of its stop runs later.
-  node.async_start([self = shared_from_this(), &node, leader_patience, batch](std::error_code error) {
-    base::with_retries([&] {
-      node.async_wait_leader(leader_patience, [self](std::error_code none, NodeId) { self->on_election_ended(none); });
-    });
+  // The node still exists in this completion, because that of its stop runs later.
+  const auto on_end = [self = shared_from_this(), &node, leader_patience, batch](std::error_code error) {
+    const auto on_leader = [self](std::error_code none, NodeId) { self->on_election_ended(none); };
+    base::with_retries(
+        [&] { node.wait_leader(leader_patience, detail::make_completion<std::error_code, NodeId>(on_leader)); });
     base::with_retries([&] { self->on_started(node, error, *batch); });
-  });
-  return true;
+  };
+  node.start(detail::make_completion<std::error_code>(on_end));
+  co_return true;
 }
 
-std::optional<Failure> StartWindow::finish(const Batch& batch, Duration timeout) {
-  std::unique_lock lock(mutex_);
-  // A condition variable adds the time to its clock, which must not overflow.
-  changed_.wait_for(lock, std::min<Duration>(timeout, std::chrono::years(100)),
-                    [&] { return is_closed_ || batch.starting == 0; });
-  if (batch.failure || batch.starting == 0) return batch.failure;
-  if (is_closed_) return Failure{errc::stopped, "the host has stopped"};
-  return Failure{errc::timeout, fmt::format("{} of the groups are still starting", batch.starting)};
+task::Task<Outcome> StartWindow::finish(const Batch& batch, Duration timeout, const Process& clock) {
+  const TimePoint deadline = node::deadline_after(clock.now(), timeout);
+  while (true) {
+    const task::Future<task::Done> changed = changed_.next();
+    {
+      const std::lock_guard lock(mutex_);
+      if (is_closed_ || batch.starting == 0 || clock.now() >= deadline) break;
+    }
+    co_await changed.within(time_left(deadline, clock.now()));
+  }
+  const std::lock_guard lock(mutex_);
+  if (batch.failure || batch.starting == 0) co_return batch.failure;
+  if (is_closed_) co_return stop_failure();
+  co_return Failure{errc::timeout, fmt::format("{} of the groups are still starting", batch.starting)};
 }
 
 void StartWindow::close() {
   const std::lock_guard lock(mutex_);
   is_closed_ = true;
-  changed_.notify_all();
+  changed_.notify();
 }
 
-void StartWindow::on_started(RaftNode& node, std::error_code error, Batch& batch) {
+void StartWindow::on_started(const node::Node& node, std::error_code error, Batch& batch) {
   const std::lock_guard lock(mutex_);
   if (error && !batch.failure) {
     const Status status = node.status();
@@ -69,14 +77,14 @@ void StartWindow::on_started(RaftNode& node, std::error_code error, Batch& batch
   }
   --starting_;
   --batch.starting;
-  changed_.notify_all();
+  changed_.notify();
 }
 
 void StartWindow::on_election_ended(std::error_code error) {
   const std::lock_guard lock(mutex_);
   if (error == errc::timeout) ++timeouts_;
   --without_leader_;
-  changed_.notify_all();
+  changed_.notify();
 }
 
 }  // namespace libraft::hosting

@@ -1,15 +1,17 @@
 // StartWindow: starts the groups of a host in waves, so that their elections do not overload the hosts.
 #pragma once
 
-#include <libraft/group_host.hpp>
-#include <libraft/raft_node.hpp>
+#include "host/outcome.hpp"
+#include "host/process.hpp"
+#include "node/node.hpp"
+#include "task/future.hpp"
 
-#include <condition_variable>
+#include <libraft/group_host.hpp>
+
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <mutex>
-#include <optional>
 
 namespace libraft::hosting {
 
@@ -27,19 +29,19 @@ class StartWindow : public std::enable_shared_from_this<StartWindow> {
 
   [[nodiscard]] std::shared_ptr<Batch> begin_batch();
   /// Waits for room, and begins to start `node`. Returns false after close(). Stop the node before you destroy it.
-  [[nodiscard]] bool start(RaftNode& node, Duration leader_patience, const std::shared_ptr<Batch>& batch);
+  [[nodiscard]] task::Task<bool> start(node::Node& node, Duration leader_patience, std::shared_ptr<Batch> batch);
   /// Waits until the nodes of `batch` have started. Returns the first failure.
-  [[nodiscard]] std::optional<Failure> finish(const Batch& batch, Duration timeout);
+  [[nodiscard]] task::Task<Outcome> finish(const Batch& batch, Duration timeout, const Process& clock);
   /// Ends all waiting.
   void close();
 
  private:
-  void on_started(RaftNode& node, std::error_code error, Batch& batch);
+  void on_started(const node::Node& node, std::error_code error, Batch& batch);
   void on_election_ended(std::error_code error);
 
   const HostBudget budget_;
   std::mutex mutex_;
-  std::condition_variable changed_;
+  task::Signal changed_;
   // Guarded by mutex_, like the batches:
   std::size_t starting_ = 0;
   std::size_t without_leader_ = 0;  // includes those that are starting

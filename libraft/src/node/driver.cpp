@@ -17,9 +17,12 @@ Driver::Driver(const Environment& environment, Host& host, const CoreStart& star
       listener_(listener),
       protocol_(environment.options, start,
                 {std::move(metadata), environment.origin, environment.transport.limits().message_bytes_max,
-                 environment.budget != nullptr}),
+                 environment.budget != nullptr, environment.judges_clusters}),
       sender_(environment.transport, protocol_.self(), environment.reporter.metrics(),
-              [this](std::vector<Message>& messages) { protocol_.route(now_, messages); }),
+              [this, is_quarantined = environment.is_quarantined](std::vector<Message>& messages) {
+                if (is_quarantined != nullptr && *is_quarantined) messages.clear();
+                protocol_.route(now_, messages);
+              }),
       services_{environment, protocol_, protocol_.core(), protocol_.status(), sender_, *this},
       subsystems_(services_) {
   is_gathering_ = true;  // what the subsystems queue here waits for the first round

@@ -18,6 +18,12 @@ bool has_other_voters(const Configuration& configuration, NodeId self) {
                      [self](const Peer& peer) { return peer.id != self; });
 }
 
+bool decides_alone(const RecoveredState& state) {
+  if (state.configurations.empty() || state.last == LogId{}) return false;
+  const Configuration& members = state.configurations.back().value;
+  return members.outgoing_voters.empty() && !has_other_voters(members, state.identity.node);
+}
+
 }  // namespace
 
 void Node::enter(NodeState state) {
@@ -105,6 +111,8 @@ void Node::begin_to_run(const Recovered& recovered) {
   start.cluster_exists = options_.cluster_exists;
   if (options_.bootstrap) start.first_attributes = options_.bootstrap->attributes;
   start.founder = recovered.metadata.founder;
+  if (start.founder == Incarnation{} && recovered.state.last == LogId{}) start.founder = provenance_.founder;
+  if (!decides_alone(recovered.state)) is_quarantined_ = false;
   held_.reset();
   announcer_.reset();
   revelation_.reset();
@@ -123,7 +131,9 @@ void Node::begin_to_run(const Recovered& recovered) {
                                 draw(),
                                 recovered.free_bytes,
                                 recovered.is_state_stored,
-                                recovered.is_unverified ? std::optional(recovered.verified_plain) : std::nullopt};
+                                recovered.is_unverified ? std::optional(recovered.verified_plain) : std::nullopt,
+                                provenance_.is_unverified ? &is_quarantined_ : nullptr,
+                                provenance_.judges_clusters};
   driver_ = std::make_unique<Driver>(environment, *this, start, recovered.metadata, core_listener_);
   if (!recovered.repair.empty()) reporter_.log(LogLevel::warning, "{}", recovered.repair);
   reporter_.on_recovered(driver_->status(), identity_);

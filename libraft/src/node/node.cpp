@@ -76,6 +76,10 @@ void Node::follow_placement(std::optional<NodeId> preferred_leader) {
   inbox_.put(PlacementRequest{preferred_leader, detail::make_completion<std::error_code>([](std::error_code) {})});
 }
 
+void Node::end_quarantine() {
+  inbox_.put(PlacementRequest{{}, detail::make_completion<std::error_code>([](std::error_code) {}), true});
+}
+
 void Node::submit(Bytes command, SubmitOptions options, Completion<Applied> done) {
   const TimePoint now = runtime_.now();
   inbox_.put(SubmitRequest{{std::move(command), std::move(options.client), options.sequence, options.since,
@@ -277,7 +281,7 @@ void Node::take(Message&& message) {
   Metrics& metrics = reporter_.metrics();
   ++metrics.messages_received;
   const bool takes_part = state_ == NodeState::running || state_ == NodeState::stopping;
-  if ((!driver_ && !repair_) || !takes_part || !is_for_this_node(message.route)) {
+  if ((driver_ ? is_quarantined_.load() : !repair_) || !takes_part || !is_for_this_node(message.route)) {
     ++metrics.messages_dropped;
     return;
   }
@@ -332,6 +336,11 @@ void Node::take(IncomingRequest&& incoming) {
 
 void Node::on_placement(const PlacementRequest& request) {
   reporter_.note_placement();
+  if (request.ends_quarantine && is_quarantined_.exchange(false) && driver_) {
+    // The learners may have fallen silent, and the leader may have quiesced without them.
+    const std::vector<Peer> learners = driver_->core().configuration().value.learners;
+    for (const Peer& peer : learners) take(PeerNotice{peer.id, PeerEvent::reachable});
+  }
   if (!request.preferred_leader) return;
   {
     const std::lock_guard lock(options_mutex_);

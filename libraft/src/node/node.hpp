@@ -37,6 +37,7 @@
 #include <libraft/status.hpp>
 #include <libraft/types.hpp>
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -52,6 +53,15 @@ namespace libraft::node {
 struct Randomness {
   std::uint64_t seed = 0;   ///< for the timeouts of the core
   Incarnation incarnation;  ///< used if the storage is empty and gets formatted
+};
+
+/// What a host knows about the history of a replica that it starts.
+struct Provenance {
+  Incarnation founder = {};  ///< if not zero, an empty replica follows no other history
+  /// The replica may be from an old copy of the disk. If it is the only voter, it would fork its history and impose
+  /// that on its learners. So such a replica exchanges no messages until Node::end_quarantine().
+  bool is_unverified = false;
+  bool judges_clusters = true;  ///< see Protocol::Setup
 };
 
 // Exported for the testkit, which runs nodes in virtual time.
@@ -77,6 +87,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void abort(Failure failure);
   /// Says that the hosts place this group. A leader, if given, replaces NodeOptions::preferred_leader.
   void follow_placement(std::optional<NodeId> preferred_leader);
+  /// See Provenance::is_unverified.
+  void end_quarantine();
 
   void submit(Bytes command, SubmitOptions options, Completion<Applied> done);
   void forget_expired_clients(Duration timeout, Completion<Applied> done);
@@ -105,12 +117,20 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   [[nodiscard]] Status status() const;
   [[nodiscard]] Metrics metrics() const;
   [[nodiscard]] std::optional<NodeId> leader() const;
+  /// Returns the founder that the node knows to be committed, or zero.
+  [[nodiscard]] Incarnation founder() const { return board_.founder(); }
+  [[nodiscard]] bool is_quarantined() const { return is_quarantined_; }
 
   /// Call it before start(). On the protocol lane, `watcher` gets the term when the node leads and has applied all
   /// entries of earlier terms, and zero when that ends.
   void watch_leadership(std::function<void(Term)> watcher) { leadership_watcher_ = std::move(watcher); }
   /// Call it before start(). `pause` lets the background lane rest for at most the given time.
   void pace_snapshots(std::function<void(Duration)> pause) { pause_ = std::move(pause); }
+  /// Call it before start().
+  void set_provenance(const Provenance& provenance) {
+    provenance_ = provenance;
+    is_quarantined_ = provenance.is_unverified;
+  }
   /// Call it before the node first runs. Its requests, elections, transfers and restores then count against `budget`,
   /// and its storage against `space`, unless that is null.
   void share_budget(std::shared_ptr<SharedBudget> budget, std::shared_ptr<SharedSpace> space = nullptr);
@@ -255,6 +275,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   std::function<void(Term)> leadership_watcher_;
   std::function<void(Duration)> pause_;
   Term leadership_;  // as published
+  Provenance provenance_;
+  std::atomic<bool> is_quarantined_ = false;
 
   NodeState state_ = NodeState::created;
   std::optional<Failure> failure_;

@@ -42,6 +42,7 @@ struct AbortRequest {
 struct PlacementRequest {
   std::optional<NodeId> preferred_leader;
   Completion<> done;
+  bool ends_quarantine = false;
 };
 struct OptionsRequest {
   std::unique_ptr<LiveOptions> change;  ///< apart, because each request is as large as the largest kind

@@ -65,7 +65,7 @@ void Sender::flush() {
   if (ready_.empty()) return;
   if (route_) route_(ready_);
   metrics_.messages_sent += ready_.size();
-  transport_.send(ready_);
+  if (!ready_.empty()) transport_.send(ready_);
   base::recycle(ready_);
 }
 

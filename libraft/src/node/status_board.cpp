@@ -101,6 +101,11 @@ std::optional<NodeId> StatusBoard::leader() const {
   return takes_part() ? core_.leader : std::nullopt;
 }
 
+Incarnation StatusBoard::founder() const {
+  const std::lock_guard lock(mutex_);
+  return core_.founder;
+}
+
 bool StatusBoard::takes_part() const {
   return life_.state == NodeState::running || life_.state == NodeState::stopping;
 }

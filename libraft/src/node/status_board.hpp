@@ -40,6 +40,7 @@ class StatusBoard {
   [[nodiscard]] Status status() const;
   [[nodiscard]] Metrics metrics() const;
   [[nodiscard]] std::optional<NodeId> leader() const;
+  [[nodiscard]] Incarnation founder() const;
 
  private:
   // Call these with the lock.

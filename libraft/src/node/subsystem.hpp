@@ -11,6 +11,7 @@
 #include "node/state/session_machine.hpp"
 #include "protocol/protocol.hpp"
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -41,6 +42,9 @@ struct Environment {
   std::optional<std::uint64_t> free_bytes = {};      ///< of the storage
   bool is_state_stored = false;                      ///< see Recovered
   std::optional<std::uint64_t> verified_plain = {};  ///< see Recovered; only after a lazy start
+
+  const std::atomic<bool>* is_quarantined = nullptr;  ///< see Provenance
+  bool judges_clusters = true;                        ///< see Protocol::Setup
 };
 
 /// All that a subsystem may use.

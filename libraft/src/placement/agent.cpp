@@ -1,7 +1,8 @@
 #include "placement/agent.hpp"
 
-#include "base/index_bump.hpp"
+#include "base/descent.hpp"
 #include "core/members.hpp"
+#include "placement/verdict.hpp"
 
 #include <libraft/error.hpp>
 
@@ -12,28 +13,11 @@ namespace {
 
 using State = GroupEntry::State;
 
-/// Returns true if the status shows the log, or the node will never read it.
-bool is_readable(const Status& status) {
-  return status.state != NodeState::created && status.state != NodeState::starting && status.repair.empty();
-}
-
 /// Returns true if the members of a leader are committed, and do not change.
 bool is_settled(const Status& status) {
   const Configuration& members = status.configuration;
   return !members.goal && members.outgoing_voters.empty() && members.founder != Incarnation{} &&
          status.configuration_at.index <= status.commit && status.commit != LogIndex{};
-}
-
-/// Returns true if the replica knows better than the map that it is a member: it was added again, or was recovered.
-bool is_newer_member(const Status& status, const GroupEntry& entry) {
-  if (!core::is_member(status.configuration, status.identity.node) || status.is_removed) return false;
-  if (status.configuration.founder == entry.founder) return status.configuration_at.index > entry.seen_at;
-  return base::is_bumped(status.log_last.index) && status.log_last.index > entry.seen_at;
-}
-
-/// Returns true if the replica has stopped because it is from before a recovery.
-bool is_superseded(const Status& status, const GroupEntry& entry) {
-  return status.failure && status.failure->error == errc::identity_mismatch && base::is_bumped(entry.seen_at);
 }
 
 /// Returns true if a full volume has ended the node, mostly at its start. A running node waits for space.
@@ -62,7 +46,7 @@ class Agent::Round {
 
   Steps run() {
     for (const GroupId group : local_.groups) {
-      if (const std::optional<Status> status = local_.status_of(group)) look_at(group, *status);
+      if (const std::optional<Seen> seen = local_.look_at(group)) look_at(group, *seen);
     }
     for (const auto& [group, entry] : map_.groups) {
       if (!std::binary_search(local_.groups.begin(), local_.groups.end(), group)) look_at_absent(group, entry);
@@ -77,49 +61,51 @@ class Agent::Round {
   }
 
  private:
-  [[nodiscard]] bool must_leave(const GroupEntry& entry) const {
-    return !entry.target && contains(entry.leavers, self_);
-  }
-
   void look_at_absent(GroupId group, const GroupEntry& entry) {
-    if (must_leave(entry)) return steps_.removals.push_back({group, entry.revision, self_});
+    if (must_leave(entry, self_)) {
+      return steps_.removals.push_back({group,
+                                        Removal::Fate::set_aside,
+                                        "it does not start, and the placement no longer lists it",
+                                        {},
+                                        entry.revision});
+    }
     if (!entry.needs(self_) || entry.state == State::restoring) return;
+    if (entry.state == State::recovering) return steps_.recoveries.push_back({group, entry.founder});
     if (entry.members.has(self_) && local_.is_declined(group)) return;
     // Only a group that has never had a leader is founded. An empty disk must wait for the leader (§3.8).
     const bool founds = entry.state == State::founding;
     steps_.creations.push_back(
-        {group, founds ? peers_of(entry.members.voters, {}) : std::vector<Peer>(), entry.leader});
+        {group, founds ? peers_of(entry.members.voters, {}) : std::vector<Peer>(), entry.leader, entry.founder});
   }
 
-  void look_at(GroupId group, const Status& status) {
-    const GroupEntry* const entry = map_.find(group);
-    if (entry == nullptr || entry->state == State::wanted) return adopt(status);
-    const bool is_leaver = must_leave(*entry);
-    // A replica that has left may have no peer for its repair. If it were a member again, a leader would report that.
-    const bool is_beyond_repair = is_leaver && !status.repair.empty() && has_waited_in_vain(group);
-    if (!is_readable(status) && entry->state != State::deleted && !is_beyond_repair) return;
-    const bool is_stray = !entry->target && !entry->needs(self_) && (status.is_removed || is_orphan(status, *entry));
-    if (entry->state == State::deleted || is_superseded(status, *entry) || is_stray ||
-        (is_leaver && !is_newer_member(status, *entry))) {
-      return steps_.removals.push_back({group, is_leaver ? entry->revision : LogIndex{}, self_});
+  void look_at(GroupId group, const Seen& seen) {
+    const Status& status = seen.status;
+    const GroupEntry* entry = map_.find(group);
+    if (entry != nullptr && entry->state == State::wanted) entry = nullptr;
+    if (status.state < NodeState::running) {
+      has_unreported_ = has_unreported_ || entry == nullptr;
+      steps_.is_waiting = steps_.is_waiting || seen.is_foreign || seen.is_quarantined;
+      return;
     }
+    const bool is_survivor = entry != nullptr && entry->state == State::recovering && entry->needs(self_);
+    if (is_survivor && history_of(seen) != entry->founder) return steps_.recoveries.push_back({group, entry->founder});
+    if (std::optional<Verdict> verdict = verdict_on(seen, entry)) {
+      has_unreported_ = has_unreported_ || entry == nullptr;
+      if (verdict->needs_patience && !has_waited_in_vain(group)) return;
+      const LogIndex revision = entry != nullptr && must_leave(*entry, self_) ? entry->revision : LogIndex{};
+      return steps_.removals.push_back(
+          {group, verdict->fate, std::move(verdict->reason), status.identity.incarnation, revision});
+    }
+    if (seen.is_quarantined || seen.is_foreign) steps_.admissions.push_back(group);
+    if (entry == nullptr) return adopt(status);
     if (has_lacked_space(status) && may_restart_) {
       agent_.restart_at_ = local_.now + agent_.patience_;
       return look_at_absent(group, *entry);
     }
-    if (status.state != NodeState::running) return;
+    if (status.state != NodeState::running || !status.repair.empty()) return;
     prefer(group, status, entry->leader);
-    if (entry->state != State::running || entry->target || is_leaver) steps_.is_waiting = true;
+    if (entry->state != State::running || entry->target || must_leave(*entry, self_)) steps_.is_waiting = true;
     if (status.role == Role::leader) lead(group, status, *entry);
-  }
-
-  /// An older copy of a disk brings back replicas that have left, and no leader tells them. One that an operator adds
-  /// by hand has a leader, or no log.
-  [[nodiscard]] bool is_orphan(const Status& status, const GroupEntry& entry) {
-    const bool is_known = status.configuration.founder == entry.founder || base::is_bumped(entry.seen_at);
-    if (status.leader || status.log_last == LogId{} || !is_known || status.log_last.index >= entry.seen_at)
-      return false;
-    return has_waited_in_vain(status.identity.group);
   }
 
   /// Returns true if each round has called it for the group, for as long as the patience lasts.
@@ -131,7 +117,6 @@ class Agent::Round {
   }
 
   void adopt(const Status& status) {
-    if (status.state == NodeState::starting) has_unreported_ = true;
     const Configuration& members = status.configuration;
     if (status.state != NodeState::running || members.founder == Incarnation{} || status.is_removed) return;
     has_unreported_ = true;
@@ -152,9 +137,14 @@ class Agent::Round {
     const bool is_of_entry = entry.state == State::running && members.founder == entry.founder;
     if (is_of_entry && entry.target) return move(group, status, entry);
     if (!is_settled(status)) return;
+    // A placement that was recovered from an older copy may have missed a recovery of the group.
+    if (base::supersedes(members.founder, entry.founder)) {
+      steps_.commands.emplace_back(ReplaceGroup{group, entry.founder, members.founder, self_});
+      return;
+    }
     const ReplicaSet present = replica_set_of(members.voters, members.learners);
     const bool is_news = is_of_entry ? present != entry.members || entry.seen_at == LogIndex{}
-                                     : entry.state != State::running || base::is_bumped(status.commit);
+                                     : entry.state != State::running && entry.members.has(self_);
     if (is_news && status.commit > entry.seen_at) {
       steps_.commands.emplace_back(report_of(status, status.commit));
     } else if (const Membership goal = goal_of(present, members); is_of_entry && !core::is_reached(members, goal)) {

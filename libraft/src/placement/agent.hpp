@@ -12,6 +12,7 @@
 #include <map>
 #include <optional>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -21,6 +22,22 @@ struct NewReplica {
   GroupId group;
   std::vector<Peer> founders;  ///< empty if the group exists
   NodeId leader;               ///< the preferred one, or zero
+  Incarnation founder = {};    ///< see node::Provenance
+};
+
+/// A replica that must stop.
+struct Removal {
+  enum class Fate {
+    deleted,    ///< its data are provably redundant
+    set_aside,  ///< if it has any
+    forked,     ///< set aside as one that may have gone on without its group
+  };
+
+  GroupId group;
+  Fate fate = Fate::set_aside;
+  std::string reason = {};  ///< continues "... because"
+  Incarnation seen = {};    ///< of the node that the agent has looked at, or zero. Another one must stay.
+  LogIndex revision = {};   ///< if not zero, send LeaveGroup afterwards
 };
 
 struct Steps {
@@ -30,8 +47,9 @@ struct Steps {
     LogId only_after;
   };
 
-  /// Delete the data of these groups. Then send each of the commands that has a revision.
-  std::vector<LeaveGroup> removals;
+  std::vector<Removal> removals;
+  std::vector<std::pair<GroupId, Incarnation>> recoveries;  ///< become the only voter of a history with this founder
+  std::vector<GroupId> admissions;                          ///< these are neither quarantined nor foreign any more
   std::vector<NewReplica> creations;
   std::vector<std::pair<GroupId, NodeId>> preferences;  ///< see Node::follow_placement()
   std::vector<GroupId> confirmations;                   ///< get a read index, and then call Agent::on_confirmed()
@@ -43,16 +61,23 @@ struct Steps {
 
 class LIBRAFT_EXPORT Agent {
  public:
+  /// What a round knows about a replica.
+  struct Seen {
+    Status status;
+    Incarnation founder = {};     ///< if the node knows it to be committed
+    bool is_quarantined = false;  ///< see node::Provenance
+    bool is_foreign = false;      ///< the host has had it under another placement, which it has left
+  };
   /// What a round knows about the host.
   struct Local {
     std::span<const GroupId> groups;  ///< ascending
-    std::function<std::optional<Status>(GroupId)> status_of;
+    std::function<std::optional<Seen>(GroupId)> look_at;
     /// Returns true if the user has removed the replica, and has not created it again.
     std::function<bool(GroupId)> is_declined;
     TimePoint now;
   };
 
-  /// A replica that the map does not list is deleted when it has heard of no leader for `patience`. One that has
+  /// A replica that the map does not list is set aside when it has heard of no leader for `patience`. One that has
   /// failed on a full volume starts again at that interval.
   Agent(JoinHost self, Duration patience) : self_(std::move(self)), patience_(patience) {}
 

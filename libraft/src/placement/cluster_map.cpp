@@ -10,6 +10,14 @@ namespace {
 using GroupState = GroupEntry::State;
 using HostState = HostEntry::State;
 
+/// A replica of a history that is older still counts as that of another cluster, which also sets it aside.
+constexpr std::size_t kAncestorsMax = 16;
+
+void add_ancestor(std::vector<Incarnation>& ancestors, Incarnation founder) {
+  if (ancestors.size() == kAncestorsMax) ancestors.erase(ancestors.begin());
+  ancestors.push_back(founder);
+}
+
 /// Applies one command.
 class Change {
  public:
@@ -66,7 +74,8 @@ class Change {
     const auto [found, is_new] = map_.groups.try_emplace(command.group);
     GroupEntry& group = found->second;
     const bool is_abandoned = group.state == GroupState::restoring && group.source == command.source &&
-                              !map_.is_active(group.members.voters.front()) && !contains(group.leavers, command.host);
+                              group.ancestors.empty() && !map_.is_active(group.members.voters.front()) &&
+                              !contains(group.leavers, command.host);
     if (!is_new && !is_abandoned) return;
     group.state = GroupState::restoring;
     group.factor = command.factor;
@@ -125,6 +134,27 @@ class Change {
     if (map_.rebalance == command.begun_at) map_.rebalanced = std::exchange(map_.rebalance, {});
   }
 
+  void operator()(const ReplaceGroup& command) {
+    GroupEntry* const group = find(command.group);
+    const HostEntry* const host = map_.find(command.host);
+    if (group == nullptr || group->state == GroupState::wanted || group->founder != command.replaces) return;
+    if (host == nullptr || host->state == HostState::removed) return;
+    if (group->state == GroupState::deleted && command.source == 0) return;
+    add_ancestor(group->ancestors, std::exchange(group->founder, command.founder));
+    group->state = command.source == 0 ? GroupState::recovering : GroupState::restoring;
+    if (command.source != 0) group->source = command.source;
+    if (command.factor != 0) group->factor = command.factor;
+    group->seen_at = {};
+    set_members(*group, {{command.host}});
+  }
+  void operator()(const NoteRecovery& command) {
+    Lineage& lineage = map_.lineage;
+    if (std::exchange(lineage.founder, command.founder) != command.founder) lineage.is_complete = false;
+    if (command.parent != Incarnation{} && !contains(lineage.ancestors, command.parent))
+      add_ancestor(lineage.ancestors, command.parent);
+    lineage.is_complete = lineage.is_complete || command.is_complete;
+  }
+
  private:
   [[nodiscard]] GroupEntry* find(GroupId id) {
     const auto found = map_.groups.find(id);
@@ -134,9 +164,10 @@ class Change {
   [[nodiscard]] static bool is_news(const GroupEntry& group, const ReportGroup& report, const ReplicaSet& members) {
     if (group.state == GroupState::deleted) return false;
     if (group.state == GroupState::wanted) return true;
+    if (!group.ancestors.empty() && report.founder != group.founder) return false;
     if (group.state == GroupState::restoring) return members == group.members && report.commit != LogIndex{};
-    if (group.state == GroupState::founding) return report.commit != LogIndex{};
-    // A recovery begins above each index of the old replicas. A second founding does not, and replaces nothing.
+    if (group.state != GroupState::running) return report.commit != LogIndex{};
+    // Release 0.11.0 announces a recovery in this way, and its entries must keep their effect.
     if (report.founder != group.founder) return base::is_bumped(report.commit) && report.commit > group.seen_at;
     if (group.target) return report.revision == group.revision && members == *group.target;
     return report.commit > group.seen_at;

@@ -19,8 +19,9 @@
 
 namespace libraft::placement {
 
-[[nodiscard]] inline bool contains(const std::vector<NodeId>& hosts, NodeId host) {
-  return std::find(hosts.begin(), hosts.end(), host) != hosts.end();
+template <class Id>
+[[nodiscard]] bool contains(const std::vector<Id>& ids, Id id) {
+  return std::find(ids.begin(), ids.end(), id) != ids.end();
 }
 
 /// The hosts of the replicas of a group. Both lists are ascending.
@@ -58,6 +59,7 @@ struct GroupEntry {
     restoring,  ///< its only member reads it from a backup
     running,    ///< it has had a leader, so no host founds it
     deleted,
+    recovering,  ///< its only member makes it from its data of an ancestor
   };
 
   State state = State::wanted;
@@ -71,11 +73,23 @@ struct GroupEntry {
   LogIndex seen_at = {};     ///< the commit index of the group at which a leader saw `members`; zero if none has
   std::uint64_t source = 0;  ///< the digest of the backup that it came from, or zero
   LogIndex revision = {};    ///< the entry of the map that changed `members` or `target` last
+  /// The founders of the histories that this one has replaced, the oldest first. If there is any, only ReplaceGroup
+  /// changes `founder`.
+  std::vector<Incarnation> ancestors = {};
 
   [[nodiscard]] const ReplicaSet& future() const { return target ? *target : members; }
   /// Returns true if `host` must have a replica.
   [[nodiscard]] bool needs(NodeId host) const { return members.has(host) || future().has(host); }
   friend bool operator==(const GroupEntry&, const GroupEntry&) = default;
+};
+
+/// What the placement group knows about its own recoveries.
+struct Lineage {
+  Incarnation founder;                 ///< of the last one
+  std::vector<Incarnation> ancestors;  ///< the oldest first
+  bool is_complete = false;            ///< the call that made the last one has ended
+
+  friend bool operator==(const Lineage&, const Lineage&) = default;
 };
 
 // Commands. docs/internals/formats.md has their grammar.
@@ -147,19 +161,36 @@ struct BeginRebalance {};
 struct EndRebalance {
   LogIndex begun_at;
 };
+/// Decides a recovery of a group, or its restore in place. Only the first command that replaces a history counts.
+struct ReplaceGroup {
+  GroupId group;
+  Incarnation replaces;
+  Incarnation founder;
+  NodeId host;
+  std::uint64_t source = 0;  ///< zero for a recovery
+  std::uint64_t factor = 0;  ///< zero keeps it
+};
+/// Follows a recovery of the placement group, and again when the call has ended.
+struct NoteRecovery {
+  Incarnation founder;
+  Incarnation parent;  ///< zero if unknown
+  bool is_complete = false;
+};
 
-/// The position of an alternative is its kind in the log.
-using Command = std::variant<AddHost, ReportHost, JoinHost, DrainHost, ForgetHost, WantGroup, PlaceGroup, RestoreGroup,
-                             DeleteGroup, MoveGroup, ReportGroup, LeaveGroup, BeginRebalance, EndRebalance>;
+/// The position of an alternative is its kind in the log. Release 0.11.0 cannot read those after EndRebalance.
+using Command =
+    std::variant<AddHost, ReportHost, JoinHost, DrainHost, ForgetHost, WantGroup, PlaceGroup, RestoreGroup, DeleteGroup,
+                 MoveGroup, ReportGroup, LeaveGroup, BeginRebalance, EndRebalance, ReplaceGroup, NoteRecovery>;
 
-/// Invariant: the id of a removed host or a deleted group stays, so that it is never used again. No leaver of a group
-/// is needed by it.
+/// Invariant: the id of a removed host or a deleted group stays, so that nothing else gets it. No leaver of a group is
+/// needed by it.
 struct LIBRAFT_EXPORT ClusterMap {
   std::map<NodeId, HostEntry> hosts;
   std::map<GroupId, GroupEntry> groups;
   LogIndex rebalance;        ///< the entry that began the rebalance under way, or zero
   LogIndex rebalanced;       ///< the same for the last one that has ended
   bool has_adopted = false;  ///< the cluster has groups that the placement has not created
+  Lineage lineage;
 
   /// Applies a command of the log entry `at`.
   void apply(const Command& command, LogIndex at);

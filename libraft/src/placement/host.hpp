@@ -1,8 +1,9 @@
-// Host: what the placement needs from the process that it runs in. The simulator has hosts of its own.
+// Host: what the placer needs from the host that it runs in.
 #pragma once
 
 #include "placement/agent.hpp"
 #include "routing/replicas.hpp"
+#include "task/task.hpp"
 
 #include <libraft/logger.hpp>
 #include <libraft/options.hpp>
@@ -10,31 +11,44 @@
 
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <vector>
 
 namespace libraft::placement {
 
-/// What happens to the data of the placement group before its node starts.
-enum class Opening { keep, discard, recover };
+/// The first failure of a call, or nullopt.
+using Outcome = std::optional<Failure>;
 
-/// All functions but log() and visit() may block. They run on the apply lane, one at a time.
+/// How the node of the placement group starts.
+struct Opening {
+  enum class Kind {
+    keep,
+    supersede,  ///< sets its data aside
+    abandon,    ///< also marks all other replicas as foreign
+    recover,
+  };
+
+  Kind kind = Kind::keep;
+  Incarnation founder = {};  ///< of the history that it then has or waits for; may be zero
+  std::string reason = {};   ///< why its data are set aside
+};
+
+/// Thread-safe. The tasks run one at a time.
 struct Host : routing::Replicas {
   /// Returns the groups of users, in ascending order.
   [[nodiscard]] virtual std::vector<GroupId> groups() = 0;
-  [[nodiscard]] virtual std::optional<Failure> create(std::span<const NewReplica> replicas) = 0;
-  /// Deletes the logs of `groups`, and then the data of their state machines. Keeps in `groups` those that are gone.
-  [[nodiscard]] virtual std::optional<Failure> remove(std::vector<GroupId>& groups) = 0;
-  /// See Agent::Local.
+  /// See Agent::Seen.
+  [[nodiscard]] virtual bool is_foreign(GroupId group) = 0;
+  /// See Agent::Local. It may block.
   [[nodiscard]] virtual bool is_declined(GroupId group) = 0;
-  /// See Node::follow_placement(). `leader` may be zero.
-  virtual void prefer(GroupId group, NodeId leader) = 0;
+  /// Carries out the removals, recoveries, admissions, creations and preferences. Keeps the removals that are complete,
+  /// and drops the creations if any has failed.
+  [[nodiscard]] virtual task::Task<Outcome> change_replicas(Steps& steps) = 0;
   /// Ends the node of the placement group, if there is one, and starts another.
-  [[nodiscard]] virtual std::optional<Failure> open_placement(Opening opening, const NodeOptions& options,
-                                                              std::unique_ptr<StateMachine> machine) = 0;
+  [[nodiscard]] virtual task::Task<Outcome> open_placement(Opening opening, NodeOptions options,
+                                                           std::unique_ptr<StateMachine> machine) = 0;
   /// Stops all nodes, and keeps their data.
-  virtual void retire() = 0;
+  [[nodiscard]] virtual task::Task<Outcome> retire() = 0;
   virtual void log(LogLevel level, const std::string& line) = 0;
 
  protected:

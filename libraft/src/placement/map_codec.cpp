@@ -2,6 +2,7 @@
 
 #include "codec/fields.hpp"
 
+#include <algorithm>
 #include <limits>
 #include <string>
 #include <utility>
@@ -12,11 +13,17 @@ namespace {
 using codec::MaybeConst;
 
 constexpr std::uint8_t kMapVersion = 1;
+/// Of a snapshot with ancestors. Others keep version 1, which release 0.11.0 reads.
+constexpr std::uint8_t kLineageVersion = 2;
 constexpr std::size_t kAnyCount = std::numeric_limits<std::size_t>::max();
 constexpr CodecLimits kMapLimits{.bytes_max = kAnyCount};
 
 void map_fields(auto& io, MaybeConst<std::vector<NodeId>> auto& hosts) {
   for (auto& host : io.count(hosts, kAnyCount, 1)) io.varint(host.value);
+}
+
+void map_fields(auto& io, MaybeConst<std::vector<Incarnation>> auto& founders) {
+  for (auto& founder : io.count(founders, kAnyCount, sizeof(Incarnation))) io.fixed(founder.value);
 }
 
 void map_fields(auto& io, MaybeConst<std::vector<Peer>> auto& peers) {
@@ -82,6 +89,14 @@ void map_fields(auto& /*io*/, MaybeConst<BeginRebalance> auto& /*command*/) {}
 void map_fields(auto& io, MaybeConst<EndRebalance> auto& command) {
   io.varint(command.begun_at.value);
 }
+void map_fields(auto& io, MaybeConst<ReplaceGroup> auto& command) {
+  io.varint(command.group.value, command.host.value, command.factor);
+  io.fixed(command.replaces.value, command.founder.value, command.source);
+}
+void map_fields(auto& io, MaybeConst<NoteRecovery> auto& command) {
+  io.fixed(command.founder.value, command.parent.value);
+  io.boolean(command.is_complete);
+}
 
 template <std::size_t kPosition = 0>
 void read_command(codec::Decoder& io, std::size_t kind, Command& command) {
@@ -103,7 +118,7 @@ void map_fields(auto& io, MaybeConst<HostEntry> auto& host) {
 }
 
 void map_fields(auto& io, MaybeConst<GroupEntry> auto& group) {
-  io.choice(group.state, GroupEntry::State::deleted);
+  io.choice(group.state, GroupEntry::State::recovering);
   io.varint(group.factor, group.leader.value, group.seen_at.value, group.revision.value);
   io.fixed(group.founder.value, group.source);
   map_fields(io, group.members);
@@ -133,6 +148,18 @@ void map_fields(auto& io, MaybeConst<ClusterMap> auto& map) {
   entries(io, map.groups);
 }
 
+void lineage_fields(auto& io, MaybeConst<ClusterMap> auto& map) {
+  io.fixed(map.lineage.founder.value);
+  io.boolean(map.lineage.is_complete);
+  map_fields(io, map.lineage.ancestors);
+  for (auto& [id, group] : map.groups) map_fields(io, group.ancestors);
+}
+
+bool has_lineage(const ClusterMap& map) {
+  const auto has_ancestors = [](const auto& each) { return !each.second.ancestors.empty(); };
+  return map.lineage != Lineage{} || std::any_of(map.groups.begin(), map.groups.end(), has_ancestors);
+}
+
 }  // namespace
 
 Bytes encode_commands(std::span<const Command> commands) {
@@ -160,17 +187,20 @@ Result<std::vector<Command>> decode_commands(const Bytes& bytes) {
 Bytes encode_map(const ClusterMap& map) {
   std::string bytes;
   codec::Encoder io{codec::Writer(bytes)};
-  io.out.byte(kMapVersion);
+  io.out.byte(has_lineage(map) ? kLineageVersion : kMapVersion);
   map_fields(io, map);
+  if (has_lineage(map)) lineage_fields(io, map);
   return Bytes(std::move(bytes));
 }
 
 Result<ClusterMap> decode_map(const Bytes& bytes) {
   codec::Reader in(bytes, kMapLimits, nullptr);
   codec::Decoder io{in};
-  if (in.byte("the version") != kMapVersion) return errc::unsupported_version;
+  const std::uint8_t version = in.byte("the version");
+  if (version != kMapVersion && version != kLineageVersion) return errc::unsupported_version;
   ClusterMap map;
   map_fields(io, map);
+  if (version == kLineageVersion) lineage_fields(io, map);
   in.finish();
   if (in.failed()) return in.error();
   return map;

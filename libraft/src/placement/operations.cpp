@@ -147,15 +147,17 @@ class Advance {
     if (map_.find(reserve.host) == nullptr || !map_.is_active(reserve.host)) {
       return refuse("host {} is not an active host of the cluster", reserve.host.value);
     }
-    if (silent_ != NodeId{}) return for_silent();
+    const auto is_new = [this](const auto& each) { return map_.find(each.first) == nullptr; };
+    if (silent_ != NodeId{} && std::any_of(reserve.sources.begin(), reserve.sources.end(), is_new)) return for_silent();
     Progress progress;
     const std::size_t factor = factor_of(reserve.replicas);
     for (const auto& [id, source] : reserve.sources) {
       const GroupEntry* const group = map_.find(id);
       if (group != nullptr && group->state == State::deleted) return refuse_deleted(id);
       if (group != nullptr && group->source != source) {
-        return refuse("the cluster has a group {} already. Restore into a new cluster, and create no group before",
-                      id.value);
+        return refuse(
+            "the cluster has a group {} already. Restore into a new cluster, or name the groups that are lost",
+            id.value);
       }
       if (group != nullptr && (group->state == State::running || group->members.has(reserve.host))) continue;
       if (group != nullptr && map_.is_active(group->members.voters.front())) {
@@ -173,10 +175,43 @@ class Advance {
     const auto waiting = std::count_if(await.groups.begin(), await.groups.end(), [this](GroupId id) {
       const GroupEntry* const group = map_.find(id);
       if (group == nullptr || group->state == State::deleted) return false;
+      // Hosts are down after a disaster, so a group that was restored in place may get its voters much later.
+      if (group->state == State::running && !group->ancestors.empty()) return false;
       return group->state != State::running || group->target ||
              group->members.voters.size() < std::min<std::uint64_t>(group->factor, active_);
     });
     return {waiting == 0 ? "" : "replicating " + groups_text(static_cast<std::size_t>(waiting))};
+  }
+
+  Progress operator()(const Refresh& /*refresh*/) const { return {}; }
+
+  Progress operator()(const Replace& replace) const {
+    Progress progress;
+    for (const ReplaceGroup& command : replace.groups) {
+      const GroupEntry* const group = map_.find(command.group);
+      const bool is_restore = command.source != 0;
+      if (group == nullptr || (group->state == State::deleted && !is_restore)) continue;
+      if (group->founder != command.replaces) {
+        if (group->state != State::recovering) continue;
+        progress.waits_for = fmt::format("waiting for host {} to recover group {}", group->members.voters.front().value,
+                                         command.group.value);
+        continue;
+      }
+      const HostEntry* const host = map_.find(command.host);
+      if (host == nullptr || host->state == HostEntry::State::removed)
+        return refuse("host {} is not in the placement. Add it first", command.host.value);
+      if (is_restore && command.factor > active_) return check_room(1, base::to_size(command.factor));
+      progress.waits_for = fmt::format("replacing group {}", command.group.value);
+      // The host deletes its replica of a deleted group first, so that its durable state is not in the way.
+      if (group->state != State::deleted || !contains(group->leavers, command.host))
+        progress.commands.emplace_back(command);
+    }
+    return progress;
+  }
+
+  Progress operator()(const NoteRecovery& note) const {
+    if (map_.lineage.founder == note.founder && (map_.lineage.is_complete || !note.is_complete)) return {};
+    return {"recording the recovery of the placement", {note}};
   }
 
  private:

@@ -45,12 +45,20 @@ struct Reserve {
   std::size_t replicas = 0;
   NodeId host;
 };
-/// Waits until groups run with all their voters, or with one on each host.
+/// Waits until groups run with all their voters, or with one on each host. One that was restored in place only has to
+/// run.
 struct AwaitVoters {
   std::vector<GroupId> groups;
 };
+/// Ends when the map of this host has all that was committed before.
+struct Refresh {};
+/// Decides recoveries or restores in place. It is done when each history is replaced, and each recovered group runs.
+struct Replace {
+  std::vector<ReplaceGroup> groups;
+};
 
-using Operation = std::variant<Create, Delete, Move, Add, Remove, Rebalance, Reserve, AwaitVoters>;
+using Operation =
+    std::variant<Create, Delete, Move, Add, Remove, Rebalance, Reserve, AwaitVoters, Refresh, Replace, NoteRecovery>;
 
 /// The operation is done if it neither waits nor has failed.
 struct Progress {

@@ -36,34 +36,32 @@ Liveness liveness_of(const Status& leader, Duration down_after) {
 
 }  // namespace
 
-Placer::Placer(Setup setup, Runtime& runtime, Host& host, routing::Channel& channel)
+Placer::Placer(Setup setup, Runtime& runtime, task::TaskGroup& tasks, Host& host, routing::Channel& channel)
     : setup_(std::move(setup)),
       timeout_(setup_.options.core.election_timeout),
       runtime_(runtime),
+      tasks_(tasks),
       host_(host),
       channel_(channel),
       postbox_(std::make_shared<routing::Postbox<Input>>(runtime, posted_job_)),
       map_(std::make_shared<SharedMap>([postbox = postbox_] { postbox->put(MapChanged{}); })),
-      is_in_use_(setup_.has_data),
+      is_in_use_(setup_.has_data || setup_.has_left),
       agent_(setup_.self, kDownTimeouts * timeout_),
       // A cluster from before the placement has `cluster_exists`, and yet no placement group.
-      may_found_(!setup_.options.cluster_exists || setup_.has_groups || setup_.has_data) {}
+      may_found_(setup_.has_data || (!setup_.has_left && (!setup_.options.cluster_exists || setup_.has_groups))) {}
 
 // Any thread.
 
 void Placer::start() {
-  if (setup_.has_data) postbox_->put(MapChanged{});
+  if (is_in_use_) postbox_->put(MapChanged{});
 }
 
 void Placer::run(Operation operation, Duration timeout, Done done) {
-  const TimePoint now = runtime_.now();
-  ask({std::move(operation), node::deadline_after(now, timeout), std::move(done), now});
+  ask({std::move(operation), node::deadline_after(runtime_.now(), timeout), std::move(done)});
 }
 
-void Placer::recover(Duration timeout, Done done) {
-  if (!is_in_use_) return done(std::nullopt);
-  const TimePoint now = runtime_.now();
-  ask({std::nullopt, node::deadline_after(now, timeout), std::move(done), now});
+void Placer::recover(Incarnation founder, Duration timeout, Done done) {
+  ask({std::nullopt, node::deadline_after(runtime_.now(), timeout), std::move(done), founder});
 }
 
 void Placer::ask(Asked asked) {
@@ -84,6 +82,10 @@ void Placer::take(const Routing& route, bool is_request, host_rpc::Hello&& hello
   postbox_->put(Greeted{route, is_request, std::move(hello)});
 }
 
+void Placer::take(const Routing& route, bool is_request, host_rpc::Standing&& standing) {
+  postbox_->put(Confronted{route, is_request, std::move(standing)});
+}
+
 void Placer::take(const routing::Hosts& hosts) {
   postbox_->put(hosts);
 }
@@ -99,6 +101,12 @@ routing::Whereabouts Placer::whereabouts(GroupId group) const {
   });
 }
 
+std::optional<Placer::Rival> Placer::rival() const {
+  if (!has_had_rival_) return std::nullopt;
+  const std::lock_guard lock(rival_mutex_);
+  return runtime_.now() < rival_.until ? std::optional(rival_) : std::nullopt;
+}
+
 // Inputs.
 
 void Placer::on_posted() noexcept {
@@ -111,11 +119,16 @@ void Placer::on_posted() noexcept {
 void Placer::handle(Input& input) {
   std::visit(base::Overloaded{
                  [this](Asked& asked) {
+                   if (!asked.operation && asked.founder == channel_.founder()) {  // a repeat
+                     --operations_open_;
+                     return asked.done(std::nullopt);
+                   }
                    asked_.push_back(std::move(asked));
                    is_in_use_ = true;
                    hurry();
                  },
                  [this](Greeted& greeted) { on_greeted(greeted); },
+                 [this](Confronted& confronted) { on_confronted(confronted); },
                  [this](routing::Hosts& hosts) {
                    hosts_ = hosts;
                    greet_at_ = TimePoint::min();  // a host that has just started may be empty
@@ -123,6 +136,7 @@ void Placer::handle(Input& input) {
                  },
                  [this](MapChanged&) { hurry(); },
                  [this](MapRead& read) { on_read(read.error); },
+                 [this](Worked& worked) { on_worked(std::move(worked.failure)); },
                  [this](StepEnded& step) {
                    if (step.confirmed != GroupId{}) agent_.on_confirmed(step.confirmed);
                    if (--round_->steps_open == 0) end_round();
@@ -164,6 +178,7 @@ std::optional<Status> Placer::status_of(GroupId group) const {
 // Rounds.
 
 void Placer::begin_round() {
+  publish_founder();
   const std::optional<Status> own = status_of(routing::kPlacementGroup);
   Round round{runtime_.now(), is_removed_ ? std::nullopt : opening_for(own), is_removed_ && !has_retired_};
   if (round.opening) round.options = own_options();
@@ -171,7 +186,7 @@ void Placer::begin_round() {
   round_at_ = kNever;
   round_ = std::move(round);
   for (Asked& asked : asked_) asked.is_in_round = true;
-  if (round_->opening || round_->retires) return runtime_.submit(Lane::apply, work_job_);
+  if (round_->opening || round_->retires) return begin_work();
   ReadOptions options;
   options.timeout = timeout_;
   const bool reads = !is_removed_ && host_.visit(routing::kPlacementGroup, [&](node::Node& node) {
@@ -188,7 +203,7 @@ void Placer::on_read(std::error_code error) {
     read_at_ = runtime_.now();
     may_found_ = false;
     is_known_to_exist_ = true;
-    return runtime_.submit(Lane::apply, work_job_);
+    return begin_work();
   }
   if (is_removed_) {
     // The host that has asked for its own removal may not see it in the map.
@@ -209,39 +224,38 @@ void Placer::on_read(std::error_code error) {
   end_round();
 }
 
-/// On the apply lane.
-void Placer::work() noexcept try {
-  if (round_->retires) return host_.retire();
-  if (round_->opening) {
-    round_->failure = host_.open_placement(*round_->opening, round_->options, map_machine(map_));
-    return;
-  }
-  reconcile();
-} catch (...) {
-  round_->steps = {};
-  round_->failure = node::failure_by_exception();
+void Placer::begin_work() {
+  const auto on_done = [postbox = postbox_](Outcome failure) { postbox->put(Worked{std::move(failure)}); };
+  base::with_retries([&] { tasks_.spawn(work(), on_done, [on_done] { on_done(node::failure_by_exception()); }); });
 }
 
-void Placer::reconcile() {
+task::Task<Outcome> Placer::work() {
+  if (round_->retires) return host_.retire();
+  if (!round_->opening) return reconcile();
+  return host_.open_placement(*round_->opening, round_->options, map_machine(map_));
+}
+
+std::optional<Agent::Seen> Placer::look_at(GroupId group) const {
+  std::optional<Agent::Seen> seen;
+  host_.visit(group, [&seen](node::Node& node) { seen = {node.status(), node.founder(), node.is_quarantined()}; });
+  if (seen) seen->is_foreign = host_.is_foreign(group);
+  return seen;
+}
+
+task::Task<Outcome> Placer::reconcile() {
   const std::shared_ptr<const ClusterMap> map = map_->copy();
   const std::vector<GroupId> groups = host_.groups();
-  Steps steps = agent_.decide(*map, {groups, [this](GroupId group) { return status_of(group); },
+  Steps steps = agent_.decide(*map, {groups, [this](GroupId group) { return look_at(group); },
                                      [this](GroupId group) { return host_.is_declined(group); }, round_->begun_at});
-  std::vector<GroupId> removed;
-  removed.reserve(steps.removals.size());
-  for (const LeaveGroup& removal : steps.removals) removed.push_back(removal.group);
-  std::sort(removed.begin(), removed.end());
-  if (!removed.empty()) round_->failure = host_.remove(removed);
-  for (const LeaveGroup& removal : steps.removals) {
-    if (!std::binary_search(removed.begin(), removed.end(), removal.group)) continue;
-    steps.is_waiting = true;
-    if (removal.revision != LogIndex{}) steps.commands.emplace_back(removal);
+  const std::size_t creations = steps.creations.size();
+  Outcome failure = co_await host_.change_replicas(steps);
+  for (const Removal& removal : steps.removals) {
+    if (removal.revision != LogIndex{})
+      steps.commands.emplace_back(LeaveGroup{removal.group, removal.revision, setup_.self.host});
   }
-  const std::optional<Failure> failure = steps.creations.empty() ? std::nullopt : host_.create(steps.creations);
-  if (failure) round_->failure = failure;
-  if (!failure && !map->hosts.empty()) has_synced_ = true;
-  steps.is_waiting = steps.is_waiting || (!failure && !steps.creations.empty());
-  for (const auto& [group, leader] : steps.preferences) host_.prefer(group, leader);
+  if (steps.creations.size() == creations && !map->hosts.empty()) has_synced_ = true;
+  if (!steps.removals.empty() || !steps.creations.empty() || (!failure && !steps.recoveries.empty()))
+    steps.is_waiting = true;
 
   if (const std::optional<Status> own = status_of(routing::kPlacementGroup); own && own->role == Role::leader) {
     const Liveness hosts = liveness_of(*own, kDownTimeouts * timeout_);
@@ -255,10 +269,12 @@ void Placer::reconcile() {
   }
   round_->map = map;
   round_->steps = std::move(steps);
+  co_return failure;
 }
 
-void Placer::on_worked() noexcept {
+void Placer::on_worked(Outcome failure) {
   if (is_closed_) return;
+  round_->failure = std::move(failure);
   const TimePoint now = runtime_.now();
   // A host with thousands of groups spends at most a fifth of a processor on its rounds.
   if (round_->map) rest_until_ = now + std::min(timeout_ / 2, 4 * (now - read_at_));
@@ -272,21 +288,18 @@ void Placer::on_worked() noexcept {
   if (round_->retires) has_retired_ = true;
   if (round_->opening) open_at_ = now + kDownTimeouts * timeout_;
   if (round_->opening || round_->retires) hurry(round_->failure ? timeout_ : timeout_ / kBusyRounds);
-  if (round_->opening == Opening::recover && round_->failure) {
-    end_operations([this](const Asked& asked) { return asked.operation ? std::nullopt : round_->failure; });
-  }
+  if (round_->opening) on_opened(*round_->opening, round_->failure);
   try {
     carry_out(round_->steps);
   } catch (const std::bad_alloc&) {
     hurry(timeout_);  // the next round decides again
   }
   if (round_->steps_open == 0) end_round();
-  arm();
 }
 
 void Placer::advance_operations(std::vector<Command>& commands) {
   for (auto asked = asked_.begin(); asked != asked_.end();) {
-    Progress progress = asked->operation ? Progress{"waiting for the placement group"} : Progress{};
+    Progress progress{"waiting for the placement group"};
     if (asked->is_in_round && asked->operation) progress = advance(*asked->operation, *round_->map);
     if (!progress.failure && !progress.waits_for.empty()) {
       std::move(progress.commands.begin(), progress.commands.end(), std::back_inserter(commands));

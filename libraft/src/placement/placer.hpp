@@ -9,9 +9,11 @@
 #include "placement/host.hpp"
 #include "placement/map_machine.hpp"
 #include "placement/operations.hpp"
+#include "placement/standing.hpp"
 #include "routing/channel.hpp"
 #include "routing/postbox.hpp"
 #include "routing/router.hpp"
+#include "task/task_group.hpp"
 
 #include <libraft/export.hpp>
 #include <libraft/runtime.hpp>
@@ -21,6 +23,7 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <variant>
@@ -28,7 +31,8 @@
 
 namespace libraft::placement {
 
-/// Any thread may call the public functions. The rest runs on the protocol lane of the runtime, except for work().
+/// Any thread may call the public functions. The rest runs on the protocol lane of the runtime, except for work(),
+/// which is a task.
 ///
 /// Invariant: at most one round runs, and only it touches `agent_` and `round_`.
 class LIBRAFT_EXPORT Placer {
@@ -39,11 +43,19 @@ class LIBRAFT_EXPORT Placer {
     JoinHost self;
     bool has_data = false;    ///< the host has run the placement group before
     bool has_groups = false;  ///< its log is not empty
+    bool has_left = false;    ///< it has set a replica of the placement group aside
   };
   /// Gets nullopt after a success.
   using Done = std::function<void(std::optional<Failure>)>;
 
-  Placer(Setup setup, Runtime& runtime, Host& host, routing::Channel& channel);
+  /// A host with another placement, to which neither side gives way.
+  struct Rival {
+    NodeId host;
+    bool prevails = false;  ///< it has a quorum and lists this host, whose own placement has none
+    TimePoint until;        ///< it counts as gone afterwards
+  };
+
+  Placer(Setup setup, Runtime& runtime, task::TaskGroup& tasks, Host& host, routing::Channel& channel);
   /// Call close() first, and let the runtime run dry.
   ~Placer() { postbox_->close(); }
   Placer(const Placer&) = delete;
@@ -53,13 +65,14 @@ class LIBRAFT_EXPORT Placer {
   void start();
   /// `done` may run inside the call.
   void run(Operation operation, Duration timeout, Done done);
-  /// Makes this host the only voter of the placement group, unless that has a quorum.
-  void recover(Duration timeout, Done done);
+  /// Makes this host the only voter of the placement group, in a history with this founder.
+  void recover(Incarnation founder, Duration timeout, Done done);
   /// Ends all operations, and refuses further ones.
   void close();
 
   // From the channel.
   void take(const Routing& route, bool is_request, host_rpc::Hello&& hello);
+  void take(const Routing& route, bool is_request, host_rpc::Standing&& standing);
   void take(const routing::Hosts& hosts);
 
   [[nodiscard]] const SharedMap& map() const { return *map_; }
@@ -68,13 +81,17 @@ class LIBRAFT_EXPORT Placer {
   /// Returns true if the host has started empty, and has yet to create the replicas that the map lists for it.
   [[nodiscard]] bool lacks_groups() const { return is_in_use_ && !has_synced_ && !setup_.has_groups; }
   [[nodiscard]] bool is_removed() const { return is_removed_; }
+  [[nodiscard]] bool is_in_use() const { return is_in_use_; }
+  [[nodiscard]] std::optional<Rival> rival() const;
+  /// Returns the election timeout of the placement group.
+  [[nodiscard]] Duration timeout() const { return timeout_; }
 
  private:
   struct Asked {
     std::optional<Operation> operation;  ///< nullopt for recover()
     TimePoint deadline;
     Done done;
-    TimePoint begun_at;
+    Incarnation founder = {};  ///< for recover()
     std::string waits_for = {};
     bool is_in_round = false;  ///< it was there before the read of the present round
   };
@@ -83,7 +100,15 @@ class LIBRAFT_EXPORT Placer {
     bool is_request = false;
     host_rpc::Hello hello;
   };
+  struct Confronted {
+    Routing route;
+    bool is_request = false;
+    host_rpc::Standing standing;
+  };
   struct MapChanged {};
+  struct Worked {
+    Outcome failure;
+  };
   struct MapRead {
     std::error_code error;
   };
@@ -91,7 +116,8 @@ class LIBRAFT_EXPORT Placer {
     GroupId confirmed;  ///< zero unless a confirmation has succeeded
   };
   struct Closed {};
-  using Input = std::variant<Asked, Greeted, routing::Hosts, MapChanged, MapRead, StepEnded, Closed>;
+  using Input =
+      std::variant<Asked, Greeted, Confronted, routing::Hosts, MapChanged, MapRead, Worked, StepEnded, Closed>;
 
   /// What work() does and leaves.
   struct Round {
@@ -104,12 +130,6 @@ class LIBRAFT_EXPORT Placer {
     std::optional<Failure> failure = {};
     std::size_t steps_open = 0;
   };
-  struct WorkJob final : Job {
-    explicit WorkJob(Placer& owner) : placer(owner) {}
-    void run() noexcept override { placer.work(); }
-    void done() noexcept override { placer.on_worked(); }
-    Placer& placer;
-  };
 
   // placer.cpp: inputs, rounds and operations.
   void ask(Asked asked);
@@ -120,9 +140,11 @@ class LIBRAFT_EXPORT Placer {
   void arm();
   void begin_round();
   void on_read(std::error_code error);
-  void work() noexcept;
-  void reconcile();
-  void on_worked() noexcept;
+  void begin_work();
+  [[nodiscard]] task::Task<Outcome> work();
+  [[nodiscard]] task::Task<Outcome> reconcile();
+  [[nodiscard]] std::optional<Agent::Seen> look_at(GroupId group) const;
+  void on_worked(Outcome failure);
   void carry_out(Steps& steps);
   void advance_operations(std::vector<Command>& commands);
   void end_round();
@@ -130,31 +152,40 @@ class LIBRAFT_EXPORT Placer {
 
   // placer_node.cpp: the life of the node of the placement group.
   [[nodiscard]] std::optional<Opening> opening_for(const std::optional<Status>& own);
+  void on_opened(const Opening& opening, const Outcome& failure);
   [[nodiscard]] NodeOptions own_options() const;
   [[nodiscard]] host_rpc::Hello hello_for(NodeId host, const std::optional<Status>& own) const;
   void greet(const std::optional<Status>& own);
   void hand_over_if_moved(const Status& own);
   void on_greeted(const Greeted& greeted);
+  void publish_founder();
+  [[nodiscard]] std::optional<host_rpc::Standing> standing_for(NodeId host) const;
+  void on_confronted(const Confronted& confronted);
 
   const Setup setup_;
   const Duration timeout_;  // the election timeout of the placement group; all times follow from it
   Runtime& runtime_;
+  task::TaskGroup& tasks_;
   Host& host_;
   routing::Channel& channel_;
   routing::MemberJob<Placer, &Placer::on_posted> posted_job_{*this};
   routing::MemberJob<Placer, &Placer::on_timer> timer_job_{*this};
-  WorkJob work_job_{*this};
   const std::shared_ptr<routing::Postbox<Input>> postbox_;
   const std::shared_ptr<SharedMap> map_;
   std::atomic<bool> is_in_use_;           // this host has asked for the placement group, or knows of it
   std::atomic<bool> has_synced_ = false;  // a round has created all replicas that the map lists
   std::atomic<bool> is_removed_ = false;
   std::atomic<std::size_t> operations_open_ = 0;
+  std::atomic<bool> has_had_rival_ = false;
+  mutable std::mutex rival_mutex_;
+  Rival rival_;  // by rival_mutex_
 
   Agent agent_;
   std::list<Asked> asked_;
   routing::Hosts hosts_;
   std::optional<Round> round_;
+  std::optional<Opening> yield_;             // decided, and not carried out yet
+  Incarnation awaited_;                      // the history that an empty node follows
   TimePoint round_at_ = kNever;              // the next one
   TimePoint rest_until_ = TimePoint::min();  // no round begins earlier
   TimePoint greet_at_ = TimePoint::min();

@@ -1,46 +1,70 @@
-// When a Placer starts the node of the placement group, and how it tells other hosts to start theirs.
+// When a Placer starts the node of the placement group, how it tells other hosts to start theirs, and
+// what it does when it meets another placement.
 #include "placement/placer.hpp"
 
+#include "base/index_bump.hpp"
 #include "base/peer_address.hpp"
 #include "core/members.hpp"
 #include "placement/planner.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 
 namespace libraft::placement {
 namespace {
 
-/// Longer than an election, in election timeouts.
-constexpr int kRecoveryTimeouts = 3;
+/// A rival that stays silent for this many election timeouts has gone.
+constexpr int kRivalTimeouts = 3;
+
+bool is_of_other_placement(const Routing& route, Incarnation own) {
+  return own != Incarnation{} && route.founder != Incarnation{} && route.founder != own;
+}
 
 }  // namespace
 
 std::optional<Opening> Placer::opening_for(const std::optional<Status>& own) {
-  const TimePoint now = runtime_.now();
-  if (own && own->failure && own->failure->error == errc::identity_mismatch) {
-    // Another host has the group since a recovery, or from before a second founding.
+  const auto recovery = std::find_if(asked_.begin(), asked_.end(), [](const Asked& asked) { return !asked.operation; });
+  if (recovery != asked_.end()) return Opening{Opening::Kind::recover, recovery->founder};
+  if (own && own->failure && own->failure->error == errc::identity_mismatch)
+    yield_ = {Opening::Kind::abandon, {}, "another placement is older, or was recovered from it"};
+  if (yield_) {
     may_found_ = false;
     is_known_to_exist_ = true;
-    return Opening::discard;
+    return yield_;
   }
-  if (!own || own->state > NodeState::running) {
-    return (may_found_ || is_known_to_exist_) && now >= open_at_ ? std::optional(Opening::keep) : std::nullopt;
+  if (own && own->state <= NodeState::running) return std::nullopt;
+  if ((!may_found_ && !is_known_to_exist_) || runtime_.now() < open_at_) return std::nullopt;
+  return Opening{Opening::Kind::keep, awaited_};
+}
+
+void Placer::on_opened(const Opening& opening, const Outcome& failure) {
+  if (opening.kind != Opening::Kind::keep && !failure) {
+    yield_.reset();
+    awaited_ = opening.founder;
+    channel_.set_founder(awaited_);
   }
-  const auto is_due = [&](const Asked& asked) {
-    return !asked.operation && now - kRecoveryTimeouts * timeout_ >= std::max(asked.begun_at, read_at_);
-  };
-  if (!std::any_of(asked_.begin(), asked_.end(), is_due)) return std::nullopt;
-  // An empty map would replace that of another survivor.
-  if (own->log_last == LogId{}) {
-    end_operations([](const Asked& asked) -> std::optional<Failure> {
-      if (asked.operation) return std::nullopt;
-      return Failure{errc::no_majority,
-                     "the placement has no quorum, and this host has no copy of it. Use another host"};
-    });
-    return std::nullopt;
+  publish_founder();
+  if (opening.kind != Opening::Kind::recover) return;
+  may_found_ = false;
+  // Each other request was made for the history that has just been replaced.
+  const Outcome crossed = Failure{errc::cancelled, "another recovery of the placement has come first"};
+  for (auto asked = asked_.begin(); asked != asked_.end();) {
+    if (asked->operation) {
+      ++asked;
+      continue;
+    }
+    const Asked ended = std::move(*asked);
+    asked = asked_.erase(asked);
+    --operations_open_;
+    ended.done(ended.founder == opening.founder ? failure : crossed);
   }
-  for (Asked& asked : asked_) asked.begun_at = now;
-  return Opening::recover;
+}
+
+void Placer::publish_founder() {
+  Incarnation founder;
+  host_.visit(routing::kPlacementGroup, [&founder](node::Node& node) { founder = node.founder(); });
+  if (founder != Incarnation{}) channel_.set_founder(founder);
 }
 
 NodeOptions Placer::own_options() const {
@@ -90,9 +114,15 @@ void Placer::hand_over_if_moved(const Status& own) {
 
 void Placer::on_greeted(const Greeted& greeted) {
   const host_rpc::Hello& hello = greeted.hello;
+  publish_founder();
+  if (is_of_other_placement(greeted.route, channel_.founder())) {
+    const std::optional<host_rpc::Standing> standing = standing_for(greeted.route.from);
+    if (standing && greeted.is_request) channel_.reply(greeted.route, *standing);
+    return;
+  }
   const std::optional<Status> own = status_of(routing::kPlacementGroup);
   if (greeted.is_request && own && !is_removed_) channel_.reply(greeted.route, hello_for(greeted.route.from, own));
-  // The old side of a recovery may have removed this host too, but at a lower index.
+  // Release 0.11.0 names no founder. The old side of a recovery may have removed this host too, but at a lower index.
   if (hello.is_removed && !is_removed_ && (!own || hello.commit >= own->commit)) {
     host_.log(LogLevel::warning,
               "the cluster has removed this host, so it stops its groups. You may delete its folder");
@@ -105,11 +135,69 @@ void Placer::on_greeted(const Greeted& greeted) {
   if (hello.commit != LogIndex{}) {
     may_found_ = false;
     is_known_to_exist_ = true;
+    awaited_ = greeted.route.founder;
   } else if (!may_found_ || hello.founders != replica_set_of(setup_.options.bootstrap->voters, {}).voters) {
     return;  // hosts with different lists could found two groups
   }
   is_in_use_ = true;
   hurry();
+}
+
+// Other placements.
+
+/// Returns nullopt while the node shows no log, or is about to be replaced.
+std::optional<host_rpc::Standing> Placer::standing_for(NodeId host) const {
+  const std::optional<Status> own = status_of(routing::kPlacementGroup);
+  if (!own || own->state != NodeState::running || yield_ || (round_ && round_->opening)) return std::nullopt;
+  host_rpc::Standing standing;
+  standing.is_live = own->leader.has_value();
+  standing.is_empty = own->log_last == LogId{} && own->repair.empty();
+  standing.is_recovered = base::is_bumped(own->log_last.index);
+  const Peer* const member = core::find(own->configuration, host);
+  standing.lists_receiver = member != nullptr;
+  if (member != nullptr) standing.recorded = member->incarnation;
+  standing.disk = own->identity.incarnation;
+  const bool knows_map = map_->read([&](const ClusterMap& map) {
+    standing.ancestors = map.lineage.ancestors;
+    standing.is_complete = map.lineage.founder == channel_.founder() && map.lineage.is_complete;
+    standing.is_alone = map.hosts.size() == 1 && core::members(own->configuration).size() == 1;
+    standing.is_restored = std::any_of(map.groups.begin(), map.groups.end(), [](const auto& each) {
+      return each.second.source != 0 && each.second.ancestors.empty();
+    });
+    return read_at_ != TimePoint::min();
+  });
+  if (knows_map || standing.is_restored) return standing;
+  // Without a quorum since its start, the node may not have applied its log.
+  for (const GroupId group : host_.groups())
+    standing.is_restored = standing.is_restored || base::is_bumped(status_of(group).value_or(Status()).log_last.index);
+  return standing;
+}
+
+void Placer::on_confronted(const Confronted& confronted) {
+  const NodeId host = confronted.route.from;
+  publish_founder();
+  const std::optional<host_rpc::Standing> standing = standing_for(host);
+  if (!standing || !is_of_other_placement(confronted.route, channel_.founder())) return;
+  if (!confronted.is_request) channel_.request(host, *standing);
+  const Side own{channel_.founder(), *standing};
+  const Side other{confronted.route.founder, confronted.standing};
+  if (const Yield yield = yield_of(own, other); yield != Yield::no) {
+    const bool keeps_groups = yield == Yield::to_descendant || standing->is_empty;
+    yield_ = {
+        keeps_groups ? Opening::Kind::supersede : Opening::Kind::abandon, other.founder,
+        fmt::format(fmt::runtime(yield == Yield::to_descendant
+                                     ? "a recovery has replaced it by the placement of host {}"
+                                     : "this host has left it for the placement of host {}, which is another one"),
+                    host.value)};
+    return hurry();
+  }
+  const bool has_quarrel = standing->lists_receiver || other.standing.lists_receiver;
+  if (!has_quarrel || other.standing.is_empty || yield_of(other, own) != Yield::no) return;
+  if (!rival()) host_.log(LogLevel::error, advice_on_rival(host));
+  const std::lock_guard lock(rival_mutex_);
+  rival_ = {host, other.standing.is_live && other.standing.lists_receiver && !standing->is_live,
+            runtime_.now() + kRivalTimeouts * timeout_};
+  has_had_rival_ = true;
 }
 
 }  // namespace libraft::placement

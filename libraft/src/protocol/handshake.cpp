@@ -1,5 +1,6 @@
 #include "protocol/handshake.hpp"
 
+#include "base/descent.hpp"
 #include "base/index_bump.hpp"
 #include "codec/rpc_codec.hpp"
 #include "core/members.hpp"
@@ -32,6 +33,9 @@ bool could_bootstrap(const CoreStatus& status) {
 bool shows_split_brain(const Context& context, const Metadata& metadata, const Routing& route,
                        const rpc::Handshake& handshake) {
   if (!is_of_other_cluster(route, context.status.founder) || !handshake.is_member) return false;
+  // A second founding begins at index 1. A restored copy of this cluster is younger than it, whatever it has recorded.
+  if (base::is_bumped(context.status.commit)) return false;
+  if (base::is_child(route.founder, context.status.founder, base::Descent::restore)) return false;
   const Configuration& members = context.core.committed_configuration().value;
   const Peer* const sender = core::find(members, route.from);
   if (sender != nullptr && !core::is_same(*sender, {route.from, route.from_incarnation})) return false;
@@ -45,14 +49,12 @@ bool shows_split_brain(const Context& context, const Metadata& metadata, const R
   return context.status.founder == context.self.incarnation && members.voters.size() == 1 && members.learners.empty();
 }
 
-/// A recovery begins above each index that the old cluster can reach. Unlike a term, no empty node can carry an index
-/// from one cluster to the other.
-bool is_superseded(const Context& context, const Routing& route, const rpc::Recovered& other) {
-  return is_of_other_cluster(route, context.members().founder) && core::is_member(context.members(), route.from) &&
-         base::is_bumped(other.commit) && other.commit > context.status.log_last.index;
+/// A recovery replaces only the history that it was made from.
+bool is_superseded(const Context& context, const Routing& route) {
+  return core::is_member(context.members(), route.from) && base::supersedes(route.founder, context.members().founder);
 }
 
-/// Answers the handshake of another cluster. Returns false if this cluster cannot say so yet.
+/// Answers the handshake of the parent of this cluster. Returns false if this cluster cannot say so yet.
 bool tell_of_recovery(const Context& context, const rpc::Rpc& rpc) {
   if (context.core.committed_configuration().value.versions.cluster < kRelayClusterVersion) return false;
   const rpc::Recovered recovered{context.status.commit};
@@ -62,8 +64,9 @@ bool tell_of_recovery(const Context& context, const rpc::Rpc& rpc) {
 
 }  // namespace
 
-Handshake::Handshake(const CoreOptions& options, const CoreStart& start, Metadata stored)
+Handshake::Handshake(const CoreOptions& options, const CoreStart& start, Metadata stored, bool judges_clusters)
     : metadata_(std::move(stored)),
+      judges_clusters_(judges_clusters),
       supports_rpcs_(start.versions.newest.cluster >= kNotesClusterVersion),
       members_at_(start.recovered.configurations.empty() ? LogId{} : start.recovered.configurations.back().at),
       next_round_at_(start.now),
@@ -75,16 +78,15 @@ bool Handshake::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   const bool is_answer = !rpc.is_request && !rpc.is_attached && !std::holds_alternative<rpc::ProbeReply>(rpc.body);
   // Anybody can send, so only members are remembered.
   if (is_answer && core::is_member(context.members(), route.from)) replied_.insert(route.from);
-  if (const auto* other = std::get_if<rpc::Recovered>(&rpc.body); other && is_superseded(context, route, *other)) {
+  if (!judges_clusters_ && is_of_other_cluster(route, context.status.founder)) return true;
+  if (std::holds_alternative<rpc::Recovered>(rpc.body) && is_superseded(context, route)) {
     context.out.actions.emplace_back(Revelation{Revelation::Kind::split_brain, route.from, route.founder});
     return false;
   }
   const auto* const handshake = std::get_if<rpc::Handshake>(&rpc.body);
   if (handshake == nullptr) return true;
-  // A recovered cluster yields only to a later recovery. A second founding is younger than it, too.
-  const bool is_recovered = base::is_bumped(context.status.commit);
-  if (is_recovered && is_of_other_cluster(route, context.status.founder) && tell_of_recovery(context, rpc)) return true;
-  const bool is_split = !is_recovered && shows_split_brain(context, metadata_, route, *handshake);
+  if (base::supersedes(context.status.founder, route.founder) && tell_of_recovery(context, rpc)) return true;
+  const bool is_split = shows_split_brain(context, metadata_, route, *handshake);
   const auto shows_rollback = [&](const rpc::SeenStart& seen) {
     return seen.incarnation == context.self.incarnation && is_rolled_back(metadata_.starts, seen.start);
   };

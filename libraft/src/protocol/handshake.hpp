@@ -3,8 +3,7 @@
 // Raft assumes that no node forgets what it has stored (§3.8). These exchanges find the nodes that have:
 // - A node that could bootstrap a cluster probes its peers first. The answer of an established one is a veto.
 // - Nodes exchange handshakes when they start and with each vote. A leader also sends one to silent members.
-// - A recovered or restored cluster answers the handshake of an old replica with its commit index, which stops that
-// one.
+// - A recovered cluster answers the handshake of a replica of its parent, which stops that one.
 // - After a restart, a node follows a leader only once that one has seen this start.
 #pragma once
 
@@ -24,7 +23,8 @@ namespace libraft::protocol {
 /// Invariant: each change of the metadata leaves as a StoreMetadata in the same call.
 class Handshake {
  public:
-  Handshake(const CoreOptions& options, const CoreStart& start, Metadata stored);
+  /// Without `judges_clusters`, it ignores other clusters. See Protocol::Setup.
+  Handshake(const CoreOptions& options, const CoreStart& start, Metadata stored, bool judges_clusters = true);
 
   /// Takes every RPC, before the message that it came with. Returns false after a Revelation: nothing may see that
   /// message, or any later one.
@@ -60,6 +60,7 @@ class Handshake {
   void store(const Context& context) const;
 
   Metadata metadata_;
+  bool judges_clusters_;
   std::optional<LogIndex> caught_up_at_;  // the end of the log when the core stopped suspecting a loss
   bool supports_rpcs_;
   LogId members_at_;

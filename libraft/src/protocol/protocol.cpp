@@ -44,7 +44,7 @@ Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup set
                             {options.sleep_interval, options.preferred_leader, setup.gates_campaigns})),
       status_(core_.status()),
       awaits_voters_(core::awaits_voters(core_)),
-      handshake_(options.core, start, std::move(setup.metadata)),
+      handshake_(options.core, start, std::move(setup.metadata), setup.judges_clusters),
       forwarding_(setup.origin),
       joining_(options, status_),
       addresses_(self_.node, options.bootstrap.value_or(Configuration{})),

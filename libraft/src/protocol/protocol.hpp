@@ -30,6 +30,7 @@ class LIBRAFT_EXPORT Protocol {
     std::uint64_t origin = 0;       ///< a random number that no other core has used
     std::size_t rpc_bytes_max = 0;  ///< of the transport
     bool gates_campaigns = false;   ///< see core::Policy
+    bool judges_clusters = true;    ///< false if the host decides which of two clusters yields
   };
 
   /// `options` outlive the protocol and its copies.

@@ -77,13 +77,19 @@ void Channel::set_peers(std::span<const Peer> peers) {
   is_connected_ = true;
 }
 
+Hosts Channel::hosts() {
+  const std::lock_guard lock(sink_mutex_);
+  return hosts_;
+}
+
 void Channel::request(NodeId to, const host_rpc::Body& body) {
-  Message message = host_rpc::pack({self_.cluster, self_.group, self_.node, to, {}, {}}, body, true);
+  Message message = host_rpc::pack({self_.cluster, self_.group, self_.node, to, {}, {}, founder()}, body, true);
   send({&message, 1});
 }
 
 void Channel::reply(const Routing& request, const host_rpc::Body& body) {
-  Message message = host_rpc::pack({self_.cluster, self_.group, self_.node, request.from, {}, {}}, body, false);
+  Message message =
+      host_rpc::pack({self_.cluster, self_.group, self_.node, request.from, {}, {}, founder()}, body, false);
   message.route.exchange = request.exchange;
   send({&message, 1});
 }

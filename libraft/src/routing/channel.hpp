@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -46,6 +47,11 @@ class LIBRAFT_EXPORT Channel final : private MessageSink {
   /// Connects to the other hosts, unless that has happened.
   void connect();
 
+  /// From now on, the route of each RPC names this founder of the placement group.
+  void set_founder(Incarnation founder) { founder_ = founder.value; }
+  [[nodiscard]] Incarnation founder() const { return {founder_}; }
+  [[nodiscard]] Hosts hosts();
+
   void request(NodeId to, const host_rpc::Body& body);
   void reply(const Routing& request, const host_rpc::Body& body);
   [[nodiscard]] std::size_t message_bytes_max() const { return limits_.message_bytes_max; }
@@ -63,6 +69,7 @@ class LIBRAFT_EXPORT Channel final : private MessageSink {
   const Identity self_;
   const std::vector<Peer> first_hosts_;
   const TransportLimits limits_;
+  std::atomic<std::uint64_t> founder_ = 0;
 
   std::mutex transport_mutex_;  // before `sink_mutex_`, because a transport may report while it sends
   std::unique_ptr<Transport> transport_;

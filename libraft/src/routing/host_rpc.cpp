@@ -17,6 +17,7 @@ constexpr std::uint64_t kCarrierNumber = 1;
 constexpr CodecLimits kHostLimits;
 constexpr std::size_t kBatchItemsMax = 1u << 20;
 constexpr std::size_t kClientBytesMax = 256;
+constexpr std::size_t kSentenceBytesMax = 64u << 10;
 
 enum class Category : std::uint8_t { none, libraft, system };
 
@@ -82,6 +83,56 @@ void body_fields(auto& io, MaybeConst<Hello> auto& hello) {
   io.boolean(hello.is_removed, hello.is_missed);
 }
 
+void body_fields(auto& io, MaybeConst<Standing> auto& standing) {
+  for (auto& founder : io.count(standing.ancestors, kBatchItemsMax, sizeof(Incarnation))) io.fixed(founder.value);
+  io.boolean(standing.is_live, standing.is_empty, standing.is_recovered, standing.is_complete, standing.is_restored,
+             standing.is_alone, standing.lists_receiver);
+  io.fixed(standing.recorded.value, standing.disk.value);
+}
+
+void body_fields(auto& io, MaybeConst<SurveyWanted> auto& wanted) {
+  io.fixed(wanted.id);
+  io.varint(wanted.first.value);
+  for (auto& group : io.count(wanted.groups, kBatchItemsMax, 1)) io.varint(group.value);
+}
+
+void body_fields(auto& io, MaybeConst<Survey> auto& survey) {
+  io.fixed(survey.id);
+  io.varint(survey.next.value);
+  for (auto& host : io.count(survey.reachable, kBatchItemsMax, 1)) io.varint(host.value);
+  for (auto& replica : io.count(survey.replicas, kBatchItemsMax, sizeof(Incarnation))) {
+    io.varint(replica.group.value);
+    io.choice(replica.condition, Surveyed::Condition::forked);
+    io.fixed(replica.founder.value);
+    io.varint(replica.last.index.value, replica.last.term.value);
+    io.boolean(replica.knows_leader, replica.has_quorum);
+    timeout_fields(io, replica.election_timeout);
+    io.text(replica.problem, kSentenceBytesMax);
+  }
+}
+
+void body_fields(auto& io, MaybeConst<RecoveryWanted> auto& wanted) {
+  io.fixed(wanted.id);
+  for (auto& each : io.count(wanted.groups, kBatchItemsMax, 2 * sizeof(Incarnation))) {
+    io.varint(each.group.value);
+    io.fixed(each.parent.value, each.founder.value);
+  }
+}
+
+void body_fields(auto& io, MaybeConst<RecoveryResult> auto& result) {
+  io.fixed(result.id);
+  error_fields(io, result.error);
+  io.text(result.reason, kSentenceBytesMax);
+}
+
+/// Leaves `body` as it is if the kind is unknown.
+template <std::size_t kPosition = 0>
+void choose_kind(std::size_t kind, Body& body) {
+  if constexpr (kPosition < std::variant_size_v<Body>) {
+    kind == kPosition ? static_cast<void>(body.emplace<kPosition>()) : choose_kind<kPosition + 1>(kind, body);
+  }
+}
+
 }  // namespace
 
 bool is_carrier(const Message& message) {
@@ -105,8 +156,7 @@ Result<Body> unpack(const Message& carrier) {
   codec::Decoder io{in};
   Body body;
   const std::uint8_t kind = in.byte("the kind");
-  if (kind == 1) body = Answers{};
-  if (kind == 2) body = Hello{};
+  choose_kind(kind, body);
   if (kind != body.index()) return errc::unknown_kind;
   std::visit([&io](auto& alternative) { body_fields(io, alternative); }, body);
   in.finish();

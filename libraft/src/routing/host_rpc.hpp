@@ -70,8 +70,76 @@ struct Hello {
   bool is_missed = false;        ///< the sender cannot connect to the receiver
 };
 
-/// The position of an alternative is its kind on the wire.
-using Body = std::variant<Calls, Answers, Hello>;
+/// Describes the placement of the sender to a host that has another one. The route names its founder.
+struct Standing {
+  std::vector<Incarnation> ancestors;  ///< the histories that it has replaced
+  bool is_live = false;                ///< it has a leader
+  bool is_empty = false;               ///< the sender has no entry of it yet
+  bool is_recovered = false;           ///< it began with a recovery
+  bool is_complete = false;            ///< the call that made that recovery has ended
+  bool is_restored = false;            ///< its groups have come from a backup
+  bool is_alone = false;               ///< it has never had another host
+  bool lists_receiver = false;
+  Incarnation recorded;  ///< the disk of the receiver in its configuration, or zero
+  Incarnation disk;      ///< of the sender
+};
+
+/// Asks a host for its replicas, and whether they have a quorum.
+struct SurveyWanted {
+  std::uint64_t id = 0;         ///< the answer repeats it
+  GroupId first;                ///< lower ones are left out
+  std::vector<GroupId> groups;  ///< ascending; empty means all
+};
+
+/// One replica in a Survey.
+struct Surveyed {
+  enum class Condition : std::uint8_t {
+    intact,
+    damaged,     ///< it may lack some of the entries up to `last`
+    starting,    ///< its log is unknown so far
+    unreadable,  ///< its log is unknown, because of `problem`
+    set_aside,
+    forked,  ///< it is set aside, and may have entries that its group has not committed
+  };
+
+  GroupId group;
+  Condition condition = Condition::intact;
+  Incarnation founder = {};
+  LogId last = {};
+  bool knows_leader = false;
+  bool has_quorum = false;
+  Duration election_timeout{};
+  std::string problem = {};
+};
+
+/// Answers SurveyWanted.
+struct Survey {
+  std::uint64_t id = 0;
+  GroupId next;                    ///< the first group of the next part; zero after the last one
+  std::vector<NodeId> reachable;   ///< by the sender
+  std::vector<Surveyed> replicas;  ///< of the placement group too
+};
+
+/// Asks a host to become the only voter of groups that no placement decides about, or of the placement group.
+struct RecoveryWanted {
+  struct Group {
+    GroupId group;
+    Incarnation parent;
+    Incarnation founder;  ///< a child of `parent`; see base/descent.hpp
+  };
+  std::uint64_t id = 0;  ///< the answer repeats it
+  std::vector<Group> groups;
+};
+
+/// Answers RecoveryWanted.
+struct RecoveryResult {
+  std::uint64_t id = 0;
+  std::error_code error;
+  std::string reason;
+};
+
+/// The position of an alternative is its kind on the wire. Release 0.11.0 drops those after Hello.
+using Body = std::variant<Calls, Answers, Hello, Standing, SurveyWanted, Survey, RecoveryWanted, RecoveryResult>;
 
 /// Returns true if the message carries one of these, and is not for the placement group.
 [[nodiscard]] LIBRAFT_EXPORT bool is_carrier(const Message& message);

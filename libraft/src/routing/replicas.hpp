@@ -1,4 +1,4 @@
-// Replicas: the nodes of a host, as routing and placement see them. The simulator has hosts of its own.
+// Replicas: the nodes of a host, as routing and placement see them.
 #pragma once
 
 #include "node/node.hpp"

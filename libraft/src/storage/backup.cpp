@@ -1,6 +1,7 @@
 // The file of a backup. docs/internals/formats.md has its grammar.
 #include <libraft/backup.hpp>
 
+#include "base/descent.hpp"
 #include "base/digest.hpp"
 #include "base/index_bump.hpp"
 #include "base/little_endian.hpp"
@@ -200,7 +201,8 @@ std::error_code write_cluster(BackupFile& file, const BackupInfo& info, Storage&
 
   Configuration members;
   members.voters.push_back({node.identity.node, node.address, node.identity.incarnation});
-  members.founder = node.identity.incarnation;
+  members.founder =
+      base::child_of(info.snapshot.configuration.value.founder, base::Descent::restore, node.identity.incarnation);
   members.versions = info.snapshot.configuration.value.versions;
   SnapshotMeta meta = info.snapshot;
   meta.last = base::bumped_start(meta.last, node.now);

@@ -1,6 +1,8 @@
 #include <libraft/storage/recover_cluster.hpp>
 
+#include "base/descent.hpp"
 #include "base/index_bump.hpp"
+#include "storage/survivor.hpp"
 
 #include <libraft/codec.hpp>
 #include <libraft/error.hpp>
@@ -14,68 +16,8 @@
 namespace libraft {
 namespace {
 
-constexpr std::size_t kCopyBytes = 4u << 20;
-
-/// Returns true if the log has this entry, or starts after it. If a crash interrupted the installation of a snapshot,
-/// the log is older than the snapshot.
-bool has(const RecoveredState& state, LogId id) {
-  const auto run = std::find_if(state.term_runs.begin(), state.term_runs.end(),
-                                [id](const LogId& last) { return last.index >= id.index; });
-  return id == state.start || (id.index > state.start.index && run != state.term_runs.end() && run->term == id.term);
-}
-
-/// Returns the id of an entry from `state.start` up to `state.last`.
-LogId id_in(const RecoveredState& state, LogIndex index) {
-  if (index == state.start.index) return state.start;
-  const auto run = std::find_if(state.term_runs.begin(), state.term_runs.end(),
-                                [index](const LogId& last) { return last.index >= index; });
-  return {index, run == state.term_runs.end() ? state.last.term : run->term};
-}
-
-std::string reason_of(std::error_code error, const char* what, const Storage& where) {
-  const std::string detail = where.error_detail();
-  return std::string(what) + ": " + (detail.empty() ? error.message() : detail);
-}
-
-/// The data of the survivor. They are read through `salvage` if it is set, and otherwise through the storage.
-struct OldData {
-  Damage found;
-  Salvage* salvage = nullptr;
-};
-
-Result<OldData> open_old_data(Storage& storage, bool accepts_damage, std::string& reason) {
-  const auto fail = [&](std::error_code error, const char* what) {
-    reason = reason_of(error, what, storage);
-    return error;
-  };
-  auto opened = storage.open();
-  if (opened && !*opened) return fail(errc::not_formatted, "there is no old data");
-  // open() need not read every byte, so its success does not rule out damage.
-  if (accepts_damage && storage.can_salvage() && (opened || opened.error() == errc::corrupt_data)) {
-    const auto salvage = storage.salvage();
-    if (!salvage) return fail(salvage.error(), "the old data could not be opened");
-    return OldData{(*salvage)->damage(), *salvage};
-  }
-  if (!opened) return fail(opened.error(), "the old data could not be opened");
-  return OldData{{**std::move(opened), {}, {}}};
-}
-
-/// Keeps the snapshot, and the entries that follow it without a gap.
-Survivor survivor_of(const Damage& found) {
-  const RecoveredState& state = found.state;
-  Survivor survivor{state.snapshot ? state.snapshot->last : LogId{}, state.configurations.back().value.voters.size(),
-                    state.loss, found.description};
-  const LogIndex covered = survivor.last.index;
-  if (has(state, survivor.last)) {
-    const auto gap = std::find_if(found.unreadable.begin(), found.unreadable.end(),
-                                  [covered](const IndexRange& range) { return range.last > covered; });
-    survivor.last =
-        gap == found.unreadable.end() ? state.last : id_in(state, std::max(covered, LogIndex{gap->first.value - 1}));
-  }
-  survivor.loss.last = std::max(survivor.loss.last, state.last);
-  if (survivor.loss.last <= survivor.last) survivor.loss.last = {};
-  return survivor;
-}
+using storage::kCopyBytes;
+using storage::reason_of;
 
 Entry entry_of(LogId id, const Configuration& members) {
   std::string data;
@@ -88,11 +30,12 @@ class Copy {
   Copy(Storage& from, Storage& to, const RecoveredCluster& cluster, std::string& reason)
       : from_(from), to_(to), cluster_(cluster), reason_(reason) {}
 
-  std::error_code run() {
-    const auto old = open_old_data(from_, cluster_.accepts_damage, reason_);
+  /// A `founder` of zero lets the data name the parent.
+  std::error_code run(Incarnation founder) {
+    const auto old = storage::open_old_data(from_, cluster_.accepts_damage, reason_);
     if (!old) return old.error();
     salvage_ = old->salvage;
-    const Survivor kept = survivor_of(old->found);
+    const Survivor kept = storage::survivor_of(old->found);
     if (kept.last == LogId{} && kept.loss.last != LogId{}) {
       reason_ = "neither a snapshot nor the first entry of the old log is intact";
       return errc::corrupt_data;
@@ -107,7 +50,9 @@ class Copy {
     identity.incarnation = cluster_.incarnation;
     Configuration members;
     members.voters = {{identity.node, cluster_.address, identity.incarnation}};
-    members.founder = identity.incarnation;
+    const Incarnation parent = state.configurations.back().value.founder;
+    members.founder =
+        founder != Incarnation{} ? founder : base::child_of(parent, base::Descent::recovery, identity.incarnation);
     if (const auto error = to_.format(identity, members)) return fail(error, "the new data could not be written", to_);
     if (state.snapshot) {
       members.versions = state.snapshot->configuration.value.versions;
@@ -124,25 +69,8 @@ class Copy {
     const auto reader = salvage_ != nullptr ? salvage_->snapshot() : from_.newest_snapshot();
     if (!reader) return fail(reader.error(), "the old snapshot could not be opened", from_);
     meta.configuration.value = members;
-    auto writer = to_.create_snapshot(meta);
-    if (!writer) return fail(writer.error(), "the new snapshot could not be written", to_);
-    std::vector<char> block(kCopyBytes);
-    for (std::uint64_t at = 0; at < meta.size;) {
-      const auto count = (*reader)->read_at(at, block);
-      if (!count || *count == 0) {
-        return fail(count ? make_error_code(errc::corrupt_data) : count.error(), "the old snapshot ends too early",
-                    from_);
-      }
-      if (const auto error = (*writer)->write({block.data(), *count})) {
-        return fail(error, "the new snapshot could not be written", to_);
-      }
-      at += *count;
-    }
-    if (const auto error = (*writer)->finish(meta)) return fail(error, "the new snapshot could not be written", to_);
-    WriteBatch batch;
-    batch.new_start = last_ = meta.last;
-    const auto error = to_.publish(*std::move(writer), batch);
-    return error ? fail(error, "the new snapshot could not be written", to_) : error;
+    last_ = meta.last;
+    return storage::copy_snapshot(**reader, meta, {from_, to_}, reason_);
   }
 
   /// Raises the versions in `members` as the log does.
@@ -195,17 +123,22 @@ class Copy {
 
 Result<Survivor> inspect_survivor(Storage& storage, std::string* reason) {
   std::string unused;
-  const auto old = open_old_data(storage, true, reason == nullptr ? unused : *reason);
-  if (old) return survivor_of(old->found);
+  const auto old = storage::open_old_data(storage, true, reason == nullptr ? unused : *reason);
+  if (old) return storage::survivor_of(old->found);
   storage.close();
   return old.error();
 }
 
 std::error_code recover_cluster(Storage& from, Storage& to, const RecoveredCluster& cluster, std::string* reason) {
   std::string unused;
-  const auto error = Copy(from, to, cluster, reason == nullptr ? unused : *reason).run();
-  from.close();
-  to.close();
+  return storage::recover_as({}, {from, to}, cluster, reason == nullptr ? unused : *reason);
+}
+
+std::error_code storage::recover_as(Incarnation founder, FromTo storages, const RecoveredCluster& cluster,
+                                    std::string& reason) {
+  const auto error = Copy(storages.from, storages.to, cluster, reason).run(founder);
+  storages.from.close();
+  storages.to.close();
   return error;
 }
 

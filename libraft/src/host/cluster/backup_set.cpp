@@ -133,8 +133,11 @@ class SetReader {
 }  // namespace
 
 std::string head_of_set(std::uint64_t count) {
-  const std::string head = std::string(kSetMagic) + field_of(kSetFormat) + field_of(count);
-  return head + field_of(base::digest64(head));
+  std::string head(kSetMagic);
+  head += field_of(kSetFormat);
+  head += field_of(count);
+  head += field_of(base::digest64(head));
+  return head;
 }
 
 std::string head_of_part(std::uint64_t size) {

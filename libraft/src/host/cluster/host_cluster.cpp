@@ -1,18 +1,18 @@
 #include "host/cluster/host_cluster.hpp"
 
+#include "base/descent.hpp"
 #include "base/overloaded.hpp"
-#include "host/worker_runtime.hpp"
+#include "host/cluster/survey.hpp"
 
 #include <chrono>
-#include <future>
-#include <random>
 #include <utility>
 
 namespace libraft::hosting {
 namespace {
 
-/// Longer than a commit on a busy cluster, and a small part of the timeout of a request.
-constexpr std::chrono::seconds kRouterPatience{1};
+/// If the placement has shown no quorum for this many of its election timeouts after the start, a replica in quarantine
+/// takes routed requests. If it turns out to be an old copy, it is set aside with them.
+constexpr int kQuarantineTimeouts = 3;
 
 /// The placement group never quiesces, so its heartbeats tell the planner which hosts are up.
 NodeOptions placement_options_of(const HostSetup& setup, bool is_on_lost_disk) {
@@ -32,69 +32,86 @@ NodeOptions placement_options_of(const HostSetup& setup, bool is_on_lost_disk) {
   return options;
 }
 
-}  // namespace
-
-Outcome HostCluster::open() {
-  const Result<bool> has_data = host_.has_data();
-  if (!has_data) {
-    return failure_of(has_data.error(), "the data of the placement group could not be opened", host_.error_detail());
-  }
-  has_placement_data_ = *has_data;
-  if (has_placement_data_) local_.note_placement();
-  is_on_lost_disk_ = local_.setup.cluster_exists || local_.log().has_lost_log();
-  return {};
+/// A recovery of the placement leaves most groups as they are, so hosts route across it.
+bool are_strangers(Incarnation one, Incarnation other) {
+  return one != other && one != Incarnation{} && other != Incarnation{} && !base::supersedes(one, other) &&
+         !base::supersedes(other, one);
 }
 
-Outcome HostCluster::start() {
+}  // namespace
+
+// The start and the end.
+
+HostCluster::~HostCluster() {
+  if (channel_) channel_->stop();
+}
+
+Task<Outcome> HostCluster::start() {
+  Outcome failure = local_.open();
+  if (failure) co_return failure;
+  std::string reason;
+  const Result<bool> has_data = host_.has_data(reason);
+  if (!has_data) co_return failure_of(has_data.error(), "the data of the placement group could not be opened", reason);
+  if (*has_data || !local_.set_aside.items_of(routing::kPlacementGroup).empty()) local_.note_placement();
+  is_on_lost_disk_ = local_.setup.cluster_exists || local_.set_aside.has_lost_log();
+  failure = co_await local_.start_stored();
+  if (!failure) failure = join(*has_data);
+  // Otherwise a recovery could take this host for one without a copy of the placement.
+  if (!failure && *has_data) co_await host_.opened().within(local_.setup.start_timeout);
+  co_return failure;
+}
+
+Outcome HostCluster::join(bool has_placement_data) {
   const HostSetup& setup = local_.setup;
+  Process& process = local_.process;
   channel_ = std::make_shared<routing::Channel>(
-      local_.transport(), Identity{setup.cluster, routing::kPlacementGroup, setup.id, {}}, setup.members);
+      process.transport(), Identity{setup.cluster, routing::kPlacementGroup, setup.id, {}}, setup.members);
   host_.use(channel_);
-  placer_runtime_ = local_.runtime_on(0);
-  placer_ =
-      std::make_unique<placement::Placer>(placement::Placer::Setup{placement_options_of(setup, is_on_lost_disk_),
-                                                                   {setup.id, setup.zone, setup.budget.groups_max},
-                                                                   has_placement_data_,
-                                                                   !local_.table->groups().empty()},
-                                          *placer_runtime_, host_, *channel_);
-  std::random_device device;
-  lanes_.reserve(local_.workers());
-  while (lanes_.size() < local_.workers()) {
-    Lane lane{nullptr, local_.runtime_on(lanes_.size())};
-    lane.router = std::make_unique<routing::Router>(
-        routing::Router::Setup{setup.id, static_cast<std::uint32_t>(lanes_.size()),
-                               std::uniform_int_distribution<std::uint64_t>()(device), kRouterPatience,
-                               setup.budget.request_bytes / local_.workers(),
+  NodeOptions options = placement_options_of(setup, is_on_lost_disk_);
+  process.adjust_placement(options);
+  const Duration timeout = options.core.election_timeout;
+  quarantine_serves_at_ = process.now() + kQuarantineTimeouts * timeout;
+  tasks_ = std::make_unique<task::TaskGroup>(process.add_runtime());
+  placer_ = std::make_unique<placement::Placer>(
+      placement::Placer::Setup{std::move(options),
+                               {setup.id, setup.zone, setup.budget.groups_max},
+                               has_placement_data,
+                               !local_.table->groups().empty(),
+                               !local_.set_aside.items_of(routing::kPlacementGroup).empty()},
+      process.add_runtime(), *tasks_, host_, *channel_);
+  routing::Replicas& serving = *this;
+  for (std::size_t worker = 0; worker < process.workers(); ++worker) {
+    // The patience is longer than a commit on a busy cluster, and a small part of the timeout of a request.
+    routers_.push_back(std::make_unique<routing::Router>(
+        routing::Router::Setup{setup.id, static_cast<std::uint32_t>(worker), process.draw(), timeout / 2,
+                               setup.budget.request_bytes / process.workers(),
                                [this](GroupId group) { return placer_->whereabouts(group); }},
-        *lane.runtime, host_, *channel_);
-    lanes_.push_back(std::move(lane));
+        process.router_runtime(worker), serving, *channel_));
   }
   if (const std::error_code error = channel_->start(*this))
     return failure_of(error, "the transport could not be started");
   placer_->start();
-  // Otherwise a recovery could take this host for one without a copy of the placement.
-  if (has_placement_data_) host_.wait_opened(setup.start_timeout);
   return {};
 }
 
-void HostCluster::stop_placement(const StopOptions& options) {
+Task<Outcome> HostCluster::stop(StopOptions options) {
   if (placer_) placer_->close();
-  host_.stop(options);
-}
-
-void HostCluster::stop() {
-  const std::lock_guard lock(stop_mutex_);
-  for (const Lane& lane : lanes_) lane.router->close();
-  for (const Lane& lane : lanes_) lane.runtime->shut_down();
-  if (placer_runtime_) placer_runtime_->shut_down();
+  co_await host_.stop(options);
+  co_await local_.close();
+  if (tasks_) co_await tasks_->join();
+  Outcome outcome = co_await local_.stop(options);
+  for (const auto& router : routers_) router->close();
+  local_.process.drain();
   if (channel_) channel_->stop();
+  co_return outcome;
 }
 
-Outcome HostCluster::run(placement::Operation operation, Duration timeout) {
-  if (WorkerRuntime::is_any_needed_here()) return deadlock_failure();
-  const auto promise = std::make_shared<std::promise<Outcome>>();
-  placer_->run(std::move(operation), timeout, [promise](Outcome outcome) { promise->set_value(std::move(outcome)); });
-  return promise->get_future().get();
+// Calls of users.
+
+Task<Outcome> HostCluster::run(placement::Operation operation, Duration timeout) {
+  const task::Future<Outcome> end;
+  placer_->run(std::move(operation), timeout, [end](Outcome outcome) { end.set(std::move(outcome)); });
+  return end.get();
 }
 
 void HostCluster::describe(HostSummary& summary) const {
@@ -106,25 +123,85 @@ void HostCluster::describe(HostSummary& summary) const {
   });
   summary.lacks_groups =
       placer_->lacks_groups() || placer_->is_removed() || (is_on_lost_disk_ && summary.groups == 0 && !has_placement);
+  const std::optional<placement::Placer::Rival> rival = placer_->rival();
+  if (rival) summary.rival = placement::advice_on_rival(rival->host);
+  summary.is_contradicted = (rival && rival->prevails) || !local_.foreign.is_empty();
 }
 
+bool HostCluster::visit(GroupId group, const std::function<void(node::Node&)>& use) {
+  const std::optional<placement::Placer::Rival> rival = placer_->rival();
+  if ((rival && rival->prevails) || local_.foreign.contains(group)) return false;
+  bool serves = false;
+  local_.table->visit(group, [&](const Replica& replica) {
+    serves = !replica.node->is_quarantined() || local_.process.now() >= quarantine_serves_at_;
+    if (serves) use(*replica.node);
+  });
+  return serves;
+}
+
+// RPCs.
+
 void HostCluster::on_rpc(const Routing& route, bool is_request, host_rpc::Body&& body) {
+  const bool is_of_stranger = are_strangers(route.founder, channel_->founder());
   std::visit(base::Overloaded{
                  [&](host_rpc::Calls& calls) {
+                   if (is_of_stranger) return serve(route, refuse(std::move(calls)));
                    // The routers of different hosts are spread over the workers too.
-                   lanes_[(calls.router + route.from.value) % lanes_.size()].router->take(route, std::move(calls));
+                   routers_[(calls.router + route.from.value) % routers_.size()]->take(route, std::move(calls));
                  },
                  [&](host_rpc::Answers& answers) {
-                   if (answers.router < lanes_.size()) lanes_[answers.router].router->take(route, std::move(answers));
+                   if (answers.router < routers_.size()) routers_[answers.router]->take(route, std::move(answers));
                  },
                  [&](host_rpc::Hello& hello) { placer_->take(route, is_request, std::move(hello)); },
+                 [&](host_rpc::Standing& standing) { placer_->take(route, is_request, std::move(standing)); },
+                 [&](host_rpc::SurveyWanted& wanted) { serve(route, survey(*this, std::move(wanted))); },
+                 [&](host_rpc::RecoveryWanted& wanted) { serve(route, recover_here(*this, std::move(wanted))); },
+                 [&](host_rpc::Survey& answer) { on_answer(answer.id, answer); },
+                 [&](host_rpc::RecoveryResult& answer) { on_answer(answer.id, answer); },
              },
              body);
 }
 
 void HostCluster::on_hosts(const routing::Hosts& hosts) {
-  for (const Lane& lane : lanes_) lane.router->take(hosts);
+  for (const auto& router : routers_) router->take(hosts);
   placer_->take(hosts);
+}
+
+Task<Answer> HostCluster::refuse(host_rpc::Calls calls) {
+  host_rpc::Answers answers{calls.router, {}};
+  for (const host_rpc::Call& call : calls.calls)
+    answers.answers.push_back({call.id, call.attempt, call.kind, true, false, {}, errc::no_leader, {}});
+  co_return host_rpc::Body(std::move(answers));
+}
+
+void HostCluster::serve(const Routing& request, Task<Answer> task) {
+  const auto send = [this, request](Answer answer) {
+    if (!answer) return;
+    request.from == local_.setup.id ? on_rpc(request, false, *std::move(answer)) : channel_->reply(request, *answer);
+  };
+  tasks_->spawn(std::move(task), send, [] {});
+}
+
+void HostCluster::on_answer(std::uint64_t id, host_rpc::Body answer) {
+  const std::lock_guard lock(exchanges_mutex_);
+  if (const auto found = exchanges_.find(id); found != exchanges_.end()) found->second.set(std::move(answer));
+}
+
+HostCluster::Exchange::Exchange(HostCluster& cluster) : id(cluster.local_.process.draw()), cluster_(cluster) {
+  const std::lock_guard lock(cluster_.exchanges_mutex_);
+  cluster_.exchanges_.emplace(id, answer);
+}
+
+HostCluster::Exchange::~Exchange() {
+  const std::lock_guard lock(cluster_.exchanges_mutex_);
+  cluster_.exchanges_.erase(id);
+}
+
+void HostCluster::Exchange::send(NodeId host, host_rpc::Body request) {
+  Routing route;
+  route.from = host;
+  host == cluster_.local_.setup.id ? cluster_.on_rpc(route, true, std::move(request))
+                                   : cluster_.channel_->request(host, request);
 }
 
 }  // namespace libraft::hosting

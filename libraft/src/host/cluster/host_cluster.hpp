@@ -6,64 +6,89 @@
 #include "placement/placer.hpp"
 #include "routing/channel.hpp"
 #include "routing/router.hpp"
+#include "task/task_group.hpp"
 
+#include <libraft/export.hpp>
 #include <libraft/placement.hpp>
 
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <vector>
 
 namespace libraft::hosting {
 
+/// Answers an RPC. Without a value, the request counts as lost.
+using Answer = std::optional<host_rpc::Body>;
+
 /// Thread-safe after start().
-class HostCluster final : private routing::Channel::Listener {
+class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, private routing::Replicas {
  public:
+  /// A request to a host that waits for its answer. An answer that comes after its end is dropped.
+  class Exchange {
+   public:
+    explicit Exchange(HostCluster& cluster);
+    ~Exchange();
+    Exchange(const Exchange&) = delete;
+    Exchange& operator=(const Exchange&) = delete;
+
+    /// `request` has the id of this exchange. `host` may be this one.
+    void send(NodeId host, host_rpc::Body request);
+
+    const std::uint64_t id;
+    const task::Future<host_rpc::Body> answer;
+
+   private:
+    HostCluster& cluster_;
+  };
+
   explicit HostCluster(LocalGroups& local) : local_(local), host_(local) {}
-  virtual ~HostCluster() = default;
+  virtual ~HostCluster();
   HostCluster(const HostCluster&) = delete;
   HostCluster& operator=(const HostCluster&) = delete;
 
-  /// Looks for the data of the placement group. Call it before the groups start.
-  [[nodiscard]] Outcome open();
-  [[nodiscard]] Outcome start();
-  /// Ends the operations of the placement, and stops its node.
-  void stop_placement(const StopOptions& options);
-  /// Ends all requests, and lets go of the port.
-  void stop();
+  /// Opens the data of the host, starts its groups, and joins the other hosts.
+  [[nodiscard]] Task<Outcome> start();
+  /// Stops all of that, also after start() has failed. Requests are routed for as long as the groups run.
+  [[nodiscard]] Task<Outcome> stop(StopOptions options);
 
-  [[nodiscard]] routing::Router& router_of(GroupId group) { return *lanes_[group.value % lanes_.size()].router; }
-  [[nodiscard]] detail::HandlerQueue& handler_queue_of(GroupId group) {
-    return *lanes_[group.value % lanes_.size()].runtime;
+  [[nodiscard]] std::size_t worker_of(GroupId group) const {
+    return static_cast<std::size_t>(group.value % routers_.size());
   }
+  [[nodiscard]] routing::Router& router_of(GroupId group) { return *routers_[worker_of(group)]; }
   [[nodiscard]] Placement& placement() { return placement_; }
   [[nodiscard]] placement::Placer& placer() { return *placer_; }
+  [[nodiscard]] routing::Channel& channel() { return *channel_; }
   [[nodiscard]] LocalGroups& local() { return local_; }
-  /// Held during a restore or a recovery.
-  [[nodiscard]] std::mutex& disaster_mutex() { return disaster_mutex_; }
+  /// Has all nodes, unlike the view of the routers.
+  [[nodiscard]] routing::Replicas& nodes() { return host_; }
   /// Runs an operation, and waits for its end.
-  [[nodiscard]] Outcome run(placement::Operation operation, Duration timeout);
+  [[nodiscard]] Task<Outcome> run(placement::Operation operation, Duration timeout);
   void describe(HostSummary& summary) const;
 
  private:
-  /// The runtime comes last, so that it runs dry before the router ends.
-  struct Lane {
-    std::unique_ptr<routing::Router> router;
-    std::unique_ptr<runtime::NodeRuntime> runtime;
-  };
-
+  [[nodiscard]] Outcome join(bool has_placement_data);
   void on_rpc(const Routing& route, bool is_request, host_rpc::Body&& body) override;
   void on_hosts(const routing::Hosts& hosts) override;
+  /// Keeps the routers from replicas that the cluster may contradict.
+  bool visit(GroupId group, const std::function<void(node::Node&)>& use) override;
+  /// Runs a task for a request of any host, and sends its result back.
+  void serve(const Routing& request, Task<Answer> task);
+  void on_answer(std::uint64_t id, host_rpc::Body answer);
+  [[nodiscard]] static Task<Answer> refuse(host_rpc::Calls calls);
 
   LocalGroups& local_;
   PlacementHost host_;
-  bool has_placement_data_ = false;
   bool is_on_lost_disk_ = false;
+  TimePoint quarantine_serves_at_ = kNever;
   std::shared_ptr<routing::Channel> channel_;
   std::unique_ptr<placement::Placer> placer_;
-  std::unique_ptr<runtime::NodeRuntime> placer_runtime_;
-  std::vector<Lane> lanes_;
-  std::mutex stop_mutex_;
-  std::mutex disaster_mutex_;
+  std::vector<std::unique_ptr<routing::Router>> routers_;
+  std::mutex exchanges_mutex_;
+  std::map<std::uint64_t, task::Future<host_rpc::Body>> exchanges_;  // by exchanges_mutex_
+  std::unique_ptr<task::TaskGroup> tasks_;                           // last, because its tasks use the rest
   Placement placement_{*this};
 };
 

@@ -1,106 +1,138 @@
 #include "host/cluster/placement_host.hpp"
 
-#include "host/cluster/replacement.hpp"
-#include "host/stop_replicas.hpp"
-#include "runtime/node_factory.hpp"
-#include "threads/thread_pool.hpp"
-
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <chrono>
 #include <utility>
 
 namespace libraft::hosting {
 
+using placement::Opening;
 using routing::kPlacementGroup;
 
-Result<bool> PlacementHost::has_data() {
-  const Result<bool> exists = local_.files().exists(placement_folder(local_));
-  if (!exists || !*exists) return exists;
-  const std::unique_ptr<Storage> storage = storage_of(local_, kPlacementGroup);
+Result<bool> PlacementHost::has_data(std::string& reason) {
+  if (local_.store.replicas_of(kPlacementGroup).empty()) return false;
+  if (placement::contains(local_.set_aside.unsettled(), kPlacementGroup)) return false;
+  const std::unique_ptr<Storage> storage = local_.store.storage(kPlacementGroup);
   const auto state = storage->open();
-  detail_ = storage->error_detail();
+  reason = storage->error_detail();
   if (state.error() == errc::corrupt_data) return true;  // the node repairs it
   if (!state) return state.error();
   if (!*state) return false;
   const Identity& owner = (*state)->identity;
   const HostSetup& setup = local_.setup;
   if (owner.cluster == setup.cluster && owner.node == setup.id) return true;
-  detail_ = fmt::format("{} belongs to host {} of cluster {:016x}. Check `id`, `cluster` and `folder`", setup.folder,
-                        owner.node.value, owner.cluster.value);
+  reason = fmt::format("{} belongs to host {} of cluster {:016x}. Check `id`, `cluster` and `folder`", setup.folder,
+                       owner.node.value, owner.cluster.value);
   return errc::identity_mismatch;
 }
 
 bool PlacementHost::visit(GroupId group, const std::function<void(node::Node&)>& use) {
-  if (group != kPlacementGroup) {
-    return local_.table->visit(group,
-                               [&use](const Replica& replica) { use(detail::NodeFactory::node_of(*replica.node)); });
-  }
+  if (group != kPlacementGroup)
+    return local_.table->visit(group, [&use](const Replica& replica) { use(*replica.node); });
   const std::lock_guard lock(node_mutex_);
-  if (node_) use(detail::NodeFactory::node_of(*node_));
+  if (node_) use(*node_);
   return node_ != nullptr;
 }
 
-Outcome PlacementHost::open_placement(placement::Opening opening, const NodeOptions& options,
-                                      std::unique_ptr<StateMachine> machine) {
-  const threads::ThreadPool::Blocking blocking;
-  const std::lock_guard lock(life_mutex_);
-  Outcome outcome = is_stopped_ ? Outcome() : start_node(opening, options, std::move(machine));
-  const std::lock_guard node_lock(node_mutex_);
-  has_opened_ = true;
-  opened_.notify_all();
-  return outcome;
-}
-
-void PlacementHost::wait_opened(Duration timeout) {
-  std::unique_lock lock(node_mutex_);
-  opened_.wait_for(lock, std::min<Duration>(timeout, std::chrono::days(1)), [this] { return has_opened_; });
-}
-
-Outcome PlacementHost::start_node(placement::Opening opening, const NodeOptions& options,
-                                  std::unique_ptr<StateMachine> machine) {
-  end_node(stop_at_once());
-  local_.note_placement();
-  Outcome failure;
-  if (opening == placement::Opening::discard) failure = delete_storage(local_, kPlacementGroup);
-  if (opening == placement::Opening::recover) failure = replace_by_recovery(local_, kPlacementGroup);
-  if (failure) return failure;
-  Components components{routing::Channel::placement_transport(channel_), storage_of(local_, kPlacementGroup),
-                        std::move(machine), nullptr, local_.logger_of(kPlacementGroup)};
-  std::string reason;
-  auto node = detail::NodeFactory::create(
-      options, std::move(components), [this] { return local_.runtime_on(0); }, {}, &reason);
-  if (!node) return failure_of(node.error(), "the placement group did not start", reason);
-  detail::NodeFactory::node_of(**node).follow_placement({});
-  const std::error_code error = (*node)->start();
-  const Status status = (*node)->status();
-  {
-    const std::lock_guard node_lock(node_mutex_);
-    node_ = *std::move(node);
+Task<Outcome> PlacementHost::change_replicas(placement::Steps& steps) {
+  for (const GroupId group : steps.admissions) visit(group, &node::Node::end_quarantine);
+  for (const auto& [group, leader] : steps.preferences) local_.prefer(group, leader);
+  Outcome outcome = co_await local_.remove_placed(steps.removals);
+  if (const auto error = local_.foreign.erase(steps.admissions))
+    keep_first(outcome, failure_of(error, local_.setup.folder));
+  for (const std::pair<GroupId, Incarnation>& recovery : steps.recoveries) {
+    const Outcome failure = co_await local_.recover(recovery.first, recovery.second);
+    keep_first(outcome, failure);
   }
-  if (!error || error == errc::identity_mismatch) return {};  // the placer discards a superseded log
-  return failure_of(error, "the placement group did not start", status.failure ? status.failure->reason : "");
+  if (steps.creations.empty()) co_return outcome;
+  const Outcome failure = co_await local_.create_placed(steps.creations);
+  if (failure) steps.creations.clear();
+  keep_first(outcome, failure);
+  co_return outcome;
 }
 
-void PlacementHost::retire() {
-  local_.retire();
-  const std::lock_guard lock(life_mutex_);
-  end_node(stop_at_once());
+// The node of the placement group.
+
+Task<Outcome> PlacementHost::open_placement(Opening opening, NodeOptions options,
+                                            std::unique_ptr<StateMachine> machine) {
+  const Result<GroupTable::Claim> claim = co_await local_.table->claim(kPlacementGroup);
+  if (!claim || is_stopped_) co_return stop_failure();
+  const Incarnation founder = co_await end_node(stop_at_once());
+  local_.note_placement();
+  Outcome failure = prepare_data(opening, founder);
+  if (!failure) {
+    Process::Parts parts{std::move(options), {}};
+    parts.components = {routing::Channel::placement_transport(channel_), local_.store.storage(kPlacementGroup),
+                        std::move(machine), nullptr, local_.logger_of(kPlacementGroup)};
+    failure = co_await start_node(std::move(parts), opening.founder);
+  }
+  opened_.set({});
+  co_return failure;
 }
 
-void PlacementHost::stop(const StopOptions& options) {
-  const std::lock_guard lock(life_mutex_);
+Outcome PlacementHost::prepare_data(const Opening& opening, Incarnation founder) {
+  SetAside& set_aside = local_.set_aside;
+  if (opening.kind == Opening::Kind::keep) return set_aside.settle(kPlacementGroup);
+  const bool abandons = opening.kind == Opening::Kind::abandon;
+  // The marks come first, because nothing tells afterwards that the host has had another placement.
+  if (const auto error = abandons ? local_.foreign.add(local_.store.logs()->groups()) : std::error_code{})
+    return failure_of(error, local_.setup.folder);
+  const bool recovers = opening.kind == Opening::Kind::recover;
+  SetAsideRecord record{.group = kPlacementGroup, .founder = founder, .is_forked = abandons};
+  record.reason = recovers ? "a recovery on this host has begun with it" : opening.reason;
+  if (Outcome failure = set_aside.add(std::move(record)); failure || !recovers) return failure;
+  if (Outcome failure = set_aside.recover(kPlacementGroup, opening.founder)) return failure;
+  log(LogLevel::warning, "recovered the placement group from this host alone");
+  return {};
+}
+
+Task<Outcome> PlacementHost::start_node(Process::Parts parts, Incarnation founder) {
+  std::string reason;
+  const Result<Replica> replica = local_.process.make_node(std::move(parts), reason);
+  if (!replica) co_return failure_of(replica.error(), "the placement group did not start", reason);
+  const std::shared_ptr<node::Node>& node = replica->node;
+  node->set_provenance({.founder = founder, .judges_clusters = false});  // see placement/standing.hpp
+  node->follow_placement({});
+  const task::Future<std::error_code> started;
+  node->start(task::completion_of(started));
+  const std::error_code error = co_await started.get();
+  const Status status = node->status();
+  {
+    const std::lock_guard lock(node_mutex_);
+    node_ = node;
+  }
+  if (!error || error == errc::identity_mismatch) co_return std::nullopt;  // the placer sets such a log aside
+  co_return failure_of(error, "the placement group did not start", status.failure ? status.failure->reason : "");
+}
+
+Task<Outcome> PlacementHost::retire() {
+  Outcome outcome = co_await local_.retire();
+  const Result<GroupTable::Claim> claim = co_await local_.table->claim(kPlacementGroup);
+  if (claim) co_await end_node(stop_at_once());
+  co_return outcome;
+}
+
+Task<task::Done> PlacementHost::stop(StopOptions options) {
+  const Result<GroupTable::Claim> claim = co_await local_.table->claim(kPlacementGroup);
+  if (!claim) co_return task::Done();
   is_stopped_ = true;
-  end_node(options);
+  co_await end_node(options);
+  co_return task::Done();
 }
 
-void PlacementHost::end_node(const StopOptions& options) {
-  if (!node_) return;
-  static_cast<void>(node_->stop(options));  // after a timeout, the destructor leaves the rest to another thread
-  std::unique_lock lock(node_mutex_);
-  const std::unique_ptr<RaftNode> ended = std::move(node_);
-  lock.unlock();
+Task<Incarnation> PlacementHost::end_node(StopOptions options) {
+  std::shared_ptr<node::Node> ended = node_;
+  if (!ended) co_return Incarnation();
+  const task::Future<std::error_code> stopped;
+  ended->stop(options, task::completion_of(stopped));
+  co_await stopped.get();  // after a timeout, the destructor leaves the rest to another thread
+  const Incarnation founder = ended->founder();
+  {
+    const std::lock_guard lock(node_mutex_);
+    node_.reset();
+  }
+  ended.reset();
+  co_return founder;
 }
 
 }  // namespace libraft::hosting

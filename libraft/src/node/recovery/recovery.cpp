@@ -258,9 +258,8 @@ Result<bool> Recovery::has_commands() {
 }
 
 void Recovery::refuse_second_cluster() {
-  const char* const on_hosts = recovered_.state.identity.group == GroupId{}
-                                   ? ""
-                                   : ". After a recovery, a host with a placement deletes them by itself";
+  const char* const on_hosts =
+      recovered_.state.identity.group == GroupId{} ? "" : ". A host with a placement does that by itself";
   failure_ = Failure{
       errc::identity_mismatch,
       fmt::format("this node belongs to a second cluster beside that of node {}: it was founded again on empty "

@@ -368,6 +368,8 @@ class PosixFileSystem final : public FileSystem {
     return last_error();
   }
 
+  void remove_empty_directory(const std::string& path) override { static_cast<void>(::rmdir(path.c_str())); }
+
   std::error_code create_directories(const std::string& path) override {
     std::string trimmed = path;
     while (trimmed.size() > 1 && trimmed.back() == '/') trimmed.pop_back();

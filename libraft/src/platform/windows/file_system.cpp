@@ -230,6 +230,10 @@ class WindowsFileSystem final : public FileSystem {
     return delete_file(*native);
   }
 
+  void remove_empty_directory(const std::string& path) override {
+    if (const auto native = native_path(path)) static_cast<void>(::RemoveDirectoryW(native->c_str()));
+  }
+
   std::error_code create_directories(const std::string& path) override {
     const auto native = native_path(path);
     return native ? create_directory(*native) : native.error();

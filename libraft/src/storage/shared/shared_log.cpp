@@ -99,6 +99,15 @@ class SharedLogOnFiles final : public DrivenLog {
     }
     return found;
   }
+  [[nodiscard]] std::optional<Identity> identity_of(GroupId group) const override {
+    std::optional<Identity> found;
+    if (const auto log = opened()) {
+      log->journal().inspect([&](const GroupIndex& index) {
+        if (const auto at = index.groups().find(group); at != index.groups().end()) found = at->second.state.identity;
+      });
+    }
+    return found;
+  }
   [[nodiscard]] Duration busy_for() const override {
     const auto log = opened();
     return log ? log->queue().busy_for() : Duration::zero();

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@ namespace libraft::storage::shared {
 struct HostedLog : SharedLog {
   /// Returns the identity that is stored for each group, in any order.
   [[nodiscard]] virtual std::vector<Identity> identities() const = 0;
+  [[nodiscard]] virtual std::optional<Identity> identity_of(GroupId group) const = 0;
   /// Returns how long the present turn of the writer has taken; zero between turns. It never waits for the disk.
   [[nodiscard]] virtual Duration busy_for() const = 0;
 };

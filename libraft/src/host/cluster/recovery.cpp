@@ -1,0 +1,197 @@
+#include "host/cluster/recovery.hpp"
+
+#include "base/descent.hpp"
+#include "base/index_bump.hpp"
+#include "host/cluster/assessment.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <span>
+#include <utility>
+
+namespace libraft::hosting {
+namespace {
+
+using placement::Choice;
+using routing::kPlacementGroup;
+
+/// Keeps a request far below the size of a message, and its work within the time after which it is repeated.
+constexpr std::size_t kGroupsOfRequest = 100;
+/// How long Placement::recover_groups waits for silent hosts and unknown logs, in election timeouts of the placement.
+constexpr int kKnownLogTimeouts = 15;
+
+class Recovery {
+ public:
+  Recovery(HostCluster& cluster, RecoveryPlan plan, NodeId only_survivor, Duration timeout)
+      : cluster_(cluster),
+        process_(cluster.local().process),
+        inquiry_{plan.options, only_survivor},
+        deadline_(node::deadline_after(process_.now(), timeout)),
+        done_{std::move(plan.answering), std::move(plan.lost), {}, std::move(plan.options)} {
+    for (const GroupRecovery& each : plan.groups) {
+      planned_[each.group] = each.survivor;
+      inquiry_.known.insert(each.group);
+    }
+  }
+
+  Task<Planned> run() {
+    Outcome failure = co_await look_again();
+    const bool lacks_placement = !found_.choices.empty() && found_.choices.front().group == kPlacementGroup;
+    if (!failure && lacks_placement) failure = co_await recover_placement();
+    if (!failure) failure = co_await recover_groups();
+    if (!failure) failure = co_await note_completion();
+    co_return Planned{std::move(failure), std::move(done_)};
+  }
+
+ private:
+  [[nodiscard]] Duration left() const { return time_left(deadline_, process_.now()); }
+  [[nodiscard]] bool is_planned(const Choice& choice) const {
+    return choice.survivor != NodeId{} && planned_.contains(choice.group) &&
+           planned_.at(choice.group) == choice.survivor;
+  }
+  [[nodiscard]] Incarnation founder_for(const Choice& choice) const {
+    return base::child_of(choice.parent, base::Descent::recovery, {process_.draw()});
+  }
+
+  Task<Outcome> look_again() {
+    found_ = co_await assess(cluster_, inquiry_);
+    if (found_.failure || found_.choices.empty() || found_.answering == done_.answering) co_return found_.failure;
+    co_return Failure{errc::cancelled, "other hosts answer than when the plan was made. Make a new plan"};
+  }
+
+  Task<Outcome> recover_placement() {
+    const Choice choice = found_.choices.front();
+    if (choice.survivor == NodeId{}) {
+      std::string reason = choice.reason;
+      reason.pop_back();
+      co_return Failure{errc::no_majority, "the placement group cannot be recovered. " + reason};
+    }
+    if (!is_planned(choice))
+      co_return Failure{errc::cancelled, "the placement group has changed since the plan was made. Make a new plan"};
+    const std::vector<host_rpc::RecoveryWanted::Group> wanted{{kPlacementGroup, choice.parent, founder_for(choice)}};
+    Outcome failure = co_await ask(choice.survivor, wanted);
+    if (failure) co_return failure;
+    done_.groups.push_back({kPlacementGroup, choice.survivor, choice.reason});
+    // This host joins the new placement when that greets it.
+    const placement::Operation refresh = placement::Refresh();
+    failure = co_await cluster_.run(refresh, left());
+    if (!failure) failure = co_await look_again();
+    if (!failure && !found_.choices.empty() && found_.choices.front().group == kPlacementGroup)
+      failure = Failure{errc::cancelled, "the placement group has lost its quorum again. Make a new plan"};
+    co_return failure;
+  }
+
+  Task<Outcome> recover_groups() {
+    placement::Replace replace;
+    std::map<NodeId, std::vector<host_rpc::RecoveryWanted::Group>> shares;
+    for (const Choice& choice : found_.choices) {
+      if (!is_planned(choice)) {
+        const char* const changed = "Its survivor is not that of the plan. Make a new plan.";
+        done_.groups.push_back({choice.group, {}, choice.survivor == NodeId{} ? choice.reason : changed});
+        continue;
+      }
+      done_.groups.push_back({choice.group, choice.survivor, choice.reason});
+      const Incarnation founder = founder_for(choice);
+      // No history has the founder that is just drawn, so the operation then only waits.
+      const Incarnation replaces = choice.kind == Choice::Kind::under_way ? founder : choice.replaces;
+      if (found_.has_placement) replace.groups.push_back({choice.group, replaces, founder, choice.survivor});
+      if (!found_.has_placement) shares[choice.survivor].push_back({choice.group, choice.parent, founder});
+    }
+    Outcome failure;
+    if (!replace.groups.empty()) failure = co_await cluster_.run(std::move(replace), left());
+    for (const std::pair<const NodeId, std::vector<host_rpc::RecoveryWanted::Group>>& share : shares) {
+      for (std::span<const host_rpc::RecoveryWanted::Group> rest = share.second; !failure && !rest.empty();) {
+        const auto part = rest.first(std::min(rest.size(), kGroupsOfRequest));
+        rest = rest.subspan(part.size());
+        failure = co_await ask(share.first, part);
+      }
+    }
+    co_return failure;
+  }
+
+  /// Repeats the request, because it or its answer may get lost.
+  Task<Outcome> ask(NodeId host, std::span<const host_rpc::RecoveryWanted::Group> groups) {
+    HostCluster::Exchange exchange(cluster_);
+    const host_rpc::RecoveryWanted wanted{exchange.id, {groups.begin(), groups.end()}};
+    const Duration pause = 2 * cluster_.placer().timeout();
+    while (process_.now() < deadline_) {
+      if (cluster_.local().is_closed()) co_return Failure{errc::interrupted, "the host has stopped"};
+      exchange.send(host, wanted);
+      const Answer answer = co_await exchange.answer.within(std::min(pause, left()));
+      const auto* const result = answer ? std::get_if<host_rpc::RecoveryResult>(&*answer) : nullptr;
+      if (result != nullptr) co_return result->error ? Outcome(Failure{result->error, result->reason}) : Outcome();
+    }
+    co_return Failure{errc::timeout,
+                      fmt::format("waiting for host {} to recover {}", host.value, name_of(groups.front().group))};
+  }
+
+  /// A repeated call also completes an earlier one that was interrupted.
+  Task<Outcome> note_completion() {
+    const std::optional<Status> own = cluster_.placer().status_of(kPlacementGroup);
+    if (!own || !own->leader || !base::is_bumped(own->log_last.index)) co_return std::nullopt;
+    const placement::Operation note = placement::NoteRecovery{own->configuration.founder, {}, true};
+    Outcome failure = co_await cluster_.run(note, left());
+    co_return failure;
+  }
+
+  HostCluster& cluster_;
+  Process& process_;
+  Inquiry inquiry_;
+  const TimePoint deadline_;
+  std::map<GroupId, NodeId> planned_;
+  Assessment found_;
+  RecoveryPlan done_;
+};
+
+}  // namespace
+
+Task<Planned> plan_recovery(HostCluster& cluster, RecoveryOptions options, NodeId only_survivor) {
+  const Inquiry inquiry{options, only_survivor};
+  Assessment found = co_await assess(cluster, inquiry);
+  Planned planned{std::move(found.failure),
+                  {std::move(found.answering), std::move(found.lost), {}, std::move(options)}};
+  for (const Choice& choice : found.choices)
+    planned.plan.groups.push_back({choice.group, choice.survivor, choice.reason});
+  co_return planned;
+}
+
+Task<Planned> recover(HostCluster& cluster, RecoveryPlan plan, NodeId only_survivor, Duration timeout) {
+  Recovery recovery(cluster, std::move(plan), only_survivor, timeout);
+  Planned done = co_await recovery.run();
+  co_return done;
+}
+
+Task<Outcome> recover_on_this_host(HostCluster& cluster, std::vector<GroupId> groups, Duration timeout) {
+  LocalGroups& local = cluster.local();
+  const auto no_data = [](GroupId group) {
+    return Failure{errc::invalid_argument, fmt::format("this host has no usable data of group {}", group.value)};
+  };
+  for (const GroupId group : groups) {
+    const Replica replica = local.table->find(group);
+    const Status status = replica.node ? replica.node->status() : Status();
+    // A node that has failed or repairs its data may show no log. One that a recovery has stopped must not supersede
+    // it.
+    const bool is_superseded = status.failure && status.failure->error == errc::identity_mismatch;
+    const bool has_data = status.log_last != LogId{} || status.failure || !status.repair.empty();
+    if ((!has_data || is_superseded) && local.set_aside.items_of(group).empty()) co_return no_data(group);
+  }
+  const TimePoint deadline = node::deadline_after(local.process.now(), timeout);
+  const bool is_for_placement = groups.empty();
+  RecoveryOptions options{std::move(groups), {}, timeout};
+  if (is_for_placement) options.groups.push_back(kPlacementGroup);
+  options.timeout = std::min(timeout, kKnownLogTimeouts * cluster.placer().timeout());
+  Planned planned = co_await plan_recovery(cluster, options, local.setup.id);
+  if (planned.failure) co_return planned.failure;
+  planned = co_await recover(cluster, planned.plan, local.setup.id, time_left(deadline, local.process.now()));
+  for (const GroupRecovery& each : planned.plan.groups) {
+    if (each.survivor != NodeId{}) continue;
+    keep_first(planned.failure,
+               Failure{errc::invalid_argument, fmt::format("{} was not recovered. {}", name_of(each.group),
+                                                           each.reason.substr(0, each.reason.size() - 1))});
+  }
+  co_return planned.failure;
+}
+
+}  // namespace libraft::hosting

@@ -1,0 +1,26 @@
+// Plans a recovery, and carries it out. See Placement::plan_recovery.
+#pragma once
+
+#include "host/cluster/host_cluster.hpp"
+
+#include <libraft/export.hpp>
+#include <libraft/placement.hpp>
+
+namespace libraft::hosting {
+
+struct Planned {
+  Outcome failure;
+  RecoveryPlan plan = {};
+};
+
+/// `only_survivor` may be zero. Otherwise, no other host becomes a survivor.
+[[nodiscard]] LIBRAFT_EXPORT Task<Planned> plan_recovery(HostCluster& cluster, RecoveryOptions options,
+                                                         NodeId only_survivor);
+/// Returns what it has done.
+[[nodiscard]] LIBRAFT_EXPORT Task<Planned> recover(HostCluster& cluster, RecoveryPlan plan, NodeId only_survivor,
+                                                   Duration timeout);
+/// See Placement::recover_groups. `groups` is ascending.
+[[nodiscard]] LIBRAFT_EXPORT Task<Outcome> recover_on_this_host(HostCluster& cluster, std::vector<GroupId> groups,
+                                                                Duration timeout);
+
+}  // namespace libraft::hosting

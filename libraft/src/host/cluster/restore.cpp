@@ -1,0 +1,191 @@
+#include "host/cluster/restore.hpp"
+
+#include "base/descent.hpp"
+#include "host/cluster/assessment.hpp"
+#include "host/cluster/backup_set.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <span>
+#include <utility>
+
+namespace libraft::hosting {
+namespace {
+
+using placement::Choice;
+using placement::GroupEntry;
+
+/// The groups that this host restores before it waits until the others have taken them.
+constexpr std::size_t kRestoreWaveMax = 64;
+/// How long a restore in place waits for silent hosts and unknown logs, in election timeouts of the placement.
+constexpr int kSilenceTimeouts = 15;
+
+GroupId group_of(const BackupPart& part) {
+  return part.info.source.group;
+}
+
+std::uint64_t source_of(const BackupPart& part) {
+  return part.info.snapshot.digest[0] | 1;
+}
+
+class Restore {
+ public:
+  Restore(HostCluster& cluster, File& backup, PlacementOptions options)
+      : cluster_(cluster),
+        local_(cluster.local()),
+        backup_(backup),
+        options_(std::move(options)),
+        deadline_(node::deadline_after(local_.process.now(), options_.timeout)) {}
+
+  Task<Outcome> run() {
+    Outcome failure = read_parts();
+    if (!failure && (!options_.groups.empty() || !is_set_)) failure = co_await replace_lost_groups();
+    if (failure) co_return failure;
+    placement::Reserve reserve{{}, options_.replicas, local_.setup.id};
+    for (const BackupPart& part : parts_) reserve.sources[group_of(part)] = source_of(part);
+    failure = co_await cluster_.run(std::move(reserve), left());
+
+    const std::size_t wave_max = std::clamp<std::size_t>(local_.setup.budget.groups_max / 8, 1, kRestoreWaveMax);
+    for (std::span<const BackupPart> parts = parts_; !failure && !parts.empty();) {
+      const std::span<const BackupPart> wave = parts.first(std::min(parts.size(), wave_max));
+      parts = parts.subspan(wave.size());
+      placement::AwaitVoters await;
+      for (const BackupPart& part : wave) {
+        if (!failure) failure = co_await restore_part(part);
+        await.groups.push_back(group_of(part));
+      }
+      if (!failure) failure = co_await cluster_.run(std::move(await), left());
+    }
+    // The other groups of a running cluster stay where they are.
+    const placement::Operation rebalance = placement::Rebalance();
+    if (!failure && !is_in_place_) failure = co_await cluster_.run(rebalance, left());
+    co_return failure;
+  }
+
+ private:
+  [[nodiscard]] Duration left() const { return time_left(deadline_, local_.process.now()); }
+
+  [[nodiscard]] Outcome read_parts() {
+    if (!backup_.size())
+      return Failure{errc::invalid_argument, "a restore reads the backup twice, so it needs a regular file"};
+    std::string reason;
+    Result<BackupContents> contents = verify_backups(backup_, reason);
+    if (!contents) return Failure{contents.error(), reason};
+    is_set_ = contents->is_set;
+    parts_ = std::move(contents->parts);
+    if (!parts_.empty() && group_of(parts_.front()) == routing::kPlacementGroup)
+      return Failure{errc::invalid_argument, "the backup is that of a single node, and not of a group of a host"};
+    const std::vector<GroupId>& named = options_.groups;
+    if (named.empty()) return {};
+    std::erase_if(parts_, [&](const BackupPart& part) {
+      return !std::binary_search(named.begin(), named.end(), group_of(part));
+    });
+    for (std::size_t i = 0; i < named.size(); ++i) {
+      if (i < parts_.size() && group_of(parts_[i]) == named[i]) continue;
+      return Failure{errc::invalid_argument, fmt::format("the backup has no group {}", named[i].value)};
+    }
+    return {};
+  }
+
+  /// Returns the groups that the map has, unless they wait for this restore.
+  [[nodiscard]] std::vector<GroupId> existing_groups() const {
+    const std::shared_ptr<const placement::ClusterMap> map = cluster_.placer().map().copy();
+    std::vector<GroupId> groups;
+    for (const BackupPart& part : parts_) {
+      const GroupEntry* const entry = map->find(group_of(part));
+      if (entry == nullptr || entry->state == GroupEntry::State::wanted) continue;
+      const bool waits = entry->state == GroupEntry::State::restoring && entry->source == source_of(part) &&
+                         (entry->members.has(local_.setup.id) || entry->ancestors.empty());
+      if (!waits && (entry->state != GroupEntry::State::deleted || !options_.groups.empty()))
+        groups.push_back(group_of(part));
+    }
+    return groups;
+  }
+
+  /// The reservation then refuses the groups that have a quorum, unless they have come from this backup.
+  Task<Outcome> replace_lost_groups() {
+    const placement::Operation refresh = placement::Refresh();
+    Outcome failure = co_await cluster_.run(refresh, left());
+    const std::shared_ptr<const placement::ClusterMap> map = cluster_.placer().map().copy();
+    const auto is_replaced = [](const auto& each) { return !each.second.ancestors.empty(); };
+    is_in_place_ = !options_.groups.empty() || std::any_of(map->groups.begin(), map->groups.end(), is_replaced);
+    Inquiry inquiry{{existing_groups(), {}, std::min(left(), kSilenceTimeouts * cluster_.placer().timeout())}};
+    if (failure || inquiry.options.groups.empty()) co_return failure;
+    const Assessment found = co_await assess(cluster_, inquiry);
+    if (found.failure) co_return found.failure;
+    placement::Replace replace;
+    for (const BackupPart& part : parts_) {
+      const auto is_it = [&part](const Choice& each) { return each.group == group_of(part); };
+      const auto choice = std::find_if(found.choices.begin(), found.choices.end(), is_it);
+      const GroupEntry* const entry = map->find(group_of(part));
+      if (choice == found.choices.end()) {
+        if (entry == nullptr || entry->source == source_of(part)) continue;
+        co_return refusal_of(
+            part, "It has a quorum. To go back to the backup, delete the group, and then restore it by name.");
+      }
+      if (choice->kind == Choice::Kind::leader) co_return refusal_of(part, choice->reason);
+      if (choice->kind != Choice::Kind::no_data && options_.groups.empty())
+        co_return refusal_of(part, "It has a replica that may be newer. Recover it, or name it for the restore.");
+      const Incarnation founder = base::child_of(part.info.snapshot.configuration.value.founder, base::Descent::restore,
+                                                 {local_.process.draw()});
+      replace.groups.push_back(
+          {group_of(part), choice->replaces, founder, local_.setup.id, source_of(part), options_.replicas});
+    }
+    is_in_place_ = is_in_place_ || !replace.groups.empty();
+    failure = co_await cluster_.run(std::move(replace), left());
+    co_return failure;
+  }
+
+  [[nodiscard]] static Failure refusal_of(const BackupPart& part, const std::string& sentence) {
+    return {errc::invalid_argument, fmt::format("the cluster has a group {} already. {}", group_of(part).value,
+                                                sentence.substr(0, sentence.size() - 1))};
+  }
+
+  Task<Outcome> restore_part(const BackupPart& part) {
+    const GroupId group = group_of(part);
+    const HostSetup& setup = local_.setup;
+    const std::optional<Incarnation> decided = cluster_.placer().map().read([&](const placement::ClusterMap& map) {
+      const GroupEntry* const entry = map.find(group);
+      const bool is_due = entry != nullptr && entry->state == GroupEntry::State::restoring &&
+                          entry->members.has(setup.id) && entry->source == source_of(part);
+      return is_due ? std::optional(entry->founder) : std::nullopt;
+    });
+    if (!decided) co_return std::nullopt;
+    const bool has_founder = *decided != Incarnation{};
+    const std::function<bool(Incarnation)> is_restored = [&](Incarnation founder) {
+      return !has_founder || founder == *decided;
+    };
+    const std::function<Outcome(Storage&)> write = [&](Storage& storage) {
+      std::string reason;
+      const Incarnation incarnation = has_founder ? *decided : Incarnation{local_.process.draw()};
+      const RestoredNode node{
+          {setup.cluster, group, setup.id, incarnation}, own_address(setup), local_.process.wall_time()};
+      const std::error_code error = restore_backup(*open_part(backup_, part), storage, node, &reason).error();
+      return error ? Outcome(failure_of(error, fmt::format("group {} could not be restored", group.value), reason))
+                   : Outcome();
+    };
+    Outcome failure = co_await local_.restore(group, is_restored, write);
+    co_return failure;
+  }
+
+  HostCluster& cluster_;
+  LocalGroups& local_;
+  File& backup_;
+  const PlacementOptions options_;
+  const TimePoint deadline_;
+  std::vector<BackupPart> parts_;
+  bool is_set_ = false;
+  bool is_in_place_ = false;  // it goes into a cluster that has been running
+};
+
+}  // namespace
+
+Task<Outcome> restore_groups(HostCluster& cluster, File& backup, PlacementOptions options) {
+  Restore restore(cluster, backup, std::move(options));
+  Outcome failure = co_await restore.run();
+  co_return failure;
+}
+
+}  // namespace libraft::hosting

@@ -1,0 +1,14 @@
+// Restores the groups of a backup into a cluster of hosts.
+#pragma once
+
+#include "host/cluster/host_cluster.hpp"
+
+#include <libraft/export.hpp>
+#include <libraft/placement.hpp>
+
+namespace libraft::hosting {
+
+/// See Placement::restore. The groups of `options` are ascending.
+[[nodiscard]] LIBRAFT_EXPORT Task<Outcome> restore_groups(HostCluster& cluster, File& backup, PlacementOptions options);
+
+}  // namespace libraft::hosting

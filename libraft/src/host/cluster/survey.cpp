@@ -1,0 +1,153 @@
+#include "host/cluster/survey.hpp"
+
+#include "base/descent.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace libraft::hosting {
+namespace {
+
+using host_rpc::Surveyed;
+using routing::kPlacementGroup;
+
+/// Keeps an answer far below the size of a message.
+constexpr std::size_t kSurveyedGroupsMax = 1000;
+constexpr std::size_t kProblemBytesMax = 400;
+/// In election timeouts of the placement group. The caller repeats its request meanwhile.
+constexpr int kRecoveryTimeouts = 30;
+
+/// Returns nullopt if the host has no node of the group, or one that another history has stopped.
+std::optional<Surveyed> show_node(HostCluster& cluster, GroupId group) {
+  std::optional<Surveyed> shown;
+  cluster.nodes().visit(group, [&](const node::Node& node) {
+    const Status status = node.status();
+    Surveyed replica;
+    replica.group = group;
+    replica.founder = node.founder() != Incarnation{} ? node.founder() : status.configuration.founder;
+    replica.last = status.log_last;
+    replica.knows_leader = status.leader.has_value();
+    replica.election_timeout = status.options.election_timeout.value_or(Duration{});
+    if (!status.repair.empty()) replica.condition = Surveyed::Condition::damaged;
+    if (status.state < NodeState::running || status.state == NodeState::stopping)
+      replica.condition = Surveyed::Condition::starting;
+    if (status.failure && status.log_last == LogId{}) {
+      replica.condition = Surveyed::Condition::unreadable;
+      replica.problem = status.failure->reason.substr(0, kProblemBytesMax);
+    }
+    if (status.failure && status.failure->error == errc::identity_mismatch) replica = {.group = group};
+    shown = std::move(replica);
+  });
+  return shown;
+}
+
+void show_group(HostCluster& cluster, GroupId group, bool has_quorum, std::vector<Surveyed>& replicas) {
+  const LocalGroups& local = cluster.local();
+  // In this order, a replica that is being set aside appears at least once.
+  std::optional<Surveyed> running = show_node(cluster, group);
+  const bool is_stored = !local.store.replicas_of(group).empty();
+  if (running && !local.foreign.contains(group)) {
+    running->has_quorum = has_quorum;
+    replicas.push_back(*std::move(running));
+  } else if (!running && is_stored) {
+    replicas.push_back({.group = group, .condition = Surveyed::Condition::starting});
+  }
+  for (const SetAside::Item& item : local.set_aside.items_of(group)) {
+    if (item.record.step == SetAsideRecord::Step::discarded) continue;
+    const auto condition = item.record.is_forked ? Surveyed::Condition::forked : Surveyed::Condition::set_aside;
+    replicas.push_back({group, condition, item.record.founder, item.record.last, false, false, {}, {}});
+  }
+}
+
+Task<Outcome> recover_placement(HostCluster& cluster, host_rpc::RecoveryWanted::Group wanted) {
+  const Duration timeout = kRecoveryTimeouts * cluster.placer().timeout();
+  const task::Future<Outcome> opened;
+  cluster.placer().recover(wanted.founder, timeout, [opened](Outcome end) { opened.set(std::move(end)); });
+  Outcome failure = co_await opened.get();
+  const placement::Operation note = placement::NoteRecovery{wanted.founder, wanted.parent};
+  if (!failure) failure = co_await cluster.run(note, timeout);
+  co_return failure;
+}
+
+Task<Outcome> recover_one(HostCluster& cluster, host_rpc::RecoveryWanted::Group wanted) {
+  const Surveyed present = show_node(cluster, wanted.group).value_or(Surveyed());
+  if (present.condition == Surveyed::Condition::starting) co_return Failure{errc::timeout, "the replica is starting"};
+  const bool is_recovered = present.founder == wanted.founder;
+  const bool is_as_planned = !present.knows_leader && (present.last == LogId{} || present.founder == wanted.parent);
+  if (!base::supersedes(wanted.founder, wanted.parent) || (!is_recovered && !is_as_planned)) {
+    co_return Failure{errc::cancelled, fmt::format("{} has changed on host {} since the plan was made. Make a new one",
+                                                   name_of(wanted.group), cluster.local().setup.id.value)};
+  }
+  Outcome failure;
+  if (wanted.group == kPlacementGroup) {
+    failure = co_await recover_placement(cluster, wanted);
+    co_return failure;
+  }
+  if (cluster.placer().is_in_use())
+    co_return Failure{errc::cancelled, "the hosts have a placement by now. Make a new plan"};
+  failure = co_await cluster.local().recover(wanted.group, wanted.founder);
+  if (failure) co_return failure;
+  const task::Future<std::error_code> led;
+  const Duration timeout = kRecoveryTimeouts * cluster.placer().timeout();
+  if (cluster.nodes().visit(wanted.group,
+                            [&](node::Node& node) { node.wait_leader(timeout, task::completion_of<NodeId>(led)); }))
+    co_await led.within(cluster.placer().timeout());
+  co_return std::nullopt;
+}
+
+}  // namespace
+
+Task<Answer> survey(HostCluster& cluster, host_rpc::SurveyWanted wanted) {
+  LocalGroups& local = cluster.local();
+  host_rpc::Survey answer;
+  answer.id = wanted.id;
+  for (const auto& [host, is_reachable] : cluster.channel().hosts()) {
+    if (is_reachable) answer.reachable.push_back(host);
+  }
+  if (cluster.placer().is_removed()) co_return host_rpc::Body(std::move(answer));
+  std::set<GroupId> all(wanted.groups.begin(), wanted.groups.end());
+  if (all.empty()) {
+    for (const GroupId group : local.table->groups()) all.insert(group);
+    for (const GroupId group : local.store.logs()->groups()) all.insert(group);
+    for (const SetAside::Item& item : local.set_aside.items()) all.insert(item.record.group);
+  }
+  all.insert(kPlacementGroup);
+  std::vector<GroupId> groups(all.lower_bound(wanted.first), all.end());
+  if (groups.size() > kSurveyedGroupsMax) answer.next = groups[kSurveyedGroupsMax];
+  groups.resize(std::min(groups.size(), kSurveyedGroupsMax));
+
+  const std::vector<task::Future<std::error_code>> reads(groups.size());
+  ReadOptions options;
+  options.timeout = cluster.placer().timeout();
+  for (std::size_t i = 0; i < groups.size(); ++i) {
+    bool has_begun = false;
+    cluster.nodes().visit(groups[i], [&](node::Node& node) {
+      has_begun = node.leader().has_value();
+      if (has_begun) node.read_index(options, task::completion_of<LogIndex>(reads[i]));
+    });
+    if (!has_begun) reads[i].set(errc::no_leader);
+  }
+  std::vector<std::error_code> errors;
+  for (const task::Future<std::error_code>& read : reads) {
+    const std::error_code error = co_await read.get();
+    errors.push_back(error);
+  }
+  for (std::size_t i = 0; i < groups.size(); ++i) show_group(cluster, groups[i], !errors[i], answer.replicas);
+  co_return host_rpc::Body(std::move(answer));
+}
+
+Task<Answer> recover_here(HostCluster& cluster, host_rpc::RecoveryWanted wanted) {
+  Outcome outcome;
+  for (const host_rpc::RecoveryWanted::Group& group : wanted.groups) {
+    const Outcome failure = co_await recover_one(cluster, group);
+    keep_first(outcome, failure);
+  }
+  host_rpc::RecoveryResult result{wanted.id, {}, {}};
+  result.error = hand_out(outcome, &result.reason);
+  co_return host_rpc::Body(std::move(result));
+}
+
+}  // namespace libraft::hosting

@@ -1,0 +1,357 @@
+#include "host/data/log_folders.hpp"
+
+#include "base/host_folder.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <sstream>
+#include <utility>
+
+namespace libraft::hosting {
+namespace {
+
+constexpr const char* kListName = "more_folders";
+constexpr const char* kLostListName = "lost_folders";
+/// The search for lost logs goes on over this many numbers that an operator has deleted.
+constexpr int kLostLogGapMax = 8;
+constexpr const char* kIdName = "folder_id";
+/// Precedes an id in the list while its folder may still lack it.
+constexpr char kPendingSign = '+';
+constexpr std::size_t kListBytesMax = 1u << 20;
+
+/// Returns an empty text if the file does not exist.
+Result<std::string> text_of(FileSystem& files, const std::string& path) {
+  auto text = read_file(files, path, kListBytesMax);
+  return text.error() == std::errc::no_such_file_or_directory ? std::string() : text;
+}
+
+Failure failure_at(const std::string& path, std::error_code error) {
+  return {error, path + ": " + error.message()};
+}
+
+std::string lost_log_path(const std::string& folder, int number) {
+  return number == 1 ? folder + "/log.damaged" : fmt::format("{}/log.damaged.{}", folder, number);
+}
+
+}  // namespace
+
+LogFolders::LogFolders(const HostSetup& setup, Process& process, const SharedLogOptions& options)
+    : process_(process),
+      files_(*options.files),
+      cluster_(setup.cluster),
+      self_(setup.id),
+      options_(options),
+      accepts_loss_(setup.cluster_exists),
+      has_peers_(setup.members.size() > 1) {
+  const auto add = [&](const std::string& path) {
+    folders_.push_back({path, process_.make_log(path + "/log", options),
+                        std::make_shared<node::SharedSpace>(setup.budget.snapshots_max)});
+  };
+  add(setup.folder);
+  std::for_each(setup.more_folders.begin(), setup.more_folders.end(), add);
+}
+
+// The start.
+
+std::error_code LogFolders::open() {
+  const std::lock_guard lock(mutex_);
+  const Outcome failure = open_all();
+  if (failure) detail_ = failure->reason;
+  return failure ? failure->error : std::error_code{};
+}
+
+Outcome LogFolders::open_all() {
+  List listed;
+  List lost;
+  if (Outcome failure = read_list(kListName, listed)) return failure;
+  if (Outcome failure = read_list(kLostListName, lost)) return failure;
+  if (Outcome failure = read_ids()) return failure;
+  // A crash may have come between setting a log aside and making a new one.
+  std::size_t unfinished = 0;
+  for (const Folder& folder : folders_) {
+    const std::size_t before = lost_logs_.size();
+    if (Outcome failure = find_lost_logs(folder)) return failure;
+    if (lost_logs_.size() != before && !base::is_folder_of_host(files_, folder.path)) ++unfinished;
+  }
+  for (const std::string& path : lost_logs_)
+    note(path + " has a log that could not be opened. Until you discard it, `create` founds no group");
+  const std::vector<std::string> doubts = doubts_about(listed, lost);
+  for (const std::string& doubt : doubts) {
+    if (!accepts_loss_ && doubts.size() > unfinished)
+      return Failure{errc::invalid_options, doubt + ". If its data are lost, set `cluster_exists`"};
+    note(doubt + ". Its groups count as lost");
+  }
+  for (std::size_t number = 0; number < folders_.size(); ++number) {
+    if (Outcome failure = open_log(number)) return failure;
+  }
+  return write_ids(listed, lost);
+}
+
+Outcome LogFolders::find_lost_logs(const Folder& folder) {
+  for (int number = 1, last = 0; number <= last + kLostLogGapMax; ++number) {
+    const std::string path = lost_log_path(folder.path, number);
+    const Result<std::vector<std::string>> names = files_.list(path);
+    if (names.error() == std::errc::no_such_file_or_directory) continue;
+    if (!names) return failure_at(path, names.error());
+    last = number;
+    if (!names->empty()) lost_logs_.push_back(path);
+  }
+  return {};
+}
+
+/// The ids and the list are written after the logs, so a folder that has one of them must have a log.
+std::vector<std::string> LogFolders::doubts_about(const List& listed, const List& lost) const {
+  std::vector<std::string> doubts;
+  const Folder& first = folders_.front();
+  if (!listed.empty() && !base::is_folder_of_host(files_, first.path)) doubts.push_back(first.path + " has no log");
+  for (const auto& item : listed) {
+    const auto is_it = [&](const Folder& each) {
+      // A folder that returns hides the one that has stood in for it.
+      const bool has_returned = lost.contains(each.id) && each.path == item.second;
+      return (each.id == item.first || has_returned) && base::is_folder_of_host(files_, each.path);
+    };
+    if (item.first.front() == kPendingSign || std::any_of(folders_.begin(), folders_.end(), is_it)) continue;
+    doubts.push_back(fmt::format(
+        "the folder that was at {} is missing or empty. Mount it, and list it in `more_folders`", item.second));
+  }
+  for (const Folder& folder : folders_) {
+    if (folder.id.empty() || listed.contains(folder.id) || listed.contains(kPendingSign + folder.id)) continue;
+    if (lost.contains(folder.id)) continue;
+    doubts.push_back(
+        fmt::format("{} does not know the folder {}. Check that it is mounted, and that both belong to this host",
+                    first.path, folder.path));
+  }
+  return doubts;
+}
+
+Outcome LogFolders::read_list(const char* name, List& list) const {
+  const std::string path = folders_.front().path + "/" + name;
+  const auto text = text_of(files_, path);
+  if (!text) return failure_at(path, text.error());
+  std::istringstream lines(*text);
+  for (std::string id; lines >> id;) std::getline(lines >> std::ws, list[id]);
+  return {};
+}
+
+Outcome LogFolders::read_ids() {
+  for (Folder& folder : folders_) {
+    const std::string id_path = folder.path + "/" + kIdName;
+    const auto id = text_of(files_, id_path);
+    if (!id) return failure_at(id_path, id.error());
+    std::istringstream(*id) >> folder.id;
+    const Folder& same =
+        *std::find_if(folders_.begin(), folders_.end(), [&](const Folder& each) { return each.id == folder.id; });
+    if (!folder.id.empty() && &same != &folder) {
+      return Failure{errc::invalid_options,
+                     fmt::format("{} and {} are the same folder, or copies. List only one", same.path, folder.path)};
+    }
+  }
+  if (folders_.front().id.empty()) return {};
+  return Failure{errc::invalid_options,
+                 folders_.front().path + " is one of the `more_folders` of a host. Keep the first folder in `folder`"};
+}
+
+Outcome LogFolders::open_log(std::size_t number) {
+  Folder& folder = folders_[number];
+  std::error_code error = folder.log->open();
+  if (error == errc::corrupt_data && has_peers_) {
+    if (Outcome failure = set_aside(folder)) return failure;
+    error = folder.log->open();
+  }
+  if (error) return Failure{error, folder.log->error_detail()};
+  note(folder.log->error_detail());
+  const std::vector<GroupId> groups = folder.log->groups();
+  if (number != 0 && folder.id.empty() && !groups.empty()) {
+    return Failure{errc::invalid_options,
+                   folder.path + " has the groups of another host, or has lost its file folder_id"};
+  }
+  if (Outcome failure = check_owner(folder)) return failure;
+  folder.groups = groups.size();
+  for (const GroupId group : groups) {
+    const std::size_t home = homes_.try_emplace(group, number).first->second;
+    if (home == number) continue;
+    repeated_.insert(group);
+    if (folders_[home].log->identity_of(group) != folder.log->identity_of(group)) continue;
+    return Failure{errc::invalid_options,
+                   fmt::format("group {} is in both {} and {}. Empty the folder that is outdated", group.value,
+                               folders_[home].path, folder.path)};
+  }
+  return {};
+}
+
+/// Nothing tells the votes of such a log, so its groups must come back as after a lost disk (§3.8).
+Outcome LogFolders::set_aside(Folder& folder) {
+  std::string aside;
+  for (int number = 1;; ++number) {
+    aside = lost_log_path(folder.path, number);
+    const Result<bool> exists = files_.exists(aside);
+    if (!exists) return failure_at(aside, exists.error());
+    if (!*exists) break;
+  }
+  std::error_code error = files_.rename(folder.path + "/log", aside);
+  if (!error) error = files_.sync_directory(folder.path);
+  if (error)
+    return Failure{errc::corrupt_data,
+                   fmt::format("{}. It could not be set aside: {}", folder.log->error_detail(), error.message())};
+  note(fmt::format("{}. The host keeps these files in {}, and goes on as with a lost disk", folder.log->error_detail(),
+                   aside));
+  folder.log = process_.make_log(folder.path + "/log", options_);
+  lost_logs_.push_back(aside);
+  return {};
+}
+
+/// An older release let a host with a wrong id add groups. If some groups are those of this host, only the others fail.
+Outcome LogFolders::check_owner(const Folder& folder) const {
+  const std::vector<Identity> stored = folder.log->identities();
+  const auto is_own = [this](const Identity& each) { return each.cluster == cluster_ && each.node == self_; };
+  if (stored.empty() || std::any_of(stored.begin(), stored.end(), is_own)) return {};
+  return Failure{
+      errc::identity_mismatch,
+      fmt::format("{} belongs to host {} of cluster {:016x}, but this is host {} of cluster {:016x}. Check "
+                  "`id`, `cluster` and `folder`",
+                  folder.path, stored.front().node.value, stored.front().cluster.value, self_.value, cluster_.value)};
+}
+
+/// A new id is first listed as pending. So after a crash, the list knows each id, and demands none that is missing.
+Outcome LogFolders::write_ids(const List& listed, const List& lost) {
+  List pending;
+  List wanted;
+  std::vector<const Folder*> added;
+  for (auto folder = folders_.begin() + 1; folder != folders_.end(); ++folder) {
+    const bool is_new = folder->id.empty();
+    if (is_new) {
+      folder->id = fmt::format("{:016x}", process_.draw());
+      added.push_back(&*folder);
+    }
+    wanted[folder->id] = pending[is_new ? kPendingSign + folder->id : folder->id] = folder->path;
+  }
+  List missing = lost;
+  for (const auto& [id, path] : listed) {
+    if (id.front() != kPendingSign && !wanted.contains(id)) missing[id] = path;
+  }
+  if (Outcome failure = missing == lost ? Outcome() : write_list(kLostListName, missing)) return failure;
+  if (Outcome failure = added.empty() ? Outcome() : write_list(kListName, pending)) return failure;
+  for (const Folder* const folder : added) {
+    if (const auto error = replace_file(files_, folder->path, kIdName, folder->id + "\n"))
+      return failure_at(folder->path, error);
+  }
+  return wanted == listed && added.empty() ? Outcome() : write_list(kListName, wanted);
+}
+
+Outcome LogFolders::write_list(const char* name, const List& list) {
+  std::string text;
+  for (auto [id, path] : list) {
+    std::replace(path.begin(), path.end(), '\n', ' ');
+    text += fmt::format("{} {}\n", id, path);
+  }
+  const std::error_code error = replace_file(files_, folders_.front().path, name, text);
+  return error ? Outcome(failure_at(folders_.front().path, error)) : Outcome();
+}
+
+void LogFolders::note(const std::string& sentence) {
+  if (!sentence.empty()) detail_ += (detail_.empty() ? "" : "; ") + sentence;
+}
+
+// Groups.
+
+std::vector<GroupId> LogFolders::groups() const {
+  std::vector<GroupId> all;
+  for (const Folder& folder : folders_) {
+    const std::vector<GroupId> own = folder.log->groups();
+    all.insert(all.end(), own.begin(), own.end());
+  }
+  std::sort(all.begin(), all.end());
+  all.erase(std::unique(all.begin(), all.end()), all.end());
+  return all;
+}
+
+std::unique_ptr<Storage> LogFolders::storage(GroupId group) {
+  const std::lock_guard lock(mutex_);
+  const auto emptiest = std::min_element(folders_.begin(), folders_.end(),
+                                         [](const Folder& a, const Folder& b) { return a.groups < b.groups; });
+  const auto [home, is_new] = homes_.try_emplace(group, static_cast<std::size_t>(emptiest - folders_.begin()));
+  if (is_new) ++emptiest->groups;
+  return folders_[home->second].log->storage(group);
+}
+
+std::vector<Incarnation> LogFolders::replicas_of(GroupId group) const {
+  std::vector<Incarnation> found;
+  for (const Folder& folder : folders_) {
+    if (const std::optional<Identity> identity = folder.log->identity_of(group)) found.push_back(identity->incarnation);
+  }
+  return found;
+}
+
+const LogFolders::Folder* LogFolders::folder_of(GroupId group, Incarnation replica) const {
+  const auto has_it = [&](const Folder& folder) {
+    const std::optional<Identity> identity = folder.log->identity_of(group);
+    return identity && identity->incarnation == replica;
+  };
+  const auto found = std::find_if(folders_.begin(), folders_.end(), has_it);
+  return found == folders_.end() ? nullptr : &*found;
+}
+
+std::unique_ptr<Storage> LogFolders::storage(GroupId group, Incarnation replica) {
+  const Folder* const folder = folder_of(group, replica);
+  return folder != nullptr ? folder->log->storage(group) : nullptr;
+}
+
+std::vector<std::string> LogFolders::snapshot_files(GroupId group, Incarnation replica) const {
+  const Folder* const folder = folder_of(group, replica);
+  const std::string snapshots = folder != nullptr ? folder->path + "/log/snapshots" : "";
+  const Result<std::vector<std::string>> names = files_.list(snapshots);
+  std::vector<std::string> paths;
+  for (const std::string& name : names&& folder != nullptr ? *names : paths) {
+    if (name.starts_with(fmt::format("{}.", group.value)) && name.ends_with(".snapshot"))
+      paths.push_back(fmt::format("{}/{}", snapshots, name));
+  }
+  return paths;
+}
+
+/// Holds no lock while it waits for the disk, so that removals share a sync.
+std::error_code LogFolders::remove(GroupId group, Incarnation replica) {
+  const Folder* const folder = folder_of(group, replica);
+  if (folder == nullptr) return {};
+  const std::error_code error = folder->log->remove(group);
+  const std::vector<Incarnation> others = replicas_of(group);
+  const Folder* const other = others.empty() ? nullptr : folder_of(group, others.front());
+  const std::lock_guard lock(mutex_);
+  if (error) {
+    detail_ = folder->log->error_detail();
+    return error;
+  }
+  --folders_[static_cast<std::size_t>(folder - folders_.data())].groups;
+  if (other != nullptr) homes_[group] = static_cast<std::size_t>(other - folders_.data());
+  if (other == nullptr) homes_.erase(group);
+  return {};
+}
+
+std::map<std::string, Duration> LogFolders::busy_times() const {
+  const std::lock_guard lock(mutex_);
+  std::map<std::string, Duration> times;
+  for (const Folder& folder : folders_) times[folder.path] = folder.log->busy_for();
+  return times;
+}
+
+std::vector<GroupId> LogFolders::groups_in(const std::string& folder) const {
+  const std::lock_guard lock(mutex_);
+  std::vector<GroupId> found;
+  for (const auto& [group, home] : homes_) {
+    if (folders_[home].path == folder) found.push_back(group);
+  }
+  return found;
+}
+
+std::shared_ptr<node::SharedSpace> LogFolders::space_of(GroupId group) const {
+  const std::lock_guard lock(mutex_);
+  return folders_[homes_.at(group)].space;
+}
+
+std::string LogFolders::error_detail() const {
+  const std::lock_guard lock(mutex_);
+  return detail_;
+}
+
+}  // namespace libraft::hosting

@@ -1,0 +1,94 @@
+// SetAside: the replicas that a host keeps until an operator discards them, in its folder `set_aside`.
+//
+// Each has a record and a copy. The place of a group is its storage in the ReplicaStore. A recovery takes the same way:
+// it sets the replica aside, makes the new history from the copy, and drops the copy if that history has all of it. So
+// after a crash, the place has a whole replica or none, and no start completes a recovery by itself.
+#pragma once
+
+#include "host/data/replica_store.hpp"
+#include "host/data/set_aside_record.hpp"
+
+#include <libraft/group_host.hpp>
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace libraft::hosting {
+
+/// Invariant: no node runs in the place of a group that is not settled.
+///
+/// Thread-safe, as long as one thread at a time changes each group.
+class SetAside {
+ public:
+  struct Item {
+    std::string id;
+    SetAsideRecord record;
+    std::uint64_t bytes = 0;
+    bool is_in_the_way = false;
+    std::string lost_log = {};  ///< the path of a whole log, which has no record on the disk
+  };
+
+  SetAside(const HostSetup& setup, Process& process, const ReplicaStore& store)
+      : setup_(setup), process_(process), store_(store), folder_(setup.folder + "/set_aside") {}
+
+  /// Reads the records, and sets the outdated replicas of LogFolders::repeated() aside.
+  [[nodiscard]] Outcome open();
+
+  /// Sets a replica aside whose node has ended. `record` has its group, its reason, and what is known of its history.
+  /// It deletes a replica without any entry. After a failure, the group is not settled.
+  [[nodiscard]] Outcome add(SetAsideRecord record);
+  /// Completes or undoes the steps that a crash or an error has interrupted.
+  [[nodiscard]] Outcome settle(GroupId group);
+  /// Fills the free place of `group` with a recovery from the newest copy of the parent of `founder`.
+  [[nodiscard]] Outcome recover(GroupId group, Incarnation founder);
+  /// Returns a storage in which this host is the only voter of a copy, so that a node can apply all of its entries.
+  [[nodiscard]] Result<std::unique_ptr<Storage>> replay(const std::string& id, std::string& reason);
+  [[nodiscard]] Outcome discard(const std::string& id);
+  void note_in_the_way(GroupId group);
+
+  /// Ascending by group, and then by age.
+  [[nodiscard]] std::vector<Item> items() const;
+  [[nodiscard]] std::vector<Item> items_of(GroupId group) const;
+  [[nodiscard]] std::optional<Item> find(std::string_view id) const;
+  [[nodiscard]] std::vector<GroupId> unsettled() const;
+  [[nodiscard]] bool has_lost_log() const;
+  /// Returns true if the durable state of the group, if there is one, belongs to this item.
+  [[nodiscard]] bool owns_state(const Item& item) const;
+
+ private:
+  using Step = SetAsideRecord::Step;
+
+  [[nodiscard]] Outcome read(const std::string& name);
+  [[nodiscard]] Outcome choose_among_repeated(GroupId group);
+  [[nodiscard]] Outcome add_occupant(SetAsideRecord record);
+  [[nodiscard]] Outcome settle(Item item);
+  [[nodiscard]] Outcome copy(Item& item);
+  [[nodiscard]] Outcome erase(const Item& item);
+  /// Makes the step durable, and then shows it.
+  [[nodiscard]] Outcome write(Item& item, Step step);
+  void show(const Item& item);
+  [[nodiscard]] std::string folder_of(const Item& item) const { return folder_ + '/' + item.id; }
+  [[nodiscard]] std::string replay_folder_of(const Item& item) const { return folder_of(item) + "/replayed"; }
+  void log(LogLevel level, const std::string& line) const;
+
+  const HostSetup& setup_;
+  Process& process_;
+  const ReplicaStore& store_;
+  const std::string folder_;
+  mutable std::mutex mutex_;
+  // By mutex_:
+  std::map<GroupId, std::vector<Item>> items_;  // ascending by sequence
+  std::vector<Item> lost_logs_;
+  std::uint64_t last_sequence_ = 0;
+};
+
+/// Returns "group 7" or "the placement group".
+[[nodiscard]] std::string name_of(GroupId group);
+
+}  // namespace libraft::hosting

@@ -1,0 +1,233 @@
+// GroupHost: the groups of this host, and the services by which it is part of a cluster of hosts.
+#include <libraft/group_host.hpp>
+
+#include "base/printable.hpp"
+#include "host/cluster/host_cluster.hpp"
+#include "host/group_options.hpp"
+#include "host/host_summary.hpp"
+#include "host/local_groups.hpp"
+#include "host/threads/blocking_call.hpp"
+#include "host/threads/threaded_process.hpp"
+#include "host/threads/worker_runtime.hpp"
+#include "threads/thread_pool.hpp"
+
+#include <libraft/start_node.hpp>
+
+#include <future>
+#include <mutex>
+#include <thread>
+#include <utility>
+
+namespace libraft {
+namespace {
+
+/// Calls `begin` with a completion, and waits for that.
+template <class Begin>
+Result<Applied> wait_for_request(const Begin& begin) {
+  if (hosting::WorkerRuntime::is_any_needed_here()) return errc::would_deadlock;
+  std::promise<Result<Applied>> promise;
+  std::future<Result<Applied>> result = promise.get_future();
+  begin(detail::make_completion<std::error_code, Applied>(
+      [promise = std::move(promise)](std::error_code error, Applied applied) mutable {
+        promise.set_value(error ? Result<Applied>(error) : Result<Applied>(std::move(applied)));
+      }));
+  return result.get();
+}
+
+std::error_code wait_for_outcome(hosting::Task<hosting::Outcome> task, std::string* reason) {
+  if (threads::ThreadPool::must_not_block()) return hosting::hand_out(hosting::deadlock_failure(), reason);
+  return hosting::hand_out(hosting::wait_for(std::move(task)), reason);
+}
+
+}  // namespace
+
+class GroupHost::Impl {
+ public:
+  /// Throws std::system_error if a thread cannot be created.
+  explicit Impl(HostSetup setup) : process(setup), local(std::move(setup), process) {}
+  ~Impl() {
+    if (!stop(hosting::stop_at_once())) return;
+    // The destructor of each busy node waits once more, so they wait side by side.
+    std::vector<std::future<void>> ends;
+    for (hosting::Replica& replica : local.table->contents().replicas) {
+      local.table->erase(replica);
+      ends.push_back(std::async([ended = std::move(replica)]() mutable { ended = {}; }));
+    }
+    for (std::future<void>& end : ends) end.get();
+  }
+  Impl(const Impl&) = delete;
+  Impl& operator=(const Impl&) = delete;
+
+  hosting::Outcome stop(const StopOptions& options) {
+    const threads::ThreadPool::Blocking blocking;
+    const std::lock_guard lock(stop_mutex);
+    return hosting::wait_for(cluster.stop(options));
+  }
+
+  hosting::ThreadedProcess process;
+  hosting::LocalGroups local;
+  hosting::HostCluster cluster{local};
+  std::mutex stop_mutex;
+};
+
+Result<std::unique_ptr<GroupHost>> start_host(HostSetup setup, std::string* reason) {
+  if (!setup.logger) setup.logger = default_logger();
+  const std::shared_ptr<Logger> logger = setup.logger;
+  std::unique_ptr<GroupHost::Impl> impl;
+  hosting::Outcome failure;
+  if (std::string problem = hosting::problem_of(setup); !problem.empty()) {
+    failure = Failure{errc::invalid_options, std::move(problem)};
+  } else {
+    try {
+      impl = std::make_unique<GroupHost::Impl>(std::move(setup));
+      failure = hosting::wait_for(impl->cluster.start());
+    } catch (const std::system_error& thrown) {
+      failure = Failure{thrown.code(), thrown.what()};
+    }
+  }
+  const std::error_code error = hosting::hand_out(failure, reason);
+  if (!failure) return std::unique_ptr<GroupHost>(new GroupHost(std::move(impl)));
+  if (logger->is_enabled(LogLevel::error)) {
+    logger->log(LogLevel::error, "the host did not start: " + base::printable(failure->reason));
+  }
+  return error;
+}
+
+GroupHost::GroupHost(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+GroupHost::~GroupHost() {
+  if (!hosting::WorkerRuntime::is_any_needed_here()) return;
+  std::thread([impl = std::move(impl_)]() mutable { impl.reset(); }).detach();
+}
+
+std::error_code GroupHost::create(std::vector<GroupId> groups, CreateOptions options, std::string* reason) {
+  return wait_for_outcome(impl_->local.create(std::move(groups), options), reason);
+}
+
+std::error_code GroupHost::remove(std::vector<GroupId> groups, std::string* reason) {
+  return wait_for_outcome(impl_->local.remove(std::move(groups)), reason);
+}
+
+std::vector<SetAsideReplica> GroupHost::set_aside() const {
+  std::vector<SetAsideReplica> replicas;
+  for (hosting::SetAside::Item& item : impl_->local.set_aside.items()) {
+    const hosting::SetAsideRecord& record = item.record;
+    if (record.step == hosting::SetAsideRecord::Step::discarded) continue;
+    replicas.push_back({std::move(item.id), record.group, record.reason, item.bytes,
+                        record.group != GroupId{} ? record.last : LogId{}, item.is_in_the_way});
+  }
+  return replicas;
+}
+
+Result<Backup> GroupHost::back_up_set_aside(std::string_view id, std::string* reason) {
+  if (hosting::WorkerRuntime::is_any_needed_here()) return hosting::hand_out(hosting::deadlock_failure(), reason);
+  std::string why;
+  Result<Backup> backup = hosting::wait_for(impl_->local.back_up(std::string(id), why));
+  if (reason != nullptr) *reason = backup ? std::string() : why;
+  return backup;
+}
+
+std::error_code GroupHost::discard_set_aside(std::string_view id, std::string* reason) {
+  if (hosting::WorkerRuntime::is_any_needed_here()) return hosting::hand_out(hosting::deadlock_failure(), reason);
+  return wait_for_outcome(impl_->local.discard(std::string(id)), reason);
+}
+
+std::error_code GroupHost::set_options(const LiveOptions& change, std::string* reason) {
+  if (threads::ThreadPool::must_not_block()) return hosting::hand_out(hosting::deadlock_failure(), reason);
+  const threads::ThreadPool::Blocking blocking;
+  std::vector<std::future<std::error_code>> results;
+  hosting::Outcome outcome = impl_->local.set_options(change, [&](const hosting::Replica& replica) {
+    std::promise<std::error_code> promise;
+    results.push_back(promise.get_future());
+    replica.handle->async_set_options(
+        change, nullptr, [promise = std::move(promise)](std::error_code error) mutable { promise.set_value(error); });
+  });
+  for (std::future<std::error_code>& result : results) {
+    // A group that has stopped or failed gets the change with its next start.
+    if (const std::error_code error = result.get(); error == errc::invalid_options || error == errc::overloaded) {
+      outcome = hosting::failure_of(error, "a group has refused the options, which the others have taken");
+    }
+  }
+  return hosting::hand_out(outcome, reason);
+}
+
+Placement& GroupHost::placement() const {
+  return impl_->cluster.placement();
+}
+
+Result<Applied> GroupHost::submit(GroupId group, Bytes command, SubmitOptions options) const {
+  return wait_for_request(
+      [&](Completion done) { begin_submit(group, std::move(command), std::move(options), std::move(done)); });
+}
+
+Result<Applied> GroupHost::query(GroupId group, std::string request, ReadOptions options) const {
+  return wait_for_request([&](Completion done) { begin_query(group, std::move(request), options, std::move(done)); });
+}
+
+void GroupHost::begin_submit(GroupId group, Bytes command, SubmitOptions options, Completion done) const {
+  impl_->cluster.router_of(group).submit(group, std::move(command), std::move(options), std::move(done));
+}
+
+void GroupHost::begin_query(GroupId group, std::string request, ReadOptions options, Completion done) const {
+  impl_->cluster.router_of(group).query(group, std::move(request), options, std::move(done));
+}
+
+detail::HandlerQueue& GroupHost::handler_queue(GroupId group) const {
+  return impl_->process.router_runtime(impl_->cluster.worker_of(group));
+}
+
+std::error_code GroupHost::stop(StopOptions options) {
+  if (threads::ThreadPool::must_not_block()) return errc::would_deadlock;
+  return hosting::hand_out(impl_->stop(options), nullptr);
+}
+
+std::shared_ptr<RaftNode> GroupHost::group(GroupId id) const {
+  return impl_->local.table->find(id).handle;
+}
+
+std::vector<GroupId> GroupHost::groups() const {
+  return impl_->local.table->groups();
+}
+
+HostSummary GroupHost::summary() const {
+  const hosting::GroupTable::Contents contents = impl_->local.table->contents();
+  HostSummary summary;
+  summary.metrics = contents.erased;
+  summary.elections_waiting = impl_->local.budget->elections.counts().waiting;
+  summary.transfers_waiting = impl_->local.budget->transfers.counts().waiting;
+  summary.restores_waiting = impl_->local.budget->restores.counts().waiting;
+  for (const hosting::Replica& replica : contents.replicas) {
+    hosting::add_status(replica.node->status(), summary);
+    hosting::add_metrics(replica.node->metrics(), summary.metrics);
+  }
+  impl_->cluster.describe(summary);
+  summary.stalled_logs = impl_->process.stalled_logs();
+  for (const SetAsideReplica& replica : set_aside()) {
+    ++summary.set_aside;
+    summary.set_aside_bytes += replica.bytes;
+  }
+  summary.metrics.log_lines_dropped = impl_->local.setup.logger->lines_dropped();
+  return summary;
+}
+
+std::vector<UnhealthyGroup> GroupHost::unhealthy() const {
+  std::vector<UnhealthyGroup> found;
+  for (const hosting::Replica& replica : impl_->local.table->contents().replicas) {
+    std::string problem = hosting::problem_of(replica.node->status());
+    if (!problem.empty()) found.push_back({replica.group, std::move(problem)});
+  }
+  return found;
+}
+
+NodeId GroupHost::id() const {
+  return impl_->local.setup.id;
+}
+
+const std::vector<Peer>& GroupHost::members() const {
+  return impl_->local.setup.members;
+}
+
+std::shared_ptr<Logger> GroupHost::logger() const {
+  return impl_->local.setup.logger;
+}
+
+}  // namespace libraft

@@ -1,0 +1,110 @@
+#include "host/threads/threaded_process.hpp"
+
+#include "base/peer_address.hpp"
+#include "host/data/replica_store.hpp"
+#include "host/threads/worker_runtime.hpp"
+#include "runtime/lane_timer.hpp"
+#include "runtime/node_factory.hpp"
+
+#include <libraft/storage/posix_file_system.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace libraft::hosting {
+
+ThreadedProcess::ThreadedProcess(const HostSetup& setup)
+    : setup_(setup),
+      workers_(setup.budget, setup.logger),
+      disk_workers_(std::make_shared<DiskWorkers>(
+          DiskWorkers::Options{setup.budget.disk_threads + setup.budget.snapshots_max, setup.budget.snapshots_max})),
+      files_(posix_file_system()),
+      log_watch_(setup.id, setup.logger) {
+  while (runtimes_.size() < workers_.all().size()) runtimes_.push_back(runtime_on(runtimes_.size(), disk_));
+}
+
+TimePoint ThreadedProcess::now() const {
+  return runtime::steady_now();
+}
+
+std::uint64_t ThreadedProcess::draw() {
+  const std::lock_guard lock(mutex_);
+  return std::uniform_int_distribution<std::uint64_t>(1)(device_);
+}
+
+SharedLogOptions ThreadedProcess::log_options() {
+  SharedLogOptions options;
+  options.files = files_.get();
+  // A sync costs as much processor time as many commands. So a busy host lets its writes wait as long as they wait for
+  // a thread anyway, up to a limit.
+  options.collect_for = [backlog = workers_.backlog()] {
+    return std::min<Duration>(backlog->at(threads::Backlog::Clock::now()), std::chrono::milliseconds(10));
+  };
+  return options;
+}
+
+Outcome ThreadedProcess::listen() {
+  TcpOptions options;
+  options.listen = setup_.listen.empty() ? std::string(base::without_name(own_address(setup_))) : setup_.listen;
+  options.tls = setup_.tls;
+  options.allow_insecure = setup_.allow_insecure;
+  if (setup_.adjust_tcp) setup_.adjust_tcp(options);
+  // Each worker with connections opens two to each peer. All hosts together use half of what a peer accepts,
+  // even if its release counts all of them.
+  const std::size_t peers = std::max<std::size_t>(setup_.members.size() - 1, 1);
+  auto connected = workers_.all();
+  connected.resize(std::clamp<std::size_t>(options.incoming_connections_max / (4 * peers), 1, connected.size()));
+  tcp_ = transport::sharded_tcp(std::move(options), std::move(connected));
+  const std::error_code error = tcp_->start(setup_.cluster, setup_.id, setup_.logger);
+  if (!error) return {};
+  return failure_of(error, "the transport could not be started", tcp_->error_detail());
+}
+
+std::unique_ptr<runtime::NodeRuntime> ThreadedProcess::runtime_on(
+    std::size_t worker, std::shared_ptr<DiskWorkers::Client> background) const {
+  return std::make_unique<WorkerRuntime>(workers_.all()[worker], disk_, std::move(background));
+}
+
+Result<Replica> ThreadedProcess::make_node(Parts parts, std::string& reason) {
+  const GroupId group = parts.options.group;
+  const bool is_of_user = !parts.components.transport;
+  const std::size_t worker = is_of_user ? workers_.assign(group, parts.options.preferred_leader == setup_.id) : 0;
+  const std::shared_ptr<DiskWorkers::Client> background = is_of_user ? disk_workers_->limited_client() : disk_;
+  if (is_of_user) parts.components.transport = tcp_->transport_on(worker);
+  const Duration stall_max = parts.options.disk_stall_max;
+  auto node = detail::NodeFactory::create(
+      std::move(parts.options), std::move(parts.components), [&] { return runtime_on(worker, background); },
+      {std::move(parts.budget), std::move(parts.space)}, &reason);
+  if (!node && is_of_user) workers_.release(group);
+  if (!node) return node.error();
+  if (is_of_user) {
+    log_watch_.add_limit(stall_max);
+    const std::lock_guard lock(mutex_);
+    backgrounds_[group] = background;
+  }
+  const std::shared_ptr<RaftNode> handle = *std::move(node);
+  return Replica{group, {handle, &detail::NodeFactory::node_of(*handle)}, handle};
+}
+
+/// A node ends on its background lane, which must not wait for the long snapshots of other groups.
+void ThreadedProcess::on_stopping(GroupId group) {
+  const std::lock_guard lock(mutex_);
+  DiskWorkers::lift_limit(*backgrounds_.at(group));
+}
+
+void ThreadedProcess::on_stopped(GroupId group) {
+  workers_.release(group);
+  const std::lock_guard lock(mutex_);
+  backgrounds_.erase(group);
+}
+
+void ThreadedProcess::close() {
+  log_watch_.stop();
+  tcp_.reset();
+}
+
+void ThreadedProcess::drain() {
+  for (const auto& runtime : runtimes_) runtime->shut_down();
+}
+
+}  // namespace libraft::hosting

@@ -1,0 +1,75 @@
+// ThreadedProcess: the workers, the disk threads and the TCP port of a real host.
+#pragma once
+
+#include "host/process.hpp"
+#include "host/threads/disk_workers.hpp"
+#include "host/threads/log_watch.hpp"
+#include "host/threads/workers.hpp"
+#include "runtime/node_runtime.hpp"
+#include "transport/tcp/shared/shared_tcp.hpp"
+
+#include <libraft/group_host.hpp>
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <random>
+#include <string>
+#include <vector>
+
+namespace libraft::hosting {
+
+class ThreadedProcess final : public Process {
+ public:
+  /// Throws std::system_error if a thread cannot be created.
+  explicit ThreadedProcess(const HostSetup& setup);
+  virtual ~ThreadedProcess() = default;
+  ThreadedProcess(const ThreadedProcess&) = delete;
+  ThreadedProcess& operator=(const ThreadedProcess&) = delete;
+
+  [[nodiscard]] TimePoint now() const override;
+  [[nodiscard]] std::chrono::system_clock::time_point wall_time() const override {
+    return std::chrono::system_clock::now();
+  }
+  [[nodiscard]] std::uint64_t draw() override;
+  [[nodiscard]] SharedLogOptions log_options() override;
+  [[nodiscard]] std::shared_ptr<storage::shared::HostedLog> make_log(std::string folder,
+                                                                     const SharedLogOptions& options) override {
+    return storage::shared::hosted_log(std::move(folder), options);
+  }
+  void call_log(std::function<void()> call) override { DiskWorkers::post(disk_, std::move(call)); }
+  void watch(std::shared_ptr<GroupTable> table, std::shared_ptr<const LogFolders> logs) override {
+    log_watch_.start(std::move(table), std::move(logs));
+  }
+  [[nodiscard]] Outcome listen() override;
+  [[nodiscard]] std::unique_ptr<Transport> transport() override { return tcp_->transport_on(0); }
+  [[nodiscard]] Result<Replica> make_node(Parts parts, std::string& reason) override;
+  void on_stopping(GroupId group) override;
+  void on_stopped(GroupId group) override;
+  [[nodiscard]] std::size_t workers() const override { return workers_.all().size(); }
+  [[nodiscard]] runtime::NodeRuntime& router_runtime(std::size_t worker) override { return *runtimes_[worker]; }
+  [[nodiscard]] Runtime& add_runtime() override { return *runtimes_.emplace_back(runtime_on(0, disk_)); }
+  void close() override;
+  void drain() override;
+
+  [[nodiscard]] std::vector<std::string> stalled_logs() const { return log_watch_.stalled(); }
+
+ private:
+  [[nodiscard]] std::unique_ptr<runtime::NodeRuntime> runtime_on(std::size_t worker,
+                                                                 std::shared_ptr<DiskWorkers::Client> background) const;
+
+  const HostSetup setup_;
+  Workers workers_;
+  const std::shared_ptr<DiskWorkers> disk_workers_;
+  const std::shared_ptr<DiskWorkers::Client> disk_ = disk_workers_->client();
+  const std::shared_ptr<FileSystem> files_;
+  LogWatch log_watch_;
+  std::unique_ptr<transport::ShardedTcp> tcp_;
+  std::vector<std::unique_ptr<runtime::NodeRuntime>> runtimes_;  // first those of the routers
+  std::mutex mutex_;
+  // By mutex_:
+  std::random_device device_;
+  std::map<GroupId, std::shared_ptr<DiskWorkers::Client>> backgrounds_;  // each runs that lane of a replica
+};
+
+}  // namespace libraft::hosting

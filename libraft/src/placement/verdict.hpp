@@ -1,0 +1,32 @@
+// Decides whether a replica must stop, and whether its data may go (docs/decisions/0053).
+//
+// A host deletes a replica only if the history of that replica has removed it by a committed change, if that history
+// was deleted, or if the replica has no entry. It sets each other one aside.
+#pragma once
+
+#include "placement/agent.hpp"
+
+#include <optional>
+#include <string>
+
+namespace libraft::placement {
+
+struct Verdict {
+  Removal::Fate fate = Removal::Fate::set_aside;
+  std::string reason;
+  bool needs_patience = false;  ///< it counts only if each round gives it for some time
+};
+
+/// Returns the founder of the history of a replica, or zero if the replica shows none.
+[[nodiscard]] inline Incarnation history_of(const Agent::Seen& seen) {
+  return seen.founder != Incarnation{} ? seen.founder : seen.status.configuration.founder;
+}
+
+[[nodiscard]] inline bool must_leave(const GroupEntry& entry, NodeId host) {
+  return !entry.target && contains(entry.leavers, host);
+}
+
+/// Returns nullopt if the replica may stay. It is not starting. `entry` is null if the map lacks its group.
+[[nodiscard]] std::optional<Verdict> verdict_on(const Agent::Seen& seen, const GroupEntry* entry);
+
+}  // namespace libraft::placement
