@@ -8,7 +8,7 @@
 
 #include "run/agenda.hpp"
 #include "run/cluster.hpp"
-#include "run/session_misuse.hpp"
+#include "run/workloads/session_misuse.hpp"
 #include "simulation/watcher.hpp"
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 
 #include "checks/model.hpp"
 #include "checks/state_check.hpp"
-#include "run/quirk.hpp"
+#include "run/faults/quirk.hpp"
 #include "run/settings.hpp"
 
 #include <libraft/state_machine.hpp>

@@ -4,9 +4,9 @@
 #include "run/agenda.hpp"
 #include "run/caretaker.hpp"
 #include "run/cluster.hpp"
-#include "run/machine_limits.hpp"
+#include "run/faults/machine_limits.hpp"
+#include "run/faults/releases.hpp"
 #include "run/plan.hpp"
-#include "run/releases.hpp"
 #include "simulation/watcher.hpp"
 
 #include <libraft/types.hpp>

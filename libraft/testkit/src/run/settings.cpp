@@ -1,8 +1,8 @@
 // Draws swarm configurations: each fault is on or off, and each option has any value that `validate` allows.
 #include "run/settings.hpp"
 
-#include "run/host_settings.hpp"
-#include "run/releases.hpp"
+#include "run/faults/releases.hpp"
+#include "run/hosts/host_settings.hpp"
 
 #include <libraft/error.hpp>
 

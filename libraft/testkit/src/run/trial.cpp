@@ -1,11 +1,11 @@
 #include "run/trial.hpp"
 
-#include "run/bounded_read_workload.hpp"
-#include "run/feed_workload.hpp"
-#include "run/host_settings.hpp"
-#include "run/options_workload.hpp"
-#include "run/priority_workload.hpp"
-#include "run/stored_machine.hpp"
+#include "run/faults/stored_machine.hpp"
+#include "run/hosts/host_settings.hpp"
+#include "run/workloads/bounded_read_workload.hpp"
+#include "run/workloads/feed_workload.hpp"
+#include "run/workloads/options_workload.hpp"
+#include "run/workloads/priority_workload.hpp"
 
 #include <libraft/error.hpp>
 #include <libraft/status.hpp>

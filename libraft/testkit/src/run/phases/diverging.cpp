@@ -1,0 +1,125 @@
+#include "run/phases/diverging.hpp"
+
+#include "core/members.hpp"
+#include "core/quorum.hpp"
+
+#include <libraft/error.hpp>
+#include <libraft/status.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace libraft::testkit {
+
+Diverging::Diverging(const Service& service, Cluster& cluster, Configuration members, const Settings& settings,
+                     Times times)
+    : service_(service),
+      cluster_(cluster),
+      members_(std::move(members)),
+      ids_(core::members(members_)),
+      settings_(settings),
+      times_(times),
+      random_(stream(settings.seed, Purpose::diverging)) {
+  std::vector<NodeId> left = ids_;
+  if (members_.voters.size() == 1) std::erase(left, members_.voters.front().id);
+  while (!left.empty() && (victims_.empty() || random_.chance(300000))) {
+    const auto at = left.begin() + static_cast<std::ptrdiff_t>(random_.below(left.size()));
+    victims_.push_back(*at);
+    left.erase(at);
+  }
+}
+
+std::optional<BrokenRule> Diverging::run() {
+  constexpr int kFaultySteps = 20;
+  Simulation& simulation = cluster_.simulation();
+  // One kind for all, so that each victim differs from all other nodes.
+  const bool is_of_state = cluster_.offers_digest(victims_.front()) && random_.chance(500000);
+  for (const NodeId id : victims_) cluster_.quirk(id).kind = is_of_state ? Quirk::Kind::digest : Quirk::Kind::replies;
+  simulation.set_network(settings_.links);
+  for (int i = 0; i < kFaultySteps; ++i) {
+    if (random_.chance(300000)) disturb();
+    step(random_.log_between(times_.timeout / 50, times_.timeout));
+  }
+  LinkFaults healthy;
+  healthy.delay_max = settings_.simulation.message_delay_max;
+  simulation.set_network(healthy);
+  simulation.heal();
+  const TimePoint end = simulation.now() + 60 * times_.timeout + times_.transfer;
+  do step(times_.timeout);
+  while (unnoticed() != NodeId{} && simulation.now() < end && !verdicts_.has_violation());
+  if (const NodeId id = unnoticed(); id != NodeId{}) report("iY3", id, "the node has diverged, and goes on unnoticed");
+  return verdicts_.first();
+}
+
+void Diverging::disturb() {
+  Simulation& simulation = cluster_.simulation();
+  const NodeId id = ids_[random_.below(ids_.size())];
+  switch (random_.below(4)) {
+    case 0:
+      cluster_.crash(id);
+      return cluster_.start(id);
+    case 1:
+      if (!cluster_.is_running(id)) return;
+      return simulation.transfer_leadership(id, std::nullopt, times_.timeout, [](std::error_code) {});
+    case 2:
+      return simulation.partition({id});
+    default:
+      return simulation.heal();
+  }
+}
+
+void Diverging::step(Duration duration) {
+  Simulation& simulation = cluster_.simulation();
+  if (const NodeId leader = simulation.leader(); leader != NodeId{}) {
+    ++number_;
+    Bytes command =
+        service_.client ? service_.client(1)->command(random_, number_) : service_.command(random_, number_);
+    simulation.propose(leader, std::move(command), {}, [](std::error_code, const Applied&) {});
+  }
+  simulation.run_for(duration);
+  for (const NodeId id : ids_) {
+    if (const Status status = simulation.status(id); status.failure) judge_failure(id, status);
+  }
+}
+
+void Diverging::judge_failure(NodeId id, const Status& status) {
+  const Failure failure = status.failure.value_or(Failure{});
+  const Quirk& quirk = cluster_.quirk(id);
+  if (failure.error != errc::diverged || !quirk.since) {
+    return report("iY1", id, "a node with a sound replica failed: " + failure.reason);
+  }
+  const auto names_it = [&](const Divergence& divergence) {
+    return divergence.node == id && divergence.is_of_state == (quirk.kind == Quirk::Kind::digest) &&
+           divergence.last >= *quirk.since;
+  };
+  if (victims_.size() == 1 && std::none_of(status.divergences.begin(), status.divergences.end(), names_it)) {
+    report("iY2", id, fmt::format("the quirk began with entry {}, but {}", quirk.since->value, failure.reason));
+  }
+}
+
+NodeId Diverging::unnoticed() const {
+  const auto is_sound = [this](const Peer& voter) { return has_quirk(voter.id) ? 0 : 1; };
+  const bool must_stop = core::quorum_value(members_, 0, is_sound) == 1;
+  // Outvoted nodes that have stopped may leave the others without a leader.
+  const auto runs = [this](const Peer& voter) { return cluster_.is_running(voter.id) ? 1 : 0; };
+  if (core::quorum_value(members_, 0, runs) == 0) return {};
+  for (const NodeId victim : victims_) {
+    if (!has_quirk(victim) || !cluster_.is_running(victim)) continue;
+    const auto reports_it = [&](NodeId id) {
+      const std::vector<Divergence> known = cluster_.simulation().status(id).divergences;
+      return !cluster_.is_running(id) ||
+             std::any_of(known.begin(), known.end(), [victim](const Divergence& each) { return each.node == victim; });
+    };
+    if (must_stop || !std::all_of(ids_.begin(), ids_.end(), reports_it)) return victim;
+  }
+  return {};
+}
+
+void Diverging::report(std::string_view invariant, NodeId id, std::string sentence) {
+  verdicts_.set_time(cluster_.simulation().now());
+  verdicts_.report(invariant, id, std::move(sentence));
+}
+
+}  // namespace libraft::testkit

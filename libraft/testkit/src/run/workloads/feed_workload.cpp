@@ -1,0 +1,111 @@
+#include "run/workloads/feed_workload.hpp"
+
+#include "node/inspection.hpp"
+#include "simulation/node_access.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace libraft::testkit {
+namespace {
+
+/// More than any run writes.
+constexpr std::uint64_t kHoldsWholeLog = std::uint64_t{1} << 40;
+
+}  // namespace
+
+std::uint64_t held_bytes_of(const Settings& settings) {
+  Random random = stream(~settings.seed, Purpose::feed);
+  if (!settings.faults.contains(Fault::feed) || random.chance(300000)) return 0;
+  return random.chance(700000) ? kHoldsWholeLog : random.log_between(1, 64u << 10);
+}
+
+void FeedWorkload::begin() {
+  for (const NodeId id : run_.cluster.ids()) go_on(id);
+}
+
+void FeedWorkload::on_batch(NodeId, const ApplyBatch& batch) {
+  for (const AppliedCommand& each : batch) {
+    applied_.try_emplace(each.id().index, CommittedCommand{each.id(), each.bytes(), batch.state_machine_version()});
+  }
+  last_applied_ = std::max(last_applied_, batch.last().index);
+}
+
+void FeedWorkload::on_core_step(NodeId id, const node::CoreStep& step) {
+  const auto& write = step.effects.persist;
+  const bool installs = write && write->publish && !std::holds_alternative<SnapshotSaved>(step.event);
+  if (installs || step.after.health.trailing_bytes_max) excuse(id);
+}
+
+/// Damage may have cut the log short of the snapshot, which then replaces it.
+void FeedWorkload::on_recovered(NodeId id, const std::optional<RecoveredState>& state) {
+  if (state && state->snapshot && state->last.index < state->snapshot->last.index) excuse(id);
+}
+
+void FeedWorkload::excuse(NodeId id) {
+  readers_[id].is_held = false;
+  readers_[id].excused_upto = next(last_applied_);
+}
+
+void FeedWorkload::go_on(NodeId id) {
+  after(pause_, [this, id] {
+    go_on(id);
+    if (!run_.cluster.is_up(id)) return;
+    Reader& reader = readers_[id];
+    if (!std::exchange(reader.is_reading, true)) read(id, reader.next, false);
+    if (!random_.chance(300000)) return;
+    const Status status = simulation().status(id);
+    const std::uint64_t start = status.log_start.index.value;
+    read(id, {random_.between(start, std::max(start, status.applied.value) + 1)}, true);
+  });
+}
+
+void FeedWorkload::read(NodeId id, LogIndex from, bool is_look_back) {
+  FeedOptions options;
+  options.bytes_max = random_.log_between(1, 1u << 20);
+  options.wait = random_.log_between(Duration(1), 2 * pause_);
+  auto done = [this, id, from, is_look_back, bytes_max = options.bytes_max](std::error_code error,
+                                                                            const CommandBatch& batch) {
+    if (!error) judge(id, std::max(from, LogIndex{1}), bytes_max, batch);
+    if (!is_look_back) on_read(id, error, batch);
+  };
+  node_of(simulation(), id)
+      .read_commands(from, options, detail::make_completion<std::error_code, CommandBatch>(std::move(done)));
+}
+
+void FeedWorkload::on_read(NodeId id, std::error_code error, const CommandBatch& batch) {
+  Reader& reader = readers_[id];
+  reader.is_reading = false;
+  const Status status = simulation().status(id);
+  if (error == errc::compacted) {
+    if (reader.is_held) {
+      run_.find("iF2", fmt::format("node {} no longer delivers entry {}, which its reader holds", id.value,
+                                   reader.next.value));
+    }
+    reader.next = std::max(reader.next, next(status.applied));
+  }
+  if (error || batch.next == reader.next) return;
+  // Only the snapshots of cluster version 7 have the history.
+  const bool is_stored = status.versions.cluster >= kNewestClusterVersion && status.configuration_at.index < batch.next;
+  // A batch from before an excuse proves nothing, and neither does one from entries whose removal has begun.
+  const bool is_excused = batch.next <= reader.excused_upto;
+  reader.is_held = reader.is_held || (held_bytes_ == kHoldsWholeLog && is_stored && !is_excused);
+  reader.next = batch.next;
+  if (run_.cluster.is_up(id)) node_of(simulation(), id).hold_log(reader.next);
+}
+
+void FeedWorkload::judge(NodeId id, LogIndex from, std::size_t bytes_max, const CommandBatch& batch) const {
+  std::size_t bytes = 0;
+  for (const CommittedCommand& each : batch.commands) bytes += each.command.size();
+  const bool is_in_range = batch.next == from || (batch.next > from && previous(batch.next) <= last_applied_);
+  const bool is_equal = is_in_range && std::equal(batch.commands.begin(), batch.commands.end(),
+                                                  applied_.lower_bound(from), applied_.lower_bound(batch.next),
+                                                  [](const auto& got, const auto& each) { return got == each.second; });
+  if (is_equal && (batch.commands.size() <= 1 || bytes <= bytes_max)) return;
+  run_.find("iF1", fmt::format("node {} delivers {} commands with {} bytes from entry {} to before {}, which {}",
+                               id.value, batch.commands.size(), bytes, from.value, batch.next.value,
+                               is_equal ? "exceeds the limit" : "are not those that were applied"));
+}
+
+}  // namespace libraft::testkit
