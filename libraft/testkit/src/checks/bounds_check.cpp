@@ -96,7 +96,7 @@ void BoundsCheck::judge_apply(NodeId node, const core::State& state) {
     report("iB1", node, fmt::format("{} entries wait for the state machine", entries));
   }
   // The core hands out another batch while less than two batches wait, and a batch has at least one entry.
-  const std::size_t bytes_max = 3 * options.apply_bytes_max + options.command_bytes_max + kEntryOverheadBytes;
+  const std::size_t bytes_max = 3 * options.apply_bytes_max + entry_bytes_max(options);
   if (applying.unapplied.bytes() > bytes_max) {
     report("iB1", node, fmt::format("{} bytes wait for the state machine", applying.unapplied.bytes()));
   }
@@ -119,8 +119,7 @@ void BoundsCheck::judge_leader(NodeId node, const core::State& state) {
   if (leader->changes.size() > options.reads_waiting_max) {
     report("iB1", node, fmt::format("{} changes of members wait", leader->changes.size()));
   }
-  const std::size_t bytes_max =
-      options.in_flight_bytes_max + options.append_bytes_max + options.command_bytes_max + kEntryOverheadBytes;
+  const std::size_t bytes_max = options.in_flight_bytes_max + options.append_bytes_max + entry_bytes_max(options);
   for (const auto& [id, progress] : leader->followers) {
     const core::InflightWindow* window = progress.window();
     if (window == nullptr || (window->size() <= options.in_flight_messages_max && window->bytes() <= bytes_max)) {
@@ -130,6 +129,11 @@ void BoundsCheck::judge_leader(NodeId node, const core::State& state) {
         "iB1", node,
         fmt::format("{} messages with {} bytes are in flight to node {}", window->size(), window->bytes(), id.value));
   }
+}
+
+/// No option bounds a configuration, so it can be larger than any command.
+std::size_t BoundsCheck::entry_bytes_max(const CoreOptions& options) const {
+  return std::max(options.command_bytes_max, ledger_.history.configuration_bytes_max()) + kEntryOverheadBytes;
 }
 
 void BoundsCheck::judge(NodeId node, std::string_view what, std::size_t value, std::size_t max) {
@@ -169,8 +173,7 @@ void BoundsCheck::judge_storage(NodeId node, const NodeOptions& options, const n
   std::size_t bytes_max = 0;
   for (const auto& [id, core] : options_) {
     const std::size_t sent = core.in_flight_bytes_max + core.append_bytes_max;
-    bytes_max =
-        std::max(bytes_max, std::max(sent, core.uncommitted_bytes_max) + core.command_bytes_max + kEntryOverheadBytes);
+    bytes_max = std::max(bytes_max, std::max(sent, core.uncommitted_bytes_max) + entry_bytes_max(core));
   }
   bytes_max += kMemberBytesMax * terms.nodes;
   judge(node, "bytes of entries wait for the disk", gauges.unwritten.bytes, leaders * bytes_max);
@@ -186,7 +189,7 @@ void BoundsCheck::judge_machine(NodeId node, const NodeOptions& options, const n
   }
   judge(node, "entries are queued for the state machine", gauges.unapplied.count, 2 * core.apply_entries_max);
   judge(node, "bytes are queued for the state machine", gauges.unapplied.bytes,
-        3 * core.apply_bytes_max + core.command_bytes_max + kEntryOverheadBytes);
+        3 * core.apply_bytes_max + entry_bytes_max(core));
   // Queries that wait for a read round are counted separately by the node.
   judge(node, "queries are at the state machine", gauges.queries, 2 * options.inbox_messages_max);
 }

@@ -48,6 +48,7 @@ class BoundsCheck final : public Watcher {
   void judge_storage(NodeId node, const NodeOptions& options, const node::Gauges& gauges);
   void judge_machine(NodeId node, const NodeOptions& options, const node::Gauges& gauges);
   void judge_snapshots(NodeId node, const NodeOptions& options, const node::Gauges& gauges);
+  [[nodiscard]] std::size_t entry_bytes_max(const CoreOptions& options) const;
   void judge(NodeId node, std::string_view what, std::size_t value, std::size_t max);
   void count();
   void report(std::string_view invariant, NodeId node, std::string sentence) {

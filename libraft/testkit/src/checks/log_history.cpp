@@ -76,6 +76,7 @@ const LogHistory::Made* LogHistory::find(LogId id) const {
 }
 
 std::uint32_t LogHistory::add_configuration(const Entry& entry, std::uint32_t before) {
+  configuration_bytes_max_ = std::max(configuration_bytes_max_, entry.data.size());
   auto configuration = decode_configuration(entry.data);
   if (!configuration) return before;
   configurations_.push_back({{entry.id, *std::move(configuration)}, before});

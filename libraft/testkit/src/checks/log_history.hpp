@@ -12,6 +12,7 @@
 #include <libraft/types.hpp>
 
 #include <array>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -78,6 +79,8 @@ class LogHistory {
   }
   /// The newest configuration that is committed, and all later ones that may still be committed.
   [[nodiscard]] std::vector<const Configuration*> possible_configurations() const;
+  /// The size of the largest configuration entry so far, without its overhead.
+  [[nodiscard]] std::size_t configuration_bytes_max() const { return configuration_bytes_max_; }
 
   // Committed entries.
 
@@ -128,6 +131,7 @@ class LogHistory {
   std::vector<Committed> committed_;                           // by index - 1
   std::vector<AppliedAt> applied_;                             // by index - 1
   std::vector<SnapshotAt> snapshots_;                          // ascending
+  std::size_t configuration_bytes_max_ = 0;
   bool compares_snapshots_ = true;
 };
 

@@ -221,7 +221,6 @@ void Relocation::start_members() {
   for (const NodeId id : core::members(committed())) cluster_.start(id);
 }
 
-// The address is short, because BoundsCheck assumes that a configuration is no larger than a command.
 void Relocation::move(NodeId id) {
   network_.set_place(id, fmt::format("at{}.", ++moves_));
 }
