@@ -15,8 +15,17 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace libraft::test::specification {
+
+/// A step of one node, with its newest configuration before and after it.
+struct Scene {
+  testkit::NodeDisk self;
+  const testkit::CoreStep& step;
+  const ConfigurationAt& members_before;
+  const ConfigurationAt& members_after;
+};
 
 class Cluster {
  public:
@@ -24,6 +33,7 @@ class Cluster {
       : random_(seed), cores_(size, options, seed) {
     cores_.on_restart = [this, options](const CoreNode& node, const CoreStart& start) {
       specifications_.insert_or_assign(node.id, testkit::Specification(options, start, node.core->status()));
+      configurations_[node.id] = node.core->configuration();
     };
     cores_.on_step = [this](const CoreNode& node, const testkit::CoreStep& step) { judge(node, step); };
     for (CoreNode* const node : cores_.nodes()) cores_.restart(*node);
@@ -40,7 +50,7 @@ class Cluster {
       false;  ///< disks lose entries and say so, and nodes know more of their cluster than their logs say
   bool loses_entries = false;  ///< a restart may lose durable entries that a majority of the other nodes has
   /// Called before the specification of the node judges the step.
-  std::function<void(const testkit::Specification&, const testkit::CoreStep&)> watch;
+  std::function<void(const testkit::Specification&, const Scene&)> watch;
   std::uint64_t restores = 0;
   std::uint64_t reads = 0;
   std::uint64_t transfers = 0;
@@ -177,7 +187,10 @@ class Cluster {
 
   void judge(const CoreNode& node, const testkit::CoreStep& step) {
     testkit::Specification& specification = specifications_.at(node.id);
-    if (watch) watch(specification, step);
+    if (watch) {
+      const ConfigurationAt before = std::exchange(configurations_[node.id], node.core->configuration());
+      watch(specification, {{node.id, node.incarnation}, step, before, node.core->configuration()});
+    }
     const auto disagreement = specification.judge(step);
     if (disagreement) FAIL(*disagreement << "\n" << describe(node.id, step));
     most_committed = std::max(most_committed, step.after.commit.value);
@@ -207,6 +220,7 @@ class Cluster {
   testkit::RandomStream random_;
   CoreCluster cores_;
   std::map<NodeId, testkit::Specification> specifications_;
+  std::map<NodeId, ConfigurationAt> configurations_;  ///< after the last step that was watched
   std::uint64_t requests_ = 0;
   bool is_changing_ = false;
   ConfigurationAt members_;  ///< those of the last step of a leader

@@ -265,26 +265,46 @@ const Fault kFaults[] = {
      }},
 };
 
-/// The share of steps in which a change may be allowed, in percent. A pre-vote may be granted or not while a leader is
-/// known, and the log may start where it ends. In rare cases the same holds for a vote, a node may give up its own
-/// snapshot after the leader has offered one, and the reply to a heartbeat may wait for a write.
-int allowed_percent(std::string_view name) {
-  if (name == "pre-vote grant" || name == "write start") return 50;
-  return name == "vote grant" || name == "no write" || name == "reply match" ? 1 : 0;
-}
+const Choice kChoices[] = {
+    // A follower that knows a leader, or has the proposed term already, may grant or refuse a good log (§9.6).
+    {"pre-vote grant",
+     [](const Scene& s) {
+       const auto* asked = incoming<PreVote>(s);
+       const CoreStatus& before = s.step.before;
+       if (asked == nullptr || before.role == Role::leader || asked->last < before.log_last) return false;
+       if (asked->term != before.term) return asked->term > before.term && before.leader;
+       return !before.vote || before.vote == std::get<MessageReceived>(s.step.event).message.route.from;
+     }},
+    // The log may start where it ends if a snapshot covers all of it.
+    {"write start",
+     [](const Scene& s) {
+       const auto& write = s.step.effects.persist;
+       const LogId last = s.step.after.log_last;
+       return last == s.step.after.snapshot || (write && write->publish && write->publish->last == last);
+     }},
+    // The reply to a heartbeat may acknowledge the durable entries, or also the one that is being written.
+    {"reply match",
+     [](const Scene& s) {
+       const auto* asked = incoming<AppendEntries>(s);
+       Outcome right{s.step.effects, s.step.after};
+       const auto* reply = sent<AppendEntriesReply>(right);
+       return asked != nullptr && reply != nullptr && asked->entries.empty() &&
+              asked->previous.index == next(reply->match);
+     }},
+};
 
 }  // namespace
 
 TEST_CASE("the specification refuses a step of a real core after one wrong change") {
-  FaultCounts counts;
+  FaultCounts counts(kFaults, kChoices);
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     CoreOptions options = small_options();
     options.pre_vote = seed % 4 != 0;
     Cluster cluster(seed, 3, options);
-    cluster.watch = [&](const testkit::Specification& specification, const testkit::CoreStep& step) {
-      counts.put(kFaults, specification, step);
+    cluster.watch = [&](const testkit::Specification& specification, const Scene& scene) {
+      counts.put(specification, scene);
     };
     for (int i = 0; i < 5000; ++i) cluster.act();
   }
-  counts.check(kFaults, allowed_percent);
+  counts.check();
 }

@@ -1,5 +1,7 @@
 // Changes one thing in the steps of real cores that change members, lose disks and read on followers. The specification
 // must refuse each changed step.
+#include <algorithm>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -121,23 +123,91 @@ const Fault kMemberFaults[] = {
      }},
 };
 
-/// The share of steps in which a change may be allowed, in percent. A change that only concerns learners needs no goal,
-/// and a leader can drop the learners that shall leave at once. If the goal changes in joint consensus, the leader can
-/// leave joint consensus at the same time. It can also begin it with the old voters. A node whose committed
-/// configuration lacks it can wait until it is told, and so can the nodes that can tell it. A leader that refuses a
-/// read of a follower could sometimes confirm it. One that steps down can accept a change before, or refuse it after.
-int allowed_member_percent(std::string_view name) {
-  if (name == "told removed before the vote") return 25;
-  if (name == "goal forgotten" || name == "old voters forgotten") return 20;
-  if (name == "removed" || name == "told removed by the vote" || name == "learners forgotten") return 10;
-  if (name == "change accepted" || name == "change refused") return 1;
-  return name == "voter removed" || name == "index confirmed" ? 1 : 0;
+std::set<NodeId> ids_of(const std::vector<Peer>& peers) {
+  std::set<NodeId> ids;
+  for (const Peer& peer : peers) ids.insert(peer.id);
+  return ids;
 }
+
+testkit::PlainMembers goal_of(const Configuration& members) {
+  return members.goal ? testkit::PlainMembers(*members.goal) : testkit::PlainMembers(members);
+}
+
+bool steps_down(const Scene& scene) {
+  return scene.step.before.role == Role::leader && scene.step.after.role != Role::leader;
+}
+
+/// A node may tell a candidate that is no voter and has no newer log that it is removed. It must do so only if its
+/// committed configuration lacks the candidate, and the candidate has a higher term and lacks that entry (§4.2.2).
+template <class Request>
+bool may_tell_removal(const Scene& scene) {
+  const auto* asked = incoming<Request>(scene);
+  const CoreStatus& before = scene.step.before;
+  if (asked == nullptr || asked->last > before.log_last) return false;
+  const Routing& route = std::get<MessageReceived>(scene.step.event).message.route;
+  const ConfigurationAt& members = scene.members_before;
+  if (testkit::has_voter(members.value, testkit::NodeDisk{route.from, route.from_incarnation})) return false;
+  return members.at.index > before.commit || asked->last >= members.at || asked->term <= before.term ||
+         testkit::has_member(members.value, route.from);
+}
+
+const Choice kMemberChoices[] = {
+    // A joint configuration that replaces a disk could also drop the voter that the goal lacks.
+    {"voter removed",
+     [](const Scene& s) {
+       const Configuration& after = s.members_after.value;
+       return begins_joint(after) &&
+              ids_of({after.voters.begin(), after.voters.end() - 1}) == ids_of(after.goal->voters);
+     }},
+    // If the new voters stay the same, a leader can leave joint consensus, or need not begin it.
+    {"old voters forgotten",
+     [](const Scene& s) { return s.members_after.value.voters == s.members_before.value.voters; }},
+    // A configuration needs no goal if its members are those of the new goal, or of one that still holds.
+    {"goal forgotten",
+     [](const Scene& s) {
+       const Configuration& before = s.members_before.value;
+       const Configuration& after = s.members_after.value;
+       const testkit::PlainMembers now(after);
+       const auto& changes = s.step.effects.changes;
+       const bool accepts = std::any_of(changes.begin(), changes.end(), [](const auto& each) { return !each.error; });
+       const bool has_goal = now == goal_of(after) || (now == goal_of(before) && !accepts);
+       return has_goal && (after.outgoing_voters.empty() || !before.goal);
+     }},
+    // A leader can drop the learners at once if the goal has no use for them.
+    {"learners forgotten",
+     [](const Scene& s) {
+       const Configuration& after = s.members_after.value;
+       const auto is_needed = [&](const Peer& learner) {
+         const bool is_wanted =
+             testkit::lists(after.goal->voters, learner.id) || testkit::lists(after.goal->learners, learner.id);
+         return is_wanted && !testkit::has_voter(after, learner.id);
+       };
+       return after.goal && std::none_of(after.learners.begin(), after.learners.end(), is_needed);
+     }},
+    // A node whose configuration lacks it can say that it is removed, or wait until it is told.
+    {"removed",
+     [](const Scene& s) {
+       const Configuration& members = s.members_after.value;
+       return !members.voters.empty() && !testkit::has_member(members, s.self);
+     }},
+    // A candidate may believe or ignore a reply of another term, which may be for an earlier election.
+    {"removed",
+     [](const Scene& s) {
+       const auto* reply = incoming<RequestVoteReply>(s);
+       const CoreStatus& before = s.step.before;
+       return reply != nullptr && reply->removed && before.role == Role::candidate && reply->term != before.term;
+     }},
+    {"told removed before the vote", may_tell_removal<PreVote>},
+    {"told removed by the vote", may_tell_removal<RequestVote>},
+    // A leader that steps down can serve a request before that, or refuse it afterwards.
+    {"change refused", steps_down},
+    {"index confirmed", steps_down},
+};
 
 }  // namespace
 
 TEST_CASE("the specification refuses a step that changes members in a wrong way") {
-  FaultCounts counts;
+  FaultCounts counts(kMemberFaults, kMemberChoices);
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     CoreOptions options = small_options();
     options.pre_vote = seed % 4 != 0;
@@ -145,10 +215,10 @@ TEST_CASE("the specification refuses a step that changes members in a wrong way"
     options.trailing_entries = 200;
     Cluster cluster(seed, 3, options);
     cluster.change_members();
-    cluster.watch = [&](const testkit::Specification& specification, const testkit::CoreStep& step) {
-      counts.put(kMemberFaults, specification, step);
+    cluster.watch = [&](const testkit::Specification& specification, const Scene& scene) {
+      counts.put(specification, scene);
     };
     for (int i = 0; i < 10000; ++i) cluster.act();
   }
-  counts.check(kMemberFaults, allowed_member_percent);
+  counts.check();
 }
