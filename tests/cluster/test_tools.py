@@ -44,11 +44,12 @@ def test_raft_sim_reports_its_runs_and_repeats_them(shell):
     output = run("--seeds 3 --first 7 --jobs 1 --seconds 10")
     assert re.fullmatch(r'\{"seeds":3,"first_seed":7,"simulated_hours":[\d.]+,"real_seconds":[\d.]+,"jobs":1,'
                         r'"events":[1-9]\d*,"violations":0,"marks_hit":[1-9]\d*,"marks_total":[1-9]\d*,'
-                        r'"requests":[1-9]\d*,"crashes":\d+\}', output.splitlines()[-1])
+                        r'"requests":[1-9]\d*,"crashes":\d+,"waivers":\{("\w+":[1-3],?)*\}\}',
+                        output.splitlines()[-1])
     assert re.search(r"(?m)^3 runs \(seeds 7 to 9\): no violation", output)
     assert re.search(r"(?m)^ +\d+  commit_announced$", run("--seeds 2 --seconds 5 --counts"))
     assert '"seeds":1,' in run("--minutes 0 --jobs 1 --seconds 5")
-    assert '"crashes":0}\n' in run("--seed 3 --seconds 5 --faults none")
+    assert '"crashes":0,' in run("--seed 3 --seconds 5 --faults none")
 
     first, second = ("\n".join(re.findall(r"(?m)^ +\d+\.\d{6} .*", run(f"--seed 3 --seconds 5 --trace {more}")))
                      for more in ("--html page.html", ""))

@@ -343,7 +343,7 @@ TEST_CASE("a report is one line of JSON") {
   report.marks = {{"a", 1}, {"b", 0}};
   CHECK(to_json(report) ==
         "{\"seeds\":2,\"first_seed\":0,\"simulated_hours\":0.0000,\"real_seconds\":0.000,\"jobs\":0,\"events\":0,"
-        "\"violations\":0,\"marks_hit\":1,\"marks_total\":2,\"requests\":0,\"crashes\":0}");
+        "\"violations\":0,\"marks_hit\":1,\"marks_total\":2,\"requests\":0,\"crashes\":0,\"waivers\":{}}");
 }
 
 TEST_CASE("the exit code follows from the report") {

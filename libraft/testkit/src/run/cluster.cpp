@@ -56,16 +56,22 @@ DescribeState state_describer(const Service& service, Cluster* cluster, bool hol
       service.durable_machine && (service.uses_submit || service.durable_machine(files)->durable_state() != nullptr);
   if (!service.describe_state && !differ && !holds_log) return {};
   return [&service, cluster](NodeId id) -> std::optional<std::string> {
+    const auto skip = [cluster] {
+      cluster->waive(Waiver::state_unchecked);
+      return std::nullopt;
+    };
     // The description could meet the fault itself.
-    if (cluster->has_had_state_fault(id) && state_disk_of(cluster->simulation(), id).may_refuse_writes()) return {};
+    if (cluster->has_had_state_fault(id) && state_disk_of(cluster->simulation(), id).may_refuse_writes()) return skip();
     auto state = cluster->state_of(id);
-    if (!state || (service.durable_machine && cluster->simulation().state_machine_disk(id).power_is_off())) return {};
+    if (!state || (service.durable_machine && cluster->simulation().state_machine_disk(id).power_is_off()))
+      return skip();
     return *std::move(state);
   };
 }
 
 Cluster::Cluster(const Service& service, const Settings& settings, Cluster* first, GroupId group)
     : service_(service),
+      first_(first),
       loses_writes_(settings.faults.contains(Fault::lost_writes)),
       starts_lazily_(settings.starts_lazily),
       has_disks_(!service.memory),
@@ -148,14 +154,16 @@ void Cluster::slow_disk_for_good(NodeId id) {
   simulation().slow_disk(id, 100);
 }
 
-void Cluster::stop_obstacle(NodeId id) {
+void Cluster::stop_obstacle(NodeId id, Waiver waiver) {
+  waive(waiver);
   crash(id);
   obstacle_stopped_at_ = simulation().now();
 }
 
 void Cluster::stop_slow_leader(Cluster& group) {
   const NodeId leader = group.simulation().leader();
-  if ((group.has_durable_machines() || group.starts_lazily_) && slow_.erase(leader) != 0) stop_obstacle(leader);
+  if ((group.has_durable_machines() || group.starts_lazily_) && slow_.erase(leader) != 0)
+    stop_obstacle(leader, Waiver::slow_leader_stopped);
 }
 
 void Cluster::tell(NodeId id, bool cluster_exists) {

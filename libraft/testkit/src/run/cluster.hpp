@@ -5,6 +5,7 @@
 #include "checks/state_check.hpp"
 #include "run/faults/quirk.hpp"
 #include "run/settings.hpp"
+#include "run/waivers.hpp"
 
 #include <libraft/state_machine.hpp>
 #include <libraft/testkit/simulation.hpp>
@@ -32,6 +33,11 @@ class Cluster {
   /// Changes the options of each start, after all others. It may be empty.
   std::function<void(NodeOptions&)> adjust_last;
 
+  /// Notes that the run uses a waiver. All groups of a run share their waivers.
+  void waive(Waiver waiver) { (first_ != nullptr ? first_ : this)->waivers_.insert(waiver); }
+  /// Those of the whole run, if this is the first group.
+  [[nodiscard]] const Waivers& waivers() const { return waivers_; }
+
   void start(NodeId id);
   /// Crashes the node. Whether unsynced data is lost depends on the settings.
   void crash(NodeId id) { simulation_.crash(id, loses_writes_ ? Unsynced::drawn : Unsynced::kept); }
@@ -57,7 +63,7 @@ class Cluster {
   void set_patience(Duration patience) { patience_ = patience; }
   [[nodiscard]] Duration patience() const { return patience_; }
   /// The administrator stops a machine that holds a group up. Each group may take its time again from then on.
-  void stop_obstacle(NodeId id);
+  void stop_obstacle(NodeId id, Waiver waiver);
   [[nodiscard]] TimePoint obstacle_stopped_at() const { return obstacle_stopped_at_; }
   void slow_disk_for_good(NodeId id);
   /// Stops the machine of the leader of `group` if it has such a disk, and answers only for entries that are on it.
@@ -82,11 +88,13 @@ class Cluster {
   [[nodiscard]] SimulationOptions options_of(const Settings& settings) const;
 
   const Service& service_;
+  Cluster* const first_;  // null in the first group
   const bool loses_writes_;
   const bool starts_lazily_;
   const bool has_disks_;
   const bool can_salvage_;
   Duration patience_;
+  Waivers waivers_;
   std::set<NodeId> told_;
   std::set<NodeId> slow_;
   TimePoint obstacle_stopped_at_;

@@ -349,10 +349,13 @@ void Nemesis::on_failed(NodeId id, const Failure& failure) {
   if (given_up_.contains(id)) return;
   later(milliseconds(300), [this, id, life = cluster_.lives(id), error = failure.error] {
     if (life != cluster_.lives(id)) return;
+    if (cluster_.simulation().is_damaged(id)) cluster_.waive(Waiver::damage_undone);
     cluster_.simulation().mend(id);
     make_room(id);
     crash_for(id, milliseconds(100));
-    if (error == errc::state_machine_ahead) cluster_.simulation().state_machine_disk(id).erase_all();
+    if (error != errc::state_machine_ahead) return;
+    cluster_.waive(Waiver::state_deleted);
+    cluster_.simulation().state_machine_disk(id).erase_all();
   });
 }
 
@@ -404,6 +407,8 @@ void Nemesis::revive(NodeId id) {
   // The reader of a backup uses the disk, so the power can fail while the node is paused.
   const bool must_end =
       cluster_.is_up(id) && (is_stopping(id) || !cluster_.is_running(id) || cluster_.has_lost_power(id) || must_look);
+  if (must_look && cluster_.is_running(id)) cluster_.waive(Waiver::restarted_to_find_damage);
+  if (simulation.is_damaged(id)) cluster_.waive(Waiver::damage_undone);
   if (simulation.is_damaged(id) || must_end) {
     cluster_.crash(id);
     simulation.mend(id);

@@ -1,4 +1,6 @@
 // The text and the exit status for the result of simulate().
+#include "run/waivers.hpp"
+
 #include <libraft/testkit/simulate.hpp>
 
 #include <fmt/format.h>
@@ -26,7 +28,26 @@ std::string table(std::string_view title, const std::map<std::string, std::uint6
   return text;
 }
 
+std::string waivers_line(const SimulateReport& report) {
+  const auto most = std::max_element(report.waivers.begin(), report.waivers.end(),
+                                     [](const auto& a, const auto& b) { return a.second < b.second; });
+  if (most == report.waivers.end()) return "  no waiver was used\n";
+  return fmt::format("  {} of {} waivers used, most often {} (in {} of {} runs)\n", report.waivers.size(),
+                     kWaiverKinds.size(), most->first, most->second, report.seeds);
+}
+
+std::string waivers_json(const SimulateReport& report) {
+  std::string members;
+  for (const auto& [name, runs] : report.waivers)
+    members += fmt::format("{}\"{}\":{}", members.empty() ? "" : ",", name, runs);
+  return "{" + members + "}";
+}
+
 std::string to_text(const FailedRun& violation) {
+  if (violation.invariant == kWaiverRule) {
+    return fmt::format("VIOLATION of {} by the search\n  {}\n  repeat it with: {}\n", violation.invariant,
+                       violation.sentence, violation.replay);
+  }
   std::string text =
       fmt::format("VIOLATION of {} by seed {}\n  {}\n", violation.invariant, violation.seed, violation.sentence);
   const std::size_t left = violation.plan.size();
@@ -62,13 +83,15 @@ std::string to_text(const SimulateReport& report) {
       if (count == 0) text += fmt::format("    {}\n", mark);
     }
   }
+  text += waivers_line(report);
   for (const FailedRun& violation : report.violations) text += to_text(violation);
   return text;
 }
 
 std::string counts_of(const SimulateReport& report) {
   return table("Faults (number of runs, or number of strikes if they strike at certain times)", report.faults) +
-         table("Effects on the simulated cluster", report.effects) + table("Rare situations", report.marks);
+         table("Effects on the simulated cluster", report.effects) + table("Rare situations", report.marks) +
+         table("Waivers (number of runs)", report.waivers);
 }
 
 int exit_code(const SimulateReport& report) {
@@ -79,9 +102,10 @@ int exit_code(const SimulateReport& report) {
 std::string to_json(const SimulateReport& report) {
   return fmt::format(
       "{{\"seeds\":{},\"first_seed\":{},\"simulated_hours\":{:.4f},\"real_seconds\":{:.3f},\"jobs\":{},\"events\":{},"
-      "\"violations\":{},\"marks_hit\":{},\"marks_total\":{},\"requests\":{},\"crashes\":{}}}",
+      "\"violations\":{},\"marks_hit\":{},\"marks_total\":{},\"requests\":{},\"crashes\":{},\"waivers\":{}}}",
       report.seeds, report.first_seed, report.simulated_hours, report.real_seconds, report.jobs, report.events,
-      report.violations.size(), marks_hit(report), report.marks.size(), report.requests, report.crashes);
+      report.violations.size(), marks_hit(report), report.marks.size(), report.requests, report.crashes,
+      waivers_json(report));
 }
 
 }  // namespace libraft::testkit

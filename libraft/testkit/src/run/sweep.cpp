@@ -1,6 +1,7 @@
 // simulate(): many runs in parallel. Some seeds run twice to check that both runs are equal.
 #include "run/shrink.hpp"
 #include "run/trial.hpp"
+#include "run/waivers.hpp"
 
 #include <libraft/testkit/simulate.hpp>
 
@@ -84,6 +85,7 @@ class Sweep {
     for (const auto& [fault, count] : result.faults) report_.faults[fault] += count;
     for (const auto& [effect, count] : result.effects) report_.effects[effect] += count;
     for (const auto& [mark, count] : result.marks) report_.marks[mark] += count;
+    for (const Waiver waiver : result.waivers) ++report_.waivers[std::string(kind_of(waiver).name)];
     if (violation) report_.violations.push_back(*std::move(violation));
   }
 
@@ -126,6 +128,8 @@ SimulateReport simulate(const Service& service, const SimulateOptions& options) 
   SimulateReport report = Sweep(service, options).run();
   drop_impossible_marks(report, service);
   if (options.hosts) drop_marks_of_one_group(report);
+  for (FailedRun& violation : judge_waivers(service, options, report))
+    report.violations.push_back(std::move(violation));
   return report;
 }
 

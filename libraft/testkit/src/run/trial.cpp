@@ -44,7 +44,7 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
       machine_limits_(cluster_, limits_),
       nemesis_(cluster_, agenda_, caretaker_, releases_, machine_limits_, service.storage, settings_),
       backups_(cluster_, agenda_, caretaker_, checks_.ledger()),
-      disaster_(service_, settings_, checks_.ledger(), backups_),
+      disaster_(service_, settings_, cluster_, checks_.ledger(), backups_),
       clients_(service_, cluster_, agenda_, settings_, watchers_of_clients()) {
   Simulation& simulation = cluster_.simulation();
   watch(simulation, checks_);
@@ -120,6 +120,8 @@ TrialResult Trial::run() {
   result.effects.insert(effects_.begin(), effects_.end());
   for (const auto& [mark, count] : checks_.marks()) result.marks[std::string(mark)] += count;
   if (guests_) guests_->count(result.requests, result.marks);
+  if (checks_.clients().reads_not_judged() != 0) cluster_.waive(Waiver::read_unchecked);
+  result.waivers = cluster_.waivers();
   return result;
 }
 

@@ -15,6 +15,7 @@
 #include "run/phases/disaster.hpp"
 #include "run/plan.hpp"
 #include "run/settings.hpp"
+#include "run/waivers.hpp"
 #include "run/workloads/backups.hpp"
 #include "run/workloads/workload.hpp"
 #include "simulation/watcher.hpp"
@@ -50,6 +51,7 @@ struct TrialResult {
       faults;  ///< by kind: the number of strikes, or one if it lasted for the whole run
   std::map<std::string, std::uint64_t> effects;  ///< how often each FaultNote::kind was reported
   std::map<std::string, std::uint64_t> marks;    ///< how often each coverage mark was reached
+  Waivers waivers;
 };
 
 class Trial final : private Watcher {

@@ -142,7 +142,9 @@ void SimulatedLog::forget_damage() {
 void SimulatedLog::keep_one_mark() {
   for (const auto& [path, mark] : damaged_marks_) {
     const bool is_only_copy = files_.contents(path) == mark.after && files_.contents(other_mark(path)) != mark.other;
-    if (is_only_copy && !inspect()) files_.put(path, mark.before);
+    if (!is_only_copy || inspect()) continue;
+    files_.put(path, mark.before);
+    ++counts_.marks_restored;
   }
 }
 

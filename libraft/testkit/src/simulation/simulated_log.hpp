@@ -40,6 +40,7 @@ class SimulatedLog final : private SimulatedRuntime::Host {
     std::uint64_t openings_interrupted = 0;
     std::uint64_t marks_damaged = 0;
     std::uint64_t rosters_damaged = 0;
+    std::uint64_t marks_restored = 0;  ///< by keep_one_mark()
   };
 
   SimulatedLog(SimulatedRuntime& machine, SimulatedDisk& disk, const HostOptions& options, std::uint64_t seed,

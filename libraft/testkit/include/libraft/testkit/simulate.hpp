@@ -161,6 +161,9 @@ struct Service {
   /// return the error, unless it can go on without harm. With `machine`, simulate() keeps the state on that disk itself
   /// in such runs, as a snapshot.
   bool handles_disk_errors = false;
+  /// Fails a large search in which a waiver exceeds its share of the runs (rule iT3). docs/internals/checks.md has the
+  /// shares and the conditions. They fit the service of `raft_sim`; yours may need more waivers without having a bug.
+  bool bounds_waivers = false;
 };
 
 /// The options of simulate().
@@ -194,7 +197,7 @@ struct SimulateOptions {
   bool hosts = false;
 };
 
-/// A run in which a rule was violated.
+/// A run in which a rule was violated. Rule iT3 is about a whole search, so it has the first seed and no plan.
 struct FailedRun {
   std::uint64_t seed = 0;         ///< the seed of the run
   std::string invariant;          ///< the id of the rule, such as "iS1"; docs/internals/checks.md explains it
@@ -221,6 +224,9 @@ struct SimulateReport {
   /// How often each effect of the faults occurred, such as a lost message or a crash. See docs/using/simulation.md.
   std::map<std::string, std::uint64_t> effects;
   std::map<std::string, std::uint64_t> marks;  ///< how often each coverage mark was reached
+  /// How many runs used each waiver, that is, helped the cluster or left out a check. Unused waivers are absent.
+  /// docs/internals/checks.md lists them.
+  std::map<std::string, std::uint64_t> waivers = {};
 };
 
 /// Returns a sentence that describes the first invalid option, or an empty string if all are valid.
@@ -252,7 +258,7 @@ struct SimulateReport {
 [[nodiscard]] LIBRAFT_EXPORT SimulateReport simulate(const Service& service, const SimulateOptions& options);
 /// Returns a summary in a few lines, and a description of each violation.
 [[nodiscard]] LIBRAFT_EXPORT std::string to_text(const SimulateReport& report);
-/// Returns a table that says how often each fault, effect and coverage mark occurred.
+/// Returns a table that says how often each fault, effect, coverage mark and waiver occurred.
 [[nodiscard]] LIBRAFT_EXPORT std::string counts_of(const SimulateReport& report);
 /// Returns the report as one line of JSON.
 [[nodiscard]] LIBRAFT_EXPORT std::string to_json(const SimulateReport& report);

@@ -83,7 +83,10 @@ void GuestGroup::tend(NodeId host, Replica& replica) {
   if (replica.data == Data::to_remove) return remove(host, replica);
   if (is_removed_) return;
   replica.data = Data::kept;
-  if (std::exchange(replica.is_state_ahead, false)) cluster_.simulation().state_machine_disk(host).erase_all();
+  if (std::exchange(replica.is_state_ahead, false)) {
+    cluster_.waive(Waiver::state_deleted);
+    cluster_.simulation().state_machine_disk(host).erase_all();
+  }
   cluster_.start(host);
 }
 
@@ -192,6 +195,7 @@ std::string GuestGroup::situation() const {
 
 void GuestGroup::count(std::uint64_t& requests, std::map<std::string, std::uint64_t>& marks) {
   requests += clients_.completed();
+  if (checks_.clients().reads_not_judged() != 0) cluster_.waive(Waiver::read_unchecked);
   for (const auto& [mark, times] : checks_.marks()) {
     if (times != 0) marks[std::string(mark)] += times;
   }

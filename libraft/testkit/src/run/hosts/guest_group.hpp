@@ -71,7 +71,7 @@ class GuestGroup final : private Watcher {
   [[nodiscard]] std::optional<Tenant> tenant_of(NodeId host);
   [[nodiscard]] const Verdicts& verdicts() const { return checks_.verdicts(); }
   [[nodiscard]] std::string situation() const;
-  /// Adds the completed requests and the marks.
+  /// Adds the completed requests and the marks, and notes the waivers of the checks.
   void count(std::uint64_t& requests, std::map<std::string, std::uint64_t>& marks);
 
  private:

@@ -19,7 +19,9 @@ void GuestGroup::demand(const Demand& demand) {
   const bool has_all = demand.goal == Goal::repair || demand.goal == Goal::rest;
   if (is_removed_) return enter(has_all ? Stage::removal : Stage::done);
   if (demand.goal == Goal::failover) return enter(Stage::succession);
-  enter(has_all || can_recover() ? Stage::repair : Stage::done);
+  if (has_all || can_recover()) return enter(Stage::repair);
+  cluster_.waive(Waiver::group_excused);
+  enter(Stage::done);
 }
 
 // A discarded replica does not count until a leader has filled it.
@@ -82,6 +84,7 @@ bool GuestGroup::judge_stage() {
       const bool is_late = agenda_.now() - stage_begun_ > fitness_limit;
       // The survey of a disk may have missed damage that its node has found since.
       if (is_late && demand_.goal == Goal::progress && !can_recover()) {
+        cluster_.waive(Waiver::group_abandoned);
         enter(Stage::done);
         return false;
       }
@@ -120,7 +123,9 @@ bool GuestGroup::judge_stage() {
 
 void GuestGroup::stop_awaited_outsiders() {
   for (const NodeId host : demand_.nodes) {
-    for (const NodeId outsider : limits_.awaited_outsiders(host, demand_.nodes)) hosts_.first.stop_obstacle(outsider);
+    for (const NodeId outsider : limits_.awaited_outsiders(host, demand_.nodes)) {
+      hosts_.first.stop_obstacle(outsider, Waiver::outsider_stopped);
+    }
   }
   stage_begun_ = std::max(stage_begun_, hosts_.first.obstacle_stopped_at());
 }

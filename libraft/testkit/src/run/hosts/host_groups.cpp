@@ -205,6 +205,7 @@ void HostGroups::count(std::uint64_t& requests, std::map<std::string, std::uint6
     marks["host_opening_interrupted"] += counts.openings_interrupted;
     marks["host_mark_damaged"] += counts.marks_damaged;
     marks["host_roster_damaged"] += counts.rosters_damaged;
+    if (counts.marks_restored != 0) hosts_.first.waive(Waiver::mark_restored);
   }
 }
 

@@ -13,9 +13,11 @@
 
 namespace libraft::testkit {
 
-Disaster::Disaster(const Service& service, const Settings& settings, const Ledger& ledger, const Backups& backups)
+Disaster::Disaster(const Service& service, const Settings& settings, Cluster& cluster, const Ledger& ledger,
+                   const Backups& backups)
     : service_(service),
       settings_(settings),
+      cluster_(cluster),
       ledger_(ledger),
       backups_(backups),
       random_(stream(settings.seed, Purpose::disaster)) {
@@ -24,11 +26,11 @@ Disaster::Disaster(const Service& service, const Settings& settings, const Ledge
   due_ = TimePoint(random_.between(settings.under_faults / 8, settings.under_faults));
 }
 
-void Disaster::strike(Cluster& cluster, const FaultLimits& limits) {
-  Simulation& simulation = cluster.simulation();
-  for (const NodeId id : cluster.ids()) {
+void Disaster::strike(const FaultLimits& limits) {
+  Simulation& simulation = cluster_.simulation();
+  for (const NodeId id : cluster_.ids()) {
     NodeImage image{crashed(simulation.disk(id)->image())};
-    if (cluster.has_durable_machines()) image.state = crashed(simulation.state_machine_disk(id).image());
+    if (cluster_.has_durable_machines()) image.state = crashed(simulation.state_machine_disk(id).image());
     images_.emplace(id, std::move(image));
 
     Known& known = known_[id];
@@ -69,6 +71,7 @@ std::optional<BrokenRule> Disaster::run(TimePoint now, Successor::Times times, W
       for (std::uint64_t i = 0; i < images_.size() && !founding; ++i) {
         founding = recover({1 + (first + i) % images_.size()}, order);
       }
+      if (!founding) cluster_.waive(Waiver::recovery_skipped);
     } else {
       founding = restore(backups_.saved().at(random_.below(backups_.saved().size())), order);
     }
@@ -104,12 +107,13 @@ std::optional<Founding> Disaster::restore(const Backups::Saved& backup, const Or
 std::optional<Founding> Disaster::recover(NodeId id, const Order& order) {
   const NodeImage& image = images_.at(id);
   const Known& known = known_.at(id);
-  // A durable state machine may be ahead of a damaged log. It then refuses to start.
-  if (image.state && !known.is_sound) return std::nullopt;
   const auto give_up = [&](const std::string& sentence) {
     if (known.is_sound) verdicts_.report("iK3", id, sentence);
+    if (!known.is_sound) cluster_.waive(Waiver::survivor_passed_over);
     return std::nullopt;
   };
+  // A durable state machine may be ahead of a damaged log. It then refuses to start.
+  if (image.state && !known.is_sound) return give_up({});
   FaultFileSystem old_files;
   old_files.restore(image.storage);
   std::string reason;

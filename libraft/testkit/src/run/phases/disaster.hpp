@@ -20,12 +20,13 @@ namespace libraft::testkit {
 
 class Disaster {
  public:
-  Disaster(const Service& service, const Settings& settings, const Ledger& ledger, const Backups& backups);
+  Disaster(const Service& service, const Settings& settings, Cluster& cluster, const Ledger& ledger,
+           const Backups& backups);
 
   /// Returns when to call strike(), or nullopt if the run has no disaster.
   [[nodiscard]] std::optional<TimePoint> due() const { return due_; }
   /// Changes nothing in the cluster.
-  void strike(Cluster& cluster, const FaultLimits& limits);
+  void strike(const FaultLimits& limits);
   /// Runs the new cluster from the time `now` on. `watcher` may be null.
   [[nodiscard]] std::optional<BrokenRule> run(TimePoint now, Successor::Times times, Watcher* watcher);
 
@@ -56,6 +57,7 @@ class Disaster {
 
   const Service& service_;
   const Settings& settings_;
+  Cluster& cluster_;  // the old one
   const Ledger& ledger_;
   const Backups& backups_;
   Random random_;

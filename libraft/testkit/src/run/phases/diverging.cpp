@@ -50,6 +50,10 @@ std::optional<BrokenRule> Diverging::run() {
   do step(times_.timeout);
   while (unnoticed() != NodeId{} && simulation.now() < end && !verdicts_.has_violation());
   if (const NodeId id = unnoticed(); id != NodeId{}) report("iY3", id, "the node has diverged, and goes on unnoticed");
+  const auto goes_on = [this](NodeId id) { return has_quirk(id) && cluster_.is_running(id); };
+  if (!has_running_quorum() && std::any_of(victims_.begin(), victims_.end(), goes_on)) {
+    cluster_.waive(Waiver::divergence_unchecked);
+  }
   return verdicts_.first();
 }
 
@@ -103,8 +107,7 @@ NodeId Diverging::unnoticed() const {
   const auto is_sound = [this](const Peer& voter) { return has_quirk(voter.id) ? 0 : 1; };
   const bool must_stop = core::quorum_value(members_, 0, is_sound) == 1;
   // Outvoted nodes that have stopped may leave the others without a leader.
-  const auto runs = [this](const Peer& voter) { return cluster_.is_running(voter.id) ? 1 : 0; };
-  if (core::quorum_value(members_, 0, runs) == 0) return {};
+  if (!has_running_quorum()) return {};
   for (const NodeId victim : victims_) {
     if (!has_quirk(victim) || !cluster_.is_running(victim)) continue;
     const auto reports_it = [&](NodeId id) {
@@ -115,6 +118,11 @@ NodeId Diverging::unnoticed() const {
     if (must_stop || !std::all_of(ids_.begin(), ids_.end(), reports_it)) return victim;
   }
   return {};
+}
+
+bool Diverging::has_running_quorum() const {
+  const auto runs = [this](const Peer& voter) { return cluster_.is_running(voter.id) ? 1 : 0; };
+  return core::quorum_value(members_, 0, runs) != 0;
 }
 
 void Diverging::report(std::string_view invariant, NodeId id, std::string sentence) {

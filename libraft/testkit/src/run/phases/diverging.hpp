@@ -43,6 +43,7 @@ class Diverging {
   [[nodiscard]] bool has_quirk(NodeId id) const { return cluster_.quirk(id).since.has_value(); }
   /// Returns a running node with a quirk that is not dealt with yet, or zero.
   [[nodiscard]] NodeId unnoticed() const;
+  [[nodiscard]] bool has_running_quorum() const;
   void report(std::string_view invariant, NodeId id, std::string sentence);
 
   const Service& service_;

@@ -55,6 +55,7 @@ void LastCopy::run() {
   const NodeId holder = majority_.back();
   majority_.pop_back();
   const bool has_copy = has_committed && survey_of(*simulation.disk(holder), storages_, holder).can_read(committed);
+  if (!has_copy) cluster_.waive(Waiver::last_copy_spared);
   const bool repairs = has_copy && random_.chance(500000) && damage_older_data(holder, common);
   for (const NodeId id : majority_) {
     if (has_copy) tear(id);

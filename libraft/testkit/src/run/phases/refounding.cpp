@@ -58,6 +58,7 @@ std::optional<BrokenRule> Refounding::run() {
   const TimePoint end = simulation.now() + 30 * times_.timeout + times_.transfer;
   // Without a quorum, the older cluster has no leader that would reach out to its members.
   const bool has_quorum = ledger_.can_decide(survivors_);
+  if (!has_quorum) cluster_.waive(Waiver::rejoining_unchecked);
   simulation.run_for(6 * times_.timeout);
   while (has_quorum && straggler() != NodeId{} && simulation.now() < end) simulation.run_for(times_.timeout);
   if (const NodeId id = has_quorum ? straggler() : NodeId{}; id != NodeId{}) {

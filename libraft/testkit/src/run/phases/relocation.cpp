@@ -34,7 +34,9 @@ Relocation::Relocation(Cluster& cluster, Clients& clients, const Ledger& ledger,
 void Relocation::run() {
   // Nobody would tell a removed node where the members have gone.
   for (const NodeId id : cluster_.ids()) {
-    if (!ledger_.is_member(id)) kill(id);
+    if (ledger_.is_member(id)) continue;
+    if (cluster_.is_up(id)) cluster_.waive(Waiver::removed_node_stopped);
+    kill(id);
   }
   std::vector<bool (Relocation::*)()> left{&Relocation::state_alias, &Relocation::move_one, &Relocation::move_all,
                                            &Relocation::move_all, &Relocation::replace_beside_absent_joiner};

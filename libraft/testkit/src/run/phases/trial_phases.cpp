@@ -59,7 +59,7 @@ void Trial::begin() {
 void Trial::be_faulty() {
   if (const auto due = disaster_.due()) {
     run_to(*due);
-    disaster_.strike(cluster_, limits_);
+    disaster_.strike(limits_);
   }
   run_to(TimePoint(settings_.under_faults));
   for (const auto& workload : workloads_) workload->stop();
@@ -77,6 +77,7 @@ std::set<NodeId> Trial::draw_core() {
   // Damaged nodes may need all others for their repair. A node that suspects a loss needs them to show their logs.
   // On hosts, one torn write would keep all groups awake for the whole patience.
   const bool needs_all = settings_.is_patient && (guests_ || limits_.sound_of(left).size() < left.size());
+  if (needs_all) cluster_.waive(Waiver::all_healed);
   const std::set<NodeId> able = limits_.able_of(left);
   const auto is_enough = [&] {
     std::set<NodeId> helpers = core;
@@ -153,11 +154,14 @@ bool Trial::await_repairs(const std::set<NodeId>& nodes) {
   for (auto unfit = std::find_if(nodes.begin(), nodes.end(), is_unfit); !finding_ && unfit != nodes.end();
        unfit = std::find_if(nodes.begin(), nodes.end(), is_unfit)) {
     for (const NodeId id : agenda_.now() >= end ? limits_.awaited_outsiders(*unfit, nodes) : std::vector<NodeId>{}) {
-      cluster_.stop_obstacle(id);
+      cluster_.stop_obstacle(id, Waiver::outsider_stopped);
     }
     if (agenda_.now() >= end) end = std::max(end, cluster_.obstacle_stopped_at() + limit);
     is_beyond_limits_ = agenda_.now() >= end && !guests_ && limits_.needs_lost_superblocks();
-    if (is_beyond_limits_) return false;
+    if (is_beyond_limits_) {
+      cluster_.waive(Waiver::superblocks_lost);
+      return false;
+    }
     if (agenda_.now() >= end) {
       find("iL11",
            fmt::format("node {} did not repair its data and vote again in time: {}", unfit->value, situation()));
@@ -171,7 +175,8 @@ void Trial::replace_broken(const std::set<NodeId>& core) {
   Random random = stream(settings_.seed, Purpose::plan, 51);
   if (!settings_.faults.contains(Fault::membership) || random.chance(500000)) return;
   const auto is_impaired = [this](NodeId id) { return limits_.is_impaired(id); };
-  if (std::any_of(core.begin(), core.end(), is_impaired)) return;  // a stranger, which nobody had to repair
+  // An impaired node is a stranger, which nobody had to repair.
+  if (std::any_of(core.begin(), core.end(), is_impaired)) return cluster_.waive(Waiver::replacement_skipped);
   Membership goal;
   for (const NodeId id : core) {
     const bool votes = goal.voters.empty() || !random.chance(250000);
@@ -189,7 +194,10 @@ void Trial::replace_broken(const std::set<NodeId>& core) {
   await([&] {
     if (liveness.judge_members(goal, transfer)) return true;
     // A leader may keep fewer entries for a follower than the clients write during one transfer of a snapshot.
-    if (installed() > installed_max) clients_.stop();
+    if (installed() > installed_max) {
+      cluster_.waive(Waiver::clients_stopped);
+      clients_.stop();
+    }
     caretaker_.insist_on(goal, 5 * timeout_max());
     return false;
   });
@@ -211,6 +219,7 @@ void Trial::heal_all() {
   if (!await([&] { return liveness.judge_removed(); })) return;
   // A storage of the user may hold the versions back.
   const bool is_held = !cluster_.simulation().status(ids.front()).version_hold.empty();
+  if (is_held) cluster_.waive(Waiver::versions_held);
   if (!is_held && !await([&] { return liveness.judge_versions(releases_.newest(), transfer); })) return;
   if (!liveness.judge_elections()) return take_verdict();
   if (!await_priority()) return;
@@ -245,7 +254,8 @@ void Trial::renew_log() {
   if (!await_repairs(all)) return;
   await_guests();
   const NodeId host = cluster_.ids()[stream(settings_.seed, Purpose::plan, 52).below(cluster_.ids().size())];
-  if (finding_ || limits_.is_impaired(host)) return;
+  if (finding_) return;
+  if (limits_.is_impaired(host)) return cluster_.waive(Waiver::renewal_skipped);
   const TimePoint end = agenda_.now() + 20 * timeout_max();
   if (!await([&] { return guests_->judge_renewal(host, agenda_.now() >= end); })) return;
   cluster_.crash(host);
@@ -284,7 +294,8 @@ void Trial::leave_last_copy() {
   host.on_strike = nemesis_.on_strike;
   LastCopy last_copy(cluster_, clients_, checks_.ledger(), service_.storage, settings_, std::move(host));
   const std::vector<NodeId>& ids = cluster_.ids();
-  if (!last_copy.is_possible() || limits_.sound_of(ids).size() < ids.size()) return;
+  if (!last_copy.is_possible()) return;
+  if (limits_.sound_of(ids).size() < ids.size()) return cluster_.waive(Waiver::last_copy_skipped);
   has_left_last_copy_ = true;
   last_copy.run();
   if (!finding_) heal_all();

@@ -47,7 +47,10 @@ void Backups::read_block(const std::shared_ptr<Reading>& reading) {
   }
   *backup = libraft::Backup();  // closes its files
   if (count) return judge(*reading);
-  if (may_fail_to_read(reading->at)) return on_note({"request.backup_unreadable", reading->at, {}, {}});
+  if (may_fail_to_read(reading->at)) {
+    cluster_.waive(Waiver::backup_unread);
+    return on_note({"request.backup_unreadable", reading->at, {}, {}});
+  }
   find("iK2", fmt::format("a backup of node {} could not be read: {}", reading->at.value, count.error().message()));
 }
 

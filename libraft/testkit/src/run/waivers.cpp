@@ -1,0 +1,46 @@
+#include "run/waivers.hpp"
+
+#include <fmt/format.h>
+
+#include <string>
+#include <utility>
+
+namespace libraft::testkit {
+namespace {
+
+bool has_default_mix(const SimulateOptions& options) {
+  return !options.faults && !options.only_events && !options.nodes && !options.seconds && !options.fixed_profile;
+}
+
+std::string replay_of_search(const SimulateOptions& options, const SimulateReport& report) {
+  if (options.replay_command.empty()) {
+    return fmt::format("SimulateOptions options; options.first_seed = {}; options.seeds = {};{}", report.first_seed,
+                       report.seeds, options.hosts ? " options.hosts = true;" : "");
+  }
+  return fmt::format("{} --first {} --seeds {}{}", options.replay_command, report.first_seed, report.seeds,
+                     options.hosts ? " --hosts" : "");
+}
+
+}  // namespace
+
+std::vector<FailedRun> judge_waivers(const Service& service, const SimulateOptions& options,
+                                     const SimulateReport& report) {
+  if (!service.bounds_waivers || !has_default_mix(options) || report.seeds < kWaiverRunsMin) return {};
+  std::vector<FailedRun> violations;
+  for (const WaiverKind& kind : kWaiverKinds) {
+    const auto used = report.waivers.find(std::string(kind.name));
+    const std::uint64_t runs_max = report.seeds * kind.percent_max / 100 + kWaiverMarginRuns;
+    if (used == report.waivers.end() || used->second <= runs_max) continue;
+    FailedRun violation;
+    violation.seed = report.first_seed;
+    violation.invariant = kWaiverRule;
+    violation.sentence =
+        fmt::format("{} of {} runs used the waiver {}, but its share of {} % allows only {}. {}", used->second,
+                    report.seeds, kind.name, kind.percent_max, runs_max, kind.description);
+    violation.replay = replay_of_search(options, report);
+    violations.push_back(std::move(violation));
+  }
+  return violations;
+}
+
+}  // namespace libraft::testkit

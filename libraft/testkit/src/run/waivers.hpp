@@ -1,0 +1,80 @@
+// Waivers: the places where a run helps the cluster, or leaves out a check, because of what its faults have caused.
+// A bug could hide behind each of them, so a search counts the runs that use one, and bounds their share.
+//
+//   iT3  no waiver exceeds its share of the runs of a search
+#pragma once
+
+#include <libraft/testkit/simulate.hpp>
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <set>
+#include <string_view>
+#include <vector>
+
+// A row has the name, the maximum share of the runs in percent, and the description. docs/internals/checks.md repeats
+// the rows.
+// clang-format off
+#define LIBRAFT_WAIVERS(ROW) \
+  ROW(all_healed, 30, "The recovery of a part heals all nodes, because a repair may wait for each.") \
+  ROW(backup_unread, 2, "A backup may fail to be read, because the disk of its node had a fault.") \
+  ROW(clients_stopped, 1, "The clients stop, because a change of members needs snapshot after snapshot.") \
+  ROW(damage_undone, 1, "A flipped bit is restored, because no node has repaired it.") \
+  ROW(divergence_unchecked, 1, "A diverged node may go unnoticed, because no quorum runs any more.") \
+  ROW(group_abandoned, 1, "A further group is late, and is excused because of damage that was found since.") \
+  ROW(group_excused, 30, "A further group need not make progress, because its healed nodes are no quorum.") \
+  ROW(last_copy_skipped, 1, "No write is reduced to its last copy, because a node is still impaired.") \
+  ROW(last_copy_spared, 1, "No write is reduced to its last copy, because a bare majority did not store it.") \
+  ROW(mark_restored, 1, "The damage of a mark is taken back, because a crash has torn the other copy.") \
+  ROW(outsider_stopped, 1, "A broken node is stopped, because a repair waits for its newer log.") \
+  ROW(read_unchecked, 1, "The answer to a read is not checked, because the model has left that state.") \
+  ROW(recovery_skipped, 3, "No cluster is recovered, because no disk is of use.") \
+  ROW(rejoining_unchecked, 30, "Wiped founders need not rejoin, because the other members are no quorum.") \
+  ROW(removed_node_stopped, 1, "A removed node is stopped, because nobody would tell it the new addresses.") \
+  ROW(renewal_skipped, 1, "No host rewrites its log, because the chosen one is still impaired.") \
+  ROW(replacement_skipped, 2, "The broken nodes are not replaced, because a healed node is still impaired.") \
+  ROW(restarted_to_find_damage, 7, "A node without a scrub is restarted, so that it finds its damage.") \
+  ROW(slow_leader_stopped, 1, "A leader with a slow disk is stopped, because the clients make no progress.") \
+  ROW(state_deleted, 4, "A durable state is deleted, because it is ahead of its damaged log.") \
+  ROW(state_unchecked, 15, "A state is not compared at a snapshot, because its disk has a fault.") \
+  ROW(superblocks_lost, 1, "The run ends early, because a repair needs a voter without superblocks.") \
+  ROW(survivor_passed_over, 3, "A recovery tries the next disk, because a damaged one is of no use.") \
+  ROW(versions_held, 1, "The versions need not rise, because a storage holds them back.")
+// clang-format on
+
+namespace libraft::testkit {
+
+#define LIBRAFT_WAIVER_ENUMERATOR(name, percent_max, description) name,
+enum class Waiver : std::uint8_t { LIBRAFT_WAIVERS(LIBRAFT_WAIVER_ENUMERATOR) };
+#undef LIBRAFT_WAIVER_ENUMERATOR
+
+/// The kinds that a run has used.
+using Waivers = std::set<Waiver>;
+
+struct WaiverKind {
+  std::string_view name;
+  std::uint64_t percent_max = 0;  ///< of the runs of a search
+  std::string_view description;
+};
+
+#define LIBRAFT_WAIVER_KIND(name, percent_max, description) WaiverKind{#name, (percent_max), (description)},
+inline constexpr std::array kWaiverKinds{LIBRAFT_WAIVERS(LIBRAFT_WAIVER_KIND)};
+#undef LIBRAFT_WAIVER_KIND
+
+[[nodiscard]] constexpr const WaiverKind& kind_of(Waiver waiver) {
+  return kWaiverKinds.at(static_cast<std::size_t>(waiver));
+}
+
+inline constexpr std::string_view kWaiverRule = "iT3";
+/// A smaller search says too little about a share.
+inline constexpr std::uint64_t kWaiverRunsMin = 200;
+/// A waiver may exceed its share by this many runs, so that a rare one fails no search by chance.
+inline constexpr std::uint64_t kWaiverMarginRuns = 5;
+
+/// Returns a violation for each waiver that exceeds its share. The shares hold only for a service that asks for them,
+/// and only if the seeds decide the runs.
+[[nodiscard]] std::vector<FailedRun> judge_waivers(const Service& service, const SimulateOptions& options,
+                                                   const SimulateReport& report);
+
+}  // namespace libraft::testkit
