@@ -7,7 +7,8 @@ add_library(libraft_suites OBJECT ${suites})
 libraft_compiled(libraft_suites)
 target_link_libraries(libraft_suites PUBLIC libraft PRIVATE fmt::fmt)
 libraft_library(libraft_testkit OUTPUT_NAME raft-cpp-testkit EXPORT_NAME testkit
-  DIRS simulation checks specification run run/faults run/hosts run/phases run/program run/workloads linearizability)
+  DIRS simulation checks specification run run/faults run/hosts run/phases run/program run/workloads
+    placed placed/checks placed/faults placed/host placed/operator linearizability)
 target_sources(libraft_testkit PRIVATE $<TARGET_OBJECTS:libraft_suites>)
 target_link_libraries(libraft_testkit PUBLIC libraft PRIVATE fmt::fmt)
 target_compile_definitions(libraft_testkit PRIVATE LIBRAFT_VERSION="${PROJECT_VERSION}")

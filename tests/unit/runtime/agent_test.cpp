@@ -32,7 +32,8 @@ struct OneReplica {
   Steps round(Duration later = {}) {
     now += later;
     const std::array groups{GroupId{1}};
-    return agent.decide(map, {groups, [this](GroupId) { return replica; }, [](GroupId) { return false; }, now});
+    const auto look_at = [this](GroupId) { return Agent::Seen{replica, replica.configuration.founder}; };
+    return agent.decide(map, {groups, look_at, [](GroupId) { return false; }, now});
   }
 
   Agent agent{JoinHost{{1}, {}, 10}, kAgentPatience};
@@ -60,7 +61,7 @@ TEST_CASE_METHOD(OneReplica, "a leader confirms its term for each target before 
   CHECK(confirms_first());
 }
 
-TEST_CASE_METHOD(OneReplica, "a host deletes a replica from an older disk when no leader has claimed it for long") {
+TEST_CASE_METHOD(OneReplica, "a host sets a replica from an older disk aside when no leader has claimed it for long") {
   entry.members = {{{2}, {3}, {4}}};
   CHECK(round().removals.empty());
   replica.leader = NodeId{2};
@@ -72,7 +73,7 @@ TEST_CASE_METHOD(OneReplica, "a host deletes a replica from an older disk when n
   CHECK(round(kAgentPatience).removals.empty());
 }
 
-TEST_CASE_METHOD(OneReplica, "a host deletes a replica that waits for a repair only if it has left its group") {
+TEST_CASE_METHOD(OneReplica, "a host removes a replica that waits for a repair only if it has left its group") {
   replica.repair = "waits for a peer";
   replica.configuration = {};
   CHECK(round().removals.empty());

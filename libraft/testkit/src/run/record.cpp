@@ -1,4 +1,6 @@
 // record(): runs one seed and returns its trace and timeline.
+#include "placed/placed_run.hpp"
+#include "placed/stage.hpp"
 #include "run/shrink.hpp"
 #include "run/timeline.hpp"
 #include "run/trace.hpp"
@@ -9,6 +11,7 @@
 #include <array>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 
 namespace libraft::testkit {
 namespace {
@@ -61,10 +64,27 @@ class Both final : public Watcher {
   std::array<Watcher*, 2> all_;
 };
 
+/// The timeline shows group 1.
+RunRecord record_with_placement(const Service& service, const SimulateOptions& options) {
+  Trace trace;
+  Timeline timeline(placed::kHosts);
+  Both both(trace, timeline);
+  RunRecord record;
+  const auto on_line = [&trace](std::string_view line) { trace.note(line); };
+  record.violation = placed::run_seed(service, options, options.first_seed, &both, on_line).violation;
+  const std::string verdict =
+      record.violation ? record.violation->invariant + ": " + record.violation->sentence + "\n" : "";
+  record.trace = trace.text() + (record.violation ? "VIOLATION of " + verdict : "");
+  record.html =
+      timeline.html("Seed " + std::to_string(options.first_seed), record.violation ? "Violation of " + verdict : "");
+  return record;
+}
+
 }  // namespace
 
 RunRecord record(const Service& service, const SimulateOptions& options) {
   if (const std::string reason = validate(service, options); !reason.empty()) throw std::invalid_argument(reason);
+  if (placed::has_placement(service, options, options.first_seed)) return record_with_placement(service, options);
   const Settings settings = settings_of(options.first_seed, options);
   const Plan plan = plan_of(settings, options);
   std::string about = to_string(settings);

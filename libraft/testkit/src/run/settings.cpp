@@ -411,6 +411,9 @@ std::string validate(const Service& service, const SimulateOptions& options) {
                          options.replay_command.empty() ? "raft_sim" : options.replay_command);
     if (options.hosts && !can_strike_hosts(*fault_named(name))) return "Hosts do not have the fault " + name + ".";
   }
+  if (options.placement == true && !options.hosts) return "A placement needs hosts.";
+  if (options.placement == true && (options.faults || options.only_events || options.nodes))
+    return "A run with a placement draws its own faults and hosts.";
   if (options.hosts && options.fixed_profile) return "The fixed profile has no hosts.";
   return {};
 }

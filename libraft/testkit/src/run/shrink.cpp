@@ -111,7 +111,7 @@ SimulateOptions without_drawn_nodes(const SimulateOptions& options, std::uint64_
 
 std::string replay_as_command(const SimulateOptions& options, std::uint64_t seed) {
   std::string command = fmt::format("{} --seed {}", options.replay_command, seed);
-  if (options.hosts) command += " --hosts";
+  if (options.hosts) command += options.placement == false ? " --hosts --no-placement" : " --hosts";
   if (options.fixed_profile) command += " --profile fixed";
   if (!options.specification) command += " --no-specification";
   if (options.nodes) command += fmt::format(" --nodes {}", *options.nodes);
@@ -130,6 +130,7 @@ std::string replay_as_command(const SimulateOptions& options, std::uint64_t seed
 std::string replay_as_code(const SimulateOptions& options, std::uint64_t seed) {
   std::string code = fmt::format("SimulateOptions options; options.first_seed = {};", seed);
   if (options.hosts) code += " options.hosts = true;";
+  if (options.hosts && options.placement == false) code += " options.placement = false;";
   if (options.fixed_profile) code += " options.fixed_profile = true;";
   if (!options.specification) code += " options.specification = false;";
   if (options.nodes) code += fmt::format(" options.nodes = {};", *options.nodes);

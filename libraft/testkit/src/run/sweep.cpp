@@ -1,4 +1,5 @@
 // simulate(): many runs in parallel. Some seeds run twice to check that both runs are equal.
+#include "placed/placed_run.hpp"
 #include "run/shrink.hpp"
 #include "run/trial.hpp"
 #include "run/waivers.hpp"
@@ -48,21 +49,35 @@ class Sweep {
   void work() {
     while (const auto seed = take_seed()) {
       if (options_.on_run) options_.on_run(*seed);
-      const Settings settings = settings_of(*seed, options_);
-      const Plan plan = plan_of(settings, options_);
-      TrialResult result = run_trial(service_, settings, plan);
-      const bool is_twice = *seed % kTwiceEvery == 0;
-      if (is_twice && !result.finding) {
-        const TrialResult again = run_trial(service_, settings, plan);
-        const bool is_equal = again.trace_hash == result.trace_hash && again.state == result.state;
-        if (again.finding || !is_equal) {
-          result.finding = Finding{"iT1", "two runs of the same seed differ", TimePoint{}};
-        }
-      }
-      std::optional<FailedRun> violation;
-      if (result.finding) violation = explain(service_, options_, settings, plan, *result.finding);
-      add(result, is_twice, std::move(violation));
+      placed::has_placement(service_, options_, *seed) ? run_with_placement(*seed) : run_plan(*seed);
     }
+  }
+
+  void run_plan(std::uint64_t seed) {
+    const Settings settings = settings_of(seed, options_);
+    const Plan plan = plan_of(settings, options_);
+    TrialResult result = run_trial(service_, settings, plan);
+    const bool is_twice = seed % kTwiceEvery == 0;
+    if (is_twice && !result.finding) {
+      const TrialResult again = run_trial(service_, settings, plan);
+      const bool is_equal = again.trace_hash == result.trace_hash && again.state == result.state;
+      if (again.finding || !is_equal) {
+        result.finding = Finding{"iT1", "two runs of the same seed differ", TimePoint{}};
+      }
+    }
+    std::optional<FailedRun> violation;
+    if (result.finding) violation = explain(service_, options_, settings, plan, *result.finding);
+    add(result, is_twice, std::move(violation));
+  }
+
+  void run_with_placement(std::uint64_t seed) {
+    placed::RunResult result = placed::run_seed(service_, options_, seed);
+    const bool is_twice = seed % kTwiceEvery == 1;
+    if (is_twice && !result.violation &&
+        placed::run_seed(service_, options_, seed).trial.trace_hash != result.trial.trace_hash) {
+      result.violation = {seed, "iT1", "two runs of the same seed differ", placed::replay_of(options_, seed), {}};
+    }
+    add(result.trial, is_twice, std::move(result.violation));
   }
 
   std::optional<std::uint64_t> take_seed() {
@@ -118,7 +133,9 @@ void drop_impossible_marks(SimulateReport& report, const Service& service) {
 
 /// A run of hosts is short and lacks some faults, so only the situations of hosts must occur.
 void drop_marks_of_one_group(SimulateReport& report) {
-  std::erase_if(report.marks, [](const auto& mark) { return mark.second == 0 && !mark.first.starts_with("host_"); });
+  std::erase_if(report.marks, [](const auto& mark) {
+    return mark.second == 0 && !mark.first.starts_with("host_") && !mark.first.starts_with("placed_");
+  });
 }
 
 }  // namespace

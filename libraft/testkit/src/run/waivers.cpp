@@ -9,7 +9,8 @@ namespace libraft::testkit {
 namespace {
 
 bool has_default_mix(const SimulateOptions& options) {
-  return !options.faults && !options.only_events && !options.nodes && !options.seconds && !options.fixed_profile;
+  return !options.faults && !options.only_events && !options.nodes && !options.seconds && !options.fixed_profile &&
+         !options.placement;
 }
 
 std::string replay_of_search(const SimulateOptions& options, const SimulateReport& report) {

@@ -24,6 +24,8 @@
   ROW(divergence_unchecked, 1, "A diverged node may go unnoticed, because no quorum runs any more.") \
   ROW(group_abandoned, 1, "A further group is late, and is excused because of damage that was found since.") \
   ROW(group_excused, 30, "A further group need not make progress, because its healed nodes are no quorum.") \
+  ROW(group_given_up, 3, "The operator deletes a group, because it has no replica to recover from and no backup.") \
+  ROW(history_unchecked, 40, "Only the rules iM apply to a group from now on, because it may get a second history.") \
   ROW(last_copy_skipped, 1, "No write is reduced to its last copy, because a node is still impaired.") \
   ROW(last_copy_spared, 1, "No write is reduced to its last copy, because a bare majority did not store it.") \
   ROW(mark_restored, 1, "The damage of a mark is taken back, because a crash has torn the other copy.") \
@@ -35,6 +37,7 @@
   ROW(renewal_skipped, 1, "No host rewrites its log, because the chosen one is still impaired.") \
   ROW(replacement_skipped, 2, "The broken nodes are not replaced, because a healed node is still impaired.") \
   ROW(restarted_to_find_damage, 7, "A node without a scrub is restarted, so that it finds its damage.") \
+  ROW(rival_evicted, 3, "The operator chooses one of two placements, and takes the disks of the other out.") \
   ROW(slow_leader_stopped, 1, "A leader with a slow disk is stopped, because the clients make no progress.") \
   ROW(state_deleted, 4, "A durable state is deleted, because it is ahead of its damaged log.") \
   ROW(state_unchecked, 15, "A state is not compared at a snapshot, because its disk has a fault.") \

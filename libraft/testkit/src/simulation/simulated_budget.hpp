@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 namespace libraft::testkit {
 
@@ -17,6 +18,8 @@ namespace libraft::testkit {
 class SimulatedBudget {
  public:
   SimulatedBudget(std::uint64_t seed, NodeId host);
+  /// Watches a budget that a host has made.
+  explicit SimulatedBudget(std::shared_ptr<node::SharedBudget> shared) : shared_(std::move(shared)) {}
 
   [[nodiscard]] const std::shared_ptr<node::SharedBudget>& shared() const { return shared_; }
   [[nodiscard]] const std::shared_ptr<node::SharedSpace>& space() const { return space_; }

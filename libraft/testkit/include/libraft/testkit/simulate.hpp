@@ -195,6 +195,12 @@ struct SimulateOptions {
   /// Makes each machine a host of several groups on one shared_log, which replaces the storage of the Service. See
   /// docs/using/simulation.md.
   bool hosts = false;
+  /// With `hosts`: whether a run has routing, a placement, and an operator who moves, recovers and restores groups.
+  /// Such a run draws its own faults and hosts, so it takes neither `faults`, `only_events` nor `nodes`, and is not
+  /// shrunk.
+  ///
+  /// By default, each odd seed has a placement if Service::uses_submit is set, and neither these options nor `seconds`.
+  std::optional<bool> placement = {};
 };
 
 /// A run in which a rule was violated. Rule iT3 is about a whole search, so it has the first seed and no plan.

@@ -129,8 +129,13 @@ class StoredMachine final : public StateMachine, private DurableState {
 
 Service with_stored_state(Service service, const Settings& settings) {
   const bool strikes = std::any_of(settings.faults.begin(), settings.faults.end(), strikes_state_disk);
-  if (!service.machine || !service.handles_disk_errors || !strikes) return service;
-  Random random = stream(settings.seed, Purpose::storing);
+  if (!service.handles_disk_errors || !strikes) return service;
+  return with_stored_state(std::move(service), settings.seed);
+}
+
+Service with_stored_state(Service service, std::uint64_t seed) {
+  if (!service.machine) return service;
+  Random random = stream(seed, Purpose::storing);
   Storing storing;
   storing.kind = static_cast<Storing::Kind>(random.below(3));
   // Mostly, a DurableState meets the faults in sync() instead.

@@ -10,5 +10,7 @@ namespace libraft::testkit {
 /// Returns the service of a run. If the run has faults of that disk, Service::machine becomes a durable state machine
 /// that stores snapshots of itself. The seed decides whether it has a DurableState, and how it is captured.
 [[nodiscard]] Service with_stored_state(Service service, const Settings& settings);
+/// Does so whatever the faults are.
+[[nodiscard]] Service with_stored_state(Service service, std::uint64_t seed);
 
 }  // namespace libraft::testkit

@@ -92,6 +92,9 @@ std::vector<Flag> flags_into(Arguments& arguments) {
       {"--html", "TEXT", take_text(arguments.html), "with --seed: write a timeline of the run to this file"},
       {"--nodes", "N", take_whole_number(options.nodes, 1), "size of the cluster, 1 to 9 (default: the seed decides)"},
       {"--hosts", "", take_switch(options.hosts), "run several groups on each machine, with one shared log"},
+      {"--placement", "", take_switch(arguments.placement),
+       "only runs of hosts with routing, a placement and an operator (default with --hosts: odd seeds)"},
+      {"--no-placement", "", take_switch(arguments.no_placement), "with --hosts: only runs without a placement"},
       {"--profile", "swarm|fixed", take_profile(options.fixed_profile),
        "swarm: the seed decides all options and faults; fixed: always the same moderate ones"},
       {"--faults", "TEXT", take_text(arguments.faults),
@@ -156,6 +159,9 @@ std::string complete_options(Arguments& arguments) {
   SimulateOptions& options = arguments.options;
   options.shrink = !arguments.no_shrink;
   options.specification = !arguments.no_specification;
+  if (arguments.placement && arguments.no_placement) return "Give only one of --placement and --no-placement.";
+  if (arguments.placement || arguments.no_placement) options.placement = arguments.placement;
+  options.hosts = options.hosts || arguments.placement;
   if (arguments.html == "") arguments.html.reset();
   if (arguments.seed) {
     if (options.seeds || options.minutes || arguments.first) {

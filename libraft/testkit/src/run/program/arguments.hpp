@@ -20,6 +20,8 @@ struct Arguments {
   bool version = false;
   bool trace = false;
   bool counts = false;
+  bool placement = false;
+  bool no_placement = false;
   bool no_shrink = false;
   bool no_specification = false;
   std::optional<std::string> html;

@@ -1,0 +1,200 @@
+#include "placed/checks/write_ledger.hpp"
+
+#include "core/members.hpp"
+
+#include <libraft/error.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace libraft::testkit::placed {
+
+// Writes and states.
+
+bool WriteLedger::descends(StateId state, StateId ancestor) const {
+  while (states_[state].length > states_[ancestor].length) state = states_[state].parent;
+  return state == ancestor;
+}
+
+bool WriteLedger::has(StateId state, const Write& write) const {
+  return std::any_of(write.states.begin(), write.states.end(), [&](StateId each) { return descends(state, each); });
+}
+
+bool WriteLedger::has(const StoredReplica& replica, std::uint64_t number) const {
+  const Write& write = writes_[number];
+  if (replica.group != write.group) return false;
+  const auto is_in_log = [&](StateId state) {
+    const auto entry = replica.writes.find(states_[state].at);
+    return entry != replica.writes.end() && entry->second == number;
+  };
+  return std::any_of(write.states.begin(), write.states.end(), is_in_log) || has(replica.snapshot, write);
+}
+
+std::uint64_t WriteLedger::begin(GroupId group) {
+  writes_.push_back({group, groups_[group].newest});
+  return writes_.size() - 1;
+}
+
+StateId WriteLedger::advance(StateId before, std::uint64_t number, LogId at, const Origin& origin) {
+  Write& write = writes_.at(number);
+  for (const StateId known : write.states) {
+    if (states_[known].parent == before && states_[known].at == at) return known;
+  }
+  if (has(before, write) || write.is_refused) {
+    stage_.fail("iM1", fmt::format("host {} executes write {} of group {} {}", origin.host.value, number,
+                                   write.group.value, write.is_refused ? "after its refusal" : "twice"));
+  }
+  note_history(write.group, origin);
+  states_.push_back({before, states_[before].length + 1, at, origin});
+  return write.states.emplace_back(states_.size() - 1);
+}
+
+void WriteLedger::note_history(GroupId group, const Origin& origin) {
+  History& history = groups_[group].histories[origin.founder];
+  if (history.decided_at != kNever) return;
+  for (const Replacement& each : replacements_) {
+    const auto survivor = each.survivors.find(group);
+    if (survivor != each.survivors.end() && survivor->second == origin.host) history.maker = &each;
+  }
+  history.decided_at = history.maker != nullptr ? history.maker->begun_at : stage_.now();
+  history.placement = origin.placement;
+}
+
+void WriteLedger::end(std::uint64_t number, std::error_code error, LogIndex index) {
+  Write& write = writes_[number];
+  Group& group = groups_[write.group];
+  const auto fail = [&](std::string_view invariant, std::string_view what) {
+    stage_.fail(invariant, fmt::format("write {} of group {} {}", number, write.group.value, what));
+  };
+  write.ended_at = stage_.now();
+  write.is_refused = error && error != condition::outcome_unknown;
+  if (write.is_refused && !write.states.empty()) fail("iM1", "is refused after its execution");
+  if (error) return;
+  for (const StateId state : write.states) {
+    if (states_[state].at.index == index) write.acknowledged = state;
+  }
+  if (write.acknowledged == 0) return fail("iM3", "is acknowledged as an entry in which no replica has executed it");
+  const State& state = states_[write.acknowledged];
+  const bool is_same_history = state.origin.founder == states_[write.floor].origin.founder;
+  if (is_same_history && group.before_forks.empty() && !descends(write.acknowledged, write.floor))
+    fail("iM3", "is executed without one that was acknowledged before it began");
+  if (!descends(group.newest, write.acknowledged) && !other_clusters_.contains(state.origin.placement))
+    group.newest = write.acknowledged;
+}
+
+// Members.
+
+void WriteLedger::on_committed(GroupId group, LogIndex commit, const Configuration& members) {
+  History& history = groups_[group].histories[members.founder];
+  if (commit <= history.commit) return;
+  const std::size_t before = history.members.voters.size();
+  if (members.voters.size() < std::min(kFactor, before) && !groups_[group].has_histories)
+    stage_.fail("iM4", fmt::format("group {} has only {} voters left", group.value, members.voters.size()));
+  history.commit = commit;
+  history.members = members;
+}
+
+bool WriteLedger::is_voter(GroupId group, Incarnation founder, NodeId host) {
+  const Configuration& members = groups_[group].histories[founder].members;
+  return core::find(members.voters, host) != nullptr || core::find(members.outgoing_voters, host) != nullptr;
+}
+
+void WriteLedger::on_replica_gone(GroupId group, NodeId host) {
+  if (groups_[group].may_be_deleted || groups_[group].has_histories) return;
+  for (const auto& [founder, history] : groups_[group].histories) {
+    if (founder == Incarnation{} || !is_voter(group, founder, host)) continue;
+    stage_.fail("iM4", fmt::format("host {} has given up its replica of group {}, although it is a voter", host.value,
+                                   group.value));
+  }
+}
+
+void WriteLedger::expect_fork(GroupId group) {
+  expect_histories(group);
+  groups_[group].before_forks.push_back(groups_[group].newest);
+}
+
+// The disks.
+
+std::set<std::uint64_t> WriteLedger::writes_in(Replicas replicas, TimePoint time) const {
+  std::set<std::uint64_t> numbers;
+  for (std::uint64_t number = 1; number < writes_.size(); ++number) {
+    const auto has_it = [&](const StoredReplica& replica) { return !replica.is_forked && has(replica, number); };
+    const Write& write = writes_[number];
+    if (write.acknowledged != 0 && write.ended_at < time && std::any_of(replicas.begin(), replicas.end(), has_it))
+      numbers.insert(number);
+  }
+  return numbers;
+}
+
+bool WriteLedger::covers(StateId state, const StoredReplica& replica) const {
+  for (std::uint64_t number = 1; number < writes_.size(); ++number) {
+    if (writes_[number].acknowledged != 0 && has(replica, number) && !has(state, writes_[number])) return false;
+  }
+  return true;
+}
+
+/// A replica that its group has removed is redundant from then on, so it does not count as a copy.
+void WriteLedger::excuse_lost(Replicas replicas) {
+  for (std::uint64_t number = 1; number < writes_.size(); ++number) {
+    Write& write = writes_[number];
+    const auto has_it = [&](const StoredReplica& replica) {
+      return has(replica, number) &&
+             (!replica.set_aside_as.empty() || is_voter(replica.group, replica.founder, replica.host));
+    };
+    if (write.is_lost || std::any_of(replicas.begin(), replicas.end(), has_it)) continue;
+    write.is_lost = true;
+    if (write.acknowledged != 0) ++stage_.marks["placed_write_lost_with_its_disks"];
+  }
+}
+
+void WriteLedger::check_kept(Replicas replicas) {
+  for (std::uint64_t number = 1; number < writes_.size(); ++number) {
+    const Write& write = writes_[number];
+    if (write.acknowledged == 0 || write.is_lost || groups_[write.group].may_be_deleted) continue;
+    if (std::any_of(replicas.begin(), replicas.end(), [&](const StoredReplica& each) { return has(each, number); }))
+      continue;
+    const State& state = states_[write.acknowledged];
+    return stage_.fail("iM7", fmt::format("no replica has write {} of group {}, which host {} executed as entry {}",
+                                          number, write.group.value, state.origin.host.value, state.at.index.value));
+  }
+}
+
+// The last state.
+
+bool WriteLedger::is_given_up(std::uint64_t number, const Origin& last) {
+  const Write& write = writes_[number];
+  const Origin& origin = states_[write.acknowledged].origin;
+  Group& group = groups_[write.group];
+  const auto is_forked_from = [&](StateId state) {
+    return !descends(write.acknowledged, state) && !descends(state, write.acknowledged);
+  };
+  if (write.is_lost || group.may_be_deleted || number < given_up_until_) return true;
+  if (std::any_of(group.before_forks.begin(), group.before_forks.end(), is_forked_from)) return true;
+  if (origin.founder == last.founder) return false;
+  const History& history = group.histories[origin.founder];
+  if (other_clusters_.contains(history.placement)) return true;
+  return std::any_of(replacements_.begin(), replacements_.end(), [&](const Replacement& each) {
+    const bool replaces_history =
+        each.survivors.contains(write.group) && &each != history.maker && each.ended_at >= history.decided_at;
+    // A placement that is recovered from an older copy does not know all histories.
+    const bool replaces_map = each.survivors.contains(GroupId{}) && history.placement != last.placement;
+    return (replaces_history || replaces_map) && !each.kept.contains(number);
+  });
+}
+
+void WriteLedger::check_last(std::uint64_t last) {
+  const StateId state = writes_[last].acknowledged;
+  for (std::uint64_t number = 1; number < writes_.size(); ++number) {
+    const Write& write = writes_[number];
+    if (write.group != writes_[last].group || write.acknowledged == 0 || has(state, write)) continue;
+    if (!is_given_up(number, states_[state].origin)) {
+      const State& lost = states_[write.acknowledged];
+      return stage_.fail("iM3", fmt::format("group {} has lost write {}, which host {} executed as entry {}",
+                                            write.group.value, number, lost.origin.host.value, lost.at.index.value));
+    }
+    if (!write.is_lost && !groups_[write.group].may_be_deleted) ++stage_.marks["placed_write_only_set_aside"];
+  }
+}
+
+}  // namespace libraft::testkit::placed

@@ -1,0 +1,132 @@
+// WriteLedger: follows each write through all histories of its group, across recoveries and restores.
+//
+//   iM1  no state has a write twice, or one that was refused
+//   iM3  a write follows those that its history has acknowledged before it began, and the last state of its group has
+//        it, unless the operator has given it up
+//   iM4  a group keeps its number of voters, and no host takes the replica of a voter away
+//   iM7  each acknowledged write is in a replica that is in its place or set aside, unless all disks that had it are
+//        lost or its group was deleted
+#pragma once
+
+#include "placed/checks/stored_replicas.hpp"
+#include "placed/stage.hpp"
+
+#include <libraft/configuration.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <system_error>
+#include <vector>
+
+namespace libraft::testkit::placed {
+
+/// Where a write is applied.
+struct Origin {
+  NodeId host;
+  Incarnation founder;    ///< of the history of its group
+  Incarnation placement;  ///< the founder of the placement group on that host
+};
+
+/// A call of the operator that may replace histories: a recovery or a restore.
+struct Replacement {
+  TimePoint begun_at;
+  std::map<GroupId, NodeId> survivors;
+  std::set<std::uint64_t> kept = {};  ///< the writes that it must not lose
+  TimePoint ended_at = kNever;
+};
+
+class WriteLedger {
+ public:
+  using Replicas = std::span<const StoredReplica>;
+
+  explicit WriteLedger(Stage& stage) : stage_(stage) {}
+
+  // From the clients and the replicas.
+
+  /// Returns the number of the write.
+  [[nodiscard]] std::uint64_t begin(GroupId group);
+  [[nodiscard]] std::uint64_t next_write() const { return writes_.size(); }
+  void end(std::uint64_t number, std::error_code error, LogIndex index);
+  [[nodiscard]] StateId advance(StateId before, std::uint64_t number, LogId at, const Origin& origin);
+  void on_committed(GroupId group, LogIndex commit, const Configuration& members);
+  /// A replica has been deleted or set aside.
+  void on_replica_gone(GroupId group, NodeId host);
+
+  // From the operator and the faults.
+
+  void expect_deletion(GroupId group) { groups_[group].may_be_deleted = true; }
+  /// The group may have more than one history from now on.
+  void expect_histories(GroupId group) { groups_[group].has_histories = true; }
+  /// An old copy of a disk may go on from an earlier state. Its writes must be kept, but not in the group.
+  void expect_fork(GroupId group);
+  /// So must those of a cluster beside the real one.
+  void expect_other_cluster(Incarnation placement) { other_clusters_.insert(placement); }
+  [[nodiscard]] bool is_other_cluster(Incarnation placement) const { return other_clusters_.contains(placement); }
+  /// The operator chooses between two placements, so each group may lose the writes so far.
+  void give_up_histories() { given_up_until_ = writes_.size(); }
+  /// The result stays valid.
+  Replacement& add(Replacement replacement) { return replacements_.emplace_back(std::move(replacement)); }
+  /// Returns the writes that were acknowledged before `time`, and that a recovery from `replicas` can keep.
+  [[nodiscard]] std::set<std::uint64_t> writes_in(Replicas replicas, TimePoint time) const;
+  /// Call it after a fault or the operator has destroyed data, and check_kept() before.
+  void excuse_lost(Replicas replicas);
+
+  void check_kept(Replicas replicas);
+  /// `last` is a write that was acknowledged after all others of its group.
+  void check_last(std::uint64_t last);
+  /// Returns true if a backup with this state has all acknowledged writes of the replica.
+  [[nodiscard]] bool covers(StateId state, const StoredReplica& replica) const;
+
+ private:
+  struct State {
+    StateId parent = 0;
+    std::size_t length = 0;
+    LogId at = {};
+    Origin origin = {};
+  };
+  struct Write {
+    GroupId group;
+    StateId floor = 0;                 ///< the newest acknowledged state when it began
+    std::vector<StateId> states = {};  ///< that it has led to
+    StateId acknowledged = 0;          ///< one of them
+    TimePoint ended_at = kNever;
+    bool is_refused = false;
+    bool is_lost = false;
+  };
+  struct History {
+    TimePoint decided_at = kNever;  ///< no later than this
+    const Replacement* maker = nullptr;
+    Incarnation placement;
+    LogIndex commit;
+    Configuration members;  ///< at `commit`
+  };
+  struct Group {
+    std::map<Incarnation, History> histories;
+    StateId newest = 0;
+    std::vector<StateId> before_forks;
+    bool may_be_deleted = false;
+    bool has_histories = false;
+  };
+
+  [[nodiscard]] bool descends(StateId state, StateId ancestor) const;
+  [[nodiscard]] bool has(StateId state, const Write& write) const;
+  [[nodiscard]] bool has(const StoredReplica& replica, std::uint64_t number) const;
+  [[nodiscard]] bool is_voter(GroupId group, Incarnation founder, NodeId host);
+  [[nodiscard]] bool is_given_up(std::uint64_t number, const Origin& last);
+  void note_history(GroupId group, const Origin& origin);
+
+  Stage& stage_;
+  std::vector<State> states_ = std::vector<State>(1);
+  std::vector<Write> writes_ = std::vector<Write>(1);
+  std::map<GroupId, Group> groups_;
+  std::deque<Replacement> replacements_;
+  std::set<Incarnation> other_clusters_;
+  std::uint64_t given_up_until_ = 0;
+};
+
+}  // namespace libraft::testkit::placed

@@ -1,0 +1,259 @@
+#include "placed/ending.hpp"
+
+#include "routing/replicas.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <optional>
+#include <utility>
+
+namespace libraft::testkit::placed {
+namespace {
+
+using namespace std::chrono_literals;
+using placement::GroupEntry;
+using routing::kPlacementGroup;
+
+/// A leader may distrust the preferred one for 192 election timeouts.
+constexpr Duration kHandoverPatience = 90s;
+constexpr int kRoundsMax = 6;
+
+}  // namespace
+
+Ending::Ending(const Incident::Actors& actors, Needs needs)
+    : fleet_(actors.fleet),
+      stage_(fleet_.stage),
+      faults_(actors.faults),
+      calls_(actors.calls),
+      recoveries_(actors.recoveries),
+      clients_(actors.clients),
+      needs_(needs),
+      random_(stage_.stream(Draws::ending)) {}
+
+void Ending::run() {
+  faults_.release();
+  faults_.heal();
+  calls_.between_attempts = [this] { clear_states(); };
+  // Earlier calls end, and so cannot undo later ones.
+  for (Duration waited{}; waited < 5s || (waited < kPatience && calls_open()); waited += 1s) fleet_.run_for(1s);
+  clients_.tend();
+  fleet_.site.ledger.check_kept(fleet_.replicas());
+  clear_states();
+  const bool may_lack_quorums = needs_.recovery || recoveries_.have_begun();
+  if (may_lack_quorums || !fleet_.site.watch(kPlacementGroup).is_checked()) unite_placements();
+  if (needs_.moved_host != NodeId{} && !calls_.complete(calls_.addition_of(needs_.moved_host), needs_.moved_host))
+    calls_.removed.insert(needs_.moved_host);
+  for (const NodeId id : calls_.added) {
+    if (!calls_.removed.contains(id) && !calls_.complete(calls_.addition_of(id)))
+      stage_.fail("iM5", fmt::format("host {} is refused", id.value));
+  }
+  if (may_lack_quorums) recover_groups();
+  complete_operations();
+  std::string open;
+  for (auto waited = 0s; !(open = problem()).empty(); ++waited) {
+    if (waited >= kHandoverPatience || stage_.verdicts.has_violation()) return stage_.fail("iM5", open);
+    fleet_.run_for(1s);
+  }
+  check_service();
+  fleet_.site.ledger.check_kept(fleet_.replicas());
+  for (GroupWatch& watch : fleet_.site.groups) watch.finish();
+}
+
+bool Ending::calls_open() const {
+  return std::any_of(fleet_.hosts.begin(), fleet_.hosts.end(),
+                     [](const SimulatedHost& each) { return each.is_busy(); });
+}
+
+// One placement.
+
+Incarnation Ending::chosen_placement() {
+  std::map<Incarnation, int> weights;
+  for (const SimulatedHost& host : fleet_.hosts) {
+    const Incarnation founder = host.placement();
+    if (!host.is_member() || founder == Incarnation{} || fleet_.site.ledger.is_other_cluster(founder)) continue;
+    weights[founder] += host.status(kPlacementGroup).role == Role::leader ? 10 : 1;
+  }
+  if (weights.contains(recoveries_.decided_placement())) return recoveries_.decided_placement();
+  const auto heaviest = std::max_element(weights.begin(), weights.end(),
+                                         [](const auto& a, const auto& b) { return a.second < b.second; });
+  return heaviest == weights.end() ? Incarnation{} : heaviest->first;
+}
+
+void Ending::unite_placements() {
+  const Incarnation decided = recoveries_.decided_placement();
+  if (decided != Incarnation{} && chosen_placement() != decided)
+    return stage_.fail("iM10", "the last recovery of the placement has ended, and an earlier one has replaced it");
+  for (int round = 0; round < kRoundsMax && !stage_.verdicts.has_violation(); ++round) {
+    const Incarnation chosen = chosen_placement();
+    const auto is_other = [chosen](const SimulatedHost& each) {
+      return each.is_member() && each.placement() != chosen && each.placement() != Incarnation{};
+    };
+    SimulatedHost* best = nullptr;
+    for (SimulatedHost& host : fleet_.hosts) {
+      if (!host.is_member() || host.placement() != chosen) continue;
+      if (best == nullptr || host.status(kPlacementGroup).role == Role::leader) best = &host;
+    }
+    if (best == nullptr) return;
+    const bool leads = best->status(kPlacementGroup).role == Role::leader;
+    const bool is_alone = std::none_of(fleet_.hosts.begin(), fleet_.hosts.end(), is_other);
+    if (leads && is_alone && round > 0) return;
+    if (chosen == Incarnation{} && !recoveries_.have_begun()) return;
+    if (!leads && (needs_.recovery || recoveries_.have_begun())) static_cast<void>(recover_on(*best));
+    for (const NodeId id : fleet_.started) {
+      if (leads && !calls_.removed.contains(id)) calls_.ask(*best, calls_.addition_of(id));
+    }
+    fleet_.run_for(is_alone ? 1s : 4s);
+    if (round >= 1 && chosen_placement() == chosen) evict_rivals(chosen);
+  }
+}
+
+void Ending::evict_rivals(Incarnation placement) {
+  for (SimulatedHost& host : fleet_.hosts) {
+    if (!host.is_member() || host.placement() == placement || host.placement() == Incarnation{}) continue;
+    stage_.waivers.insert(Waiver::rival_evicted);
+    stage_.strike("operator.evict", host.id());
+    fleet_.site.ledger.give_up_histories();
+    host.crash();
+    fleet_.shelf.push_back(host.machine.disk.image());
+    host.machine.disk.restore({});
+    host.setup.cluster_exists = true;
+    host.start();
+  }
+}
+
+// Groups without a quorum.
+
+hosting::Planned Ending::recover_on(SimulatedHost& host) {
+  const auto result = std::make_shared<std::optional<hosting::Planned>>();
+  Recoveries::Call call;
+  call.options.timeout = 5s;
+  call.done = [result](const hosting::Planned& end) { *result = end; };
+  recoveries_.begin(host, std::move(call));
+  fleet_.run_until([&] { return result->has_value(); }, kPatience);
+  return result->value_or(hosting::Planned{Failure{errc::timeout, "it does not return"}});
+}
+
+void Ending::recover_groups() {
+  std::string open = "the placement has no leader";
+  for (int round = 0; round < kRoundsMax && !stage_.verdicts.has_violation(); ++round) {
+    clear_states();
+    if (!fleet_.run_until([this] { return placement_leader() != nullptr; }, 5s)) continue;
+    SimulatedHost& host = *placement_leader();
+    const hosting::Planned done = recover_on(host);
+    if (!done.failure && done.plan.groups.empty()) return;
+    open = done.failure ? done.failure->reason : done.plan.groups.front().reason;
+    for (const GroupRecovery& each : done.plan.groups) {
+      if (!done.failure && each.survivor == NodeId{} && round > 0) replace_lost_group(host, each.group);
+    }
+    fleet_.run_for(1s);
+  }
+  stage_.fail("iM5", "the recovery does not end: " + open);
+}
+
+void Ending::replace_lost_group(SimulatedHost& host, GroupId group) {
+  if (calls_.backups.contains(group)) {
+    const auto has_ended = std::make_shared<bool>();
+    calls_.restore(host, group, [has_ended](const hosting::Outcome& /*failure*/) { *has_ended = true; });
+    fleet_.run_until([&] { return *has_ended; }, kPatience);
+    return;
+  }
+  stage_.waivers.insert(Waiver::group_given_up);
+  fleet_.site.ledger.check_kept(fleet_.replicas());
+  fleet_.site.ledger.expect_deletion(group);
+  calls_.wanted.erase(group);
+  calls_.deleted.insert(group);
+  calls_.complete(placement::Delete{{group}});
+}
+
+void Ending::clear_states() {
+  for (SimulatedHost& host : fleet_.hosts) {
+    if (host.local() == nullptr) continue;
+    for (const hosting::SetAside::Item& item : host.local()->set_aside.items()) {
+      if (item.is_in_the_way && !host.is_busy()) calls_.save(host, item.id, true);
+    }
+    for (GroupId group{1}; group.value <= kGroups; ++group.value) {
+      if (host.status(group).failure.value_or(Failure()).error != errc::state_machine_ahead) continue;
+      stage_.waivers.insert(Waiver::state_deleted);
+      host.crash();
+      fleet_.destroy_data([&] { host.machine.disk.delete_state(group); });
+      host.start();
+    }
+  }
+}
+
+// What the operator has asked for.
+
+void Ending::complete_operations() {
+  for (const NodeId id : calls_.removed) calls_.complete(placement::Remove{id});
+  calls_.complete(placement::Delete{{calls_.deleted.begin(), calls_.deleted.end()}});
+  for (const GroupId group : calls_.wanted) {
+    if (!calls_.complete(placement::Create{{group}, calls_.factor_of(group)}))
+      stage_.fail("iM5", fmt::format("group {} is refused", group.value));
+  }
+  calls_.complete(placement::Rebalance{});
+  if (needs_.moved_host != NodeId{}) faults_.restart_all();  // the others still list the old address
+}
+
+SimulatedHost* Ending::placement_leader() {
+  for (SimulatedHost& host : fleet_.hosts) {
+    if (host.is_member() && host.status(kPlacementGroup).role == Role::leader) return &host;
+  }
+  return nullptr;
+}
+
+std::string Ending::problem() {
+  clear_states();
+  const SimulatedHost* const leader = placement_leader();
+  if (leader == nullptr) return "the placement has no leader";
+  const std::shared_ptr<const placement::ClusterMap> map = leader->cluster()->placer().map().copy();
+  active_.clear();
+  for (const NodeId id : fleet_.started) {
+    if (!map->is_active(id)) continue;
+    active_.push_back(id);
+    const SimulatedHost& host = fleet_.host(id);
+    if (!host.is_member()) return fmt::format("host {} does not take part", id.value);
+    for (GroupId group{1}; group.value <= kGroups; ++group.value) {
+      const bool is_listed =
+          calls_.wanted.contains(group) && map->find(group) != nullptr && map->find(group)->members.has(id);
+      // A host keeps a replica without a log, because an operator may be about to add it by hand.
+      if (is_listed != (host.status(group).log_last != LogId{}))
+        return fmt::format("host {} {} group {}, unlike the map", id.value, is_listed ? "lacks" : "has", group.value);
+    }
+  }
+  for (const GroupId group : calls_.wanted) {
+    const GroupEntry* const entry = map->find(group);
+    if (entry == nullptr || entry->members.voters.size() < calls_.factor_of(group))
+      return fmt::format("group {} lacks voters", group.value);
+    for (const NodeId id : entry->members.voters) {
+      const Status status = fleet_.host(id).status(group);
+      if (status.leader && (entry->leader == NodeId{} || status.leader == entry->leader) &&
+          placement::replica_set_of(status.configuration.voters, status.configuration.learners) == entry->members) {
+        continue;
+      }
+      return fmt::format("group {} on host {} has other members or another leader than the map", group.value, id.value);
+    }
+  }
+  return active_.empty() ? "the map has no hosts" : "";
+}
+
+void Ending::check_service() {
+  const NodeId one = active_.at(random_.below(active_.size()));
+  const NodeId other = active_.at(random_.below(active_.size()));
+  stage_.trace(fmt::format("the link between {} and {} is down", one.value, other.value));
+  if (one != other) fleet_.network.cut(one, other, true);
+  if (one != other) fleet_.network.cut(other, one, true);
+  fleet_.run_for(3s);
+  for (const GroupId group : calls_.wanted) {
+    std::optional<std::uint64_t> last;
+    for (const NodeId id : active_) {
+      last = clients_.write(fleet_.host(id), group);
+      if (!last) return stage_.fail("iM6", fmt::format("host {} does not serve group {}", id.value, group.value));
+    }
+    fleet_.site.ledger.check_last(last.value_or(0));
+  }
+}
+
+}  // namespace libraft::testkit::placed

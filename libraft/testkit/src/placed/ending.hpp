@@ -1,0 +1,59 @@
+// Ending: when all faults have ended, the operator completes what has begun, and the cluster must become what was
+// asked.
+//
+//   iM5  hosts start, calls end, and each host has exactly the replicas that the map lists
+//   iM6  each host serves each group, also with one link down
+//   iM10 a recovery of the placement that has ended prevails over each earlier one
+#pragma once
+
+#include "placed/faults/incident.hpp"
+
+#include <libraft/export.hpp>
+
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace libraft::testkit::placed {
+
+class LIBRAFT_EXPORT Ending {
+ public:
+  struct Needs {
+    NodeId moved_host = {};  ///< has a new address
+    bool recovery = false;   ///< a group may have lost its quorum for good
+  };
+
+  Ending(const Incident::Actors& actors, Needs needs);
+
+  void run();
+
+ private:
+  [[nodiscard]] bool calls_open() const;
+  void unite_placements();
+  /// Returns the founder of the placement that the operator takes for the right one.
+  [[nodiscard]] Incarnation chosen_placement();
+  /// Moves the disks of the hosts of other placements to the shelf.
+  void evict_rivals(Incarnation placement);
+  void recover_groups();
+  [[nodiscard]] hosting::Planned recover_on(SimulatedHost& host);
+  void replace_lost_group(SimulatedHost& host, GroupId group);
+  /// Does what the messages about durable states ask for.
+  void clear_states();
+  void complete_operations();
+  [[nodiscard]] SimulatedHost* placement_leader();
+  /// Says how the replicas differ from what the operator has asked for.
+  [[nodiscard]] std::string problem();
+  void check_service();
+
+  Fleet& fleet_;
+  Stage& stage_;
+  PassingFaults& faults_;
+  Operator& calls_;
+  Recoveries& recoveries_;
+  RoutedClients& clients_;
+  const Needs needs_;
+  RandomStream random_;
+  std::vector<NodeId> active_;
+};
+
+}  // namespace libraft::testkit::placed

@@ -1,0 +1,385 @@
+#include "placed/faults/incident.hpp"
+
+#include "core/members.hpp"
+#include "routing/replicas.hpp"
+#include "simulation/log_folder.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <memory>
+#include <utility>
+
+namespace libraft::testkit::placed {
+namespace {
+
+using namespace std::chrono_literals;
+using Kind = Incident::Kind;
+
+/// Cuts the entries behind the last configuration off, if the group has committed more than this log has.
+std::optional<LogIndex> cut_log(Storage& storage, LogIndex committed) {
+  const auto opened = storage.open();
+  const RecoveredState state = (opened ? *opened : std::nullopt).value_or(RecoveredState());
+  if (state.configurations.empty() || state.last.index >= committed) return std::nullopt;
+  const LogIndex covered = state.snapshot ? state.snapshot->last.index : state.start.index;
+  const LogIndex kept = std::max(covered, state.configurations.back().at.index);
+  WriteBatch batch;
+  batch.truncate_from = next(kept);
+  return kept < state.last.index && !storage.write(batch) ? batch.truncate_from : std::nullopt;
+}
+
+}  // namespace
+
+std::string_view name_of(Kind kind) {
+  constexpr std::array<std::string_view, Incident::kKinds> kNames{"none",
+                                                                  "operator.restore_in_place",
+                                                                  "process.upgrade",
+                                                                  "process.disaster",
+                                                                  "process.address",
+                                                                  "disk.wiped_founder",
+                                                                  "disk.replaced",
+                                                                  "disk.lost_log",
+                                                                  "disk.swapped",
+                                                                  "disk.unmounted_folder",
+                                                                  "disk.old_image",
+                                                                  "operator.second_founding",
+                                                                  "operator.unwiped_spare",
+                                                                  "disk.lost_entries",
+                                                                  "disk.damage"};
+  return kNames.at(static_cast<std::size_t>(kind));
+}
+
+Incident::Incident(Kind of_kind, const Actors& actors)
+    : kind(of_kind),
+      fleet_(actors.fleet),
+      faults_(actors.faults),
+      calls_(actors.calls),
+      recoveries_(actors.recoveries),
+      clients_(actors.clients),
+      random_(fleet_.stage.stream(Draws::event)) {
+  if (kind == Kind::unwiped_spare) calls_.spared.insert(victim_ = {kHosts});
+  if (kind == Kind::restore) group_ = {3};
+  if (kind == Kind::restore || kind == Kind::old_image || random_.below(8) == 0) calls_.single_voters = {{3}};
+  if (kind == Kind::old_image) calls_.single_voters.insert({{2}, {4}});
+  if (kind == Kind::upgrade) calls_.single_voters.clear();
+  for (SimulatedHost& each : fleet_.hosts) {
+    const bool may_have_two = kind != Kind::lost_log && kind != Kind::lost_entries;
+    if (kind == Kind::unmounted_folder || (may_have_two && random_.below(4) == 0))
+      each.setup.more_folders = {std::string(kSecondFolder)};
+  }
+}
+
+bool Incident::begin() {
+  if (victim_ == NodeId{}) victim_ = fleet_.any_host(random_).id();
+  switch (kind) {
+    case Kind::restore:
+    case Kind::unwiped_spare:
+      calls_.back_up(fleet_.any_host(random_), group_);
+      return calls_.backups.contains(group_) && (kind == Kind::restore || begin_drill());
+    case Kind::swapped_disk:
+    case Kind::unmounted_folder:
+      return swap_disk();
+    case Kind::old_image:
+      host().crash();
+      image_ = host().machine.disk.image();
+      faults_.start(victim_);
+      return true;
+    case Kind::second_founding:
+      if (!may_lose_disk()) return false;
+      found_alone();
+      return true;
+    default:
+      return true;
+  }
+}
+
+void Incident::prepare() {
+  if (kind != Kind::old_image || random_.below(4) != 0) return;
+  const GroupId group{2 + random_.below(3)};
+  const NodeId to = fleet_.any_host(random_).id();
+  calls_.ask(fleet_.any_host(random_), placement::Move{group, victim_, to});
+}
+
+bool Incident::strike() {
+  switch (kind) {
+    case Kind::none:
+    case Kind::upgrade:
+      return true;
+    case Kind::restore:
+      return restore_group();
+    case Kind::disaster:
+      suffer_disaster();
+      return true;
+    case Kind::new_address:
+      relocate();
+      return true;
+    case Kind::wiped_founder:
+    case Kind::lost_disk:
+    case Kind::lost_log:
+      return lose_disk();
+    case Kind::swapped_disk:
+    case Kind::unmounted_folder:
+      return swap_disk();
+    case Kind::old_image:
+      return roll_back();
+    case Kind::second_founding:
+    case Kind::unwiped_spare:
+      rejoin();
+      return true;
+    case Kind::lost_entries:
+      lose_entries();
+      return true;
+    case Kind::damage:
+      return damage();
+  }
+  return true;
+}
+
+void Incident::give_up() {
+  if (kind == Kind::second_founding || kind == Kind::unwiped_spare) return rejoin();
+  if (!is_away_ || !host().may_refuse_start) return;
+  host().crash();
+  host().setup.cluster_exists = true;
+  host().may_refuse_start = false;
+}
+
+// Disks.
+
+/// A group survives the loss of a disk that has voted only if two other voters have stored its incarnation.
+bool Incident::may_lose_disk() {
+  for (const NodeId id : fleet_.started) {
+    const SimulatedHost& each = fleet_.host(id);
+    if (each.local() == nullptr && !(id == victim_ && is_away_)) return false;
+    for (GroupId group; group.value <= kGroups; ++group.value) {
+      const Status status = each.status(group);
+      const Peer* const member = core::find(status.configuration.voters, victim_);
+      if (status.state == NodeState::starting) return false;
+      if (id == victim_ || member == nullptr || host().status(group).term == Term{}) continue;
+      if (calls_.single_voters.contains(group)) continue;
+      if (status.configuration.voters.size() < kFactor || member->incarnation == Incarnation{} ||
+          status.configuration_at.index > std::min(status.commit, each.durable_index(group)))
+        return false;
+    }
+  }
+  return true;
+}
+
+void Incident::take_disk() {
+  fleet_.stage.strike(name_of(kind), victim_);
+  host().crash();
+  for (const GroupId group : calls_.single_voters) fleet_.expect_histories(group);
+  needs_recovery_ = needs_recovery_ || !calls_.single_voters.empty();
+}
+
+bool Incident::lose_disk() {
+  if (!may_lose_disk()) return false;
+  take_disk();
+  fleet_.destroy_data([this] {
+    HostDisk& disk = host().machine.disk;
+    if (kind != Kind::lost_log) return disk.restore({});
+    disk.lose_folder(kLogFolder);
+    for (GroupId group{1}; group.value <= kGroups; ++group.value) disk.delete_state(group);
+  });
+  host().forget_replicas(kind != Kind::lost_log);
+  const bool forgets = kind == Kind::wiped_founder || random_.below(3) == 0;
+  if (!forgets) host().setup.cluster_exists = true;
+  faults_.start(victim_);
+  return true;
+}
+
+bool Incident::swap_disk() {
+  if (!may_lose_disk()) return false;
+  take_disk();
+  is_away_ = !is_away_;
+  HostDisk& disk = host().machine.disk;
+  fleet_.expect_histories_everywhere();
+  if (kind == Kind::unmounted_folder) {
+    disk.is_second_folder_mounted = !is_away_;
+    // A mount hides what the host has written meanwhile.
+    if (!is_away_) fleet_.destroy_data([&disk] { disk.lose_folder(kMountPoint); });
+    host().setup.cluster_exists = host().setup.cluster_exists || random_.below(4) != 0;
+    host().may_refuse_start = is_away_ && !host().setup.cluster_exists;
+  } else if (is_away_) {
+    fleet_.shelf.push_back(*(image_ = disk.image()));
+    disk.restore({});
+    host().setup.cluster_exists = true;
+  } else {
+    fleet_.destroy_data([&] {
+      fleet_.shelf.clear();
+      disk.restore(image_.value_or(HostImage()));
+    });
+  }
+  faults_.start(victim_);
+  return true;
+}
+
+/// A rollback is recognized only if the other members have seen a later start of the disk.
+bool Incident::roll_back() {
+  faults_.heal();
+  fleet_.run_for(3s);
+  if (!may_lose_disk()) return false;
+  for (int i = 0; i < 3; ++i) faults_.inject();
+  fleet_.run_for(random_.between(0ms, 500ms));
+  take_disk();
+  fleet_.expect_histories_everywhere();
+  for (const GroupId group : calls_.single_voters) fleet_.site.ledger.expect_fork(group);
+  fleet_.destroy_data([this] { host().machine.disk.restore(image_.value_or(HostImage())); });
+  if (random_.below(2) == 0) faults_.split({victim_}, random_.between(1s, 4s));
+  faults_.start(victim_);
+  return true;
+}
+
+bool Incident::damage() {
+  HostDisk& disk = host().machine.disk;
+  if (disk.disk.has_had_fault() || host().local() == nullptr) return false;  // a superblock may be missing
+  fleet_.stage.strike(name_of(kind), victim_);
+  for (const GroupId group : calls_.single_voters) fleet_.expect_histories(group);
+  needs_recovery_ = needs_recovery_ || !calls_.single_voters.empty();
+  for (const GroupWatch& watch : fleet_.site.groups) watch.of_nodes.on_damaged(victim_);
+  fleet_.destroy_data([&] {
+    for (std::uint64_t count = 1 + random_.below(3); count > 0; --count) {
+      const Corruption done = disk.damage();
+      fleet_.stage.trace(
+          fmt::format("damage of kind {}: {} at {}", static_cast<int>(done.kind), done.path, done.offset));
+      // A log fails if the file that it writes is deleted.
+      if (done.kind == Corruption::Kind::removal && done.path.ends_with(".wal")) faults_.note_broken(victim_);
+    }
+  });
+  if (random_.below(2) == 0) host().crash();
+  return true;
+}
+
+/// An entry that is committed behind the end of the log of a host proves that a quorum of the others has that log.
+void Incident::lose_entries() {
+  host().crash();
+  for (int tick = 0; tick < 30; ++tick) {
+    clients_.send(fleet_.any_host(random_), {1 + random_.below(kGroups)});
+    fleet_.run_for(50ms);
+  }
+  fleet_.stage.strike(name_of(kind), victim_);
+  FaultFileSystem& files = host().machine.disk.disk.files();
+  SharedLogOptions options;
+  options.files = &files;
+  options.segment_bytes = kLogSegmentBytes;
+  options.memo_keeps_suspicion = true;
+  auto log = storage::shared::driven_log(std::string(kLogFolder), options);
+  for (const GroupId group : log->open() ? std::vector<GroupId>() : log->groups()) {
+    LogIndex committed;
+    for (const SimulatedHost& each : fleet_.hosts) committed = std::max(committed, each.status(group).commit);
+    if (const auto first = cut_log(*log->storage(group), committed))
+      fleet_.site.watch(group).of_nodes.on_entries_lost(victim_, *first);
+  }
+  log.reset();
+  static_cast<void>(host().machine.disk.disk.crash(Unsynced::kept));
+}
+
+// Hosts.
+
+/// If all hosts restart, the moved one may win elections before any other knows its address.
+void Incident::relocate() {
+  fleet_.stage.strike(name_of(kind), victim_);
+  host().crash();
+  const std::string& address = fleet_.site.addresses[victim_].insert(0, "new-");
+  for (Peer& member : host().setup.members) {
+    if (member.id == victim_) member.address = address;
+  }
+  calls_.added.insert(victim_);
+  random_.below(2) == 0 ? faults_.start(victim_) : faults_.restart_all();
+}
+
+/// Two hosts are lost in the middle of whatever goes on. The operator waits, and recovers what lacks a quorum.
+void Incident::suffer_disaster() {
+  faults_.heal();
+  for (int i = 0; i < 3; ++i) calls_.change_something();
+  fleet_.run_for(random_.between(1ms, 300ms));
+  const Duration lasts = random_.below(2) == 0 ? 12s : 60s;
+  for (int i = 0; i < 2; ++i) {
+    const NodeId id = fleet_.any_host(random_).id();
+    fleet_.stage.strike(name_of(kind), id);
+    faults_.hold_down(id, lasts);
+  }
+  fleet_.run_for(3s);
+  const auto has_ended = std::make_shared<bool>();
+  for (SimulatedHost& each : fleet_.hosts) {
+    if (!each.is_member() || each.placement() == Incarnation{}) continue;
+    Recoveries::Call call;
+    call.done = [has_ended](const hosting::Planned& /*result*/) { *has_ended = true; };
+    recoveries_.begin(each, std::move(call));
+    fleet_.run_until([&] { return *has_ended; }, 10s);
+    return;
+  }
+}
+
+// Backups, and other clusters.
+
+bool Incident::restore_group() {
+  if (!calls_.backups.contains(group_)) return true;
+  SimulatedHost& caller = fleet_.any_host(random_);
+  const std::uint64_t cause = random_.below(3);
+  if (cause == 0) {
+    fleet_.site.ledger.expect_deletion(group_);
+    calls_.wanted.erase(group_);
+    calls_.deleted.insert(group_);
+    calls_.ask(caller, placement::Delete{{group_}});
+  }
+  for (const SimulatedHost& each : fleet_.hosts) {
+    if (cause != 0 && each.status(group_).role == Role::leader) faults_.hold_down(each.id(), random_.between(3s, 8s));
+  }
+  fleet_.run_for(random_.between(0ms, 1s));
+  needs_recovery_ = true;
+  calls_.restore(caller, group_, {});
+  return true;
+}
+
+bool Incident::begin_drill() {
+  fleet_.stage.strike(name_of(kind), victim_);
+  fleet_.expect_histories(routing::kPlacementGroup);
+  is_away_ = true;
+  host().setup.members = {{victim_, fleet_.site.addresses.at(victim_)}};
+  host().setup.cluster_exists = false;
+  host().start();
+  fleet_.run_until([this] { return host().is_member(); }, kPatience);
+  const auto has_ended = std::make_shared<bool>();
+  calls_.restore(host(), group_, [has_ended](const hosting::Outcome& /*failure*/) { *has_ended = true; });
+  fleet_.run_until([&] { return *has_ended; }, kPatience);
+  fleet_.site.ledger.expect_other_cluster(host().placement());
+  for (std::uint64_t count = random_.below(8); count > 0; --count) clients_.write(host(), group_);
+  host().crash();
+  return true;
+}
+
+/// The host is cut off, and its setup lists only itself, as that of the first host of a cluster may.
+void Incident::found_alone() {
+  take_disk();
+  fleet_.expect_histories_everywhere();
+  fleet_.destroy_data([this] { host().machine.disk.restore({}); });
+  is_away_ = true;
+  host().setup.members = {{victim_, fleet_.site.addresses.at(victim_)}};
+  host().setup.cluster_exists = false;
+  host().machine.disk.disk.forget_faults();
+  host().machine.disk.disk.free();
+  faults_.split({victim_}, 1s);
+  host().start();
+  fleet_.run_until([this] { return host().is_member(); }, kPatience);
+  calls_.ask(host(), placement::Create{{{1}, {2}}, 1});
+  fleet_.run_until([this] { return host().placement() != Incarnation{}; }, 1s);
+  fleet_.site.ledger.expect_other_cluster(host().placement());
+  calls_.spared.insert(victim_);
+}
+
+void Incident::rejoin() {
+  calls_.spared.erase(victim_);
+  if (!std::exchange(is_away_, false)) return;
+  fleet_.stage.strike(name_of(kind), victim_);
+  host().crash();
+  host().setup.members = fleet_.members_for(victim_);
+  host().setup.cluster_exists = random_.below(2) == 0;
+  faults_.start(victim_);
+  calls_.added.insert(victim_);
+  SimulatedHost& caller = fleet_.any_host(random_);
+  if (caller.id() != victim_) calls_.ask(caller, calls_.addition_of(victim_));
+}
+
+}  // namespace libraft::testkit::placed

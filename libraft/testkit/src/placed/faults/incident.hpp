@@ -1,0 +1,92 @@
+// Incident: the one thing of a run that changes the disks or the hosts for good. There is only one, because a group of
+// three survives the loss of only one disk. It takes a first step, and later a second one.
+#pragma once
+
+#include "placed/operator/operator.hpp"
+#include "placed/operator/recoveries.hpp"
+#include "placed/routed_clients.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+namespace libraft::testkit::placed {
+
+class Incident {
+ public:
+  enum class Kind : std::uint8_t {
+    none,
+    restore,   ///< a group is deleted or loses its only disk, and comes back from a backup
+    upgrade,   ///< from a release without a placement
+    disaster,  ///< two hosts are lost
+    new_address,
+    wiped_founder,     ///< at the very beginning
+    lost_disk,         ///< the operator may forget `cluster_exists`
+    lost_log,          ///< the placement group stays
+    swapped_disk,      ///< an empty disk takes its place for a while
+    unmounted_folder,  ///< one of two
+    old_image,
+    second_founding,  ///< a host loses its disk, and founds a cluster of its own
+    unwiped_spare,    ///< a host tests a backup, and then joins
+    lost_entries,
+    damage,
+  };
+  static constexpr std::uint64_t kKinds = 15;
+
+  struct Actors {
+    Fleet& fleet;
+    PassingFaults& faults;
+    Operator& calls;
+    Recoveries& recoveries;
+    RoutedClients& clients;
+  };
+
+  Incident(Kind of_kind, const Actors& actors);
+
+  /// Each returns false if it must not happen now.
+  [[nodiscard]] bool begin();
+  [[nodiscard]] bool strike();
+  /// Call it regularly between the two.
+  void prepare();
+  /// Takes back what strike() would have.
+  void give_up();
+
+  [[nodiscard]] NodeId victim() const { return victim_; }
+  /// Returns true if a group may have lost its quorum for good.
+  [[nodiscard]] bool needs_recovery() const { return needs_recovery_; }
+
+  const Kind kind;
+
+ private:
+  [[nodiscard]] SimulatedHost& host() { return fleet_.host(victim_); }
+  [[nodiscard]] bool may_lose_disk();
+  /// Crashes the victim, and tells the checks that its replicas are gone.
+  void take_disk();
+  [[nodiscard]] bool lose_disk();
+  [[nodiscard]] bool swap_disk();
+  [[nodiscard]] bool roll_back();
+  [[nodiscard]] bool restore_group();
+  [[nodiscard]] bool begin_drill();
+  void found_alone();
+  void rejoin();
+  void suffer_disaster();
+  void relocate();
+  [[nodiscard]] bool damage();
+  void lose_entries();
+
+  Fleet& fleet_;
+  PassingFaults& faults_;
+  Operator& calls_;
+  Recoveries& recoveries_;
+  RoutedClients& clients_;
+  RandomStream random_;
+  NodeId victim_;
+  GroupId group_{1};  // of a backup
+  std::optional<HostImage> image_;
+  bool is_away_ = false;  // the victim runs without its own disk, or in another cluster
+  bool needs_recovery_ = false;
+};
+
+[[nodiscard]] std::string_view name_of(Incident::Kind kind);
+
+}  // namespace libraft::testkit::placed

@@ -1,0 +1,148 @@
+#include "placed/faults/passing_faults.hpp"
+
+#include <libraft/error.hpp>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <string_view>
+
+namespace libraft::testkit::placed {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::array<std::string_view, 12> kMachineFaults{
+    "process.crash", "process.crash", "process.crash_in_write", "process.pause", "disk.stall", "process.hung_apply",
+    "clock.jump",    "disk.slow",     "disk.no_space",          "disk.quota",    "disk.error", "process.stop"};
+constexpr std::array<std::string_view, 5> kLinkFaults{"network.one_way", "network.clog", "network.flap",
+                                                      "network.isolation", "network.isolation"};
+
+}  // namespace
+
+void PassingFaults::draw_background() {
+  const auto sometimes = [this](std::uint32_t ppm) { return random_.below(2) == 0 ? 0 : ppm; };
+  LinkFaults faults;
+  faults.loss_ppm = sometimes(20'000);
+  faults.burst_ppm = sometimes(1000);
+  faults.corruption_ppm = sometimes(2000);
+  faults.truncation_ppm = sometimes(2000);
+  faults.tail_ppm = sometimes(10'000);
+  faults.tail_max = 2s;
+  fleet_.network.set_all(faults);
+  fleet_.site.duplication_ppm = sometimes(20'000);
+  for (SimulatedHost& host : fleet_.hosts)
+    host.machine.runtime.set_drift(static_cast<std::int32_t>(random_.below(2000)) - 1000);
+}
+
+void PassingFaults::start(NodeId id) {
+  if (is_held_down(id)) return;
+  fleet_.started.insert(id);
+  if (!fleet_.host(id).is_up() && random_.below(2) == 0) old_.erase(id);
+  fleet_.host(id).start(old_.contains(id));
+}
+
+void PassingFaults::start_old(NodeId id) {
+  fleet_.started.insert(id);
+  old_.insert(id);
+  fleet_.host(id).start(true);
+}
+
+void PassingFaults::inject() {
+  SimulatedHost& host = fleet_.any_host(random_);
+  const std::uint64_t kind = random_.below(kMachineFaults.size() + kLinkFaults.size());
+  kind < kMachineFaults.size() ? disturb_machine(host, kind) : disturb_links(host.id(), kind - kMachineFaults.size());
+}
+
+void PassingFaults::disturb_machine(SimulatedHost& host, std::uint64_t kind) {
+  fleet_.stage.strike(kMachineFaults.at(kind), host.id());
+  SimulatedDisk& disk = host.machine.disk.disk;
+  SimulatedRuntime& runtime = host.machine.runtime;
+  const Duration lasts = random_.between(10ms, 2s);
+  const TimePoint until = fleet_.stage.now() + lasts;
+  if (kind <= 1) host.crash();
+  if (kind == 2 && host.is_up()) disk.power_off_at(random_.below(20));
+  if (kind == 3) runtime.pause_until(until);
+  if (kind == 4) runtime.stall_until(until);
+  for (Machine::Lanes& lanes : host.machine.lanes) {
+    if (kind == 5 && random_.below(2) == 0) lanes.runtime.hang_until(until);
+  }
+  if (kind == 6) runtime.jump(lasts);
+  if (kind == 7) runtime.slow_disk(30);
+  if (kind == 8) disk.fill(random_.below(2) * random_.below(32u << 10));
+  if (kind == 9) disk.fill_quota(random_.below(32u << 10));
+  if (kind == 10) {
+    disk.fail_next(random_.below(2) == 0 ? FileCall::sync : FileCall::write_at, errc::io_error, random_.below(4));
+    broken_.insert(host.id());
+  }
+  if (kind == 11) host.stop();
+}
+
+void PassingFaults::disturb_links(NodeId id, std::uint64_t kind) {
+  fleet_.stage.strike(kLinkFaults.at(kind), id);
+  SimulatedNetwork& network = fleet_.network;
+  const NodeId other = fleet_.any_host(random_).id();
+  if (kind == 0 && id != other) network.cut(id, other, true);
+  if (kind == 1 && id != other) network.clog(id, other);
+  if (kind == 2 && id != other) network.flap(id, other, random_.between(50ms, 1s), random_.between(50ms, 1s));
+  if (kind >= 3) split({id}, {});
+}
+
+void PassingFaults::split(const std::set<NodeId>& side, Duration time) {
+  split_until_ = std::max(split_until_, fleet_.stage.now() + time);
+  for (const NodeId id : side) {
+    for (const SimulatedHost& other : fleet_.hosts) {
+      if (side.contains(other.id())) continue;
+      fleet_.network.cut(id, other.id(), true);
+      fleet_.network.cut(other.id(), id, true);
+    }
+  }
+}
+
+void PassingFaults::release() {
+  down_until_.clear();
+  split_until_ = {};
+}
+
+void PassingFaults::end_some() {
+  const std::uint64_t kind = random_.below(5);
+  if (kind < 2 && fleet_.stage.now() >= split_until_) {
+    fleet_.stage.trace("the network heals");
+    fleet_.network.heal();
+  }
+  for (const NodeId id : fleet_.started) {
+    SimulatedHost& host = fleet_.host(id);
+    if (kind > 2) start(id);
+    if (kind != 2) continue;
+    host.machine.disk.disk.free();
+    host.machine.runtime.slow_disk(1);
+    // An error of the disk fails nodes for good. A full disk must need no restart.
+    if (broken_.erase(id) == 0) continue;
+    host.crash();
+    host.machine.disk.disk.forget_faults();
+    start(id);
+  }
+}
+
+void PassingFaults::heal() {
+  fleet_.stage.trace("all faults end");
+  fleet_.network.heal();
+  fleet_.network.set_all({});
+  fleet_.site.duplication_ppm = 0;
+  for (const NodeId id : fleet_.started) {
+    SimulatedHost& host = fleet_.host(id);
+    host.machine.disk.disk.forget_faults();
+    host.machine.disk.disk.free();
+    host.machine.runtime.slow_disk(1);
+    // One that is starting or stopping may be about to end.
+    if (old_.erase(id) + broken_.erase(id) != 0 || host.local() == nullptr) host.crash();
+    start(id);
+  }
+}
+
+void PassingFaults::restart_all() {
+  for (const NodeId id : fleet_.started) fleet_.host(id).crash();
+  heal();
+}
+
+}  // namespace libraft::testkit::placed

@@ -1,0 +1,92 @@
+#include "placed/fleet.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <iterator>
+
+namespace libraft::testkit::placed {
+
+Fleet::Fleet(Stage& of_run, std::uint64_t founders) : stage(of_run), founders_(founders) {
+  std::vector<const SimulatedRuntime*> machines;
+  for (NodeId id{1}; id.value <= kHosts; ++id.value) {
+    site.addresses[id] = fmt::format("host-{}:7000", id.value);
+    machines.push_back(&hosts.emplace_back(site, id).machine.runtime);
+  }
+  for (SimulatedHost& each : hosts) {
+    each.setup.members = members_for(each.id());
+    each.setup.cluster_exists = each.id().value > founders;
+  }
+  for (GroupId group; group.value <= kGroups; ++group.value) network.watch_group(group, site.watch(group).of_network);
+  site.endpoints.emplace(stage.heap, network, machines, std::chrono::milliseconds(100));
+}
+
+void Fleet::end() {
+  stage.on_line = nullptr;
+  for (GroupWatch& watch : site.groups) watch.of_nodes.clear();
+  for (SimulatedHost& each : hosts) each.crash(Unsynced::lost);
+}
+
+bool Fleet::run_until(const std::function<bool()>& condition, Duration limit) {
+  const TimePoint end = stage.now() + limit;
+  while (!stage.verdicts.has_violation()) {
+    if (condition()) return true;
+    const TimePoint next = std::min(stage.heap.next_time(), end);
+    for (const GroupWatch& watch : site.groups) watch.of_nodes.on_time(next);
+    if (stage.heap.next_time() > end) {
+      stage.heap.move_to(end);
+      break;
+    }
+    stage.heap.run_next();
+    for (SimulatedHost& each : hosts) each.tend();
+  }
+  return false;
+}
+
+SimulatedHost& Fleet::any_host(RandomStream& random) {
+  return host(*std::next(started.begin(), static_cast<std::ptrdiff_t>(random.below(started.size()))));
+}
+
+std::vector<Peer> Fleet::members_for(NodeId id) const {
+  std::vector<Peer> members;
+  for (const auto& [each, address] : site.addresses) {
+    if (each.value <= founders_ || each == id) members.push_back({each, address});
+  }
+  return members;
+}
+
+std::vector<StoredReplica> Fleet::replicas(NodeId only) {
+  std::vector<StoredReplica> all;
+  const auto add = [&](const HostImage& image, NodeId id) {
+    for (StoredReplica& replica : replicas_in(image, id)) {
+      if (id == NodeId{}) replica.set_aside_as = "a disk on the shelf";
+      if (!discarded.contains({id, replica.set_aside_as})) all.push_back(std::move(replica));
+    }
+  };
+  for (const SimulatedHost& each : hosts) {
+    if (each.lives() != 0 && (only == NodeId{} || only == each.id())) add(each.machine.disk.image(), each.id());
+  }
+  for (const HostImage& image : shelf) {
+    if (only == NodeId{}) add(image, {});
+  }
+  return all;
+}
+
+void Fleet::destroy_data(const std::function<void()>& destroy) {
+  site.ledger.check_kept(replicas());
+  destroy();
+  site.ledger.excuse_lost(replicas());
+}
+
+void Fleet::expect_histories(GroupId group) {
+  site.watch(group).end_checks();
+  site.ledger.expect_histories(group);
+}
+
+void Fleet::expect_histories_everywhere() {
+  for (GroupId group; group.value <= kGroups; ++group.value) expect_histories(group);
+}
+
+}  // namespace libraft::testkit::placed

@@ -1,0 +1,63 @@
+// Fleet: the simulated hosts of a run, their network, and the passing of their time.
+#pragma once
+
+#include "placed/host/simulated_host.hpp"
+#include "simulation/simulated_network.hpp"
+
+#include <libraft/export.hpp>
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace libraft::testkit::placed {
+
+class LIBRAFT_EXPORT Fleet {
+ public:
+  /// No host runs yet. The first `founders` ones list each other, and each later one lists them and itself.
+  Fleet(Stage& of_run, std::uint64_t founders);
+  ~Fleet() { end(); }
+  Fleet(const Fleet&) = delete;
+  Fleet& operator=(const Fleet&) = delete;
+
+  /// Ends all hosts, unnoticed by the checks and the trace.
+  void end();
+
+  /// Returns true when `condition` holds, and false after `limit` or a violation.
+  bool run_until(const std::function<bool()>& condition, Duration limit);
+  void run_for(Duration time) {
+    run_until([] { return false; }, time);
+  }
+
+  [[nodiscard]] SimulatedHost& host(NodeId id) { return hosts[id.value - 1]; }
+  /// Returns one of `started`.
+  [[nodiscard]] SimulatedHost& any_host(RandomStream& random);
+  /// Returns what HostSetup::members should be.
+  [[nodiscard]] std::vector<Peer> members_for(NodeId id) const;
+
+  /// Leaves out what an operator is discarding. Zero stands for all hosts, and the disks in `shelf`.
+  [[nodiscard]] std::vector<StoredReplica> replicas(NodeId only = {});
+  /// Checks that no write is lost, lets `destroy` take data away, and excuses the writes that had no other copy.
+  void destroy_data(const std::function<void()>& destroy);
+  /// The group may get another history, which the checks of a single cluster cannot follow.
+  void expect_histories(GroupId group);
+  void expect_histories_everywhere();
+
+  Stage& stage;
+  Site site{stage};
+  Watchers faults_of_network;
+  SimulatedNetwork network{stage.heap, faults_of_network, stage.seed, kHosts, {}};
+  std::deque<SimulatedHost> hosts;
+  std::set<NodeId> started;                            ///< the hosts that have ever been started for this cluster
+  std::vector<HostImage> shelf;                        ///< disks that were taken out, and not destroyed
+  std::set<std::pair<NodeId, std::string>> discarded;  ///< replicas that were set aside
+
+ private:
+  const std::uint64_t founders_;
+};
+
+}  // namespace libraft::testkit::placed

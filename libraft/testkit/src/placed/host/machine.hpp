@@ -1,0 +1,102 @@
+// Machine: the clock, the runtimes, the disk and the links of one host. They outlast its processes.
+#pragma once
+
+#include "placed/checks/group_watch.hpp"
+#include "placed/checks/write_ledger.hpp"
+#include "placed/host/addressed_transport.hpp"
+#include "placed/host/host_disk.hpp"
+#include "placed/stage.hpp"
+#include "simulation/simulated_endpoints.hpp"
+#include "simulation/simulated_runtime.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+
+namespace libraft::testkit::placed {
+
+/// What all machines share.
+struct Site {
+  explicit Site(Stage& of_run) : stage(of_run) {
+    for (GroupId group; group.value <= kGroups; ++group.value) groups.emplace_back(stage, group);
+  }
+  [[nodiscard]] GroupWatch& watch(GroupId group) { return groups.at(group.value); }
+
+  Stage& stage;
+  WriteLedger ledger{stage};
+  std::deque<GroupWatch> groups;
+  AddressedTransport::Addresses addresses;
+  std::optional<SimulatedEndpoints> endpoints;
+  std::uint32_t duplication_ppm = 0;
+};
+
+class Machine final : private SimulatedRuntime::Host {
+ public:
+  /// A runtime of the machine. Events refer to it, so it is used again instead of destroyed.
+  struct Lanes final : SimulatedRuntime::Host {
+    explicit Lanes(Machine& of) : machine(of), runtime(of.runtime, *this, of.draw(), kWorkDelayMax) {}
+    virtual ~Lanes() = default;
+    Lanes(const Lanes&) = delete;
+    Lanes& operator=(const Lanes&) = delete;
+
+    void on_protocol_ran(NodeId host) override {
+      if (after_protocol) after_protocol();
+      on_lane_ran(host);
+    }
+    void on_lane_ran(NodeId /*host*/) override { machine.after_job(); }
+    /// Drops the jobs.
+    void release() {
+      runtime.end_life();
+      after_protocol = nullptr;
+      is_taken = false;
+    }
+
+    Machine& machine;
+    SimulatedRuntime runtime;
+    std::function<void()> after_protocol;
+    bool is_taken = false;
+  };
+
+  Machine(Site& at, NodeId host)
+      : site(at),
+        id(host),
+        random(at.stage.stream(Draws::machine, host.value)),
+        runtime(at.stage.heap, *this, host, draw(), kWorkDelayMax),
+        disk(at.stage.seed, host) {}
+  virtual ~Machine() = default;
+  Machine(const Machine&) = delete;
+  Machine& operator=(const Machine&) = delete;
+
+  [[nodiscard]] std::uint64_t draw() { return random.draw() | 1; }
+  [[nodiscard]] Lanes& take_lanes() {
+    const auto free = std::find_if(lanes.begin(), lanes.end(), [](const Lanes& each) { return !each.is_taken; });
+    Lanes& taken = free != lanes.end() ? *free : lanes.emplace_back(*this);
+    taken.is_taken = true;
+    return taken;
+  }
+  [[nodiscard]] std::unique_ptr<Transport> transport(GroupId group) {
+    return std::make_unique<AddressedTransport>(site.endpoints.value().transport(id, group), site.addresses,
+                                                [this] { return random.chance(site.duplication_ppm); });
+  }
+
+  Site& site;
+  const NodeId id;
+  RandomStream random;
+  SimulatedRuntime runtime;  ///< has the clock and the faults, and no jobs
+  std::deque<Lanes> lanes;
+  HostDisk disk;
+  std::function<void()> after_job;
+  TimePoint new_replicas_hang_until;  ///< as if their snapshots were large
+
+ private:
+  static constexpr Duration kWorkDelayMax = std::chrono::milliseconds(2);
+
+  void on_protocol_ran(NodeId /*host*/) override {}
+  void on_lane_ran(NodeId /*host*/) override {}
+};
+
+}  // namespace libraft::testkit::placed

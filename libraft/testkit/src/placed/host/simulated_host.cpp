@@ -1,0 +1,186 @@
+#include "placed/host/simulated_host.hpp"
+
+#include "base/exception_text.hpp"
+#include "routing/replicas.hpp"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <string>
+
+namespace libraft::testkit::placed {
+namespace {
+
+using namespace std::chrono_literals;
+using hosting::Outcome;
+
+/// Also counts the lines that tell of a rare situation.
+class HostLog final : public Logger {
+ public:
+  HostLog(Stage& stage, NodeId host) : stage_(stage), host_(host) {}
+
+  [[nodiscard]] bool is_enabled(LogLevel level) const noexcept override {
+    return level >= (stage_.on_line ? LogLevel::info : LogLevel::warning);
+  }
+  void log(LogLevel /*level*/, std::string_view line) noexcept override {
+    if (line.starts_with("set the replica of")) ++stage_.marks["placed_replica_set_aside"];
+    if (line.starts_with("recovered group")) ++stage_.marks["placed_group_recovered"];
+    if (line.starts_with("recovered the placement")) ++stage_.marks["placed_placement_recovered"];
+    if (stage_.on_line) stage_.trace(fmt::format("host {}: {}", host_.value, line));
+  }
+
+ private:
+  Stage& stage_;
+  const NodeId host_;
+};
+
+task::Task<Outcome> start_alone(hosting::LocalGroups& local) {
+  Outcome failure = local.open();
+  if (!failure) failure = co_await local.start_stored();
+  co_return failure;
+}
+
+}  // namespace
+
+SimulatedHost::Life::Life(SimulatedHost& host, bool is_old)
+    : process(host.machine, is_old,
+              {[&host](GroupId group) {
+                 host.notice_if_gone(group);
+                 host.life_->stopped.erase(group);
+               },
+               [&host](GroupId group) { host.stored_.insert(group); },
+               [&host](GroupId group) { host.life_->stopped.insert(group); }}),
+      local(host.setup, process),
+      cluster(is_old ? nullptr : std::make_unique<hosting::HostCluster>(local)) {}
+
+SimulatedHost::SimulatedHost(Site& site, NodeId host) : machine(site, host), stage_(site.stage) {
+  machine.after_job = [this] {
+    life_->process.poll();
+    if (is_serving_) std::erase_if(life_->stopped, [this](GroupId group) { return notice_if_gone(group); });
+  };
+  const auto places = [this]() -> std::size_t { return machine.random.chance(700'000) ? 1 : 3; };
+  setup.id = host;
+  setup.folder = kFirstFolder;
+  setup.logger = std::make_shared<HostLog>(stage_, host);
+  setup.make_state_machine = [this](GroupId group) { return make_machine(group); };
+  setup.delete_state = [this](GroupId group) { machine.disk.delete_state(group); };
+  setup.adjust = [version = stage_.service.state_machine_version](NodeOptions& options) {
+    shorten_times(options);
+    options.sleep_interval = 3s;
+    options.state_machine_version = version;
+  };
+  setup.start_timeout = 500ms;
+  setup.budget.groups_max = 16;
+  setup.budget.elections_max = places();
+  setup.budget.transfers_max = places();
+  setup.budget.restores_max = places();
+}
+
+SimulatedHost::~SimulatedHost() = default;
+
+// The life of the process.
+
+void SimulatedHost::start(bool is_old) {
+  if (life_) return;
+  stage_.trace(fmt::format("host {} starts", id().value));
+  ++lives_;
+  is_serving_ = has_ended_ = false;
+  life_ = std::make_unique<Life>(*this, is_old);
+  call(is_old ? start_alone(life_->local) : life_->cluster->start(),
+       [this](const Outcome& failure) { on_started(failure); });
+}
+
+void SimulatedHost::on_started(const Outcome& failure) {
+  is_serving_ = !failure;
+  has_ended_ = failure.has_value();
+  if (!failure) return;
+  stage_.trace(fmt::format("host {} does not start: {}", id().value, failure->reason));
+  if (!may_refuse_start && !machine.disk.disk.has_had_fault() && !machine.disk.disk.may_refuse_writes())
+    stage_.fail("iM5", fmt::format("host {} does not start: {}", id().value, failure->reason));
+}
+
+void SimulatedHost::on_thrown() {
+  stage_.fail("iM5", fmt::format("a call of host {} throws: {}", id().value, base::exception_text()));
+}
+
+void SimulatedHost::stop() {
+  if (cluster() == nullptr) return;
+  is_serving_ = false;
+  call(life_->cluster->stop({}), [this](const Outcome& /*failure*/) { has_ended_ = true; });
+}
+
+void SimulatedHost::crash(Unsynced unsynced) {
+  if (!life_) return;
+  stage_.trace(fmt::format("host {} {}", id().value, has_ended_ ? "has ended" : "crashes"));
+  ++stage_.crashes;
+  machine.disk.power_off();
+  for (Machine::Lanes& lanes : machine.lanes) lanes.runtime.end_life();
+  life_->process.hold_logs();
+  life_->runner.reset();
+  life_->cluster.reset();
+  for (const hosting::Replica& replica : life_->local.table->contents().replicas) life_->local.table->erase(replica);
+  life_.reset();
+  for (Machine::Lanes& lanes : machine.lanes) lanes.release();
+  machine.runtime.end_life();
+  machine.disk.power_on(unsynced);
+}
+
+// Replicas.
+
+std::unique_ptr<StateMachine> SimulatedHost::make_machine(GroupId group) {
+  const Service& service = stage_.service;
+  StateDisk* const disk = service.durable_machine ? &machine.disk.state_of(group) : nullptr;
+  return std::make_unique<RecordedMachine>(
+      disk != nullptr ? service.durable_machine(disk->files) : service.machine(), disk,
+      [this, group](StateId before, std::uint64_t write, LogId at) {
+        return machine.site.ledger.advance(before, write, at, {id(), founder_of(group), placement()});
+      });
+}
+
+bool SimulatedHost::notice_if_gone(GroupId group) {
+  if (!life_->local.store.replicas_of(group).empty()) return false;
+  if (stored_.erase(group) == 0) return true;
+  if (life_->stopped.contains(group)) machine.site.ledger.on_replica_gone(group, id());
+  machine.site.watch(group).of_nodes.on_disk_lost(id());
+  return true;
+}
+
+void SimulatedHost::forget_replicas(bool with_placement) {
+  for (GroupId group{with_placement ? 0u : 1u}; group.value <= kGroups; ++group.value) {
+    stored_.erase(group);
+    machine.site.watch(group).of_nodes.on_disk_lost(id());
+  }
+}
+
+void SimulatedHost::visit(GroupId group, const std::function<void(node::Node&)>& use) const {
+  if (!life_) return;
+  if (life_->cluster) {
+    life_->cluster->nodes().visit(group, use);
+  } else {
+    life_->local.table->visit(group, [&use](const hosting::Replica& replica) { use(*replica.node); });
+  }
+}
+
+Status SimulatedHost::status(GroupId group) const {
+  Status status;
+  visit(group, [&status](const node::Node& node) { status = node.status(); });
+  return status;
+}
+
+LogIndex SimulatedHost::durable_index(GroupId group) const {
+  LogIndex durable;
+  visit(group, [&durable](const node::Node& node) {
+    if (node.core() != nullptr) durable = node.core()->status().durable;
+  });
+  return durable;
+}
+
+Incarnation SimulatedHost::founder_of(GroupId group) const {
+  Incarnation founder;
+  visit(group, [&founder](const node::Node& node) {
+    if (node.core() != nullptr) founder = node.core()->configuration().value.founder;
+  });
+  return founder;
+}
+
+}  // namespace libraft::testkit::placed

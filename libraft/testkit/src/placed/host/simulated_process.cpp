@@ -1,0 +1,179 @@
+#include "placed/host/simulated_process.hpp"
+
+#include "node/inspection.hpp"
+#include "routing/replicas.hpp"
+#include "simulation/log_folder.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <variant>
+
+namespace libraft::testkit::placed {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::uint32_t kOldClusterVersion = 6;
+
+}  // namespace
+
+void shorten_times(NodeOptions& options) {
+  options.core.heartbeat_interval = 100ms;
+  options.core.election_timeout = 400ms;
+  options.core.snapshot_after_bytes = 1024;
+  options.core.trailing_entries = 5;
+  options.scrub_pause = 4s;
+}
+
+/// A node on lanes of its own, which reports to the watchers of its group.
+class SimulatedProcess::WatchedNode final : private node::CoreListener, private Observer {
+ public:
+  /// `watch` is null for a node that only makes a backup.
+  WatchedNode(SimulatedProcess& process, Parts parts, GroupWatch* watch)
+      : process_(process),
+        machine_(process.machine_),
+        group_(parts.options.group),
+        watch_(watch),
+        has_budget_(parts.budget != nullptr) {
+    Components& components = parts.components;
+    if (watch_ != nullptr) {
+      watch_->of_nodes.on_started(host(), machine_.draw());
+      watch_->machines[host()] = dynamic_cast<RecordedMachine*>(components.state_machine.get());
+      components.storage = has_budget_ ? watched_with_begun_writes(std::move(components.storage), host(), watchers())
+                                       : watched(std::move(components.storage), host(), watchers(), nullptr);
+      components.state_machine = watched(std::move(components.state_machine), host(), watchers(), nullptr);
+      components.observer = {std::shared_ptr<void>(), static_cast<Observer*>(this)};
+    }
+    node.emplace(std::move(parts.options), std::move(components), lanes_.runtime,
+                 node::Randomness{machine_.draw(), {machine_.draw()}});
+    if (has_budget_) node->share_budget(std::move(parts.budget), std::move(parts.space));
+    if (has_budget_) lanes_.runtime.hang_until(machine_.new_replicas_hang_until);
+    if (process.is_old_) node->act_as_release(kOldClusterVersion);
+    if (watch_ == nullptr) return;
+    node->listen(*this);
+    lanes_.after_protocol = [this] { after_protocol(*node); };
+  }
+  ~WatchedNode() override {
+    lanes_.runtime.end_life();
+    node.reset();
+    lanes_.release();  // again, because the destructor may have posted a job
+    if (has_budget_ && process_.budget_) process_.budget_->note(group_, {});
+    if (watch_ != nullptr && !has_stopped_) watchers().on_crashed(host());
+  }
+  WatchedNode(const WatchedNode&) = delete;
+  WatchedNode& operator=(const WatchedNode&) = delete;
+
+  std::optional<node::Node> node;
+
+ private:
+  [[nodiscard]] NodeId host() const { return machine_.id; }
+  [[nodiscard]] const Watchers& watchers() const { return watch_->of_nodes; }
+
+  void on_core_started(const CoreOptions& options, const CoreStart& start, const CoreStatus& status) override {
+    process_.hooks_.on_stored(group_);
+    watchers().on_core_started(host(), options, start, status);
+  }
+  void on_core_ended() override { watchers().on_core_ended(host()); }
+  void on_core_step(const node::CoreStep& step) override { watchers().on_core_step(host(), step); }
+
+  void on_event(const NodeEvent& event) noexcept override {
+    const auto* const changed = std::get_if<StateChanged>(&event);
+    if (changed == nullptr || !node) return;
+    if (changed->state == NodeState::failed) {
+      has_failed_ = true;
+      watchers().on_failed(host(), node->status().failure.value_or(Failure()));
+    } else if (changed->state == NodeState::stopped) {
+      has_stopped_ = true;
+      watchers().on_stopped(host());
+    }
+  }
+
+  void after_protocol(const node::Node& own) {
+    Stage& stage = machine_.site.stage;
+    if (has_budget_ && process_.budget_) {
+      process_.budget_->note(group_, own.permits_held());
+      if (!process_.budget_->excess().empty()) stage.fail("iB7", process_.budget_->excess());
+    }
+    const Core* const core = own.core();
+    if (core == nullptr || has_stopped_) return;
+    if (!has_failed_) watchers().on_stepped(host(), *core);
+    watchers().on_gauges(host(), own.options(), own.gauges());
+    watch_->report();
+    const LogIndex commit = core->status().commit;
+    if (has_budget_ && core->configuration().at.index <= commit)
+      machine_.site.ledger.on_committed(group_, commit, core->configuration().value);
+  }
+
+  SimulatedProcess& process_;
+  Machine& machine_;
+  const GroupId group_;
+  GroupWatch* const watch_;
+  const bool has_budget_;
+  Machine::Lanes& lanes_ = machine_.take_lanes();
+  bool has_failed_ = false;
+  bool has_stopped_ = false;
+};
+
+SimulatedProcess::SimulatedProcess(Machine& machine, bool is_old, Hooks hooks)
+    : machine_(machine), is_old_(is_old), hooks_(std::move(hooks)), routers_(1 + machine.random.below(2)) {
+  for (Runtime*& runtime : routers_) runtime = &machine_.take_lanes().runtime;
+}
+
+std::chrono::system_clock::time_point SimulatedProcess::wall_time() const {
+  return std::chrono::sys_days(std::chrono::year(2026) / 1 / 1) +
+         std::chrono::floor<std::chrono::system_clock::duration>(now().time_since_epoch());
+}
+
+Result<hosting::Replica> SimulatedProcess::make_node(Parts parts, std::string& reason) {
+  if (reason = validate(parts.options); !reason.empty()) return errc::invalid_options;
+  const GroupId group = parts.options.group;
+  const bool is_of_user = !parts.components.transport;
+  const bool is_in_place = is_of_user || group == routing::kPlacementGroup;
+  if (is_of_user) parts.components.transport = machine_.transport(group);
+  if (is_of_user && !budget_) budget_.emplace(parts.budget);
+  if (is_in_place) hooks_.before_node(group);
+  const auto watched =
+      std::make_shared<WatchedNode>(*this, std::move(parts), is_in_place ? &machine_.site.watch(group) : nullptr);
+  return hosting::Replica{group, {watched, &watched->node.value()}};
+}
+
+// The logs.
+
+SharedLogOptions SimulatedProcess::log_options() {
+  SharedLogOptions options;
+  options.files = files_.get();
+  options.segment_bytes = kLogSegmentBytes;
+  options.log_bytes_goal = 64u << 10;
+  return options;
+}
+
+std::shared_ptr<storage::shared::HostedLog> SimulatedProcess::make_log(std::string folder,
+                                                                       const SharedLogOptions& options) {
+  std::shared_ptr<storage::shared::DrivenLog> log = storage::shared::driven_log(std::move(folder), options);
+  logs_.push_back(log);
+  return log;
+}
+
+void SimulatedProcess::poll() {
+  const auto has_work = [](const auto& each) {
+    const auto log = each.lock();
+    return log && log->has_work();
+  };
+  if (is_turn_due_ || std::none_of(logs_.begin(), logs_.end(), has_work)) return;
+  is_turn_due_ = true;
+  writer_.submit(Lane::storage, *this);
+}
+
+void SimulatedProcess::run() noexcept {
+  is_turn_due_ = false;
+  for (const auto& each : logs_) {
+    if (const auto log = each.lock(); log && log->has_work()) log->take_turn();
+  }
+}
+
+void SimulatedProcess::hold_logs() {
+  for (const auto& each : logs_) held_logs_.push_back(each.lock());
+}
+
+}  // namespace libraft::testkit::placed

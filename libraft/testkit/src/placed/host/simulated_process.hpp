@@ -1,0 +1,78 @@
+// SimulatedProcess: gives the code of a host virtual time, a simulated disk and simulated links instead of threads.
+#pragma once
+
+#include "host/process.hpp"
+#include "placed/host/machine.hpp"
+#include "simulation/simulated_budget.hpp"
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace libraft::testkit::placed {
+
+/// Makes the times of a node so short, and its snapshots so frequent, that a run of seconds has many of each.
+void shorten_times(NodeOptions& options);
+
+class SimulatedProcess final : public hosting::Process, private Job {
+ public:
+  struct Hooks {
+    std::function<void(GroupId)> before_node;  ///< the replica in the place of that group is about to get a node
+    std::function<void(GroupId)> on_stored;    ///< that node has data
+    std::function<void(GroupId)> on_stopped;   ///< the host has let go of the node of a group of the user
+  };
+
+  /// With `is_old`, its nodes act as those of release 0.10.0.
+  SimulatedProcess(Machine& machine, bool is_old, Hooks hooks);
+  virtual ~SimulatedProcess() = default;
+  SimulatedProcess(const SimulatedProcess&) = delete;
+  SimulatedProcess& operator=(const SimulatedProcess&) = delete;
+
+  /// Lets the logs take a turn soon if they have work. Call it after each job.
+  void poll();
+  /// Keeps the logs until the end of this object, so that they outlive their storages.
+  void hold_logs();
+
+  [[nodiscard]] TimePoint now() const override { return machine_.runtime.now(); }
+  [[nodiscard]] std::chrono::system_clock::time_point wall_time() const override;
+  [[nodiscard]] std::uint64_t draw() override { return machine_.draw(); }
+  [[nodiscard]] SharedLogOptions log_options() override;
+  [[nodiscard]] std::shared_ptr<storage::shared::HostedLog> make_log(std::string folder,
+                                                                     const SharedLogOptions& options) override;
+  void call_log(std::function<void()> call) override { call(); }
+  void watch(std::shared_ptr<hosting::GroupTable> /*table*/,
+             std::shared_ptr<const hosting::LogFolders> /*logs*/) override {}
+  [[nodiscard]] hosting::Outcome listen() override { return {}; }
+  [[nodiscard]] std::unique_ptr<Transport> transport() override { return machine_.transport({}); }
+  [[nodiscard]] Result<hosting::Replica> make_node(Parts parts, std::string& reason) override;
+  void on_stopping(GroupId /*group*/) override {}
+  void on_stopped(GroupId group) override { hooks_.on_stopped(group); }
+  void adjust_placement(NodeOptions& options) override { shorten_times(options); }
+  [[nodiscard]] std::size_t workers() const override { return routers_.size(); }
+  [[nodiscard]] Runtime& router_runtime(std::size_t worker) override { return *routers_.at(worker); }
+  [[nodiscard]] Runtime& add_runtime() override { return machine_.take_lanes().runtime; }
+  void close() override {}
+  void drain() override {}
+
+ private:
+  class WatchedNode;
+
+  /// The turn of the logs.
+  void run() noexcept override;
+
+  Machine& machine_;
+  const bool is_old_;
+  const Hooks hooks_;
+  const std::shared_ptr<FileSystem> files_ = machine_.disk.mount();
+  Runtime& writer_ = machine_.take_lanes().runtime;
+  std::vector<Runtime*> routers_;
+  std::vector<std::weak_ptr<storage::shared::DrivenLog>> logs_;
+  std::vector<std::shared_ptr<storage::shared::DrivenLog>> held_logs_;
+  std::optional<SimulatedBudget> budget_;
+  bool is_turn_due_ = false;
+};
+
+}  // namespace libraft::testkit::placed

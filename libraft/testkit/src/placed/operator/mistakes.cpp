@@ -1,0 +1,98 @@
+#include "placed/operator/mistakes.hpp"
+
+#include <chrono>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace libraft::testkit::placed {
+
+using namespace std::chrono_literals;
+
+void Mistakes::tend() {
+  while (!steps_.empty() && steps_.begin()->first <= fleet_.stage.now()) steps_.extract(steps_.begin()).mapped()();
+}
+
+SimulatedHost& Mistakes::any_member() {
+  for (int tries = 0; tries < 8; ++tries) {
+    SimulatedHost& host = fleet_.any_host(random_);
+    if (host.is_member() && !calls_.spared.contains(host.id())) return host;
+  }
+  return fleet_.any_host(random_);
+}
+
+void Mistakes::make_one() {
+  const std::uint64_t kind = random_.below(6);
+  if (kind == 0) recover_on(any_member(), false);
+  if (kind == 1 || kind == 2) recover_across_partition();
+  if (kind > 2) recover_after_outage();
+}
+
+void Mistakes::recover_across_partition() {
+  SimulatedHost& host = any_member();
+  fleet_.stage.strike("network.partition", host.id());
+  const Duration lasts = random_.between(1s, 5s);
+  if (random_.below(3) == 0) {  // the host still reaches one other
+    const NodeId bridge = any_member().id();
+    faults_.split({host.id()}, lasts);
+    if (bridge != host.id()) fleet_.network.cut(host.id(), bridge, false);
+    if (bridge != host.id()) fleet_.network.cut(bridge, host.id(), false);
+  } else {
+    faults_.split({host.id(), any_member().id()}, lasts);
+  }
+  in(random_.between(0ms, 1s), [this, &host] { recover_on(host, false); });
+  if (random_.below(4) == 0) in(random_.between(0ms, 2s), [this] { recover_on(any_member(), false); });
+}
+
+/// Hosts fail one after another, so their logs differ. Some return at once, and take long to start their replicas.
+void Mistakes::recover_after_outage() {
+  Duration after{};
+  for (std::uint64_t count = 2 + random_.below(3); count > 0; --count) {
+    in(after, [this] {
+      SimulatedHost& host = any_member();
+      const bool returns = random_.below(2) == 0;
+      fleet_.stage.strike("process.outage", host.id());
+      const Duration down = returns ? random_.between(100ms, 1500ms) : random_.between(4s, 10s);
+      faults_.hold_down(host.id(), down);
+      if (random_.below(2) == 0) host.machine.new_replicas_hang_until = fleet_.stage.now() + random_.between(2s, 6s);
+      in(down, [this, &host] { faults_.start(host.id()); });
+    });
+    after += random_.between(0ms, 800ms);
+  }
+  in(after + random_.between(0ms, 1s), [this] { recover_on(any_member(), random_.below(2) == 0); });
+  if (random_.below(4) == 0) in(after + random_.between(0ms, 2s), [this] { recover_on(any_member(), false); });
+}
+
+void Mistakes::recover_on(SimulatedHost& host, bool is_interrupted) {
+  if (calls_.spared.contains(host.id())) return;
+  Recoveries::Call call;
+  call.options.timeout = random_.between(1s, 3s);
+  if (random_.below(3) == 0) call.options.groups = {{1 + random_.below(kGroups)}};
+  call.is_on_own_host = !call.options.groups.empty() && random_.below(2) == 0;
+  if (random_.below(4) == 0) call.pause = random_.between(0ms, 2s);
+  // raftctl names the hosts that it reaches.
+  const bool names_hosts = random_.below(3) == 0;
+  for (const SimulatedHost& each : fleet_.hosts) {
+    if (names_hosts && each.is_member() && !calls_.spared.contains(each.id())) call.options.alive.push_back(each.id());
+  }
+  if (is_interrupted) {
+    call.on_plan = [this](const RecoveryPlan& plan) {
+      const NodeId id = plan.groups.empty() ? NodeId{} : plan.groups.at(random_.below(plan.groups.size())).survivor;
+      if (id == NodeId{} || !fleet_.host(id).is_up()) return;
+      fleet_.stage.strike("process.crash_in_recovery", id);
+      fleet_.host(id).machine.disk.disk.power_off_at(random_.below(400));
+      faults_.hold_down_after_crash(id, random_.between(4s, 8s));
+      in(random_.between(500ms, 2s), [this] { recover_on(any_member(), false); });
+    };
+  }
+  recoveries_.begin(host, std::move(call));
+}
+
+void Mistakes::clean_up() {
+  SimulatedHost& host = any_member();
+  if (host.local() == nullptr) return;
+  const std::vector<hosting::SetAside::Item> items = host.local()->set_aside.items();
+  if (!items.empty()) calls_.save(host, items.at(random_.below(items.size())).id, random_.below(3) == 0);
+}
+
+}  // namespace libraft::testkit::placed

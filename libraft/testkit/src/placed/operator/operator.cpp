@@ -1,0 +1,178 @@
+#include "placed/operator/operator.hpp"
+
+#include "host/cluster/restore.hpp"
+
+#include <libraft/backup.hpp>
+
+#include <fmt/format.h>
+
+#include <array>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+namespace libraft::testkit::placed {
+namespace {
+
+using namespace std::chrono_literals;
+using hosting::Outcome;
+
+constexpr Duration kCallTimeout = 3s;
+
+std::string_view name_of(const placement::Operation& operation) {
+  constexpr std::array<std::string_view, 6> kNames{"create_groups", "delete_groups", "move_replica",
+                                                   "add_host",      "remove_host",   "rebalance"};
+  return operation.index() < kNames.size() ? kNames.at(operation.index()) : "another call";
+}
+
+/// Returns an empty text after an error.
+std::string bytes_of(Backup& backup) {
+  std::string bytes(backup.info().size, '\0');
+  for (std::span<char> rest(bytes); !rest.empty();) {
+    const Result<std::size_t> count = backup.read(rest);
+    if (!count || *count == 0) return {};
+    rest = rest.subspan(*count);
+  }
+  return bytes;
+}
+
+/// Ends the replacement also when a crash destroys its task.
+struct Restoring {
+  Restoring(Stage& of_run, Replacement& begun) : stage(of_run), replacement(begun) {}
+  ~Restoring() { replacement.ended_at = stage.now(); }
+  Restoring(const Restoring&) = delete;
+  Restoring& operator=(const Restoring&) = delete;
+
+  Stage& stage;
+  Replacement& replacement;
+  FaultFileSystem files;
+};
+
+task::Task<Outcome> restore_from(hosting::HostCluster& cluster, std::shared_ptr<Restoring> restoring,
+                                 PlacementOptions options) {
+  const std::unique_ptr<File> file = restoring->files.open("/backup", OpenMode::read).value();
+  Outcome failure = co_await hosting::restore_groups(cluster, *file, std::move(options));
+  co_return failure;
+}
+
+task::Task<task::Done> save_replica(Fleet& fleet, SimulatedHost& host, hosting::LocalGroups& local, std::string id,
+                                    bool discards) {
+  std::string reason;
+  Result<Backup> backup = co_await local.back_up(id, reason);
+  const std::optional<StateId> state = backup ? state_in(bytes_of(*backup)) : std::nullopt;
+  fleet.stage.trace(fmt::format("backup of {} on host {}: {}", id, host.id().value, backup ? "done" : reason));
+  for (const StoredReplica& replica : state ? fleet.replicas(host.id()) : std::vector<StoredReplica>()) {
+    if (replica.set_aside_as != id) continue;
+    ++fleet.stage.marks["placed_replica_saved"];
+    if (!fleet.site.ledger.covers(*state, replica))
+      fleet.stage.fail("iM9", fmt::format("the backup of {} on host {} lacks a write of it", id, host.id().value));
+  }
+  if (!discards) co_return task::Done();
+  fleet.destroy_data([&] { fleet.discarded.emplace(host.id(), id); });
+  const Outcome failure = co_await local.discard(id);
+  if (!failure) ++fleet.stage.marks["placed_replica_discarded"];
+  co_return task::Done();
+}
+
+}  // namespace
+
+void Operator::ask(SimulatedHost& host, placement::Operation operation) {
+  if (host.cluster() == nullptr) return;
+  fleet_.stage.trace(fmt::format("{} on host {}", name_of(operation), host.id().value));
+  host.cluster()->placer().run(std::move(operation), kCallTimeout, [](const Outcome& /*failure*/) {});
+}
+
+void Operator::create(SimulatedHost& host, GroupId group) {
+  wanted.insert(group);
+  ask(host, placement::Create{{group}, factor_of(group)});
+}
+
+void Operator::change_something() {
+  SimulatedHost& host = fleet_.any_host(random_);
+  const GroupId group{1 + random_.below(kGroups)};
+  const NodeId other{1 + random_.below(kHosts)};
+  const std::uint64_t kind = spared.contains(other) ? 10 : random_.below(16);
+  if (spared.contains(host.id())) return;
+  if (kind < 3 && !deleted.contains(group)) {
+    create(host, group);
+  } else if (kind == 3 && group.value > 2 && wanted.erase(group) != 0) {
+    deleted.insert(group);
+    fleet_.site.ledger.expect_deletion(group);
+    ask(host, placement::Delete{{group}});
+  } else if (kind >= 4 && kind < 8 && !removed.contains(other) && !faults_.is_held_down(other)) {
+    faults_.start(other);
+    added.insert(other);
+    ask(host, addition_of(other));
+  } else if (kind >= 8 && kind < 10 && fleet_.started.contains(other) &&
+             fleet_.started.size() > removed.size() + spared.size() + kFactor) {
+    removed.insert(other);
+    ask(host, placement::Remove{other});
+  } else if (kind >= 10 && kind < 14) {
+    const NodeId from = fleet_.any_host(random_).id();
+    ask(host, placement::Move{group, from, fleet_.any_host(random_).id()});
+  } else {
+    ask(host, placement::Rebalance{});
+  }
+}
+
+bool Operator::complete(const placement::Operation& operation, NodeId except) {
+  Stage& stage = fleet_.stage;
+  const TimePoint end = stage.now() + kPatience;
+  std::string reason;
+  while (stage.now() < end && !stage.verdicts.has_violation()) {
+    SimulatedHost& host = fleet_.any_host(random_);
+    if (!host.is_member() || host.id() == except || spared.contains(host.id())) {
+      fleet_.run_for(10ms);
+      continue;
+    }
+    const auto result = std::make_shared<std::optional<Outcome>>();
+    host.cluster()->placer().run(operation, 2s, [result](Outcome outcome) { *result = std::move(outcome); });
+    fleet_.run_until([&] { return result->has_value(); }, 5s);
+    const Outcome failure = result->value_or(Failure());
+    reason = failure ? failure->reason : "done";
+    stage.trace(fmt::format("{} on host {}: {}", name_of(operation), host.id().value, reason));
+    if (!failure || failure->error == errc::invalid_argument) return !failure;
+    between_attempts();
+  }
+  stage.fail("iM5", fmt::format("{} does not end: {}", name_of(operation), reason));
+  return false;
+}
+
+// Backups.
+
+void Operator::back_up(SimulatedHost& host, GroupId group) {
+  if (host.cluster() == nullptr) return;
+  const auto keep = [this, group](std::error_code error, Backup backup) {
+    std::string bytes = error ? std::string() : bytes_of(backup);
+    if (!bytes.empty()) backups.try_emplace(group, std::move(bytes));
+  };
+  host.cluster()->nodes().visit(
+      group, [&keep](node::Node& node) { node.backup({}, detail::make_completion<std::error_code, Backup>(keep)); });
+}
+
+void Operator::restore(SimulatedHost& host, GroupId group, const std::function<void(const Outcome&)>& done) {
+  if (host.cluster() == nullptr || !backups.contains(group)) return;
+  Stage& stage = fleet_.stage;
+  stage.strike("operator.restore", host.id());
+  fleet_.expect_histories(group);
+  Replacement own{stage.now(), {{group, host.id()}}};
+  // A copy beside the cluster replaces nothing.
+  if (spared.contains(host.id())) own.survivors.clear();
+  const auto restoring = std::make_shared<Restoring>(stage, fleet_.site.ledger.add(std::move(own)));
+  restoring->files.put("/backup", backups.at(group));
+  host.call(restore_from(*host.cluster(), restoring, {factor_of(group), 3 * kCallTimeout, {group}}),
+            [&stage, group, done](const Outcome& failure) {
+              stage.trace(fmt::format("restore of group {}: {}", group.value, failure ? failure->reason : "done"));
+              if (!failure) ++stage.marks["placed_group_restored"];
+              if (done) done(failure);
+            });
+}
+
+void Operator::save(SimulatedHost& host, const std::string& id, bool discards) {
+  if (host.local() != nullptr) host.call(save_replica(fleet_, host, *host.local(), id, discards), [](task::Done) {});
+}
+
+}  // namespace libraft::testkit::placed

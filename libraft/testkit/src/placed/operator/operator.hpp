@@ -1,0 +1,61 @@
+// Operator: makes the calls of Placement on the simulated hosts, and remembers what the cluster should have.
+#pragma once
+
+#include "placed/faults/passing_faults.hpp"
+#include "placed/fleet.hpp"
+#include "placement/operations.hpp"
+
+#include <libraft/export.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+
+namespace libraft::testkit::placed {
+
+/// How long a call or a state of the cluster may take when there are no faults.
+inline constexpr Duration kPatience = std::chrono::seconds(60);
+
+class LIBRAFT_EXPORT Operator {
+ public:
+  Operator(Fleet& fleet, PassingFaults& faults)
+      : fleet_(fleet), faults_(faults), random_(fleet.stage.stream(Draws::operations)) {}
+
+  // These only begin a call. They do nothing if the host has no placement.
+
+  void ask(SimulatedHost& host, placement::Operation operation);
+  void create(SimulatedHost& host, GroupId group);
+  /// Creates or deletes a group, adds or removes a host, moves a replica, or rebalances.
+  void change_something();
+  /// Keeps the backup in `backups`.
+  void back_up(SimulatedHost& host, GroupId group);
+  /// Restores the group from `backups` into the cluster of this host.
+  void restore(SimulatedHost& host, GroupId group, const std::function<void(const hosting::Outcome&)>& done);
+  /// Saves a replica that the host has set aside, checks the backup (iM9), and may then discard the replica.
+  void save(SimulatedHost& host, const std::string& id, bool discards);
+
+  /// Repeats the operation on any host but `except` until it ends. Returns false if the cluster refuses it.
+  bool complete(const placement::Operation& operation, NodeId except = {});
+
+  [[nodiscard]] placement::Add addition_of(NodeId host) const { return {{host, fleet_.site.addresses.at(host)}}; }
+  [[nodiscard]] std::size_t factor_of(GroupId group) const { return single_voters.contains(group) ? 1 : kFactor; }
+
+  std::set<GroupId> single_voters;
+  std::set<GroupId> wanted;
+  std::set<GroupId> deleted;
+  std::set<NodeId> added;
+  std::set<NodeId> removed;
+  std::set<NodeId> spared;  ///< change_something() neither adds nor removes these hosts
+  std::map<GroupId, std::string> backups;
+  std::function<void()> between_attempts = [] {};  ///< of complete()
+
+ private:
+  Fleet& fleet_;
+  PassingFaults& faults_;
+  RandomStream random_;
+};
+
+}  // namespace libraft::testkit::placed

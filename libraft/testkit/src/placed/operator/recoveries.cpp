@@ -1,0 +1,129 @@
+#include "placed/operator/recoveries.hpp"
+
+#include "routing/replicas.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <set>
+#include <vector>
+
+namespace libraft::testkit::placed {
+namespace {
+
+using hosting::Planned;
+using routing::kPlacementGroup;
+
+constexpr Duration kRecoveryTimeout = std::chrono::seconds(6);
+
+}  // namespace
+
+/// The execution of a plan. A crash of its host ends it too.
+class Recoveries::Attempt {
+ public:
+  Attempt(Recoveries& owner, std::vector<NodeId> sources, Replacement replacement)
+      : owner_(owner),
+        sources_(std::move(sources)),
+        replacement_(owner.fleet_.site.ledger.add(std::move(replacement))),
+        has_placement_(replacement_.survivors.contains(kPlacementGroup)) {
+    owner_.have_begun_ = true;
+    replacement_.kept = writes_of_sources();
+    for (const auto& [group, survivor] : replacement_.survivors) owner_.fleet_.expect_histories(group);
+    if (!has_placement_) return;
+    owner_.fleet_.expect_histories_everywhere();
+    owner_.decided_placement_ = {};
+    number_ = ++owner_.placement_attempts_;
+    is_alone_ = ++owner_.placement_attempts_open_ == 1;
+  }
+  ~Attempt() {
+    const std::set<std::uint64_t> still = writes_of_sources();
+    std::erase_if(replacement_.kept, [&still](std::uint64_t write) { return !still.contains(write); });
+    replacement_.ended_at = owner_.fleet_.stage.now();
+    if (has_placement_) --owner_.placement_attempts_open_;
+  }
+  Attempt(const Attempt&) = delete;
+  Attempt& operator=(const Attempt&) = delete;
+
+  void on_success(const RecoveryPlan& done, Incarnation placement) const {
+    const bool has_recovered = !done.groups.empty() && done.groups.front().group == kPlacementGroup;
+    if (has_recovered && is_alone_ && number_ == owner_.placement_attempts_) owner_.decided_placement_ = placement;
+  }
+
+ private:
+  [[nodiscard]] std::set<std::uint64_t> writes_of_sources() const {
+    std::set<std::uint64_t> writes;
+    for (const NodeId host : sources_)
+      writes.merge(owner_.fleet_.site.ledger.writes_in(owner_.fleet_.replicas(host), replacement_.begun_at));
+    return writes;
+  }
+
+  Recoveries& owner_;
+  const std::vector<NodeId> sources_;
+  Replacement& replacement_;
+  const bool has_placement_;
+  std::uint64_t number_ = 0;
+  bool is_alone_ = false;
+};
+
+void Recoveries::begin(SimulatedHost& host, Call call) {
+  if (host.cluster() == nullptr) return;
+  fleet_.stage.strike("operator.recover", host.id());
+  auto report = [&stage = fleet_.stage, done = call.done](const Planned& planned) {
+    stage.trace("the recovery ends: " + (planned.failure ? planned.failure->reason : "done"));
+    if (done) done(planned);
+  };
+  host.call(run(host, *host.cluster(), std::move(call)), std::move(report));
+}
+
+task::Task<Planned> Recoveries::run(SimulatedHost& host, hosting::HostCluster& cluster, Call call) {
+  Stage& stage = fleet_.stage;
+  const NodeId only_survivor = call.is_on_own_host ? host.id() : NodeId{};
+  const Leaderships before = leaderships();
+  Replacement replacement{stage.now(), {}};
+  Planned planned = co_await hosting::plan_recovery(cluster, call.options, only_survivor);
+  if (planned.failure) co_return planned;
+  judge(planned.plan, before);
+  for (const GroupRecovery& each : planned.plan.groups) {
+    stage.trace(fmt::format("plan of host {} for group {}: host {}. {}", host.id().value, each.group.value,
+                            each.survivor.value, each.reason));
+    if (each.survivor != NodeId{}) replacement.survivors[each.group] = each.survivor;
+  }
+  std::optional<Attempt> attempt;
+  if (!replacement.survivors.empty())
+    attempt.emplace(*this, call.is_on_own_host ? std::vector{host.id()} : planned.plan.answering, replacement);
+  co_await task::pause_for(call.pause);
+  if (call.on_plan) call.on_plan(planned.plan);
+  planned = co_await hosting::recover(cluster, planned.plan, only_survivor, kRecoveryTimeout);
+  if (attempt && !planned.failure) attempt->on_success(planned.plan, host.placement());
+  co_return planned;
+}
+
+Recoveries::Leaderships Recoveries::leaderships() {
+  Leaderships found;
+  for (const SimulatedHost& host : fleet_.hosts) {
+    for (GroupId group; host.is_member() && group.value <= kGroups; ++group.value) {
+      const Status status = host.status(group);
+      if (status.role == Role::leader && status.state == NodeState::running && !host.local()->foreign.contains(group))
+        found[{host.id(), group}] = {host.lives(), status.term};
+    }
+  }
+  return found;
+}
+
+void Recoveries::judge(const RecoveryPlan& plan, const Leaderships& before) {
+  for (const auto& [place, leadership] : leaderships()) {
+    const auto [host, group] = place;
+    const auto replaces = [led = group](const GroupRecovery& each) {
+      return each.group == led && each.survivor != NodeId{};
+    };
+    if (!before.contains(place) || before.at(place) != leadership || !placement::contains(plan.answering, host) ||
+        std::none_of(plan.groups.begin(), plan.groups.end(), replaces)) {
+      continue;
+    }
+    fleet_.stage.fail("iM8", fmt::format("a plan recovers group {}, which host {} leads", group.value, host.value));
+  }
+}
+
+}  // namespace libraft::testkit::placed

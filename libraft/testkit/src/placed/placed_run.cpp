@@ -1,0 +1,179 @@
+#include "placed/placed_run.hpp"
+
+#include "placed/ending.hpp"
+#include "placed/operator/mistakes.hpp"
+#include "run/faults/stored_machine.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <exception>
+#include <utility>
+
+namespace libraft::testkit::placed {
+namespace {
+
+using namespace std::chrono_literals;
+using Kind = Incident::Kind;
+
+constexpr Duration kTick = 50ms;
+constexpr std::array kMarks{
+    "placed_group_recovered",           "placed_group_restored",      "placed_placement_recovered",
+    "placed_replica_discarded",         "placed_replica_saved",       "placed_replica_set_aside",
+    "placed_write_lost_with_its_disks", "placed_write_only_set_aside"};
+
+/// What the seed decides about a run as a whole.
+struct Draw {
+  Draw(const Stage& stage, const SimulateOptions& options) : random(stage.stream(Draws::trial)) {
+    // A third of the runs have no incident, so that the operator's mistakes meet a sound cluster.
+    kind = random.below(3) == 0 ? Kind::none : static_cast<Kind>(1 + random.below(Incident::kKinds - 1));
+    founders = 3 + random.below(2);
+    has_mistakes = kind == Kind::none ? random.below(8) != 0 : kind != Kind::upgrade && random.below(8) == 0;
+    is_durable = random.below(5) == 0;
+    ticks = options.seconds ? static_cast<std::uint64_t>(*options.seconds * (1s / kTick)) : has_mistakes ? 320 : 240;
+  }
+
+  RandomStream random;
+  Kind kind = Kind::none;
+  std::uint64_t founders = 0;
+  bool has_mistakes = false;
+  bool is_durable = false;
+  std::uint64_t ticks = 0;
+};
+
+class Run {
+ public:
+  Run(Stage& stage, const Draw& draw) : draw_(draw), random_(draw.random), fleet_(stage, draw.founders) {}
+  /// The tasks of the hosts refer to the other members.
+  ~Run() { fleet_.end(); }
+  Run(const Run&) = delete;
+  Run& operator=(const Run&) = delete;
+
+  void run() {
+    begin();
+    be_faulty();
+    Ending(actors_, {incident_.kind == Kind::new_address ? incident_.victim() : NodeId{}, incident_.needs_recovery()})
+        .run();
+  }
+  [[nodiscard]] std::uint64_t requests() const { return clients_.completed(); }
+
+ private:
+  void begin() {
+    const bool has_zones = random_.below(3) == 0;
+    for (SimulatedHost& host : fleet_.hosts) {
+      if (has_zones) host.setup.zone = std::to_string(host.id().value % 3);
+    }
+    faults_.draw_background();
+    const bool is_old = incident_.kind == Kind::upgrade;
+    for (NodeId id{1}; id.value <= draw_.founders; ++id.value) is_old ? faults_.start_old(id) : faults_.start(id);
+    fleet_.run_for(kTick);
+    const std::vector<GroupId> groups{{1}, {2}, {3}};
+    for (const GroupId group : groups) calls_.create(fleet_.host({1}), group);
+    for (SimulatedHost& host : fleet_.hosts) {
+      if (is_old && host.local() != nullptr)
+        host.call(host.local()->create(groups, {}), [](const hosting::Outcome&) {});
+    }
+    if (is_old) fleet_.run_for(2s);
+  }
+
+  void be_faulty() {
+    std::uint64_t strike_at = random_.below(incident_.kind == Kind::wiped_founder ? 8 : draw_.ticks * 3 / 4);
+    std::uint64_t begin_at = strike_at / 2;
+    std::uint64_t mistake_at = draw_.has_mistakes ? 20 + random_.below(60) : draw_.ticks;
+    const std::uint64_t fault_pause = 4 + random_.below(draw_.has_mistakes ? 60 : 16);
+    for (std::uint64_t tick = 0; tick < draw_.ticks && !fleet_.stage.verdicts.has_violation(); ++tick) {
+      if (tick == begin_at && !incident_.begin()) strike_at = std::max(strike_at, ++begin_at + 1);
+      if (tick > begin_at && tick < strike_at) incident_.prepare();
+      if (tick == strike_at && !incident_.strike()) ++strike_at;
+      if (tick == mistake_at) {
+        mistakes_.make_one();
+        mistake_at += 60 + random_.below(200);
+      }
+      mistakes_.tend();
+      if (random_.below(fault_pause) == 0) faults_.inject();
+      if (random_.below(6) == 0) faults_.end_some();
+      if (random_.below(8) == 0) calls_.change_something();
+      if (random_.below(40) == 0) mistakes_.clean_up();
+      clients_.tend();
+      for (int i = 0; i < 2; ++i) {
+        SimulatedHost& host = fleet_.any_host(random_);
+        clients_.send(host, {1 + random_.below(i == 0 ? kGroups : 3)});
+      }
+      fleet_.run_for(kTick);
+    }
+    if (strike_at >= draw_.ticks) incident_.give_up();
+  }
+
+  const Draw draw_;
+  RandomStream random_;
+  Fleet fleet_;
+  PassingFaults faults_{fleet_};
+  Operator calls_{fleet_, faults_};
+  Recoveries recoveries_{fleet_};
+  RoutedClients clients_{fleet_};
+  Mistakes mistakes_{fleet_, faults_, calls_, recoveries_};
+  const Incident::Actors actors_{fleet_, faults_, calls_, recoveries_, clients_};
+  Incident incident_{draw_.kind, actors_};
+};
+
+}  // namespace
+
+std::string replay_of(const SimulateOptions& options, std::uint64_t seed) {
+  const bool is_code = options.replay_command.empty();
+  std::string replay = is_code ? fmt::format(
+                                     "SimulateOptions options; options.first_seed = {}; options.hosts = true; "
+                                     "options.placement = true;",
+                                     seed)
+                               : fmt::format("{} --seed {} --placement", options.replay_command, seed);
+  if (!options.specification) replay += is_code ? " options.specification = false;" : " --no-specification";
+  if (options.seconds && is_code) replay += fmt::format(" options.seconds = {};", *options.seconds);
+  if (options.seconds && !is_code) replay += fmt::format(" --seconds {}", *options.seconds);
+  return replay;
+}
+
+bool has_placement(const Service& service, const SimulateOptions& options, std::uint64_t seed) {
+  const bool is_open = !options.faults && !options.nodes && !options.seconds && !options.only_events;
+  return options.hosts && options.placement.value_or(service.uses_submit && is_open && seed % 2 == 1);
+}
+
+RunResult run_seed(const Service& service, const SimulateOptions& options, std::uint64_t seed, Watcher* watcher,
+                   std::function<void(std::string_view)> on_line) {
+  Stage stage{service, seed, options.specification, watcher, std::move(on_line)};
+  const Draw draw(stage, options);
+  if (draw.is_durable && service.handles_disk_errors) stage.service = with_stored_state(service, seed);
+  for (const char* const mark : kMarks) stage.marks[mark] = 0;
+  stage.trace(fmt::format("{} founders, incident {}, {} mistakes, {} states", draw.founders, name_of(draw.kind),
+                          draw.has_mistakes ? "with" : "without", stage.service.machine ? "volatile" : "durable"));
+  RunResult result;
+  try {
+    Run run(stage, draw);
+    run.run();
+    result.trial.requests = run.requests();
+    result.trial.crashes = stage.crashes;
+  } catch (...) {
+    const Finding finding = thrown(std::current_exception(), stage.now());
+    stage.fail(finding.invariant, finding.sentence);
+  }
+  TrialResult& trial = result.trial;
+  trial.simulated = stage.now().time_since_epoch();
+  trial.events = stage.heap.count();
+  trial.trace_hash = stage.heap.hash();
+  trial.faults = std::move(stage.faults);
+  trial.marks = std::move(stage.marks);
+  trial.waivers = std::move(stage.waivers);
+  if (const std::optional<BrokenRule>& broken = stage.verdicts.first()) {
+    const double at = std::chrono::duration<double>(broken->time.time_since_epoch()).count();
+    const std::size_t faults = stage.plan.size();
+    result.violation = {seed,
+                        broken->invariant,
+                        fmt::format("at {:.6f} s: {}", at, broken->sentence),
+                        replay_of(options, seed),
+                        std::move(stage.plan),
+                        faults};
+  }
+  return result;
+}
+
+}  // namespace libraft::testkit::placed

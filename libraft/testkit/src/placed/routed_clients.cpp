@@ -1,0 +1,115 @@
+#include "placed/routed_clients.hpp"
+
+#include <libraft/error.hpp>
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace libraft::testkit::placed {
+namespace {
+
+constexpr std::uint64_t kClientsOfGroup = 4;
+constexpr std::uint32_t kReadsPpm = 250'000;
+/// Longer than the timeout of a request.
+constexpr Duration kResultPatience = std::chrono::seconds(60);
+
+}  // namespace
+
+RoutedClients::RoutedClients(Fleet& fleet)
+    : fleet_(fleet),
+      service_(fleet.stage.service),
+      random_(fleet.stage.seed, static_cast<std::uint64_t>(Draws::clients)) {
+  for (GroupId group{1}; group.value <= kGroups; ++group.value) {
+    for (std::uint64_t id = 1; id <= kClientsOfGroup; ++id)
+      clients_.emplace(group, Client{service_.client ? service_.client(id) : nullptr});
+  }
+}
+
+RoutedClients::Client* RoutedClients::idle_client(GroupId group) {
+  for (auto [client, last] = clients_.equal_range(group); client != last; ++client) {
+    if (!client->second.waits) return &client->second;
+  }
+  return nullptr;
+}
+
+void RoutedClients::send(SimulatedHost& through, GroupId group) {
+  Client* const client = idle_client(group);
+  if (client != nullptr && through.cluster() != nullptr) begin(through, group, *client, true);
+}
+
+std::optional<std::uint64_t> RoutedClients::write(SimulatedHost& through, GroupId group) {
+  tend();
+  if (!fleet_.run_until([&] { return idle_client(group) != nullptr; }, kResultPatience) || through.cluster() == nullptr)
+    return std::nullopt;
+  const std::uint64_t number = fleet_.site.ledger.next_write();
+  const std::uint64_t id = begin(through, group, *idle_client(group), false);
+  fleet_.run_until([&] { return !requests_.contains(id) || !through.is_up(); }, kResultPatience);
+  return last_acknowledged_ == id ? std::optional(number) : std::nullopt;
+}
+
+std::uint64_t RoutedClients::begin(SimulatedHost& through, GroupId group, Client& client, bool may_read) {
+  const std::uint64_t id = ++operations_;
+  Request& request = requests_[id] = {group, &client, through.lives(), {}, {}};
+  Operation& operation = request.operation;
+  operation.id = operation.client = id;
+  operation.at = through.id();
+  client.waits = client.own != nullptr;
+  std::optional<std::string> query;
+  if (may_read && random_.chance(kReadsPpm) && (client.own || service_.query))
+    query = client.own ? client.own->query(random_) : service_.query(random_);
+  if (query) {
+    operation.kind = Operation::Kind::read;
+    operation.is_linearizable = true;
+    request.given = Bytes(operation.query = *query);
+  } else {
+    request.write = fleet_.site.ledger.begin(group);
+    request.given = client.own ? client.own->command(random_, id) : service_.command(random_, id);
+    operation.command = tagged_command(request.write, request.given);
+  }
+  if (Checks* const checks = fleet_.site.watch(group).checks()) checks->on_invoked(operation);
+  auto done = detail::make_completion<std::error_code, Applied>(
+      [this, id](std::error_code error, const Applied& applied) { end(id, error, applied); });
+  routing::Router& router = through.cluster()->router_of(group);
+  query ? router.query(group, *query, {}, std::move(done))
+        : router.submit(group, operation.command, {}, std::move(done));
+  return id;
+}
+
+void RoutedClients::end(std::uint64_t id, std::error_code error, const Applied& applied) {
+  const auto ended = requests_.extract(id);
+  if (ended.empty()) return fleet_.stage.fail("iX1", fmt::format("operation {} completes twice", id));
+  const Request& request = ended.mapped();
+  fleet_.stage.trace(fmt::format("request {} for group {} on host {}: {}", request.write, request.group.value,
+                                 request.operation.at.value,
+                                 error ? error.message() : fmt::format("entry {}", applied.index.value)));
+  completed_ += error ? 0u : 1u;
+  if (!error) last_acknowledged_ = id;
+  if (request.write != 0) fleet_.site.ledger.end(request.write, error, applied.index);
+  GroupWatch& watch = fleet_.site.watch(request.group);
+  // That is how a router refuses a group that no host has.
+  const Outcome outcome{error == errc::invalid_argument ? errc::no_leader : error, applied};
+  if (Checks* const checks = watch.checks()) checks->on_ended(request.operation, outcome);
+  watch.report();
+  if (!std::exchange(request.client->waits, false)) return;
+  const bool is_write = request.write != 0;
+  const std::string objection =
+      request.client->own->on_result({request.given, !is_write, true, is_write, outcome.error, applied});
+  // A client cannot know that its group has gone back.
+  if (!objection.empty() && watch.is_checked())
+    fleet_.stage.fail("iR4", fmt::format("group {}: {}", request.group.value, objection));
+}
+
+void RoutedClients::tend() {
+  std::vector<std::uint64_t> orphans;
+  for (const auto& [id, request] : requests_) {
+    const SimulatedHost& host = fleet_.host(request.operation.at);
+    if (!host.is_up() || host.lives() != request.life) orphans.push_back(id);
+  }
+  for (const std::uint64_t id : orphans) end(id, errc::interrupted, {});
+}
+
+}  // namespace libraft::testkit::placed

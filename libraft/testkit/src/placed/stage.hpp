@@ -1,0 +1,67 @@
+// Stage: what all parts of a run with a placement share.
+#pragma once
+
+#include "checks/verdicts.hpp"
+#include "run/waivers.hpp"
+#include "simulation/simulated_events.hpp"
+#include "simulation/watcher.hpp"
+
+#include <libraft/testkit/simulate.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace libraft::testkit::placed {
+
+inline constexpr std::uint64_t kHosts = 6;
+/// The operator creates the groups from 1 to this one.
+inline constexpr std::uint64_t kGroups = 6;
+inline constexpr std::size_t kFactor = 3;
+
+/// The purposes of random streams. Others are in simulation/.
+enum class Draws : std::uint64_t { machine = 100, trial, nemesis, event, operations, mistakes, clients, ending };
+
+struct Stage {
+  Service service;
+  std::uint64_t seed = 0;
+  bool specification = true;                           ///< see SimulateOptions
+  Watcher* watcher = nullptr;                          ///< of group 1; the others have Watcher::of_group
+  std::function<void(std::string_view)> on_line = {};  ///< gets the logs of the hosts, and the steps of the run
+
+  EventHeap heap = {};
+  Verdicts verdicts = {};
+  Waivers waivers = {};
+  std::map<std::string, std::uint64_t> marks = {};
+  std::map<std::string, std::uint64_t> faults = {};
+  std::vector<std::string> plan = {};  ///< the faults and mistakes so far, in words
+  std::uint64_t crashes = 0;
+
+  [[nodiscard]] TimePoint now() const { return heap.now(); }
+  [[nodiscard]] RandomStream stream(Draws purpose, std::uint64_t place = 0) const {
+    return {seed, static_cast<std::uint64_t>(purpose), place};
+  }
+  void fail(std::string_view invariant, std::string sentence) {
+    verdicts.set_time(now());
+    verdicts.report(invariant, {}, std::move(sentence));
+  }
+  void trace(std::string_view line) const {
+    if (on_line) on_line(line);
+  }
+  /// Counts a fault or a mistake.
+  void strike(std::string_view kind, NodeId host) {
+    ++faults[std::string(kind)];
+    const auto milliseconds = std::chrono::floor<std::chrono::milliseconds>(now().time_since_epoch()).count();
+    plan.push_back("at " + std::to_string(milliseconds) + " ms: " + std::string(kind) + " on host " +
+                   std::to_string(host.value));
+    trace(plan.back());
+  }
+};
+
+}  // namespace libraft::testkit::placed
