@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.22)
-project(libraft VERSION 0.11.0 LANGUAGES CXX
+project(libraft VERSION 0.12.0 LANGUAGES CXX
         DESCRIPTION "Raft consensus for C++20: embeddable, durable, proven by simulation")
 
 # The library is always built. These options add other parts. They are off if libraft is part of another project.

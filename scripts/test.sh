@@ -298,7 +298,7 @@ stage_process_sanitized() {
 
 # Simulated clusters with faults: first the seeds that once failed, then a range of seeds.
 stage_simulate() {
-  local sim=build/release/bin/raft_sim seed seeds first=1 count=200 hosts=400 failed=0
+  local sim=build/release/bin/raft_sim seed seeds first=1 count=200 hosts=600 failed=0
   [ "$mode" != full ] || first=$((SEED * 10000 + 1)) count=4000 hosts=10000
   mapfile -t seeds < <(awk 'NF > 0 && $1 !~ /^#/ && !seen[$1]++ { print $1 }' tests/simulation/seeds.txt)
   # shellcheck disable=SC2016  # the inner shell expands these
@@ -315,15 +315,13 @@ stage_simulate() {
   echo "addresses that change"
   "$sim" --faults members.address,request.membership,process.crash --seconds 5 --seeds $((count / 4)) --first "$first" \
     --jobs "$jobs" || failed=1
-  echo "hosts of several groups"
+  echo "hosts of several groups, half of them with a placement"
   # These failed once.
   for seed in 1709 2731 7907 8348 9461 803008401 851004523 851005315 871006547 891000475 891003176 896003703 \
     904006314 906009297; do
-    "$sim" --hosts --seed "$seed" --no-shrink || failed=1
+    "$sim" --hosts --no-placement --seed "$seed" --no-shrink || failed=1
   done
   "$sim" --hosts --seeds "$hosts" --first "$first" --jobs "$jobs" || failed=1
-  echo "the placement of groups"
-  seq "$first" 50 $((first + hosts / 2 - 1)) | xargs -P "$jobs" -I FIRST build/release/bin/placement_sim FIRST 50 || failed=1
   return "$failed"
 }
 

@@ -1,8 +1,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154  # variables are shared with the calling script
 # Runs a killer for mutants.sh and interprets its output.
 #
-# A killer is a test program, optionally with the name of a test, or `explore BOUND`, `sim SEEDS OPTION...` or
-# `placement FIRST COUNT`.
+# A killer is a test program, optionally with the name of a test, or `explore BOUND` or `sim SEEDS OPTION...`.
 # run_killer sets:
 #   outcome   passed, killed, crashed, hung or broken (the killer could not run)
 #   evidence  the failed test and, if there is one, the violated rule
@@ -16,7 +15,6 @@ killer_target() {
   case "$1" in
     explore\ *) echo raft_explore ;;
     sim\ *) echo raft_sim ;;
-    placement\ *) echo placement_sim ;;
     *) echo "${1%% *}" ;;
   esac
 }
@@ -31,7 +29,6 @@ run_killer() {
       read -ra words <<<"${killer#sim }"
       words=(raft_sim --first 1 --jobs 1 --no-shrink --seeds "${words[@]}")
       ;;
-    placement\ *) read -ra words <<<"placement_sim ${killer#placement }" ;;
     *\ \"*\")
       name=${killer#*\"} name=${name%\"}
       words=("${killer%% *}" "${name//,/\\,}" -r xml --abort)
@@ -41,7 +38,7 @@ run_killer() {
   words[0]=$tree/build/release/bin/${words[0]}
   (ulimit -v 4000000; cd "$work" && LIBRAFT_SOURCE=$tree exec timeout -k 5 "$seconds_max" "${words[@]}") >"$work/killer.out" 2>"$work/killer.err" || status=$?
   case "$killer" in
-    explore\ * | sim\ * | placement\ *) judge_run "$status" ;;
+    explore\ * | sim\ *) judge_run "$status" ;;
     *) judge_tests "$status" ;;
   esac
 }
@@ -82,7 +79,7 @@ judge_tests() {
   [ "$seed" != - ] || seed=''
 }
 
-# judge_run STATUS: interprets the output of raft_explore, raft_sim or placement_sim.
+# judge_run STATUS: interprets the output of raft_explore or raft_sim.
 judge_run() {
   case "$1" in
     0 | 3) outcome=passed ;; # 3: no violation, but some code never ran

@@ -32,17 +32,20 @@ BEGIN {
   allow("src:protocol", "data interface protocol codec src:protocol src:core src:codec src:base fmt")
   allow("src:node", "data interface protocol codec completion src:node src:protocol src:core src:codec src:base fmt")
   allow("src:routing", "data interface src:routing src:platform src:node src:core src:codec src:base")
-  allow("src:placement", "data interface src:placement src:routing src:core src:codec src:base fmt")
+  allow("src:task", "data interface completion src:task src:base")
+  allow("src:placement", "data interface src:placement src:task src:routing src:core src:codec src:base fmt")
   allow("src:platform", "data interface src:platform fmt asio httplib system")
   allow("src:threads", "data interface src:threads src:platform src:base asio")
   allow("src:runtime", "data interface protocol completion detail node asio src:runtime src:threads src:node src:platform src:base fmt")
   allow("src:setup", "data interface node storage transport src:setup src:platform src:base fmt")
-  allow("src:host", "data interface node host storage transport src:storage src:transport src:host src:placement src:routing src:runtime src:node src:threads src:platform src:base fmt asio")
+  # The simulator runs all of a host but its threads.
+  allow("src:host", "data interface codec node host storage src:host src:storage src:placement src:task src:routing src:node src:core src:codec src:base fmt")
+  allow("src:host_threads", "data interface node host storage transport src:host_threads src:host src:storage src:transport src:placement src:task src:routing src:runtime src:node src:threads src:platform src:base fmt asio")
   allow("src:storage", "data interface codec storage src:storage src:platform src:base fmt")
   allow("src:transport", "data interface codec transport src:transport src:base fmt")
   allow("src:tcp", "data interface codec transport src:transport src:tls src:threads src:codec src:platform src:base fmt asio openssl")
   allow("src:tls", "data interface src:tls src:threads src:platform fmt asio openssl")
-  allow("src:testkit", "data interface protocol codec completion storage testkit src:testkit src:node src:protocol src:storage src:core src:codec src:platform src:base fmt")
+  allow("src:testkit", "data interface protocol codec completion storage host testkit src:testkit src:host src:placement src:routing src:node src:protocol src:storage src:core src:codec src:platform src:base fmt")
   allow("src:http", "data interface http src:http src:base src:threads src:tls src:platform fmt asio openssl rapidjson")
   allow("src:readable", "data interface codec storage http readable src:readable src:http src:base src:storage src:platform fmt httplib xxhash")
   allow("src:admin", "data interface node host storage http admin src:admin src:http src:placement src:platform src:base fmt")
@@ -104,6 +107,7 @@ function layer_of(path,   rest, group) {
     return "header:" header_group(rest)
   }
   if (path ~ /^libraft\/src\/transport\/tcp\//) return "src:tcp"
+  if (path ~ /^libraft\/src\/host\/threads\//) return "src:host_threads"
   if (match(path, /^libraft\/src\/[a-z_]+\//)) return "src:" substr(path, 13, RLENGTH - 13)
   return "unknown"
 }
@@ -113,9 +117,10 @@ function group_of(target, quote,   dir) {
   if (quote == "\"") {
     if (layer == "example") return is_library_dir(target) ? "src:" directory(target) : "own"
     dir = directory(target)
+    if (target ~ /^host\/threads\//) return "src:host_threads"
     if (dir == "json") return "src:http"
     if (dir ~ /^(http_transport|json_storage|schema)$/) return "src:readable"
-    return "src:" (layer == "src:testkit" && dir ~ /^(checks|conformance|disk|linearizability|run|simulation|specification)$/ ? "testkit" : dir)
+    return "src:" (layer == "src:testkit" && dir ~ /^(checks|conformance|disk|linearizability|placed|run|simulation|specification)$/ ? "testkit" : dir)
   }
   if (target ~ /^libraft\//) return header_group(substr(target, 9))
   if (target ~ /^asio(\/|\.hpp)/) return "asio"

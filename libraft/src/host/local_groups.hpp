@@ -118,6 +118,8 @@ class LIBRAFT_EXPORT LocalGroups {
   [[nodiscard]] bool is_gone(GroupId group) const;
   /// Stops the node of a claimed group, and settles its data.
   [[nodiscard]] Task<Outcome> clear_for_rewrite(GroupId group);
+  /// Starts a claimed group whose only voter is this host.
+  [[nodiscard]] Task<Outcome> start_alone(GroupId group);
 
   const std::shared_ptr<GroupLog> lines_ = std::make_shared<GroupLog>(setup.logger);
   const std::shared_ptr<StartWindow> window_ = std::make_shared<StartWindow>(setup.budget);

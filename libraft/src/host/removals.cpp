@@ -207,17 +207,24 @@ Task<Outcome> LocalGroups::clear_for_rewrite(GroupId group) {
   co_return failure ? failure : set_aside.settle(group);
 }
 
+/// A preferred leader campaigns at once.
+Task<Outcome> LocalGroups::start_alone(GroupId group) {
+  const placement::NewReplica replica{group, {}, setup.id};
+  const Groups one(&group, 1);
+  const std::span<const placement::NewReplica> placed(&replica, 1);
+  Outcome failure = co_await start_new(one, placed);
+  co_return failure;
+}
+
 Task<Outcome> LocalGroups::recover(GroupId group, Incarnation founder) {
   const Result<GroupTable::Claim> claim = co_await table->claim(group);
   if (!claim) co_return stop_failure();
   const auto is_recovered = [&] { return placement::contains(store.replicas_of(group), founder); };
   if (table->find(group).node && is_recovered()) co_return std::nullopt;
-  const SetAsideRecord record =
-      record_of(group, table->find(group).node.get(), "a recovery on this host has begun with it");
+  const SetAsideRecord record = record_of(group, table->find(group).node.get(), {});
   Outcome failure = co_await clear_for_rewrite(group);
   if (!failure && !is_recovered()) {
-    failure = set_aside.add(record);
-    if (!failure) failure = set_aside.recover(group, founder);
+    failure = set_aside.recover(record, founder);
     if (!failure) {
       log(LogLevel::warning,
           fmt::format("recovered group {} from this host alone. Writes that it lacked are missing", group.value));
@@ -225,7 +232,7 @@ Task<Outcome> LocalGroups::recover(GroupId group, Incarnation founder) {
   }
   if (!failure && foreign.erase(claim->groups())) failure = failure_of(errc::io_error, setup.folder);
   if (failure) co_return failure_of(failure->error, name_of(group) + " could not be recovered", failure->reason);
-  failure = co_await start_new(claim->groups(), {});
+  failure = co_await start_alone(group);
   co_return failure;
 }
 
@@ -251,7 +258,7 @@ Task<Outcome> LocalGroups::restore(GroupId group, const std::function<bool(Incar
     if (!failure) failure = write(*store.storage(group));
   }
   if (failure) co_return failure;
-  failure = co_await start_new(claim->groups(), {});
+  failure = co_await start_alone(group);
   co_return failure;
 }
 
@@ -303,7 +310,7 @@ Task<Result<Backup>> LocalGroups::back_up(std::string id, std::string& reason) {
   }
   Result<std::unique_ptr<Storage>> storage = set_aside.replay(id, reason);
   if (!storage) co_return storage.error();
-  parts.options.preferred_leader.reset();
+  parts.options.preferred_leader = setup.id;  // so that it campaigns at once
   parts.components.storage = *std::move(storage);
   parts.components.transport = std::make_unique<NoTransport>();
   parts.components.logger = logger_of(group);

@@ -6,6 +6,8 @@
 
 #include "placement/agent.hpp"
 
+#include <libraft/export.hpp>
+
 #include <optional>
 #include <string>
 
@@ -27,6 +29,6 @@ struct Verdict {
 }
 
 /// Returns nullopt if the replica may stay. It is not starting. `entry` is null if the map lacks its group.
-[[nodiscard]] std::optional<Verdict> verdict_on(const Agent::Seen& seen, const GroupEntry* entry);
+[[nodiscard]] LIBRAFT_EXPORT std::optional<Verdict> verdict_on(const Agent::Seen& seen, const GroupEntry* entry);
 
 }  // namespace libraft::placement

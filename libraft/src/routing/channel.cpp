@@ -20,7 +20,15 @@ class Channel::PlacementTransport final : public Transport {
     channel_->placement_ = sink_ = &sink;
     return {};
   }
-  void set_peers(std::span<const Peer> peers) override { channel_->set_peers(peers); }
+  /// The channel may be older than the node. Its transport does not repeat what it has reported before.
+  void set_peers(std::span<const Peer> peers) override {
+    channel_->set_peers(peers);
+    if (peers.empty() || std::exchange(has_had_peers_, true)) return;
+    const std::lock_guard lock(channel_->sink_mutex_);
+    for (const auto& [host, is_reachable] : channel_->hosts_) {
+      if (!is_reachable && sink_ != nullptr) sink_->peer_changed(host, PeerEvent::unreachable);
+    }
+  }
   void send(std::span<Message> messages) override { channel_->send(messages); }
   void stop() noexcept override {
     const std::lock_guard lock(channel_->sink_mutex_);
@@ -30,6 +38,7 @@ class Channel::PlacementTransport final : public Transport {
  private:
   const std::shared_ptr<Channel> channel_;
   MessageSink* sink_ = nullptr;
+  bool has_had_peers_ = false;
 };
 
 Channel::Channel(std::unique_ptr<Transport> transport, const Identity& self, std::vector<Peer> first_hosts)

@@ -281,8 +281,11 @@ void Router::on_answer(NodeId host, host_rpc::Answer& answer) {
   Route& route = routes_[request.call.group];
   route.host = is_reachable(answer.leader) ? answer.leader : host;
   route.is_relayed = answer.is_relayed && route.host == host;
-  route.since = std::max(route.since, answer.result.index);
-  route.since_at = now_;
+  // An index from a history that the group does not have, such as that of an old disk, must not stay for ever.
+  if (answer.result.index >= route.since || answer.kind == Kind::locate) {
+    route.since = answer.result.index;
+    route.since_at = now_;
+  }
   if (answer.kind == request.call.kind) return end(request, {}, std::move(answer.result));
   if (!request.call.client.empty()) return;  // an earlier answer has told the commit index
   request.position = 0;

@@ -1,4 +1,5 @@
-// The placement and the routing of hosts, with real threads, files and sockets. tests/placement simulates their faults.
+// The placement and the routing of hosts, with real threads, files and sockets. `raft_sim --placement` simulates their
+// faults.
 #include "support/catch.hpp"
 #include "support/host_cluster.hpp"
 

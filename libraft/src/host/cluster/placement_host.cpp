@@ -61,6 +61,7 @@ Task<Outcome> PlacementHost::open_placement(Opening opening, NodeOptions options
   local_.note_placement();
   Outcome failure = prepare_data(opening, founder);
   if (!failure) {
+    if (opening.kind == Opening::Kind::recover) options.preferred_leader = options.id;  // so that it campaigns at once
     Process::Parts parts{std::move(options), {}};
     parts.components = {routing::Channel::placement_transport(channel_), local_.store.storage(kPlacementGroup),
                         std::move(machine), nullptr, local_.logger_of(kPlacementGroup)};
@@ -77,11 +78,9 @@ Outcome PlacementHost::prepare_data(const Opening& opening, Incarnation founder)
   // The marks come first, because nothing tells afterwards that the host has had another placement.
   if (const auto error = abandons ? local_.foreign.add(local_.store.logs()->groups()) : std::error_code{})
     return failure_of(error, local_.setup.folder);
-  const bool recovers = opening.kind == Opening::Kind::recover;
-  SetAsideRecord record{.group = kPlacementGroup, .founder = founder, .is_forked = abandons};
-  record.reason = recovers ? "a recovery on this host has begun with it" : opening.reason;
-  if (Outcome failure = set_aside.add(std::move(record)); failure || !recovers) return failure;
-  if (Outcome failure = set_aside.recover(kPlacementGroup, opening.founder)) return failure;
+  SetAsideRecord record{.group = kPlacementGroup, .founder = founder, .is_forked = abandons, .reason = opening.reason};
+  if (opening.kind != Opening::Kind::recover) return set_aside.add(std::move(record));
+  if (Outcome failure = set_aside.recover(std::move(record), opening.founder)) return failure;
   log(LogLevel::warning, "recovered the placement group from this host alone");
   return {};
 }

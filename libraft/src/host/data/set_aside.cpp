@@ -34,6 +34,25 @@ std::string name_of(GroupId group) {
   return group == routing::kPlacementGroup ? "the placement group" : fmt::format("group {}", group.value);
 }
 
+/// Keeps the items that a group gets meanwhile out of listed().
+class SetAside::Unlisted {
+ public:
+  Unlisted(SetAside& owner, GroupId group) : owner_(owner) {
+    const std::lock_guard lock(owner_.mutex_);
+    entry_ = owner_.unlisted_after_.emplace(group, owner_.last_sequence_);
+  }
+  ~Unlisted() {
+    const std::lock_guard lock(owner_.mutex_);
+    owner_.unlisted_after_.erase(entry_);
+  }
+  Unlisted(const Unlisted&) = delete;
+  Unlisted& operator=(const Unlisted&) = delete;
+
+ private:
+  SetAside& owner_;
+  std::multimap<GroupId, std::uint64_t>::iterator entry_;
+};
+
 // The start.
 
 Outcome SetAside::open() {
@@ -107,6 +126,7 @@ Outcome SetAside::choose_among_repeated(GroupId group) {
 // Setting aside.
 
 Outcome SetAside::add(SetAsideRecord record) {
+  const Unlisted unlisted(*this, record.group);
   if (Outcome failure = settle(record.group)) return failure;
   const std::vector<Incarnation> stored = store_.replicas_of(record.group);
   if (stored.empty()) return {};
@@ -202,6 +222,14 @@ void SetAside::show(const Item& item) {
 
 // Uses of a copy.
 
+Outcome SetAside::recover(SetAsideRecord record, Incarnation founder) {
+  const GroupId group = record.group;
+  const Unlisted unlisted(*this, group);
+  record.reason = "a recovery on this host has begun with it";
+  const Outcome failure = add(std::move(record));
+  return failure ? failure : recover(group, founder);
+}
+
 Outcome SetAside::recover(GroupId group, Incarnation founder) {
   std::vector<Item> items = items_of(group);
   std::erase_if(items, [founder](const Item& each) {
@@ -293,6 +321,20 @@ std::vector<SetAside::Item> SetAside::items() const {
   const std::lock_guard lock(mutex_);
   std::vector<Item> all = lost_logs_;
   for (const auto& [group, items] : items_) all.insert(all.end(), items.begin(), items.end());
+  return all;
+}
+
+std::vector<SetAside::Item> SetAside::listed() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<Item> all = lost_logs_;
+  for (const auto& [group, items] : items_) {
+    const auto unlisted = unlisted_after_.lower_bound(group);
+    const bool is_busy = unlisted != unlisted_after_.end() && unlisted->first == group;
+    for (const Item& item : items) {
+      if (item.record.step != Step::discarded && (!is_busy || item.record.sequence <= unlisted->second))
+        all.push_back(item);
+    }
+  }
   return all;
 }
 

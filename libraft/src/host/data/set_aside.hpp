@@ -45,8 +45,8 @@ class SetAside {
   [[nodiscard]] Outcome add(SetAsideRecord record);
   /// Completes or undoes the steps that a crash or an error has interrupted.
   [[nodiscard]] Outcome settle(GroupId group);
-  /// Fills the free place of `group` with a recovery from the newest copy of the parent of `founder`.
-  [[nodiscard]] Outcome recover(GroupId group, Incarnation founder);
+  /// Calls add(), and fills the place with a recovery from the newest copy of the parent of `founder`.
+  [[nodiscard]] Outcome recover(SetAsideRecord record, Incarnation founder);
   /// Returns a storage in which this host is the only voter of a copy, so that a node can apply all of its entries.
   [[nodiscard]] Result<std::unique_ptr<Storage>> replay(const std::string& id, std::string& reason);
   [[nodiscard]] Outcome discard(const std::string& id);
@@ -54,6 +54,8 @@ class SetAside {
 
   /// Ascending by group, and then by age.
   [[nodiscard]] std::vector<Item> items() const;
+  /// Leaves out those that a call is still copying, or that are being deleted. They are of no use to an operator.
+  [[nodiscard]] std::vector<Item> listed() const;
   [[nodiscard]] std::vector<Item> items_of(GroupId group) const;
   [[nodiscard]] std::optional<Item> find(std::string_view id) const;
   [[nodiscard]] std::vector<GroupId> unsettled() const;
@@ -63,10 +65,12 @@ class SetAside {
 
  private:
   using Step = SetAsideRecord::Step;
+  class Unlisted;
 
   [[nodiscard]] Outcome read(const std::string& name);
   [[nodiscard]] Outcome choose_among_repeated(GroupId group);
   [[nodiscard]] Outcome add_occupant(SetAsideRecord record);
+  [[nodiscard]] Outcome recover(GroupId group, Incarnation founder);
   [[nodiscard]] Outcome settle(Item item);
   [[nodiscard]] Outcome copy(Item& item);
   [[nodiscard]] Outcome erase(const Item& item);
@@ -85,6 +89,7 @@ class SetAside {
   // By mutex_:
   std::map<GroupId, std::vector<Item>> items_;  // ascending by sequence
   std::vector<Item> lost_logs_;
+  std::multimap<GroupId, std::uint64_t> unlisted_after_;  // a sequence
   std::uint64_t last_sequence_ = 0;
 };
 

@@ -109,9 +109,8 @@ std::error_code GroupHost::remove(std::vector<GroupId> groups, std::string* reas
 
 std::vector<SetAsideReplica> GroupHost::set_aside() const {
   std::vector<SetAsideReplica> replicas;
-  for (hosting::SetAside::Item& item : impl_->local.set_aside.items()) {
+  for (hosting::SetAside::Item& item : impl_->local.set_aside.listed()) {
     const hosting::SetAsideRecord& record = item.record;
-    if (record.step == hosting::SetAsideRecord::Step::discarded) continue;
     replicas.push_back({std::move(item.id), record.group, record.reason, item.bytes,
                         record.group != GroupId{} ? record.last : LogId{}, item.is_in_the_way});
   }

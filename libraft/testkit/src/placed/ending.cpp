@@ -38,7 +38,10 @@ void Ending::run() {
   faults_.heal();
   calls_.between_attempts = [this] { clear_states(); };
   // Earlier calls end, and so cannot undo later ones.
-  for (Duration waited{}; waited < 5s || (waited < kPatience && calls_open()); waited += 1s) fleet_.run_for(1s);
+  for (Duration waited{}; waited < 3s || (waited < kPatience && calls_open()); waited += 1s) fleet_.run_for(1s);
+  faults_.release();  // a recovery may have been interrupted meanwhile
+  faults_.heal();
+  fleet_.run_for(2s);
   clients_.tend();
   fleet_.site.ledger.check_kept(fleet_.replicas());
   clear_states();
@@ -178,6 +181,7 @@ void Ending::clear_states() {
       if (host.status(group).failure.value_or(Failure()).error != errc::state_machine_ahead) continue;
       stage_.waivers.insert(Waiver::state_deleted);
       host.crash();
+      fleet_.site.watch(group).of_nodes.on_damaged(host.id());
       fleet_.destroy_data([&] { host.machine.disk.delete_state(group); });
       host.start();
     }
@@ -187,6 +191,10 @@ void Ending::clear_states() {
 // What the operator has asked for.
 
 void Ending::complete_operations() {
+  // After a recovery, the placement may list a host that has retired. Other hosts cannot leave before that one.
+  for (const NodeId id : calls_.removed) {
+    if (SimulatedHost* const leader = placement_leader()) calls_.ask(*leader, placement::Remove{id});
+  }
   for (const NodeId id : calls_.removed) calls_.complete(placement::Remove{id});
   calls_.complete(placement::Delete{{calls_.deleted.begin(), calls_.deleted.end()}});
   for (const GroupId group : calls_.wanted) {

@@ -1,13 +1,26 @@
 #include "placed/fleet.hpp"
 
+#include "checks/text.hpp"
+#include "run/trace.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <iterator>
+#include <memory>
 
 namespace libraft::testkit::placed {
+namespace {
+
+std::string text_of(const std::vector<NodeId>& hosts) {
+  std::string ids;
+  for (const NodeId id : hosts) ids += fmt::format("{}{}", ids.empty() ? "" : " ", id.value);
+  return '[' + ids + ']';
+}
+
+}  // namespace
 
 Fleet::Fleet(Stage& of_run, std::uint64_t founders) : stage(of_run), founders_(founders) {
   std::vector<const SimulatedRuntime*> machines;
@@ -55,6 +68,34 @@ std::vector<Peer> Fleet::members_for(NodeId id) const {
     if (each.value <= founders_ || each == id) members.push_back({each, address});
   }
   return members;
+}
+
+void Fleet::trace_situation() const {
+  for (const SimulatedHost& each : hosts) {
+    for (GroupId group; each.is_up() && group.value <= kGroups; ++group.value) {
+      const Status status = each.status(group);
+      if (status.state == NodeState::created) continue;
+      stage.trace(fmt::format("host {} has group {}: {} {} of {:x}, log {}, commit {}, {} {}{}", each.id().value,
+                              group.value, to_string(status.state), to_string(status.role),
+                              status.configuration.founder.value, text(status.log_last), status.commit.value,
+                              to_string(ConfigurationAt{status.configuration_at, status.configuration}), status.repair,
+                              status.failure ? status.failure->reason : ""));
+    }
+    if (each.cluster() == nullptr || each.status({}).role != Role::leader) continue;
+    const std::shared_ptr<const placement::ClusterMap> map = each.cluster()->placer().map().copy();
+    for (const auto& [id, entry] : map->hosts) {
+      stage.trace(fmt::format("the map of host {} has host {} in state {}{}", each.id().value, id.value,
+                              static_cast<int>(entry.state), entry.has_joined ? "" : ", which has not joined"));
+    }
+    for (const auto& [group, entry] : map->groups) {
+      stage.trace(
+          fmt::format("the map of host {} has group {} in state {} of {:x}: voters {} of {} at {}, leader {}, target "
+                      "{}, leavers {}",
+                      each.id().value, group.value, static_cast<int>(entry.state), entry.founder.value,
+                      text_of(entry.members.voters), entry.factor, entry.seen_at.value, entry.leader.value,
+                      entry.target ? text_of(entry.target->voters) : "none", text_of(entry.leavers)));
+    }
+  }
 }
 
 std::vector<StoredReplica> Fleet::replicas(NodeId only) {

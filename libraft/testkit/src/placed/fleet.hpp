@@ -39,6 +39,9 @@ class LIBRAFT_EXPORT Fleet {
   /// Returns what HostSetup::members should be.
   [[nodiscard]] std::vector<Peer> members_for(NodeId id) const;
 
+  /// Traces the state of each replica, and the map of each host that leads the placement group.
+  void trace_situation() const;
+
   /// Leaves out what an operator is discarding. Zero stands for all hosts, and the disks in `shelf`.
   [[nodiscard]] std::vector<StoredReplica> replicas(NodeId only = {});
   /// Checks that no write is lost, lets `destroy` take data away, and excuses the writes that had no other copy.

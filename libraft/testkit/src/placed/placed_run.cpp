@@ -56,6 +56,7 @@ class Run {
     be_faulty();
     Ending(actors_, {incident_.kind == Kind::new_address ? incident_.victim() : NodeId{}, incident_.needs_recovery()})
         .run();
+    if (fleet_.stage.verdicts.has_violation()) fleet_.trace_situation();
   }
   [[nodiscard]] std::uint64_t requests() const { return clients_.completed(); }
 

@@ -1,7 +1,6 @@
 #include "placed/faults/incident.hpp"
 
 #include "core/members.hpp"
-#include "routing/replicas.hpp"
 #include "simulation/log_folder.hpp"
 
 #include <fmt/format.h>
@@ -87,7 +86,7 @@ bool Incident::begin() {
       faults_.start(victim_);
       return true;
     case Kind::second_founding:
-      if (!may_lose_disk()) return false;
+      if (host().status({}).commit == LogIndex{} || !may_lose_disk()) return false;
       found_alone();
       return true;
     default:
@@ -243,6 +242,11 @@ bool Incident::damage() {
       const Corruption done = disk.damage();
       fleet_.stage.trace(
           fmt::format("damage of kind {}: {} at {}", static_cast<int>(done.kind), done.path, done.offset));
+      // The end of a log may have the last start of a node, which then takes itself for an old copy.
+      const bool takes_end = done.kind == Corruption::Kind::removal || done.kind == Corruption::Kind::cut;
+      for (GroupWatch& watch : fleet_.site.groups) {
+        if (takes_end && done.path.ends_with(".wal")) watch.end_checks();
+      }
       // A log fails if the file that it writes is deleted.
       if (done.kind == Corruption::Kind::removal && done.path.ends_with(".wal")) faults_.note_broken(victim_);
     }
@@ -335,7 +339,7 @@ bool Incident::restore_group() {
 
 bool Incident::begin_drill() {
   fleet_.stage.strike(name_of(kind), victim_);
-  fleet_.expect_histories(routing::kPlacementGroup);
+  fleet_.expect_histories_everywhere();
   is_away_ = true;
   host().setup.members = {{victim_, fleet_.site.addresses.at(victim_)}};
   host().setup.cluster_exists = false;

@@ -1,0 +1,179 @@
+// Cuts the power of a host at each file call of the steps that create, delete or replace data. The host is the one that
+// ships, in a simulated cluster.
+#include "placed/ending.hpp"
+#include "support/catch.hpp"
+#include "support/counter.hpp"
+#include "support/slow_build.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace libraft::testkit::placed {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr GroupId kCutGroup{1};
+constexpr Duration kLongOutage = 1h;
+
+Service counted_service() {
+  Service service;
+  service.machine = [] { return std::make_unique<test::Counter>(); };
+  service.command = [](Random& /*random*/, std::uint64_t /*number*/) { return Bytes(std::string(100, '.')); };
+  return service;
+}
+
+/// Group 1 has a snapshot and some entries on three hosts. The victim is one of them.
+struct Scene {
+  explicit Scene(std::uint64_t founders) : fleet(stage, founders) {
+    for (NodeId id{1}; id.value <= founders; ++id.value) faults.start(id);
+    calls.wanted = {kCutGroup};
+    calls.complete(placement::Create{{kCutGroup}, kFactor});
+    write(fleet.host({1}), 10);
+    for (const SimulatedHost& host : fleet.hosts) {
+      if (host.status(kCutGroup).log_last != LogId{}) voters.push_back(host.id());
+    }
+  }
+  ~Scene() { fleet.end(); }
+  Scene(const Scene&) = delete;
+  Scene& operator=(const Scene&) = delete;
+
+  [[nodiscard]] SimulatedHost& victim() { return fleet.host(voters.at(0)); }
+  [[nodiscard]] std::size_t set_aside() {
+    return victim().local() != nullptr ? victim().local()->set_aside.listed().size() : 0;
+  }
+  [[nodiscard]] std::set<std::uint64_t> writes_of_victim() {
+    return fleet.site.ledger.writes_in(fleet.replicas(victim().id()), kNever);
+  }
+  void write(SimulatedHost& through, int count) {
+    for (; count > 0; --count) clients.write(through, kCutGroup);
+    fleet.run_for(300ms);
+  }
+  void begin_recovery(SimulatedHost& host) {
+    Recoveries::Call call;
+    call.done = [this](const hosting::Planned& planned) { has_ended = !planned.failure; };
+    recoveries.begin(host, std::move(call));
+  }
+  /// The victim has writes that the survivor lacks, and is down during the recovery.
+  void recover_elsewhere() {
+    faults.hold_down(voters.at(1), kLongOutage);
+    write(victim(), 2);
+    for (const NodeId id : {voters.at(0), voters.at(2)}) faults.hold_down(id, kLongOutage);
+    SimulatedHost& survivor = fleet.host(voters.at(1));
+    survivor.start();
+    fleet.run_for(1s);
+    begin_recovery(survivor);
+    fleet.run_until([this] { return has_ended; }, kPatience);
+    has_ended = false;
+  }
+
+  Stage stage{counted_service(), 1};
+  Fleet fleet;
+  PassingFaults faults{fleet};
+  Operator calls{fleet, faults};
+  Recoveries recoveries{fleet};
+  RoutedClients clients{fleet};
+  std::vector<NodeId> voters;
+  bool has_ended = false;
+};
+
+struct Step {
+  std::uint64_t founders = 3;
+  std::function<void(Scene&)> begin;
+  std::function<bool(Scene&)> has_ended;
+  bool keeps_writes = true;  ///< on the victim itself
+};
+
+/// Returns the number of cuts.
+std::uint64_t cut_each_call(const Step& step) {
+  for (std::uint64_t call = 0;; call += test::is_sampled() ? 47u : 1u) {
+    Scene scene(step.founders);
+    SimulatedHost& victim = scene.victim();
+    step.begin(scene);
+    const std::set<std::uint64_t> before = scene.writes_of_victim();
+    victim.machine.disk.disk.power_off_at(call);
+    const bool has_ended = scene.fleet.run_until([&] { return !victim.is_up() || step.has_ended(scene); }, kPatience);
+    const bool is_cut = !victim.is_up();
+    victim.machine.disk.disk.forget_faults();
+    victim.start();
+    scene.fleet.run_until([&] { return victim.is_member(); }, kPatience);
+    const std::set<std::uint64_t> after = scene.writes_of_victim();
+    const bool has_kept = std::includes(after.begin(), after.end(), before.begin(), before.end());
+    Ending({scene.fleet, scene.faults, scene.calls, scene.recoveries, scene.clients}, {.recovery = true}).run();
+
+    const BrokenRule broken = scene.stage.verdicts.first().value_or(BrokenRule());
+    scene.stage.waivers.erase(Waiver::history_unchecked);
+    INFO("the power fails at call " << call << ". " << broken.sentence);
+    REQUIRE(broken.invariant.empty());
+    REQUIRE(has_ended);
+    REQUIRE(before.size() >= 10);
+    REQUIRE((has_kept || !step.keeps_writes));
+    REQUIRE(scene.stage.waivers.empty());
+    if (!is_cut) return call;
+  }
+}
+
+}  // namespace
+
+TEST_CASE("a power failure at any file call loses nothing while a host creates a replica") {
+  const auto begin = [](Scene& scene) { scene.calls.create(scene.victim(), {2}); };
+  const auto has_ended = [](Scene& scene) { return scene.victim().status({2}).commit != LogIndex{}; };
+  CHECK(cut_each_call({3, begin, has_ended}) > 10);
+}
+
+TEST_CASE("a power failure at any file call loses nothing while a host deletes a replica that has moved away") {
+  const auto begin = [](Scene& scene) {
+    const NodeId to{1 + 2 + 3 + 4 - scene.voters.at(0).value - scene.voters.at(1).value - scene.voters.at(2).value};
+    scene.calls.ask(scene.fleet.host(to), placement::Move{kCutGroup, scene.victim().id(), to});
+  };
+  const auto has_ended = [](Scene& scene) { return scene.victim().local()->store.replicas_of(kCutGroup).empty(); };
+  CHECK(cut_each_call({4, begin, has_ended, false}) > 10);
+}
+
+TEST_CASE("a power failure at any file call loses nothing while a host sets its replicas aside") {
+  const auto begin = [](Scene& scene) {
+    scene.recover_elsewhere();
+    scene.victim().start();
+  };
+  CHECK(cut_each_call({3, begin, [](Scene& scene) { return scene.set_aside() == 2; }}) > 100);
+}
+
+TEST_CASE("a power failure at any file call loses nothing while a host saves a replica that is set aside") {
+  const auto begin = [](Scene& scene) {
+    scene.recover_elsewhere();
+    scene.victim().start();
+    scene.fleet.run_until([&scene] { return scene.set_aside() == 2; }, kPatience);
+    scene.calls.save(scene.victim(), scene.victim().local()->set_aside.listed().back().id, false);
+  };
+  CHECK(cut_each_call({3, begin, [](Scene& scene) { return scene.stage.marks.contains("placed_replica_saved"); }}) >
+        50);
+}
+
+TEST_CASE("a power failure at any file call loses nothing while a host restores a group over its replica") {
+  const auto begin = [](Scene& scene) {
+    scene.calls.back_up(scene.victim(), kCutGroup);
+    scene.fleet.run_for(300ms);
+    scene.write(scene.victim(), 2);
+    for (const NodeId id : {scene.voters.at(1), scene.voters.at(2)}) scene.faults.hold_down(id, kLongOutage);
+    scene.fleet.run_for(1s);
+    scene.calls.restore(scene.victim(), kCutGroup,
+                        [&scene](const hosting::Outcome& failure) { scene.has_ended = !failure; });
+  };
+  CHECK(cut_each_call({5, begin, [](Scene& scene) { return scene.has_ended; }}) > 50);
+}
+
+TEST_CASE("a power failure at any file call loses nothing while a host recovers the placement and a group") {
+  const auto begin = [](Scene& scene) {
+    for (const NodeId id : {scene.voters.at(1), scene.voters.at(2)}) scene.faults.hold_down(id, kLongOutage);
+    scene.begin_recovery(scene.victim());
+  };
+  CHECK(cut_each_call({3, begin, [](Scene& scene) { return scene.has_ended; }}) > 100);
+}
+
+}  // namespace libraft::testkit::placed

@@ -1,0 +1,121 @@
+// What a host keeps when a replica must stop, and what it does with folders that return, with real threads and files.
+#include "support/catch.hpp"
+#include "support/host_cluster.hpp"
+
+#include <libraft/backup.hpp>
+#include <libraft/storage/posix_file_system.hpp>
+#include <libraft/storage/recover_cluster.hpp>
+#include <libraft/storage/shared_log.hpp>
+#include <libraft/storage/wal_storage.hpp>
+
+#include <filesystem>
+#include <fstream>
+
+namespace libraft::test::hosts {
+namespace {
+
+std::string count_through(const GroupHost& host, GroupId group) {
+  ReadOptions options;
+  options.timeout = std::chrono::seconds(60);
+  const Result<Applied> done = host.query(group, "", options);
+  return done ? std::string(done->reply.view()) : done.error().message();
+}
+
+void write_backup(Backup& backup, const std::string& path) {
+  std::ofstream file(path, std::ios::binary);
+  std::string block(4096, '\0');
+  for (std::size_t count = 0; (count = backup.read(block).value()) != 0;) file << block.substr(0, count);
+}
+
+}  // namespace
+
+TEST_CASE_METHOD(HostCluster, "hosts with cluster_exists have all writes when their unmounted disks are back") {
+  namespace fs = std::filesystem;
+  const auto disk = [this](const Peer& peer) { return folder / ("disk" + std::to_string(peer.id.value)); };
+  const auto start_with_disks = [&](bool exists) {
+    for (const Peer& peer : peers) {
+      HostSetup setup = setup_of(peer.id.value);
+      setup.more_folders = {disk(peer)};
+      setup.cluster_exists = exists;
+      start(std::move(setup));
+    }
+  };
+  start_with_disks(false);
+  REQUIRE(!running[1]->placement().create_groups(range(1, 8)));
+  REQUIRE(!running[1]->placement().delete_groups({{1}, {3}}));  // so that the new replicas go into the first folder
+  const std::vector<GroupId> groups{{2}, {4}, {5}, {6}, {7}, {8}};
+  for (const GroupId group : groups) REQUIRE(count_up(*running[1], group.value) == "1");
+  const auto all_have_groups = [&] {
+    return std::all_of(peers.begin(), peers.end(),
+                       [&](const Peer& peer) { return running.at(peer.id.value)->groups() == groups; });
+  };
+  REQUIRE(comes_true(all_have_groups));
+  running = {};
+
+  for (const Peer& peer : peers) fs::rename(disk(peer), disk(peer) + ".away");
+  start_with_disks(true);
+  REQUIRE(comes_true(all_have_groups));
+  running = {};
+  for (const Peer& peer : peers) {
+    fs::remove_all(disk(peer));
+    fs::rename(disk(peer) + ".away", disk(peer));
+  }
+  start_with_disks(true);
+  for (const GroupId group : groups) CHECK(count_through(*running[1], group) == "1");
+}
+
+TEST_CASE_METHOD(HostCluster, "the writes that a recovery has left out come back from a replica that is set aside") {
+  start_all();
+  REQUIRE(!running[1]->placement().create_groups({{1}}));
+  REQUIRE(count_up(*running[1], 1) == "1");
+  running[1].reset();
+  REQUIRE(count_up(*running[2], 1) == "2");
+  running = {};
+
+  Placement& placement = start(setup_of(1)).placement();
+  const RecoveryPlan plan = placement.plan_recovery().value();
+  CHECK(plan.lost == std::vector<NodeId>{{2}, {3}});
+  REQUIRE(plan.groups.size() == 2);
+  CHECK(plan.groups[1].survivor == NodeId{1});
+  REQUIRE(placement.recover(plan));
+  CHECK(count_through(*running[1], {1}) == "1");
+  CHECK(running[1]->set_aside().empty());
+
+  GroupHost& host = start(setup_of(2));
+  REQUIRE(comes_true([&] { return host.set_aside().size() == 2; }));
+  const SetAsideReplica kept = host.set_aside().back();
+  CHECK(kept.bytes > 0);
+  CHECK(host.summary().set_aside == 2);
+  CHECK(lines->has("set the replica of group 1 aside as " + kept.id));
+  {
+    Backup backup = host.back_up_set_aside(kept.id).value();
+    write_backup(backup, folder / "saved");
+  }
+  CHECK(host.discard_set_aside("../" + kept.id) == errc::invalid_argument);
+  REQUIRE(!host.discard_set_aside(kept.id));
+  CHECK(!std::filesystem::exists(folder / ("2/set_aside/" + kept.id)));
+
+  const auto saved = posix_file_system()->open(folder / "saved", OpenMode::read).value();
+  CHECK(placement.restore(*saved, {.groups = {{1}}}) == errc::invalid_argument);  // it has a quorum
+  REQUIRE(!placement.delete_groups({{1}}));
+  REQUIRE(!placement.restore(*saved, {.groups = {{1}}}));
+  CHECK(count_through(host, {1}) == "2");
+}
+
+TEST_CASE_METHOD(HostCluster, "a host completes a recovery that release 0.11.0 has left with only its copy") {
+  REQUIRE(!start(setup_alone()).create({{1}}));
+  REQUIRE(count_up(*running[1], 1) == "1");
+  running = {};
+  {
+    const auto log = shared_log(folder / "1/log");
+    REQUIRE(!log->open());
+    REQUIRE(!recover_cluster(*log->storage({1}), *wal_storage(folder / "1/recovery/group"),
+                             {{}, {7}, peers[0].address, true}));
+    std::ofstream(folder / "1/recovery.1").close();
+    REQUIRE(!log->remove({1}));
+  }
+  CHECK(count_up(start(setup_alone()), 1) == "2");
+  CHECK(!std::filesystem::exists(folder / "1/recovery.1"));
+}
+
+}  // namespace libraft::test::hosts
