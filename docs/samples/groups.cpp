@@ -48,7 +48,15 @@ int place(const std::string& folder) {
   }
   const libraft::Result<libraft::Applied> done = host->submit({2}, libraft::Bytes("add"));
   // end of sample
-  return done && !host->stop() ? EXIT_SUCCESS : EXIT_FAILURE;
+
+  // sample: recovery
+  const libraft::RecoveryPlan plan = host->placement().plan_recovery().value();
+  for (const libraft::GroupRecovery& each : plan.groups) {
+    std::cout << "group " << each.group.value << ", host " << each.survivor.value << ": " << each.reason << '\n';
+  }
+  const libraft::Result<libraft::RecoveryPlan> recovered = host->placement().recover(plan);
+  // end of sample
+  return done && recovered && !host->stop() ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 int main() {

@@ -25,6 +25,7 @@
       <tab type="user" url="@ref http_server" title="HTTP server"/>
       <tab type="user" url="@ref groups" title="Multi-Raft"/>
       <tab type="user" url="@ref placement" title="A cluster of hosts"/>
+      <tab type="user" url="@ref recovery" title="Recovery"/>
       <tab type="user" url="@ref shared_log" title="The shared log"/>
       <tab type="user" url="@ref quiescence" title="Quiescence"/>
       <tab type="user" url="@ref large_states" title="Large states"/>

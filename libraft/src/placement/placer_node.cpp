@@ -41,6 +41,7 @@ std::optional<Opening> Placer::opening_for(const std::optional<Status>& own) {
 void Placer::on_opened(const Opening& opening, const Outcome& failure) {
   if (opening.kind != Opening::Kind::keep && !failure) {
     yield_.reset();
+    read_at_ = TimePoint::min();
     awaited_ = opening.founder;
     channel_.set_founder(awaited_);
   }
@@ -145,10 +146,11 @@ void Placer::on_greeted(const Greeted& greeted) {
 
 // Other placements.
 
-/// Returns nullopt while the node shows no log, or is about to be replaced.
+/// Returns nullopt while the node shows no log, is about to be replaced, or catches up with its leader.
 std::optional<host_rpc::Standing> Placer::standing_for(NodeId host) const {
   const std::optional<Status> own = status_of(routing::kPlacementGroup);
   if (!own || own->state != NodeState::running || yield_ || (round_ && round_->opening)) return std::nullopt;
+  if (own->leader && read_at_ == TimePoint::min()) return std::nullopt;
   host_rpc::Standing standing;
   standing.is_live = own->leader.has_value();
   standing.is_empty = own->log_last == LogId{} && own->repair.empty();

@@ -104,10 +104,10 @@ Task<Answer> survey(HostCluster& cluster, host_rpc::SurveyWanted wanted) {
   LocalGroups& local = cluster.local();
   host_rpc::Survey answer;
   answer.id = wanted.id;
+  if (cluster.placer().is_removed()) co_return host_rpc::Body(std::move(answer));
   for (const auto& [host, is_reachable] : cluster.channel().hosts()) {
     if (is_reachable) answer.reachable.push_back(host);
   }
-  if (cluster.placer().is_removed()) co_return host_rpc::Body(std::move(answer));
   std::set<GroupId> all(wanted.groups.begin(), wanted.groups.end());
   if (all.empty()) {
     for (const GroupId group : local.table->groups()) all.insert(group);

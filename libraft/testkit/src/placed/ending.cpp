@@ -261,6 +261,7 @@ void Ending::check_service() {
       if (!last) return stage_.fail("iM6", fmt::format("host {} does not serve group {}", id.value, group.value));
     }
     fleet_.site.ledger.check_last(last.value_or(0));
+    if (Checks* const checks = fleet_.site.watch(group).checks()) checks->finish();
   }
 }
 
