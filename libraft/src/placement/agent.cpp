@@ -136,6 +136,7 @@ class Agent::Round {
     const Configuration& members = status.configuration;
     const bool is_of_entry = entry.state == State::running && members.founder == entry.founder;
     if (is_of_entry && entry.target) return move(group, status, entry);
+    if (is_of_entry && members.goal) return cancel_if_forgotten(group, status);
     if (!is_settled(status)) return;
     // A placement that was recovered from an older copy may have missed a recovery of the group.
     if (base::supersedes(members.founder, entry.founder)) {
@@ -150,6 +151,21 @@ class Agent::Round {
     } else if (const Membership goal = goal_of(present, members); is_of_entry && !core::is_reached(members, goal)) {
       steps_.changes.push_back({group, goal, status.configuration_at});  // a host has another address
     }
+  }
+
+  /// A placement that was recovered from an older copy may have missed a move, whose new hosts then make no replica.
+  void cancel_if_forgotten(GroupId group, const Status& status) {
+    const Configuration& members = status.configuration;
+    Membership before{members.voters, {}};
+    bool is_stuck = false;
+    for (const Peer& learner : members.learners) {
+      const auto answers = [&learner](const PeerProgress& each) { return each.id == learner.id && each.is_active; };
+      const bool joins = members.goal && core::find(members.goal->voters, learner.id) != nullptr;
+      is_stuck = is_stuck || (joins && std::none_of(status.progress.begin(), status.progress.end(), answers));
+      if (!joins) before.learners.push_back(learner);
+    }
+    if (is_stuck && map_.lineage != Lineage{} && members.outgoing_voters.empty() && has_waited_in_vain(group))
+      steps_.changes.push_back({group, std::move(before), status.configuration_at});
   }
 
   /// A deposed leader could report members that its successor has changed, and hosts would delete replicas that the

@@ -183,7 +183,10 @@ void Placer::on_confronted(const Confronted& confronted) {
   if (!confronted.is_request) channel_.request(host, *standing);
   const Side own{channel_.founder(), *standing};
   const Side other{confronted.route.founder, confronted.standing};
-  if (const Yield yield = yield_of(own, other); yield != Yield::no) {
+  // Only the map says that a recovery has ended. Without a quorum since its start, the node may not have applied that.
+  Side at_best = own;
+  at_best.standing.is_complete = standing->is_complete || read_at_ == TimePoint::min();
+  if (const Yield yield = yield_of(at_best, other); yield != Yield::no) {
     const bool keeps_groups = yield == Yield::to_descendant || standing->is_empty;
     yield_ = {
         keeps_groups ? Opening::Kind::supersede : Opening::Kind::abandon, other.founder,

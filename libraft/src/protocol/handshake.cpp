@@ -33,6 +33,8 @@ bool could_bootstrap(const CoreStatus& status) {
 bool shows_split_brain(const Context& context, const Metadata& metadata, const Routing& route,
                        const rpc::Handshake& handshake) {
   if (!is_of_other_cluster(route, context.status.founder) || !handshake.is_member) return false;
+  // An empty replica has only been told by its host which history to follow.
+  if (context.status.log_last == LogId{} && context.status.awaits_cluster) return false;
   // A second founding begins at index 1. A restored copy of this cluster is younger than it, whatever it has recorded.
   if (base::is_bumped(context.status.commit)) return false;
   if (base::is_child(route.founder, context.status.founder, base::Descent::restore)) return false;

@@ -193,7 +193,8 @@ void Ending::clear_states() {
 void Ending::complete_operations() {
   // After a recovery, the placement may list a host that has retired. Other hosts cannot leave before that one.
   for (const NodeId id : calls_.removed) {
-    if (SimulatedHost* const leader = placement_leader()) calls_.ask(*leader, placement::Remove{id});
+    SimulatedHost* const leader = placement_leader();
+    if (leader != nullptr && !fleet_.host(id).is_member()) calls_.ask(*leader, placement::Remove{id});
   }
   for (const NodeId id : calls_.removed) calls_.complete(placement::Remove{id});
   calls_.complete(placement::Delete{{calls_.deleted.begin(), calls_.deleted.end()}});
@@ -233,7 +234,9 @@ std::string Ending::problem() {
   }
   for (const GroupId group : calls_.wanted) {
     const GroupEntry* const entry = map->find(group);
-    if (entry == nullptr || entry->members.voters.size() < calls_.factor_of(group))
+    // The operator may have kept the groups of a second founding.
+    const std::size_t factor = stage_.waivers.contains(Waiver::rival_evicted) ? 1 : calls_.factor_of(group);
+    if (entry == nullptr || entry->members.voters.size() < factor)
       return fmt::format("group {} lacks voters", group.value);
     for (const NodeId id : entry->members.voters) {
       const Status status = fleet_.host(id).status(group);
