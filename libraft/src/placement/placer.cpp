@@ -182,6 +182,7 @@ void Placer::begin_round() {
   const std::optional<Status> own = status_of(routing::kPlacementGroup);
   Round round{runtime_.now(), is_removed_ ? std::nullopt : opening_for(own), is_removed_ && !has_retired_};
   if (round.opening) round.options = own_options();
+  if (round.opening && round.opening->kind != Opening::Kind::keep) read_at_ = TimePoint::min();
   if (!is_removed_) greet(own);
   round_at_ = kNever;
   round_ = std::move(round);

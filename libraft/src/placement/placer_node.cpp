@@ -41,7 +41,6 @@ std::optional<Opening> Placer::opening_for(const std::optional<Status>& own) {
 void Placer::on_opened(const Opening& opening, const Outcome& failure) {
   if (opening.kind != Opening::Kind::keep && !failure) {
     yield_.reset();
-    read_at_ = TimePoint::min();
     awaited_ = opening.founder;
     channel_.set_founder(awaited_);
   }
@@ -83,7 +82,8 @@ host_rpc::Hello Placer::hello_for(NodeId host, const std::optional<Status>& own)
   host_rpc::Hello hello{.founders = {}, .commit = own ? own->commit : LogIndex{}};
   if (own && may_found_ && hello.commit == LogIndex{})
     hello.founders = replica_set_of(setup_.options.bootstrap->voters, {}).voters;
-  hello.is_removed = map_->read([host](const ClusterMap& map) {
+  // Until the first read, the map may be that of a placement which this host has left.
+  hello.is_removed = read_at_ != TimePoint::min() && map_->read([host](const ClusterMap& map) {
     return map.find(host) != nullptr && map.find(host)->state == HostEntry::State::removed;
   });
   hello.is_missed = hosts_.contains(host) && !hosts_.at(host);
@@ -146,11 +146,10 @@ void Placer::on_greeted(const Greeted& greeted) {
 
 // Other placements.
 
-/// Returns nullopt while the node shows no log, is about to be replaced, or catches up with its leader.
+/// Returns nullopt while the node shows no log, or is about to be replaced.
 std::optional<host_rpc::Standing> Placer::standing_for(NodeId host) const {
   const std::optional<Status> own = status_of(routing::kPlacementGroup);
   if (!own || own->state != NodeState::running || yield_ || (round_ && round_->opening)) return std::nullopt;
-  if (own->leader && read_at_ == TimePoint::min()) return std::nullopt;
   host_rpc::Standing standing;
   standing.is_live = own->leader.has_value();
   standing.is_empty = own->log_last == LogId{} && own->repair.empty();

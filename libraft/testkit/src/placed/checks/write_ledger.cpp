@@ -173,7 +173,7 @@ bool WriteLedger::is_given_up(std::uint64_t number, const Origin& last) {
   if (std::any_of(group.before_forks.begin(), group.before_forks.end(), is_forked_from)) return true;
   if (origin.founder == last.founder) return false;
   const History& history = group.histories[origin.founder];
-  if (other_clusters_.contains(history.placement)) return true;
+  if (origin.is_foreign || other_clusters_.contains(history.placement)) return true;
   return std::any_of(replacements_.begin(), replacements_.end(), [&](const Replacement& each) {
     const bool replaces_history =
         each.survivors.contains(write.group) && &each != history.maker && each.ended_at >= history.decided_at;

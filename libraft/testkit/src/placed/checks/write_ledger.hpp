@@ -28,8 +28,9 @@ namespace libraft::testkit::placed {
 /// Where a write is applied.
 struct Origin {
   NodeId host;
-  Incarnation founder;    ///< of the history of its group
-  Incarnation placement;  ///< the founder of the placement group on that host
+  Incarnation founder;      ///< of the history of its group
+  Incarnation placement;    ///< the founder of the placement group on that host
+  bool is_foreign = false;  ///< the host has left the placement of this replica
 };
 
 /// A call of the operator that may replace histories: a recovery or a restore.

@@ -133,7 +133,8 @@ std::unique_ptr<StateMachine> SimulatedHost::make_machine(GroupId group) {
   return std::make_unique<RecordedMachine>(
       disk != nullptr ? service.durable_machine(disk->files) : service.machine(), disk,
       [this, group](StateId before, std::uint64_t write, LogId at) {
-        return machine.site.ledger.advance(before, write, at, {id(), founder_of(group), placement()});
+        return machine.site.ledger.advance(
+            before, write, at, {id(), founder_of(group), placement(), life_->local.foreign.contains(group)});
       });
 }
 
