@@ -29,6 +29,7 @@ struct Draw {
   Draw(const Stage& stage, const SimulateOptions& options) : random(stage.stream(Draws::trial)) {
     // A third of the runs have no incident, so that the operator's mistakes meet a sound cluster.
     kind = random.below(3) == 0 ? Kind::none : static_cast<Kind>(1 + random.below(Incident::kKinds - 1));
+    if (kind == Kind::wiped_founder && random.below(2) == 0) kind = Kind::old_image;
     founders = 3 + random.below(2);
     has_mistakes = kind == Kind::none ? random.below(8) != 0 : kind != Kind::upgrade && random.below(8) == 0;
     is_durable = random.below(5) == 0;

@@ -81,6 +81,7 @@ bool Incident::begin() {
     case Kind::unmounted_folder:
       return swap_disk();
     case Kind::old_image:
+      if (!choose_only_voter()) return false;
       host().crash();
       image_ = host().machine.disk.image();
       faults_.start(victim_);
@@ -94,9 +95,20 @@ bool Incident::begin() {
   }
 }
 
+bool Incident::choose_only_voter() {
+  group_ = {2 + random_.below(2)};
+  for (const SimulatedHost& each : fleet_.hosts) {
+    const Status status = each.status(group_);
+    if (status.role != Role::leader) continue;
+    victim_ = each.id();
+    return true;
+  }
+  return false;
+}
+
 void Incident::prepare() {
   if (kind != Kind::old_image || random_.below(4) != 0) return;
-  const GroupId group{2 + random_.below(3)};
+  const GroupId group = random_.below(2) == 0 ? group_ : GroupId{1 + random_.below(kGroups)};
   const NodeId to = fleet_.any_host(random_).id();
   calls_.ask(fleet_.any_host(random_), placement::Move{group, victim_, to});
 }
@@ -227,6 +239,11 @@ bool Incident::roll_back() {
   fleet_.destroy_data([this] { host().machine.disk.restore(image_.value_or(HostImage())); });
   if (random_.below(2) == 0) faults_.split({victim_}, random_.between(1s, 4s));
   faults_.start(victim_);
+  // Its clients have waited for it.
+  for (std::uint64_t requests = random_.below(300); requests > 0; --requests) {
+    clients_.send(host(), group_);
+    fleet_.run_for(10ms);
+  }
   return true;
 }
 
@@ -346,8 +363,8 @@ bool Incident::begin_drill() {
   host().start();
   fleet_.run_until([this] { return host().is_member(); }, kPatience);
   const auto has_ended = std::make_shared<bool>();
-  calls_.restore(host(), group_, [has_ended](const hosting::Outcome& /*failure*/) { *has_ended = true; });
-  fleet_.run_until([&] { return *has_ended; }, kPatience);
+  calls_.restore(host(), group_, [has_ended](const hosting::Outcome& failure) { *has_ended = !failure; });
+  if (!fleet_.run_until([&] { return *has_ended; }, kPatience)) fleet_.stage.fail("iM5", "a spare restores no backup");
   fleet_.site.ledger.expect_other_cluster(host().placement());
   for (std::uint64_t count = random_.below(8); count > 0; --count) clients_.write(host(), group_);
   host().crash();

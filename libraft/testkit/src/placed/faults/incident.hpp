@@ -64,6 +64,8 @@ class Incident {
   void take_disk();
   [[nodiscard]] bool lose_disk();
   [[nodiscard]] bool swap_disk();
+  /// Makes the host of a group with one voter the victim.
+  [[nodiscard]] bool choose_only_voter();
   [[nodiscard]] bool roll_back();
   [[nodiscard]] bool restore_group();
   [[nodiscard]] bool begin_drill();
@@ -81,7 +83,7 @@ class Incident {
   RoutedClients& clients_;
   RandomStream random_;
   NodeId victim_;
-  GroupId group_{1};  // of a backup
+  GroupId group_{1};  // of a backup, or with one voter
   std::optional<HostImage> image_;
   bool is_away_ = false;  // the victim runs without its own disk, or in another cluster
   bool needs_recovery_ = false;

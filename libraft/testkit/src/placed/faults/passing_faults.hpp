@@ -38,6 +38,7 @@ class LIBRAFT_EXPORT PassingFaults {
   void split(const std::set<NodeId>& side, Duration time);
   /// Ends what these two functions have begun, at the next heal().
   void release();
+  void release(NodeId id) { down_until_.erase(id); }
   /// Its nodes may fail until its next restart.
   void note_broken(NodeId id) { broken_.insert(id); }
 

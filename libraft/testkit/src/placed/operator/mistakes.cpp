@@ -1,6 +1,7 @@
 #include "placed/operator/mistakes.hpp"
 
 #include <chrono>
+#include <cstddef>
 #include <set>
 #include <utility>
 #include <vector>
@@ -44,23 +45,34 @@ void Mistakes::recover_across_partition() {
   if (random_.below(4) == 0) in(random_.between(0ms, 2s), [this] { recover_on(any_member(), false); });
 }
 
-/// Hosts fail one after another, so their logs differ. Some return at once, and take long to start their replicas.
+/// The hosts of a group, or any hosts, fail one after another, so their logs differ. Some return, but may take long to
+/// start their replicas.
 void Mistakes::recover_after_outage() {
-  Duration after{};
-  for (std::uint64_t count = 2 + random_.below(3); count > 0; --count) {
-    in(after, [this] {
-      SimulatedHost& host = any_member();
-      const bool returns = random_.below(2) == 0;
-      fleet_.stage.strike("process.outage", host.id());
-      const Duration down = returns ? random_.between(100ms, 1500ms) : random_.between(4s, 10s);
-      faults_.hold_down(host.id(), down);
-      if (random_.below(2) == 0) host.machine.new_replicas_hang_until = fleet_.stage.now() + random_.between(2s, 6s);
-      in(down, [this, &host] { faults_.start(host.id()); });
-    });
-    after += random_.between(0ms, 800ms);
+  std::vector<NodeId> victims;
+  const GroupId group{1 + random_.below(4)};
+  for (const SimulatedHost& host : fleet_.hosts) {
+    const bool fails = group.value == 4 ? random_.below(2) == 0 : host.status(group).log_last != LogId{};
+    if (!fails || !host.is_member() || calls_.spared.contains(host.id())) continue;
+    victims.insert(victims.begin() + static_cast<std::ptrdiff_t>(random_.below(victims.size() + 1)), host.id());
   }
-  in(after + random_.between(0ms, 1s), [this] { recover_on(any_member(), random_.below(2) == 0); });
-  if (random_.below(4) == 0) in(after + random_.between(0ms, 2s), [this] { recover_on(any_member(), false); });
+  const Duration pause = random_.between(50ms, 800ms);
+  const Duration all_down = pause * static_cast<int>(victims.size());
+  Duration after{};
+  for (const NodeId id : victims) {
+    // The one that fails first mostly returns first.
+    const std::uint64_t fate = after == Duration() && random_.below(3) != 0 ? 0 : random_.below(5);
+    const Duration down = fate < 3 ? all_down - after + random_.between(0ms, 300ms) : random_.between(5s, 10s);
+    in(after, [this, id, down, is_slow = fate == 1 || fate == 2] {
+      fleet_.stage.strike("process.outage", id);
+      faults_.hold_down(id, down);
+      if (is_slow)
+        fleet_.host(id).machine.new_replicas_hang_until = fleet_.stage.now() + down + random_.between(2s, 6s);
+      in(down, [this, id] { faults_.start(id); });
+    });
+    after += pause;
+  }
+  in(all_down + random_.between(300ms, 1500ms), [this] { recover_on(any_member(), random_.below(2) == 0); });
+  if (random_.below(4) == 0) in(all_down + random_.between(0ms, 2s), [this] { recover_on(any_member(), false); });
 }
 
 void Mistakes::recover_on(SimulatedHost& host, bool is_interrupted) {
@@ -71,21 +83,30 @@ void Mistakes::recover_on(SimulatedHost& host, bool is_interrupted) {
   call.is_on_own_host = !call.options.groups.empty() && random_.below(2) == 0;
   if (random_.below(4) == 0) call.pause = random_.between(0ms, 2s);
   // raftctl names the hosts that it reaches.
-  const bool names_hosts = random_.below(3) == 0;
+  const bool names_hosts = random_.below(is_interrupted ? 8 : 3) == 0;
   for (const SimulatedHost& each : fleet_.hosts) {
     if (names_hosts && each.is_member() && !calls_.spared.contains(each.id())) call.options.alive.push_back(each.id());
   }
-  if (is_interrupted) {
-    call.on_plan = [this](const RecoveryPlan& plan) {
-      const NodeId id = plan.groups.empty() ? NodeId{} : plan.groups.at(random_.below(plan.groups.size())).survivor;
-      if (id == NodeId{} || !fleet_.host(id).is_up()) return;
-      fleet_.stage.strike("process.crash_in_recovery", id);
-      fleet_.host(id).machine.disk.disk.power_off_at(random_.below(400));
-      faults_.hold_down_after_crash(id, random_.between(4s, 8s));
-      in(random_.between(500ms, 2s), [this] { recover_on(any_member(), false); });
-    };
-  }
+  if (is_interrupted) call.timeout = random_.between(300ms, 1500ms);
+  if (is_interrupted) call.on_plan = [this](const RecoveryPlan& plan) { interrupt(plan); };
   recoveries_.begin(host, std::move(call));
+}
+
+/// A survivor loses its power during the recovery or just after it. The operator tries again without it.
+void Mistakes::interrupt(const RecoveryPlan& plan) {
+  const NodeId id = plan.groups.empty() ? NodeId{} : plan.groups.at(random_.below(plan.groups.size())).survivor;
+  if (id == NodeId{} || !fleet_.host(id).is_up()) return;
+  fleet_.stage.strike("process.crash_in_recovery", id);
+  fleet_.host(id).machine.disk.disk.power_off_at(random_.below(400));
+  faults_.hold_down_after_crash(id, random_.between(5s, 10s));
+  in(random_.between(500ms, 1s), [this, id] {
+    fleet_.host(id).crash();
+    for (const NodeId other : fleet_.started) {
+      if (other != id && random_.below(2) == 0) faults_.release(other);
+      faults_.start(other);
+    }
+    in(random_.between(300ms, 1s), [this] { recover_on(any_member(), false); });
+  });
 }
 
 void Mistakes::clean_up() {

@@ -30,6 +30,7 @@ class Mistakes {
   void recover_across_partition();
   void recover_after_outage();
   void recover_on(SimulatedHost& host, bool is_interrupted);
+  void interrupt(const RecoveryPlan& plan);
   /// Prefers a host that runs.
   [[nodiscard]] SimulatedHost& any_member();
   void in(Duration time, std::function<void()> step) { steps_.emplace(fleet_.stage.now() + time, std::move(step)); }

@@ -160,10 +160,11 @@ void Operator::restore(SimulatedHost& host, GroupId group, const std::function<v
   fleet_.expect_histories(group);
   Replacement own{stage.now(), {{group, host.id()}}};
   // A copy beside the cluster replaces nothing.
-  if (spared.contains(host.id())) own.survivors.clear();
+  const bool is_drill = spared.contains(host.id());
+  if (is_drill) own.survivors.clear();
   const auto restoring = std::make_shared<Restoring>(stage, fleet_.site.ledger.add(std::move(own)));
   restoring->files.put("/backup", backups.at(group));
-  host.call(restore_from(*host.cluster(), restoring, {factor_of(group), 3 * kCallTimeout, {group}}),
+  host.call(restore_from(*host.cluster(), restoring, {is_drill ? 1 : factor_of(group), 3 * kCallTimeout, {group}}),
             [&stage, group, done](const Outcome& failure) {
               stage.trace(fmt::format("restore of group {}: {}", group.value, failure ? failure->reason : "done"));
               if (!failure) ++stage.marks["placed_group_restored"];

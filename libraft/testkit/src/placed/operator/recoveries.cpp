@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <chrono>
 #include <optional>
 #include <set>
 #include <vector>
@@ -15,8 +14,6 @@ namespace {
 
 using hosting::Planned;
 using routing::kPlacementGroup;
-
-constexpr Duration kRecoveryTimeout = std::chrono::seconds(6);
 
 }  // namespace
 
@@ -95,7 +92,7 @@ task::Task<Planned> Recoveries::run(SimulatedHost& host, hosting::HostCluster& c
     attempt.emplace(*this, call.is_on_own_host ? std::vector{host.id()} : planned.plan.answering, replacement);
   co_await task::pause_for(call.pause);
   if (call.on_plan) call.on_plan(planned.plan);
-  planned = co_await hosting::recover(cluster, planned.plan, only_survivor, kRecoveryTimeout);
+  planned = co_await hosting::recover(cluster, planned.plan, only_survivor, call.timeout);
   if (attempt && !planned.failure) attempt->on_success(planned.plan, host.placement());
   co_return planned;
 }
@@ -118,7 +115,8 @@ void Recoveries::judge(const RecoveryPlan& plan, const Leaderships& before) {
     const auto replaces = [led = group](const GroupRecovery& each) {
       return each.group == led && each.survivor != NodeId{};
     };
-    if (!before.contains(place) || before.at(place) != leadership || !placement::contains(plan.answering, host) ||
+    const bool is_known = placement::contains(plan.answering, host) || placement::contains(plan.options.alive, host);
+    if (!is_known || !before.contains(place) || before.at(place) != leadership ||
         std::none_of(plan.groups.begin(), plan.groups.end(), replaces)) {
       continue;
     }

@@ -1,6 +1,6 @@
 // Recoveries: plans and carries out recoveries on the simulated hosts, and tells the ledger what each may lose.
 //
-//   iM8  no plan replaces a group that an answering host has led all the while
+//   iM8  no plan replaces a group that a host has led all the while which answers, or is named as running
 #pragma once
 
 #include "host/cluster/recovery.hpp"
@@ -9,6 +9,7 @@
 
 #include <libraft/export.hpp>
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -22,6 +23,7 @@ class LIBRAFT_EXPORT Recoveries {
     RecoveryOptions options = {};
     bool is_on_own_host = false;  ///< as Placement::recover_groups
     Duration pause = {};          ///< between the plan and its execution
+    Duration timeout = std::chrono::seconds(6);
     /// Gets the plan just before its execution. May be empty.
     std::function<void(const RecoveryPlan&)> on_plan = {};
     /// Is not called after a crash of the host. May be empty.
