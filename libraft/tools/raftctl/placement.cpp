@@ -91,7 +91,7 @@ std::vector<GroupId> typed_groups(const std::string& typed) {
   auto groups = libraft::placement::parse_group_list(libraft::readable::unwrapped(typed));
   if (groups && !groups->empty()) return *std::move(groups);
   throw Failure(kUsage, fmt::format("The groups {} {}.", libraft::readable::in_quotes(typed),
-                                    libraft::placement::kGroupListRule));
+                                    libraft::placement::rule_broken_by(typed)));
 }
 
 std::string counted(std::size_t groups) {

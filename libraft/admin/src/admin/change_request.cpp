@@ -1,5 +1,7 @@
 #include "admin/change_request.hpp"
 
+#include "placement/group_list.hpp"
+
 #include <libraft/http/typed_input.hpp>
 
 #include <fmt/format.h>
@@ -51,6 +53,12 @@ std::uint64_t ChangeRequest::number(std::string_view field, std::string_view wor
   if (value == nullptr || value->is_null()) return 0;
   if (!value->u64()) refuse(word, fmt::format("The field {} is not a whole number.", field));
   return value->u64().value_or(0);
+}
+
+std::vector<GroupId> ChangeRequest::groups(std::string_view list) {
+  auto parsed = placement::parse_group_list(readable::unwrapped(list));
+  if (!parsed) refuse("bad_groups", fmt::format("The groups {}.", placement::rule_broken_by(list)));
+  return std::move(parsed).value_or(std::vector<GroupId>());
 }
 
 ChangeRequest::Node ChangeRequest::node(const std::string& name) {

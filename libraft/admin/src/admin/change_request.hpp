@@ -36,6 +36,8 @@ class ChangeRequest {
   [[nodiscard]] std::string text(std::string_view field, std::string_view word);
   /// Returns a whole number, or zero if the field is missing or null.
   [[nodiscard]] std::uint64_t number(std::string_view field, std::string_view word);
+  /// Returns the groups of a list such as "1-64,70", which may be empty.
+  [[nodiscard]] std::vector<GroupId> groups(std::string_view list);
   [[nodiscard]] Node node(const std::string& name);
   /// Returns the node of the fields `id` and `raftUrl`, and remembers its name. Read all other fields before.
   [[nodiscard]] Peer new_node(const AdminOptions& options);

@@ -31,9 +31,7 @@ constexpr std::chrono::minutes kRestoreTimeout{10};
 constexpr std::chrono::minutes kRecoveryTimeout{1};
 
 std::vector<GroupId> groups_in(ChangeRequest& asked) {
-  auto groups = placement::parse_group_list(readable::unwrapped(asked.text("groups", "bad_groups")));
-  if (!groups) asked.refuse("bad_groups", fmt::format("The groups {}.", placement::kGroupListRule));
-  return std::move(groups).value_or(std::vector<GroupId>());
+  return asked.groups(asked.text("groups", "bad_groups"));
 }
 
 std::vector<GroupId> some_groups_in(ChangeRequest& asked) {
