@@ -8,6 +8,10 @@ foreach(page IN ITEMS page_style.css live_view.html host_view.html)
   string(TOUPPER ${name} name)
   string(CONFIGURE "${text}" ${name} @ONLY)
 endforeach()
+# MSVC limits a string literal to 16380 bytes, but joins adjacent ones. So each line gets its own.
+foreach(page IN ITEMS LIVE_VIEW HOST_VIEW)
+  string(REPLACE "\n" "\n)html\" R\"html(" ${page} "${${page}}")
+endforeach()
 configure_file(src/admin/live_view.cpp.in live_view.cpp @ONLY)
 target_sources(libraft_admin PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/live_view.cpp)
 target_include_directories(libraft_admin PRIVATE ${PROJECT_SOURCE_DIR}/libraft/http/src
