@@ -188,3 +188,17 @@ tests:
           - {labels: '{alertname="LibraftGroupsUnhealthy", instance="h2"}', value: 1}
           - {labels: '{alertname="LibraftLeaderUnstable"}', value: 1}
           - {labels: '{alertname="LibraftNodeUnreachable", instance="h3"}', value: 1}
+
+  - name: h1 keeps replicas aside, h2 has discarded its own, h3 has a rival, and h4 had one for a moment
+    interval: 30s
+    input_series:
+      - {series: 'libraft_replicas_set_aside{job="shards", instance="h1"}', values: 0x4 60x15}
+      - {series: 'libraft_replicas_set_aside{job="shards", instance="h2"}', values: 0x4 60x5 0x9}
+      - {series: 'libraft_rival_placement{job="shards", instance="h3"}', values: 0x4 1x15}
+      - {series: 'libraft_rival_placement{job="shards", instance="h4"}', values: 0x19 1}
+    promql_expr_test:
+      - eval_time: 10m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="LibraftReplicasSetAside", instance="h1"}', value: 1}
+          - {labels: '{alertname="LibraftRivalPlacement", instance="h3"}', value: 1}

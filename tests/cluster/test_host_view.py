@@ -110,3 +110,19 @@ def test_the_page_of_a_host_reports_no_outage_for_the_groups_that_an_older_relea
             page.driver.get(url + "/ui")
             page.wait_text("#hosts tbody tr", "^221unknownolder release")
             page.wait_text("#state h1", "^2 groups on 2 hosts, all with a leader$")
+
+
+def test_the_page_of_a_host_shows_replicas_that_are_set_aside_and_a_rival_as_text(html, page):
+    replicas = [{"id": "46-9f", "group": "46", "bytes": 2048, "reason": "It is <b>old.", "inTheWay": False},
+                {"id": "0-1a", "group": "0", "bytes": 7, "reason": "It is damaged.", "inTheWay": True}]
+    overview = {"nodeId": "1", "members": [{"id": "1"}], "leads": ["1"], "follows": [], "changing": [], "changes": [],
+                "problems": [], "setAside": 3, "setAsideBytes": 3 << 20, "setAsideReplicas": replicas,
+                "rival": "Host <b>2 has another placement.", "contradicted": True}
+    with pretended_host({"/ui": html, "/raft/overview": json.dumps(overview)}) as url:
+        page.driver.get(url + "/ui")
+        page.wait_text("#aside p", r"^And 1 more\. In total: 3 replicas, 3\.0 MiB\.")
+        page.save_picture("hosts-set-aside")
+    assert page.all("#aside td")[:5] == ["1", "46-9f", "46", "2.0 KiB", "It is <b>old."] and not page.all("main b")
+    assert "durable state" in page.all("#aside td")[-1] and page.all("#aside", "hidden") == [False]
+    assert page.all("#state p") == ["The replicas of host 1 may not be those of the cluster.\n"
+                                    "Host 1 reports: Host <b>2 has another placement."]

@@ -25,7 +25,7 @@ def test_the_metrics_are_valid_and_include_all_that_alerts_and_dashboard_use(clu
     offered = set(re.findall(r"\w+", cluster.leader().admin("GET", "/metrics").text))
     # Only hosts and nodes with TLS have these; see unit/admin.
     others = {"libraft_groups", "libraft_groups_by_state", "libraft_groups_unhealthy", "libraft_groups_without_leader",
-              "libraft_certificate_expiry_timestamp_seconds"}
+              "libraft_replicas_set_aside", "libraft_rival_placement", "libraft_certificate_expiry_timestamp_seconds"}
     assert used and used - offered <= others
 
 

@@ -180,3 +180,18 @@ groups:
         annotations:
           summary: "{{ $value }} groups on {{ $labels.instance }} of {{ $labels.job }} have a problem."
           description: "They may tolerate fewer failures. The page /raft/groups of the host names each group and its problem."
+
+      - alert: LibraftReplicasSetAside
+        expr: libraft_replicas_set_aside > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} has set {{ $value }} replicas aside."
+          description: "They may have acknowledged writes that the cluster lacks. 'raftctl set-aside' says why. Save what you need, and then discard them."
+
+      - alert: LibraftRivalPlacement
+        expr: libraft_rival_placement > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} has met a host whose placement has another history."
+          description: "Both sides may acknowledge writes. 'raftctl groups' names the host and says what to do."

@@ -42,7 +42,7 @@ TEST_CASE_METHOD(HostWithPages, "the summary of a host counts its groups, and li
       R"("roles":{"follower":3,"leader":2},"leaders":{"1":2},"members":[{"id":"1","raftUrl":"http://)" +
       peers[0].address + R"("}],"unhealthy":3,"unhealthyGroups":[{"group":4,"problem":")" + problem +
       R"("}],"firstGroup":1,"cluster":")" + admin::hex_text(first.identity.cluster.value) + R"(","founder":")" +
-      admin::hex_text(first.configuration.founder.value) + "\"}";
+      admin::hex_text(first.configuration.founder.value) + R"(","setAside":0,"setAsideBytes":0})";
   CHECK(comes_true([&] { return pages.respond("GET", "/raft/groups", "after=3&limit=1").body == expected; }));
   CHECK(pages.respond("GET", "/raft/groups", "limit=-1").status == 400);
   CHECK(pages.respond("POST", "/raft/groups").status == 405);
@@ -178,6 +178,37 @@ TEST_CASE_METHOD(HostWithPages, "the backup of a group lasts over several reques
   const readable::HttpReply piece = pages.respond("POST", "/raft/backup/piece", query + "&group=1", "", true);
   CHECK(piece.status == 200);
   CHECK(piece.body.size() == begun->find("size")->u64().value_or(0));
+}
+
+TEST_CASE_METHOD(HostWithPages, "replicas that are set aside are protected and audited like other data") {
+  CHECK(pages.respond("GET", "/raft/set-aside").body == R"({"replicas":[],"more":false})");
+  CHECK(pages.respond("GET", "/raft/set-aside", "offset=7").body == R"({"replicas":[],"more":false})");
+  CHECK(pages.respond("GET", "/raft/set-aside", "offset=x").status == 400);
+  for (const std::string path : {"/raft/set-aside/backup", "/raft/set-aside/discard"}) {
+    CHECK(pages.respond("GET", path).status == 405);
+    CHECK(pages.respond("POST", path, "replica=1-a").status == 403);
+    CHECK(lines->has("audit: POST " + path + " query 'replica=1-a' by a client without a certificate: status 403"));
+    for (const char* const query : {"replica=1-a", "replica=..", ""}) {
+      CHECK_THAT(pages.respond("POST", path, query, "", true).body, contains_text("no_replica"));
+    }
+  }
+  CHECK(pages.respond("POST", "/raft/set-aside/backup/piece", "id=a&offset=0").status == 403);
+  CHECK(pages.respond("POST", "/raft/set-aside/backup/piece", "id=a&offset=0", "", true).status == 404);
+  CHECK(pages.respond("POST", "/raft/placement/plan-recovery").status == 403);
+  CHECK(pages.respond("POST", "/raft/placement/apply-recovery").status == 403);
+}
+
+TEST_CASE_METHOD(HostWithPages, "a list of groups with a thousands separator is refused") {
+  for (const std::string list : {"1,024", "1, 024", "1 024", "1.024", "1.500", "1'024", "1_024",
+                                 "1\xc2\xa0"
+                                 "024",
+                                 "1-1,000", "7,1,024-2048"}) {
+    CAPTURE(list);
+    const auto reply =
+        pages.respond("POST", "/raft/placement/delete-groups", "", R"({"groups":")" + list + "\"}", true);
+    CHECK(reply.status == 400);
+    CHECK_THAT(reply.body, contains_text("no thousands separator"));
+  }
 }
 
 TEST_CASE_METHOD(HostWithPages, "a read-only certificate only monitors a host, whose log names who has acted") {

@@ -80,3 +80,16 @@ TEST_CASE("the metrics show the volume and the certificate only if the node know
     CHECK(text.find("\nlibraft_" + std::string(line) + "\n") != std::string::npos);
   }
 }
+
+TEST_CASE("the metrics of a host show what it has set aside, and whether it has a rival") {
+  libraft::HostSummary summary;
+  summary.set_aside = 3;
+  summary.set_aside_bytes = 4096;
+  const libraft::admin::Labels labels(nullptr);
+  for (const char* line : {"replicas_set_aside 3", "set_aside_bytes 4096", "rival_placement 0"}) {
+    CHECK(libraft::admin::metrics_text(summary, labels).find("\nlibraft_" + std::string(line) + "\n") !=
+          std::string::npos);
+  }
+  summary.rival = "host 2 has another placement";
+  CHECK(libraft::admin::metrics_text(summary, labels).find("\nlibraft_rival_placement 1\n") != std::string::npos);
+}

@@ -148,7 +148,7 @@ class AdminPages::Impl {
         request, [this](const LiveOptions& change, std::string* reason) { return node_.set_options(change, reason); },
         [this] { return node_.status().options; });
   }
-  [[nodiscard]] HttpReply begin_backup(const HttpRequest& request) const { return downloads_.begin(request); }
+  [[nodiscard]] HttpReply begin_backup(const HttpRequest& request) const { return downloads_.begin(request, node_); }
   [[nodiscard]] HttpReply backup_piece(const HttpRequest& request) const { return downloads_.piece(request); }
   [[nodiscard]] HttpReply end_backup(const HttpRequest& request) const { return downloads_.end(request); }
   [[nodiscard]] HttpReply snapshot(const HttpRequest&) const {
@@ -207,7 +207,7 @@ class AdminPages::Impl {
   const AdminOptions options_;
   const admin::Labels labels_{options_.names.get()};
   const admin::MemberChanges changes_{node_, labels_, options_};
-  mutable admin::Downloads downloads_{node_};
+  mutable admin::Downloads downloads_;
   std::optional<readable::HttpServer> server_;  // of serve(); destroyed first, because it uses the rest
 };
 

@@ -44,20 +44,28 @@ struct Downloads::Download {
   std::string last_piece;
 };
 
-HttpReply Downloads::begin(const HttpRequest& request) {
+HttpReply Downloads::begin(const HttpRequest& request, RaftNode& node) {
   const std::string consistency = request.parameter("consistency", "linearizable");
   if (consistency != "linearizable" && consistency != "local") {
     return error_reply(400, "bad_consistency", "The consistency must be local or linearizable.");
   }
-  // A refusal must cost no snapshot, and a new snapshot may need the space of an old one.
-  if (const std::lock_guard lock(mutex_); !make_room()) return too_many_downloads();
   BackupOptions options;
   if (consistency == "local") options.consistency = Consistency::local;
-  auto backup = node_.backup(options);
-  if (!backup) return error_reply(503, "unavailable", "There is no backup: " + backup.error().message() + ".");
-  const BackupInfo info = backup->info();
+  return begin(request, [&]() -> std::variant<Backup, HttpReply> {
+    auto backup = node.backup(options);
+    if (!backup) return error_reply(503, "unavailable", "There is no backup: " + backup.error().message() + ".");
+    return *std::move(backup);
+  });
+}
+
+HttpReply Downloads::begin(const HttpRequest& request, const Maker& make) {
+  // A refusal must cost no snapshot, and a new snapshot may need the space of an old one.
+  if (const std::lock_guard lock(mutex_); !make_room()) return too_many_downloads();
+  auto made = make();
+  if (auto* const refusal = std::get_if<HttpReply>(&made)) return std::move(*refusal);
   auto download = std::make_shared<Download>();
-  download->backup = *std::move(backup);
+  download->backup = std::get<Backup>(std::move(made));
+  const BackupInfo info = download->backup.info();
   std::random_device random;
   const std::string id = fmt::format("{:08x}{:08x}", random(), random());
   {

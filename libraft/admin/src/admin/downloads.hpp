@@ -1,4 +1,4 @@
-// Downloads: the backups that clients fetch from a node, piece by piece.
+// Downloads: the backups that clients fetch from a node or a host, piece by piece.
 #pragma once
 
 #include <libraft/http/http_server.hpp>
@@ -6,19 +6,25 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <string>
+#include <variant>
 
 namespace libraft::admin {
 
 /// Pieces bound the memory, and work with HTTP servers that cannot stream. Any thread may call any function.
 class Downloads {
  public:
-  explicit Downloads(RaftNode& node) : node_(node) {}
+  /// Returns a backup, or the reply that says why there is none.
+  using Maker = std::function<std::variant<Backup, readable::HttpReply>()>;
 
-  [[nodiscard]] readable::HttpReply begin(const readable::HttpRequest& request);
+  /// Begins the download of a backup of `node`.
+  [[nodiscard]] readable::HttpReply begin(const readable::HttpRequest& request, RaftNode& node);
+  /// Calls `make` only if there is room for another download.
+  [[nodiscard]] readable::HttpReply begin(const readable::HttpRequest& request, const Maker& make);
   [[nodiscard]] readable::HttpReply piece(const readable::HttpRequest& request);
   [[nodiscard]] readable::HttpReply end(const readable::HttpRequest& request);
   /// Ends the downloads that their clients have left, because each keeps a snapshot on the disk.
@@ -36,7 +42,6 @@ class Downloads {
   [[nodiscard]] bool make_room();
   [[nodiscard]] std::shared_ptr<Download> find(const readable::HttpRequest& request);
 
-  RaftNode& node_;
   std::mutex mutex_;
   std::map<std::string, Slot> slots_;  // by mutex_
 };

@@ -1,5 +1,7 @@
 #include "admin/host_json.hpp"
 
+#include "admin/replies.hpp"
+
 #include <libraft/http/json.hpp>
 
 #include <algorithm>
@@ -8,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <vector>
 
 namespace libraft::admin {
@@ -18,6 +21,8 @@ using HostWriter = readable::json::Writer;
 /// The reason of a failure may differ for each group.
 constexpr std::size_t kProblemTextsMax = 100;
 constexpr std::size_t kChangesShownMax = 100;
+constexpr std::size_t kSetAsideShownMax = 100;
+constexpr std::size_t kSetAsideListedMax = 1000;  // some hundred kilobytes
 
 /// Writes texts, because JavaScript rounds large numbers.
 void write_groups(HostWriter& out, const std::vector<GroupId>& groups) {
@@ -38,6 +43,24 @@ void write_problems(HostWriter& out, const std::vector<UnhealthyGroup>& unhealth
     out.end_object();
   }
   out.end_array();
+}
+
+void write_set_aside(HostWriter& out, std::span<const SetAsideReplica> replicas, std::size_t count_max) {
+  out.begin_array();
+  for (const SetAsideReplica& replica : replicas.first(std::min(replicas.size(), count_max))) {
+    out.begin_object().member("id", replica.id).member("group", std::to_string(replica.group.value));
+    out.member("reason", sentence_of(replica.reason)).member("bytes", replica.bytes);
+    out.member("lastLogIndex", replica.log_last.index.value).member("lastLogTerm", replica.log_last.term.value);
+    out.member("inTheWay", replica.is_in_the_way).end_object();
+  }
+  out.end_array();
+}
+
+/// A host of release 0.11.0 has no field `setAside`, and raftctl knows it by that.
+void write_histories(HostWriter& out, const HostSummary& summary) {
+  out.member("setAside", summary.set_aside).member("setAsideBytes", summary.set_aside_bytes);
+  if (!summary.rival.empty()) out.member("rival", sentence_of(summary.rival));
+  if (summary.is_contradicted) out.member("contradicted", true);
 }
 
 std::set<NodeId> ids_in(const std::vector<Peer>& peers) {
@@ -69,6 +92,7 @@ std::string HostJson::summary(GroupId after, std::uint64_t limit) const {
   }
   out.end_array();
   write_identity(out);
+  write_histories(out, summary);
   return out.end_object().take().value_or("{}");
 }
 
@@ -87,6 +111,14 @@ std::string HostJson::replicas(GroupId after) const {
     out.end_object();
   }
   return out.end_array().member("more", end != groups.end()).end_object().take().value_or("{}");
+}
+
+std::string HostJson::set_aside(std::uint64_t offset) const {
+  const std::vector<SetAsideReplica> all = host_.set_aside();
+  const auto rest = std::span(all).subspan(static_cast<std::size_t>(std::min<std::uint64_t>(offset, all.size())));
+  HostWriter out;
+  write_set_aside(out.begin_object().key("replicas"), rest, kSetAsideListedMax);
+  return out.member("more", rest.size() > kSetAsideListedMax).end_object().take().value_or("{}");
 }
 
 std::string HostJson::overview() const {
@@ -116,6 +148,8 @@ std::string HostJson::overview() const {
   write_groups(out.key("follows"), followed);
   write_groups(out.key("changing"), changing);
   write_problems(out, summary.unhealthy == 0 ? std::vector<UnhealthyGroup>() : host_.unhealthy());
+  write_histories(out, summary);
+  if (summary.set_aside != 0) write_set_aside(out.key("setAsideReplicas"), host_.set_aside(), kSetAsideShownMax);
   return out.end_object().take().value_or("{}");
 }
 

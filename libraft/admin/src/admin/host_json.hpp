@@ -21,6 +21,8 @@ class HostJson {
   [[nodiscard]] std::string summary(GroupId after, std::uint64_t limit) const;
   /// The answer of /raft/replicas.
   [[nodiscard]] std::string replicas(GroupId after) const;
+  /// The answer of /raft/set-aside, without the first `offset` replicas.
+  [[nodiscard]] std::string set_aside(std::uint64_t offset) const;
   /// The answer of /raft/overview. It takes a few bytes for each group.
   [[nodiscard]] std::string overview() const;
 

@@ -8,6 +8,7 @@
 #include "admin/option_pages.hpp"
 #include "admin/placement_pages.hpp"
 #include "admin/replies.hpp"
+#include "admin/set_aside_pages.hpp"
 #include "http/blocking.hpp"
 #include "http/query.hpp"
 
@@ -35,9 +36,11 @@ class HostPages::Impl {
 
   [[nodiscard]] Reply answer(const Request& request) {
     forget_idle_backups();
+    set_aside_.end_idle_backups();
     const std::string_view path = request.path;
     if (std::find(kHostPaths.begin(), kHostPaths.end(), path) != kHostPaths.end()) return host_reply(request);
     if (path.starts_with(admin::PlacementPages::kStatusPath)) return placement_.answer(request);
+    if (path.starts_with(admin::SetAsidePages::kListPath)) return set_aside_.answer(request);
     if (request.query.contains("group")) return answer_for_group(request);
     if (path == "/raft/options" || path == "/raft/attributes") return answer_for_all_groups(request);
     if (path != "/ui" && !admin::is_probe(path)) {
@@ -55,6 +58,7 @@ class HostPages::Impl {
           "readyz",
           {{"log", summary.stalled_logs.empty() ? "" : "a write does not return"},
            {"groups", summary.lacks_groups ? "this host has yet to get its groups, or was removed" : ""},
+           {"history", summary.is_contradicted ? "the replicas of this host may not be those of the cluster" : ""},
            {"leader", are_all(summary.without_leader) ? "no group knows one" : ""}},
           admin::is_verbose(request));
     }
@@ -180,6 +184,7 @@ class HostPages::Impl {
   const AdminOptions options_;
   const admin::Labels labels_{options_.names.get()};
   const admin::PlacementPages placement_{host_, labels_, options_};
+  admin::SetAsidePages set_aside_{host_, labels_, options_};
   std::mutex mutex_;
   std::map<GroupId, Kept> backups_;             // guarded by mutex_
   std::optional<readable::HttpServer> server_;  // of serve(); destroyed first, because it uses the rest
@@ -211,6 +216,7 @@ void HostPages::install(readable::HttpServer& server) const {
   for (const std::string_view path : Impl::kHostPaths) route("GET", path);
   route("GET", admin::PlacementPages::kStatusPath);
   for (const auto& change : admin::PlacementPages::changes) route("POST", change.path);
+  for (const auto& page : admin::SetAsidePages::pages) route(page.method, page.path);
 }
 
 Result<std::uint16_t> HostPages::serve(readable::HttpServerOptions options) {

@@ -202,6 +202,11 @@ std::string metrics_text(const HostSummary& summary, const Labels& labels) {
   out.gauge("groups_without_leader", "Groups that know no leader.", summary.without_leader);
   out.gauge("groups_asleep", "Groups that are idle and sleep.", summary.asleep);
   out.gauge("logs_stalled", "Logs of this host whose write does not return.", summary.stalled_logs.size());
+  out.gauge("replicas_set_aside", "Replicas that have stopped, and stay until an operator discards them.",
+            summary.set_aside);
+  out.gauge("set_aside_bytes", "The size of the replicas that are set aside.", summary.set_aside_bytes);
+  out.gauge("rival_placement", "1 while another host has a placement with an unrelated history.",
+            summary.rival.empty() ? 0 : 1);
   out.begin("groups_by_state", "The number of groups in each state.", "gauge");
   for (const NodeState state : {NodeState::created, NodeState::starting, NodeState::running, NodeState::stopping,
                                 NodeState::stopped, NodeState::failed}) {

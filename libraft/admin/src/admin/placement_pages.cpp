@@ -1,6 +1,7 @@
 #include "admin/placement_pages.hpp"
 
 #include "admin/audit.hpp"
+#include "admin/recovery_json.hpp"
 #include "admin/replies.hpp"
 #include "base/to_size.hpp"
 #include "placement/group_list.hpp"
@@ -46,14 +47,9 @@ NodeId host_in(ChangeRequest& asked, std::string_view field) {
   return asked.node(name).id;
 }
 
-std::string sentence_of(std::string phrase) {
-  if (!phrase.empty() && phrase[0] >= 'a' && phrase[0] <= 'z') phrase[0] = static_cast<char>(phrase[0] - 'a' + 'A');
-  return readable::printable(phrase) + '.';
-}
-
 }  // namespace
 
-const std::array<PlacementPages::Change, 8> PlacementPages::changes{{
+const std::array<PlacementPages::Change, 10> PlacementPages::changes{{
     {"/raft/placement/create-groups", &PlacementPages::create},
     {"/raft/placement/delete-groups", &PlacementPages::erase},
     {"/raft/placement/move", &PlacementPages::move},
@@ -62,6 +58,8 @@ const std::array<PlacementPages::Change, 8> PlacementPages::changes{{
     {"/raft/placement/rebalance", &PlacementPages::rebalance},
     {"/raft/placement/restore", &PlacementPages::restore},
     {"/raft/placement/recover", &PlacementPages::recover},
+    {"/raft/placement/plan-recovery", &PlacementPages::plan_recovery},
+    {"/raft/placement/apply-recovery", &PlacementPages::apply_recovery},
 }};
 
 HttpReply PlacementPages::answer(const HttpRequest& request) const {
@@ -110,6 +108,7 @@ HttpReply PlacementPages::carry_out(const Change& change, const HttpRequest& req
   Call call{{labels_, hosts}, {.timeout = std::min<std::chrono::milliseconds>(options_.timeout, std::chrono::days(1))}};
   const std::error_code error = (this->*change.run)(request.body.empty() ? "{}" : request.body, call);
   if (call.asked.refusal()) return *call.asked.refusal();
+  if (call.reply) return *std::move(call.reply);
   if (!error) return readable::json_reply(200, R"({"ok":true})");
   const std::string message = sentence_of(call.reason.empty() ? error.message() : call.reason);
   if (error == errc::timeout) {
@@ -118,6 +117,7 @@ HttpReply PlacementPages::carry_out(const Change& change, const HttpRequest& req
     return readable::json_reply(202, out.take().value_or("{}"));
   }
   if (error == errc::stopped || error == errc::interrupted) return error_reply(503, "unavailable", message);
+  if (error == errc::no_majority) return error_reply(503, "no_majority", message);
   return error_reply(409, error == errc::cancelled ? "cancelled" : "impossible", message);
 }
 
@@ -167,7 +167,8 @@ std::error_code PlacementPages::rebalance(std::string_view body, Call& call) con
 }
 
 std::error_code PlacementPages::restore(std::string_view body, Call& call) const {
-  call.asked.read_body(body, {"file", "replicas"});
+  call.asked.read_body(body, {"file", "replicas", "groups"});
+  if (call.asked.has("groups")) call.options.groups = some_groups_in(call.asked);  // an empty list must not mean all
   const std::string path = call.asked.text("file", "bad_file");
   call.options.replicas = base::to_size(call.asked.number("replicas", "bad_replicas"));
   std::error_code ignored;  // the opening of a pipe would block
@@ -190,6 +191,26 @@ std::error_code PlacementPages::recover(std::string_view body, Call& call) const
   if (call.asked.refusal()) return {};
   call.options.timeout = std::max<Duration>(call.options.timeout, kRecoveryTimeout);
   return placement_.recover_groups(std::move(groups), call.options, &call.reason);
+}
+
+std::error_code PlacementPages::plan_recovery(std::string_view body, Call& call) const {
+  RecoveryOptions options = read_recovery_options(body, call.asked);
+  if (call.asked.refusal()) return {};
+  const auto plan = placement_.plan_recovery(std::move(options), &call.reason);
+  if (plan) call.reply = readable::json_reply(200, plan_json(*plan, labels_));
+  return plan.error();
+}
+
+std::error_code PlacementPages::apply_recovery(std::string_view body, Call& call) const {
+  const RecoveryPlan plan = read_plan(body, call.asked);
+  if (call.asked.refusal()) return {};
+  call.options.timeout = std::max<Duration>(call.options.timeout, kRecoveryTimeout + plan.options.timeout);
+  const auto done = placement_.recover(plan, call.options, &call.reason);
+  if (done) call.reply = readable::json_reply(200, plan_json(*done, labels_));
+  if (done.error() == errc::cancelled) {
+    call.reply = error_reply(409, "plan_outdated", "The plan is out of date. " + sentence_of(call.reason));
+  }
+  return done.error();
 }
 
 }  // namespace libraft::admin

@@ -8,6 +8,7 @@
 #include <libraft/group_host.hpp>
 
 #include <array>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -23,13 +24,14 @@ class PlacementPages {
     ChangeRequest asked;
     PlacementOptions options;
     std::string reason = {};
+    std::optional<readable::HttpReply> reply = {};  ///< replaces the usual one
   };
   struct Change {
     std::string_view path;
     /// Does nothing if it refuses the request.
     std::error_code (PlacementPages::*run)(std::string_view body, Call& call) const;
   };
-  static const std::array<Change, 8> changes;
+  static const std::array<Change, 10> changes;
 
   /// The arguments must outlive this object.
   PlacementPages(GroupHost& host, const Labels& labels, const AdminOptions& options)
@@ -50,6 +52,8 @@ class PlacementPages {
   std::error_code rebalance(std::string_view body, Call& call) const;
   std::error_code restore(std::string_view body, Call& call) const;
   std::error_code recover(std::string_view body, Call& call) const;
+  std::error_code plan_recovery(std::string_view body, Call& call) const;
+  std::error_code apply_recovery(std::string_view body, Call& call) const;
 
   Placement& placement_;
   const GroupHost& host_;

@@ -78,6 +78,12 @@ HttpReply refusal_of_change(const AdminOptions& options, const HttpRequest& requ
              : readable::error_reply(403, "not_local", "Changes are accepted only from the machine of this node.");
 }
 
+std::string sentence_of(std::string phrase) {
+  if (!phrase.empty() && phrase[0] >= 'a' && phrase[0] <= 'z') phrase[0] = static_cast<char>(phrase[0] - 'a' + 'A');
+  if (!phrase.empty() && !phrase.ends_with('.')) phrase += '.';
+  return readable::printable(phrase);
+}
+
 std::optional<std::uint64_t> whole_number(std::string_view text) {
   std::uint64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);

@@ -35,6 +35,8 @@ namespace libraft::admin {
 /// Says why may_change() is false.
 [[nodiscard]] readable::HttpReply refusal_of_change(const AdminOptions& options, const readable::HttpRequest& request);
 
+/// Turns a reason that the library gives into a printable sentence.
+[[nodiscard]] std::string sentence_of(std::string phrase);
 /// Returns nullopt unless the whole text is a decimal number.
 [[nodiscard]] std::optional<std::uint64_t> whole_number(std::string_view text);
 /// Fills in the functions that `options` lacks.

@@ -24,10 +24,11 @@ namespace libraft {
 /// | `/raft/groups` | a summary of all groups, and the unhealthy ones |
 /// | `/raft/replicas` | the progress of each group on this host |
 /// | `/raft/placement` | the hosts and the groups of the Placement; the paths below it carry out its operations |
+/// | `/raft/set-aside` | the replicas that are set aside; the paths below it save and discard them |
 /// | `/raft/options`, `/raft/attributes` | the same as for a single node, but for all groups |
 /// | `/metrics` | sums over all groups for Prometheus, without a series for each group |
 /// | `/livez` | 200 unless all groups have failed |
-/// | `/readyz` | 200 unless a log hangs, the host has yet to get its groups, or all of them lack a leader |
+/// | `/readyz` | 200 unless a log hangs, the host lacks its groups or is contradicted, or no group has a leader |
 /// | any page of AdminPages, with `?group=7` | the same as for a single node |
 ///
 /// docs/operating/admin_pages.md describes them.

@@ -1,0 +1,83 @@
+#include "admin/set_aside_pages.hpp"
+
+#include "admin/audit.hpp"
+#include "admin/host_json.hpp"
+#include "admin/replies.hpp"
+
+#include <libraft/error.hpp>
+#include <libraft/http/typed_input.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace libraft::admin {
+
+using readable::error_reply;
+using readable::HttpReply;
+using readable::HttpRequest;
+
+const std::array<SetAsidePages::Page, 5> SetAsidePages::pages{{
+    {"GET", kListPath, &SetAsidePages::list, false},
+    {"POST", "/raft/set-aside/backup", &SetAsidePages::begin_backup, true},
+    {"POST", "/raft/set-aside/backup/piece", &SetAsidePages::backup_piece, false},
+    {"DELETE", "/raft/set-aside/backup", &SetAsidePages::end_backup, false},
+    {"POST", "/raft/set-aside/discard", &SetAsidePages::discard, true},
+}};
+
+HttpReply SetAsidePages::answer(const HttpRequest& request) {
+  bool is_path = false;
+  for (const Page& page : pages) {
+    is_path = is_path || page.path == request.path;
+    if (page.path != request.path || page.method != request.method) continue;
+    const bool is_allowed = request.method == "GET" || may_change(options_, request);
+    if (is_allowed && !page.is_audited) return (this->*page.answer)(request);
+    const AuditedAction action(options_.audit_logger, request);
+    HttpReply reply = is_allowed ? (this->*page.answer)(request) : refusal_of_change(options_, request);
+    action.end(reply);
+    return reply;
+  }
+  return no_page_reply(is_path);
+}
+
+HttpReply SetAsidePages::list(const HttpRequest& request) {
+  const auto offset = whole_number(request.parameter("offset", "0"));
+  if (!offset) return error_reply(400, "bad_query", "The offset must be a whole number.");
+  return readable::json_reply(200, HostJson(host_, labels_, options_.url_of).set_aside(*offset));
+}
+
+HttpReply SetAsidePages::begin_backup(const HttpRequest& request) {
+  return downloads_.begin(request, [&]() -> std::variant<Backup, HttpReply> {
+    const std::string id = request.parameter("replica");
+    std::string reason;
+    auto backup = host_.back_up_set_aside(id, &reason);
+    if (!backup) return failure_of(id, backup.error(), std::move(reason));
+    return *std::move(backup);
+  });
+}
+
+HttpReply SetAsidePages::discard(const HttpRequest& request) {
+  const std::string id = request.parameter("replica");
+  std::string reason;
+  if (const auto error = host_.discard_set_aside(id, &reason)) return failure_of(id, error, std::move(reason));
+  return readable::json_reply(200, R"({"ok":true})");
+}
+
+HttpReply SetAsidePages::failure_of(std::string_view id, std::error_code error, std::string reason) const {
+  const std::string message = sentence_of(reason.empty() ? error.message() : std::move(reason));
+  if (error == errc::stopped || error == errc::interrupted) return error_reply(503, "unavailable", message);
+  const std::vector<SetAsideReplica> replicas = host_.set_aside();
+  const auto is_meant = [id](const SetAsideReplica& replica) { return replica.id == id; };
+  if (error != errc::invalid_argument || std::any_of(replicas.begin(), replicas.end(), is_meant)) {
+    return error_reply(409, "impossible", message);
+  }
+  return error_reply(
+      404, "no_replica",
+      fmt::format("Host {} has set no replica {} aside.", labels_.text(host_.id()), readable::in_quotes(id)));
+}
+
+}  // namespace libraft::admin
