@@ -120,7 +120,7 @@ def test_recovered_groups_never_yield_to_their_lost_hosts(hosts):
     hosts[1].wait_until_safe()
     for number in (2, 3):
         hosts[number].process.crash()
-    assert "Host 1 has the newest log of 1-60." in hosts[1].raftctl("recover", "all")
+    assert "Host 1 has recovered the placement and groups 1-60." in hosts[1].raftctl("recover", "all")
     assert values_on(hosts[1]) == VALUES
     assert hosts[1].put("key0", "after").status == 200
 
@@ -145,7 +145,7 @@ def test_a_recovery_keeps_the_newest_placement_and_names_groups_without_a_surviv
     for number in (1, 2):
         join(hosts[number])
 
-    assert "has data of 70." in hosts[1].raftctl("recover", "all", status=1)
+    assert "No survivor for group 70." in hosts[1].raftctl("recover", "all", status=1)
     assert "Groups running: 1,70\n" in hosts[2].raftctl("placement")
 
 
@@ -167,7 +167,7 @@ def test_groups_are_created_moved_and_deleted_and_mistakes_change_nothing(hosts)
             (["move", 6, 9, 2], 1, "no host 9"),
             (["move", 6, "x", 4], 1, "must be a number"), (["remove-host", 9], 1, "no host 9"),
             (["add-host", 5, hosts[4].url], 1, "has the address"), (["add-host", 5, "ftp://x"], 1, "http://host:port"),
-            (["recover", 80], 1, "has data of 80"), (["rebalance", "--group", 1], 2, "takes no --group")]:
+            (["recover", 80], 1, "No survivor for group 80"), (["rebalance", "--group", 1], 2, "takes no --group")]:
         assert sentence in first.raftctl(*words, status=status)
     assert first.ask("POST", "/raft/placement/create-groups", b'{"groups": [1]}').status == 400
     assert first.ask("GET", "/raft/placement/rebalance").status == 405

@@ -1,12 +1,14 @@
-// raftctl backup and verify-backup: fetches a backup from a running node into a file or a pipe, and verifies one.
+// raftctl backup, save-set-aside and verify-backup: fetches a backup into a file or a pipe, and verifies one.
 #include "backup_source.hpp"
 #include "base/printable.hpp"
 #include "commands.hpp"
 #include "host/cluster/backup_set.hpp"
 #include "placement/group_list.hpp"
+#include "set_aside.hpp"
 #include "survey.hpp"
 
 #include <libraft/backup.hpp>
+#include <libraft/http/typed_input.hpp>
 #include <libraft/storage/open_backup.hpp>
 #include <libraft/storage/posix_file_system.hpp>
 
@@ -192,9 +194,49 @@ BackupContents save_to_file(BackupSource& source, const Arguments& given) {
   return contents;
 }
 
+/// The file or the pipe that the user has named.
+class Destination {
+ public:
+  /// Comes before any request, so that the reader of a named pipe sees its end after any failure.
+  explicit Destination(const Arguments& given) : given_(given) {
+    std::error_code ignored;
+    if (is_stream(given.file)) {
+      stream_.reset(is_standard_output(given.file) ? stdout : std::fopen(given.file.c_str(), "wb"));
+      if (!stream_) check(last_system_error(), given.file);
+      require_stream_for_backup(stream_.get(), name_of_stream(given.file));
+    } else if (given.file.empty() || (fs::exists(given.file, ignored) && !fs::is_regular_file(given.file, ignored))) {
+      throw Failure(kUsage, fmt::format("'{}' is not the name of a regular file or a pipe.", shown_path(given.file)));
+    }
+  }
+
+  [[nodiscard]] BackupContents save(BackupSource source) const {
+    return stream_ ? save_to_stream(source, given_, stream_.get()) : save_to_file(source, given_);
+  }
+
+ private:
+  struct Close {
+    void operator()(std::FILE* file) const { static_cast<void>(file == stdout || std::fclose(file) == 0); }
+  };
+
+  const Arguments& given_;
+  std::unique_ptr<std::FILE, Close> stream_;
+};
+
 std::string contents_of(const std::string& path, const BackupInfo& info) {
   return fmt::format("{} has everything up to entry {}. Its {} bytes are verified.\n",
                      path == "-" ? "The backup" : shown_path(path), info.snapshot.last.index.value, info.size);
+}
+
+Report report_of_single(const std::string& path, const BackupInfo& info) {
+  const ClusterIdentity origin = origin_of(info);
+  const std::uint64_t group = info.source.group.value;
+  json::Writer out;
+  out.begin_object().member("ok", true).member("size", info.size).member("cluster", origin.id);
+  if (group != 0) out.member("group", group);
+  out.member("lastIndex", info.snapshot.last.index.value).member("lastTerm", info.snapshot.last.term.value);
+  const std::string part = group == 0 ? "" : fmt::format("group {} of ", group);
+  return {contents_of(path, info) + fmt::format("It is from {}the cluster {}.\n", part, origin.text()),
+          out.end_object().take().value_or("{}")};
 }
 
 Report report_of_set(const std::string& path, const BackupContents& contents, bool is_local) {
@@ -225,28 +267,15 @@ bool is_standard_output(const std::string& path) {
 }
 
 Report back_up(const Cluster& cluster, const Arguments& given) {
-  const auto close = [](std::FILE* file) { static_cast<void>(file == stdout || std::fclose(file) == 0); };
-  std::unique_ptr<std::FILE, decltype(close)> stream(nullptr, close);
-  std::error_code ignored;
-  if (is_stream(given.file)) {
-    // This comes first, so that the reader of a named pipe sees its end after any failure.
-    stream.reset(is_standard_output(given.file) ? stdout : std::fopen(given.file.c_str(), "wb"));
-    if (!stream) check(last_system_error(), given.file);
-    require_stream_for_backup(stream.get(), name_of_stream(given.file));
-  } else if (given.file.empty() || (fs::exists(given.file, ignored) && !fs::is_regular_file(given.file, ignored))) {
-    throw Failure(kUsage, fmt::format("'{}' is not the name of a regular file or a pipe.", shown_path(given.file)));
-  }
-  const auto save = [&](BackupSource source) {
-    return stream ? save_to_stream(source, given, stream.get()) : save_to_file(source, given);
-  };
+  const Destination destination(given);
   std::vector<HostView> endpoints;
   if (!cluster.group()) endpoints = look_at_hosts(cluster.with_half_the_time(), cluster.urls(), 0);
   if (std::any_of(endpoints.begin(), endpoints.end(), [](const HostView& host) { return host.answers(); })) {
     if (!given.node.empty()) throw Failure(kUsage, "A backup of all groups takes no node. Add --group for one group.");
-    return report_of_set(given.file, save({cluster, endpoints, given.is_local}), given.is_local);
+    return report_of_set(given.file, destination.save({cluster, endpoints, given.is_local}), given.is_local);
   }
   const Node node = source_of(cluster.renewed(), given);
-  const BackupInfo info = save({cluster, node, given.is_local}).parts.front().info;
+  const BackupInfo info = destination.save({cluster, node, given.is_local}).parts.front().info;
 
   const std::uint64_t last = info.snapshot.last.index.value;
   std::string text = contents_of(given.file, info);
@@ -264,6 +293,14 @@ Report back_up(const Cluster& cluster, const Arguments& given) {
   return {std::move(text), out.end_object().take().value_or("{}")};
 }
 
+Report save_set_aside(const Cluster& cluster, const Arguments& given) {
+  const Destination destination(given);
+  const SetAside found =
+      find_set_aside(cluster, given.node, {std::string(libraft::readable::unwrapped(given.set_aside))});
+  return report_of_single(
+      given.file, destination.save({cluster, found.host, text_in(found.replicas.front(), "id")}).parts.front().info);
+}
+
 Report check_backup(const Cluster&, const Arguments& given) {
   if (given.file == "-" && isatty(STDIN_FILENO) != 0)
     throw Failure(kUsage, "A backup is binary. Use a file or a pipe.");
@@ -273,16 +310,7 @@ Report check_backup(const Cluster&, const Arguments& given) {
   const auto contents = libraft::hosting::verify_backups(**file, reason);
   if (!contents) throw Failure(kNotDone, fmt::format("{}: {}.", shown_path(given.file), reason));
   if (contents->is_set) return report_of_set(given.file, *contents, false);
-  const BackupInfo* const info = &contents->parts.front().info;
-  const ClusterIdentity origin = origin_of(*info);
-  const std::uint64_t group = info->source.group.value;
-  json::Writer out;
-  out.begin_object().member("ok", true).member("size", info->size).member("cluster", origin.id);
-  if (group != 0) out.member("group", group);
-  out.member("lastIndex", info->snapshot.last.index.value).member("lastTerm", info->snapshot.last.term.value);
-  const std::string part = group == 0 ? "" : fmt::format("group {} of ", group);
-  return {contents_of(given.file, *info) + fmt::format("It is from {}the cluster {}.\n", part, origin.text()),
-          out.end_object().take().value_or("{}")};
+  return report_of_single(given.file, contents->parts.front().info);
 }
 
 }  // namespace raftctl

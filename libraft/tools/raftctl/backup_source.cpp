@@ -19,13 +19,22 @@ BackupSource::BackupSource(const Cluster& cluster, const std::vector<HostView>& 
   if (left_.empty()) throw Failure(kNotDone, "The hosts have no groups.");
 }
 
+BackupSource::BackupSource(const Cluster& cluster, const HostView& host, const std::string& replica)
+    : cluster_(cluster),
+      is_local_(true),
+      is_set_(false),
+      makers_{Node{host.url, host.summary, {}}},
+      download_(std::in_place, cluster, host, replica) {}
+
 void BackupSource::find_groups(const std::vector<HostView>& endpoints) {
   const Hosts hosts = find_hosts(cluster_, endpoints, 0);
+  write_text(stderr, remarks_on_rivals(hosts));
   std::map<std::uint64_t, std::uint64_t> applied_max;
   bool is_placed = false;
   const HostView* silent = hosts.unknown.empty() ? nullptr : &hosts.unknown.front();
   for (const HostView& host : hosts.present) {
-    if (!host.answers()) {
+    // The replica of a contradicted host may lead, and yet lack acknowledged writes.
+    if (!host.answers() || (host.is_contradicted() && !is_local_)) {
       silent = &host;
       continue;
     }
@@ -46,9 +55,9 @@ void BackupSource::find_groups(const std::vector<HostView>& endpoints) {
     for (const libraft::GroupId group : groups_in(placement, "running")) left_.try_emplace(group.value);
   }
   if (silent == nullptr || is_placed) return;
-  write_text(stderr, fmt::format("Warning: Host {} does not answer. If it has groups that no other host has, the "
-                                 "backup lacks them.\n",
-                                 silent->id));
+  write_text(stderr,
+             fmt::format("Warning: Host {} {}. If it has groups that no other host has, the backup lacks them.\n",
+                         silent->id, silent->answers() ? "is left out" : "does not answer"));
 }
 
 bool BackupSource::is_complete() const {

@@ -1,4 +1,4 @@
-// BackupSource: the bytes of a backup file, from one node or from all groups of a cluster of hosts.
+// BackupSource: the bytes of a backup file, from one replica or from all groups of a cluster of hosts.
 #pragma once
 
 #include "download.hpp"
@@ -12,12 +12,15 @@
 
 namespace raftctl {
 
-/// It asks for one backup at a time, and for none before the first piece. The functions throw Failure.
+/// It asks for one backup at a time, and for none of a running group before the first piece.
+/// The functions throw Failure.
 class BackupSource {
  public:
   BackupSource(const Cluster& cluster, Node node, bool is_local);
   /// Takes each group that a host or the placement knows now. It fails if one of them may be missing.
   BackupSource(const Cluster& cluster, const std::vector<HostView>& endpoints, bool is_local);
+  /// Takes a replica that a host has set aside, and asks for its backup at once. It may be of any cluster.
+  BackupSource(const Cluster& cluster, const HostView& host, const std::string& replica);
 
   [[nodiscard]] bool is_complete() const;
   [[nodiscard]] std::string next_piece();

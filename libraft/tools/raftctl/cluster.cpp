@@ -34,14 +34,6 @@ json::Value parsed(const std::string& text) {
   return json::parse(text, ignored).value_or(json::Value());
 }
 
-std::vector<std::string> texts_in(const json::Value& object, std::string_view name) {
-  std::vector<std::string> texts;
-  for (const json::Value& each : list_in(object, name)) {
-    if (each.string() != nullptr) texts.push_back(libraft::base::printable(*each.string()));
-  }
-  return texts;
-}
-
 std::string with_parameter(const std::string& path, const std::string& parameter) {
   return path + (path.find('?') == std::string::npos ? '?' : '&') + parameter;
 }
@@ -188,6 +180,14 @@ const json::Array& list_in(const json::Value& object, std::string_view name) {
   const json::Value* const member = object.find(name);
   const json::Array* const list = member == nullptr ? nullptr : member->array();
   return list == nullptr ? kNone : *list;
+}
+
+std::vector<std::string> texts_in(const json::Value& object, std::string_view name) {
+  std::vector<std::string> texts;
+  for (const json::Value& each : list_in(object, name)) {
+    if (each.string() != nullptr) texts.push_back(libraft::base::printable(*each.string()));
+  }
+  return texts;
 }
 
 json::Value content_of(const Answer& answer, const std::string& url) {
@@ -418,6 +418,12 @@ Cluster Cluster::without_timeout() const {
   Cluster copy = *this;
   copy.timeout_ = std::chrono::days(1);
   return copy.renewed();
+}
+
+Cluster Cluster::with_extra_time(milliseconds extra) const {
+  Cluster copy = renewed();
+  copy.deadline_ += extra;
+  return copy;
 }
 
 Cluster Cluster::for_group(std::uint64_t group, std::vector<std::string> urls) const {

@@ -102,6 +102,8 @@ struct Change {
 [[nodiscard]] bool is_set_in(const json::Value& object, std::string_view name);
 [[nodiscard]] std::uint64_t number_in(const json::Value& object, std::string_view name);
 [[nodiscard]] const json::Array& list_in(const json::Value& object, std::string_view name);
+/// Returns the texts in an array, with the same escapes.
+[[nodiscard]] std::vector<std::string> texts_in(const json::Value& object, std::string_view name);
 /// Returns the JSON of a successful answer. Throws Failure for any other one.
 [[nodiscard]] json::Value content_of(const Answer& answer, const std::string& url);
 /// Returns true if the same request can succeed later, or on another node.
@@ -128,6 +130,7 @@ class Cluster {
   /// Returns the URLs that the user named.
   [[nodiscard]] const std::vector<std::string>& urls() const { return urls_; }
   [[nodiscard]] std::optional<std::uint64_t> group() const { return group_; }
+  [[nodiscard]] std::chrono::milliseconds timeout() const { return timeout_; }
 
   /// Returns the leader of the cluster of `contact`, or nothing if none answers.
   [[nodiscard]] std::optional<Node> leader(const Node& contact) const;
@@ -151,6 +154,8 @@ class Cluster {
   [[nodiscard]] Cluster renewed() const;
   /// Returns the same cluster for a request that may take hours.
   [[nodiscard]] Cluster without_timeout() const;
+  /// Returns the same cluster with the whole timeout left, and `extra` beyond it.
+  [[nodiscard]] Cluster with_extra_time(std::chrono::milliseconds extra) const;
   /// Returns one group on the hosts with these URLs, with the whole timeout left.
   [[nodiscard]] Cluster for_group(std::uint64_t group, std::vector<std::string> urls) const;
   /// Returns the same cluster with half of the time that is left.

@@ -46,6 +46,10 @@ struct Arguments {
   std::optional<std::uint64_t> priority = {};
   std::optional<std::string> metadata = {};
   std::array<std::optional<std::uint64_t>, kLiveOptions.size()> options = {};
+  std::optional<std::string> chosen_groups = {};  ///< of a backup
+  std::string set_aside = {};                     ///< the ids of replicas that are set aside
+  bool is_dry_run = false;
+  bool is_confirmed = false;  ///< the command asks no question
 };
 
 /// The output of a command.
@@ -83,6 +87,9 @@ struct Report {
 [[nodiscard]] Report rebalance(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report restore(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report recover(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report show_set_aside(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report save_set_aside(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report discard_set_aside(const Cluster& cluster, const Arguments& given);
 
 /// Returns true if a backup with this path leaves no room for a report on the standard output.
 [[nodiscard]] bool is_standard_output(const std::string& path);

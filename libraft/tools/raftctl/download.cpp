@@ -27,13 +27,25 @@ void show_progress(std::uint64_t before, std::uint64_t done, std::uint64_t size)
 }  // namespace
 
 Download::Download(const Cluster& cluster, const Node& node, bool is_local)
-    : cluster_(cluster.with_one_connection()), url_(node.url) {
+    : cluster_(cluster.with_one_connection()), url_(node.url), path_("/raft/backup") {
+  begin([&](const Cluster& patient) {
+    return patient.send(node, "POST", is_local ? path_ + "?consistency=local" : path_);
+  });
+}
+
+Download::Download(const Cluster& cluster, const HostView& host, const std::string& replica)
+    : cluster_(cluster.with_one_connection()), url_(host.url), path_("/raft/set-aside/backup") {
+  begin([&](const Cluster& patient) {
+    return patient.without_timeout().send(url_, "POST", path_ + "?replica=" + replica);
+  });
+}
+
+void Download::begin(const std::function<Answer(const Cluster&)>& request) {
   const Cluster patient = cluster_.renewed();
-  const char* const path = is_local ? "/raft/backup?consistency=local" : "/raft/backup";
-  Answer answer = patient.send(node, "POST", path);
+  Answer answer = request(patient);
   while (error_word_in(answer) == "overloaded" && patient.pause()) {
     check_interruption();
-    answer = patient.send(node, "POST", path);
+    answer = request(patient);
   }
   json::Value begun;
   try {
@@ -49,7 +61,7 @@ Download::Download(const Cluster& cluster, const Node& node, bool is_local)
 
 Download::~Download() {
   try {
-    static_cast<void>(cluster_.renewed().send(url_, "DELETE", "/raft/backup" + query_));
+    static_cast<void>(cluster_.renewed().send(url_, "DELETE", path_ + query_));
   } catch (...) {  // the node frees it later by itself
     return;
   }
@@ -59,7 +71,7 @@ std::string Download::next_piece() {
   const Cluster patient = cluster_.renewed();
   while (true) {
     check_interruption();
-    Answer answer = patient.send(url_, "POST", fmt::format("/raft/backup/piece{}&offset={}", query_, offset_));
+    Answer answer = patient.send(url_, "POST", fmt::format("{}/piece{}&offset={}", path_, query_, offset_));
     if (answer.status == 200 && !answer.body.empty()) {
       show_progress(offset_, offset_ + answer.body.size(), size_);
       offset_ += answer.body.size();

@@ -2,8 +2,10 @@
 #pragma once
 
 #include "cluster.hpp"
+#include "hosts.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 namespace raftctl {
@@ -19,6 +21,8 @@ class Download {
  public:
   /// Lets the node make a backup. A local one needs no quorum.
   Download(const Cluster& cluster, const Node& node, bool is_local);
+  /// Lets a host make a backup of a replica that it has set aside. That may take long, so it has no timeout.
+  Download(const Cluster& cluster, const HostView& host, const std::string& replica);
   /// Lets the node free the backup.
   ~Download();
   Download(const Download&) = delete;
@@ -34,8 +38,12 @@ class Download {
   static void defer_stop_signals();
 
  private:
+  /// Repeats the request while the node has no room for another backup.
+  void begin(const std::function<Answer(const Cluster&)>& request);
+
   const Cluster cluster_;
   const std::string url_;
+  const std::string path_;
   std::string query_;
   std::uint64_t size_ = 0;
   std::uint64_t offset_ = 0;

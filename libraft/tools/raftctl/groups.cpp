@@ -17,9 +17,12 @@ std::uint64_t groups_led_by(const HostView& host) {
 void write_host(json::Writer& out, const HostView& host) {
   out.begin_object().member("id", host.id).member("raftUrl", host.url).member("answers", host.answers());
   if (host.answers()) {
-    for (const char* name : {"groups", "asleep", "withoutLeader", "unhealthy", "stalledLogs"}) {
+    for (const char* name :
+         {"groups", "asleep", "withoutLeader", "unhealthy", "stalledLogs", "setAside", "setAsideBytes"}) {
       out.member(name, number_in(host.summary, name));
     }
+    if (host.is_contradicted()) out.member("contradicted", true);
+    if (host.summary.find("rival") != nullptr) out.member("rival", text_in(host.summary, "rival"));
     out.member("leads", groups_led_by(host)).key("unhealthyGroups").begin_array();
     for (const json::Value& each : list_in(host.summary, "unhealthyGroups")) {
       out.begin_object().member("group", number_in(each, "group"));
@@ -44,9 +47,12 @@ Report show_groups(const Cluster& cluster, const Arguments& given) {
                     field("unhealthy"), host.url});
     write_host(out, host);
   }
+  out.end_array().key("rivalHosts").begin_array();
+  for (const HostView& host : hosts.rivals) write_host(out, host);
   write_unknown(out.end_array(), hosts);
-  const std::string problems = problems_of_hosts(cluster, hosts.present, given.limit);
-  return {table(rows) + "\n" + (problems.empty() ? "All groups are healthy.\n" : problems) + remarks_on_unknown(hosts),
+  const std::string remarks = remarks_on_set_aside(hosts) + remarks_on_unknown(hosts);
+  const std::string problems = remarks_on_rivals(hosts) + problems_of_hosts(cluster, hosts.present, given.limit);
+  return {table(rows) + "\n" + (problems.empty() ? "All groups are healthy.\n" : problems) + remarks,
           out.end_object().take().value_or("{}"), problems.empty() ? kDone : kNotDone};
 }
 

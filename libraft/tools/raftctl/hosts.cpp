@@ -1,6 +1,9 @@
 #include "hosts.hpp"
 
+#include "output.hpp"
 #include "placement/group_list.hpp"
+
+#include <libraft/http/typed_input.hpp>
 
 #include <fmt/format.h>
 
@@ -8,6 +11,7 @@
 #include <future>
 #include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 
 namespace raftctl {
@@ -37,13 +41,46 @@ bool are_of_one_cluster(const HostView& one, const HostView& other) {
   return !one.cluster().differs_from(theirs);
 }
 
-/// Invariant: each id is asked for once.
+/// Returns the first of those endpoints with which most others agree. One of them must answer.
+const HostView& leading_endpoint(const std::vector<HostView>& endpoints) {
+  const auto weight = [&endpoints](const HostView& host) {
+    const auto agrees = [&host](const HostView& other) { return other.answers() && are_of_one_cluster(host, other); };
+    return std::tuple(host.answers(), !host.is_contradicted(), !text_in(host.summary, "cluster").empty(),
+                      std::count_if(endpoints.begin(), endpoints.end(), agrees),
+                      list_in(host.summary, "members").size());
+  };
+  return *std::max_element(endpoints.begin(), endpoints.end(),
+                           [&weight](const HostView& a, const HostView& b) { return weight(a) < weight(b); });
+}
+
+/// Shorter ids come first, so that numbers are in their order.
+void sort_by_id(std::vector<HostView>& hosts) {
+  const auto key = [](const HostView& host) { return std::pair(host.id.size(), host.id); };
+  std::sort(hosts.begin(), hosts.end(), [&key](const HostView& a, const HostView& b) { return key(a) < key(b); });
+}
+
+/// Invariant: each id is asked for once, and all present hosts belong to one cluster.
 class HostSearch {
  public:
   HostSearch(const Cluster& cluster, std::uint64_t limit) : cluster_(cluster), limit_(limit) {}
 
   void begin_at(const HostView& endpoint) {
-    if (endpoint.answers() && met_.insert(endpoint.id).second) present_.push_back(endpoint);
+    if (endpoint.answers() && is_fellow(endpoint) && met_.insert(endpoint.id).second) present_.push_back(endpoint);
+  }
+
+  /// An endpoint of another cluster is a mistake of the user, unless the hosts have met each other.
+  void end_at(const HostView& endpoint) {
+    if (is_fellow(endpoint)) return;
+    for (HostView& rival : rivals_) {
+      if (rival.id != endpoint.id || !are_of_one_cluster(rival, endpoint)) continue;
+      rival.url = endpoint.url;
+      return;
+    }
+    const bool knows_it = endpoint.is_contradicted() || !text_in(endpoint.summary, "rival").empty();
+    if (knows_it && met_.insert(endpoint.id).second) return rivals_.push_back(endpoint);
+    std::vector<HostView> all = present_;
+    all.push_back(endpoint);
+    require_one_cluster(all);
   }
 
   /// Asks the hosts that the groups of the known ones have. Returns false if there are no new ones.
@@ -52,9 +89,9 @@ class HostSearch {
     for (auto [id, host] : asked) {
       require_id(host, id);
       if (!host.answers()) host.id = id;
-      present_.push_back(std::move(host));
+      std::vector<HostView>& side = is_fellow(host) ? present_ : rivals_;
+      side.push_back(std::move(host));
     }
-    require_one_cluster(present_);
     return !asked.empty();
   }
 
@@ -62,11 +99,10 @@ class HostSearch {
   bool try_other_members() {
     const auto asked = ask("otherMembers");
     for (auto [id, host] : asked) {
-      const auto is_fellow = [&found = host](const HostView& known) { return are_of_one_cluster(found, known); };
       if (!host.answers()) {
         host.id = id;
         silent_.push_back(std::move(host));
-      } else if (host.id == id && std::all_of(present_.begin(), present_.end(), is_fellow)) {
+      } else if (host.id == id && is_fellow(host)) {
         present_.push_back(std::move(host));
       }
     }
@@ -74,7 +110,7 @@ class HostSearch {
   }
 
   [[nodiscard]] Hosts result() const {
-    Hosts hosts{present_, {}};
+    Hosts hosts{present_, {}, rivals_};
     const bool have_groups = std::any_of(present_.begin(), present_.end(),
                                          [](const HostView& host) { return number_in(host.summary, "groups") != 0; });
     const std::vector<std::string>& named = cluster_.urls();
@@ -82,16 +118,20 @@ class HostSearch {
       const bool is_named = std::find(named.begin(), named.end(), host.url) != named.end();
       (is_named || !have_groups || listed_.contains(host.id) ? hosts.present : hosts.unknown).push_back(host);
     }
-    // Shorter ids first, so that numbers are in their order. A host is here twice if others know only its bare id.
-    const auto key = [](const HostView& host) { return std::pair(host.id.size(), host.id); };
+    // A host is here twice if others know only its bare id.
     std::vector<HostView>& all = hosts.present;
-    std::sort(all.begin(), all.end(), [&key](const HostView& a, const HostView& b) { return key(a) < key(b); });
+    sort_by_id(all);
     const auto is_same = [](const HostView& a, const HostView& b) { return a.id == b.id; };
     all.erase(std::unique(all.begin(), all.end(), is_same), all.end());
     return hosts;
   }
 
  private:
+  [[nodiscard]] bool is_fellow(const HostView& host) const {
+    return std::all_of(present_.begin(), present_.end(),
+                       [&host](const HostView& known) { return are_of_one_cluster(host, known); });
+  }
+
   /// Returns the answers of the new hosts in a list of the summaries, by the ids that they should have.
   std::map<std::string, HostView> ask(std::string_view list) {
     std::vector<std::string> ids;
@@ -114,6 +154,7 @@ class HostSearch {
   const Cluster& cluster_;
   const std::uint64_t limit_;
   std::vector<HostView> present_;
+  std::vector<HostView> rivals_;
   std::vector<HostView> silent_;  // of the other members
   std::set<std::string> met_;
   std::set<std::string> listed_;  // by a group
@@ -133,10 +174,11 @@ std::vector<HostView> look_at_hosts(const Cluster& cluster, const std::vector<st
 
 Hosts find_hosts(const Cluster& cluster, const std::vector<HostView>& endpoints, std::uint64_t limit) {
   require_an_answer(endpoints);
-  require_one_cluster(endpoints);
   HostSearch search(cluster, limit);
+  search.begin_at(leading_endpoint(endpoints));
   for (const HostView& host : endpoints) search.begin_at(host);
   while (search.follow_members() || search.try_other_members()) continue;
+  for (const HostView& host : endpoints) search.end_at(host);
   return search.result();
 }
 
@@ -144,7 +186,55 @@ std::vector<HostView> hosts_for_all_groups(const Cluster& cluster) {
   if (cluster.group()) return {};
   const std::vector<HostView> endpoints = look_at_hosts(cluster, cluster.urls(), 0);
   if (std::none_of(endpoints.begin(), endpoints.end(), [](const HostView& host) { return host.answers(); })) return {};
-  return find_hosts(cluster, endpoints, 0).present;
+  Hosts hosts = find_hosts(cluster, endpoints, 0);
+  write_text(stderr, remarks_on_rivals(hosts));
+  return std::move(hosts.present);
+}
+
+std::vector<HostView> hosts_with_placement(const Cluster& cluster, const Hosts& hosts) {
+  std::vector<HostView> fit = hosts.present;
+  const auto rank = [&urls = cluster.urls()](const HostView& host) {
+    return std::find(urls.begin(), urls.end(), host.url);
+  };
+  std::stable_sort(fit.begin(), fit.end(), [&](const HostView& a, const HostView& b) { return rank(a) < rank(b); });
+  std::erase_if(fit,
+                [&](const HostView& host) { return !host.answers() || placement_of(cluster, host.url).is_null(); });
+  if (fit.empty()) throw Failure(kNotDone, "The hosts are too old for this command. Upgrade all of them.");
+  return fit;
+}
+
+std::vector<HostView> answering_hosts(const Hosts& hosts) {
+  std::vector<HostView> all = hosts.present;
+  all.insert(all.end(), hosts.rivals.begin(), hosts.rivals.end());
+  std::erase_if(all, [](const HostView& host) { return !host.answers(); });
+  sort_by_id(all);
+  return all;
+}
+
+std::string remarks_on_rivals(const Hosts& hosts) {
+  std::string text;
+  for (const HostView& host : hosts.rivals) {
+    text += fmt::format("Host {} at {} is left out, because its group {} belongs to another cluster, {}.\n", host.id,
+                        host.url, number_in(host.summary, "firstGroup"), host.cluster().text());
+  }
+  for (const HostView& host : answering_hosts(hosts)) {
+    if (host.is_contradicted())
+      text += fmt::format("The replicas of host {} may not be those of the cluster.\n", host.id);
+    const std::string rival = text_in(host.summary, "rival");
+    if (!rival.empty()) text += fmt::format("Host {} reports: {}\n", host.id, rival);
+  }
+  return text;
+}
+
+std::string remarks_on_set_aside(const Hosts& hosts) {
+  std::string text;
+  for (const HostView& host : answering_hosts(hosts)) {
+    const std::uint64_t count = number_in(host.summary, "setAside");
+    if (count == 0) continue;
+    text += fmt::format("Host {} has set {} aside, with {}. See 'raftctl set-aside'.\n", host.id,
+                        counted(count, "replica"), size_text(number_in(host.summary, "setAsideBytes")));
+  }
+  return text;
 }
 
 std::string remarks_on_unknown(const Hosts& hosts) {
@@ -184,6 +274,17 @@ json::Value placement_of(const Cluster& cluster, const std::string& url) {
 
 std::vector<libraft::GroupId> groups_in(const json::Value& placement, std::string_view name) {
   return libraft::placement::parse_group_list(text_in(placement, name)).value_or(std::vector<libraft::GroupId>());
+}
+
+std::vector<libraft::GroupId> typed_groups(const std::string& typed) {
+  auto groups = libraft::placement::parse_group_list(libraft::readable::unwrapped(typed));
+  if (groups && !groups->empty()) return *std::move(groups);
+  throw Failure(kUsage, fmt::format("The groups {} {}.", libraft::readable::in_quotes(typed),
+                                    libraft::placement::rule_broken_by(typed)));
+}
+
+bool means_all(const std::string& typed) {
+  return libraft::readable::in_lower_case(libraft::readable::unwrapped(typed)) == "all";
 }
 
 void require_one_cluster(const std::vector<HostView>& hosts) {

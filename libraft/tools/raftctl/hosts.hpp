@@ -20,6 +20,9 @@ struct HostView {
   json::Value summary = {};  ///< null if the answer is none
 
   [[nodiscard]] bool answers() const { return summary.find("groups") != nullptr; }
+  /// Returns true for a host of release 0.11.0 or earlier, which plans no recovery and sets nothing aside.
+  [[nodiscard]] bool is_old() const { return summary.find("setAside") == nullptr; }
+  [[nodiscard]] bool is_contradicted() const { return is_set_in(summary, "contradicted"); }
   [[nodiscard]] ClusterIdentity cluster() const { return {text_in(summary, "cluster"), text_in(summary, "founder")}; }
 };
 
@@ -29,15 +32,24 @@ struct HostView {
                                                   std::uint64_t limit);
 /// The hosts of a cluster.
 struct Hosts {
-  std::vector<HostView> present;  ///< those that answer, and those that a group or the user names
-  std::vector<HostView> unknown;  ///< silent hosts that only the setup of a host names; they may have left
+  std::vector<HostView> present;      ///< those that answer, and those that a group or the user names
+  std::vector<HostView> unknown;      ///< silent hosts that only the setup of a host names; they may have left
+  std::vector<HostView> rivals = {};  ///< the others name them, but their groups belong to another cluster
 };
 
 /// Follows the members of the groups from the `endpoints` on, of which one must answer. Throws Failure otherwise, and
-/// if a URL leads to another host than expected.
+/// if a URL leads to another host than expected. If the endpoints include rivals, the cluster is that of most of them.
 [[nodiscard]] Hosts find_hosts(const Cluster& cluster, const std::vector<HostView>& endpoints, std::uint64_t limit);
 /// Returns the hosts if the endpoints are hosts and no group is named, and otherwise nothing. Throws as find_hosts().
 [[nodiscard]] std::vector<HostView> hosts_for_all_groups(const Cluster& cluster);
+/// Returns the hosts that answer and have a placement, the endpoints first. Throws Failure if there is none.
+[[nodiscard]] std::vector<HostView> hosts_with_placement(const Cluster& cluster, const Hosts& hosts);
+/// Returns a line for each of Hosts::rivals, and for each host that reports a rival or is contradicted.
+[[nodiscard]] std::string remarks_on_rivals(const Hosts& hosts);
+/// Returns a line for each host that has set replicas aside.
+[[nodiscard]] std::string remarks_on_set_aside(const Hosts& hosts);
+/// Returns the hosts that answer, rivals too, in the order of their ids.
+[[nodiscard]] std::vector<HostView> answering_hosts(const Hosts& hosts);
 /// Returns a line for each of Hosts::unknown.
 [[nodiscard]] std::string remarks_on_unknown(const Hosts& hosts);
 void write_unknown(json::Writer& out, const Hosts& hosts);
@@ -48,6 +60,10 @@ bool list_replicas(const Cluster& cluster, const HostView& host, const std::func
 [[nodiscard]] json::Value placement_of(const Cluster& cluster, const std::string& url);
 /// Returns the groups in a field of that page.
 [[nodiscard]] std::vector<libraft::GroupId> groups_in(const json::Value& placement, std::string_view name);
+/// Returns the groups of a list that the user has typed. Throws Failure if it is wrong or empty.
+[[nodiscard]] std::vector<libraft::GroupId> typed_groups(const std::string& typed);
+/// Returns true if the user has typed the word `all`.
+[[nodiscard]] bool means_all(const std::string& typed);
 /// Throws Failure if two hosts belong to different clusters. Each group has a founder of its own.
 void require_one_cluster(const std::vector<HostView>& hosts);
 /// Throws Failure if another host than `id` has answered.

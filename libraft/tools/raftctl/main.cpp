@@ -4,11 +4,13 @@
 //     changes   the commands add, replace, remove and cancel
 //     attributes the command set-member
 //     options   the commands options and set-options
-//     backup    the commands backup and verify-backup, with backup_source and download
+//     backup    the commands backup, save-set-aside and verify-backup, with backup_source and download
 //     wait      the command wait
 //     verify    the command verify, with verify_groups for hosts
 //     groups    the command groups
-//     placement the commands that add hosts, and create, move, restore and recover groups
+//     placement the commands that add hosts, and create, move and restore groups
+//     recover   the command recover
+//     set_aside the commands set-aside and discard-set-aside
 //     hosts     asks hosts of many groups
 //     output    prints text and JSON
 //     survey    checks the cluster and the id of each node
@@ -93,14 +95,17 @@ const std::map<std::string, Action> kPlacementActions{
     {"rebalance", raftctl::rebalance},
     {"restore", raftctl::restore},
     {"recover", raftctl::recover},
+    {"set-aside", raftctl::show_set_aside},
+    {"save-set-aside", raftctl::save_set_aside},
+    {"discard-set-aside", raftctl::discard_set_aside},
 };
 
 void declare_placement(CommandLine& line, Arguments& given) {
   (void)line.command("placement", "Show the hosts and the groups that the placement knows, and its moves");
   CommandLine create = line.command("create-groups", "Create groups on the hosts with the fewest replicas");
   create.argument("groups", given.groups, "a list such as 1-64,70");
-  line.command("delete-groups", "Delete groups and their data for good")
-      .argument("groups", given.groups, "a list such as 1-64,70");
+  CommandLine erase = line.command("delete-groups", "Delete groups and their data for good");
+  erase.argument("groups", given.groups, "a list such as 1-64,70");
   CommandLine move = line.command("move", "Move a replica of a group to another host");
   move.argument("group", given.groups, "the group");
   move.argument("from", given.node, "a host that has a replica");
@@ -111,13 +116,27 @@ void declare_placement(CommandLine& line, Arguments& given) {
   line.command("remove-host", "Move all replicas off a host, and remove it for good")
       .argument("host", given.node, "the id of the host");
   (void)line.command("rebalance", "Spread the replicas and the leaders evenly over the hosts");
-  CommandLine restore = line.command("restore", "Restore all groups of a backup in a new cluster of hosts");
+  CommandLine restore = line.command("restore", "Restore the groups of a backup in a cluster of hosts");
   restore.argument("file", given.file, "the backup, on the machine of the first endpoint");
+  restore.text("--groups", given.chosen_groups,
+               "restore only these groups, also if they have no quorum or were deleted");
   for (CommandLine* const command : {&create, &restore}) {
     command->whole_number("--replicas", given.replicas, "the voters of each group (default: 3)", 1);
   }
-  line.command("recover", "Recover groups that have lost their majority for good; this can lose writes")
-      .argument("groups", given.groups, "a list such as 1-64,70, or 'all' for those without a quorum");
+  CommandLine recover =
+      line.command("recover", "Recover groups that have lost their majority for good; this can lose writes");
+  recover.argument("groups", given.groups, "a list such as 1-64,70, or 'all'; groups with a quorum stay as they are");
+  recover.flag("--dry-run", given.is_dry_run, "only show the plan");
+  (void)line.command("set-aside", "List the replicas that the hosts have set aside");
+  CommandLine save = line.command("save-set-aside", "Save a replica that is set aside as a backup, and verify it");
+  CommandLine discard = line.command("discard-set-aside", "Delete replicas that are set aside, for good");
+  for (CommandLine* const command : {&save, &discard}) command->argument("host", given.node, "the id of the host");
+  save.argument("replica", given.set_aside, "its id, as 'set-aside' shows it");
+  save.argument("file", given.file, "the file or the pipe to write, or - for the standard output");
+  discard.argument("replicas", given.set_aside, "their ids, separated by commas, or 'all'");
+  for (CommandLine* const command : {&erase, &recover, &discard}) {
+    command->flag("-y,--yes", given.is_confirmed, "do not ask at a terminal");
+  }
 }
 
 void declare_tuning(CommandLine& line, Arguments& given) {
@@ -288,8 +307,8 @@ int run(int argc, const char* const* argv, Settings& settings) {
     settings.output = "json";
     return print_report(report_of(Failure(raftctl::kUsage, line.mistake())), settings);
   }
-  if (line.chosen() == "backup" && raftctl::is_standard_output(settings.arguments.file))
-    settings.report_stream = stderr;
+  const bool saves = line.chosen() == "backup" || line.chosen() == "save-set-aside";
+  if (saves && raftctl::is_standard_output(settings.arguments.file)) settings.report_stream = stderr;
   escape_names(settings.arguments);
   if (settings.group && line.chosen() == "groups") {
     throw Failure(raftctl::kUsage, "'groups' shows all groups. For one of them, use 'status' with --group.");

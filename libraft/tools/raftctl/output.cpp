@@ -2,7 +2,10 @@
 
 #include "base/printable.hpp"
 
+#include <libraft/http/typed_input.hpp>
+
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <cstdint>
 
@@ -42,6 +45,28 @@ std::string printable_json(std::string_view json) {
 bool write_text(std::FILE* to, std::string_view lines) {
   const std::string shown = libraft::base::printable(lines, "\n");
   return std::fwrite(shown.data(), 1, shown.size(), to) == shown.size() && std::fflush(to) == 0;
+}
+
+std::string counted(std::uint64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+std::string size_text(std::uint64_t bytes) {
+  if (bytes < 1024) return counted(bytes, "byte");
+  double size = static_cast<double>(bytes) / 1024;
+  std::string_view prefixes = "KMGT";
+  for (; size >= 1024 && prefixes.size() > 1; prefixes.remove_prefix(1)) size /= 1024;
+  return fmt::format("{:.1f} {}iB", size, prefixes.front());
+}
+
+void confirm(const Arguments& given, std::string_view consequence) {
+  // A script that captures the standard error would hide the question, and hang.
+  if (given.is_confirmed || isatty(STDIN_FILENO) == 0 || isatty(STDERR_FILENO) == 0) return;
+  write_text(stderr, fmt::format("{}\nContinue? [y/N] ", consequence));
+  std::string line;
+  for (int c = std::getchar(); c != EOF && c != '\n'; c = std::getchar()) line += static_cast<char>(c);
+  const std::string word = libraft::readable::in_lower_case(libraft::readable::unwrapped(line));
+  if (word != "y" && word != "yes") throw Failure(kNotDone, "Nothing was changed.");
 }
 
 }  // namespace raftctl

@@ -3,6 +3,7 @@
 
 #include "commands.hpp"
 
+#include <cstdint>
 #include <cstdio>
 #include <string>
 #include <string_view>
@@ -17,5 +18,11 @@ namespace raftctl {
 [[nodiscard]] std::string printable_json(std::string_view json);
 /// Writes lines for people, with an escape for each other control character. Returns false if that fails.
 bool write_text(std::FILE* to, std::string_view lines);
+/// Returns a text such as "1 group" or "2 groups".
+[[nodiscard]] std::string counted(std::uint64_t count, std::string_view noun);
+/// Returns a text such as "1.5 MiB".
+[[nodiscard]] std::string size_text(std::uint64_t bytes);
+/// At a terminal, shows what the command will destroy, and throws Failure unless the user agrees.
+void confirm(const Arguments& given, std::string_view consequence);
 
 }  // namespace raftctl

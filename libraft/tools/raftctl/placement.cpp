@@ -5,8 +5,6 @@
 #include "placement/group_list.hpp"
 #include "table.hpp"
 
-#include <libraft/http/typed_input.hpp>
-
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -14,7 +12,6 @@
 #include <chrono>
 #include <filesystem>
 #include <future>
-#include <map>
 #include <set>
 #include <utility>
 
@@ -43,16 +40,17 @@ struct Operation {
   }
 };
 
-/// Returns the hosts that answer and have a placement, the endpoints first.
+/// Returns the hosts that may carry an operation out.
 std::vector<HostView> hosts_of(const Cluster& cluster) {
-  std::vector<HostView> hosts = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0).present;
-  const auto rank = [&urls = cluster.urls()](const HostView& host) {
-    return std::find(urls.begin(), urls.end(), host.url);
-  };
-  std::stable_sort(hosts.begin(), hosts.end(), [&](const HostView& a, const HostView& b) { return rank(a) < rank(b); });
-  std::erase_if(hosts,
-                [&](const HostView& host) { return !host.answers() || placement_of(cluster, host.url).is_null(); });
-  if (hosts.empty()) throw Failure(kNotDone, "The hosts are too old for this command. Upgrade all of them.");
+  const Hosts found = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
+  write_text(stderr, remarks_on_rivals(found));
+  std::vector<HostView> hosts = hosts_with_placement(cluster, found);
+  // Among rivals, the next host may have the other placement, which the user has not meant.
+  const auto has_rival = [](const HostView& host) { return !text_in(host.summary, "rival").empty(); };
+  if (std::any_of(hosts.begin(), hosts.end(), has_rival)) {
+    hosts.erase(hosts.begin() + 1, hosts.end());
+    write_text(stderr, fmt::format("This command concerns the placement of host {}.\n", hosts.front().id));
+  }
   return hosts;
 }
 
@@ -87,80 +85,15 @@ Report success(const std::string& sentence) {
   return {sentence + '\n', R"({"ok":true})"};
 }
 
-std::vector<GroupId> typed_groups(const std::string& typed) {
-  auto groups = libraft::placement::parse_group_list(libraft::readable::unwrapped(typed));
-  if (groups && !groups->empty()) return *std::move(groups);
-  throw Failure(kUsage, fmt::format("The groups {} {}.", libraft::readable::in_quotes(typed),
-                                    libraft::placement::rule_broken_by(typed)));
-}
-
-std::string counted(std::size_t groups) {
-  return groups == 1 ? "1 group" : fmt::format("{} groups", groups);
-}
-
-/// The term and the index, as an election compares them (§3.6.1).
-using LogEnd = std::pair<std::uint64_t, std::uint64_t>;
-
-LogEnd log_end_in(const json::Value& object) {
-  return {number_in(object, "lastLogTerm"), number_in(object, "lastLogIndex")};
-}
-
-struct Survivor {
-  const HostView* host = nullptr;
-  LogEnd log_end = {};
-  bool has_leader = false;
-  std::size_t answering = 0;
-  std::size_t members = 0;
-
-  /// A leader that sleeps has not noticed its loss. The host checks again before it recovers a group.
-  [[nodiscard]] bool may_lack_quorum() const { return !has_leader || 2 * answering <= members; }
-};
-
-/// Returns the placement, after its recovery from the newest copy if it has no quorum.
-json::Value recovered_placement(const Cluster& cluster, const std::vector<HostView>& hosts) {
-  const HostView* best = nullptr;
-  LogEnd newest;
-  for (const HostView& host : hosts) {
-    const LogEnd log_end = log_end_in(placement_of(cluster, host.url));
-    if (log_end <= newest) continue;
-    best = &host;
-    newest = log_end;
-  }
-  if (best == nullptr) return {};
-  write_text(stderr, fmt::format("Checking the placement on host {}, which has its newest log.\n", best->id));
-  carry_out(cluster, {.name = "recover", .is_long = true}, {*best});
-  return placement_of(cluster, best->url);
-}
-
-std::map<GroupId, Survivor> survivors_on(const Cluster& cluster, const std::vector<HostView>& hosts,
-                                         const json::Value& placement) {
-  std::map<GroupId, Survivor> survivors;
-  for (const GroupId group : groups_in(placement, "running")) survivors.try_emplace(group);
-  for (const GroupId group : groups_in(placement, "waiting")) survivors.try_emplace(group);
-  for (const HostView& host : hosts) {
-    list_replicas(cluster, host, [&](const json::Value& replica) {
-      // The host is about to delete a group that the placement lacks.
-      if (!placement.is_null() && !survivors.contains({number_in(replica, "group")})) return;
-      Survivor& best = survivors[{number_in(replica, "group")}];
-      const LogEnd log_end = log_end_in(replica);
-      best.has_leader = best.has_leader || text_in(replica, "state") == "leader";
-      ++best.answering;
-      best.members = std::max(best.members, 1 + list_in(replica, "peers").size());
-      if (best.host != nullptr && log_end <= best.log_end) return;
-      best.host = &host;
-      best.log_end = log_end;
-    });
-  }
-  return survivors;
-}
-
 }  // namespace
 
 Report show_placement(const Cluster& cluster, const Arguments& /*given*/) {
-  const std::string url = hosts_of(cluster).front().url;
+  const Hosts hosts = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
+  const std::string remarks = remarks_on_rivals(hosts) + remarks_on_set_aside(hosts);
+  const std::string url = hosts_with_placement(cluster, hosts).front().url;
   const Answer answer = cluster.renewed().send(url, "GET", "/raft/placement");
   const json::Value placement = content_of(answer, url);
-  if (list_in(placement, "hosts").empty()) return {"This host knows no placement yet.\n", answer.body};
+  if (list_in(placement, "hosts").empty()) return {"This host knows no placement yet.\n" + remarks, answer.body};
   std::vector<std::array<std::string, 5>> rows{{"HOST", "STATE", "REPLICAS", "ZONE", "URL"}};
   for (const json::Value& host : list_in(placement, "hosts")) {
     const char* const state = is_set_in(host, "joined") ? "active" : "joining";
@@ -172,7 +105,7 @@ Report show_placement(const Cluster& cluster, const Arguments& /*given*/) {
     if (!text_in(placement, state).empty()) text += fmt::format("Groups {}: {}\n", state, text_in(placement, state));
   }
   if (is_set_in(placement, "rebalancing")) text += "A rebalance is under way.\n";
-  return {std::move(text), answer.body};
+  return {text + remarks, answer.body};
 }
 
 Report create_groups(const Cluster& cluster, const Arguments& given) {
@@ -182,8 +115,12 @@ Report create_groups(const Cluster& cluster, const Arguments& given) {
 }
 
 Report delete_groups(const Cluster& cluster, const Arguments& given) {
-  const std::string groups = group_list_text(typed_groups(given.groups));
-  carry_out(cluster, {"delete-groups", {{"groups", groups}}}, hosts_of(cluster));
+  const std::vector<GroupId> doomed = typed_groups(given.groups);
+  const std::string groups = group_list_text(doomed);
+  const std::vector<HostView> hosts = hosts_of(cluster);
+  confirm(given, fmt::format("This deletes the data of {} on all hosts, for good: {}", counted(doomed.size(), "group"),
+                             groups));
+  carry_out(cluster, {"delete-groups", {{"groups", groups}}}, hosts);
   return success(fmt::format("The cluster no longer has any of the groups {}.", groups));
 }
 
@@ -212,57 +149,32 @@ Report rebalance(const Cluster& cluster, const Arguments& /*given*/) {
 
 Report restore(const Cluster& cluster, const Arguments& given) {
   if (given.file.empty()) throw Failure(kUsage, "The name of the file is empty.");
+  const std::string groups = given.chosen_groups ? group_list_text(typed_groups(*given.chosen_groups)) : "";
   const HostView host = hosts_of(cluster).front();
-  const Operation operation{
-      "restore", {{"file", std::filesystem::absolute(given.file).string()}}, given.replicas, true};
+  Operation operation{"restore", {{"file", std::filesystem::absolute(given.file).string()}}, given.replicas, true};
+  if (!groups.empty()) {
+    // It would ignore the field, and restore all groups.
+    if (host.is_old()) {
+      throw Failure(
+          kNotDone,
+          fmt::format("Host {} runs release 0.11.0, which cannot restore named groups. Upgrade all hosts first.",
+                      host.id));
+    }
+    operation.texts.emplace_back("groups", groups);
+  }
   auto done = std::async(std::launch::async, [&] { carry_out(cluster, operation, {host}); });
   std::string shown;
-  while (done.wait_for(kRestoreProgressInterval) == std::future_status::timeout) {
+  while (groups.empty() && done.wait_for(kRestoreProgressInterval) == std::future_status::timeout) {
     const json::Value placement = placement_of(cluster, host.url);
     const std::size_t running = groups_in(placement, "running").size();
     const std::size_t all = running + groups_in(placement, "waiting").size();
     const std::string line = all == 0 ? "Verifying the backup, and waiting for all hosts.\n"
-                                      : fmt::format("{} of {} are restored.\n", running, counted(all));
+                                      : fmt::format("{} of {} are restored.\n", running, counted(all, "group"));
     if (line != std::exchange(shown, line)) write_text(stderr, line);
   }
   done.get();
+  if (!groups.empty()) return success(fmt::format("These groups run with the data of the backup: {}.", groups));
   return success("All groups of the backup run, and are spread over the hosts.");
-}
-
-Report recover(const Cluster& cluster, const Arguments& given) {
-  const bool takes_all = libraft::readable::in_lower_case(libraft::readable::unwrapped(given.groups)) == "all";
-  std::vector<GroupId> groups = takes_all ? std::vector<GroupId>() : typed_groups(given.groups);
-  const std::vector<HostView> hosts = hosts_of(cluster);
-  std::map<GroupId, Survivor> survivors = survivors_on(cluster, hosts, recovered_placement(cluster, hosts));
-  for (auto& [group, survivor] : survivors) {
-    if (!takes_all || !survivor.may_lack_quorum()) continue;
-    groups.push_back(group);
-    if (survivor.log_end == LogEnd{}) survivor.host = nullptr;  // it would refuse, and so hold up its other groups
-  }
-  std::map<const HostView*, std::vector<GroupId>> shares;
-  std::vector<GroupId> lost;
-  for (const GroupId group : groups) {
-    const HostView* const host = survivors[group].host;
-    (host == nullptr ? lost : shares[host]).push_back(group);
-  }
-  std::vector<std::future<void>> calls;
-  for (const auto& [host, share] : shares) {
-    const Operation operation{"recover", {{"groups", group_list_text(share)}}, 0, true};
-    write_text(stderr, fmt::format("Host {} has the newest log of {}.\n", host->id, group_list_text(share)));
-    calls.push_back(std::async(std::launch::async, carry_out, cluster, operation, std::vector{*host}));
-  }
-  for (std::future<void>& call : calls) call.get();
-  Report report;
-  report.text = shares.empty() ? "No group that these hosts have lacks a quorum.\n"
-                               : "These groups have a quorum now. Remove each lost host with 'raftctl remove-host'.\n";
-  if (!lost.empty()) {
-    report.text += fmt::format("No host that answers has data of {}.\n", group_list_text(lost));
-    report.exit_code = kNotDone;
-  }
-  json::Writer out;
-  out.begin_object().member("ok", lost.empty()).member("withoutSurvivor", group_list_text(lost));
-  report.json = out.end_object().take().value_or("{}");
-  return report;
 }
 
 }  // namespace raftctl

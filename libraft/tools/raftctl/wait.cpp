@@ -121,6 +121,8 @@ void look_at_replicas(const Cluster& cluster, std::vector<HostView> found, Round
       };
       if (number_in(host.summary, "stalledLogs") != 0) round.object(fmt::format("The log of host {} hangs.", host.id));
       if (is_set_in(host.summary, "lacksGroups")) round.object(fmt::format("Host {} lacks its groups.", host.id));
+      if (host.is_contradicted())
+        round.object(fmt::format("The replicas of host {} may not be those of the cluster.", host.id));
       if (!list_replicas(cluster, host, take)) {
         for (const json::Value& member : list_in(host.summary, "members")) ask(text_in(member, "raftUrl"));
         old_hosts.push_back(host);
