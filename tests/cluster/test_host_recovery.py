@@ -1,0 +1,134 @@
+"""Recoveries and restores on hosts of the example `sharded` lose no write that a remaining host has."""
+
+import json
+import re
+
+import pytest
+
+from harness import wait_until
+from harness.sharded import KEYS, addresses, raftctl, start_hosts
+
+pytestmark = pytest.mark.usefixtures("sandbox")
+
+
+def cut_off_first(sandbox, hosts):
+    """Lets no request reach a Raft port, except on the connections between the other two hosts."""
+    def ports_between_others():
+        listed = sandbox.run("ss", "-Htnp", "state", "established")
+        connections = re.findall(r":(\d+) +\S+:703[23] .*pid=(\d+),", listed)
+        ports = [port for port, pid in connections if int(pid) != hosts[0].process.pid]
+        return ports if len(ports) == 4 else None
+
+    for port in wait_until(ports_between_others, "hosts 2 and 3 have two connections in each direction"):
+        sandbox.run("ip", "rule", "add", "pref", "1", "ipproto", "tcp", "sport", port, "lookup", "local")
+    sandbox.run("ip", "rule", "add", "pref", "2", "ipproto", "tcp", "dport", "7031-7033", "blackhole")
+    sandbox.run("ip", "rule", "add", "pref", "3", "lookup", "local")
+    sandbox.run("ip", "rule", "del", "pref", "0")
+
+
+def test_groups_with_a_quorum_are_not_recovered_on_a_host_that_is_cut_off(shell, sandbox):
+    first, second, _ = hosts = start_hosts(shell, 3, "46,50")
+    second.write("color", "before")
+    cut_off_first(sandbox, hosts)
+    second.write("color", "after")
+
+    assert "nothing to recover" in raftctl(hosts, "recover", 46)
+
+    second.write("shape", "after")
+    sandbox.run("ip", "rule", "del", "pref", "2")
+    assert [first.wait_read(key) for key in KEYS.values()] == ["after", "after"]
+    assert "No host that answers has set" in raftctl(hosts, "set-aside")
+
+
+def test_no_survivor_is_chosen_while_the_log_of_another_host_is_unknown(shell):
+    newest, stale, lost = start_hosts(shell, 3, 46)
+    newest.write("color", "old")
+    stale.process.crash()
+    newest.write("color", "new")
+    assert newest.ask("POST", "/raft/snapshot?group=46").status == 200
+    lost.process.crash()
+    newest.process.crash()
+    [snapshot] = (newest.folder / "log").rglob("*.snap*")
+    snapshot.chmod(0)
+    newest.wrapper = ["setpriv", "--bounding-set", "-dac_override,-dac_read_search"]
+    for host in (newest, stale):
+        host.start("sharded", "--join")
+
+    assert "No survivor for group 46. The log on host 1 is unknown" in raftctl(
+        [stale, newest], "recover", "all", "--timeout", 5, status=1)
+
+    newest.process.crash()
+    snapshot.chmod(0o600)
+    newest.start("sharded", "--join")
+    assert [host.wait_read("color") for host in (stale, newest)] == ["new", "new"]
+
+
+def test_a_plan_changes_nothing_and_is_refused_when_a_lost_host_is_back(shell):
+    first, second, third = start_hosts(shell, 3, "46,50")
+    first.write("color", "before")
+    for host in (second, third):
+        host.process.crash()
+
+    shown = json.loads(first.raftctl("recover", "all", "--dry-run", "-o", "json"))
+    assert (shown["ok"], shown["withoutSurvivor"], shown["lost"]) == (True, "", ["2", "3"])
+    assert [(each.get("groups"), each["survivor"]) for each in shown["recoveries"]] == [(None, "1"), ("46,50", "1")]
+
+    second.start("sharded", "--join")
+    assert second.wait_read("color") == "before"
+    plan = json.dumps(shown | {"groups": ""}).encode()
+    assert first.ask("POST", "/raft/placement/apply-recovery", plan).is_error(409, "plan_outdated")
+    assert [len(replica["peers"]) for replica in first.replicas().values()] == [2, 2]
+
+
+def test_an_interrupted_recovery_yields_to_a_later_one(shell):
+    first, second, third = start_hosts(shell, 3, "1-60")
+    for key in KEYS.values():
+        first.write(key, "before")
+    first.wait_until_safe()
+    for host in (second, third):
+        host.process.crash()
+    before = first.page("/raft/placement")["lastLogIndex"]
+    command = shell.start("raftctl", "--endpoints", first.url, "recover", "all")
+    wait_until(lambda: first.page("/raft/placement").get("lastLogIndex", 0) > before + 1000, "the recovery has begun",
+               interval_s=0.001)
+    first.process.crash()
+    assert command.wait(60) == 3, command.output()
+
+    second.start("sharded", "--join")
+    second.raftctl("recover", "all")
+    second.write("color", "after")
+    first.start("sharded", "--join")
+
+    assert [first.wait_read(key) for key in KEYS.values()] == ["after", "before"]
+    first.wait_set_aside(46)
+    first.write("shape", "after")
+    assert [host.wait_read(key) for host in (first, second) for key in KEYS.values()] == ["after"] * 4
+
+
+def test_a_group_without_a_replica_returns_from_a_backup_while_the_others_keep_their_writes(shell):
+    hosts = start_hosts(shell, 3, "46,50", "--replicas", 1)
+    [lost] = [host for host in hosts if list(host.replicas()) == [46]]
+    left = [host for host in hosts if host is not lost]
+    for key in KEYS.values():
+        lost.write(key, "saved")
+    raftctl(hosts, "backup", "all")
+    raftctl(hosts, "backup", "--group", 46, "one")
+    lost.write("shape", "later")
+    lost.process.crash()
+
+    assert "No survivor for group 46." in raftctl(left, "recover", "all", status=1)
+    raftctl(left, "restore", "all", status=1)
+    raftctl(left, "restore", "all", "--groups", 50, status=1)  # it has a quorum
+    raftctl(left, "restore", "all", "--groups", 7, status=1)
+    raftctl(left, "restore", "all", "--groups", "", status=2)
+    raftctl(left, "restore", "one", "--replicas", 1)
+    assert [left[0].read(key) for key in KEYS.values()] == ["saved", "later"]
+
+    raftctl(left, "delete-groups", 50)
+    left[0].write("color", "later")
+    assert "data of the backup: 50." in raftctl(left, "restore", "all", "--groups", 50, "--replicas", 1)
+    assert [left[1].read(key) for key in KEYS.values()] == ["later", "saved"]
+
+    lost.start("sharded", *addresses(1, 2, 3), "--join")
+    assert lost.saved_values(lost.wait_set_aside(46)) == {"color": "saved"}
+    assert lost.wait_read("color") == "later"
