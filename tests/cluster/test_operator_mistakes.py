@@ -1,0 +1,244 @@
+"""Five hosts of `sharded` suffer random faults and mistakes of their operator, and keep each acknowledged write.
+
+MISTAKES_SECONDS sets the length of the test, and SEED its draws.
+
+No write is excused. The operator replaces a disk only when each group has all of its writes on three hosts, and after
+saving the replicas that the host has set aside.
+"""
+
+import itertools
+import json
+import os
+import random
+import shutil
+import threading
+import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from harness import SEED, fetch, stays_true, wait_until
+from harness.sharded import GROUPS, addresses, restore_on_spare, start_hosts, values_in
+
+SECONDS = float(os.environ.get("MISTAKES_SECONDS") or 60)
+EVERYONE = addresses(1, 2, 3, 4, 5)
+WRITERS = 4
+PACE_S = 0.02  # limits the load
+WRITE_TIMEOUT_S = 1.0
+SETTLE_TIMEOUT_S = 120
+
+
+class Writers:
+    """Writes each key once, through a random host, for the duration of a `with` block."""
+
+    numbers = itertools.count()
+
+    def __init__(self, hosts, acknowledged):
+        self.hosts, self.acknowledged = hosts, acknowledged
+        self.stop = threading.Event()
+        self.pool = ThreadPoolExecutor(WRITERS)
+
+    def __enter__(self):
+        self.clients = [self.pool.submit(self.write, random.Random(next(self.numbers))) for _ in range(WRITERS)]
+
+    def __exit__(self, *_):
+        self.stop.set()
+        self.pool.shutdown()
+        for client in self.clients:
+            client.result()
+
+    def write(self, draw):
+        while not self.stop.wait(PACE_S):
+            key, host = f"key-{next(self.numbers)}", draw.choice(self.hosts)
+            reply = fetch("PUT", f"{host.url}/values?key={key}", b"v", timeout_s=WRITE_TIMEOUT_S)
+            if reply.status == 200:
+                self.acknowledged[key] = f"{time.strftime('%X', time.gmtime())} {host.name}: {reply.text.strip()}"
+
+
+class Trial:
+    """One cluster, from its start until the time is up or it has split into rivals."""
+
+    def __init__(self, shell, draw, figures):
+        self.shell, self.draw, self.figures = shell, draw, figures
+        self.hosts = start_hosts(shell, 5, "1-60")
+        self.down, self.paused = set(), set()
+        self.commands = []
+        self.acknowledged = {}  # for each key: when, where and in which group
+        self.archived = set()  # the keys that replaced disks had set aside
+        self.images = {}
+
+    def note(self, step, *details):
+        self.figures[step] += 1
+        print(time.strftime("%X", time.gmtime()), step, *details, flush=True)
+
+    def awake(self):
+        return [host for host in self.hosts if host not in self.down | self.paused]
+
+    def let_time_pass(self, duration_s):
+        running = [host for host in self.hosts if host not in self.down]
+        stays_true(lambda: all(host.process.poll() is None for host in running), "no host exits", duration_s)
+
+    # Faults and mistakes that leave all disks in place.
+
+    def kill(self, host):
+        self.note("kill", host.name)
+        host.process.crash()
+        self.down.add(host)
+
+    def pause(self, host):
+        self.note("pause", host.name)
+        host.pause()
+        self.paused.add(host)
+
+    def bring_back(self, host):
+        if host in self.paused:
+            self.note("resume", host.name)
+            host.resume()
+        else:
+            mode = self.draw.choice([["--join"], []])
+            self.note("start" if mode else "start without --join", host.name)
+            host.start("sharded", *EVERYONE, *mode)
+        self.paused.discard(host)
+        self.down.discard(host)
+
+    def command(self, host, *words):
+        self.note(words[0], *words[1:], "through", host.name)
+        self.commands.append(self.shell.start("raftctl", "--endpoints", host.url, "--timeout", 10, *words))
+
+    def step(self):
+        awake, absent = self.awake(), [host for host in self.hosts if host not in self.awake()]
+        host = self.draw.choice(awake or self.hosts)
+        kind = self.draw.choice(["kill", "pause", "return", "return", "recover", "recover", "move", "rebalance"])
+        if absent and (kind == "return" or not awake):
+            self.bring_back(self.draw.choice(absent))
+        elif kind == "kill":
+            self.kill(host)
+        elif kind == "pause":
+            self.pause(host)
+        elif kind == "recover":  # commands run side by side, so they are also repeated and crossed
+            self.command(host, "recover", self.draw.choice(["all", "all", "1-30", self.draw.choice(GROUPS)]))
+        elif kind == "move":
+            target = self.draw.choice([other for other in self.hosts if other is not host])
+            self.command(host, "move", self.draw.choice(list(host.replicas()) or GROUPS), host.number, target.number)
+        elif kind == "rebalance":
+            self.command(host, "rebalance")
+
+    def outage(self):
+        """Some hosts are away for a moment, and the operator takes them for lost."""
+        for host in self.draw.sample(self.awake(), min(len(self.awake()) - 1, self.draw.choice([2, 2, 3]))):
+            self.draw.choice([self.kill, self.pause])(host)
+        self.command(self.draw.choice(self.awake()), "recover", "all")
+        command, end = self.commands[-1], time.monotonic() + self.draw.uniform(5, 30)
+        wait_until(lambda: command.poll() is not None or time.monotonic() > end, "the operator loses patience")
+
+    # Mistakes with disks. They need a cluster that has settled, without writers.
+
+    def take_image(self, host):
+        self.kill(host)
+        self.images[host] = self.shell.cwd / f"image-{host.number}"
+        shutil.copytree(host.folder, self.images[host])
+        self.bring_back(host)
+
+    def replace_disk(self):
+        kind = self.draw.choice(["old image", "old image", "unwiped spare", "empty disk"])
+        host = self.hosts[0] if kind == "unwiped spare" else self.draw.choice(list(self.images) or self.hosts)
+        if kind == "old image" and host not in self.images:
+            return self.take_image(host)
+        disk = self.images.pop(host) if kind == "old image" else None
+        if kind == "unwiped spare":
+            host.raftctl("backup", "backup")
+            disk = restore_on_spare(self.shell, self.shell.cwd / "backup")
+        self.archived |= self.keys_set_aside(host)
+        self.note(kind, host.name)
+        self.kill(host)
+        shutil.rmtree(host.folder)
+        if disk:
+            disk.rename(host.folder)
+        self.bring_back(host)
+
+    # The checks.
+
+    def settle(self):
+        """Ends all faults. Returns true if the cluster heals, and false if its hosts report rivals."""
+        def outcome():
+            if any(host.page("/raft/groups").get("rival") for host in self.hosts):
+                rivals_since.append(time.monotonic())
+                return "rivals" if rivals_since[-1] > rivals_since[0] + 20 else None
+            rivals_since.clear()
+            done = self.shell.attempt("raftctl", "--endpoints", endpoints, "wait", "--timeout", 5)
+            if done.returncode == 0 and set(GROUPS) == {group for host in self.hosts for group in host.replicas()}:
+                return "healed"
+            # A group may need a recovery that a fault has interrupted. With all hosts up, that loses nothing.
+            print(done.stderr, self.shell.attempt("raftctl", "--endpoints", endpoints, "recover", "all").stdout)
+
+        for host in self.hosts:
+            if host not in self.awake():
+                self.bring_back(host)
+        for command in self.commands:
+            if command.poll() is None:
+                command.crash()
+            self.figures["recoveries carried out"] += "has recovered" in command.output()
+        self.commands.clear()
+        rivals_since, endpoints = [], ",".join(host.url for host in self.hosts)
+        self.note(result := wait_until(outcome, "the cluster heals or has rivals", SETTLE_TIMEOUT_S, interval_s=0.5))
+        return result == "healed"
+
+    def keys_set_aside(self, host):
+        replicas = [each for each in json.loads(host.raftctl("set-aside", "-o", "json"))["replicas"]
+                    if each["host"] == str(host.number) and each["group"] != "0" and each["lastLogIndex"] != 0]
+        self.figures["set-aside replicas read"] += len(replicas)
+        return {key for replica in replicas for key in host.saved_values(replica)}
+
+    def keys_of_leaders(self, host):
+        """A backup begins with a linearizable read, so only a group with a quorum makes one."""
+        keys = set()
+        for group, replica in host.replicas().items():
+            begun = host.ask("POST", f"/raft/backup?group={group}") if replica["state"] == "leader" else None
+            if begun and begun.status == 200:
+                query = f"?group={group}&id={begun.json['id']}"
+                assert begun.json["size"] <= 1 << 20, "one piece has it all"
+                keys |= set(values_in(host.ask("POST", f"/raft/backup/piece{query}&offset=0").text.encode()))
+                host.ask("DELETE", f"/raft/backup{query}")
+        return keys
+
+    def check(self, is_healed):
+        if is_healed:
+            self.hosts[0].raftctl("backup", "backup")
+            running = set(values_in((self.shell.cwd / "backup").read_bytes()))
+        else:
+            running = set().union(*map(self.keys_of_leaders, self.hosts))
+        aside = self.archived.union(*map(self.keys_set_aside, self.hosts))
+        lost = {key: where for key, where in self.acknowledged.items() if key not in running and key not in aside}
+        assert not lost, f"{len(lost)} of {len(self.acknowledged)} writes are lost: {list(lost.items())[:20]}"
+        self.figures["acknowledged writes"] += len(self.acknowledged)
+        self.figures["writes only in set-aside replicas"] += len(self.acknowledged.keys() - running)
+
+    def run_until(self, end):
+        is_healed = True
+        self.take_image(self.draw.choice(self.hosts))
+        while is_healed and time.monotonic() < end:
+            if self.acknowledged and self.draw.random() < 0.7:
+                self.replace_disk()
+            with Writers(self.hosts, self.acknowledged):
+                self.let_time_pass(self.draw.uniform(0, 2))
+                if self.draw.random() < 0.6:
+                    self.outage()
+                for _ in range(self.draw.randrange(4, 12)):
+                    self.step()
+                    self.let_time_pass(self.draw.uniform(0, 2))
+            is_healed = self.settle()
+        self.check(is_healed)
+        for host in self.hosts:
+            host.process.crash()
+        for folder in [*self.images.values(), *(host.folder for host in self.hosts)]:
+            shutil.rmtree(folder)
+
+
+@pytest.mark.full
+def test_each_acknowledged_write_is_in_the_cluster_or_set_aside(sandbox, shell):
+    draw, figures, end = random.Random(SEED), Counter(), time.monotonic() + SECONDS
+    while time.monotonic() < end:
+        Trial(shell, draw, figures).run_until(end)
+    print(f"seed {SEED}:", ", ".join(f"{name}: {count}" for name, count in sorted(figures.items())))
+    assert figures["acknowledged writes"] > 0
