@@ -5,7 +5,7 @@
 #   (no option)   a release build, its tests, and short searches; must pass before each change
 #   --quick       a release build and the tests that need no kvserver processes
 #   --ci          the default run, then both sanitizers, headers for other platforms and the linters
-#   --full        all that with a fresh seed, long searches, mutants, fuzzers, upgrades from 0.1.0 and 0.10.0, packages,
+#   --full        all that with a fresh seed, long searches, mutants, fuzzers, upgrades from old releases, packages,
 #                 other platforms and the other Debian release; hours
 #   --stage NAME  only this stage, with the programs that are already built; can be repeated
 #   --list        list the stages

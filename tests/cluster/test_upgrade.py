@@ -3,9 +3,7 @@
 import pytest
 
 from harness import COMBINATIONS, STORAGES, TRANSPORTS, wait_until
-from harness.releases import CLUSTER_VERSIONS, NEW_VERSION
-
-pytestmark = pytest.mark.parametrize("release", CLUSTER_VERSIONS)
+from harness.releases import CLUSTER_VERSIONS, NEW_VERSION, WITH_OLDER_VERSION
 
 HOLD = {"KV_HOLD_VERSION": "1"}
 SNAPSHOTS = {"RAFT_SNAPSHOT_THRESHOLD": "20"}
@@ -55,6 +53,7 @@ def make_leader(cluster, node):
 
 
 @pytest.mark.parametrize("storage, transport", COMBINATIONS)
+@pytest.mark.parametrize("release", CLUSTER_VERSIONS)
 def test_a_rolling_upgrade_under_load_loses_nothing(cluster, old_release, kvserver, storage, transport):
     nodes = start_old(cluster, old_release, storage=storage, transport=transport, env=SNAPSHOTS)
     first, second, third = nodes
@@ -86,6 +85,7 @@ def test_a_rolling_upgrade_under_load_loses_nothing(cluster, old_release, kvserv
 
 
 @pytest.mark.parametrize("storage, transport", COMBINATIONS)
+@pytest.mark.parametrize("release", CLUSTER_VERSIONS)
 def test_one_member_holds_the_version_so_that_all_can_go_back(cluster, old_release, kvserver, storage, transport):
     nodes = start_old(cluster, old_release, storage=storage, transport=transport, env=SNAPSHOTS)
     nodes[0].env |= HOLD
@@ -105,6 +105,7 @@ def test_one_member_holds_the_version_so_that_all_can_go_back(cluster, old_relea
 
 @pytest.mark.parametrize("snapshot", [False, True], ids=["in_log", "in_snapshot"])
 @pytest.mark.parametrize("storage", STORAGES)
+@pytest.mark.parametrize("release", WITH_OLDER_VERSION)
 def test_the_old_release_refuses_a_folder_after_the_version_rose(cluster, old_release, kvserver, storage, snapshot):
     nodes = start_old(cluster, old_release, storage=storage)
     cluster.write("before", "1")
@@ -136,6 +137,7 @@ def test_the_old_release_refuses_a_folder_after_the_version_rose(cluster, old_re
 
 
 @pytest.mark.parametrize("transport", TRANSPORTS)
+@pytest.mark.parametrize("release", WITH_OLDER_VERSION)
 def test_an_old_node_gets_no_entries_from_a_newer_cluster(cluster, old_release, transport):
     nodes = cluster.start(3, transport=transport, env=SNAPSHOTS)
     wait_version(nodes, NEW_VERSION)

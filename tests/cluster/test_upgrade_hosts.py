@@ -9,7 +9,8 @@ from harness.releases import NEW_VERSION
 from harness.sharded import GROUPS, Host, addresses
 from harness.workload import Workload
 
-pytestmark = pytest.mark.parametrize("release", ["0.10.0"])  # release 0.1.0 has no hosts
+# Release 0.1.0 has no hosts, and test_upgrade_placement.py has the hosts of later releases.
+pytestmark = pytest.mark.parametrize("release", ["0.10.0"])
 
 
 @pytest.fixture

@@ -10,6 +10,7 @@ find_package(httplib REQUIRED)
 find_package(SQLite3 REQUIRED)
 include(warnings)
 include(compile_time)
+include(platform OPTIONAL)  # from release 0.11.0 on
 set(LIBRAFT_WERROR ON)  # a new enumerator or a new field without a default breaks programs that use -Werror
 set(LIBRAFT_BUILD_READABLE ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
