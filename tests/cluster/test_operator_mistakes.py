@@ -188,7 +188,8 @@ class Trial:
         replicas = [each for each in json.loads(host.raftctl("set-aside", "-o", "json"))["replicas"]
                     if each["host"] == str(host.number) and each["group"] != "0" and each["lastLogIndex"] != 0]
         self.figures["set-aside replicas read"] += len(replicas)
-        return {key for replica in replicas for key in host.saved_values(replica)}
+        with ThreadPoolExecutor(4) as pool:
+            return set().union(*pool.map(host.saved_values, replicas))
 
     def keys_of_leaders(self, host):
         """A backup begins with a linearizable read, so only a group with a quorum makes one."""

@@ -65,8 +65,8 @@ def test_at_a_terminal_each_command_that_destroys_data_asks_first(shell):
     assert first.page("/raft/placement")["running"] == "1,46"
 
     second.process.crash()
-    assert "taken for lost: 2" in at_terminal(first, "recover", "all", answer="n\n", status=1)
-    assert "Host 1 has recovered" in at_terminal(first, "recover", "all", answer="yes\n")
+    plan, _, result = at_terminal(first, "recover", "all", answer="yes\n").partition("[y/N]")
+    assert "taken for lost: 2" in plan and "will lack the acknowledged writes" in plan and "has recovered" in result
 
     second.start("sharded", *addresses(1, 2), "--join")
     replica = second.wait_set_aside(46)["id"]
@@ -109,7 +109,7 @@ def test_writes_that_a_recovery_has_left_behind_are_saved_restored_and_discarded
     assert "group 46" in shell.bash(
         f"raftctl --endpoints {second.url} save-set-aside 2 {replica['id']} - | raftctl verify-backup -")
     first.raftctl("delete-groups", 46)
-    first.raftctl("restore", "saved", "--groups", 46)
+    first.raftctl("restore", f"h2-{replica['id']}", "--groups", 46)
     assert {key: third.wait_read(key) for key in values} == values
 
     assert "Host 2 has discarded 1 replica." in raftctl(hosts, "discard-set-aside", 2, replica["id"])

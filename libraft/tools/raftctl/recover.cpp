@@ -123,6 +123,22 @@ std::string body_of_plan(const json::Value& plan) {
   return out.end_array().end_object().take().value_or("{}");
 }
 
+std::string body_of_question(const Hosts& hosts, const std::string& groups, std::chrono::milliseconds timeout) {
+  std::vector<std::string> alive;
+  for (const HostView& host : answering_hosts(hosts)) {
+    // A host with another cluster id has only taken the address of one that is gone.
+    const auto has_other_id = [&host](const HostView& fellow) {
+      return host.cluster().differs_from({fellow.cluster().id, ""});
+    };
+    if (std::any_of(hosts.present.begin(), hosts.present.end(), has_other_id)) continue;
+    alive.push_back(host.id);
+    if (host.is_old()) timeout = {};  // it will never show its replicas, so the plan need not wait for them
+  }
+  json::Writer out;
+  write_names(out.begin_object().member("groups", groups), "alive", alive);
+  return out.member("timeoutMs", static_cast<std::uint64_t>(timeout.count())).end_object().take().value_or("{}");
+}
+
 struct Planned {
   std::string url;  ///< of the host that has made the plan
   json::Value plan;
@@ -132,13 +148,7 @@ struct Planned {
 Planned ask_for_plan(const Cluster& cluster, const std::string& groups) {
   const Hosts found = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
   write_text(stderr, remarks_on_rivals(found));
-  std::vector<std::string> alive;
-  for (const HostView& host : answering_hosts(found)) alive.push_back(host.id);
-  json::Writer out;
-  write_names(out.begin_object().member("groups", groups), "alive", alive);
-  const std::string body =
-      out.member("timeoutMs", static_cast<std::uint64_t>(cluster.timeout().count())).end_object().take().value_or("{}");
-
+  const std::string body = body_of_question(found, groups, cluster.timeout());
   std::string refusals;
   for (const HostView& host : hosts_with_placement(cluster, found)) {
     if (host.is_old()) {

@@ -64,12 +64,15 @@ class Host:
         return [each for each in self.page("/raft/set-aside").get("replicas", []) if each["group"] == str(group)]
 
     def wait_set_aside(self, group: int) -> dict[str, Any]:
-        return wait_until(lambda: self.set_aside(group), f"{self.name} sets group {group} aside", interval_s=0.1)[0]
+        """Waits until the host has copied the replica, and so knows its size."""
+        return wait_until(lambda: [each for each in self.set_aside(group) if each["bytes"]],
+                          f"{self.name} sets group {group} aside", interval_s=0.1)[0]
 
     def saved_values(self, replica: dict[str, Any]) -> dict[str, str]:
-        """Saves a replica that is set aside in the file `saved`, and returns its content."""
-        self.raftctl("save-set-aside", self.number, replica["id"], "saved")
-        return values_in((self.shell.cwd / "saved").read_bytes())
+        """Saves a replica that is set aside in the file HOST-ID, and returns its content."""
+        file = self.shell.cwd / f"{self.name}-{replica['id']}"
+        self.raftctl("save-set-aside", self.number, replica["id"], file)
+        return values_in(file.read_bytes())
 
     def files(self) -> dict[Path, bytes]:
         return {path: path.read_bytes() for path in self.folder.rglob("*") if path.is_file()}
