@@ -3,17 +3,16 @@
 MISTAKES_SECONDS sets the length of the test, and SEED its draws.
 
 No write is excused. The operator replaces a disk only when each group has all of its writes on three hosts, and after
-saving the replicas that the host has set aside.
+saving the writes that the host has set aside and the cluster lacks.
 """
 
 import itertools
-import json
 import os
 import random
 import shutil
 import threading
 import time
-from collections import Counter
+from collections import Counter, namedtuple
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -27,6 +26,8 @@ WRITERS = 4
 PACE_S = 0.02  # limits the load
 WRITE_TIMEOUT_S = 1.0
 SETTLE_TIMEOUT_S = 120
+
+Write = namedtuple("Write", "group host time")
 
 
 class Writers:
@@ -53,7 +54,7 @@ class Writers:
             key, host = f"key-{next(self.numbers)}", draw.choice(self.hosts)
             reply = fetch("PUT", f"{host.url}/values?key={key}", b"v", timeout_s=WRITE_TIMEOUT_S)
             if reply.status == 200:
-                self.acknowledged[key] = f"{time.strftime('%X', time.gmtime())} {host.name}: {reply.text.strip()}"
+                self.acknowledged[key] = Write(reply.text.split()[-1], host.name, time.strftime("%X", time.gmtime()))
 
 
 class Trial:
@@ -64,9 +65,10 @@ class Trial:
         self.hosts = start_hosts(shell, 5, "1-60")
         self.down, self.paused = set(), set()
         self.commands = []
-        self.acknowledged = {}  # for each key: when, where and in which group
+        self.acknowledged = {}  # the Write of each key
         self.archived = set()  # the keys that replaced disks had set aside
         self.images = {}
+        self.processes = [host.process for host in self.hosts]
 
     def note(self, step, *details):
         self.figures[step] += 1
@@ -99,6 +101,7 @@ class Trial:
             mode = self.draw.choice([["--join"], []])
             self.note("start" if mode else "start without --join", host.name)
             host.start("sharded", *EVERYONE, *mode)
+            self.processes.append(host.process)
         self.paused.discard(host)
         self.down.discard(host)
 
@@ -129,8 +132,9 @@ class Trial:
         for host in self.draw.sample(self.awake(), min(len(self.awake()) - 1, self.draw.choice([2, 2, 3]))):
             self.draw.choice([self.kill, self.pause])(host)
         self.command(self.draw.choice(self.awake()), "recover", "all")
-        command, end = self.commands[-1], time.monotonic() + self.draw.uniform(5, 30)
+        command, end = self.commands[-1], time.monotonic() + self.draw.choice([self.draw.uniform(5, 25), 45])
         wait_until(lambda: command.poll() is not None or time.monotonic() > end, "the operator loses patience")
+        self.let_time_pass(2)
 
     # Mistakes with disks. They need a cluster that has settled, without writers.
 
@@ -146,10 +150,9 @@ class Trial:
         if kind == "old image" and host not in self.images:
             return self.take_image(host)
         disk = self.images.pop(host) if kind == "old image" else None
+        self.archived |= self.keys_set_aside([host], self.acknowledged.keys() - self.keys_of_cluster() - self.archived)
         if kind == "unwiped spare":
-            host.raftctl("backup", "backup")
             disk = restore_on_spare(self.shell, self.shell.cwd / "backup")
-        self.archived |= self.keys_set_aside(host)
         self.note(kind, host.name)
         self.kill(host)
         shutil.rmtree(host.folder)
@@ -178,18 +181,23 @@ class Trial:
         for command in self.commands:
             if command.poll() is None:
                 command.crash()
-            self.figures["recoveries carried out"] += "has recovered" in command.output()
         self.commands.clear()
         rivals_since, endpoints = [], ",".join(host.url for host in self.hosts)
         self.note(result := wait_until(outcome, "the cluster heals or has rivals", SETTLE_TIMEOUT_S, interval_s=0.5))
         return result == "healed"
 
-    def keys_set_aside(self, host):
-        replicas = [each for each in json.loads(host.raftctl("set-aside", "-o", "json"))["replicas"]
-                    if each["host"] == str(host.number) and each["group"] != "0" and each["lastLogIndex"] != 0]
-        self.figures["set-aside replicas read"] += len(replicas)
+    def keys_of_cluster(self):
+        self.hosts[0].raftctl("backup", "backup")
+        return set(values_in((self.shell.cwd / "backup").read_bytes()))
+
+    def keys_set_aside(self, hosts, wanted):
+        """Saves only the groups of the wanted keys, because each backup takes its time."""
+        groups = {self.acknowledged[key].group for key in wanted}
+        replicas = [(host, each) for host in hosts for group in groups for each in host.set_aside(group)
+                    if each["lastLogIndex"] != 0]
+        self.figures["set-aside replicas saved"] += len(replicas)
         with ThreadPoolExecutor(4) as pool:
-            return set().union(*pool.map(host.saved_values, replicas))
+            return set().union(*pool.map(lambda pair: pair[0].saved_values(pair[1]), replicas))
 
     def keys_of_leaders(self, host):
         """A backup begins with a linearizable read, so only a group with a quorum makes one."""
@@ -204,13 +212,9 @@ class Trial:
         return keys
 
     def check(self, is_healed):
-        if is_healed:
-            self.hosts[0].raftctl("backup", "backup")
-            running = set(values_in((self.shell.cwd / "backup").read_bytes()))
-        else:
-            running = set().union(*map(self.keys_of_leaders, self.hosts))
-        aside = self.archived.union(*map(self.keys_set_aside, self.hosts))
-        lost = {key: where for key, where in self.acknowledged.items() if key not in running and key not in aside}
+        running = self.keys_of_cluster() if is_healed else set().union(*map(self.keys_of_leaders, self.hosts))
+        missing = self.acknowledged.keys() - running - self.archived
+        lost = {key: self.acknowledged[key] for key in missing - self.keys_set_aside(self.hosts, missing)}
         assert not lost, f"{len(lost)} of {len(self.acknowledged)} writes are lost: {list(lost.items())[:20]}"
         self.figures["acknowledged writes"] += len(self.acknowledged)
         self.figures["writes only in set-aside replicas"] += len(self.acknowledged.keys() - running)
@@ -232,6 +236,8 @@ class Trial:
         self.check(is_healed)
         for host in self.hosts:
             host.process.crash()
+        for event in ("recovered group", "recovered the placement", "set the replica"):
+            self.figures[f"log lines '{event}'"] += sum(process.output().count(event) for process in self.processes)
         for folder in [*self.images.values(), *(host.folder for host in self.hosts)]:
             shutil.rmtree(folder)
 

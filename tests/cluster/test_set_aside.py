@@ -100,7 +100,7 @@ def test_writes_that_a_recovery_has_left_behind_are_saved_restored_and_discarded
     assert "Host 2 has set " in shell.attempt("raftctl", "--endpoints", first.url, "groups").stdout
     assert not re.search(r"(?m)^libraft_(replicas_set_aside|set_aside_bytes) 0$", second.ask("GET", "/metrics").text)
     assert replica in second.page("/raft/overview")["setAsideReplicas"]
-    assert "no replica 'x'" in first.raftctl("discard-set-aside", 2, replica["id"] + ",x", status=1)
+    assert 'no replica "x"' in first.raftctl("discard-set-aside", 2, replica["id"] + ",x", status=1)
     assert "No host 9 answers" in first.raftctl("save-set-aside", 9, replica["id"], "saved", status=1)
 
     second.process.crash()
