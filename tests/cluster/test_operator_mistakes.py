@@ -127,10 +127,27 @@ class Trial:
         elif kind == "rebalance":
             self.command(host, "rebalance")
 
+    def take_away(self, hosts):
+        for host in hosts:
+            self.draw.choice([self.kill, self.kill, self.pause])(host)
+
     def outage(self):
-        """Some hosts are away for a moment, and the operator takes them for lost."""
-        for host in self.draw.sample(self.awake(), min(len(self.awake()) - 1, self.draw.choice([2, 2, 3]))):
-            self.draw.choice([self.kill, self.pause])(host)
+        """Some hosts are away for a while, and the operator takes them for lost. Often they then return while the
+        others are away, so that stale replicas become survivors, or two recoveries cross."""
+        away = self.draw.sample(self.hosts, self.draw.choice([2, 2, 3]))
+        self.take_away(away)
+        kind = self.draw.choice(["one side", "stale side", "stale side", "both sides"])
+        if kind == "stale side":
+            self.let_time_pass(5)
+        else:
+            self.recover_all()
+        if kind != "one side":
+            self.take_away(self.awake())
+            for host in away:
+                self.bring_back(host)
+            self.recover_all()
+
+    def recover_all(self):
         self.command(self.draw.choice(self.awake()), "recover", "all")
         command, end = self.commands[-1], time.monotonic() + self.draw.choice([self.draw.uniform(5, 25), 45])
         wait_until(lambda: command.poll() is not None or time.monotonic() > end, "the operator loses patience")
