@@ -6,7 +6,7 @@ import re
 import pytest
 
 from harness import wait_until
-from harness.sharded import KEYS, addresses, raftctl, start_hosts
+from harness.sharded import KEYS, addresses, raftctl, start_hosts, values_in
 
 pytestmark = pytest.mark.usefixtures("sandbox")
 
@@ -103,6 +103,38 @@ def test_an_interrupted_recovery_yields_to_a_later_one(shell):
     first.wait_set_aside(46)
     first.write("shape", "after")
     assert [host.wait_read(key) for host in (first, second) for key in KEYS.values()] == ["after"] * 4
+
+
+@pytest.mark.full
+def test_two_complete_recoveries_stay_apart_and_block_no_command(shell):
+    def recover(side, value):
+        raftctl(side, "recover", "all")
+        side[0].write("color", value)
+        wait_until(lambda: all(host.replicas().get(46, {}).get("peers") for host in side), "both have the group")
+
+    first, second, third, fourth = hosts = start_hosts(shell, 4, "46,50", "--replicas", 4)
+    first.wait_until_safe()
+    for host in (third, fourth):
+        host.process.crash()
+    recover([first, second], "left")
+    for host in (first, second):
+        host.pause()
+    for host in (third, fourth):
+        host.start("sharded", *addresses(1, 2, 3, 4), "--join")
+    recover([third, fourth], "right")
+    for host in (first, second):
+        host.resume()
+
+    wait_until(lambda: all(host.page("/raft/groups").get("rival") for host in hosts), "each host knows a rival")
+    assert [host.wait_read("color") for host in hosts] == ["left", "left", "right", "right"]
+    fourth.process.crash()
+    wait_until(lambda: "[-]history failed" in third.ask("GET", "/readyz").text, "the side without a quorum is unready")
+    assert "libraft_rival_placement 1" in first.ask("GET", "/metrics").text
+    assert "Host 1 reports: Host " in raftctl(hosts, "groups", status=1)
+    assert "Host 3 at http://127.0.0.1:8033 is left out" in raftctl([third, first, second], "backup", "backup")
+    assert values_in((shell.cwd / "backup").read_bytes()) == {"color": "left"}
+    raftctl([third, first, second], "delete-groups", 50)
+    assert [host.page("/raft/placement")["running"] for host in (first, third)] == ["46", "46,50"]
 
 
 def test_a_group_without_a_replica_returns_from_a_backup_while_the_others_keep_their_writes(shell):
