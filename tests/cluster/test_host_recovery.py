@@ -63,7 +63,7 @@ def test_no_survivor_is_chosen_while_the_log_of_another_host_is_unknown(shell):
     assert [host.wait_read("color") for host in (stale, newest)] == ["new", "new"]
 
 
-def test_a_plan_changes_nothing_and_is_refused_when_a_lost_host_is_back(shell):
+def test_a_plan_changes_nothing_and_is_refused_if_other_hosts_answer(shell):
     first, second, third = start_hosts(shell, 3, "46,50")
     first.write("color", "before")
     for host in (second, third):
@@ -73,10 +73,10 @@ def test_a_plan_changes_nothing_and_is_refused_when_a_lost_host_is_back(shell):
     assert (shown["ok"], shown["withoutSurvivor"], shown["lost"]) == (True, "", ["2", "3"])
     assert [(each.get("groups"), each["survivor"]) for each in shown["recoveries"]] == [(None, "1"), ("46,50", "1")]
 
+    plan = json.dumps(shown | {"groups": "", "answering": ["1", "2"], "lost": ["3"]}).encode()
+    assert first.ask("POST", "/raft/placement/apply-recovery", plan).is_error(409, "plan_outdated")
     second.start("sharded", "--join")
     assert second.wait_read("color") == "before"
-    plan = json.dumps(shown | {"groups": ""}).encode()
-    assert first.ask("POST", "/raft/placement/apply-recovery", plan).is_error(409, "plan_outdated")
     assert [len(replica["peers"]) for replica in first.replicas().values()] == [2, 2]
 
 
