@@ -27,7 +27,7 @@ run_killer() {
     explore\ *) words=(raft_explore --bound "${killer#explore }" --minutes 0.5 --memory 3000) ;;
     sim\ *)
       read -ra words <<<"${killer#sim }"
-      words=(raft_sim --first 1 --jobs 1 --no-shrink --seeds "${words[@]}")
+      words=(raft_sim --jobs 1 --no-shrink --seeds "${words[@]}")
       ;;
     *\ \"*\")
       name=${killer#*\"} name=${name%\"}

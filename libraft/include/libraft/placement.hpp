@@ -171,9 +171,10 @@ class LIBRAFT_EXPORT Placement {
   /// **Acknowledged writes that only the lost hosts have are missing afterwards.** So call it only if these hosts are
   /// lost for good.
   ///
-  /// It asks the hosts once more. It returns `errc::cancelled` and changes nothing if other hosts answer than before,
-  /// and skips a group that has a quorum by now. The result lists the groups that it has recovered, and those that
-  /// still lack a quorum. It may list more than the plan, because only a placement with a quorum knows all groups.
+  /// It asks the hosts once more. It skips a group that has a quorum by now. If any has none and other hosts answer
+  /// than before, it returns `errc::cancelled` and changes nothing. The result lists the groups that it has recovered,
+  /// and those that still lack a quorum. It may list more than the plan, because only a placement with a quorum knows
+  /// all groups.
   [[nodiscard]] Result<RecoveryPlan> recover(const RecoveryPlan& plan, PlacementOptions options = {},
                                              std::string* reason = nullptr);
   /// Plans a recovery of `groups` and of the placement with this host as their survivor, and carries it out. Prefer

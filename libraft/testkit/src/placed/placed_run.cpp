@@ -83,8 +83,8 @@ class Run {
   void be_faulty() {
     std::uint64_t strike_at = random_.below(incident_.kind == Kind::wiped_founder ? 8 : draw_.ticks * 3 / 4);
     std::uint64_t begin_at = strike_at / 2;
-    std::uint64_t mistake_at = draw_.has_mistakes ? 20 + random_.below(60) : draw_.ticks;
-    const std::uint64_t fault_pause = 4 + random_.below(draw_.has_mistakes ? 60 : 16);
+    std::uint64_t mistake_at = draw_.has_mistakes ? 30 + random_.below(50) : draw_.ticks;
+    const std::uint64_t fault_pause = 4 + random_.below(draw_.has_mistakes ? 80 : 16);
     for (std::uint64_t tick = 0; tick < draw_.ticks && !fleet_.stage.verdicts.has_violation(); ++tick) {
       if (tick == begin_at && !incident_.begin()) strike_at = std::max(strike_at, ++begin_at + 1);
       if (tick > begin_at && tick < strike_at) incident_.prepare();

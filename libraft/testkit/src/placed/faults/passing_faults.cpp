@@ -131,6 +131,7 @@ void PassingFaults::heal() {
   fleet_.site.duplication_ppm = 0;
   for (const NodeId id : fleet_.started) {
     SimulatedHost& host = fleet_.host(id);
+    host.machine.recoveries_until_power_cut = 0;
     host.machine.disk.disk.forget_faults();
     host.machine.disk.disk.free();
     host.machine.runtime.slow_disk(1);

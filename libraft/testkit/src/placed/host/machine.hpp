@@ -90,7 +90,8 @@ class Machine final : private SimulatedRuntime::Host {
   std::deque<Lanes> lanes;
   HostDisk disk;
   std::function<void()> after_job;
-  TimePoint new_replicas_hang_until;  ///< as if their snapshots were large
+  std::uint64_t recoveries_until_power_cut = 0;  ///< the power fails just after that many; zero: never
+  TimePoint new_replicas_hang_until;             ///< as if their snapshots were large
 
  private:
   static constexpr Duration kWorkDelayMax = std::chrono::milliseconds(2);

@@ -14,10 +14,10 @@ namespace {
 using namespace std::chrono_literals;
 using hosting::Outcome;
 
-/// Also counts the lines that tell of a rare situation.
+/// Also acts on the lines that tell of a rare situation.
 class HostLog final : public Logger {
  public:
-  HostLog(Stage& stage, NodeId host) : stage_(stage), host_(host) {}
+  explicit HostLog(Machine& machine) : machine_(machine), stage_(machine.site.stage) {}
 
   [[nodiscard]] bool is_enabled(LogLevel level) const noexcept override {
     return level >= (stage_.on_line ? LogLevel::info : LogLevel::warning);
@@ -26,12 +26,15 @@ class HostLog final : public Logger {
     if (line.starts_with("set the replica of")) ++stage_.marks["placed_replica_set_aside"];
     if (line.starts_with("recovered group")) ++stage_.marks["placed_group_recovered"];
     if (line.starts_with("recovered the placement")) ++stage_.marks["placed_placement_recovered"];
-    if (stage_.on_line) stage_.trace(fmt::format("host {}: {}", host_.value, line));
+    std::uint64_t& until_cut = machine_.recoveries_until_power_cut;
+    if (line.starts_with("recovered ") && until_cut != 0 && --until_cut == 0)
+      machine_.disk.disk.power_off_at(machine_.random.below(20));
+    if (stage_.on_line) stage_.trace(fmt::format("host {}: {}", machine_.id.value, line));
   }
 
  private:
+  Machine& machine_;
   Stage& stage_;
-  const NodeId host_;
 };
 
 task::Task<Outcome> start_alone(hosting::LocalGroups& local) {
@@ -61,7 +64,7 @@ SimulatedHost::SimulatedHost(Site& site, NodeId host) : machine(site, host), sta
   const auto places = [this]() -> std::size_t { return machine.random.chance(700'000) ? 1 : 3; };
   setup.id = host;
   setup.folder = kFirstFolder;
-  setup.logger = std::make_shared<HostLog>(stage_, host);
+  setup.logger = std::make_shared<HostLog>(machine);
   setup.make_state_machine = [this](GroupId group) { return make_machine(group); };
   setup.delete_state = [this](GroupId group) { machine.disk.delete_state(group); };
   setup.adjust = [version = stage_.service.state_machine_version](NodeOptions& options) {
@@ -113,6 +116,7 @@ void SimulatedHost::crash(Unsynced unsynced) {
   if (!life_) return;
   stage_.trace(fmt::format("host {} {}", id().value, has_ended_ ? "has ended" : "crashes"));
   ++stage_.crashes;
+  machine.recoveries_until_power_cut = 0;
   machine.disk.power_off();
   for (Machine::Lanes& lanes : machine.lanes) lanes.runtime.end_life();
   life_->process.hold_logs();

@@ -1,5 +1,6 @@
 #include "placed/operator/mistakes.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <set>
@@ -23,7 +24,7 @@ SimulatedHost& Mistakes::any_member() {
 }
 
 void Mistakes::make_one() {
-  const std::uint64_t kind = random_.below(6);
+  const std::uint64_t kind = random_.below(8);
   if (kind == 0) recover_on(any_member(), false);
   if (kind == 1 || kind == 2) recover_across_partition();
   if (kind > 2) recover_after_outage();
@@ -41,7 +42,7 @@ void Mistakes::recover_across_partition() {
   } else {
     faults_.split({host.id(), any_member().id()}, lasts);
   }
-  in(random_.between(0ms, 1s), [this, &host] { recover_on(host, false); });
+  in(random_.between(0ms, 1s), [this, &host] { recover_on(host, random_.below(4) == 0); });
   if (random_.below(4) == 0) in(random_.between(0ms, 2s), [this] { recover_on(any_member(), false); });
 }
 
@@ -55,12 +56,12 @@ void Mistakes::recover_after_outage() {
     if (!fails || !host.is_member() || calls_.spared.contains(host.id())) continue;
     victims.insert(victims.begin() + static_cast<std::ptrdiff_t>(random_.below(victims.size() + 1)), host.id());
   }
-  const Duration pause = random_.between(50ms, 800ms);
+  const Duration pause = random_.between(200ms, 800ms);
   const Duration all_down = pause * static_cast<int>(victims.size());
   Duration after{};
   for (const NodeId id : victims) {
     // The one that fails first mostly returns first.
-    const std::uint64_t fate = after == Duration() && random_.below(3) != 0 ? 0 : random_.below(5);
+    const std::uint64_t fate = after == Duration() && random_.below(4) != 0 ? 0 : 1 + random_.below(5);
     const Duration down = fate < 3 ? all_down - after + random_.between(0ms, 300ms) : random_.between(5s, 10s);
     in(after, [this, id, down, is_slow = fate == 1 || fate == 2] {
       fleet_.stage.strike("process.outage", id);
@@ -71,7 +72,7 @@ void Mistakes::recover_after_outage() {
     });
     after += pause;
   }
-  in(all_down + random_.between(300ms, 1500ms), [this] { recover_on(any_member(), random_.below(2) == 0); });
+  in(all_down + random_.between(300ms, 1500ms), [this] { recover_on(any_member(), random_.below(3) != 0); });
   if (random_.below(4) == 0) in(all_down + random_.between(0ms, 2s), [this] { recover_on(any_member(), false); });
 }
 
@@ -92,19 +93,29 @@ void Mistakes::recover_on(SimulatedHost& host, bool is_interrupted) {
   recoveries_.begin(host, std::move(call));
 }
 
-/// A survivor loses its power during the recovery or just after it. The operator tries again without it.
+/// A survivor loses its power during the recovery or just after it. The operator gets another host back,
+/// and tries again.
 void Mistakes::interrupt(const RecoveryPlan& plan) {
-  const NodeId id = plan.groups.empty() ? NodeId{} : plan.groups.at(random_.below(plan.groups.size())).survivor;
-  if (id == NodeId{} || !fleet_.host(id).is_up()) return;
+  std::vector<NodeId> survivors;
+  for (const GroupRecovery& each : plan.groups) {
+    if (each.survivor != NodeId{} && fleet_.host(each.survivor).is_up()) survivors.push_back(each.survivor);
+  }
+  if (survivors.empty()) return;
+  const NodeId id = survivors.at(random_.below(survivors.size()));
+  const auto share = static_cast<std::uint64_t>(std::count(survivors.begin(), survivors.end(), id));
   fleet_.stage.strike("process.crash_in_recovery", id);
-  fleet_.host(id).machine.disk.disk.power_off_at(random_.below(400));
+  Machine& machine = fleet_.host(id).machine;
+  if (random_.below(4) == 0) machine.disk.disk.power_off_at(random_.below(400));
+  machine.recoveries_until_power_cut = random_.below(3) == 0 ? 1 + random_.below(share) : share;
   faults_.hold_down_after_crash(id, random_.between(5s, 10s));
   in(random_.between(500ms, 1s), [this, id] {
     fleet_.host(id).crash();
+    std::vector<NodeId> down;
     for (const NodeId other : fleet_.started) {
-      if (other != id && random_.below(2) == 0) faults_.release(other);
-      faults_.start(other);
+      if (other != id && faults_.is_held_down(other)) down.push_back(other);
     }
+    if (!down.empty()) faults_.release(down.at(random_.below(down.size())));
+    for (const NodeId other : fleet_.started) faults_.start(other);
     in(random_.between(300ms, 1s), [this] { recover_on(any_member(), false); });
   });
 }
