@@ -78,6 +78,7 @@ task::Task<Planned> Recoveries::run(SimulatedHost& host, hosting::HostCluster& c
   Stage& stage = fleet_.stage;
   const NodeId only_survivor = call.is_on_own_host ? host.id() : NodeId{};
   const Leaderships before = leaderships();
+  const std::vector<StoredReplica> stored = call.is_on_own_host ? std::vector<StoredReplica>() : fleet_.replicas();
   Replacement replacement{stage.now(), {}};
   Planned planned = co_await hosting::plan_recovery(cluster, call.options, only_survivor);
   if (planned.failure) co_return planned;
@@ -85,7 +86,9 @@ task::Task<Planned> Recoveries::run(SimulatedHost& host, hosting::HostCluster& c
   for (const GroupRecovery& each : planned.plan.groups) {
     stage.trace(fmt::format("plan of host {} for group {}: host {}. {}", host.id().value, each.group.value,
                             each.survivor.value, each.reason));
-    if (each.survivor != NodeId{}) replacement.survivors[each.group] = each.survivor;
+    if (each.survivor == NodeId{}) continue;
+    judge_survivor(planned.plan, each, stored);
+    replacement.survivors[each.group] = each.survivor;
   }
   std::optional<Attempt> attempt;
   if (!replacement.survivors.empty())
@@ -121,6 +124,26 @@ void Recoveries::judge(const RecoveryPlan& plan, const Leaderships& before) {
       continue;
     }
     fleet_.stage.fail("iM8", fmt::format("a plan recovers group {}, which host {} leads", group.value, host.value));
+  }
+}
+
+void Recoveries::judge_survivor(const RecoveryPlan& plan, const GroupRecovery& choice,
+                                const std::vector<StoredReplica>& before) {
+  const SimulatedHost& survivor = fleet_.host(choice.survivor);
+  const Status chosen = survivor.status(choice.group);
+  if (survivor.local() == nullptr || chosen.log_last == LogId{}) return;
+  if (!survivor.local()->set_aside.items_of(choice.group).empty()) return;  // it may have been chosen for one of them
+  for (const StoredReplica& had : before) {
+    if (had.group != choice.group || !had.set_aside_as.empty() || had.founder != chosen.configuration.founder) continue;
+    if (had.writes.empty() || had.writes.rbegin()->first <= chosen.log_last) continue;
+    const SimulatedHost& host = fleet_.host(had.host);
+    if (!placement::contains(plan.answering, had.host) || !host.is_member()) continue;
+    if (host.status(had.group).failure || host.local()->foreign.contains(had.group)) continue;
+    for (const StoredReplica& has : fleet_.replicas(had.host)) {
+      if (has.group != had.group || !has.set_aside_as.empty() || has.writes != had.writes) continue;
+      fleet_.stage.fail("iM8", fmt::format("a plan recovers group {} from host {}, although host {} has a newer log",
+                                           had.group.value, choice.survivor.value, had.host.value));
+    }
   }
 }
 

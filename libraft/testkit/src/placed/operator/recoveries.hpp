@@ -1,6 +1,7 @@
 // Recoveries: plans and carries out recoveries on the simulated hosts, and tells the ledger what each may lose.
 //
-//   iM8  no plan replaces a group that a host has led all the while which answers, or is named as running
+//   iM8  no plan replaces a group that a host has led all the while which answers, or is named as running; no
+//        survivor lacks entries of its history that an answering host has had on its disk all the while
 #pragma once
 
 #include "host/cluster/recovery.hpp"
@@ -14,6 +15,7 @@
 #include <functional>
 #include <map>
 #include <utility>
+#include <vector>
 
 namespace libraft::testkit::placed {
 
@@ -47,6 +49,7 @@ class LIBRAFT_EXPORT Recoveries {
   [[nodiscard]] task::Task<hosting::Planned> run(SimulatedHost& host, hosting::HostCluster& cluster, Call call);
   [[nodiscard]] Leaderships leaderships();
   void judge(const RecoveryPlan& plan, const Leaderships& before);
+  void judge_survivor(const RecoveryPlan& plan, const GroupRecovery& choice, const std::vector<StoredReplica>& before);
 
   Fleet& fleet_;
   bool have_begun_ = false;
