@@ -151,7 +151,7 @@ std::optional<host_rpc::Standing> Placer::standing_for(NodeId host) const {
   const std::optional<Status> own = status_of(routing::kPlacementGroup);
   if (!own || own->state != NodeState::running || yield_ || (round_ && round_->opening)) return std::nullopt;
   host_rpc::Standing standing;
-  standing.is_live = own->leader.has_value();
+  standing.is_live = knows_leader(*own);
   standing.is_empty = own->log_last == LogId{} && own->repair.empty();
   standing.is_recovered = base::is_bumped(own->log_last.index);
   const Peer* const member = core::find(own->configuration, host);

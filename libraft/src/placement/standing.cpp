@@ -1,6 +1,7 @@
 #include "placement/standing.hpp"
 
 #include "base/descent.hpp"
+#include "core/members.hpp"
 #include "placement/cluster_map.hpp"
 
 #include <fmt/format.h>
@@ -30,6 +31,10 @@ bool yields_to_stranger(const host_rpc::Standing& own, const host_rpc::Standing&
 }
 
 }  // namespace
+
+bool knows_leader(const Status& status) {
+  return status.role == Role::leader || (status.leader && core::is_member(status.configuration, status.identity.node));
+}
 
 Yield yield_of(const Side& own, const Side& other) {
   if (descends(other, own)) return Yield::to_descendant;

@@ -7,10 +7,14 @@
 #include "routing/host_rpc.hpp"
 
 #include <libraft/export.hpp>
+#include <libraft/status.hpp>
 
 #include <string>
 
 namespace libraft::placement {
+
+/// A node that is no member yet never forgets its leader, so that one does not count.
+[[nodiscard]] bool knows_leader(const Status& status);
 
 struct Side {
   Incarnation founder;

@@ -36,15 +36,16 @@ bool could_go_on_alone(const Status& status, const GroupEntry& entry) {
 }
 
 /// An old copy of a disk can lead with members that its group has changed since. It has then forked the history. A
-/// leader that is deposed looks the same for a moment, but the only voter cannot be deposed unnoticed. That one is
-/// judged once, after the start of its host.
+/// leader that is deposed looks the same for a moment, but the only voter cannot be deposed unnoticed.
 std::optional<Verdict> verdict_on_old_leader(const Agent::Seen& seen, const GroupEntry& entry) {
   const Status& status = seen.status;
   const Configuration& members = status.configuration;
   const std::vector<NodeId> voters = replica_set_of(members.voters, {}).voters;
   if (status.configuration_at.index > entry.seen_at || voters == entry.members.voters) return std::nullopt;
   const bool is_alone = voters == std::vector{status.identity.node} && members.outgoing_voters.empty();
-  if (is_alone ? !seen.is_quarantined : status.role != Role::leader) return std::nullopt;
+  // After the rollback of an only voter, the map has an index that the group has not reached again.
+  const bool has_reached_target = is_alone && entry.target && voters == entry.target->voters;
+  if (!(is_alone && seen.is_quarantined) && (status.role != Role::leader || has_reached_target)) return std::nullopt;
   return Verdict{Fate::forked, "it is from an old copy of the disk, and its group has changed its voters since",
                  !is_alone};
 }

@@ -1,7 +1,6 @@
 #include "host/cluster/survey.hpp"
 
 #include "base/descent.hpp"
-#include "core/members.hpp"
 
 #include <fmt/format.h>
 
@@ -30,9 +29,7 @@ std::optional<Surveyed> show_node(HostCluster& cluster, GroupId group) {
     replica.group = group;
     replica.founder = node.founder() != Incarnation{} ? node.founder() : status.configuration.founder;
     replica.last = status.log_last;
-    // A node that is no member yet never forgets its leader.
-    replica.knows_leader =
-        status.role == Role::leader || (status.leader && core::is_member(status.configuration, status.identity.node));
+    replica.knows_leader = placement::knows_leader(status);
     replica.election_timeout = status.options.election_timeout.value_or(Duration{});
     if (!status.repair.empty()) replica.condition = Surveyed::Condition::damaged;
     if (status.state < NodeState::running || status.state == NodeState::stopping)

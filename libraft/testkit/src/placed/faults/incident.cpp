@@ -259,10 +259,9 @@ bool Incident::damage() {
       const Corruption done = disk.damage();
       fleet_.stage.trace(
           fmt::format("damage of kind {}: {} at {}", static_cast<int>(done.kind), done.path, done.offset));
-      // The end of a log may have the last start of a node, which then takes itself for an old copy.
-      const bool takes_end = done.kind == Corruption::Kind::removal || done.kind == Corruption::Kind::cut;
+      // No superblock may have the last start of a node yet, which then takes itself for an old copy.
       for (GroupWatch& watch : fleet_.site.groups) {
-        if (takes_end && done.path.ends_with(".wal")) watch.end_checks();
+        if (done.path.ends_with(".wal")) watch.end_checks();
       }
       // A log fails if the file that it writes is deleted.
       if (done.kind == Corruption::Kind::removal && done.path.ends_with(".wal")) faults_.note_broken(victim_);
