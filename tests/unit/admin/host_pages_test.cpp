@@ -199,10 +199,8 @@ TEST_CASE_METHOD(HostWithPages, "replicas that are set aside are protected and a
 }
 
 TEST_CASE_METHOD(HostWithPages, "a list of groups with a thousands separator is refused") {
-  for (const std::string list : {"1,024", "1, 024", "1 024", "1.024", "1.500", "1'024", "1_024",
-                                 "1\xc2\xa0"
-                                 "024",
-                                 "1-1,000", "7,1,024-2048"}) {
+  for (const std::string list :
+       {"1,024", "1, 024", "1 024", "1.024", "1.500", "1'024", "1_024", "1\302\240024", "1-1,000", "7,1,024-2048"}) {
     CAPTURE(list);
     const auto reply =
         pages.respond("POST", "/raft/placement/delete-groups", "", R"({"groups":")" + list + "\"}", true);

@@ -50,6 +50,7 @@ Result<RecoveryPlan> wait_for_plan(hosting::Task<hosting::Planned> task, std::st
 
 }  // namespace
 
+// NOLINTBEGIN(performance-unnecessary-value-param): released signatures take the options by value
 std::error_code Placement::create_groups(std::vector<GroupId> groups, PlacementOptions options, std::string* reason) {
   if (const Outcome failure = tidy_groups(groups)) return hand_out(failure, reason);
   return run(cluster_, placement::Create{std::move(groups), options.replicas}, options.timeout, reason);
@@ -102,6 +103,7 @@ std::error_code Placement::recover_groups(std::vector<GroupId> groups, Placement
   if (const Outcome failure = tidy_groups(groups)) return hand_out(failure, reason);
   return call([&] { return hosting::recover_on_this_host(cluster_, std::move(groups), options.timeout); }, reason);
 }
+// NOLINTEND(performance-unnecessary-value-param)
 
 PlacementStatus Placement::status() const {
   using HostState = placement::HostEntry::State;

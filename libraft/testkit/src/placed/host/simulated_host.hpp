@@ -37,9 +37,9 @@ class LIBRAFT_EXPORT SimulatedHost {
   /// Runs a task as a thread of the user does. The host must serve. A crash destroys the task, and `done`.
   template <class T, class OnDone>
   void call(task::Task<T> task, OnDone done) {
-    auto end = [this, done = std::move(done)](T result) {
+    auto end = [this, done = std::move(done)](const T& result) {
       --life_->calls;
-      done(std::move(result));
+      done(result);
     };
     ++life_->calls;
     life_->runner->spawn(std::move(task), std::move(end), [this] { on_thrown(); });
