@@ -4,6 +4,7 @@
 #include "node/node.hpp"
 #include "task/future.hpp"
 
+#include <libraft/export.hpp>
 #include <libraft/group_host.hpp>
 #include <libraft/raft_node.hpp>
 
@@ -29,7 +30,7 @@ struct Replica {
 };
 
 /// Invariant: only the holder of a claim on a group adds or erases its replica, until the table is closed. Thread-safe.
-class GroupTable : public std::enable_shared_from_this<GroupTable> {
+class LIBRAFT_EXPORT GroupTable : public std::enable_shared_from_this<GroupTable> {
  public:
   struct Contents {
     std::vector<Replica> replicas;  ///< ascending

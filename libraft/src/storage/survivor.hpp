@@ -1,6 +1,7 @@
 // Reads and copies what is left of the data of a node, for a recovery and for a replica that a host sets aside.
 #pragma once
 
+#include <libraft/export.hpp>
 #include <libraft/salvage.hpp>
 #include <libraft/storage.hpp>
 #include <libraft/storage/recover_cluster.hpp>
@@ -26,9 +27,9 @@ struct OldData {
 
 [[nodiscard]] std::string reason_of(std::error_code error, const char* what, const Storage& where);
 /// Returns `errc::not_formatted` if there are none.
-[[nodiscard]] Result<OldData> open_old_data(Storage& storage, bool accepts_damage, std::string& reason);
+[[nodiscard]] LIBRAFT_EXPORT Result<OldData> open_old_data(Storage& storage, bool accepts_damage, std::string& reason);
 /// Keeps the snapshot, and the entries that follow it without a gap.
-[[nodiscard]] Survivor survivor_of(const Damage& found);
+[[nodiscard]] LIBRAFT_EXPORT Survivor survivor_of(const Damage& found);
 /// Publishes the bytes of `reader` as the snapshot `meta`, and lets the log start after it.
 [[nodiscard]] std::error_code copy_snapshot(SnapshotReader& reader, const SnapshotMeta& meta, FromTo storages,
                                             std::string& reason);

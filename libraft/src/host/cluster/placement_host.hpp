@@ -5,6 +5,8 @@
 #include "placement/host.hpp"
 #include "routing/channel.hpp"
 
+#include <libraft/export.hpp>
+
 #include <memory>
 #include <mutex>
 #include <string>
@@ -12,7 +14,7 @@
 namespace libraft::hosting {
 
 /// A task that starts or stops the node claims its group. Thread-safe.
-class PlacementHost final : public placement::Host {
+class LIBRAFT_EXPORT PlacementHost final : public placement::Host {
  public:
   explicit PlacementHost(LocalGroups& local) : local_(local) {}
   virtual ~PlacementHost() = default;

@@ -8,6 +8,7 @@
 #include "host/outcome.hpp"
 #include "host/process.hpp"
 
+#include <libraft/export.hpp>
 #include <libraft/group_host.hpp>
 
 #include <cstdint>
@@ -18,7 +19,7 @@
 namespace libraft::hosting {
 
 /// Thread-safe between open() and close(), as long as one thread at a time works on each group.
-class ReplicaStore {
+class LIBRAFT_EXPORT ReplicaStore {
  public:
   ReplicaStore(const HostSetup& setup, Process& process) : setup_(setup), process_(process) {}
 

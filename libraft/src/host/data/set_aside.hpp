@@ -8,6 +8,7 @@
 #include "host/data/replica_store.hpp"
 #include "host/data/set_aside_record.hpp"
 
+#include <libraft/export.hpp>
 #include <libraft/group_host.hpp>
 
 #include <cstdint>
@@ -24,7 +25,7 @@ namespace libraft::hosting {
 /// Invariant: no node runs in the place of a group that is not settled.
 ///
 /// Thread-safe, as long as one thread at a time changes each group.
-class SetAside {
+class LIBRAFT_EXPORT SetAside {
  public:
   struct Item {
     std::string id;
