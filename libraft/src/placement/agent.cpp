@@ -144,8 +144,10 @@ class Agent::Round {
       return;
     }
     const ReplicaSet present = replica_set_of(members.voters, members.learners);
-    const bool is_news = is_of_entry ? present != entry.members || entry.seen_at == LogIndex{}
-                                     : entry.state != State::running && entry.members.has(self_);
+    // Such a placement may also have placed a group anew that runs elsewhere.
+    const bool is_awaited =
+        entry.state == State::founding || (entry.state != State::running && entry.members.has(self_));
+    const bool is_news = is_of_entry ? present != entry.members || entry.seen_at == LogIndex{} : is_awaited;
     if (is_news && status.commit > entry.seen_at) {
       steps_.commands.emplace_back(report_of(status, status.commit));
     } else if (const Membership goal = goal_of(present, members); is_of_entry && !core::is_reached(members, goal)) {

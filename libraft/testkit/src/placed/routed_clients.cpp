@@ -91,7 +91,7 @@ void RoutedClients::end(std::uint64_t id, std::error_code error, const Applied& 
   if (request.write != 0) fleet_.site.ledger.end(request.write, error, applied.index);
   GroupWatch& watch = fleet_.site.watch(request.group);
   // That is how a router refuses a group that no host has.
-  const Outcome outcome{error == errc::invalid_argument ? errc::no_leader : error, applied};
+  const testkit::Outcome outcome{error == errc::invalid_argument ? errc::no_leader : error, applied};
   if (Checks* const checks = watch.checks()) checks->on_ended(request.operation, outcome);
   watch.report();
   if (!std::exchange(request.client->waits, false)) return;
