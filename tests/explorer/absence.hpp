@@ -1,7 +1,7 @@
 // Absence: measures the one excuse that docs/guarantees.md has for a write that a torn write takes away: "all voters
 // with an intact copy stay away while a quorum answers for torn_write_patience".
 //
-// It sees only the messages that reach the node with the torn write, and shares no code with core/patience.cpp.
+// It sees only the messages that reach the node with the torn write, and shares no code with core/grace_period.cpp.
 #pragma once
 
 #include "codec/rpc_codec.hpp"

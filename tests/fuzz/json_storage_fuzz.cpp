@@ -19,7 +19,7 @@
 #include "base/digest.hpp"
 #include "fuzz/fuzz.hpp"
 #include "json_storage/format.hpp"
-#include "json_storage/mark.hpp"
+#include "json_storage/superblock.hpp"
 
 namespace {
 
@@ -239,7 +239,7 @@ void try_damaged(Choices choices) {
   FaultFileSystem disk;
   put(disk, variant.files);
   const auto whole = look(*storage_on(disk));
-  const std::string mark_path = kFolder + "/" + std::string(storage::kMarkNames.at(choices.below(2)));
+  const std::string mark_path = kFolder + "/" + std::string(storage::kSuperblockNames.at(choices.below(2)));
   std::optional<std::string> mark = disk.contents(mark_path);
   damage(mark, choices);
   for (const std::string& path : {kPaths[0], kPaths[1], kPaths[2], mark_path}) require(!disk.remove(path), "removes");

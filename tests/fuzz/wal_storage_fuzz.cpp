@@ -19,7 +19,7 @@
 
 #include "conformance/storage_model.hpp"
 #include "fuzz/fuzz.hpp"
-#include "storage/segment/manifest.hpp"
+#include "storage/segment/superblock.hpp"
 
 namespace {
 

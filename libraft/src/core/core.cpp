@@ -12,13 +12,13 @@
 #include "core/following.hpp"
 #include "core/founder.hpp"
 #include "core/giving_way.hpp"
+#include "core/grace_period.hpp"
 #include "core/impairments.hpp"
 #include "core/invariants.hpp"
 #include "core/leadership_transfer.hpp"
 #include "core/lost_entries.hpp"
 #include "core/membership.hpp"
 #include "core/notices.hpp"
-#include "core/patience.hpp"
 #include "core/preferred_leader.hpp"
 #include "core/quiescence.hpp"
 #include "core/read_index.hpp"
@@ -85,7 +85,7 @@ void follow(Context& context, const Message& message) {
   Follower& role = std::get<Follower>(context.state.role);
   role.leader_incarnation = message.route.from_incarnation;
   role.leader_founder = founder_in(message);
-  renew_patience(context.state);  // the leader has all committed entries (§3.6.3)
+  renew_grace_period(context.state);  // the leader has all committed entries (§3.6.3)
 }
 
 /// A message of the current term.
@@ -158,7 +158,7 @@ void on_message(Context& context, const Message& message) {
 
 void on_time_advanced(Context& context) {
   probe_silent_leader(context);
-  lose_patience(context);
+  end_grace_period(context);
   const Timers& timers = context.state.timers;
   if (timers.quorum <= context.now) {
     context.mark(Mark::leader_without_quorum);

@@ -3,9 +3,9 @@
 #include "base/assert.hpp"
 #include "core/campaign_gate.hpp"
 #include "core/founder.hpp"
+#include "core/grace_period.hpp"
 #include "core/impairments.hpp"
 #include "core/lost_entries.hpp"
-#include "core/patience.hpp"
 #include "core/role_transition.hpp"
 #include "core/timers.hpp"
 

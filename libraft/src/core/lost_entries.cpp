@@ -1,6 +1,6 @@
 #include "core/lost_entries.hpp"
 
-#include "core/patience.hpp"
+#include "core/grace_period.hpp"
 
 #include <algorithm>
 
@@ -57,7 +57,7 @@ void begin_loss(Context& context, const LogLoss& loss) {
   suspicion.term = state.term;
   // A log with an entry of a later term has all that was committed up to this one (§3.6.3).
   suspicion.needed = {LogIndex{}, Term{state.term.value + 1}};
-  renew_patience(state);
+  renew_grace_period(state);
   settle_loss(context);
 }
 

@@ -2,7 +2,7 @@
 //
 // A vote protects committed entries only because the voter compares the candidate's log with all that it has
 // acknowledged (thesis §3.6.1). So a node that lost entries votes as if it still had them (Alagappan et al.,
-// "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018, §3.4). patience.hpp limits the wait.
+// "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018, §3.4). grace_period.hpp limits the wait.
 #pragma once
 
 #include "core/context.hpp"

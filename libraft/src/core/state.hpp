@@ -230,7 +230,7 @@ struct Suspicion {
   LogId named;                           ///< the newest entry that the leader of `term` has named
   std::optional<TimePoint> named_since;  ///< when it named the first one
 
-  // See patience.hpp.
+  // See grace_period.hpp.
   Duration waited{};                      ///< how long a quorum has answered
   Duration until{};                       ///< the node stops waiting when `waited` reaches this
   TimePoint answered = TimePoint::min();  ///< when a quorum last answered

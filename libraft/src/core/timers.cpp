@@ -1,7 +1,7 @@
 #include "core/timers.hpp"
 
 #include "core/attributes.hpp"
-#include "core/patience.hpp"
+#include "core/grace_period.hpp"
 
 #include <algorithm>
 
@@ -112,7 +112,7 @@ bool is_leader_recent(const Context& context) {
 TimePoint next_deadline(const State& state) {
   const TimePoint election = std::min(state.gate.is_closed() ? kNever : state.timers.election, state.gate.until);
   TimePoint deadline = std::min({election, state.timers.heartbeat, state.timers.quorum, state.timers.news});
-  if (is_patience_over(state)) deadline = std::min(deadline, state.timers.now);
+  if (is_grace_period_over(state)) deadline = std::min(deadline, state.timers.now);
   const auto* leader = std::get_if<Leader>(&state.role);
   if (leader == nullptr) return deadline;
   if (leader->transfer) deadline = std::min(deadline, leader->transfer->deadline);

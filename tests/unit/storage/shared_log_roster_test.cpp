@@ -165,10 +165,10 @@ TEST_CASE("a shared log whose mark has no roster opens and gets one") {
   Survivors groups;
   groups.begin_with_votes();
   groups.close();
-  storage::Manifest older = groups.mark();
+  storage::Superblock older = groups.mark();
   older.appendix.clear();
   for (const std::string& path : kMarkPaths)
-    groups.disk.put(path, storage::encode_manifest_file({99, older, std::nullopt}));
+    groups.disk.put(path, storage::encode_superblock_file({99, older, std::nullopt}));
   const testkit::DiskImage whole = groups.disk.image();
   groups.damage(text_of(1, 1));
   groups.require_refusal("The mark has no roster");

@@ -6,8 +6,8 @@
 
 #include <libraft/salvage.hpp>
 
-#include "storage/segment/manifest.hpp"
 #include "storage/segment/salvage.hpp"
+#include "storage/segment/superblock.hpp"
 
 namespace libraft::test::shared_logs {
 
@@ -79,9 +79,9 @@ struct Survivors : Groups {
     }
     return found;
   }
-  [[nodiscard]] storage::Manifest mark() const {
+  [[nodiscard]] storage::Superblock mark() const {
     const std::string bytes = *disk.contents(kMarkPaths[0]);
-    return *storage::decode_manifest_file(bytes.substr(0, storage::manifest_file_bytes(bytes))).value().current;
+    return *storage::decode_superblock_file(bytes.substr(0, storage::superblock_file_bytes(bytes))).value().current;
   }
 
   /// Requires that no group has forgotten a vote, or an entry without saying so, and that all it reads is right.

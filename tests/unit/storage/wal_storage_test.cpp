@@ -5,8 +5,8 @@
 #include <libraft/testkit/fault_file_system.hpp>
 
 #include "conformance/storage_model.hpp"
-#include "storage/segment/manifest.hpp"
 #include "storage/segment/snapshot_format.hpp"
+#include "storage/segment/superblock.hpp"
 #include "support/catch.hpp"
 #include "support/hex.hpp"
 #include "support/temporary_directory.hpp"
@@ -281,10 +281,10 @@ TEST_CASE("a newer cluster version in any file is refused with advice, and is no
     encode(newer, records[1].data);
   }
   SECTION("the manifest") {
-    storage::Manifest manifest;
+    storage::Superblock manifest;
     manifest.side.genesis = newer;
     path = "data/mark.1";
-    disk.put(path, storage::encode_manifest_file({1, manifest, std::nullopt}));
+    disk.put(path, storage::encode_superblock_file({1, manifest, std::nullopt}));
   }
   SECTION("the snapshot") {
     SnapshotMeta meta;

@@ -66,16 +66,16 @@ std::error_code JsonStorage::write(const WriteBatch& batch) {
 }
 
 std::error_code JsonStorage::apply(const WriteBatch& batch) {
-  if (mark_->is_urgent()) {
-    if (const auto error = record_mark()) return error;
+  if (superblock_->is_urgent()) {
+    if (const auto error = record_superblock()) return error;
   }
   const bool is_milestone = (batch.hard_state && *batch.hard_state != state_.hard_state) || batch.new_start;
   if (const auto error = change(batch)) return error;
-  mark_->on_written(batch, log_->extent());
+  superblock_->on_written(batch, log_->extent());
   if (log_->is_removed()) return check_folder();
   if (!is_milestone && !libraft::storage::changes_voters(batch)) return {};
   // The batch is durable, so it must not end with errc::no_space. tend() records the mark later.
-  const auto error = record_mark();
+  const auto error = record_superblock();
   return error == errc::no_space ? std::error_code{} : error;
 }
 
@@ -156,20 +156,20 @@ std::error_code JsonStorage::write_memo(std::string_view memo) {
   if (const auto error = usable()) return error;
   if (const auto error = check_folder()) return error;
   const auto guard = ending_on_throw();
-  if (const auto error = mark_->record_memo(memo)) return failed_write(error, kMarkNames[0]);
+  if (const auto error = superblock_->record_memo(memo)) return failed_write(error, kSuperblockNames[0]);
   return check_folder();
 }
 
 std::error_code JsonStorage::tend() {
   if (const auto error = usable()) return error == errc::not_formatted ? std::error_code{} : error;
   const auto guard = ending_on_throw();
-  return mark_->was_idle() ? record_mark() : check_folder();
+  return superblock_->was_idle() ? record_superblock() : check_folder();
 }
 
-std::error_code JsonStorage::record_mark() {
+std::error_code JsonStorage::record_superblock() {
   if (const auto error = check_folder()) return error;
-  const auto error = mark_->record();
-  return error ? failed_write(error, kMarkNames[0]) : error;
+  const auto error = superblock_->record();
+  return error ? failed_write(error, kSuperblockNames[0]) : error;
 }
 
 /// Fails for good if writes would not reach the next start. The path may even lead to the folder of another process.

@@ -4,8 +4,8 @@
 #include "base/exception_text.hpp"
 #include "json_storage/format.hpp"
 #include "json_storage/log.hpp"
-#include "json_storage/mark.hpp"
 #include "json_storage/snapshot.hpp"
+#include "json_storage/superblock.hpp"
 
 #include <libraft/file_system.hpp>
 #include <libraft/storage.hpp>
@@ -49,11 +49,11 @@ class JsonStorage final : public Storage {
     bool state = false;
     bool log = false;
     bool snapshot = false;
-    bool mark = false;  ///< any copy
+    bool superblock = false;  ///< any copy
   };
 
   [[nodiscard]] std::string path(std::string_view name) const { return folder_ + "/" + std::string(name); }
-  /// Makes an exception final. The state in memory may then differ from the files, and no mark may record it.
+  /// Makes an exception final. The state in memory may then differ from the files, and no superblock may record it.
   [[nodiscard]] auto ending_on_throw() {
     return libraft::base::OnThrow([this] {
       libraft::base::with_retries(
@@ -72,7 +72,7 @@ class JsonStorage final : public Storage {
   std::error_code check_never_used(const Present& present);
   std::error_code load_state();
   std::error_code load_snapshot(const Present& present);
-  std::error_code load_mark();
+  std::error_code load_superblock();
   Result<RecoveredState> load_log(bool is_fresh, std::string& notice);
   Result<std::string> migrate_format_1(bool is_fresh);
   std::error_code remove_temporary_files();
@@ -89,7 +89,7 @@ class JsonStorage final : public Storage {
   // After errc::no_space, nothing has changed. Any other error is final.
   std::error_code replace_state(const StateRecord& state);
   std::error_code write_state(const StateRecord& state);
-  std::error_code record_mark();
+  std::error_code record_superblock();
   std::error_code check_folder();
   std::error_code restore_state(const StateRecord& before);
   [[nodiscard]] StateRecord state_for(const WriteBatch& batch) const;
@@ -100,7 +100,7 @@ class JsonStorage final : public Storage {
   std::unique_ptr<FileLock> lock_;
   StateRecord state_;
   std::unique_ptr<LogFile> log_;
-  std::unique_ptr<MarkKeeper> mark_;
+  std::unique_ptr<SuperblockKeeper> superblock_;
   std::shared_ptr<SnapshotDraft::Shared> drafts_;
 
   mutable std::mutex mutex_;  // guards the members below, which other threads read

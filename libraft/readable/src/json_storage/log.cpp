@@ -110,7 +110,7 @@ Result<LogScan> LogFile::inspect(const StateRecord& state, bool may_be_empty, st
   return scan;
 }
 
-Result<LogFile::Contents> LogFile::open(const StateRecord& state, LogScan scan, const MarkRecord& mark) {
+Result<LogFile::Contents> LogFile::open(const StateRecord& state, LogScan scan, const Superblock& mark) {
   identity_ = state.identity;
   auto reading = open_files();
   if (!reading) return reading.error();

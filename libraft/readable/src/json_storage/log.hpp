@@ -2,8 +2,8 @@
 #pragma once
 
 #include "json_storage/format.hpp"
-#include "json_storage/mark.hpp"
 #include "json_storage/scan.hpp"
+#include "json_storage/superblock.hpp"
 
 #include <libraft/entry.hpp>
 #include <libraft/file_system.hpp>
@@ -45,7 +45,7 @@ class LogFile {
   [[nodiscard]] Result<LogScan> inspect(const StateRecord& state, bool may_be_empty, std::string& why) const;
   /// Takes the file over, as inspect() has found it. Removes a torn write, and writes the last batch again (see
   /// write_again()), unless `mark` shows that it is durable.
-  [[nodiscard]] Result<Contents> open(const StateRecord& state, LogScan scan, const MarkRecord& mark);
+  [[nodiscard]] Result<Contents> open(const StateRecord& state, LogScan scan, const Superblock& mark);
 
   [[nodiscard]] LogExtent extent() const { return {batch_, end_}; }
   /// Returns true if the file was deleted, so that nothing in it is durable.

@@ -69,7 +69,7 @@ Result<std::optional<RecoveredState>> JsonStorage::load(const Present& present) 
   if (const auto error = load_state()) return error;
   if (const auto error = load_snapshot(present)) return error;
   if (!present.log) return fail(errc::corrupt_data, kLogName, "the file is missing, but raft_state.json exists");
-  if (const auto error = load_mark()) return error;
+  if (const auto error = load_superblock()) return error;
 
   const bool is_fresh = state_.hard_state == HardState{} && state_.base == LogId{} && !snapshot_;
   log_ = std::make_unique<LogFile>(*files_, folder_, *names_);
@@ -80,10 +80,10 @@ Result<std::optional<RecoveredState>> JsonStorage::load(const Present& present) 
   if (const auto error = remove_temporary_files()) return error;
   // A former process may have renamed a file and then failed to sync the folder.
   if (const auto error = files_->sync_directory(folder_)) return fail(error, "", "");
-  if (mark_->is_urgent() || mark_->lacks_copy()) {
+  if (superblock_->is_urgent() || superblock_->lacks_copy()) {
     // A node starts on a full disk, too. The next write or tend() tries again.
-    const auto error = mark_->record();
-    if (error && error != errc::no_space) return fail(error, kMarkNames[0], "");
+    const auto error = superblock_->record();
+    if (error && error != errc::no_space) return fail(error, kSuperblockNames[0], "");
   }
   {
     const std::lock_guard guard(mutex_);
@@ -93,31 +93,32 @@ Result<std::optional<RecoveredState>> JsonStorage::load(const Present& present) 
   return std::optional(*std::move(state));
 }
 
-std::error_code JsonStorage::load_mark() {
+std::error_code JsonStorage::load_superblock() {
   std::string why;
-  mark_ = std::make_unique<MarkKeeper>(*files_, folder_, *names_);
-  if (const auto error = mark_->read(state_.identity, why)) return fail(error, kMarkNames[0], why);
-  // The mark is written after raft_state.json, so no crash leaves it ahead.
-  const HardState& marked = mark_->stored().hard_state;
+  superblock_ = std::make_unique<SuperblockKeeper>(*files_, folder_, *names_);
+  if (const auto error = superblock_->read(state_.identity, why)) return fail(error, kSuperblockNames[0], why);
+  // The superblock is written after raft_state.json, so no crash leaves it ahead.
+  const HardState& recorded = superblock_->stored().hard_state;
   const HardState& stated = state_.hard_state;
-  if (marked.term < stated.term || (marked.term == stated.term && (stated.vote || !marked.vote))) return {};
+  if (recorded.term < stated.term || (recorded.term == stated.term && (stated.vote || !recorded.vote))) return {};
   return fail(errc::corrupt_data, kStateName,
               fmt::format("the file is an old copy: it lacks the {} {}, which {} records",
-                          marked.vote ? "vote in term" : "term", marked.term.value, kMarkNames[0]));
+                          recorded.vote ? "vote in term" : "term", recorded.term.value, kSuperblockNames[0]));
 }
 
 /// Sets `notice` if the log was damaged.
 Result<RecoveredState> JsonStorage::load_log(bool is_fresh, std::string& notice) {
   std::string why;
-  const MarkRecord& mark = mark_->stored();
-  auto scan = log_->inspect(state_, is_fresh || std::max(mark.last, mark.lost) > state_.base, why);
+  const Superblock& superblock = superblock_->stored();
+  auto scan = log_->inspect(state_, is_fresh || std::max(superblock.last, superblock.lost) > state_.base, why);
   if (!scan) return fail(scan.error(), kLogName, why);
-  if (const auto error = mark_->judge(*scan); error && error != errc::no_space) return fail(error, kMarkNames[0], "");
+  if (const auto error = superblock_->judge(*scan); error && error != errc::no_space)
+    return fail(error, kSuperblockNames[0], "");
   const std::optional<TornTail> tail = scan->torn_tail;
-  auto contents = log_->open(state_, *std::move(scan), mark);
+  auto contents = log_->open(state_, *std::move(scan), superblock);
   if (!contents) return fail(contents.error(), kLogName, "");
   RecoveredState state = recovered(*std::move(contents));
-  mark_->follow(state, log_->extent());
+  superblock_->follow(state, log_->extent());
   if (state.loss.last != LogId{}) {
     notice = sentence_of_loss(state, tail, path(kLogName));
   } else if (tail) {
@@ -128,9 +129,10 @@ Result<RecoveredState> JsonStorage::load_log(bool is_fresh, std::string& notice)
 
 Result<JsonStorage::Present> JsonStorage::look() const {
   Present present;
-  for (const auto& [name, found] : {std::pair{kStateName, &present.state}, std::pair{kLogName, &present.log},
-                                    std::pair{kSnapshotName, &present.snapshot},
-                                    std::pair{kMarkNames[0], &present.mark}, std::pair{kMarkNames[1], &present.mark}}) {
+  for (const auto& [name, found] :
+       {std::pair{kStateName, &present.state}, std::pair{kLogName, &present.log},
+        std::pair{kSnapshotName, &present.snapshot}, std::pair{kSuperblockNames[0], &present.superblock},
+        std::pair{kSuperblockNames[1], &present.superblock}}) {
     const auto exists = files_->exists(path(name));
     if (!exists) return exists.error();
     *found = *found || *exists;
@@ -149,7 +151,7 @@ std::error_code JsonStorage::check_never_used(const Present& present) {
     if (!size) return fail(size.error(), kLogName, "");
     if (*size > 0) return fail(errc::corrupt_data, kStateName, "the file is missing, but raft_log.jsonl contains data");
   }
-  if (!present.mark) return {};
+  if (!present.superblock) return {};
   return fail(errc::corrupt_data, kStateName, "the file is missing, but a raft_mark file shows that it existed");
 }
 
@@ -223,8 +225,8 @@ std::error_code JsonStorage::remove_temporary_files() {
   if (!names) return fail(names.error(), "", "");
   for (const std::string& name : *names) {
     const bool is_ours = name.starts_with(kStateName) || name.starts_with(kLogName) ||
-                         name.starts_with(kSnapshotName) || name.starts_with(kMarkNames[0]) ||
-                         name.starts_with(kMarkNames[1]);
+                         name.starts_with(kSnapshotName) || name.starts_with(kSuperblockNames[0]) ||
+                         name.starts_with(kSuperblockNames[1]);
     if (!is_ours || !name.ends_with(kTemporarySuffix)) continue;
     if (const auto error = files_->remove(path(name))) return fail(error, name, "");
   }
@@ -265,11 +267,11 @@ std::error_code JsonStorage::format(const Identity& identity, const Configuratio
 void JsonStorage::close() noexcept {
   if (drafts_) ++drafts_->newest;  // cancels the last snapshot writer
   try {
-    if (!usable()) (void)record_mark();
+    if (!usable()) (void)record_superblock();
   } catch (const std::exception&) {  // NOLINT(bugprone-empty-catch)
-    // Out of memory. As after an error, the older mark stays valid.
+    // Out of memory. As after an error, the older superblock stays valid.
   }
-  mark_.reset();
+  superblock_.reset();
   log_.reset();
   const std::lock_guard lock(mutex_);
   formatted_ = false;

@@ -1,7 +1,7 @@
 // LogAnnouncer: tells the members where the log of a damaged node ends, for as long as it has no core.
 //
 // A voter that suspects a torn write waits for a newer log, however long its node reads, fetches, writes or restores.
-// See core/patience.hpp.
+// See core/grace_period.hpp.
 #pragma once
 
 #include "codec/rpc_codec.hpp"

@@ -87,7 +87,7 @@ Outcome<std::vector<std::string>> Directory::temporary_files(std::string_view al
   std::erase_if(*names, [also](std::string_view name) {
     if (!name.ends_with(kTemporarySuffix)) return true;
     name.remove_suffix(kTemporarySuffix.size());
-    return !name.ends_with(kSegmentSuffix) && !name.starts_with(kManifestPrefix) && !name.starts_with(also);
+    return !name.ends_with(kSegmentSuffix) && !name.starts_with(kSuperblockPrefix) && !name.starts_with(also);
   });
   return names;
 }

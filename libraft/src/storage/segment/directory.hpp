@@ -18,7 +18,7 @@ namespace libraft::storage {
 
 inline constexpr std::string_view kSegmentSuffix = ".wal";
 inline constexpr std::string_view kTemporarySuffix = ".tmp";
-inline constexpr std::string_view kManifestPrefix = "mark.";
+inline constexpr std::string_view kSuperblockPrefix = "mark.";
 [[nodiscard]] std::string segment_name(std::uint64_t number);
 
 enum class Access {
@@ -55,8 +55,8 @@ class LIBRAFT_EXPORT Directory {
   [[nodiscard]] Outcome<std::vector<std::string>> list() const;
   /// Returns the numbers of all segments, ascending.
   [[nodiscard]] Outcome<std::vector<std::uint64_t>> segments() const;
-  /// Returns the names of the temporary files of segments, of the manifest, and with the prefix `also`.
-  [[nodiscard]] Outcome<std::vector<std::string>> temporary_files(std::string_view also = kManifestPrefix) const;
+  /// Returns the names of the temporary files of segments, of the superblock, and with the prefix `also`.
+  [[nodiscard]] Outcome<std::vector<std::string>> temporary_files(std::string_view also = kSuperblockPrefix) const;
 
   [[nodiscard]] Result<InputFile> open(std::string_view name, Access access = Access::cached) const;
   /// Returns errc::corrupt_data if the file is missing.

@@ -79,9 +79,9 @@ Fault Scan::take(const Place& place, const Result<Record>& record) {
   scanned_.checksum = record->checksum;
   scanned_.last_record = place.offset;
   if (record->begins_write) scanned_.unsure_from = place.offset;
-  if (manifest_ != nullptr && scanned_.end == manifest_->end && scanned_.checksum == manifest_->checksum) {
-    scanned_.meets_manifest = true;
-    scanned_.unsure_from = scanned_.end.offset;  // the manifest describes only durable records
+  if (superblock_ != nullptr && scanned_.end == superblock_->end && scanned_.checksum == superblock_->checksum) {
+    scanned_.meets_superblock = true;
+    scanned_.unsure_from = scanned_.end.offset;  // the superblock describes only durable records
   }
   return {};
 }

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "storage/segment/directory.hpp"
-#include "storage/segment/manifest.hpp"
 #include "storage/segment/reader.hpp"
+#include "storage/segment/superblock.hpp"
 
 namespace libraft::storage {
 
@@ -24,9 +24,9 @@ struct ScannedLog {
   std::uint64_t file_size = 0;         ///< of the last segment
   Layout layout = Layout::packed;      ///< of the last segment
   Tail tail;                           ///< behind the last record; never damaged
-  bool meets_manifest = false;         ///< the log has the record with which it ended when the manifest was written
+  bool meets_superblock = false;       ///< the log has the record with which it ended when the superblock was written
   std::vector<std::string> leftovers;  ///< the names of files that a crash has left or brought back
-  std::string remarks;                 ///< sentences about a torn write and about the manifest; mostly empty
+  std::string remarks;                 ///< sentences about a torn write and about the superblock; mostly empty
 };
 
 /// The base of the two recoveries. It verifies the frames and their order, and they interpret the data.
@@ -35,9 +35,9 @@ class Scan {
   virtual ~Scan() = default;
 
  protected:
-  /// `manifest` may be null. All arguments must outlive this object.
-  Scan(const Directory& directory, const Manifest* manifest, ScannedLog& result)
-      : directory_(directory), manifest_(manifest), scanned_(result) {}
+  /// `superblock` may be null. All arguments must outlive this object.
+  Scan(const Directory& directory, const Superblock* superblock, ScannedLog& result)
+      : directory_(directory), superblock_(superblock), scanned_(result) {}
 
   /// Reads from `from` to the end of the segment `last`. Within a segment, `result` must describe the log up to `from`.
   [[nodiscard]] Fault scan_segments(Place from, std::uint64_t last);
@@ -48,7 +48,7 @@ class Scan {
   [[nodiscard]] virtual Outcome<bool> skip(InputFile& /*segment*/, std::uint64_t /*end_checksum*/) { return false; }
 
   const Directory& directory_;
-  const Manifest* const manifest_;
+  const Superblock* const superblock_;
 
  private:
   [[nodiscard]] Outcome<std::uint64_t> checksum_before(std::uint64_t segment) const;

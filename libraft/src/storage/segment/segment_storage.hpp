@@ -44,7 +44,7 @@ class SegmentStorage : public Storage {
   std::error_code fail(Fault fault);
   /// Any error but errc::no_space is final.
   std::error_code end_write(Fault result);
-  /// Makes an exception final too. The state in memory may then differ from the files, and no manifest may record it.
+  /// Makes an exception final too. The state in memory may then differ from the files, and no superblock may record it.
   [[nodiscard]] auto ending_on_throw() {
     return base::OnThrow([this] {
       base::with_retries([this] { static_cast<void>(end_write({errc::io_error, base::kInterruptedWrite})); });

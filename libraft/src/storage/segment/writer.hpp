@@ -28,7 +28,7 @@ class SegmentWriter {
 
   /// Continues a log, and makes its last write durable.
   [[nodiscard]] Fault resume(const ScannedLog& log);
-  /// Removes a torn write and the leftovers. They are evidence, so the manifest must have recorded them before.
+  /// Removes a torn write and the leftovers. They are evidence, so the superblock must have recorded them before.
   [[nodiscard]] Fault remove_remains(const ScannedLog& log);
 
   /// Returns true if the file has room for this many bytes of records, and for their padding.

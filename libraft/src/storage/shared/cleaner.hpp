@@ -1,7 +1,7 @@
 // Cleaner: copies what the groups still need out of the oldest segment, so that the segment can be deleted.
 //
 // Each record that it writes stands alone and changes no contents, only a place. So a crash may keep any prefix of
-// them, and no record manifest the beginning or the end of a rewrite. The records are made from the index, in the same
+// them, and no record marks the beginning or the end of a rewrite. The records are made from the index, in the same
 // thread as all other records, so they cannot overtake a truncation or a tombstone.
 #pragma once
 

@@ -71,7 +71,7 @@ std::uint64_t GroupCommit::select(std::vector<Request*>& waiting, std::vector<Re
 
 /// Returns only errors that are final for the log. The others go to their requests.
 Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_t bytes) {
-  needs_manifest_ = wants_manifest_ = false;
+  needs_superblock_ = wants_superblock_ = false;
   const auto is_tend = [](const Request* request) { return request->kind == Request::Kind::tend; };
   if (std::any_of(requests.begin(), requests.end(), is_tend)) {
     if (Fault fault = tend()) return fault;
@@ -95,13 +95,13 @@ Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_
   if (fault.error == errc::no_space) fault = write_what_fits(requests, fault);
   if (fault) return fault;
 
-  wants_manifest_ |=
-      journal_.index().end().segment != segment || (journal_.has_unused_segment() && !is_manifest_stuck_);
-  if (needs_manifest_ || wants_manifest_) {
-    fault = journal_.write_manifest();
-    is_manifest_stuck_ = static_cast<bool>(fault);
+  wants_superblock_ |=
+      journal_.index().end().segment != segment || (journal_.has_unused_segment() && !is_superblock_stuck_);
+  if (needs_superblock_ || wants_superblock_) {
+    fault = journal_.write_superblock();
+    is_superblock_stuck_ = static_cast<bool>(fault);
     // Once a vote or a truncation is in the log, it is too late for errc::no_space.
-    if (fault && (needs_manifest_ || fault.error != errc::no_space)) return {final_error(fault.error), fault.detail};
+    if (fault && (needs_superblock_ || fault.error != errc::no_space)) return {final_error(fault.error), fault.detail};
   }
   cleaner_.ask_for_snapshots();
   return {};
@@ -111,20 +111,20 @@ Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_
 Fault GroupCommit::write_what_fits(const std::vector<Request*>& requests, const Fault& no_space) {
   cleaner_.pause();
   draft_.clear();
-  needs_manifest_ = false;
+  needs_superblock_ = false;
   for (Request* const request : requests) {
     const std::size_t records = draft_.records().size();
-    const bool needs_manifest = needs_manifest_;
+    const bool needs_superblock = needs_superblock_;
     add(*request);
     const bool has_layout = !request->needs_alignment || journal_.layout() == Layout::aligned;
     if (draft_.records().size() == records || (has_layout && journal_.fits(draft_.bytes()))) continue;
     draft_.keep_first(records);
-    needs_manifest_ = needs_manifest;
+    needs_superblock_ = needs_superblock;
     request->result = no_space;
   }
   Fault fault = draft_.records().empty() ? Fault{} : journal_.append(draft_);
   if (fault.error != errc::no_space) return fault;
-  needs_manifest_ = false;
+  needs_superblock_ = false;
   for (Request* const request : requests) {
     if (!request->result) request->result = no_space;
   }
@@ -147,10 +147,10 @@ void GroupCommit::add(Request& request) {
     const Owner owner{request.group, group->generation};
     for (const Entry& entry : request.batch.entries) draft_.add_copy(owner, {entry.id, entry.kind, entry.data.view()});
     draft_.add_state(owner, *request.state);
-    needs_manifest_ = true;
+    needs_superblock_ = true;
   } else if (request.kind == Request::Kind::removal) {
     draft_.add_removal({request.group, group->generation});
-    wants_manifest_ = true;
+    wants_superblock_ = true;
   } else if (request.memo.size() > kGroupMemoBytesMax) {
     request.result = {errc::invalid_argument, "the memo has more than 16 KiB"};
   } else {
@@ -162,8 +162,8 @@ void GroupCommit::add(Request& request) {
   }
 }
 
-/// Most writes need no manifest. It is needed where damage could otherwise hide a vote, or the removal of entries from
-/// the end of the log.
+/// Most writes need no superblock. It is needed where damage could otherwise hide a vote, or the removal of entries
+/// from the end of the log.
 void GroupCommit::add_write(Request& request, const Group& group) {
   const GroupState& state = group.state;
   const LogIndex last = state.last().index;
@@ -176,32 +176,32 @@ void GroupCommit::add_write(Request& request, const Group& group) {
   if (batch.hard_state == state.hard_state) batch.hard_state.reset();
   if (batch.truncate_from == next(last)) batch.truncate_from.reset();
   if (batch.new_start == state.start) batch.new_start.reset();
-  needs_manifest_ |= batch.hard_state.has_value();
-  needs_manifest_ |= batch.truncate_from.has_value();
-  wants_manifest_ |= batch.new_start && batch.new_start->index > last;
-  needs_manifest_ |= changes_voters(batch);
+  needs_superblock_ |= batch.hard_state.has_value();
+  needs_superblock_ |= batch.truncate_from.has_value();
+  wants_superblock_ |= batch.new_start && batch.new_start->index > last;
+  needs_superblock_ |= changes_voters(batch);
   draft_.add_change({request.group, group.generation}, batch);
 }
 
 Fault GroupCommit::tend() {
   cleaner_.resume();
-  is_manifest_stuck_ = false;
+  is_superblock_stuck_ = false;
   const Place end = journal_.index().end();
   const bool is_idle = std::exchange(tended_, end) == end;
-  wants_manifest_ = (is_idle && journal_.manifest_is_behind()) || journal_.manifest_needs_repair();
-  wants_manifest_ |= std::exchange(has_new_state_, false) && journal_.manifest_is_behind();
+  wants_superblock_ = (is_idle && journal_.superblock_is_behind()) || journal_.superblock_needs_repair();
+  wants_superblock_ |= std::exchange(has_new_state_, false) && journal_.superblock_is_behind();
   return journal_.check_files();
 }
 
 bool GroupCommit::has_chores() const {
   if (faults_.of_log()) return false;
   if (cleaner_.needs_new_segment()) return true;
-  return journal_.has_unused_segment() ? !is_manifest_stuck_ : cleaner_.is_due();
+  return journal_.has_unused_segment() ? !is_superblock_stuck_ : cleaner_.is_due();
 }
 
 void GroupCommit::settle() noexcept {
-  if (!manifest_is_behind()) return;
-  if (Fault fault = unless_full(without_exception([this] { return journal_.write_manifest(); }))) faults_.fail(fault);
+  if (!superblock_is_behind()) return;
+  if (Fault fault = unless_full(without_exception([this] { return journal_.write_superblock(); }))) faults_.fail(fault);
 }
 
 }  // namespace libraft::storage::shared

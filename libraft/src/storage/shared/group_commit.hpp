@@ -44,7 +44,7 @@ class GroupCommit {
   void turn(std::vector<Request*>& waiting, std::vector<Request*>& done) noexcept;
   /// Returns true if a turn without requests would bring the deletion of a segment nearer.
   [[nodiscard]] bool has_chores() const;
-  [[nodiscard]] bool manifest_is_behind() const { return journal_.manifest_is_behind() && !faults_.of_log(); }
+  [[nodiscard]] bool superblock_is_behind() const { return journal_.superblock_is_behind() && !faults_.of_log(); }
   /// Records the end of an idle log.
   void settle() noexcept;
 
@@ -61,11 +61,12 @@ class GroupCommit {
   Faults& faults_;
   const bool memo_keeps_suspicion_;
   Draft draft_;
-  bool needs_manifest_ = false;     // the draft contains a vote or removes entries, which counts only with its manifest
-  bool wants_manifest_ = false;     // the manifest may wait for free space
-  bool is_manifest_stuck_ = false;  // it has found no space; tend() tries again
-  bool has_new_state_ = false;      // a format or a memo since the last tend(); a busy log must record those too
-  Place tended_;                    // the end of the log at the last tend()
+  bool needs_superblock_ =
+      false;  // the draft contains a vote or removes entries, which counts only with its superblock
+  bool wants_superblock_ = false;     // the superblock may wait for free space
+  bool is_superblock_stuck_ = false;  // it has found no space; tend() tries again
+  bool has_new_state_ = false;        // a format or a memo since the last tend(); a busy log must record those too
+  Place tended_;                      // the end of the log at the last tend()
 };
 
 }  // namespace libraft::storage::shared

@@ -35,7 +35,7 @@ Outcome<Replayed> Journal::replay() {
   if (Fault fault = lock_.take("another log uses this folder. Stop its process, or choose another folder"))
     return fault;
   hint_files_.survey();
-  const auto found = manifest_.read();
+  const auto found = superblock_.read();
   if (!found) return found.fault();
   return replay_or_salvage(directory_, *found, hint_files_.are_in_use() ? &hint_files_ : nullptr);
 }
@@ -52,16 +52,16 @@ Fault Journal::resume(Replayed log) {
   if (bounds_.end.offset != 0) return {};
   if (Fault fault = begin_segment({}, log.scanned.layout)) return fault;
   if (log.is_salvaged) keep_aside(directory_, log.damaged_files, kKeptDamageBytesMax);
-  return write_manifest();
+  return write_superblock();
 }
 
 /// After a crash or a failed sync, the last write may be only in the cache. The nodes promise what they find.
 Fault Journal::take_over(const Replayed& log) {
   if (Fault fault = log.scanned.end != Place{} ? writer_.resume(log.scanned) : Fault{}) return fault;
   if (Fault fault = groups_.survey()) return fault;
-  // After a salvage, the manifest must have the states of the groups before a new write hides where the log ended.
-  manifest_.resume();
-  if (Fault fault = store_manifest(bounds_, log.is_salvaged)) return fault;
+  // After a salvage, the superblock must have the states of the groups before a new write hides where the log ended.
+  superblock_.resume();
+  if (Fault fault = store_superblock(bounds_, log.is_salvaged)) return fault;
   return writer_.remove_remains(log.scanned);
 }
 
@@ -117,16 +117,16 @@ Fault Journal::commit(const Draft& draft) {
   return {};
 }
 
-/// A crash can bring back any of the deleted files. The manifest says that they are leftovers, so the log always loses
-/// its oldest segments first, and a tombstone never goes before the records that it cancels.
-Fault Journal::write_manifest() {
+/// A crash can bring back any of the deleted files. The superblock says that they are leftovers, so the log always
+/// loses its oldest segments first, and a tombstone never goes before the records that it cancels.
+Fault Journal::write_superblock() {
   if (Fault fault = check_files()) return fault;
   const std::deque<SegmentUse>& segments = index_.segments();
   std::size_t unused = 0;
   while (unused < kDroppedSegmentsMax && unused + 1 < segments.size() && segments[unused].live == 0) ++unused;
   Bounds wanted = bounds_;
   wanted.first += unused;
-  if (Fault fault = lock_.explain(store_manifest(wanted, false))) return fault;
+  if (Fault fault = lock_.explain(store_superblock(wanted, false))) return fault;
   for (; bounds_.first < wanted.first; ++bounds_.first) {
     {
       const std::lock_guard lock(mutex_);
@@ -138,17 +138,17 @@ Fault Journal::write_manifest() {
   return {};
 }
 
-/// A full disk must not stop the votes. An outdated group manifest would hide them, so the manifest then has none. The
-/// files of the old group manifest mostly make room for a new one.
-Fault Journal::store_manifest(const Bounds& bounds, bool needs_groups) {
+/// A full disk must not stop the votes. An outdated manifest would hide them, so the superblock then has none. The
+/// files of the old manifest mostly make room for a new one.
+Fault Journal::store_superblock(const Bounds& bounds, bool needs_groups) {
   auto appendix = groups_.prepare(index_, next_generation_);
   if (!appendix && (needs_groups || appendix.error() != errc::no_space)) {
     return fault_in(directory_.path("roster.*"), appendix.error());
   }
-  if (Fault fault = manifest_.write(manifest_of(bounds, appendix ? *appendix : std::string()))) return fault;
+  if (Fault fault = superblock_.write(superblock_of(bounds, appendix ? *appendix : std::string()))) return fault;
   recorded_ = bounds;
-  const bool has_freed = !manifest_.needs_repair() && groups_.remove_replaced();
-  return appendix || !has_freed ? Fault{} : unless_full(store_manifest(bounds, true));
+  const bool has_freed = !superblock_.needs_repair() && groups_.remove_replaced();
+  return appendix || !has_freed ? Fault{} : unless_full(store_superblock(bounds, true));
 }
 
 Fault Journal::check_files() {

@@ -1,4 +1,4 @@
-// Journal: the segments and the manifest of a shared log, the index of their records, and the errors that stop it.
+// Journal: the segments and the superblock of a shared log, the index of their records, and the errors that stop it.
 #pragma once
 
 #include <atomic>
@@ -10,8 +10,8 @@
 
 #include "base/memory/retry.hpp"
 #include "storage/segment/writer.hpp"
-#include "storage/shared/group_manifest.hpp"
 #include "storage/shared/log_replay.hpp"
+#include "storage/shared/manifest.hpp"
 
 namespace libraft::storage::shared {
 
@@ -56,7 +56,7 @@ class Faults {
   std::map<Owner, std::string> damage_;
 };
 
-/// Invariant: the index contains exactly the durable records. The manifest is written after the records that it
+/// Invariant: the index contains exactly the durable records. The superblock is written after the records that it
 /// describes, and before a segment is deleted. After any error but errc::no_space, nothing may be written any more.
 ///
 /// Threads: one at a time writes, and only that one may use index(). The last group of functions is for all threads.
@@ -80,11 +80,11 @@ class Journal {
   [[nodiscard]] Fault begin_segment(const Draft& draft, Layout layout);
   /// The layout of the last segment.
   [[nodiscard]] Layout layout() const { return writer_.layout(); }
-  /// Records the end of the log in the manifest. Then deletes a few of the oldest segments, if no group needs them.
-  [[nodiscard]] Fault write_manifest();
-  [[nodiscard]] bool manifest_is_behind() const { return recorded_ != bounds_; }
-  /// Returns true if a copy of either manifest is damaged or missing. write_manifest() restores it.
-  [[nodiscard]] bool manifest_needs_repair() const { return manifest_.needs_repair() || groups_.needs_repair(); }
+  /// Records the end of the log in the superblock. Then deletes a few of the oldest segments, if no group needs them.
+  [[nodiscard]] Fault write_superblock();
+  [[nodiscard]] bool superblock_is_behind() const { return recorded_ != bounds_; }
+  /// Returns true if a copy of the superblock or the manifest is damaged or missing. write_superblock() restores it.
+  [[nodiscard]] bool superblock_needs_repair() const { return superblock_.needs_repair() || groups_.needs_repair(); }
   [[nodiscard]] bool has_unused_segment() const {
     return index_.segments().size() > 1 && index_.segments().front().live == 0;
   }
@@ -104,21 +104,21 @@ class Journal {
   bool want_hints() { return hint_files_.want(); }
   /// Returns false if the start has verified the records of the segment, or if the log has written them since.
   [[nodiscard]] bool may_be_unverified(std::uint64_t segment) const { return segment <= last_skipped_; }
-  /// Verifies the copies of both manifests. Returns the number of bytes read.
-  std::uint64_t verify_manifest() { return manifest_.verify() + groups_.verify(); }
+  /// Verifies the copies of the superblock and the manifest. Returns the number of bytes read.
+  std::uint64_t verify_superblock() { return superblock_.verify() + groups_.verify(); }
 
  private:
   [[nodiscard]] Fault take_over(const Replayed& log);
   void begin_hints(std::uint64_t segment);
   [[nodiscard]] Fault commit(const Draft& draft);
-  [[nodiscard]] Fault store_manifest(const Bounds& bounds, bool needs_groups);
+  [[nodiscard]] Fault store_superblock(const Bounds& bounds, bool needs_groups);
 
   const Directory& directory_;
   const std::uint64_t segment_bytes_;
   DirectoryLock lock_{directory_};
   RetiredFiles retired_{directory_};
-  ManifestFiles manifest_{directory_};
-  GroupManifest groups_{directory_};
+  SuperblockFiles superblock_{directory_};
+  Manifest groups_{directory_};
   HintFiles hint_files_;
   std::uint64_t last_skipped_ = 0;
 

@@ -6,12 +6,12 @@
 #include <utility>
 
 #include "storage/segment/fields.hpp"
-#include "storage/shared/group_manifest.hpp"
+#include "storage/shared/manifest.hpp"
 
 namespace libraft::storage::shared {
 namespace {
 
-/// The size of the data of a segment's first record, and of the memo in the manifest.
+/// The size of the data of a segment's first record, and of the memo in the superblock.
 constexpr std::size_t kPairBytes = 16;
 
 bool is_head(const Record& record) {
@@ -21,8 +21,8 @@ bool is_head(const Record& record) {
 class Replay final : public Scan {
  public:
   /// `result` must be empty.
-  Replay(const Directory& directory, const Manifest& manifest, const HintFiles* hint_files, Replayed& result)
-      : Scan(directory, &manifest, result.scanned), hint_files_(hint_files), log_(result) {}
+  Replay(const Directory& directory, const Superblock& superblock, const HintFiles* hint_files, Replayed& result)
+      : Scan(directory, &superblock, result.scanned), hint_files_(hint_files), log_(result) {}
 
   Fault run(const Bounds& recorded, const std::vector<std::uint64_t>& segments);
 
@@ -43,7 +43,7 @@ Fault Replay::run(const Bounds& recorded, const std::vector<std::uint64_t>& segm
   if (last == 0) return {};
   if (Fault fault = scan_segments({recorded.first, 0}, last)) return fault;
   const ScannedLog& scanned = log_.scanned;
-  if (!scanned.meets_manifest && recorded.end != Place{}) {
+  if (!scanned.meets_superblock && recorded.end != Place{}) {
     const std::string what = fmt::format("records are damaged or missing. The log had reached byte {} of {}",
                                          recorded.end.offset, segment_name(recorded.end.segment));
     return directory_.at(std::min(scanned.end, recorded.end), {errc::corrupt_data, what});
@@ -81,11 +81,11 @@ Fault Replay::apply(const Place& place, const Record& record) {
 }
 
 /// A hint file counts if the next segment continues after its last record, and the segment has that record. The records
-/// from the segment of the manifest on are always read, because only they can show that the log has lost its end.
+/// from the segment of the superblock on are always read, because only they can show that the log has lost its end.
 Outcome<bool> Replay::skip(InputFile& segment, std::uint64_t end_checksum) {
   const std::uint64_t number = log_.index.end().segment;
   const auto hints =
-      hint_files_ != nullptr && number < manifest_->end.segment ? hint_files_->read(number) : std::nullopt;
+      hint_files_ != nullptr && number < superblock_->end.segment ? hint_files_->read(number) : std::nullopt;
   if (!hints || hints->checksum != end_checksum) return false;
   SegmentReader reader(segment, {number, hints->last_record}, 0);
   if (const auto last = reader.next(); !last || last->checksum != end_checksum) return false;
@@ -120,11 +120,11 @@ Fault Replay::check_groups() {
   return {};
 }
 
-/// Accepts only a new log. That gets its manifest before its first segment, so segments without one have lost it.
-Fault without_manifest(const Directory& directory, const FoundManifest& found,
-                       const std::vector<std::uint64_t>& segments) {
-  if (!found.manifest && !found.is_lost && segments.empty()) {
-    const auto had_groups = has_group_manifest(directory);
+/// Accepts only a new log. That gets its superblock before its first segment, so segments without one have lost it.
+Fault without_superblock(const Directory& directory, const FoundSuperblock& found,
+                         const std::vector<std::uint64_t>& segments) {
+  if (!found.superblock && !found.is_lost && segments.empty()) {
+    const auto had_groups = has_manifest(directory);
     if (!had_groups || !*had_groups) return had_groups.fault();
   }
   if (auto file = segments.empty() ? errc::corrupt_data : directory.open_segment(segments.back())) {
@@ -134,22 +134,22 @@ Fault without_manifest(const Directory& directory, const FoundManifest& found,
     const auto head = reader.next();
     if (Fault fault = head && is_head(*head) ? check_version(last, *head) : Fault{}) return directory.at(last, fault);
   }
-  const std::string path = directory.path(kManifestPrefix) + "*";
-  if (found.manifest) return {errc::identity_mismatch, path + ": the mark belongs to another storage"};
+  const std::string path = directory.path(kSuperblockPrefix) + "*";
+  if (found.superblock) return {errc::identity_mismatch, path + ": the mark belongs to another storage"};
   return {errc::corrupt_data,
           path + ": both copies are damaged or missing, so nothing confirms that the log is complete"};
 }
 
 }  // namespace
 
-/// The manifest has the format of wal_storage, without a state of its own.
-Manifest manifest_of(const Bounds& bounds, std::string appendix) {
+/// The superblock has the format of wal_storage, without a state of its own.
+Superblock superblock_of(const Bounds& bounds, std::string appendix) {
   const SideState side{{}, {}, fixed_fields(bounds.torn_at.segment, bounds.torn_at.offset)};
   return {{}, {}, {}, {bounds.first, 0}, bounds.end, bounds.checksum, side, std::move(appendix)};
 }
 
-std::optional<Bounds> bounds_of(const FoundManifest& found) {
-  const std::optional<Manifest>& known = found.manifest;
+std::optional<Bounds> bounds_of(const FoundSuperblock& found) {
+  const std::optional<Superblock>& known = found.superblock;
   if (!known || known->head.identity != Identity{} || known->begin.segment == 0) return std::nullopt;
   if (known->side.memo.size() != kPairBytes) return std::nullopt;
   FixedReader torn_at(known->side.memo);
@@ -182,13 +182,13 @@ Outcome<std::vector<std::string>> find_leftovers(const Directory& directory, con
   return names;
 }
 
-Outcome<Replayed> replay_log(const Directory& directory, const FoundManifest& found, const HintFiles* hint_files) {
+Outcome<Replayed> replay_log(const Directory& directory, const FoundSuperblock& found, const HintFiles* hint_files) {
   const auto segments = directory.segments();
   if (!segments) return segments.fault();
   const std::optional<Bounds> recorded = bounds_of(found);
   Replayed log;
-  const Fault fault = recorded ? Replay(directory, *found.manifest, hint_files, log).run(*recorded, *segments)
-                               : without_manifest(directory, found, *segments);
+  const Fault fault = recorded ? Replay(directory, *found.superblock, hint_files, log).run(*recorded, *segments)
+                               : without_superblock(directory, found, *segments);
   // Only the records themselves prove damage, and name its first place.
   if (fault.error == errc::corrupt_data && log.last_skipped != 0) return replay_log(directory, found, nullptr);
   if (fault) return fault;

@@ -1,4 +1,4 @@
-// Reads and verifies the manifest and the segments of a shared log when it is opened. Changes nothing.
+// Reads and verifies the superblock and the segments of a shared log when it is opened. Changes nothing.
 #pragma once
 
 #include <cstdint>
@@ -6,15 +6,15 @@
 #include <string>
 #include <vector>
 
-#include "storage/segment/manifest_files.hpp"
 #include "storage/segment/salvage.hpp"
 #include "storage/segment/scan.hpp"
+#include "storage/segment/superblock_files.hpp"
 #include "storage/shared/group_index.hpp"
 #include "storage/shared/hint_files.hpp"
 
 namespace libraft::storage::shared {
 
-/// What the manifest says about a shared log.
+/// What the superblock says about a shared log.
 struct Bounds {
   std::uint64_t first = 1;     ///< the oldest segment; older files do not belong to the log
   Place end;                   ///< behind a record that was durable; zero before the first segment exists
@@ -24,9 +24,9 @@ struct Bounds {
   friend bool operator==(const Bounds&, const Bounds&) = default;
 };
 
-[[nodiscard]] Manifest manifest_of(const Bounds& bounds, std::string appendix);
-/// Returns nullopt without a manifest, and for that of another storage.
-[[nodiscard]] std::optional<Bounds> bounds_of(const FoundManifest& found);
+[[nodiscard]] Superblock superblock_of(const Bounds& bounds, std::string appendix);
+/// Returns nullopt without a superblock, and for that of another storage.
+[[nodiscard]] std::optional<Bounds> bounds_of(const FoundSuperblock& found);
 /// Returns the data of the first record of a segment.
 [[nodiscard]] std::string encode_segment_head(std::uint64_t next_generation, Layout layout);
 /// Refuses an intact record that is not one of this version of the shared log.
@@ -57,7 +57,7 @@ struct Replayed {
 };
 
 /// Skips the segments that have a hint file, unless `hint_files` is null.
-[[nodiscard]] Outcome<Replayed> replay_log(const Directory& directory, const FoundManifest& found,
+[[nodiscard]] Outcome<Replayed> replay_log(const Directory& directory, const FoundSuperblock& found,
                                            const HintFiles* hint_files);
 
 }  // namespace libraft::storage::shared

@@ -1,5 +1,5 @@
 // The salvage reads the segments three times: to find the damage, to learn the states of the groups from the records
-// behind the manifest, and to find an intact record for each entry that these states name.
+// behind the superblock, and to find an intact record for each entry that these states name.
 #include "storage/shared/log_salvage.hpp"
 
 #include <fmt/format.h>
@@ -8,7 +8,7 @@
 #include <map>
 #include <utility>
 
-#include "storage/shared/group_manifest.hpp"
+#include "storage/shared/manifest.hpp"
 
 namespace libraft::storage::shared {
 namespace {
@@ -16,18 +16,18 @@ namespace {
 /// The index has an element for each number up to that of the last file, whose name may be garbage.
 constexpr std::uint64_t kSalvagedSegmentsMax = 1u << 22;
 
-// --- The states behind the manifest --------------------------------------------------------------------------------
+// --- The states behind the superblock --------------------------------------------------------------------------------
 
-/// Carries the states of the group manifest through the intact records behind it. It reads no files.
+/// Carries the states of the manifest through the intact records behind it. It reads no files.
 ///
-/// A gap between these records has no vote, no truncation and no rebuild, because the log writes its manifest before it
-/// acknowledges those. But a gap can hide entries of any group. By Log Matching (§3.5), two entries of one term have
+/// A gap between these records has no vote, no truncation and no rebuild, because the log writes its superblock before
+/// it acknowledges those. But a gap can hide entries of any group. By Log Matching (§3.5), two entries of one term have
 /// only entries of this term between them. So the next intact record of a group mostly tells what the group has lost.
 ///
 /// Invariant: the log of each group is a prefix of its real log. If it is shorter, its loss says so.
 class LateStates {
  public:
-  explicit LateStates(ListedGroups at_manifest) : groups_(std::move(at_manifest)) {}
+  explicit LateStates(ListedGroups at_superblock) : groups_(std::move(at_superblock)) {}
 
   /// Notes that records may be missing here.
   void add_gap() { ++gaps_; }
@@ -122,14 +122,14 @@ class LogSalvage {
  public:
   LogSalvage(const Directory& directory, const Bounds& recorded) : directory_(directory), recorded_(recorded) {}
 
-  /// `appendix` is that of the manifest.
+  /// `appendix` is that of the superblock.
   Outcome<Replayed> run(std::string_view appendix);
 
  private:
   Fault find_damage();
   Fault examine(const Place& place, const Record& record);
   void note_damage(const Place& from);
-  Outcome<ListedGroups> follow_states(ListedGroups at_manifest);
+  Outcome<ListedGroups> follow_states(ListedGroups at_superblock);
   Fault locate_entries(ListedGroups& groups);
   /// Visits the intact records from `from` up to a torn write.
   Fault walk_log(const Place& from, const IntactVisitor& visit);
@@ -147,7 +147,7 @@ class LogSalvage {
 };
 
 Outcome<Replayed> LogSalvage::run(std::string_view appendix) {
-  auto listed = read_group_manifest(directory_, appendix);
+  auto listed = read_manifest(directory_, appendix);
   if (!listed) return listed.fault();
   log_.next_generation = listed->next_generation;
   auto segments = directory_.segments();
@@ -213,8 +213,8 @@ void LogSalvage::note_damage(const Place& from) {
   if (damaged.empty() || damaged.back().name != name) damaged.push_back({std::move(name), from.offset});
 }
 
-Outcome<ListedGroups> LogSalvage::follow_states(ListedGroups at_manifest) {
-  LateStates states(std::move(at_manifest));
+Outcome<ListedGroups> LogSalvage::follow_states(ListedGroups at_superblock) {
+  LateStates states(std::move(at_superblock));
   std::uint64_t checksum = recorded_.checksum;
   const Fault fault = walk_log(recorded_.end, [&](const Place& place, const Record& record) {
     if (record.previous != std::exchange(checksum, record.checksum)) states.add_gap();
@@ -257,13 +257,13 @@ Fault LogSalvage::walk_log(const Place& from, const IntactVisitor& visit) {
 
 }  // namespace
 
-Outcome<Replayed> replay_or_salvage(const Directory& directory, const FoundManifest& found,
+Outcome<Replayed> replay_or_salvage(const Directory& directory, const FoundSuperblock& found,
                                     const HintFiles* hint_files) {
   auto log = replay_log(directory, found, hint_files);
   const std::optional<Bounds> recorded = bounds_of(found);
   if (log.error() != errc::corrupt_data || !recorded) return log;
   const std::string damage = log.fault().detail;
-  log = LogSalvage(directory, *recorded).run(found.manifest->appendix);
+  log = LogSalvage(directory, *recorded).run(found.superblock->appendix);
   if (!log) return Fault{log.error(), damage + ". The log cannot be salvaged. " + log.fault().detail};
   const auto& groups = log->index.groups();
   const auto unsure =

@@ -1,4 +1,4 @@
-// Works out what a damaged shared log contained, from its group manifest and its intact records. Changes nothing.
+// Works out what a damaged shared log contained, from its manifest and its intact records. Changes nothing.
 #pragma once
 
 #include "storage/shared/log_replay.hpp"
@@ -7,7 +7,7 @@ namespace libraft::storage::shared {
 
 /// Calls replay_log(). If that finds damage, returns a log that continues with a new segment. Its index has the state
 /// of each group, and a lost extent for the entries without an intact record.
-[[nodiscard]] Outcome<Replayed> replay_or_salvage(const Directory& directory, const FoundManifest& found,
+[[nodiscard]] Outcome<Replayed> replay_or_salvage(const Directory& directory, const FoundSuperblock& found,
                                                   const HintFiles* hint_files = nullptr);
 
 }  // namespace libraft::storage::shared

@@ -131,7 +131,7 @@ Outcome<Scrubbed> LogScrub::step(std::size_t bytes) {
     } else {
       segments_.restart();
       owner_ = {};
-      return Scrubbed{budget.used + journal_.verify_manifest(), true};
+      return Scrubbed{budget.used + journal_.verify_superblock(), true};
     }
   }
   if (!fault || is_too_many_files(fault.error)) return Scrubbed{budget.used, false};

@@ -34,8 +34,8 @@ class Rounds {
   std::atomic<std::uint64_t> round_{0};
 };
 
-/// Verifies the segments, the snapshots and the manifests. Damage stops only the groups that need the damaged bytes.
-/// For a segment, the cleaner finds them while it moves the others out.
+/// Verifies the segments, the snapshots, the superblock and the manifest. Damage stops only the groups that need the
+/// damaged bytes. For a segment, the cleaner finds them while it moves the others out.
 ///
 /// Threads: one at a time, beside the writes of the log.
 class LogScrub {

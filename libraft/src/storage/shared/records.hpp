@@ -85,14 +85,14 @@ struct GroupState {
   [[nodiscard]] bool has_entry(const LogId& id) const;
 };
 
-/// A group in the group manifest.
+/// A group in the manifest.
 struct ListedGroup {
   std::uint64_t generation = 0;
   GroupState state;
 };
 using ListedGroups = std::map<GroupId, ListedGroup>;
 
-/// Each adds an item of the group manifest to `items`.
+/// Each adds an item of the manifest to `items`.
 void list_group(const Owner& owner, const GroupState& state, std::string& items);
 void list_removal(GroupId group, std::string& items);
 /// Applies the items to `groups`.

@@ -121,7 +121,7 @@ class SharedLogOnFiles final : public DrivenLog {
   [[nodiscard]] bool was_salvaged() const override { return log_ && log_->was_salvaged(); }
   [[nodiscard]] bool is_usable() const override { return log_ && !log_->faults().of_log(); }
   [[nodiscard]] bool is_marked() const override {
-    return is_usable() && !log_->journal().manifest_is_behind() && !log_->journal().manifest_needs_repair();
+    return is_usable() && !log_->journal().superblock_is_behind() && !log_->journal().superblock_needs_repair();
   }
   void expect_turns() { is_driven_ = true; }
 
@@ -168,14 +168,14 @@ InspectedGroup inspect_group(const SnapshotDirectory& snapshots, GroupId id, con
 
 /// Reads a log as a start does, and changes nothing.
 Outcome<InspectedLog> inspect_log(const Directory& directory) {
-  const auto manifest = ManifestFiles(directory).read();
-  auto log = manifest ? replay_or_salvage(directory, *manifest) : manifest.fault();
+  const auto superblock = SuperblockFiles(directory).read();
+  auto log = superblock ? replay_or_salvage(directory, *superblock) : superblock.fault();
   if (!log) return log.fault();
   SnapshotDirectory snapshots(directory);
   if (Fault fault = snapshots.survey(*log)) return fault;
   if (log->index.segments().empty()) return Fault{errc::not_formatted, directory.path() + ": there is no log"};
   InspectedLog found{{}, log->is_salvaged, log->scanned.remarks};
-  add_text(found.remarks, " ", group_manifest_problems(directory, manifest->manifest->appendix));
+  add_text(found.remarks, " ", manifest_problems(directory, superblock->superblock->appendix));
   for (const auto& [id, group] : log->index.groups()) found.groups.push_back(inspect_group(snapshots, id, group));
   std::sort(found.groups.begin(), found.groups.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
   return found;

@@ -35,7 +35,7 @@ struct DrivenLog : HostedLog {
   [[nodiscard]] virtual bool was_salvaged() const = 0;
   /// Returns true if the log is open and has no final error.
   [[nodiscard]] virtual bool is_usable() const = 0;
-  /// Returns true if the log is usable, and has written its end to both copies of the manifest, with a group manifest.
+  /// Returns true if the log is usable, and has written its end to both copies of the superblock, with a manifest.
   [[nodiscard]] virtual bool is_marked() const = 0;
 };
 

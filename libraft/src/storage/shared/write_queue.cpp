@@ -66,7 +66,7 @@ void WriteQueue::serve() {
       continue;
     }
     is_asleep_ = true;
-    if (!commit_.manifest_is_behind()) {
+    if (!commit_.superblock_is_behind()) {
       arrived_.wait(lock, is_woken);
     } else if (!arrived_.wait_for(lock, kIdleAfter, is_woken)) {
       is_asleep_ = false;

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "storage/segment/directory.hpp"
-#include "storage/segment/manifest.hpp"
+#include "storage/segment/superblock.hpp"
 
 namespace libraft::storage::wal {
 

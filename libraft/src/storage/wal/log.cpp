@@ -153,7 +153,7 @@ Fault Log::remove_compacted_segments(int count_max) {
 
 // --- Reading -------------------------------------------------------------------------------------------------------
 
-Manifest Log::manifest(const SideState& side) const {
+Superblock Log::manifest(const SideState& side) const {
   const std::lock_guard lock(mutex_);
   return state_.manifest(writer_.end(), writer_.checksum(), side);
 }

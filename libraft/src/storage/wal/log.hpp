@@ -45,7 +45,7 @@ class Log {
   /// Call these only from the thread that writes. A read changes LogState::marks, so state() must not be asked for
   /// them.
   [[nodiscard]] const LogState& state() const { return state_; }
-  [[nodiscard]] Manifest manifest(const SideState& side) const;
+  [[nodiscard]] Superblock manifest(const SideState& side) const;
   [[nodiscard]] SegmentIndex index() const;
   [[nodiscard]] std::uint64_t bytes() const;  ///< about the size of the entries
   [[nodiscard]] std::uint64_t last_padding_bytes() const { return padding_bytes_; }

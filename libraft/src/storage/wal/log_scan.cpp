@@ -17,7 +17,7 @@ Fault damage(std::string what) {
 class Scanner final : public Scan {
  public:
   /// `result` must be empty. It gets the log, and the side state that its records alone imply.
-  Scanner(const Directory& directory, const Manifest* manifest, const RecordVisitor& visit, LogScan& result)
+  Scanner(const Directory& directory, const Superblock* manifest, const RecordVisitor& visit, LogScan& result)
       : Scan(directory, manifest, result.log), visit_(visit), scan_(result) {}
 
   /// `numbers` are those of all segments; at least one.
@@ -102,7 +102,7 @@ Fault Scanner::begin_segment(const Place& place, const Record& record) {
   if (scan_.segments.empty()) {
     missing_ = head->last.index;
     if (head->last.index > head->start.index) scan_.state.term_runs = {head->last};
-    if (manifest_ == nullptr || manifest_->head.identity != head->identity) {
+    if (superblock_ == nullptr || superblock_->head.identity != head->identity) {
       scan_.side = {head->configuration.value, {}, {}};
     }
   } else if (head->identity != known.identity || head->hard_state != known.hard_state || head->start != known.start ||
@@ -123,7 +123,7 @@ Fault Scanner::append(const Place& place, const Record& record) {
   scan_.state.append(record.id, place);
   Segment& segment = scan_.segments.back();
   segment.last_entry = std::max(segment.last_entry, record.id.index);
-  if (manifest_ != nullptr && place >= manifest_->end) {
+  if (superblock_ != nullptr && place >= superblock_->end) {
     scan_.side.loss.is_suspected = false;
     if (record.id >= scan_.side.loss.last) scan_.side.loss.last = {};
   }
@@ -133,7 +133,7 @@ Fault Scanner::append(const Place& place, const Record& record) {
 }
 
 bool Scanner::scan_behind_manifest(const std::vector<std::uint64_t>& numbers) {
-  const Manifest& known = *manifest_;
+  const Superblock& known = *superblock_;
   auto index = decode_index(known.appendix);
   if (!index || Place{index->segments.back().number, index->segments.back().end} != known.end) return false;
   const auto& places = index->entries.marks;
@@ -146,7 +146,7 @@ bool Scanner::scan_behind_manifest(const std::vector<std::uint64_t>& numbers) {
   scan_.log.checksum = known.checksum;
   scan_.log.last_record = index->last_record;
   scan_.log.unsure_from = known.end.offset;
-  scan_.log.meets_manifest = true;
+  scan_.log.meets_superblock = true;
   return !finish(known.end, numbers.back());
 }
 
@@ -175,19 +175,19 @@ bool Scanner::matches(const Segment& segment, std::uint64_t last_record) {
   const auto first = reader.next();
   if (!first || first->type != RecordType::segment) return false;
   const auto head = decode_head(first->data);
-  if (!head || head->identity != manifest_->head.identity) return false;
+  if (!head || head->identity != superblock_->head.identity) return false;
   scan_.log.layout = layout_in_head(first->data);
-  if (segment.number != manifest_->end.segment) return true;
+  if (segment.number != superblock_->end.segment) return true;
   SegmentReader at_end(*file, {segment.number, last_record}, 0);
   const auto last = at_end.next();
-  return last && last->checksum == manifest_->checksum && at_end.place() == manifest_->end;
+  return last && last->checksum == superblock_->checksum && at_end.place() == superblock_->end;
 }
 
 /// Returns an error if the log has lost records that the manifest knows. The place decides, not the last entry: a
 /// later truncation may have shortened the log.
-Fault compare(const Directory& directory, const Manifest& manifest, const LogScan& scan) {
+Fault compare(const Directory& directory, const Superblock& manifest, const LogScan& scan) {
   const Place& end = manifest.end;
-  if (scan.log.meets_manifest || end.segment < scan.segments.front().number) return {};
+  if (scan.log.meets_superblock || end.segment < scan.segments.front().number) return {};
   std::string what = fmt::format("byte {}: the file had other records before this byte", end.offset);
   if (scan.log.end < end) {
     what = fmt::format("byte {}: the records up to byte {} are damaged or missing", scan.log.end.offset, end.offset);
@@ -197,10 +197,10 @@ Fault compare(const Directory& directory, const Manifest& manifest, const LogSca
                             what, manifest.head.last.index.value, manifest.head.last.term.value));
 }
 
-Outcome<std::optional<LogScan>> without_segments(const Directory& directory, const FoundManifest& found) {
+Outcome<std::optional<LogScan>> without_segments(const Directory& directory, const FoundSuperblock& found) {
   const auto has_snapshot = directory.files().exists(directory.path(kSnapshotName));
   if (!has_snapshot) return fault_in(directory.path(kSnapshotName), has_snapshot.error());
-  if (!*has_snapshot && !found.manifest && !found.is_lost) return std::nullopt;
+  if (!*has_snapshot && !found.superblock && !found.is_lost) return std::nullopt;
   return damage(directory.path() + ": the log files are missing, but there is a " +
                 (*has_snapshot ? "snapshot" : "mark"));
 }
@@ -209,12 +209,12 @@ Outcome<std::optional<LogScan>> without_segments(const Directory& directory, con
 
 Outcome<std::optional<LogScan>> scan_log(WalFiles& files, Opening opening, const RecordVisitor& visit) {
   const Directory& directory = files.directory;
-  auto found = files.manifest.read();
+  auto found = files.superblock.read();
   if (!found) return found.fault();
   const auto numbers = directory.segments();
   if (!numbers) return numbers.fault();
   if (numbers->empty()) return without_segments(directory, *found);
-  const Manifest* const manifest = found->manifest ? &*found->manifest : nullptr;
+  const Superblock* const manifest = found->superblock ? &*found->superblock : nullptr;
   LogScan scan;
   const auto scanner = [&] {
     scan = {};
@@ -227,7 +227,7 @@ Outcome<std::optional<LogScan>> scan_log(WalFiles& files, Opening opening, const
 
   const SegmentHead& head = scan.state.head;
   if (Fault fault = match_identity(directory, head.identity, *found)) return fault;
-  if (Fault fault = found->manifest ? compare(directory, *found->manifest, scan) : Fault{}) return fault;
+  if (Fault fault = found->superblock ? compare(directory, *found->superblock, scan) : Fault{}) return fault;
   auto snapshot = files.snapshots.open(head.identity, opening);
   if (!snapshot) return snapshot.fault();
   const std::string problem = snapshot_problem(files.snapshots.path(), *snapshot, head.start);
@@ -240,12 +240,12 @@ Outcome<std::optional<LogScan>> scan_log(WalFiles& files, Opening opening, const
   return std::optional(std::move(scan));
 }
 
-Fault match_identity(const Directory& directory, const Identity& of_log, FoundManifest& found) {
-  if (!found.manifest || found.manifest->head.identity == of_log) return {};
-  const Identity& other = found.manifest->head.identity;
+Fault match_identity(const Directory& directory, const Identity& of_log, FoundSuperblock& found) {
+  if (!found.superblock || found.superblock->head.identity == of_log) return {};
+  const Identity& other = found.superblock->head.identity;
   if (other.cluster != of_log.cluster || other.group != of_log.group || other.node != of_log.node) {
     return {errc::identity_mismatch,
-            directory.path(kManifestPrefix) + "*: the mark belongs to another node, group or cluster than the log"};
+            directory.path(kSuperblockPrefix) + "*: the mark belongs to another node, group or cluster than the log"};
   }
   found = {};
   return {};

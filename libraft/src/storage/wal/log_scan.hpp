@@ -28,6 +28,6 @@ using RecordVisitor = std::function<void(const Place&, const Record&)>;
 
 /// Forgets the manifest if an older release has formatted the directory again. Returns errc::identity_mismatch if it
 /// belongs to another node than the log.
-[[nodiscard]] Fault match_identity(const Directory& directory, const Identity& of_log, FoundManifest& found);
+[[nodiscard]] Fault match_identity(const Directory& directory, const Identity& of_log, FoundSuperblock& found);
 
 }  // namespace libraft::storage::wal

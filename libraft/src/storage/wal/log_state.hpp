@@ -9,7 +9,7 @@
 #include "storage/configurations_in_log.hpp"
 #include "storage/entry_marks.hpp"
 #include "storage/segment/fields.hpp"
-#include "storage/segment/manifest.hpp"
+#include "storage/segment/superblock.hpp"
 
 namespace libraft::storage::wal {
 
@@ -66,7 +66,7 @@ struct LogState {
   }
 
   /// The log ends at `end`, behind a record with `checksum`.
-  [[nodiscard]] Manifest manifest(const Place& end, std::uint64_t checksum, const SideState& side) const {
+  [[nodiscard]] Superblock manifest(const Place& end, std::uint64_t checksum, const SideState& side) const {
     const auto places = marks.between(next(head.start.index), next(head.start.index));
     const Place begin = places.empty() ? end : Place{places.front().file, places.front().offset};
     return {head, term_runs, configurations.all(), begin, end, checksum, side};

@@ -1,4 +1,4 @@
-// The manifest names each entry up to its place. Behind it, damage cuts the records into stretches, and a gap between
+// The superblock names each entry up to its place. Behind it, damage cuts the records into stretches, and a gap between
 // two of them can hide anything: entries, a truncation, a new start, a vote.
 //
 // Each stretch was once a part of the log. By Log Matching (§3.5), two entries of one term have only entries of this
@@ -63,16 +63,16 @@ bool is_newer(const HardState& a, const HardState& b) {
   return a.term > b.term || (a.term == b.term && a.vote && !b.vote);
 }
 
-/// Returns true if intact records prove that the log has taken another course than the manifest says. An older release
-/// causes this when it takes a damaged end for a torn write.
-bool contradicts(const IntactRecords& intact, const Manifest& manifest) {
+/// Returns true if intact records prove that the log has taken another course than the superblock says. An older
+/// release causes this when it takes a damaged end for a torn write.
+bool contradicts(const IntactRecords& intact, const Superblock& superblock) {
   const IntactRecord* before = nullptr;
   for (const IntactRecord& record : intact.records) {
-    if (record.end() == manifest.end) return record.checksum != manifest.checksum;
-    if (record.place == manifest.end) return record.previous != manifest.checksum;
-    if (record.place > manifest.end) return before != nullptr && record.previous == before->checksum;
-    if (record.end() > manifest.end) return true;
-    if (record.type == RecordType::hard_state && record.id.term > manifest.head.hard_state.term) return true;
+    if (record.end() == superblock.end) return record.checksum != superblock.checksum;
+    if (record.place == superblock.end) return record.previous != superblock.checksum;
+    if (record.place > superblock.end) return before != nullptr && record.previous == before->checksum;
+    if (record.end() > superblock.end) return true;
+    if (record.type == RecordType::hard_state && record.id.term > superblock.head.hard_state.term) return true;
     before = &record;
   }
   return false;
@@ -80,13 +80,13 @@ bool contradicts(const IntactRecords& intact, const Manifest& manifest) {
 
 class Replay {
  public:
-  Replay(const IntactRecords& intact, const FoundManifest& found, const std::optional<SnapshotMeta>& snapshot)
+  Replay(const IntactRecords& intact, const FoundSuperblock& found, const std::optional<SnapshotMeta>& snapshot)
       : intact_(intact), found_(found), snapshot_(snapshot) {}
 
   Reconstruction run();
 
  private:
-  void begin_at(const Manifest& manifest, std::span<const IntactRecord> before);
+  void begin_at(const Superblock& superblock, std::span<const IntactRecord> before);
   [[nodiscard]] std::span<const IntactRecord> without_torn_write(std::span<const IntactRecord> records) const;
   void apply(const IntactRecord& record);
   void append(const IntactRecord& record);
@@ -101,7 +101,7 @@ class Replay {
   [[nodiscard]] std::vector<ConfigurationAt> configurations(const Stretch& log, const Configuration& genesis) const;
 
   const IntactRecords& intact_;
-  const FoundManifest& found_;
+  const FoundSuperblock& found_;
   const std::optional<SnapshotMeta>& snapshot_;
 
   SegmentHead head_;  // without `last`
@@ -112,23 +112,24 @@ class Replay {
   bool is_at_end_ = false;                 // the log ends where the last stretch ends
   std::optional<LogIndex> last_index_;     // otherwise, a truncation may have told where it ends
   std::vector<IntactRecord> entries_;      // the newest record of each index; ascending
-  bool has_every_vote_ = false;            // the manifest was updated with each change of the hard state
+  bool has_every_vote_ = false;            // the superblock was updated with each change of the hard state
   bool may_lack_vote_ = false;             // a gap follows the last record with a hard state
   Term newest_term_;                       // of all entries
 };
 
 Reconstruction Replay::run() {
   std::span<const IntactRecord> records = intact_.records;
-  const std::optional<Manifest>& manifest = found_.manifest;
-  head_ = manifest ? manifest->head : intact_.heads.begin()->second;
-  if (manifest && !contradicts(intact_, *manifest)) {
-    const auto is_before = [&manifest](const IntactRecord& record) { return record.place < manifest->end; };
+  const std::optional<Superblock>& superblock = found_.superblock;
+  head_ = superblock ? superblock->head : intact_.heads.begin()->second;
+  if (superblock && !contradicts(intact_, *superblock)) {
+    const auto is_before = [&superblock](const IntactRecord& record) { return record.place < superblock->end; };
     const auto count = static_cast<std::size_t>(std::count_if(records.begin(), records.end(), is_before));
-    begin_at(*manifest, records.first(count));
+    begin_at(*superblock, records.first(count));
     records = records.subspan(count);
   } else {
     head_.start = {};
-    if (manifest) loss_ = {std::max(manifest->side.loss.last, manifest->head.last), manifest->side.loss.is_suspected};
+    if (superblock)
+      loss_ = {std::max(superblock->side.loss.last, superblock->head.last), superblock->side.loss.is_suspected};
   }
   for (const IntactRecord& record : without_torn_write(records)) apply(record);
   const Stretch log = choose_log();
@@ -136,14 +137,14 @@ Reconstruction Replay::run() {
   return result(log);
 }
 
-void Replay::begin_at(const Manifest& manifest, std::span<const IntactRecord> before) {
+void Replay::begin_at(const Superblock& superblock, std::span<const IntactRecord> before) {
   for (const IntactRecord& record : before) {
-    if (record.place >= manifest.begin) remember(record);
+    if (record.place >= superblock.begin) remember(record);
   }
-  loss_ = manifest.side.loss;
-  end_ = manifest.end;
-  checksum_ = manifest.checksum;
-  stretches_ = {{manifest.head.start, manifest.term_runs}};
+  loss_ = superblock.side.loss;
+  end_ = superblock.end;
+  checksum_ = superblock.checksum;
+  stretches_ = {{superblock.head.start, superblock.term_runs}};
   is_at_end_ = true;
   has_every_vote_ = true;
 }
@@ -159,7 +160,8 @@ std::span<const IntactRecord> Replay::without_torn_write(std::span<const IntactR
   return records.first(count);
 }
 
-// --- The records behind the manifest --------------------------------------------------------------------------------
+// --- The records behind the superblock
+// --------------------------------------------------------------------------------
 
 void Replay::apply(const IntactRecord& record) {
   if (checksum_ != record.previous) {
@@ -283,7 +285,8 @@ void Replay::judge_losses(const Stretch& log, bool ends_cleanly) {
 
 Reconstruction Replay::result(const Stretch& log) {
   Reconstruction made;
-  made.genesis = found_.manifest ? found_.manifest->side.genesis : intact_.heads.begin()->second.configuration.value;
+  made.genesis =
+      found_.superblock ? found_.superblock->side.genesis : intact_.heads.begin()->second.configuration.value;
   // Without the snapshot, only the compacted records may know the members at the start of the log.
   for (const IntactRecord& entry : entries_) {
     const bool is_newer_than_head = entry.id.index > head_.configuration.at.index;
@@ -310,7 +313,7 @@ Reconstruction Replay::result(const Stretch& log) {
   state.configurations = configurations(log, made.genesis);
   state.snapshot = snapshot_;
   state.loss = loss_;
-  if (found_.manifest) state.memo = found_.manifest->side.memo;
+  if (found_.superblock) state.memo = found_.superblock->side.memo;
   made.entries = std::move(entries_);
   return made;
 }
@@ -320,8 +323,8 @@ std::vector<ConfigurationAt> Replay::configurations(const Stretch& log, const Co
   if (!snapshot_ && log.first.index == LogIndex{} && all.front().at.index != LogIndex{}) all.front() = {{}, genesis};
   const LogIndex covered = std::max(snapshot_ ? snapshot_->last.index : all.front().at.index, log.first.index);
   std::map<LogIndex, ConfigurationAt> later;
-  if (found_.manifest) {
-    for (const ConfigurationAt& listed : found_.manifest->configurations) {
+  if (found_.superblock) {
+    for (const ConfigurationAt& listed : found_.superblock->configurations) {
       if (log.at(listed.at.index) == listed.at) later[listed.at.index] = listed;
     }
   }
@@ -336,7 +339,7 @@ std::vector<ConfigurationAt> Replay::configurations(const Stretch& log, const Co
 
 }  // namespace
 
-Reconstruction reconstruct(const IntactRecords& intact, const FoundManifest& found,
+Reconstruction reconstruct(const IntactRecords& intact, const FoundSuperblock& found,
                            const std::optional<SnapshotMeta>& snapshot) {
   return Replay(intact, found, snapshot).run();
 }

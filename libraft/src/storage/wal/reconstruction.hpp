@@ -1,4 +1,4 @@
-// Works out what a damaged log contained, from its manifest and its intact records. It reads no files.
+// Works out what a damaged log contained, from its superblock and its intact records. It reads no files.
 #pragma once
 
 #include <libraft/salvage.hpp>
@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "storage/segment/manifest_files.hpp"
+#include "storage/segment/superblock_files.hpp"
 #include "storage/wal/intact_records.hpp"
 
 namespace libraft::storage::wal {
@@ -20,8 +20,8 @@ struct Reconstruction {
   std::vector<IndexRange> unreadable;
 };
 
-/// `snapshot` is the intact snapshot. There must be a manifest, or an intact head of a segment.
-[[nodiscard]] Reconstruction reconstruct(const IntactRecords& intact, const FoundManifest& found,
+/// `snapshot` is the intact snapshot. There must be a superblock, or an intact head of a segment.
+[[nodiscard]] Reconstruction reconstruct(const IntactRecords& intact, const FoundSuperblock& found,
                                          const std::optional<SnapshotMeta>& snapshot);
 
 }  // namespace libraft::storage::wal

@@ -11,7 +11,7 @@ Outcome<Scrubbed> Scrubber::step(std::size_t bytes) {
   segments_.restart();
   snapshot_.reset();
   if (!is_complete) return is_complete.fault();
-  return Scrubbed{budget.used + files_.manifest.verify(), true};
+  return Scrubbed{budget.used + files_.superblock.verify(), true};
 }
 
 Outcome<bool> Scrubber::verify_snapshot(ScrubBudget& budget) {

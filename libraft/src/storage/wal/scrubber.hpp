@@ -1,4 +1,4 @@
-// Scrubber: verifies the segments, the snapshot and the manifest of an open wal_storage, in small steps.
+// Scrubber: verifies the segments, the snapshot and the superblock of an open wal_storage, in small steps.
 #pragma once
 
 #include <cstddef>

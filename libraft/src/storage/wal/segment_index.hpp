@@ -1,5 +1,5 @@
-// SegmentIndex: the appendix of a manifest that lets a start skip the records before its end. docs/internals/formats.md
-// has the layout.
+// SegmentIndex: the appendix of a superblock that lets a start skip the records before its end.
+// docs/internals/formats.md has the layout.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 namespace libraft::storage::wal {
 
-/// Together with the rest of its manifest, it has everything that a scan up to the end of the manifest would find.
+/// Together with the rest of its superblock, it has everything that a scan up to the end of the superblock would find.
 struct SegmentIndex {
   std::deque<Segment> segments;   ///< ascending, without gaps; at least one
   std::uint64_t last_record = 0;  ///< its position in the last segment

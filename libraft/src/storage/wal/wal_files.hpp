@@ -6,9 +6,9 @@
 #include <mutex>
 #include <utility>
 
-#include "storage/segment/manifest_files.hpp"
 #include "storage/segment/retired_files.hpp"
 #include "storage/segment/snapshots.hpp"
+#include "storage/segment/superblock_files.hpp"
 
 namespace libraft::storage::wal {
 
@@ -44,7 +44,7 @@ class WalSnapshots final : public Snapshots {
 struct WalFiles {
   Directory directory;
   std::shared_ptr<RetiredFiles> retired = std::make_shared<RetiredFiles>(directory);
-  ManifestFiles manifest{directory};
+  SuperblockFiles superblock{directory};
   WalSnapshots snapshots{directory, retired};
 };
 

@@ -15,7 +15,7 @@ namespace libraft::storage::wal {
 namespace {
 
 /// Returns the first damaged position of each segment.
-std::vector<Place> damaged_places(const IntactRecords& intact, const std::optional<Manifest>& manifest) {
+std::vector<Place> damaged_places(const IntactRecords& intact, const std::optional<Superblock>& superblock) {
   std::vector<Place> places;
   auto record = intact.records.begin();
   for (const std::uint64_t number : intact.segments) {
@@ -30,7 +30,7 @@ std::vector<Place> damaged_places(const IntactRecords& intact, const std::option
     }
     const bool has_next = record != intact.records.end() && record->place == Place{number + 1, 0};
     if (!checksum || (has_next && record->previous != *checksum)) is_damaged = true;
-    if (manifest && manifest->end.segment == number && end < manifest->end) is_damaged = true;
+    if (superblock && superblock->end.segment == number && end < superblock->end) is_damaged = true;
     if (is_damaged || (number == intact.segments.back() && !intact.ends_cleanly)) places.push_back(end);
   }
   return places;
@@ -38,12 +38,12 @@ std::vector<Place> damaged_places(const IntactRecords& intact, const std::option
 
 /// Names the first file of each range of missing segments.
 std::string find_missing(const Directory& directory, const IntactRecords& intact,
-                         const std::optional<Manifest>& manifest) {
+                         const std::optional<Superblock>& superblock) {
   std::vector<std::uint64_t> bounds = intact.segments;
-  if (manifest && (bounds.empty() || bounds.back() < manifest->end.segment))
-    bounds.push_back(manifest->end.segment + 1);
-  std::uint64_t expected = manifest ? manifest->begin.segment : bounds.front();
-  if (const auto head = intact.heads.find({expected, 0}); !manifest && head != intact.heads.end()) {
+  if (superblock && (bounds.empty() || bounds.back() < superblock->end.segment))
+    bounds.push_back(superblock->end.segment + 1);
+  std::uint64_t expected = superblock ? superblock->begin.segment : bounds.front();
+  if (const auto head = intact.heads.find({expected, 0}); !superblock && head != intact.heads.end()) {
     if (head->second.last.index > head->second.start.index) --expected;
   }
   std::string findings;
@@ -72,13 +72,13 @@ class WalSalvage final : public SegmentSalvage {
   Outcome<std::vector<Entry>> read_intact(LogIndex first, LogIndex last, std::size_t bytes_max) override;
   Outcome<Entry> read_entry(const IntactRecord& entry);
   Fault replace(const Rebuild& contents, const std::optional<SnapshotMeta>& snapshot) override;
-  Outcome<Manifest> write_segment(const std::string& path, const SegmentHead& head, const Rebuild& contents);
-  Fault switch_to(const std::string& temporary, const Manifest& manifest, const Rebuild& contents);
+  Outcome<Superblock> write_segment(const std::string& path, const SegmentHead& head, const Rebuild& contents);
+  Fault switch_to(const std::string& temporary, const Superblock& superblock, const Rebuild& contents);
 
   WalFiles& files_;
   const Directory& directory_;
   const std::uint64_t damaged_bytes_max_;
-  std::optional<Manifest> old_manifest_;
+  std::optional<Superblock> old_superblock_;
   Configuration genesis_;
   std::vector<IntactRecord> entries_;  // the readable ones; ascending
   std::vector<std::uint64_t> old_segments_;
@@ -92,15 +92,15 @@ class WalSalvage final : public SegmentSalvage {
 // --- Reading -------------------------------------------------------------------------------------------------------
 
 Fault WalSalvage::examine() {
-  auto found = files_.manifest.read();
+  auto found = files_.superblock.read();
   if (!found) return found.fault();
   const auto intact = find_intact_records(directory_);
   if (!intact) return intact.fault();
-  if (!found->manifest && intact->heads.empty()) {
+  if (!found->superblock && intact->heads.empty()) {
     return refuse(errc::corrupt_data,
                   "no mark and no beginning of a log file is intact, so the term and the vote are unknown");
   }
-  const Identity identity = (intact->heads.empty() ? found->manifest->head : intact->heads.begin()->second).identity;
+  const Identity identity = (intact->heads.empty() ? found->superblock->head : intact->heads.begin()->second).identity;
   if (Fault fault = match_identity(directory_, identity, *found)) return fault;
   const auto snapshot = files_.snapshots.open(identity, Opening::whole_on_device);
   if (Fault fault = unless_damage(snapshot.fault())) return fault;
@@ -108,25 +108,26 @@ Fault WalSalvage::examine() {
   describe(snapshot.fault().detail);
   Reconstruction log = reconstruct(*intact, *found, snapshot ? *snapshot : std::nullopt);
 
-  for (const Place& place : damaged_places(*intact, found->manifest)) {
+  for (const Place& place : damaged_places(*intact, found->superblock)) {
     damaged_files_.push_back({segment_name(place.segment), place.offset});
     describe(directory_.at(place, {errc::corrupt_data, "records are damaged or missing"}).detail);
   }
-  // A compaction after the manifest removes files too.
+  // A compaction after the superblock removes files too.
   const bool lacks_entries = !log.unreadable.empty() || log.state.loss != LogLoss{};
-  if (lacks_entries) describe(find_missing(directory_, *intact, found->manifest));
+  if (lacks_entries) describe(find_missing(directory_, *intact, found->superblock));
   if (snapshot) describe(snapshot_problem(files_.snapshots.path(), *snapshot, log.state.start));
   describe(found->problem);
 
   damage_.state = std::move(log.state);
   damage_.unreadable = std::move(log.unreadable);
-  old_manifest_ = std::move(found->manifest);
+  old_superblock_ = std::move(found->superblock);
   genesis_ = std::move(log.genesis);
   entries_ = std::move(log.entries);
   old_segments_ = intact->segments;
   // The gap in the numbers turns all older segments into leftovers, as soon as the new one has its name.
   new_segment_ =
-      std::max(old_segments_.empty() ? 0 : old_segments_.back(), old_manifest_ ? old_manifest_->end.segment : 0) + 2;
+      std::max(old_segments_.empty() ? 0 : old_segments_.back(), old_superblock_ ? old_superblock_->end.segment : 0) +
+      2;
   return {};
 }
 
@@ -174,14 +175,15 @@ Fault WalSalvage::replace(const Rebuild& contents, const std::optional<SnapshotM
     }
   }
   const std::string temporary = segment_name(new_segment_) + std::string(kTemporarySuffix);
-  const auto manifest = write_segment(directory_.path(temporary), head, contents);
-  Fault fault = manifest ? switch_to(directory_.path(temporary), *manifest, contents) : manifest.fault();
+  const auto superblock = write_segment(directory_.path(temporary), head, contents);
+  Fault fault = superblock ? switch_to(directory_.path(temporary), *superblock, contents) : superblock.fault();
   if (fault) directory_.discard(temporary);
   return fault;
 }
 
-/// Writes the whole new log to one file, durably, and returns its manifest.
-Outcome<Manifest> WalSalvage::write_segment(const std::string& path, const SegmentHead& head, const Rebuild& contents) {
+/// Writes the whole new log to one file, durably, and returns its superblock.
+Outcome<Superblock> WalSalvage::write_segment(const std::string& path, const SegmentHead& head,
+                                              const Rebuild& contents) {
   const auto file = directory_.files().open(path, OpenMode::create_or_truncate);
   if (!file) return fault_in(path, file.error());
   LogState log;
@@ -215,14 +217,14 @@ Outcome<Manifest> WalSalvage::write_segment(const std::string& path, const Segme
   return log.manifest(end, checksum, {genesis_, contents.loss, damage_.state.memo});
 }
 
-/// The rename of the new segment replaces the log. Up to then, a crash leaves the old log with its old manifest: the
-/// files get the new manifest beside the old one, and it counts only if the new segment exists. So the log and its
+/// The rename of the new segment replaces the log. Up to then, a crash leaves the old log with its old superblock: the
+/// files get the new superblock beside the old one, and it counts only if the new segment exists. So the log and its
 /// LogLoss change in one step.
-Fault WalSalvage::switch_to(const std::string& temporary, const Manifest& manifest, const Rebuild& contents) {
+Fault WalSalvage::switch_to(const std::string& temporary, const Superblock& superblock, const Rebuild& contents) {
   // The process of an earlier repair may have been killed before its names were durable.
   if (Fault fault = fault_in(directory_.path(), directory_.files().sync_directory(directory_.path()))) return fault;
-  files_.manifest.resume();
-  if (Fault fault = files_.manifest.write(old_manifest_, manifest)) return fault;
+  files_.superblock.resume();
+  if (Fault fault = files_.superblock.write(old_superblock_, superblock)) return fault;
   keep_aside(directory_, damaged_files_, damaged_bytes_max_);
   const auto rename = [&] {
     const auto error = directory_.files().rename(temporary, directory_.segment_path(new_segment_));
@@ -230,18 +232,18 @@ Fault WalSalvage::switch_to(const std::string& temporary, const Manifest& manife
   };
   if (Fault fault = install(contents, rename)) return fault;
   // If one of the last steps fails, the next open() repeats it.
-  if (files_.manifest.write(manifest)) return {};
+  if (files_.superblock.write(superblock)) return {};
   for (const std::uint64_t number : old_segments_) directory_.discard(segment_name(number));
   return {};
 }
 
 /// After a crash of the process, its last write or the name of its last file may be only in the cache. The node tells
 /// its peers what it finds.
-Fault sync_log_and_manifest(const Directory& directory) {
+Fault sync_log_and_superblock(const Directory& directory) {
   const auto names = directory.list();
   if (!names) return names.fault();
   for (const std::string& name : *names) {
-    if (!name.ends_with(kSegmentSuffix) && !name.starts_with(kManifestPrefix)) continue;
+    if (!name.ends_with(kSegmentSuffix) && !name.starts_with(kSuperblockPrefix)) continue;
     const auto file = directory.files().open(directory.path(name), OpenMode::write);
     if (Fault fault = file ? fault_in(directory.path(name), final_error((*file)->sync())) : Fault{}) return fault;
   }
@@ -252,7 +254,7 @@ Fault sync_log_and_manifest(const Directory& directory) {
 
 Outcome<std::unique_ptr<Salvage>> salvage_files(WalFiles& files, std::uint64_t damaged_bytes_max,
                                                 SegmentSalvage::Explain explain) {
-  if (Fault fault = sync_log_and_manifest(files.directory)) return fault;
+  if (Fault fault = sync_log_and_superblock(files.directory)) return fault;
   auto salvage = std::make_unique<WalSalvage>(files, damaged_bytes_max, std::move(explain));
   if (Fault fault = salvage->examine()) return fault;
   return std::unique_ptr<Salvage>(std::move(salvage));

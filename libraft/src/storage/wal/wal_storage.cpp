@@ -1,4 +1,4 @@
-// The durable storage of one group. log.hpp has its log, and wal_files.hpp its snapshots and its manifest.
+// The durable storage of one group. log.hpp has its log, and wal_files.hpp its snapshots and its superblock.
 #include "storage/wal/wal_storage.hpp"
 
 #include <algorithm>
@@ -17,11 +17,11 @@ namespace {
 
 constexpr std::uint64_t kSegmentBytesMin = 4u << 10;
 constexpr std::size_t kMemoBytesMax = 16u << 10;
-/// After a failed update of the manifest, tend() waits for twice as many calls as before, up to this number.
-constexpr unsigned kManifestPauseMax = 64;
+/// After a failed update of the superblock, tend() waits for twice as many calls as before, up to this number.
+constexpr unsigned kSuperblockPauseMax = 64;
 
-/// Returns by how many bytes `batch` can make the manifest grow.
-std::uint64_t manifest_growth(const WriteBatch& batch) {
+/// Returns by how many bytes `batch` can make the superblock grow.
+std::uint64_t superblock_growth(const WriteBatch& batch) {
   constexpr std::uint64_t kItemBytes = 32;
   std::uint64_t bytes = 0;
   Term term;
@@ -32,8 +32,8 @@ std::uint64_t manifest_growth(const WriteBatch& batch) {
   return bytes;
 }
 
-/// Invariant: `log_` exists from format() or a successful open() to close(). The manifest is written after the records
-/// that it describes.
+/// Invariant: `log_` exists from format() or a successful open() to close(). The superblock is written after the
+/// records that it describes.
 class WalStorage final : public SegmentStorage {
  public:
   WalStorage(Directory directory, const WalOptions& options)
@@ -76,9 +76,9 @@ class WalStorage final : public SegmentStorage {
 
   Fault append(const WriteBatch& batch);
   Fault after_log(Fault result);
-  Fault write_manifest(Log& log);
-  [[nodiscard]] bool manifest_is_behind() const {
-    return recorded_ != log_->writer().end() || files_.manifest.needs_repair();
+  Fault write_superblock(Log& log);
+  [[nodiscard]] bool superblock_is_behind() const {
+    return recorded_ != log_->writer().end() || files_.superblock.needs_repair();
   }
 
   WalFiles files_;
@@ -93,10 +93,10 @@ class WalStorage final : public SegmentStorage {
   // Used by the thread that writes.
   Opening opening_ = Opening::whole;
   SideState side_;
-  Place recorded_;  // the end of the log according to the manifest
+  Place recorded_;  // the end of the log according to the superblock
   Place tended_;    // the end of the log at the last tend()
-  unsigned manifest_pause_ = 0;
-  unsigned manifest_pause_left_ = 0;
+  unsigned superblock_pause_ = 0;
+  unsigned superblock_pause_left_ = 0;
   std::atomic<std::uint64_t> padding_bytes_{0};
 };
 
@@ -139,8 +139,8 @@ Fault WalStorage::resume(LogScan& scan) {
   if (Fault fault = log->resume(scan)) return fault;
   if (log->state().head.configuration.at != LogId{}) log->set_configuration({{}, side_.genesis});
   if (scan.snapshot) log->set_configuration(scan.snapshot->configuration);
-  files_.manifest.resume();
-  if (Fault fault = unless_full(write_manifest(*log))) return fault;
+  files_.superblock.resume();
+  if (Fault fault = unless_full(write_superblock(*log))) return fault;
   if (Fault fault = log->writer().remove_remains(scan.log)) return fault;
   adopt(std::move(log));
   return {};
@@ -150,7 +150,7 @@ void WalStorage::adopt(std::unique_ptr<Log> log) {
   log_ = std::move(log);
   scrubber_.emplace(files_, *log_);
   tended_ = log_->writer().end();
-  manifest_pause_ = manifest_pause_left_ = 0;
+  superblock_pause_ = superblock_pause_left_ = 0;
 }
 
 std::error_code WalStorage::format(const Identity& identity, const Configuration& genesis) {
@@ -165,7 +165,7 @@ std::error_code WalStorage::format(const Identity& identity, const Configuration
   side_ = {genesis, {}, {}};
   files_.snapshots.format(identity);
   adopt(std::move(log));
-  return end_write(lock_.explain(unless_full(write_manifest(*log_))));
+  return end_write(lock_.explain(unless_full(write_superblock(*log_))));
 }
 
 Result<Salvage*> WalStorage::salvage() {
@@ -188,12 +188,12 @@ void WalStorage::close() noexcept {
 
 void WalStorage::close_files() noexcept {
   try {
-    if (!usable() && manifest_is_behind() && !lock_.check()) static_cast<void>(write_manifest(*log_));
-  } catch (...) {  // NOLINT(bugprone-empty-catch): the older manifest stays, as after a crash
+    if (!usable() && superblock_is_behind() && !lock_.check()) static_cast<void>(write_superblock(*log_));
+  } catch (...) {  // NOLINT(bugprone-empty-catch): the older superblock stays, as after a crash
   }
   salvage_.reset();
   scrubber_.reset();
-  files_.manifest.close();
+  files_.superblock.close();
   files_.snapshots.close();
   files_.retired->close();
   log_.reset();
@@ -210,8 +210,8 @@ std::error_code WalStorage::write(const WriteBatch& batch) {
   return end_write(rule.empty() ? lock_.explain(append(batch)) : Fault{errc::invalid_argument, std::string(rule)});
 }
 
-/// Most writes need no manifest. It is needed where damage could otherwise hide a vote, a change of the voters, a whole
-/// segment, or the removal of entries from the end of the log.
+/// Most writes need no superblock. It is needed where damage could otherwise hide a vote, a change of the voters, a
+/// whole segment, or the removal of entries from the end of the log.
 Fault WalStorage::append(const WriteBatch& batch) {
   const SegmentHead& head = log_->state().head;
   const bool votes = batch.hard_state && *batch.hard_state != head.hard_state;
@@ -221,7 +221,7 @@ Fault WalStorage::append(const WriteBatch& batch) {
   const bool is_promise = votes || changes_voters(batch);
   if (is_promise) {
     // Once the batch is in the log, it is too late for errc::no_space.
-    if (Fault fault = files_.manifest.reserve(log_->manifest(side_), manifest_growth(batch))) return fault;
+    if (Fault fault = files_.superblock.reserve(log_->manifest(side_), superblock_growth(batch))) return fault;
   }
   if (Fault fault = after_log(log_->write(batch))) return fault;
   padding_bytes_ = log_->last_padding_bytes();
@@ -229,14 +229,14 @@ Fault WalStorage::append(const WriteBatch& batch) {
   if (head.last >= side_.loss.last) side_.loss.last = {};
   if (!is_promise && !cuts && log_->writer().end().segment == segment) return {};
   if (Fault lost = lock_.check()) return lost;
-  const Fault fault = write_manifest(*log_);
+  const Fault fault = write_superblock(*log_);
   return is_promise ? Fault{final_error(fault.error), fault.detail} : unless_full(fault);  // tend() tries again
 }
 
-/// The manifest gets all acknowledged entries of a deleted segment, so that a repair knows which ones to fetch.
+/// The superblock gets all acknowledged entries of a deleted segment, so that a repair knows which ones to fetch.
 /// Without it, a repair suspects a loss.
 Fault WalStorage::after_log(Fault result) {
-  if (result.error == errc::corrupt_data && !lock_.check()) static_cast<void>(write_manifest(*log_));
+  if (result.error == errc::corrupt_data && !lock_.check()) static_cast<void>(write_superblock(*log_));
   return result;
 }
 
@@ -258,16 +258,16 @@ Result<bool> WalStorage::reclaim() {
   return *has_freed;
 }
 
-// --- The manifest and the scrub ------------------------------------------------------------------------------------
+// --- The superblock and the scrub ------------------------------------------------------------------------------------
 
-/// No space is reserved for the segment index, so a manifest does without it if either copy has no room.
-Fault WalStorage::write_manifest(Log& log) {
+/// No space is reserved for the segment index, so a superblock does without it if either copy has no room.
+Fault WalStorage::write_superblock(Log& log) {
   const bool has_index = opening_ == Opening::lazy;
-  Manifest manifest = log.manifest(side_);
-  if (has_index) manifest.appendix = encode_index(log.index());
-  Fault fault = files_.manifest.write(std::move(manifest));
-  const bool lacks_room = fault ? fault.error == errc::no_space : files_.manifest.needs_repair();
-  if (has_index && lacks_room) fault = files_.manifest.write(log.manifest(side_));
+  Superblock superblock = log.manifest(side_);
+  if (has_index) superblock.appendix = encode_index(log.index());
+  Fault fault = files_.superblock.write(std::move(superblock));
+  const bool lacks_room = fault ? fault.error == errc::no_space : files_.superblock.needs_repair();
+  if (has_index && lacks_room) fault = files_.superblock.write(log.manifest(side_));
   recorded_ = fault ? Place{} : log.writer().end();
   return fault;
 }
@@ -278,7 +278,7 @@ std::error_code WalStorage::write_memo(std::string_view memo) {
   if (const auto lost = end_write(lock_.check())) return lost;
   const auto guard = ending_on_throw();
   std::string old = std::exchange(side_.memo, std::string(memo));
-  const Fault fault = write_manifest(*log_);
+  const Fault fault = write_superblock(*log_);
   if (fault) side_.memo = std::move(old);
   return end_write(lock_.explain(fault));
 }
@@ -289,11 +289,12 @@ std::error_code WalStorage::tend() {
   if (const auto deleted = end_write(after_log(log_->writer().check_file()))) return deleted;
   const auto guard = ending_on_throw();
   const bool is_idle = std::exchange(tended_, log_->writer().end()) == log_->writer().end();
-  if (manifest_pause_left_ > 0) {
-    --manifest_pause_left_;
-  } else if (is_idle ? manifest_is_behind() : files_.manifest.needs_repair()) {
-    const bool has_failed = write_manifest(*log_) || files_.manifest.needs_repair();
-    manifest_pause_ = manifest_pause_left_ = has_failed ? std::min(2 * manifest_pause_ + 1, kManifestPauseMax) : 0;
+  if (superblock_pause_left_ > 0) {
+    --superblock_pause_left_;
+  } else if (is_idle ? superblock_is_behind() : files_.superblock.needs_repair()) {
+    const bool has_failed = write_superblock(*log_) || files_.superblock.needs_repair();
+    superblock_pause_ = superblock_pause_left_ =
+        has_failed ? std::min(2 * superblock_pause_ + 1, kSuperblockPauseMax) : 0;
   }
   return {};
 }

@@ -14,12 +14,12 @@ namespace {
 /// The purpose of the random stream. Others are in simulated_runtime.cpp.
 constexpr std::uint64_t kBudgetLimits = 50;
 
-struct KindOfPlace {
+struct KindOfPermit {
   std::string_view name;
   node::PermitPool node::SharedBudget::*places;
   std::size_t node::PermitsHeld::*used;
 };
-constexpr std::array<KindOfPlace, 3> kKindsOfPlaces{{
+constexpr std::array<KindOfPermit, 3> kKindsOfPermits{{
     {"elections", &node::SharedBudget::elections, &node::PermitsHeld::elections},
     {"transfers", &node::SharedBudget::transfers, &node::PermitsHeld::transfers},
     {"restores", &node::SharedBudget::restores, &node::PermitsHeld::restores},
@@ -47,7 +47,7 @@ void SimulatedBudget::forget_nodes() {
 
 void SimulatedBudget::note(GroupId group, const node::PermitsHeld& used) {
   used_[group] = used;
-  for (const KindOfPlace& kind : kKindsOfPlaces) {
+  for (const KindOfPermit& kind : kKindsOfPermits) {
     if (used.*kind.used == 0 || !excess_.empty()) continue;
     std::size_t sum = 0;
     for (const auto& [id, each] : used_) sum += each.*kind.used;
@@ -59,7 +59,7 @@ void SimulatedBudget::note(GroupId group, const node::PermitsHeld& used) {
 }
 
 std::string SimulatedBudget::in_use() const {
-  for (const KindOfPlace& kind : kKindsOfPlaces) {
+  for (const KindOfPermit& kind : kKindsOfPermits) {
     const node::PermitPool::Counts counts = ((*shared_).*kind.places).counts();
     if (counts.granted + counts.waiting == 0) continue;
     return fmt::format("{} places for {} are taken, and {} tickets wait", counts.granted, kind.name, counts.waiting);

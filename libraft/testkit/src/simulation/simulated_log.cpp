@@ -115,7 +115,7 @@ bool SimulatedLog::corrupt(const Corruption& corruption) {
   if (kind != LogFile::mark) return true;
   ++counts_.marks_damaged;
   // Damage behind the used bytes of one copy must not hide that of the other copy.
-  DamagedMark& mark = damaged_marks_[path];
+  DamagedSuperblock& mark = damaged_marks_[path];
   if (mark.after != before) mark = {*before, {}, files_.contents(other_mark(path))};
   mark.after = files_.contents(path);
   return true;

@@ -71,7 +71,7 @@ class SimulatedLog final : private SimulatedRuntime::Host {
   [[nodiscard]] bool has_unread_damage() const { return has_unread_damage_; }
   /// Returns whether the next start may have to salvage the log.
   [[nodiscard]] bool has_damaged_segment() const { return has_damaged_segment_; }
-  /// Returns whether these would leave both copies of the manifest damaged, and a file that may become a segment.
+  /// Returns whether these would leave both copies of the superblock damaged, and a file that may become a segment.
   [[nodiscard]] bool dooms_a_later_salvage(std::span<const Corruption> corruptions) const;
   /// Returns whether both copies of the mark were written whole, with a roster, and cover all writes so far.
   [[nodiscard]] bool is_marked() const { return is_marked_; }
@@ -94,7 +94,7 @@ class SimulatedLog final : private SimulatedRuntime::Host {
   };
 
   /// A copy of the mark before and after its damage, and the other copy at that time.
-  struct DamagedMark {
+  struct DamagedSuperblock {
     std::string before;
     std::optional<std::string> after;
     std::optional<std::string> other;
@@ -119,9 +119,9 @@ class SimulatedLog final : private SimulatedRuntime::Host {
   bool was_ever_damaged_ = false;
   bool has_damaged_segment_ = false;  // until a start finds the log intact
   bool is_marked_ = false;
-  std::uint64_t polled_at_ = 0;                       // the number of file calls at that time
-  std::map<std::string, DamagedMark> damaged_marks_;  // by path
-  std::set<std::string> damaged_paths_;               // so far; many are gone
+  std::uint64_t polled_at_ = 0;                             // the number of file calls at that time
+  std::map<std::string, DamagedSuperblock> damaged_marks_;  // by path
+  std::set<std::string> damaged_paths_;                     // so far; many are gone
   LogJob<&SimulatedLog::take_turn> turn_job_{*this};
   LogJob<&SimulatedLog::run_call> call_job_{*this};
 

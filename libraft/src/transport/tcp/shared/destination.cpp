@@ -20,7 +20,7 @@ void Destination::add(const std::shared_ptr<GroupGate>& gate) {
 
 void Destination::on_links_changed(bool are_open) {
   are_links_open_ = are_open;
-  beats_down_ = 0;
+  keepalives_down_ = 0;
   is_cut_off_ = false;
   for (auto& [group, watcher] : watchers_) {
     watcher.runs_there.reset();  // the peer may have restarted
@@ -51,8 +51,8 @@ void Destination::set_cut_off(bool is_cut_off) {
   }
 }
 
-void Destination::on_beat() {
-  if (are_links_open_ == false && !stays_down()) ++beats_down_;
+void Destination::on_keepalive() {
+  if (are_links_open_ == false && !stays_down()) ++keepalives_down_;
 }
 
 void Destination::update(Watcher& watcher) const {

@@ -33,13 +33,13 @@ class Destination {
 
   /// Takes a notice that has arrived on the urgent link.
   void on_notice(const Notice& notice);
-  /// Call it whenever the endpoint sends its beats.
-  void on_beat();
+  /// Call it whenever the endpoint sends its keepalives.
+  void on_keepalive();
   /// True if the links have been down for longer than it takes to replace a connection.
-  [[nodiscard]] bool stays_down() const { return beats_down_ >= kLastingBeats; }
+  [[nodiscard]] bool stays_down() const { return keepalives_down_ >= kLastingKeepalives; }
 
-  /// A state that has seen this many beats has lasted for one whole interval.
-  static constexpr int kLastingBeats = 2;
+  /// A state that has seen this many keepalives has lasted for one whole interval.
+  static constexpr int kLastingKeepalives = 2;
 
  private:
   struct Watcher {
@@ -57,7 +57,7 @@ class Destination {
   const Notify notify_;
   std::unordered_map<GroupId, Watcher> watchers_;
   std::optional<bool> are_links_open_;  ///< empty until the first attempt has ended
-  int beats_down_ = 0;
+  int keepalives_down_ = 0;
   bool is_cut_off_ = false;  ///< the peer says that it cannot connect to this node
   PeerLinks links_;          // last, because its constructor may report a failure
 };

@@ -70,7 +70,7 @@ std::error_code RunningEndpoint::start(std::string& problem) {
   if (const std::error_code error = first.engine().open(first.port(), problem)) return error;
   for (const auto& shard : shards_) {
     if (shard.get() != &first) shard->engine().open_beside(first.engine());
-    shard->add([](Switchboard& own) { own.keep_beating(); });
+    shard->add([](Switchboard& own) { own.schedule_keepalive(); });
   }
   first.engine().accept(first.port());
   return {};

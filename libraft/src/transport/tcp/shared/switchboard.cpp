@@ -9,8 +9,8 @@
 namespace libraft::transport {
 namespace {
 
-/// Silence is counted in beats and not by the clock. So a process that was paused itself does not blame its peers.
-constexpr int kSilentBeatsMax = 6;
+/// Silence is counted in keepalives and not by the clock. So a process that was paused itself does not blame its peers.
+constexpr int kSilentKeepalivesMax = 6;
 
 Destination* find_destination(const std::vector<Destination*>& destinations, NodeId peer) {
   const auto found = std::find_if(destinations.begin(), destinations.end(),
@@ -34,13 +34,13 @@ Switchboard::Switchboard(Shared& shared, GroupTable& groups, std::size_t queue_b
             siblings_.on_visit(visitor);
           },
           siblings_.port),
-      next_beat_(shared.executor) {
+      next_keepalive_(shared.executor) {
   shared.multiplexer = this;
 }
 
 void Switchboard::close() {
   is_closed_ = true;
-  next_beat_.cancel();
+  next_keepalive_.cancel();
   destinations_.clear();
   port_.close();
   unflushed_.clear();
@@ -222,30 +222,30 @@ void Switchboard::on_notices(Connection& connection, const Notices& notices) {
   flush();
 }
 
-// Beats. The system answers the probes of TCP even if a process hangs, so the processes must speak themselves.
+// Keepalives. The system answers the probes of TCP even if a process hangs, so the processes must speak themselves.
 
-void Switchboard::keep_beating() {
-  const Duration interval = shared_.options.silence_max / kSilentBeatsMax;
-  next_beat_.expires_after(std::max<Duration>(interval, std::chrono::milliseconds(1)));
+void Switchboard::schedule_keepalive() {
+  const Duration interval = shared_.options.silence_max / kSilentKeepalivesMax;
+  next_keepalive_.expires_after(std::max<Duration>(interval, std::chrono::milliseconds(1)));
   base::with_retries([&] {
-    next_beat_.async_wait([this, in_use = shared_.in_use](std::error_code) {
+    next_keepalive_.async_wait([this, in_use = shared_.in_use](std::error_code) {
       if (is_closed_) return;
-      keep_beating();
-      shared_.guard([this] { beat(); });
+      schedule_keepalive();
+      shared_.guard([this] { send_keepalives(); });
     });
   });
 }
 
-void Switchboard::beat() {
-  for (auto& [place, destination] : destinations_) destination.on_beat();
+void Switchboard::send_keepalives() {
+  for (auto& [place, destination] : destinations_) destination.on_keepalive();
   publish_outages();
   std::vector<std::pair<std::shared_ptr<Connection>, Problem>> ending;
   for (auto& [key, line] : lines_) {
     Connection& connection = *line.connection;
     if (!connection.is_open()) continue;
-    line.beats_silent = connection.take_sign_of_life() ? 0 : line.beats_silent + 1;
-    line.beats_open = std::min(line.beats_open + 1, Destination::kLastingBeats);
-    if (line.beats_silent >= kSilentBeatsMax) {
+    line.keepalives_silent = connection.take_sign_of_life() ? 0 : line.keepalives_silent + 1;
+    line.keepalives_open = std::min(line.keepalives_open + 1, Destination::kLastingKeepalives);
+    if (line.keepalives_silent >= kSilentKeepalivesMax) {
       ending.emplace_back(line.connection, Problem{"it has been silent for `silence_max`"});
     } else if (line.outlet.is_broken()) {
       ending.emplace_back(line.connection, Problem{"there was no memory for a message", true});
@@ -254,8 +254,8 @@ void Switchboard::beat() {
       ending.emplace_back(line.connection, Problem{"it does not read the notices about groups fast enough", true});
     } else {
       // A peer that has just connected may have just started. This node is about to connect to it.
-      const bool is_cut_off =
-          line.beats_open == Destination::kLastingBeats && siblings_.outages.is_cut_off_from(connection.peer());
+      const bool is_cut_off = line.keepalives_open == Destination::kLastingKeepalives &&
+                              siblings_.outages.is_cut_off_from(connection.peer());
       use(connection).outlet.notify({is_cut_off ? Notice::Kind::cut_off : Notice::Kind::alive});
     }
   }

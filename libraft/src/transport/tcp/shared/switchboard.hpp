@@ -38,7 +38,7 @@ class Switchboard final : public Multiplexer {
 
   [[nodiscard]] Port& port() { return port_; }
   /// From now on, tells the peers that this process lives, and ends the connections of those that do not.
-  void keep_beating();
+  void schedule_keepalive();
   /// Ends all connections. Afterwards, only functions that have begun already may still run.
   void close();
 
@@ -62,8 +62,8 @@ class Switchboard final : public Multiplexer {
     Outlet outlet;
     bool is_unflushed = false;   ///< and listed in `unflushed_`
     bool is_subscribed = false;  ///< the peer has asked about a group, so it learns of each start and stop
-    int beats_open = 0;          ///< stops at Destination::kLastingBeats
-    int beats_silent = 0;
+    int keepalives_open = 0;     ///< stops at Destination::kLastingKeepalives
+    int keepalives_silent = 0;
   };
   /// The address has no name before it.
   using Place = std::pair<NodeId, std::string>;
@@ -77,7 +77,7 @@ class Switchboard final : public Multiplexer {
   [[nodiscard]] std::vector<Destination*> destinations_of(NodeId peer);
   [[nodiscard]] Connection* connection_for(const GroupTable::Group& group, const Message& message);
   void announce(const Notice& notice);
-  void beat();
+  void send_keepalives();
   void publish_outages();
   /// Returns the line of a connection that is not closed. The next flush() includes it.
   Line& use(Connection& connection);
@@ -94,7 +94,7 @@ class Switchboard final : public Multiplexer {
   std::map<Place, Destination> destinations_;  // after `lines_`, because it closes connections when it is destroyed
   bool may_have_unused_ = false;               ///< destinations
   Port port_;
-  asio::steady_timer next_beat_;
+  asio::steady_timer next_keepalive_;
   bool is_closed_ = false;
 };
 

@@ -1,8 +1,8 @@
 // How long a node that suspects a torn write waits for the voters that are away: CoreOptions::torn_write_patience.
 //
-// Alagappan et al. (FAST 2018, §3.4) wait for ever. Giving up trades a possible loss for availability, so the patience
-// has a clock of its own, which runs only while a quorum answers. It begins again while a voter that is present may
-// have a newer log than any that the node knows. See docs/decisions/0024-each-write-has-its-own-pages.md.
+// Alagappan et al. (FAST 2018, §3.4) wait for ever. Giving up trades a possible loss for availability, so the grace
+// period has a clock of its own, which runs only while a quorum answers. It begins again while a voter that is present
+// may have a newer log than any that the node knows. See docs/decisions/0024-each-write-has-its-own-pages.md.
 //
 // All functions do nothing without a suspicion.
 #pragma once
@@ -11,9 +11,9 @@
 
 namespace libraft::core {
 
-/// Lets the patience begin, or begin again.
-void renew_patience(State& state);
-/// Advances the clock of the patience if `message` completes a quorum.
+/// Lets the grace period begin, or begin again.
+void renew_grace_period(State& state);
+/// Advances the clock of the grace period if `message` completes a quorum.
 void on_heard(Context& context, const Message& message);
 /// Notes that `node` is present, and that its log ends with `last` or before.
 void on_present(State& state, const Disk& node, LogId last);
@@ -22,9 +22,9 @@ void on_refused_by(State& state, const Disk& voter);
 /// Notes that `voter` repairs a log that reaches `entry`.
 void on_log_under_repair(State& state, const Disk& voter, LogId entry);
 
-[[nodiscard]] bool is_patience_over(const State& state);
-/// If the patience is over, gives up the voters that are away. The suspicion ends unless a node that is present has
+[[nodiscard]] bool is_grace_period_over(const State& state);
+/// If the grace period is over, gives up the voters that are away. The suspicion ends unless a node that is present has
 /// shown a newer log.
-void lose_patience(Context& context);
+void end_grace_period(Context& context);
 
 }  // namespace libraft::core

@@ -1,4 +1,4 @@
-// ManifestFiles: the two copies of the manifest.
+// SuperblockFiles: the two copies of the superblock.
 #pragma once
 
 #include <array>
@@ -9,13 +9,13 @@
 #include <string>
 
 #include "storage/segment/directory.hpp"
-#include "storage/segment/manifest.hpp"
+#include "storage/segment/superblock.hpp"
 
 namespace libraft::storage {
 
-struct FoundManifest {
-  std::optional<Manifest> manifest;
-  bool is_lost = false;  ///< the directory had a manifest, but no copy is left
+struct FoundSuperblock {
+  std::optional<Superblock> superblock;
+  bool is_lost = false;  ///< the directory had a superblock, but no copy is left
   std::string problem;   ///< names the damaged or missing copies; mostly empty
 
   /// Returns sentences about `problem` for a start that goes on.
@@ -23,24 +23,24 @@ struct FoundManifest {
 };
 
 /// Invariant: an update overwrites one copy after the other, and a bad copy first. So a crash or an error leaves at
-/// least one intact copy, with the old manifest or the new one.
+/// least one intact copy, with the old superblock or the new one.
 ///
 /// Threads: verify() may run beside the other functions.
-class ManifestFiles {
+class SuperblockFiles {
  public:
-  explicit ManifestFiles(const Directory& directory);
+  explicit SuperblockFiles(const Directory& directory);
 
-  /// Returns the newest intact manifest, and changes nothing.
-  [[nodiscard]] Outcome<FoundManifest> read();
+  /// Returns the newest intact superblock, and changes nothing.
+  [[nodiscard]] Outcome<FoundSuperblock> read();
   /// Opens the copies that read() found, and makes them durable. Call it before the first write().
   void resume();
   void close();
 
-  /// Stores a manifest. After errc::no_space, the old one still counts. If only the second copy finds no space, it
+  /// Stores a superblock. After errc::no_space, the old one still counts. If only the second copy finds no space, it
   /// succeeds, and needs_repair() is true.
-  [[nodiscard]] Fault write(std::optional<Manifest> current, std::optional<Manifest> rebuilt = std::nullopt);
-  /// Reserves the space for a manifest that has `more_bytes` more than `current`.
-  [[nodiscard]] Fault reserve(Manifest current, std::uint64_t more_bytes);
+  [[nodiscard]] Fault write(std::optional<Superblock> current, std::optional<Superblock> rebuilt = std::nullopt);
+  /// Reserves the space for a superblock that has `more_bytes` more than `current`.
+  [[nodiscard]] Fault reserve(Superblock current, std::uint64_t more_bytes);
   /// Returns true if a copy is missing, damaged or old. write() restores it.
   [[nodiscard]] bool needs_repair() const;
   /// Compares the copies on the device with what was written. Returns the number of bytes read.
@@ -56,7 +56,7 @@ class ManifestFiles {
 
   [[nodiscard]] Result<std::string> load(const Copy& copy, Access access) const;
   [[nodiscard]] Fault fault(std::error_code error) const { return fault_in(directory_.path("mark.*"), error); }
-  [[nodiscard]] std::error_code update(ManifestFile contents);
+  [[nodiscard]] std::error_code update(SuperblockFile contents);
   [[nodiscard]] static std::error_code overwrite(Copy& copy, const std::string& bytes);
   [[nodiscard]] std::error_code replace(Copy& copy, const std::string& bytes);
   [[nodiscard]] static std::error_code grow(Copy& copy, std::uint64_t bytes);

@@ -1,4 +1,4 @@
-#include "core/patience.hpp"
+#include "core/grace_period.hpp"
 
 #include "core/quorum.hpp"
 
@@ -11,7 +11,7 @@ namespace {
 /// Voters without a leader talk at least every two election timeouts. A longer silence counts only as this many.
 constexpr int kSilentTimeoutsMax = 4;
 
-Duration end_of_patience(const State& state) {
+Duration grace_deadline(const State& state) {
   const Duration waited = state.suspicion->waited;
   return waited + std::min(state.options.torn_write_patience, Duration::max() - waited);
 }
@@ -48,8 +48,8 @@ std::vector<NodeId> voters_beyond(const State& state, LogId floor) {
 
 }  // namespace
 
-void renew_patience(State& state) {
-  if (state.suspicion) state.suspicion->until = end_of_patience(state);
+void renew_grace_period(State& state) {
+  if (state.suspicion) state.suspicion->until = grace_deadline(state);
 }
 
 void on_heard(Context& context, const Message& message) {
@@ -73,7 +73,7 @@ void on_heard(Context& context, const Message& message) {
 }
 
 void on_present(State& state, const Disk& node, LogId last) {
-  if (state.suspicion) state.suspicion->present[node] = {last, end_of_patience(state)};
+  if (state.suspicion) state.suspicion->present[node] = {last, grace_deadline(state)};
 }
 
 void on_refused_by(State& state, const Disk& voter) {
@@ -83,20 +83,20 @@ void on_refused_by(State& state, const Disk& voter) {
   const auto explains = [&](const auto& each) {
     return each.second.until > suspicion.waited && (each.first == voter || each.second.last > state.log.last());
   };
-  if (std::none_of(suspicion.present.begin(), suspicion.present.end(), explains)) renew_patience(state);
+  if (std::none_of(suspicion.present.begin(), suspicion.present.end(), explains)) renew_grace_period(state);
 }
 
 void on_log_under_repair(State& state, const Disk& voter, LogId entry) {
-  if (entry > state.log.last() && is_voter(state.configuration(), voter)) renew_patience(state);
+  if (entry > state.log.last() && is_voter(state.configuration(), voter)) renew_grace_period(state);
 }
 
-bool is_patience_over(const State& state) {
+bool is_grace_period_over(const State& state) {
   return state.suspicion && state.suspicion->until <= state.suspicion->waited;
 }
 
-void lose_patience(Context& context) {
+void end_grace_period(Context& context) {
   State& state = context.state;
-  if (!is_patience_over(state)) return;
+  if (!is_grace_period_over(state)) return;
   Suspicion& suspicion = *state.suspicion;
   context.mark(Mark::suspicion_timed_out);
   std::erase_if(suspicion.present, [&](const auto& each) { return each.second.until <= suspicion.waited; });

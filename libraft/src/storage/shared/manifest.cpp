@@ -1,4 +1,4 @@
-#include "storage/shared/group_manifest.hpp"
+#include "storage/shared/manifest.hpp"
 
 #include <fmt/format.h>
 
@@ -12,16 +12,16 @@
 namespace libraft::storage::shared {
 namespace {
 
-constexpr std::string_view kGroupManifestPrefix = "roster.";
+constexpr std::string_view kManifestPrefix = "roster.";
 constexpr std::array kCopies{1, 2};
 constexpr std::size_t kAppendixHeadBytes = 40;
-/// With this much, a manifest stays within its first 4 KiB, and so never needs new space.
-constexpr std::size_t kItemBytesInManifestMax = 3584;
+/// With this much, a superblock stays within its first 4 KiB, and so never needs new space.
+constexpr std::size_t kItemBytesInSuperblockMax = 3584;
 /// New files have room for as many changes as they have states, and at least for this many bytes.
 constexpr std::uint64_t kRoomMin = 16u << 10;
 
 std::string copy_name(std::uint64_t number, int copy) {
-  return fmt::format("{}{}.{}", kGroupManifestPrefix, number, copy);
+  return fmt::format("{}{}.{}", kManifestPrefix, number, copy);
 }
 
 std::string encode_appendix(std::uint64_t next_generation, const CountedPart& part, std::string_view items) {
@@ -49,13 +49,13 @@ Result<std::string> load_part(const Directory& directory, const CountedPart& par
 
 // --- Writing -------------------------------------------------------------------------------------------------------
 
-Fault GroupManifest::survey() {
+Fault Manifest::survey() {
   const auto names = directory_.list();
   if (!names) return names.fault();
   for (const std::string& name : *names) {
-    if (!name.starts_with(kGroupManifestPrefix)) continue;
+    if (!name.starts_with(kManifestPrefix)) continue;
     std::uint64_t number = 0;
-    std::from_chars(name.data() + kGroupManifestPrefix.size(), name.data() + name.size(), number);
+    std::from_chars(name.data() + kManifestPrefix.size(), name.data() + name.size(), number);
     if (number == 0) continue;  // not ours
     last_number_ = std::max(last_number_, number);
     replaced_.push_back(name);
@@ -63,10 +63,10 @@ Fault GroupManifest::survey() {
   return {};
 }
 
-Result<std::string> GroupManifest::prepare(const GroupIndex& index, std::uint64_t next_generation) {
+Result<std::string> Manifest::prepare(const GroupIndex& index, std::uint64_t next_generation) {
   if (!needs_repair()) {
     const std::string items = encode_changes(index);
-    if (items.size() <= kItemBytesInManifestMax) return encode_appendix(next_generation, part_, items);
+    if (items.size() <= kItemBytesInSuperblockMax) return encode_appendix(next_generation, part_, items);
     const std::error_code error = append(items);
     if (!error) return encode_appendix(next_generation, part_, {});
     const bool needs_new_files =
@@ -77,7 +77,7 @@ Result<std::string> GroupManifest::prepare(const GroupIndex& index, std::uint64_
   changed_.clear();
   for (const auto& [id, group] : index.groups()) changed_.insert(id);
   std::string items = encode_changes(index);
-  if (items.size() > kItemBytesInManifestMax) {
+  if (items.size() > kItemBytesInSuperblockMax) {
     if (const auto error = create(items)) return as_no_space(error);
     items.clear();
   }
@@ -87,7 +87,7 @@ Result<std::string> GroupManifest::prepare(const GroupIndex& index, std::uint64_
 }
 
 /// Sorted, so that equal calls give equal files.
-std::string GroupManifest::encode_changes(const GroupIndex& index) const {
+std::string Manifest::encode_changes(const GroupIndex& index) const {
   std::vector<GroupId> ids(changed_.begin(), changed_.end());
   std::sort(ids.begin(), ids.end());
   std::string items;
@@ -102,7 +102,7 @@ std::string GroupManifest::encode_changes(const GroupIndex& index) const {
   return items;
 }
 
-std::error_code GroupManifest::append(std::string_view items) {
+std::error_code Manifest::append(std::string_view items) {
   if (part_.bytes + items.size() > reserved_) return errc::no_space;
   for (const int copy : kCopies) {
     const auto file = directory_.files().open(directory_.path(copy_name(part_.number, copy)), OpenMode::write);
@@ -114,8 +114,8 @@ std::error_code GroupManifest::append(std::string_view items) {
   return {};
 }
 
-/// No manifest names the new number yet, so the files need no temporary names.
-std::error_code GroupManifest::create(std::string_view items) {
+/// No superblock names the new number yet, so the files need no temporary names.
+std::error_code Manifest::create(std::string_view items) {
   const std::uint64_t number = ++last_number_;
   const std::uint64_t size = items.size() + std::max<std::uint64_t>(items.size(), kRoomMin);
   std::vector<std::unique_ptr<File>> made;
@@ -142,14 +142,14 @@ std::error_code GroupManifest::create(std::string_view items) {
   return {};
 }
 
-void GroupManifest::add_to_part(std::uint64_t number, std::string_view items) {
+void Manifest::add_to_part(std::uint64_t number, std::string_view items) {
   changed_.clear();
   digest_.update(items);
   const std::lock_guard lock(mutex_);
   part_ = {number, part_.bytes + items.size(), digest_.value()};
 }
 
-void GroupManifest::give_up_files() {
+void Manifest::give_up_files() {
   for (const int copy : kCopies) {
     if (part_.number != 0) replaced_.push_back(copy_name(part_.number, copy));
   }
@@ -161,19 +161,19 @@ void GroupManifest::give_up_files() {
 }
 
 /// If a file stays, or a crash brings it back, the next start removes it.
-bool GroupManifest::remove_replaced() {
+bool Manifest::remove_replaced() {
   for (const std::string& name : replaced_) directory_.discard(name);
   return !std::exchange(replaced_, {}).empty();
 }
 
 // --- Reading -------------------------------------------------------------------------------------------------------
 
-bool GroupManifest::needs_repair() const {
+bool Manifest::needs_repair() const {
   const std::lock_guard lock(mutex_);
   return !is_whole_;
 }
 
-std::uint64_t GroupManifest::verify() {
+std::uint64_t Manifest::verify() {
   std::unique_lock lock(mutex_);
   const CountedPart part = part_;
   lock.unlock();
@@ -186,7 +186,7 @@ std::uint64_t GroupManifest::verify() {
   return kCopies.size() * part.bytes;
 }
 
-Outcome<ListedLog> read_group_manifest(const Directory& directory, std::string_view appendix) {
+Outcome<ListedLog> read_manifest(const Directory& directory, std::string_view appendix) {
   if (appendix.size() < kAppendixHeadBytes) {
     return Fault{errc::corrupt_data, "The mark has no roster, because an older release wrote it or the disk was full"};
   }
@@ -201,12 +201,12 @@ Outcome<ListedLog> read_group_manifest(const Directory& directory, std::string_v
       decode_listed(appendix.substr(kAppendixHeadBytes), contents.groups)) {
     return contents;
   }
-  const std::string path = fmt::format("{}{}.*", directory.path(kGroupManifestPrefix), part.number);
+  const std::string path = fmt::format("{}{}.*", directory.path(kManifestPrefix), part.number);
   if (!items && items.error() != errc::corrupt_data) return fault_in(path, items.error());
   return Fault{errc::corrupt_data, path + ": both copies are damaged or missing"};
 }
 
-std::string group_manifest_problems(const Directory& directory, std::string_view appendix) {
+std::string manifest_problems(const Directory& directory, std::string_view appendix) {
   const CountedPart part = part_in(appendix);
   std::string problems;
   for (const int copy : kCopies) {
@@ -217,11 +217,11 @@ std::string group_manifest_problems(const Directory& directory, std::string_view
   return problems;
 }
 
-Outcome<bool> has_group_manifest(const Directory& directory) {
+Outcome<bool> has_manifest(const Directory& directory) {
   const auto names = directory.list();
   if (!names) return names.fault();
   return std::any_of(names->begin(), names->end(),
-                     [](const std::string& name) { return name.starts_with(kGroupManifestPrefix); });
+                     [](const std::string& name) { return name.starts_with(kManifestPrefix); });
 }
 
 }  // namespace libraft::storage::shared

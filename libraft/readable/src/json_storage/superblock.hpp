@@ -1,8 +1,9 @@
-// The mark: records outside the log where the log ended, so that a start notices lost entries. It also keeps the memo.
+// The superblock: records outside the log where the log ended, so that a start notices lost entries. It also keeps the
+// memo.
 //
-// The mark is written after the log was synced, so no crash leaves a log that ends before it. It names the last batch.
-// The numbers of batches grow with each append and cut, and survive compactions, also in releases that know no mark.
-// So a log with a lower number has lost data, and an outdated mark only notices less.
+// The superblock is written after the log was synced, so no crash leaves a log that ends before it. It names the last
+// batch. The numbers of batches grow with each append and cut, and survive compactions, also in releases that know no
+// superblock. So a log with a lower number has lost data, and an outdated superblock only notices less.
 //
 // An update writes and syncs two .tmp files, renames both, and syncs the folder. After a crash, each copy is old or
 // new, and the higher `sequence` wins.
@@ -25,7 +26,7 @@
 
 namespace libraft::readable::storage {
 
-inline constexpr std::array<std::string_view, 2> kMarkNames{"raft_mark_a.json", "raft_mark_b.json"};
+inline constexpr std::array<std::string_view, 2> kSuperblockNames{"raft_mark_a.json", "raft_mark_b.json"};
 
 /// The extent of raft_log.jsonl.
 struct LogExtent {
@@ -35,8 +36,8 @@ struct LogExtent {
   friend bool operator==(const LogExtent&, const LogExtent&) = default;
 };
 
-/// The content of a copy of the mark, except for its `sequence`.
-struct MarkRecord {
+/// The content of a copy of the superblock, except for its `sequence`.
+struct Superblock {
   Identity identity;
   HardState hard_state;
   LogExtent extent;
@@ -46,24 +47,24 @@ struct MarkRecord {
   std::optional<std::uint64_t> suspected_batch;
   std::string memo;
 
-  friend bool operator==(const MarkRecord&, const MarkRecord&) = default;
+  friend bool operator==(const Superblock&, const Superblock&) = default;
 };
 
-/// Follows the log, and updates the two files of the mark. Call read(), judge() and follow() in this order first.
+/// Follows the log, and updates the two files of the superblock. Call read(), judge() and follow() in this order first.
 ///
 /// Invariant: `stored_` is the newest copy on the disk, and `now_` describes only what is durable in the other files.
 /// If a function returns errc::no_space, the files are unchanged. After any other error, they may be old or new.
-class MarkKeeper {
+class SuperblockKeeper {
  public:
-  MarkKeeper(FileSystem& files, std::string directory, const NodeNames& names)
+  SuperblockKeeper(FileSystem& files, std::string directory, const NodeNames& names)
       : files_(files), directory_(std::move(directory)), names_(names) {}
 
   /// Reads the files. One intact copy is enough. On an error, sets `why` to a sentence about the first copy.
   [[nodiscard]] std::error_code read(const Identity& identity, std::string& why);
-  /// Returns the mark as read() has found it or as it was last written. It is all zero if there is none.
-  [[nodiscard]] const MarkRecord& stored() const { return stored_; }
+  /// Returns the superblock as read() has found it or as it was last written. It is all zero if there is none.
+  [[nodiscard]] const Superblock& stored() const { return stored_; }
 
-  /// Compares the log with the mark. Records a new suspicion, because the repair of the log removes its cause.
+  /// Compares the log with the superblock. Records a new suspicion, because the repair of the log removes its cause.
   [[nodiscard]] std::error_code judge(const LogScan& scan);
   /// Begins to follow the repaired log, whose `loss` and `memo` it fills in.
   void follow(RecoveredState& state, const LogExtent& extent);
@@ -84,14 +85,14 @@ class MarkKeeper {
 
  private:
   [[nodiscard]] std::string path(std::string_view name) const { return directory_ + "/" + std::string(name); }
-  [[nodiscard]] std::error_code store(const MarkRecord& mark);
+  [[nodiscard]] std::error_code store(const Superblock& superblock);
   void cut_runs(LogIndex from);
 
   FileSystem& files_;
   const std::string directory_;
   const NodeNames& names_;
-  MarkRecord stored_;
-  MarkRecord now_;
+  Superblock stored_;
+  Superblock now_;
   std::uint64_t sequence_ = 0;  ///< of `stored_`
   bool lacks_copy_ = false;
   bool is_busy_ = false;

@@ -1,8 +1,8 @@
-// GroupManifest: a second copy of the state of each group, outside of the log. Like the manifest of a wal_storage, it
+// Manifest: a second copy of the state of each group, outside of the log. Like the superblock of a wal_storage, it
 // has each vote and names each entry, whatever happens to the segments.
 //
-// The manifest cannot repeat thousands of groups with each vote. So its appendix has only the latest changes, and names
-// two equal files `roster.*` with the earlier ones. docs/internals/formats.md has the grammar.
+// The superblock cannot repeat thousands of groups with each vote. So its appendix has only the latest changes, and
+// names two equal files `roster.*` with the earlier ones. docs/internals/formats.md has the grammar.
 #pragma once
 
 #include <cstdint>
@@ -18,29 +18,29 @@
 
 namespace libraft::storage::shared {
 
-/// The part of the files that a manifest counts.
+/// The part of the files that a superblock counts.
 struct CountedPart {
   std::uint64_t number = 0;  ///< in the names of the files; zero if there are none
   std::uint64_t bytes = 0;
   base::Digest128 digest{};
 };
 
-/// Invariant: the part that the newest manifest counts is never changed or removed. The two files are written one after
-/// the other, so a crash can garble only one of them.
+/// Invariant: the part that the newest superblock counts is never changed or removed. The two files are written one
+/// after the other, so a crash can garble only one of them.
 ///
 /// Threads: the one that writes the log; verify() may run beside it.
-class GroupManifest {
+class Manifest {
  public:
-  explicit GroupManifest(const Directory& directory) : directory_(directory) {}
+  explicit Manifest(const Directory& directory) : directory_(directory) {}
 
   /// Finds the files of earlier starts. The first prepare() replaces them, because they may not be durable.
   [[nodiscard]] Fault survey();
   /// Notes that the state of a group has changed, or that the group is gone.
   void note(GroupId group) { changed_.insert(group); }
-  /// Returns the appendix for a manifest at the end of `index`, after it has made the files durable that the appendix
-  /// names. After errc::no_space, the manifest must do without an appendix.
+  /// Returns the appendix for a superblock at the end of `index`, after it has made the files durable that the appendix
+  /// names. After errc::no_space, the superblock must do without an appendix.
   [[nodiscard]] Result<std::string> prepare(const GroupIndex& index, std::uint64_t next_generation);
-  /// Call it when both copies of the manifest have the result of the last prepare(). Returns true if it has freed
+  /// Call it when both copies of the superblock have the result of the last prepare(). Returns true if it has freed
   /// space.
   bool remove_replaced();
 
@@ -68,17 +68,17 @@ class GroupManifest {
   bool is_whole_ = false;  // the files and `changed_` together have all groups
 };
 
-/// The groups at the end of a manifest.
+/// The groups at the end of a superblock.
 struct ListedLog {
   std::uint64_t next_generation = 1;
   ListedGroups groups;
 };
 
-/// `appendix` is that of the manifest.
-[[nodiscard]] Outcome<ListedLog> read_group_manifest(const Directory& directory, std::string_view appendix);
+/// `appendix` is that of the superblock.
+[[nodiscard]] Outcome<ListedLog> read_manifest(const Directory& directory, std::string_view appendix);
 /// Returns a sentence for each damaged copy.
-[[nodiscard]] std::string group_manifest_problems(const Directory& directory, std::string_view appendix);
+[[nodiscard]] std::string manifest_problems(const Directory& directory, std::string_view appendix);
 /// Returns true if any of its files exists.
-[[nodiscard]] Outcome<bool> has_group_manifest(const Directory& directory);
+[[nodiscard]] Outcome<bool> has_manifest(const Directory& directory);
 
 }  // namespace libraft::storage::shared

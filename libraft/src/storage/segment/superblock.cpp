@@ -1,4 +1,4 @@
-#include "storage/segment/manifest.hpp"
+#include "storage/segment/superblock.hpp"
 
 #include <libraft/codec.hpp>
 
@@ -8,7 +8,7 @@
 namespace libraft::storage {
 namespace {
 
-constexpr std::uint64_t kManifestVersion = 1;
+constexpr std::uint64_t kSuperblockVersion = 1;
 
 std::string encoded_configuration(const Configuration& configuration) {
   std::string bytes;
@@ -16,38 +16,38 @@ std::string encoded_configuration(const Configuration& configuration) {
   return bytes;
 }
 
-void put_manifest(FixedWriter& out, const std::optional<Manifest>& manifest) {
-  out.put(manifest.has_value());
-  if (!manifest) return;
-  out.put(manifest->begin.segment, manifest->begin.offset, manifest->end.segment, manifest->end.offset);
-  out.put(manifest->checksum, encode_head(manifest->head), manifest->term_runs.size());
-  for (const LogId& run : manifest->term_runs) out.put(run);
-  out.put(manifest->configurations.size());
-  for (const ConfigurationAt& each : manifest->configurations) out.put(each.at, encoded_configuration(each.value));
-  out.put(encoded_configuration(manifest->side.genesis), manifest->side.loss, manifest->side.memo);
+void put_superblock(FixedWriter& out, const std::optional<Superblock>& superblock) {
+  out.put(superblock.has_value());
+  if (!superblock) return;
+  out.put(superblock->begin.segment, superblock->begin.offset, superblock->end.segment, superblock->end.offset);
+  out.put(superblock->checksum, encode_head(superblock->head), superblock->term_runs.size());
+  for (const LogId& run : superblock->term_runs) out.put(run);
+  out.put(superblock->configurations.size());
+  for (const ConfigurationAt& each : superblock->configurations) out.put(each.at, encoded_configuration(each.value));
+  out.put(encoded_configuration(superblock->side.genesis), superblock->side.loss, superblock->side.memo);
 }
 
-std::optional<Manifest> take_manifest(FixedReader& in) {
+std::optional<Superblock> take_superblock(FixedReader& in) {
   const auto checked = [&in]<class Value>(Result<Value>&& decoded) {
     if (!decoded) in.fail(decoded.error());
     return decoded ? *std::move(decoded) : Value{};
   };
   const auto configuration = [&] { return checked(decode_configuration(Bytes(in.text()))); };
   if (in.number() == 0) return std::nullopt;
-  Manifest manifest;
-  manifest.begin = {in.number(), in.number()};
-  manifest.end = {in.number(), in.number()};
-  manifest.checksum = in.number();
-  manifest.head = checked(decode_head(in.text()));
-  LogIndex last = manifest.head.start.index;
+  Superblock superblock;
+  superblock.begin = {in.number(), in.number()};
+  superblock.end = {in.number(), in.number()};
+  superblock.checksum = in.number();
+  superblock.head = checked(decode_head(in.text()));
+  LogIndex last = superblock.head.start.index;
   in.list([&] {
-    const LogId run = manifest.term_runs.emplace_back(in.id());
+    const LogId run = superblock.term_runs.emplace_back(in.id());
     if (std::exchange(last, run.index) >= run.index) in.fail();
   });
-  if (last != manifest.head.last.index) in.fail();
-  in.list([&] { manifest.configurations.push_back({in.id(), configuration()}); });
-  manifest.side = {configuration(), in.loss(), std::string(in.text())};
-  return manifest;
+  if (last != superblock.head.last.index) in.fail();
+  in.list([&] { superblock.configurations.push_back({in.id(), configuration()}); });
+  superblock.side = {configuration(), in.loss(), std::string(in.text())};
+  return superblock;
 }
 
 }  // namespace
@@ -78,30 +78,30 @@ Outcome<SegmentHead> decode_head(std::string_view data) {
   return head;
 }
 
-std::string encode_manifest_file(const ManifestFile& file) {
+std::string encode_superblock_file(const SuperblockFile& file) {
   std::string bytes;
   FixedWriter out(bytes);
-  out.put(std::uint64_t{0}, kManifestVersion, file.sequence);
-  put_manifest(out, file.current);
-  put_manifest(out, file.rebuilt);
+  out.put(std::uint64_t{0}, kSuperblockVersion, file.sequence);
+  put_superblock(out, file.current);
+  put_superblock(out, file.rebuilt);
   if (file.current) bytes += file.current->appendix;
   base::put_number(bytes.data(), bytes.size() + 8);
-  // The checksum comes last, so that a write that finds no space for all bytes leaves no valid manifest.
+  // The checksum comes last, so that a write that finds no space for all bytes leaves no valid superblock.
   out.put(base::digest64(bytes));
   return bytes;
 }
 
-std::uint64_t manifest_file_bytes(std::string_view beginning) {
+std::uint64_t superblock_file_bytes(std::string_view beginning) {
   return FixedReader(beginning).number();
 }
 
-Result<ManifestFile> decode_manifest_file(std::string_view bytes) {
+Result<SuperblockFile> decode_superblock_file(std::string_view bytes) {
   if (bytes.size() < 24) return errc::corrupt_data;
   const std::string_view covered = bytes.substr(0, bytes.size() - 8);
   if (base::digest64(covered) != base::get_number(bytes, covered.size())) return errc::corrupt_data;
   FixedReader in(covered.substr(8));
-  if (in.number() != kManifestVersion) return errc::unsupported_version;
-  ManifestFile file{in.number(), take_manifest(in), take_manifest(in)};
+  if (in.number() != kSuperblockVersion) return errc::unsupported_version;
+  SuperblockFile file{in.number(), take_superblock(in), take_superblock(in)};
   if (!in.is_valid()) return decoding_fault(in.error(), {}).error;
   if (file.current) file.current->appendix = in.rest();
   return file;

@@ -1,4 +1,4 @@
-#include "storage/segment/manifest_files.hpp"
+#include "storage/segment/superblock_files.hpp"
 
 #include "base/to_size.hpp"
 
@@ -11,32 +11,32 @@ namespace libraft::storage {
 namespace {
 
 /// A file grows in these steps, so that most updates need no new space.
-constexpr std::uint64_t kManifestStepBytes = 4096;
+constexpr std::uint64_t kSuperblockStepBytes = 4096;
 
 }  // namespace
 
-std::string FoundManifest::remark() const {
+std::string FoundSuperblock::remark() const {
   if (problem.empty()) return {};
   return problem + (is_lost ? ". So nothing confirms where the log ended, and it may lack entries."
                             : ". A start restores it from the other copy.");
 }
 
-ManifestFiles::ManifestFiles(const Directory& directory) : directory_(directory) {
-  for (std::size_t i = 0; i < copies_.size(); ++i) copies_[i].name = fmt::format("{}{}", kManifestPrefix, i + 1);
+SuperblockFiles::SuperblockFiles(const Directory& directory) : directory_(directory) {
+  for (std::size_t i = 0; i < copies_.size(); ++i) copies_[i].name = fmt::format("{}{}", kSuperblockPrefix, i + 1);
 }
 
 // --- Reading -------------------------------------------------------------------------------------------------------
 
-Outcome<FoundManifest> ManifestFiles::read() {
+Outcome<FoundSuperblock> SuperblockFiles::read() {
   close();
   const std::lock_guard lock(mutex_);
-  FoundManifest found;
-  std::optional<ManifestFile> newest;
+  FoundSuperblock found;
+  std::optional<SuperblockFile> newest;
   std::size_t missing = 0;
   for (Copy& copy : copies_) {
     const std::string path = directory_.path(copy.name);
     auto bytes = load(copy, Access::cached);
-    auto contents = bytes ? decode_manifest_file(*bytes) : bytes.error();
+    auto contents = bytes ? decode_superblock_file(*bytes) : bytes.error();
     if (contents) {
       copy.bytes = *std::move(bytes);
       if (newest && newest->sequence >= contents->sequence) continue;
@@ -53,31 +53,31 @@ Outcome<FoundManifest> ManifestFiles::read() {
       return fault_in(path, contents.error());
     }
   }
-  if (missing == copies_.size()) return FoundManifest{};  // a new directory, or one of an older release
+  if (missing == copies_.size()) return FoundSuperblock{};  // a new directory, or one of an older release
   if (newest && newest->rebuilt) {
     const auto segments = directory_.segments();
     if (!segments) return segments.fault();
     if (!segments->empty() && segments->back() >= newest->rebuilt->end.segment) newest->current = newest->rebuilt;
   }
-  if (newest) found.manifest = std::move(newest->current);
-  found.is_lost = !found.manifest;
+  if (newest) found.superblock = std::move(newest->current);
+  found.is_lost = !found.superblock;
   if (found.is_lost && found.problem.empty()) found.problem = directory_.path() + ": a repair was interrupted";
   return found;
 }
 
 /// Returns the bytes of a file that count.
-Result<std::string> ManifestFiles::load(const Copy& copy, Access access) const {
+Result<std::string> SuperblockFiles::load(const Copy& copy, Access access) const {
   auto file = directory_.open(copy.name, access);
   if (!file) return file.error();
   std::string bytes(8, '\0');
   if (const auto error = file->read_exactly(0, bytes)) return error;
-  if (manifest_file_bytes(bytes) > file->size) return errc::corrupt_data;
-  bytes.resize(base::to_size(manifest_file_bytes(bytes)));
+  if (superblock_file_bytes(bytes) > file->size) return errc::corrupt_data;
+  bytes.resize(base::to_size(superblock_file_bytes(bytes)));
   if (const auto error = file->read_exactly(0, bytes)) return error;
   return bytes;
 }
 
-std::uint64_t ManifestFiles::verify() {
+std::uint64_t SuperblockFiles::verify() {
   const std::lock_guard lock(mutex_);
   std::uint64_t verified = 0;
   for (Copy& copy : copies_) {
@@ -91,7 +91,7 @@ std::uint64_t ManifestFiles::verify() {
   return verified;
 }
 
-bool ManifestFiles::needs_repair() const {
+bool SuperblockFiles::needs_repair() const {
   const std::lock_guard lock(mutex_);
   return copies_[0].bytes.empty() || copies_[0].bytes != copies_[1].bytes;
 }
@@ -101,7 +101,7 @@ bool ManifestFiles::needs_repair() const {
 /// After a failed sync or a killed process, a copy can be readable but torn on the disk. An update of the other copy
 /// would then put both at risk. So each copy is first written again with its own bytes. A power failure can garble the
 /// copy that is being written, so the other one is synced or restored before that.
-void ManifestFiles::resume() {
+void SuperblockFiles::resume() {
   const std::lock_guard lock(mutex_);
   for (Copy& copy : copies_) {
     if (copy.bytes.empty()) continue;
@@ -125,7 +125,7 @@ void ManifestFiles::resume() {
   }
 }
 
-void ManifestFiles::close() {
+void SuperblockFiles::close() {
   const std::lock_guard lock(mutex_);
   for (Copy& copy : copies_) {
     copy.bytes.clear();
@@ -135,15 +135,15 @@ void ManifestFiles::close() {
   newest_.clear();
 }
 
-Fault ManifestFiles::write(std::optional<Manifest> current, std::optional<Manifest> rebuilt) {
+Fault SuperblockFiles::write(std::optional<Superblock> current, std::optional<Superblock> rebuilt) {
   const std::lock_guard lock(mutex_);
   return fault(update({0, std::move(current), std::move(rebuilt)}));
 }
 
-Fault ManifestFiles::reserve(Manifest current, std::uint64_t more_bytes) {
+Fault SuperblockFiles::reserve(Superblock current, std::uint64_t more_bytes) {
   const std::lock_guard lock(mutex_);
-  ManifestFile contents{0, std::move(current), std::nullopt};
-  const std::uint64_t bytes = encode_manifest_file(contents).size() + more_bytes;
+  SuperblockFile contents{0, std::move(current), std::nullopt};
+  const std::uint64_t bytes = encode_superblock_file(contents).size() + more_bytes;
   const auto has_file = [](const Copy& copy) { return copy.file && !copy.file->is_removed(); };
   if (!std::all_of(copies_.begin(), copies_.end(), has_file)) {
     if (const auto error = update(std::move(contents))) return fault(error);
@@ -154,11 +154,11 @@ Fault ManifestFiles::reserve(Manifest current, std::uint64_t more_bytes) {
   return {};
 }
 
-std::error_code ManifestFiles::update(ManifestFile contents) {
+std::error_code SuperblockFiles::update(SuperblockFile contents) {
   contents.sequence = sequence_;
-  if (encode_manifest_file(contents) != newest_) {
+  if (encode_superblock_file(contents) != newest_) {
     contents.sequence = ++sequence_;
-    newest_ = encode_manifest_file(contents);
+    newest_ = encode_superblock_file(contents);
   }
   for (Copy& copy : copies_) {
     if (!copy.file || !copy.file->is_removed()) continue;
@@ -175,7 +175,7 @@ std::error_code ManifestFiles::update(ManifestFile contents) {
   return {};
 }
 
-std::error_code ManifestFiles::overwrite(Copy& copy, const std::string& bytes) {
+std::error_code SuperblockFiles::overwrite(Copy& copy, const std::string& bytes) {
   if (const auto error = grow(copy, bytes.size())) return error;
   copy.bytes.clear();
   auto error = copy.file->write_at(0, bytes);
@@ -185,8 +185,8 @@ std::error_code ManifestFiles::overwrite(Copy& copy, const std::string& bytes) {
   return error;
 }
 
-/// A new file has a temporary name until it is complete, so that a crash cannot leave a damaged first manifest.
-std::error_code ManifestFiles::replace(Copy& copy, const std::string& bytes) {
+/// A new file has a temporary name until it is complete, so that a crash cannot leave a damaged first superblock.
+std::error_code SuperblockFiles::replace(Copy& copy, const std::string& bytes) {
   const std::string temporary = copy.name + std::string(kTemporarySuffix);
   auto file = directory_.files().open(directory_.path(temporary), OpenMode::create_or_truncate);
   if (!file) return as_no_space(file.error());
@@ -202,9 +202,9 @@ std::error_code ManifestFiles::replace(Copy& copy, const std::string& bytes) {
   return {};
 }
 
-std::error_code ManifestFiles::grow(Copy& copy, std::uint64_t bytes) {
+std::error_code SuperblockFiles::grow(Copy& copy, std::uint64_t bytes) {
   if (bytes <= copy.size) return {};
-  const std::uint64_t size = (bytes / kManifestStepBytes + 1) * kManifestStepBytes;
+  const std::uint64_t size = (bytes / kSuperblockStepBytes + 1) * kSuperblockStepBytes;
   if (const auto error = copy.file->truncate(size)) return error;
   copy.size = size;
   return {};

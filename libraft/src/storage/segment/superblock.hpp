@@ -1,4 +1,4 @@
-// Manifest: what the files `mark.1` and `mark.2` record about a log. docs/internals/formats.md describes their layout.
+// Superblock: what the files `mark.1` and `mark.2` record about a log. docs/internals/formats.md has their layout.
 #pragma once
 
 #include <libraft/configuration.hpp>
@@ -37,7 +37,7 @@ struct SideState {
 
 /// A state that the log had durably. It names each entry up to `head.last`, whatever happens to the segments. The
 /// shared log has the states of its groups in the appendix instead.
-struct Manifest {
+struct Superblock {
   SegmentHead head;
   std::vector<LogId> term_runs;
   std::vector<ConfigurationAt> configurations;  ///< of the entries in the log
@@ -45,21 +45,21 @@ struct Manifest {
   Place end;                                    ///< behind the last record
   std::uint64_t checksum = 0;                   ///< of the last record
   SideState side;
-  std::string appendix = {};  ///< only the current manifest has one; older releases ignore it
+  std::string appendix = {};  ///< only the current superblock has one; older releases ignore it
 };
 
 /// The contents of one copy.
-struct ManifestFile {
+struct SuperblockFile {
   std::uint64_t sequence = 0;  ///< of two files, the one with the higher number is newer
-  std::optional<Manifest> current;
-  /// The manifest of a rebuilt log. It replaces `current` as soon as its segment exists.
-  std::optional<Manifest> rebuilt;
+  std::optional<Superblock> current;
+  /// The superblock of a rebuilt log. It replaces `current` as soon as its segment exists.
+  std::optional<Superblock> rebuilt;
 };
 
-[[nodiscard]] std::string encode_manifest_file(const ManifestFile& file);
+[[nodiscard]] std::string encode_superblock_file(const SuperblockFile& file);
 /// Returns how many bytes at the beginning of the file count, according to the first eight.
-[[nodiscard]] std::uint64_t manifest_file_bytes(std::string_view beginning);
-/// Returns errc::corrupt_data or errc::unsupported_version if `bytes` is not what encode_manifest_file() returned.
-[[nodiscard]] Result<ManifestFile> decode_manifest_file(std::string_view bytes);
+[[nodiscard]] std::uint64_t superblock_file_bytes(std::string_view beginning);
+/// Returns errc::corrupt_data or errc::unsupported_version if `bytes` is not what encode_superblock_file() returned.
+[[nodiscard]] Result<SuperblockFile> decode_superblock_file(std::string_view bytes);
 
 }  // namespace libraft::storage
