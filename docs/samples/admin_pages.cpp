@@ -67,7 +67,7 @@ void add_pages(httplib::Server& server, const libraft::AdminPages& pages) {
 void show(int port) {
   for (const char* page : {"/readyz?verbose", "/explain"}) {
     const auto reply = httplib::Client("127.0.0.1", port).Get(page);
-    if (!reply || reply->status != 200) throw std::runtime_error("a page does not answer");
+    if (!reply || reply->status != 200) throw std::runtime_error("an endpoint does not answer");
     std::cout << reply->body;
   }
 }

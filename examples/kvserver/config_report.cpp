@@ -72,7 +72,7 @@ int check_config(const Config& config) {
   print_line("peers     {}", peers_text(config));
   print_line("if empty  {}", config.cluster_exists || !config.join.empty()
                                  ? "waits for its cluster"
-                                 : "may found a cluster (KV_CLUSTER_STATE=new)");
+                                 : "may bootstrap a cluster (KV_CLUSTER_STATE=new)");
   print_line("messages  {} on port {}{}", config.is_tcp ? "tcp" : "http", config.peer_port(),
              config.tls ? " with TLS" : "");
   if (config.admin_tls) print_line("admins    need a certificate from {}", config.admin_tls->ca);

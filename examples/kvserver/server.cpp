@@ -157,8 +157,8 @@ std::optional<StartRefused> Server::choose_cluster() {
   if (seen->cluster == cluster_) return std::nullopt;
   config_.cluster_exists = true;
   log(LogLevel::warning,
-      fmt::format("{} belongs to a cluster that does not list this node{}, so this node founds none and waits. Add it "
-                  "with raftctl add or KV_JOIN, or correct the settings",
+      fmt::format("{} belongs to a cluster that does not list this node{}, so this node bootstraps none and waits. "
+                  "Add it with raftctl add or KV_JOIN, or correct the settings",
                   seen->url, config_.is_cluster_named ? " or is not that of KV_CLUSTER" : ""));
   return std::nullopt;
 }
@@ -333,7 +333,7 @@ void Server::log_banner() {
   const bool has_no_members = recovered && recovered->configurations.back().value.voters.empty();
   if (was_empty_ && (config_.cluster_exists || has_no_members) && config_.join.empty() && !search_.best(cluster_)) {
     log(LogLevel::warning,
-        "this node is empty, founds no cluster, and waits for a leader. If the cluster runs and the node keeps "
+        "this node is empty, bootstraps no cluster, and waits for a leader. If the cluster runs and the node keeps "
         "waiting, set KV_JOIN to the Raft URL of a member. If there never was a cluster, empty the data folder and "
         "set KV_CLUSTER_STATE=new");
   }

@@ -172,7 +172,7 @@ int main(int argc, char** argv) {
       "Prints or verifies the log that a node keeps in a folder (wal_storage). It changes nothing.\n"
       "\n"
       "  raft_wal dump FOLDER     prints one line for each record; a + continues the write of the line before\n"
-      "  raft_wal verify FOLDER   only verifies all records, the snapshot and the marks\n"
+      "  raft_wal verify FOLDER   only verifies all records, the snapshot and the superblocks\n"
       "\n"
       "For the folder of a host or of a shared_log, dump prints one line for each group.\n"
       "\n"

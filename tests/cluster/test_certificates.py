@@ -112,7 +112,7 @@ def test_no_port_takes_a_renewed_certificate_that_peers_would_refuse(cluster, sh
     for reason, extensions, details in [
             ("lacks the purpose clientAuth", (names, "extendedKeyUsage=serverAuth"), {}),
             ("lacks the purpose serverAuth", (names, "extendedKeyUsage=clientAuth"), {}),
-            ("is not accepted by the authorities", (names, BOTH_PURPOSES), {"ca": "other/ca"}),
+            ("is not accepted by the CAs", (names, BOTH_PURPOSES), {"ca": "other/ca"}),
             ("does not contain the DNS name", (names.replace("n1", "n2"),), {}),
             ("is read-only", (names,), {"subject": "/OU=read-only/CN=n1"}),
             ("has expired", (names,), {"days": 0}),

@@ -93,7 +93,7 @@ def test_a_node_on_an_old_copy_elects_no_leader_without_the_later_writes(cluster
     for node in (victim, witness) if first == "copy" else (witness, victim):
         node.start()
     check_no_leader([victim, witness])
-    assert "old copy" in victim.log()
+    assert "rolled-back disk" in victim.log()
     intact.start()
     cluster.check_keys(values)
 

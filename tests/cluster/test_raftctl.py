@@ -52,7 +52,7 @@ def test_the_guide_is_true_and_mistakes_are_explained(cluster, shell):
     assert "'nowhere:x' has no valid port (1 to 65535). Use http://host:port." in says(
         2, "status --endpoints nowhere:x")
     assert f"http://{closed} refuses connections" in says(1, f"status --endpoints {closed}")
-    assert f"{n1.url} has no pages of libraft. A kvserver has them on its Raft port" in says(
+    assert f"{n1.url} has no admin endpoints of libraft. A kvserver has them on its Raft port" in says(
         1, f"status --endpoints {n1.url}")
     assert "n9 is not a member. The members are n1, n2, n5." in says(1, "remove n9")
     assert "may still complete it" in says(3, f"add n9 {closed} --timeout 3")

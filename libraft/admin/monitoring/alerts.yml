@@ -1,4 +1,4 @@
-# Prometheus alerts for any service that serves the /metrics page of libraft. Each cluster needs a job of its own.
+# Prometheus alerts for any service that serves the /metrics endpoint of libraft. Each cluster needs a job of its own.
 # docs/operating/operations.md explains the alerts.
 groups:
   - name: libraft
@@ -9,7 +9,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has no leader and accepts no writes."
-          description: "Start the nodes that are down. The page /explain of any node says which ones do not answer."
+          description: "Start the nodes that are down. The endpoint /explain of any node says which ones do not answer."
 
       - alert: LibraftNodeFailed
         expr: libraft_running == 0
@@ -17,7 +17,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} does not run, although its process does."
-          description: "The page /livez?verbose of the node gives the reason. Repair the cause and restart the process."
+          description: "The endpoint /livez?verbose of the node gives the reason. Repair the cause and restart the process."
 
       # The alert itself remembers that the target was a node, so it lasts until the target is up or removed.
       - alert: LibraftNodeUnreachable
@@ -68,7 +68,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} has been repairing its data for 5 minutes."
-          description: "The page /explain of the node says what it waits for. Start the nodes that are down, and delete no data."
+          description: "The endpoint /explain of the node says what it waits for. Start the nodes that are down, and delete no data."
 
       - alert: LibraftNodeAbstains
         expr: libraft_abstaining == 1
@@ -76,7 +76,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} has not counted as a full voter for 10 minutes."
-          description: "The cluster tolerates fewer failures. The page /explain of the node gives the reason."
+          description: "The cluster tolerates fewer failures. The endpoint /explain of the node gives the reason."
 
       - alert: LibraftNodeStalled
         expr: libraft_stalled == 1
@@ -84,7 +84,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} runs, but makes no progress."
-          description: "The page /explain of the node says whether its disk, its state machine or its network is the cause."
+          description: "The endpoint /explain of the node says whether its disk, its state machine or its network is the cause."
 
       - alert: LibraftOutOfSpace
         expr: libraft_out_of_space == 1
@@ -120,7 +120,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.follower }} of {{ $labels.job }} does not answer the leader."
-          description: "The cluster tolerates fewer failures until it returns. The page /explain of the leader says how many."
+          description: "The cluster tolerates fewer failures until it returns. The endpoint /explain of the leader says how many."
 
       - alert: LibraftFollowerBehind
         expr: libraft_follower_match_index < on (job, instance) group_left () (libraft_commit_index offset 1m)
@@ -171,7 +171,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} groups on {{ $labels.instance }} of {{ $labels.job }} have failed."
-          description: "The page /raft/groups of the host gives the reasons. Repair the cause, and create the groups again or restart the process."
+          description: "The endpoint /raft/groups of the host gives the reasons. Repair the cause, and create the groups again or restart the process."
 
       - alert: LibraftGroupsUnhealthy
         expr: libraft_groups_unhealthy > 0
@@ -179,7 +179,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} groups on {{ $labels.instance }} of {{ $labels.job }} have a problem."
-          description: "They may tolerate fewer failures. The page /raft/groups of the host names each group and its problem."
+          description: "They may tolerate fewer failures. The endpoint /raft/groups of the host names each group and its problem."
 
       - alert: LibraftReplicasSetAside
         expr: libraft_replicas_set_aside > 0

@@ -230,8 +230,8 @@ Message read_message(Reader& in) {
   if (version_of(message.body) != in.version()) in.refuse_version();
   in.leave_nested(outer);
   const std::size_t at = in.at();
-  message.note = in.bytes("the note", in.limits().bytes_max);
-  if (message.note.empty()) in.fail(errc::malformed, "an empty note", at);
+  message.note = in.bytes("the auxiliary RPC", in.limits().bytes_max);
+  if (message.note.empty()) in.fail(errc::malformed, "an empty auxiliary RPC", at);
   return message;
 }
 

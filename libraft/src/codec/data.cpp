@@ -103,7 +103,7 @@ Routing read_routing(Reader& in) {
   route.to = NodeId{in.fixed("the receiver")};
   route.from_incarnation = Incarnation{in.fixed("the sender's incarnation")};
   route.to_incarnation = Incarnation{in.fixed("the receiver's incarnation")};
-  route.founder = Incarnation{in.fixed("the founder")};
+  route.founder = Incarnation{in.fixed("the bootstrap id")};
   return route;
 }
 
@@ -194,7 +194,7 @@ Configuration read_configuration(Reader& in) {
     configuration.goal->voters = read_peers(in, "the number of voters in the goal");
     configuration.goal->learners = read_peers(in, "the number of learners in the goal");
   }
-  configuration.founder = Incarnation{in.fixed("the founder")};
+  configuration.founder = Incarnation{in.fixed("the bootstrap id")};
   if (in.version() == kBaseClusterVersion) return configuration;
   const std::size_t start = in.at();
   const std::uint64_t state_machine = in.varint("the version of the state machine");

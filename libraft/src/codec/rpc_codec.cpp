@@ -116,7 +116,7 @@ Bytes to_note(const Body& note) {
 template <std::size_t kPosition = 0>
 void read_note(Decoder& io, std::size_t kind, Body& note) {
   if constexpr (std::is_same_v<std::variant_alternative_t<kPosition, Body>, Probe>) {
-    io.in.fail(errc::unknown_kind, "an unknown kind of note");
+    io.in.fail(errc::unknown_kind, "an unknown kind of auxiliary RPC");
   } else {
     kind == kPosition ? fields(io, note.emplace<kPosition>()) : read_note<kPosition + 1>(io, kind, note);
   }
@@ -126,7 +126,7 @@ Result<Body> from_note(const Bytes& bytes) {
   Reader in(bytes, kRpcLimits, nullptr);
   Decoder io{in};
   Result<Body> note = Body{};
-  read_note(io, in.byte("the kind of a note"), *note);
+  read_note(io, in.byte("the kind of an auxiliary RPC"), *note);
   in.finish();
   if (in.failed()) note = in.error();
   return note;

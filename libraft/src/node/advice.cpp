@@ -22,11 +22,12 @@ std::string abstention_of(const CoreStatus& status, const Configuration& members
   }
   if (status.loss.is_suspected) {
     return "the log of this node ended in a torn write, which may have destroyed acknowledged entries. The node "
-           "withholds its vote until a leader has checked its log, all other voters have answered, or a "
-           "quorum has answered for torn_write_patience. It also waits for a voter that shows or repairs a newer log";
+           "abstains until a leader has checked its log, all other voters have answered, or a "
+           "quorum has answered for the grace period (torn_write_patience). It also waits for a voter that shows or "
+           "repairs a newer log";
   }
   if (status.awaits_cluster) {
-    return "this node has no data, and its cluster exists already. It founds no other one, and waits for the leader";
+    return "this node has no data, and its cluster exists already. It bootstraps no other, and waits for the leader";
   }
   if (is_replacing(members, self)) {
     return "the data of this node were replaced. It counts for a majority again when the leader has sent it everything";
@@ -44,7 +45,7 @@ std::string founding_risk_of(const NodeOptions& options, const Configuration& me
   const std::size_t founders = first.size() / 2 + 1;
   if (2 * (founders - std::min(founders, left)) > members.voters.size()) return {};
   return fmt::format(
-      "with empty storages, {} of the {} first voters in the settings of this node would found a second cluster, "
+      "with empty storages, {} of the {} first voters in the settings of this node would bootstrap a second cluster, "
       "without a majority of the {} present voters. Say in the settings that the cluster exists "
       "(NodeOptions::cluster_exists)",
       founders, first.size(), members.voters.size());

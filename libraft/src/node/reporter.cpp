@@ -64,7 +64,7 @@ void Reporter::on_old_copy(NodeId witness) {
   ++metrics_.damage_found;
   is_old_copy_ = true;
   log(LogLevel::warning,
-      "this node runs on an old copy of its data, or has lost both of its marks: node {} has seen a later start of it. "
+      "this node runs on a rolled-back disk, or has lost both superblocks: node {} has seen a later start of it. "
       "It may have forgotten votes and entries, so it takes a new incarnation, and counts for a majority again when "
       "the leader has sent it everything",
       witness.value);
@@ -107,7 +107,7 @@ void Reporter::on_step(const Event& event, const Effects& effects, const CoreSta
   }
   if (!effects.voters_given_up.empty()) on_given_up(effects.voters_given_up);
   if (before.loss.is_suspected && !after.loss.is_suspected)
-    log(LogLevel::info, "this node no longer withholds its vote");
+    log(LogLevel::info, "this node no longer abstains because of a possible log loss");
   if (!before.awaits_cluster && after.awaits_cluster && !after.leader) {
     log(LogLevel::info, "a peer belongs to an established cluster. This node has no data, and waits for its leader");
   }
@@ -162,7 +162,7 @@ void Reporter::on_refused(const PeerRefused& refused, bool is_recovered) {
   } else {
     log(LogLevel::error,
         "refused node {}: it belongs to another cluster with the id of this one. One of the two was recovered, or "
-        "founded by nodes that started with empty storages. Find out which, and keep the data of all nodes",
+        "bootstrapped by nodes that started with empty storages. Find out which, and keep the data of all nodes",
         refused.node.value);
   }
 }

@@ -19,12 +19,12 @@ void Node::on_revelation(const protocol::Revelation& revelation) {
     reporter_.marks().hit(Mark::second_cluster_recognized);
     reporter_.log(
         LogLevel::warning,
-        "this node stops serving: it belongs to a second cluster, and that of node {} is the older one, or was "
-        "recovered from it. If this node has acknowledged no write, it joins that cluster",
+        "split brain: this node stops serving. It belongs to a second cluster, and that of node {} is the older one, "
+        "or was recovered from it. If this node has acknowledged no write, it joins that cluster",
         revelation.witness.value);
   }
   revelation_ = revelation;
-  restart(is_old_copy ? "this node runs on an old copy of its data, and takes a new incarnation"
+  restart(is_old_copy ? "this node runs on a rolled-back disk, and takes a new incarnation"
                       : "this node leaves a second cluster");
 }
 

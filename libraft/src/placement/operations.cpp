@@ -269,7 +269,7 @@ class Advance {
 }  // namespace
 
 Progress advance(Operation& operation, const ClusterMap& map) {
-  if (map.hosts.empty()) return {"founding the placement group"};
+  if (map.hosts.empty()) return {"bootstrapping the placement group"};
   return std::visit(Advance(map), operation);
 }
 

@@ -46,8 +46,7 @@ std::optional<Verdict> verdict_on_old_leader(const Agent::Seen& seen, const Grou
   // After the rollback of an only voter, the map has an index that the group has not reached again.
   const bool has_reached_target = is_alone && entry.target && voters == entry.target->voters;
   if (!(is_alone && seen.is_quarantined) && (status.role != Role::leader || has_reached_target)) return std::nullopt;
-  return Verdict{Fate::forked, "it is from an old copy of the disk, and its group has changed its voters since",
-                 !is_alone};
+  return Verdict{Fate::forked, "it is from a rolled-back disk, and its group has changed its voters since", !is_alone};
 }
 
 std::optional<Verdict> verdict_within_history(const Agent::Seen& seen, const GroupEntry& entry) {

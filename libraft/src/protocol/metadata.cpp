@@ -87,7 +87,7 @@ Result<Metadata> decode_metadata(std::string_view bytes) {
     metadata.members.value = *std::move(configuration);
     io.varint(metadata.members.at.index.value, metadata.members.at.term.value);
   }
-  metadata.suspects_loss = in.at() < input.size() && in.byte("the suspicion") == 1;
+  metadata.suspects_loss = in.at() < input.size() && in.byte("the possible log loss") == 1;
   if (in.at() < input.size() && in.byte("the plain snapshot") == 1)
     metadata.plain_snapshot = in.fixed("the plain snapshot");
   // A later release may append fields, and a node can return from it while the cluster version is held.

@@ -131,7 +131,7 @@ bool ClusterIdentity::differs_from(const ClusterIdentity& other) const {
 }
 
 std::string ClusterIdentity::text() const {
-  return founder.empty() ? id : fmt::format("{} (founder {})", id, founder);
+  return founder.empty() ? id : fmt::format("{} (bootstrap id {})", id, founder);
 }
 
 std::string Node::name() const {
@@ -318,7 +318,7 @@ std::optional<Node> Cluster::look_at(const std::string& url, std::string& proble
   } else if (text_in(node.status, "error").starts_with("certificate_")) {
     problem = "demands another certificate (see --cert)";
   } else {
-    problem = "has no pages of libraft. A kvserver has them on its Raft port, such as 9081";
+    problem = "has no admin endpoints of libraft. A kvserver has them on its Raft port, such as 9081";
   }
   return std::nullopt;
 }

@@ -162,7 +162,7 @@ Report show_status(const Cluster& cluster, const Arguments&) {
                     number("commitIndex"), number("lastApplied"), member.raft_url,
                     member_version_text(versions_of(seen.node, contact, member.id))});
     if (!seen.node && seen.mismatch.empty() && answers(contact, member.id)) {
-      notes += fmt::format("{} answers the leader, but its pages cannot be reached from here.\n", member.id);
+      notes += fmt::format("{} answers the leader, but its admin endpoints cannot be reached from here.\n", member.id);
     }
     // The explanation below has those of the contact.
     if (seen.node && member.id != contact.name()) notes += concerns_of(*seen.node);

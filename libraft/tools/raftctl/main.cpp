@@ -112,7 +112,7 @@ void declare_placement(CommandLine& line, Arguments& given) {
   move.argument("to", given.new_node, "a host that has none");
   CommandLine add = line.command("add-host", "Add a host, or tell the cluster the new URL of one");
   add.argument("host", given.new_node, "the id of the host");
-  add.argument("url", given.url, "the URL of its pages, such as http://10.0.0.4:9080");
+  add.argument("url", given.url, "the URL of its admin endpoints, such as http://10.0.0.4:9080");
   line.command("remove-host", "Move all replicas off a host, and remove it for good")
       .argument("host", given.node, "the id of the host");
   (void)line.command("rebalance", "Spread the replicas and the leaders evenly over the hosts");
@@ -160,7 +160,7 @@ void declare(CommandLine& line, Settings& settings) {
       "URLs of one or more nodes, separated by commas (default: the variable RAFTCTL_ENDPOINTS, or the ports 9080 "
       "to 9083 of this machine)");
   line.text("--cacert", settings.tls.ca,
-            "use TLS, and trust the authorities in this file (default: the variable RAFTCTL_CACERT)");
+            "use TLS, and trust the CAs in this file (default: the variable RAFTCTL_CACERT)");
   line.text("--cert", settings.tls.certificate, "use TLS with this certificate (default: the variable RAFTCTL_CERT)");
   line.text("--key", settings.tls.key, "the private key of the certificate (default: the variable RAFTCTL_KEY)");
   line.whole_number("--group", settings.group, "on hosts of many groups, the group to show or change", 1);
@@ -290,7 +290,7 @@ int run(int argc, const char* const* argv, Settings& settings) {
   read_variable("RAFTCTL_CERT", settings.tls.certificate);
   read_variable("RAFTCTL_KEY", settings.tls.key);
   CommandLine line(
-      "Shows and changes the cluster of any service that serves the pages of libraft::AdminPages.\n"
+      "Shows and changes the cluster of any service that serves the admin endpoints of libraft.\n"
       "\n"
       "Exit status: 0 done, 1 not done, 2 wrong options, 3 perhaps done, or not complete yet.");
   declare(line, settings);

@@ -38,7 +38,7 @@ TEST_CASE("a node warns if its options would found a cluster without the present
   world[1].crash();
   world.create_and_start(world[1]);
   world.run();
-  CHECK(world[1].logger->count("would found a second cluster") == 2);
+  CHECK(world[1].logger->count("would bootstrap a second cluster") == 2);
   world[1].crash();
   world[1].options.cluster_exists = true;
   world.create_and_start(world[1]);
@@ -159,7 +159,7 @@ TEST_CASE("an old copy is recognized by a member that has seen a later start") {
   world.restart(witness);
   world.pass(60s);
   CHECK(world.leader() == nullptr);
-  CHECK(copied.logger->count("old copy of its data") == 1);
+  CHECK(copied.logger->count("runs on a rolled-back disk") == 1);
   const Incarnation renewed = copied.status().identity.incarnation;
   CHECK(renewed != original);
 
@@ -221,7 +221,7 @@ TEST_CASE("a node that repairs its data exposes an old copy, and does not believ
   for (Member* member : {&witness, &copied, &behind}) world.restart(*member);
   world.pass(60s);
   CHECK(world.leader() == nullptr);
-  CHECK(copied.logger->count("old copy of its data") == 1);
+  CHECK(copied.logger->count("runs on a rolled-back disk") == 1);
   CHECK(witness.logger->count("never committed") == 0);
   CHECK(mentions(witness.status().repair, "needs an intact copy"));
 }

@@ -157,7 +157,7 @@ TEST_CASE("the status tells whether a node is down or only its pages cannot be r
         "n3    unreachable\n"
         "\n"
         "The cluster has version 2.\n"
-        "n2 answers the leader, but its pages cannot be reached from here.\n"
+        "n2 answers the leader, but its admin endpoints cannot be reached from here.\n"
         "n1 leads in term 1.\n");
   CHECK_THAT(
       report.json,
@@ -201,7 +201,7 @@ TEST_CASE("each command fails if the endpoints or the members belong to differen
     const Failure both = failure_of([&] { return command(Cluster(leader.url + "," + other.url, 20s), given); });
     CHECK_THAT(both.what(), contains_text("The endpoints belong to different clusters:"));
     const Failure one = failure_of([&] { return command(Cluster(leader.url, 20s), given); });
-    CHECK_THAT(one.what(), contains_text(", and not to n2 of the cluster 0a (founder 01)."));
+    CHECK_THAT(one.what(), contains_text(", and not to n2 of the cluster 0a (bootstrap id 01)."));
     CHECK((both.exit_code == raftctl::kNotDone && one.exit_code == raftctl::kNotDone));
   }
   CHECK_THAT(failure_of([&] { return raftctl::explain(Cluster(leader.url, 20s), {}); }).what(),
@@ -261,7 +261,7 @@ TEST_CASE("pages that forbid changes say who can allow them") {
   const Cluster cluster("localhost:" + std::to_string(server.port()), 20s);
   CHECK(raftctl::explain(cluster, {}).text ==
         "node 1 leads in term 1.\nThere is only one voter. If it fails, the cluster stops serving requests.\n");
-  const std::string reason = "These pages do not change the cluster. The service can allow changes";
+  const std::string reason = "These admin endpoints do not change the cluster. The service can allow changes";
   for (const auto command : {raftctl::add, raftctl::transfer}) {
     const Failure failure = failure_of([&] { return command(cluster, new_node()); });
     CHECK(failure.exit_code == raftctl::kNotDone);

@@ -245,7 +245,7 @@ TEST_CASE_METHOD(MarkedNode, "json storage: a folder that contradicts its mark, 
   std::string expected;
   SECTION("an old raft_state.json") {
     disk.put(kStatePath, old_state);
-    expected = kStatePath + ": the file is an old copy: it lacks the vote in term 2, which raft_mark_a.json records";
+    expected = kStatePath + ": the file was rolled back: it lacks the vote in term 2, which raft_mark_a.json records";
   }
   SECTION("nothing but the mark") {
     for (const std::string& path : {kStatePath, kLogPath}) REQUIRE_FALSE(disk.remove(path));

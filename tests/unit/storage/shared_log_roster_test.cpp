@@ -142,7 +142,7 @@ TEST_CASE("a shared log without room for its roster votes, and trusts no outdate
   if (has_room_again) {
     groups.survive(groups.disk.image());
   } else {
-    groups.require_refusal("The mark has no roster");
+    groups.require_refusal("The superblock has no manifest");
   }
 }
 
@@ -171,7 +171,7 @@ TEST_CASE("a shared log whose mark has no roster opens and gets one") {
     groups.disk.put(path, storage::encode_superblock_file({99, older, std::nullopt}));
   const testkit::DiskImage whole = groups.disk.image();
   groups.damage(text_of(1, 1));
-  groups.require_refusal("The mark has no roster");
+  groups.require_refusal("The superblock has no manifest");
 
   groups.disk.restore(whole);
   groups.open();
@@ -190,7 +190,7 @@ TEST_CASE("a shared log is not salvaged from the segments of another log") {
   groups.close();
   const std::string path = groups.segments().at(0);
   groups.disk.put(path, *other.disk.contents(path));
-  groups.require_refusal("the record belongs to another log than the mark");
+  groups.require_refusal("the record belongs to another log than the superblock");
 }
 
 }  // namespace libraft::test::shared_logs

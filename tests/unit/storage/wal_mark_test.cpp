@@ -54,7 +54,7 @@ TEST_CASE("a deleted newest segment is noticed, and so are all segments") {
         segment_path(2) + ": the file is missing. The log had reached entry 2 of term 1");
   wal.remove(segment_path(1));
   CHECK(wal.storage->open().error() == errc::corrupt_data);
-  CHECK(wal.storage->error_detail() == "data: the log files are missing, but there is a mark");
+  CHECK(wal.storage->error_detail() == "data: the log files are missing, but there is a superblock");
 }
 
 TEST_CASE("an acknowledged vote survives the loss of the log and of one mark") {

@@ -290,8 +290,8 @@ TEST_CASE("a shared endpoint closes a connection with a notice that it cannot re
     raw.wait_for_end();
     return host.logs(reason);
   };
-  CHECK(is_refused("\x06\x01", "it sent a notice of the unknown kind 6"));
-  CHECK(is_refused("\x03\x01\x03\x80", "a notice cannot be read: the group cut off"));
+  CHECK(is_refused("\x06\x01", "it sent a control frame with the unknown kind 6"));
+  CHECK(is_refused("\x03\x01\x03\x80", "a control frame cannot be read: the group cut off"));
 }
 
 TEST_CASE("a shared endpoint checks the name in a certificate, and each group knows when its own expires") {

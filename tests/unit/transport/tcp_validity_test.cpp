@@ -59,7 +59,7 @@ TEST_CASE("an expired certificate never displaces a working one") {
   };
   CHECK(days_left() == 10);
   issue(files, {"1", "ca", 0});
-  CHECK(sink.wait([](const Told& told) { return told.lines_with("or its authority has expired") == 1; }));
+  CHECK(sink.wait([](const Told& told) { return told.lines_with("or its CA has expired") == 1; }));
   CHECK(days_left() == 10);
   issue(files, {"1", "ca", 20});
   CHECK(sink.wait([](const Told& told) { return told.lines_with("new connections use the changed") == 1; }));
@@ -117,7 +117,7 @@ TEST_CASE("nodes that trust only each other start and renew, although they do no
   const Certificates ours("1");
   const Certificates theirs("2");
   TcpNode first(1, options_with({ours.of("1").certificate, ours.of("1").key, theirs.of("2").ca}));
-  CHECK(first.sink.wait([](const Told& told) { return told.lines_with("is not accepted by the authorities") == 1; }));
+  CHECK(first.sink.wait([](const Told& told) { return told.lines_with("is not accepted by the CAs") == 1; }));
   issue(ours.of("1"), {"1", "ca"});
   CHECK(first.sink.wait([](const Told& told) { return told.lines_with("new connections use the changed") == 1; }));
   TcpNode second(2, options_with({theirs.of("2").certificate, theirs.of("2").key, ours.of("1").ca}));

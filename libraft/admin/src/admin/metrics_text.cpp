@@ -91,7 +91,7 @@ void write_refusals(Text& out, const TlsRefusals& refusals) {
 void write_state(Text& out, const Status& status) {
   out.gauge("running", "1 if the node takes part in the cluster.", status.state == NodeState::running ? 1 : 0);
   out.gauge("repairing", "1 while the node repairs its stored data.", status.repair.empty() ? 0 : 1);
-  out.gauge("abstaining", "1 while the node withholds votes or does not count for a majority.",
+  out.gauge("abstaining", "1 while the node abstains from votes or does not count for a majority.",
             status.abstention.empty() ? 0 : 1);
   out.gauge("stalled", "1 while the disk, the state machine or the replication of the node makes no progress.",
             status.impairment != Impairment::none && status.impairment != Impairment::no_space ? 1 : 0);
@@ -220,7 +220,7 @@ std::string metrics_text(const HostSummary& summary, const Labels& labels) {
   for (const auto& [node, groups] : summary.leaders) {
     out.labelled("groups_by_leader", "leader", labels.text(node), groups);
   }
-  out.begin("budget_waiting", "The work of each kind that waits for a place in the budget of the host.", "gauge");
+  out.begin("budget_waiting", "The work of each kind that waits for a permit from the budget of the host.", "gauge");
   out.labelled("budget_waiting", "kind", "election", summary.elections_waiting);
   out.labelled("budget_waiting", "kind", "transfer", summary.transfers_waiting);
   out.labelled("budget_waiting", "kind", "restore", summary.restores_waiting);

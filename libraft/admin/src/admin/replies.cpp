@@ -58,8 +58,8 @@ HttpReply metrics_reply(std::string text) {
 }
 
 HttpReply no_page_reply(bool is_path) {
-  return is_path ? readable::error_reply(405, "method_not_allowed", "This page does not support this method.")
-                 : readable::error_reply(404, "not_found", "This page does not exist.");
+  return is_path ? readable::error_reply(405, "method_not_allowed", "This endpoint does not support this method.")
+                 : readable::error_reply(404, "not_found", "This endpoint does not exist.");
 }
 
 HttpReply no_group_reply() {
@@ -74,7 +74,7 @@ bool may_change(const AdminOptions& options, const HttpRequest& request) {
 HttpReply refusal_of_change(const AdminOptions& options, const HttpRequest& request) {
   if (request.client.is_read_only) return readable::refuse_read_only();
   return options.changes == AdminChanges::nobody
-             ? readable::error_reply(403, "read_only", "These pages do not change the cluster.")
+             ? readable::error_reply(403, "read_only", "These admin endpoints do not change the cluster.")
              : readable::error_reply(403, "not_local", "Changes are accepted only from the machine of this node.");
 }
 

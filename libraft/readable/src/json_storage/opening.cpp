@@ -102,7 +102,7 @@ std::error_code JsonStorage::load_superblock() {
   const HardState& stated = state_.hard_state;
   if (recorded.term < stated.term || (recorded.term == stated.term && (stated.vote || !recorded.vote))) return {};
   return fail(errc::corrupt_data, kStateName,
-              fmt::format("the file is an old copy: it lacks the {} {}, which {} records",
+              fmt::format("the file was rolled back: it lacks the {} {}, which {} records",
                           recorded.vote ? "vote in term" : "term", recorded.term.value, kSuperblockNames[0]));
 }
 

@@ -23,7 +23,7 @@ const char* text_of(errc code) {
     case errc::transfer_in_progress:
       return "leadership is being handed over";
     case errc::would_deadlock:
-      return "a blocking call on one of the node's own lanes";
+      return "a blocking call on one of the node's own strands";
     case errc::invalid_argument:
       return "invalid argument";
     case errc::cancelled:

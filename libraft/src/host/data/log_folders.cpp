@@ -76,7 +76,7 @@ Outcome LogFolders::open_all() {
     if (lost_logs_.size() != before && !base::is_folder_of_host(files_, folder.path)) ++unfinished;
   }
   for (const std::string& path : lost_logs_)
-    note(path + " has a log that could not be opened. Until you discard it, `create` founds no group");
+    note(path + " has a log that could not be opened. Until you discard it, `create` bootstraps no group");
   const std::vector<std::string> doubts = doubts_about(listed, lost);
   for (const std::string& doubt : doubts) {
     if (!accepts_loss_ && doubts.size() > unfinished)

@@ -230,7 +230,7 @@ void StorageReader::report(ChunkTask& task) {
   close_readers_at_ = deadline_after(runtime_.now(), kReadersIdleMax);
   if (task.has_found_damage) report_damage(request.meta);
   if (task.error && task.error != errc::snapshot_stale) {
-    parts_.reporter.log(LogLevel::warning, "the state that was captured after entry {} cannot be sent: {}",
+    parts_.reporter.log(LogLevel::warning, "the checkpoint after entry {} cannot be sent: {}",
                         request.meta.last.index.value, task.error.message());
   }
   if (!task.data) return parts_.events.deliver(SnapshotSendFailed{request.to, request.meta.last});

@@ -188,7 +188,7 @@ void Recovery::check_identity() {
   const Identity& meant = plan_.identity;
   if (found.cluster == meant.cluster && found.group == meant.group && found.node == meant.node) {
     auto metadata = protocol::adopt_metadata(recovered_.state, plan_.is_suspicion_refuted);
-    if (!metadata) return fail(metadata.error(), "the memo in the storage cannot be read");
+    if (!metadata) return fail(metadata.error(), "the node metadata in the storage cannot be read");
     recovered_.metadata = *std::move(metadata);
     if (recovered_.metadata.rival != NodeId{}) refuse_second_cluster();
     return;
@@ -262,8 +262,9 @@ void Recovery::refuse_second_cluster() {
       recovered_.state.identity.group == GroupId{} ? "" : ". A host with a placement does that by itself";
   failure_ = Failure{
       errc::identity_mismatch,
-      fmt::format("this node belongs to a second cluster beside that of node {}: it was founded again on empty "
-                  "storages, or the other one was recovered from it. This node may have acknowledged writes (its log "
+      fmt::format("split brain: this node belongs to a second cluster beside that of node {}. It was bootstrapped "
+                  "again on empty storages, or the other one was recovered from it. "
+                  "This node may have acknowledged writes (its log "
                   "ends with entry {}) that the other cluster does not have. Its data are unchanged. Move them aside, "
                   "and start the node with an empty storage and the setting that the cluster exists "
                   "(NodeOptions::cluster_exists){}",

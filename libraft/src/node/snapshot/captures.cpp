@@ -22,7 +22,8 @@ Captures::Captures(const CoreOptions& options, const Parts& parts, bool is_state
       parts_(parts),
       errands_(parts.runtime, Lane::background,
                [this](const Failure& thrown) {
-                 parts_.events.fail(errc::state_machine_failed, "the state could not be captured: " + thrown.reason);
+                 parts_.events.fail(errc::state_machine_failed,
+                                    "the state machine could not take a checkpoint: " + thrown.reason);
                }),
       retry_at_(parts.runtime.now()),
       keep_until_(retry_at_),
@@ -115,13 +116,12 @@ void Captures::on_finished(const Result<Capture>& capture) {
   is_capturing_ = false;
   if (capture) {
     const SnapshotMeta& meta = (*capture)->meta();
-    parts_.reporter.log(LogLevel::info, "captured the state after entry {}: {} bytes", meta.last.index.value,
-                        meta.size);
+    parts_.reporter.log(LogLevel::info, "took a checkpoint after entry {}: {} bytes", meta.last.index.value, meta.size);
     set_newest(*capture);
     is_in_use_ = true;
     parts_.events.post(core::SnapshotCostChanged{meta.size});
   } else {
-    parts_.reporter.log(LogLevel::warning, "could not capture the state: {}", capture.error().message());
+    parts_.reporter.log(LogLevel::warning, "could not take a checkpoint: {}", capture.error().message());
     retry_at_ = deadline_after(parts_.runtime.now(), kCaptureRetryAfter * options_.election_timeout);
   }
   for (const BackupWaiter& backup : std::exchange(backups_, {})) {

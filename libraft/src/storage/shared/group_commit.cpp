@@ -152,7 +152,7 @@ void GroupCommit::add(Request& request) {
     draft_.add_removal({request.group, group->generation});
     wants_superblock_ = true;
   } else if (request.memo.size() > kGroupMemoBytesMax) {
-    request.result = {errc::invalid_argument, "the memo has more than 16 KiB"};
+    request.result = {errc::invalid_argument, "the node metadata has more than 16 KiB"};
   } else {
     GroupState state = group->state;
     state.memo = request.memo;

@@ -135,7 +135,7 @@ Fault without_superblock(const Directory& directory, const FoundSuperblock& foun
     if (Fault fault = head && is_head(*head) ? check_version(last, *head) : Fault{}) return directory.at(last, fault);
   }
   const std::string path = directory.path(kSuperblockPrefix) + "*";
-  if (found.superblock) return {errc::identity_mismatch, path + ": the mark belongs to another storage"};
+  if (found.superblock) return {errc::identity_mismatch, path + ": the superblock belongs to another storage"};
   return {errc::corrupt_data,
           path + ": both copies are damaged or missing, so nothing confirms that the log is complete"};
 }

@@ -73,7 +73,7 @@ std::string_view LateStates::apply_state(const Owner& owner, std::string_view da
   ListedGroup& group = groups_[owner.group];
   if (group.generation > owner.generation ||
       (group.generation == owner.generation && group.state.identity != state.identity)) {
-    return "the record belongs to another log than the mark";
+    return "the record belongs to another log than the superblock";
   }
   group = {owner.generation, std::move(state)};
   evidence_[owner.group] = {gaps_, {}};
@@ -187,7 +187,7 @@ Fault LogSalvage::examine(const Place& place, const Record& record) {
   if (Fault fault = check_version(place, record)) return fault;
   if (place < recorded_.end && end >= recorded_.end &&
       (end != recorded_.end || record.checksum != recorded_.checksum)) {
-    return {errc::corrupt_data, "the record belongs to another log than the mark"};
+    return {errc::corrupt_data, "the record belongs to another log than the superblock"};
   }
   log_.next_generation = std::max(log_.next_generation, unused_generation(place, record));
 

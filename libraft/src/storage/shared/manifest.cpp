@@ -188,7 +188,8 @@ std::uint64_t Manifest::verify() {
 
 Outcome<ListedLog> read_manifest(const Directory& directory, std::string_view appendix) {
   if (appendix.size() < kAppendixHeadBytes) {
-    return Fault{errc::corrupt_data, "The mark has no roster, because an older release wrote it or the disk was full"};
+    return Fault{errc::corrupt_data,
+                 "The superblock has no manifest, because an older release wrote it or the disk was full"};
   }
   const CountedPart part = part_in(appendix);
   Result<std::string> items = std::string();

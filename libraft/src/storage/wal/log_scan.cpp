@@ -202,7 +202,7 @@ Outcome<std::optional<LogScan>> without_segments(const Directory& directory, con
   if (!has_snapshot) return fault_in(directory.path(kSnapshotName), has_snapshot.error());
   if (!*has_snapshot && !found.superblock && !found.is_lost) return std::nullopt;
   return damage(directory.path() + ": the log files are missing, but there is a " +
-                (*has_snapshot ? "snapshot" : "mark"));
+                (*has_snapshot ? "snapshot" : "superblock"));
 }
 
 }  // namespace
@@ -244,8 +244,8 @@ Fault match_identity(const Directory& directory, const Identity& of_log, FoundSu
   if (!found.superblock || found.superblock->head.identity == of_log) return {};
   const Identity& other = found.superblock->head.identity;
   if (other.cluster != of_log.cluster || other.group != of_log.group || other.node != of_log.node) {
-    return {errc::identity_mismatch,
-            directory.path(kSuperblockPrefix) + "*: the mark belongs to another node, group or cluster than the log"};
+    return {errc::identity_mismatch, directory.path(kSuperblockPrefix) +
+                                         "*: the superblock belongs to another node, group or cluster than the log"};
   }
   found = {};
   return {};

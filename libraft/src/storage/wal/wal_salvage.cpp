@@ -98,7 +98,7 @@ Fault WalSalvage::examine() {
   if (!intact) return intact.fault();
   if (!found->superblock && intact->heads.empty()) {
     return refuse(errc::corrupt_data,
-                  "no mark and no beginning of a log file is intact, so the term and the vote are unknown");
+                  "no superblock and no beginning of a log file is intact, so the term and the vote are unknown");
   }
   const Identity identity = (intact->heads.empty() ? found->superblock->head : intact->heads.begin()->second).identity;
   if (Fault fault = match_identity(directory_, identity, *found)) return fault;

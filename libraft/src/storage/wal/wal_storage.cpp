@@ -274,7 +274,7 @@ Fault WalStorage::write_superblock(Log& log) {
 
 std::error_code WalStorage::write_memo(std::string_view memo) {
   if (const auto error = usable()) return error;
-  if (memo.size() > kMemoBytesMax) return end_write({errc::invalid_argument, "the memo has more than 16 KiB"});
+  if (memo.size() > kMemoBytesMax) return end_write({errc::invalid_argument, "the node metadata has more than 16 KiB"});
   if (const auto lost = end_write(lock_.check())) return lost;
   const auto guard = ending_on_throw();
   std::string old = std::exchange(side_.memo, std::string(memo));

@@ -139,9 +139,9 @@ void find_flaws(Context& context, const Use& use) {
   };
   const bool is_peer = use.kind == Use::Kind::peer;
   if (verdict.error == X509_V_ERR_CERT_REVOKED) {
-    add(Flaw::revoked, "or its authority is revoked in `tls.ca`");
+    add(Flaw::revoked, "or its CA is revoked in `tls.ca`");
   } else if (verdict.error != X509_V_OK && is_peer && use.demand != Use::Demand::nothing) {
-    add(Flaw::untrusted, fmt::format("is not accepted by the authorities in `tls.ca`, \"{}\": {}", use.files.ca,
+    add(Flaw::untrusted, fmt::format("is not accepted by the CAs in `tls.ca`, \"{}\": {}", use.files.ca,
                                      X509_verify_cert_error_string(verdict.error)));
   }
   // Without a path to a trusted authority, it is unknown which intermediates the other side needs. It ignores an
@@ -150,7 +150,7 @@ void find_flaws(Context& context, const Use& use) {
     X509* const each = i == 0 ? own : sk_X509_value(verdict.chain.get(), i);
     context.validity.begins = std::max(context.validity.begins, seconds_of(X509_get0_notBefore(each)));
     context.validity.ends = std::min(context.validity.ends, seconds_of(X509_get0_notAfter(each)));
-    const std::string whose = i == 0 ? "" : "has an authority that ";
+    const std::string whose = i == 0 ? "" : "has a CA that ";
     const int is_authority = i == 0 ? 0 : 1;
     if (use.kind != Use::Kind::any && X509_check_purpose(each, X509_PURPOSE_SSL_SERVER, is_authority) <= 0) {
       add(Flaw::no_server, whose + "lacks the purpose serverAuth or the key usage for it, so clients refuse it");
@@ -179,7 +179,7 @@ std::map<Flaw, std::string> flaws_of(const Context& context, const Use& use) {
   std::map<Flaw, std::string> flaws = context.lasting_flaws;
   const Validity::Seconds now = Validity::now();
   if (now < context.validity.begins || now >= context.validity.ends) {
-    flaws[Flaw::time] = fmt::format("the certificate \"{}\" or its authority {}", use.files.certificate,
+    flaws[Flaw::time] = fmt::format("the certificate \"{}\" or its CA {}", use.files.certificate,
                                     now < context.validity.begins ? "is not valid yet" : "has expired");
   }
   return flaws;

@@ -71,13 +71,12 @@ void Credentials::warn_of_end(const Validity& validity) {
   const std::string& file = port_.use.files.certificate;
   warn_at_ = now + std::chrono::days(1);
   if (left.count() <= 0) {
-    return log_(LogLevel::error,
-                fmt::format("the certificate \"{}\" or its authority has expired, so no new connection "
-                            "succeeds. Renew the files; no restart is needed",
-                            file));
+    return log_(LogLevel::error, fmt::format("the certificate \"{}\" or its CA has expired, so no new connection "
+                                             "succeeds. Renew the files; no restart is needed",
+                                             file));
   }
   warn_at_ = std::min(warn_at_, validity.ends);
-  log_(LogLevel::warning, fmt::format("the certificate \"{}\" or its authority expires in {:.1f} hours. Renew the "
+  log_(LogLevel::warning, fmt::format("the certificate \"{}\" or its CA expires in {:.1f} hours. Renew the "
                                       "files; no restart is needed",
                                       file, static_cast<double>(left.count()) / 3600));
 }

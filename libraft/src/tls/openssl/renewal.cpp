@@ -129,8 +129,7 @@ void Renewal::reload() {
       line += fmt::format(", which revoke {} certificate{}", count, count == 1 ? "" : "s");
     publish(count == revocations_before ? LogLevel::info : LogLevel::warning, std::move(line));
   } else if (switch_usable_authorities()) {
-    publish(LogLevel::error,
-            "changed authorities and revocations are in use, but the other TLS files are not: " + problem);
+    publish(LogLevel::error, "changed CAs and revocations are in use, but the other TLS files are not: " + problem);
   } else if (problem != problem_before) {
     publish(LogLevel::error, "the TLS files have changed, but the old ones stay in use: " + problem);
   }

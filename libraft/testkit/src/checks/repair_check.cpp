@@ -109,7 +109,7 @@ void RepairCheck::on_core_started(NodeId node, const CoreOptions&, const CoreSta
   // Without its memo, a node first returns to the incarnation of its storage, and then takes a new one.
   if (start.recovered.memo.empty() && without_memo_.contains(node)) return;
   if (disk.is_old_copy || without_memo_.erase(node) != 0) return;
-  report("iS15", node, "the node changes its incarnation, but it did not start from an old copy");
+  report("iS15", node, "the node changes its incarnation, but it did not start from a rolled-back disk");
 }
 
 void RepairCheck::on_written(NodeId node, const WriteBatch& batch, std::error_code error) {
@@ -139,10 +139,10 @@ void RepairCheck::on_sent(const Message& message) {
   } else if (const auto* chunk = std::get_if<InstallSnapshot>(&message.body)) {
     judge_chunk(route, *chunk);
   } else if (std::holds_alternative<AppendEntries>(message.body) && ledger_.disks[route.from].is_old_copy) {
-    report("iS15", route.from, "an old copy leads");
+    report("iS15", route.from, "a node with a rolled-back disk leads");
   } else if (const auto* reply = std::get_if<AppendEntriesReply>(&message.body); reply != nullptr && reply->accepted) {
     if (ledger_.disks[route.from].is_old_copy && knows_handshakes_[route.from] && ledger_.is_member(route.to)) {
-      report("iS15", route.from, fmt::format("an old copy follows node {}", route.to.value));
+      report("iS15", route.from, fmt::format("a node with a rolled-back disk follows node {}", route.to.value));
     }
   }
 }
@@ -151,7 +151,8 @@ void RepairCheck::judge_vote(NodeId voter, NodeId candidate, Term term) {
   const DiskShadow& disk = ledger_.disks[voter];
   // A node that the cluster has removed need not have seen the later start.
   if (disk.is_old_copy && ledger_.is_member(candidate)) {
-    report("iS15", voter, fmt::format("an old copy votes for node {} in term {}", candidate.value, term.value));
+    report("iS15", voter,
+           fmt::format("a node with a rolled-back disk votes for node {} in term {}", candidate.value, term.value));
   }
   if (!disk.has_forgotten() || !disk.knows_loss) return;
   const LogId due = newest_committed(disk.forgotten);

@@ -130,7 +130,8 @@ void VersionCheck::judge_founding(NodeId leader, Term term, const Configuration&
                                                now.cluster, now.state_machine, member.value));
   }
   if (all_have_sessions && now.cluster < kSessionsClusterVersion) {
-    return ledger_.verdicts.report("iV5", leader, "the cluster begins without sessions, which all founders support");
+    return ledger_.verdicts.report("iV5", leader,
+                                   "the cluster begins without sessions, which all first members support");
   }
   allowed_ = std::max(allowed_, now.cluster);
 }
@@ -189,7 +190,7 @@ void VersionCheck::judge_note(const Message& message) {
   if (may_send_notes_.contains(route.from) || noted_.contains({route.to, route.from})) return;
   ledger_.verdicts.report(
       "iV4", route.from,
-      fmt::format("node {} gets a note unasked, and the log of the sender has version {}", route.to.value,
+      fmt::format("node {} gets an auxiliary RPC unasked, and the log of the sender has version {}", route.to.value,
                   view == nodes_.end() ? 0 : view->second.configuration.versions.cluster));
 }
 

@@ -153,7 +153,7 @@ constexpr std::array kBasicRules{
     StorageRule{"close() may be called at any time and twice, and open() works afterwards", close_at_any_time},
     StorageRule{"the newest hard state is stored exactly", hard_state_is_kept},
     StorageRule{"an empty batch changes nothing", an_empty_batch_changes_nothing},
-    StorageRule{"if the storage supports memos, the newest one is stored exactly", the_memo_is_kept},
+    StorageRule{"if the storage supports node metadata, the newest is stored exactly", the_memo_is_kept},
     StorageRule{"tend() changes nothing, and entries that a batch removes are not reported as lost", a_cut_is_no_loss},
 };
 

@@ -151,7 +151,7 @@ void a_begun_write_reports_a_full_medium(StorageTrial& t) {
 constexpr std::array kBegunWriteRules{
     StorageRule{"begin_write() declines, or writes the batch and then calls its listener once",
                 a_begun_write_is_a_write},
-    StorageRule{"begin_write_memo() declines, or stores the memo and then calls its listener once",
+    StorageRule{"begin_write_memo() declines, or stores the node metadata and then calls its listener once",
                 a_begun_memo_is_a_memo},
     StorageRule{"a begun write is durable when its listener is called", a_begun_write_is_durable},
     StorageRule{"a begun write that returned no_space has no effect and can be retried",

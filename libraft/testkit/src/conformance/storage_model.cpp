@@ -57,7 +57,7 @@ std::string difference_of_state(const RecoveredState& expected, const RecoveredS
     text += not_this("The term runs", text_of(expected.term_runs), text_of(seen.term_runs));
   }
   if (expected.loss != seen.loss) text += "The storage reports a false loss, up to " + text_of(seen.loss.last) + ". ";
-  if (expected.memo != seen.memo) text += "The memo differs. ";
+  if (expected.memo != seen.memo) text += "The node metadata differs. ";
   if (expected.log_bytes != seen.log_bytes) text += "The size of the log is missing. ";
   if (expected.configurations != seen.configurations) {
     const std::string right = text_of(expected.configurations);

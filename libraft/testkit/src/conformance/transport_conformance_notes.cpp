@@ -43,7 +43,7 @@ void a_note_of_a_stranger_is_answered(Bench& bench) {
   bench.exchange(3, 1, note_carrier, Bytes("from a stranger"));
 }
 
-/// Sends several notes in one call, and returns their numbers.
+/// Sends several auxiliary RPCs in one call, and returns their numbers.
 std::vector<std::uint64_t> send_notes(Bench& bench) {
   std::vector<std::uint64_t> numbers(std::min<std::size_t>(bench.life(1).transport->limits().in_flight_max + 4, 8));
   std::vector<Message> messages;
@@ -68,7 +68,7 @@ void no_note_replaces_another(Bench& bench) {
     };
     if (bench.wait(are_most_answered)) return;
   }
-  bench.complain("of several notes in flight, most were never answered");
+  bench.complain("of several auxiliary RPCs in flight, most were never answered");
 }
 
 void open_notes_hold_up_no_vote(Bench& bench) {
@@ -79,7 +79,7 @@ void open_notes_hold_up_no_vote(Bench& bench) {
     send_notes(bench);
     bench.wait([&] { return !bench.life(2).open.empty(); });
   }
-  bench.expect(!bench.life(2).open.empty(), "no note arrived");
+  bench.expect(!bench.life(2).open.empty(), "no auxiliary RPC arrived");
   bench.life(2).answers = true;  // but not those in `open`
   bench.exchange(1, 2, RequestKind::request_vote);
   bench.exchange(1, 2, [](std::uint64_t number) { return AppendEntries{{number}, {}, {}, {}, 0}; });
@@ -97,13 +97,13 @@ void incarnations_may_change(Bench& bench) {
 }
 
 constexpr std::array kNoteRules{
-    TransportRule{"requests and replies of every kind keep their note, and replies their founder",
+    TransportRule{"requests and replies of every kind keep their `note`, and replies their `founder`",
                   notes_arrive_on_every_kind},
-    TransportRule{"a note of message_bytes_max arrives, and so does its answer", the_largest_note_arrives},
+    TransportRule{"an auxiliary RPC of message_bytes_max arrives, and so does its answer", the_largest_note_arrives},
     TransportRule{"a PreVote of term zero is delivered, and its reply returns", a_pre_vote_of_term_zero_is_answered},
-    TransportRule{"a note from a node that is not a peer is answered", a_note_of_a_stranger_is_answered},
-    TransportRule{"several notes may be in flight, and none replaces another", no_note_replaces_another},
-    TransportRule{"votes and heartbeats pass notes that wait for their answer", open_notes_hold_up_no_vote},
+    TransportRule{"an auxiliary RPC from a node that is not a peer is answered", a_note_of_a_stranger_is_answered},
+    TransportRule{"several auxiliary RPCs may be in flight, and none replaces another", no_note_replaces_another},
+    TransportRule{"votes and heartbeats pass auxiliary RPCs that wait for their answer", open_notes_hold_up_no_vote},
     TransportRule{"a running node can change its incarnation", incarnations_may_change},
 };
 

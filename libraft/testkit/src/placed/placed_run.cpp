@@ -146,7 +146,7 @@ RunResult run_seed(const Service& service, const SimulateOptions& options, std::
   const Draw draw(stage, options);
   if (draw.is_durable && service.handles_disk_errors) stage.service = with_stored_state(service, seed);
   for (const char* const mark : kMarks) stage.marks[mark] = 0;
-  stage.trace(fmt::format("{} founders, incident {}, {} mistakes, {} states", draw.founders, name_of(draw.kind),
+  stage.trace(fmt::format("{} first hosts, incident {}, {} mistakes, {} states", draw.founders, name_of(draw.kind),
                           draw.has_mistakes ? "with" : "without", stage.service.machine ? "volatile" : "durable"));
   RunResult result;
   try {

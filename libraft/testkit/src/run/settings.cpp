@@ -72,7 +72,7 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
     {"disk.lost_tail", "the end of a log is damaged or deleted after a clean stop or idle time", 250000, false},
     {"disk.garbled_sector", "a power failure garbles a whole sector that was being written", 250000, false},
     {"disk.snapshot_rot", "the snapshot of the leader is damaged just before a follower needs it", 200000, false},
-    {"disk.old_copy", "a node starts from an old copy of its disk", 250000, false},
+    {"disk.old_copy", "a node starts from a rolled-back disk", 250000, false},
     {"disk.deleted_folder", "the folder of a running node is deleted", 150000, false},
     {"disk.swapped", "two incarnations of a node take turns", 150000, false},
     {"disk.wiped_founders", "at the end, a majority of the first members starts again with empty disks", 300000, false},
@@ -85,7 +85,7 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
     {"process.divergence", "the members compare their replicas, and at the end some of them diverge", 250000, false},
     {"options.sleep", "the nodes sleep whenever they are idle", 250000, false},
     {"options.preferred_leader", "one node is the preferred leader", 200000, false},
-    {"disk.async_writes", "the storages write without blocking a lane", 300000, false},
+    {"disk.async_writes", "the storages write without blocking a strand", 300000, false},
     {"group.restart", "on hosts: the node of one group stops and restarts, while its host goes on", 700000, false},
     {"group.discard", "on hosts: one host removes a group and creates it again", 700000, false},
     {"group.turnover", "on hosts: all hosts remove a group for good, and create a new one", 700000, false},
@@ -494,7 +494,7 @@ std::string to_string(const Settings& settings) {
       ms(core.heartbeat_interval), ms(core.election_timeout), core.pre_vote, core.check_quorum, core.append_entries_max,
       core.append_bytes_max, core.in_flight_messages_max, core.apply_entries_max, core.entry_cache_bytes,
       core.snapshot_after_entries, core.trailing_entries, core.snapshot_chunk_bytes);
-  text += fmt::format("maintenance: scrub {} bytes a second after {:.1f} ms, patience after a torn write {:.1f} ms\n",
+  text += fmt::format("maintenance: scrub {} bytes a second after {:.1f} ms, grace period {:.1f} ms\n",
                       settings.scrub_bytes_per_second, ms(settings.scrub_pause), ms(core.torn_write_patience));
   if (settings.starts_lazily) text += "each state machine has a durable index, so nodes with a scrub start lazily\n";
   if (settings.hosts) text += to_string(*settings.hosts);

@@ -54,7 +54,7 @@ void SimulatedBudget::note(GroupId group, const node::PermitsHeld& used) {
     const node::PermitPool& places = (*shared_).*kind.places;
     const std::size_t granted = places.counts().granted;
     if (sum <= granted && granted <= places.limit()) continue;
-    excess_ = fmt::format("{} {} run at the same time, with {} of {} places", sum, kind.name, granted, places.limit());
+    excess_ = fmt::format("{} {} run at the same time, with {} of {} permits", sum, kind.name, granted, places.limit());
   }
 }
 
@@ -62,7 +62,7 @@ std::string SimulatedBudget::in_use() const {
   for (const KindOfPermit& kind : kKindsOfPermits) {
     const node::PermitPool::Counts counts = ((*shared_).*kind.places).counts();
     if (counts.granted + counts.waiting == 0) continue;
-    return fmt::format("{} places for {} are taken, and {} tickets wait", counts.granted, kind.name, counts.waiting);
+    return fmt::format("{} permits for {} are taken, and {} tickets wait", counts.granted, kind.name, counts.waiting);
   }
   const std::int64_t borrowed = shared_->borrowed_bytes;
   return borrowed == 0 ? std::string() : fmt::format("{} bytes for requests are borrowed", borrowed);

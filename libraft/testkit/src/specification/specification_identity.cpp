@@ -86,7 +86,7 @@ bool Specification::would_found_again() const {
 
 void Specification::judge_identity(const CoreStatus& after) {
   if (founder_ == Incarnation{}) founder_ = committed_members().founder;
-  must(after.founder == founder_, "the committed founder is said to be {}, and is {}", after.founder.value,
+  must(after.founder == founder_, "the committed bootstrap id is said to be {}, and is {}", after.founder.value,
        founder_.value);
   must(after.awaits_cluster == awaits_cluster(), "a node with a log up to {} {} that it awaits the cluster",
        log_.last().index.value, after.awaits_cluster ? "says" : "does not say");
@@ -94,7 +94,7 @@ void Specification::judge_identity(const CoreStatus& after) {
   if (!after.loss.is_suspected && loss_.may_end_suspicion(log_.last())) loss_.end_suspicion();
   must(after.loss.last == loss_.loss().last, "the log is said to lack entries up to {}, and lacks them up to {}",
        after.loss.last.index.value, loss_.loss().last.index.value);
-  must(after.loss.is_suspected == loss_.loss().is_suspected, "the suspicion of a torn write {}",
+  must(after.loss.is_suspected == loss_.loss().is_suspected, "the possible log loss {}",
        after.loss.is_suspected ? "goes on without a reason" : "ends too early");
 }
 

@@ -176,7 +176,7 @@ void Specification::append_configuration(const CoreStep& step) {
 /// The first leader names itself as the founder, and records the disks that elected it.
 void Specification::judge_founding(const Configuration& before, const Configuration& after) {
   const Incarnation founder = before.founder == Incarnation{} ? self_.incarnation : before.founder;
-  must(after.founder == founder, "the founder of the cluster becomes {}, and must be {}", after.founder.value,
+  must(after.founder == founder, "the bootstrap id of the cluster becomes {}, and must be {}", after.founder.value,
        founder.value);
   if (before.founder != Incarnation{}) return;
   for (const NodeDisk& elector : candidacy_.votes.counted) {

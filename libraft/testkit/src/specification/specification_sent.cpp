@@ -61,7 +61,7 @@ void Specification::judge_route(const Message& message) {
   const Incarnation founder = has_led() && is_request(message.body) ? of_leader : founder_;
   // A leader may reply before it commits in the same step.
   const bool is_earlier = has_led() && !is_request(message.body) && route.founder == now_.founder;
-  must(route.founder == founder || is_earlier, "a message says that {} founded the cluster, and must say {}",
+  must(route.founder == founder || is_earlier, "a message has the bootstrap id {}, and must have {}",
        route.founder.value, founder.value);
   must(route.from == self_.node, "a message says that it comes from node {}", route.from.value);
   must(route.to != self_.node && route.to != NodeId{}, "a message goes to its sender");

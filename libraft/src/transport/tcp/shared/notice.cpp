@@ -21,10 +21,10 @@ std::string read_notices(const Notices& notices, const std::function<void(const 
     const std::uint8_t number = in.byte("the kind");
     const auto kind = static_cast<Notice::Kind>(number);
     if (kind < Notice::Kind::alive || kind > Notice::Kind::absent) {
-      return fmt::format("it sent a notice of the unknown kind {}", number);
+      return fmt::format("it sent a control frame with the unknown kind {}", number);
     }
     const GroupId group{in.varint("the group")};
-    if (in.failed()) return "a notice cannot be read: " + reason;
+    if (in.failed()) return "a control frame cannot be read: " + reason;
     take({kind, group});
   }
   return {};

@@ -251,7 +251,7 @@ void Switchboard::send_keepalives() {
       ending.emplace_back(line.connection, Problem{"there was no memory for a message", true});
     } else if (line.outlet.has_lost_notices()) {
       // After the next connection, all groups are asked again.
-      ending.emplace_back(line.connection, Problem{"it does not read the notices about groups fast enough", true});
+      ending.emplace_back(line.connection, Problem{"it does not read the control frames fast enough", true});
     } else {
       // A peer that has just connected may have just started. This node is about to connect to it.
       const bool is_cut_off = line.keepalives_open == Destination::kLastingKeepalives &&

@@ -80,9 +80,9 @@ Service hosted(Service service, GroupId group) {
 
 std::string to_string(const HostOptions& hosts) {
   const auto ms = [](Duration duration) { return static_cast<double>(duration.count()) / 1e6; };
-  return fmt::format("hosts: a turn of the log within {:.1f} ms, snapshots above {} bytes, a beat every {:.1f} ms{}\n",
-                     ms(hosts.turn_delay_max), hosts.log_bytes_goal, ms(hosts.beat),
-                     hosts.has_roster_files ? ", roster files" : "");
+  return fmt::format(
+      "hosts: a turn of the log within {:.1f} ms, snapshots above {} bytes, a keepalive every {:.1f} ms{}\n",
+      ms(hosts.turn_delay_max), hosts.log_bytes_goal, ms(hosts.beat), hosts.has_roster_files ? ", manifest files" : "");
 }
 
 }  // namespace libraft::testkit

@@ -48,8 +48,8 @@ std::optional<BrokenRule> Refounding::run() {
   const bool is_vetoed = is_told || (has_witness_ && !is_cut_off);
   if (simulation.run_until([&] { return is_vetoed && founder() != NodeId{}; }, 6 * times_.timeout)) {
     report("iS16", founder(),
-           is_told ? "the node is told that its cluster exists, and founds another one"
-                   : "the node founds a cluster beside a reachable member of an older one");
+           is_told ? "the node is told that its cluster exists, and bootstraps another one"
+                   : "the node bootstraps a cluster beside a reachable member of an older one");
   }
   if (is_cut_off && random_.chance(500000)) write_to_second_cluster();
 
