@@ -2,14 +2,14 @@
 
 #include "support/catch.hpp"
 
-#include <libraft/http/http_server.hpp>
+#include <libraft/http/http.hpp>
 
 #include <atomic>
 #include <chrono>
 #include <string>
 
 TEST_CASE("a download asks again for a piece that the node had no thread or no room for") {
-  namespace http = libraft::readable;
+  namespace http = libraft::http;
   std::atomic<int> requests{0};
   http::HttpServer server({});
   server.route("POST", "/raft/backup",
