@@ -19,7 +19,9 @@ namespace libraft {
 
 /// The options of the Raft protocol. They are part of NodeOptions, and the defaults suit most clusters.
 ///
-/// Use the same values on all members.
+/// Give all members the same `election_timeout`, `heartbeat_interval`, `pre_vote`, `check_quorum` and
+/// `command_bytes_max`. A difference does not affect safety, but it can cause needless elections, or commands that only
+/// some members accept. The other options may differ between members.
 ///
 /// Section numbers such as §3.4 refer to the thesis of Diego Ongaro, "Consensus: Bridging Theory and Practice".
 struct CoreOptions {
