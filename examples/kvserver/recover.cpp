@@ -28,13 +28,14 @@ void print_next_steps(const Config& config) {
 
 bool is_confirmed(const libraft::Survivor& survivor) {
   fmt::print(
-      "The log of this node ends with entry {} of term {}{}. The cluster had {} voters.\n"
+      "The log of this node ends with entry {} of term {}{}. The cluster had {} voter{}.\n"
       "This node becomes the only member of a new cluster. Writes that it has not received are lost.\n"
       "Continue only if the cluster cannot return, all nodes are stopped, and no other survivor has\n"
       "a log with a later term, or with more entries of the same term.\n"
       "Type 'recover' to continue: ",
       survivor.last.index.value, survivor.last.term.value,
-      survivor.loss.last == libraft::LogId{} ? "" : ", as far as it is intact", survivor.voters);
+      survivor.loss.last == libraft::LogId{} ? "" : ", as far as it is intact", survivor.voters,
+      survivor.voters == 1 ? "" : "s");
   std::fflush(stdout);
   std::string answer;
   return std::getline(std::cin, answer) && answer == "recover";

@@ -27,6 +27,7 @@ endfunction()
 
 libraft_tool(raft_linearizability raft_linearizability.cpp LIBRARIES libraft_testkit)
 libraft_tool(raft_wal raft_wal.cpp LIBRARIES libraft)
+target_include_directories(raft_wal PRIVATE ${PROJECT_SOURCE_DIR}/libraft/src)
 add_subdirectory(raft_sim)
 if(WIN32)  # the others need processes and signals of POSIX
   return()

@@ -1,4 +1,5 @@
 // raft_wal: prints or verifies the log of a wal_storage(), or the groups of a shared_log().
+#include "base/printable.hpp"
 #include "command_line.hpp"
 
 #include <libraft/codec.hpp>
@@ -69,8 +70,8 @@ std::string description_of(const WalRecord& record) {
     case WalRecord::Kind::noop:
       return fmt::format("entry {}, term {}: no-op", index, term);
     case WalRecord::Kind::command:
-      return fmt::format("entry {}, term {}: command of {} bytes: {}", index, term, record.data.size(),
-                         shown(record.data));
+      return fmt::format("entry {}, term {}: command of {}: {}", index, term,
+                         libraft::base::counted(record.data.size(), "byte"), shown(record.data));
     case WalRecord::Kind::configuration:
       return fmt::format("entry {}, term {}: members: {}", index, term, members_text(record.data));
     case WalRecord::Kind::segment:
@@ -111,7 +112,8 @@ int run_on_shared_log(bool prints, libraft::FileSystem& files, const std::string
   }
   if (!log->remarks.empty()) fmt::print("{}\n", escaped(log->remarks));
   if (is_damaged) return kDamaged;
-  fmt::print("{} groups, no {}damage\n", log->groups.size(), log->remarks.empty() ? "" : "other ");
+  fmt::print("{}, no {}damage\n", libraft::base::counted(log->groups.size(), "group"),
+             log->remarks.empty() ? "" : "other ");
   return kIntact;
 }
 
@@ -159,7 +161,8 @@ int run(bool prints, std::string folder) {
     return kDamaged;
   }
   if (!end->empty()) fmt::print("{}\n", escaped(*end));
-  fmt::print("{} records in {} writes, no {}damage\n", records, writes, end->empty() ? "" : "other ");
+  fmt::print("{} in {}, no {}damage\n", libraft::base::counted(records, "record"),
+             libraft::base::counted(writes, "write"), end->empty() ? "" : "other ");
   return kIntact;
 }
 

@@ -1,14 +1,23 @@
-// Makes text from peers, files and users safe for a log or a terminal.
+// Text for a log or a terminal: counts with their nouns, and safe forms of what peers, files and users have written.
 #pragma once
 
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
 
 namespace libraft::base {
+
+/// Returns a text such as "1 group" or "2 groups". Pass `plural` if it is not `singular` with an s.
+[[nodiscard]] inline std::string counted(std::uint64_t count, std::string_view singular, std::string_view plural = {}) {
+  std::string text = std::to_string(count) + ' ';
+  text += count == 1 || plural.empty() ? singular : plural;
+  if (count != 1 && plural.empty()) text += 's';
+  return text;
+}
 
 /// The first character of a text in UTF-8. An invalid byte counts as a character of its own.
 struct Character {

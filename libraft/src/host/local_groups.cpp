@@ -107,7 +107,7 @@ Task<Outcome> LocalGroups::start_stored() {
   is_opening_ = false;
   const Outcome failure = co_await window_->finish(*batch, setup.start_timeout, process);
   if (failure) log(LogLevel::warning, failure->reason);
-  log(LogLevel::info, fmt::format("node {} hosts {} groups", setup.id.value, groups.size()));
+  log(LogLevel::info, fmt::format("node {} hosts {}", setup.id.value, base::counted(groups.size(), "group")));
   co_return std::nullopt;
 }
 
@@ -201,8 +201,8 @@ Task<Outcome> LocalGroups::create_placed(std::span<const placement::NewReplica> 
 
 Outcome LocalGroups::reserve(Groups groups) {
   if (table->reserve(groups)) return {};
-  return Failure{errc::overloaded, fmt::format("the host has room for {} groups. Raise `groups_max` of its budget",
-                                               setup.budget.groups_max)};
+  return Failure{errc::overloaded, fmt::format("the host has room for {}. Raise `groups_max` of its budget",
+                                               base::counted(setup.budget.groups_max, "group"))};
 }
 
 Outcome LocalGroups::note_founded(Groups groups) {

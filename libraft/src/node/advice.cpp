@@ -1,5 +1,6 @@
 #include "node/advice.hpp"
 
+#include "base/printable.hpp"
 #include "core/members.hpp"
 
 #include <fmt/format.h>
@@ -44,11 +45,13 @@ std::string founding_risk_of(const NodeOptions& options, const Configuration& me
   const auto left = static_cast<std::size_t>(std::count_if(first.begin(), first.end(), has_left));
   const std::size_t founders = first.size() / 2 + 1;
   if (2 * (founders - std::min(founders, left)) > members.voters.size()) return {};
+  const std::string who =
+      first.size() == 1 ? "the only first voter" : fmt::format("{} of the {} first voters", founders, first.size());
   return fmt::format(
-      "with empty storages, {} of the {} first voters in the settings of this node would bootstrap a second cluster, "
-      "without a majority of the {} present voters. Say in the settings that the cluster exists "
+      "with empty storages, {} in the settings of this node would bootstrap a second cluster, "
+      "without a majority of the {}. Say in the settings that the cluster exists "
       "(NodeOptions::cluster_exists)",
-      founders, first.size(), members.voters.size());
+      who, base::counted(members.voters.size(), "present voter"));
 }
 
 }  // namespace libraft::node

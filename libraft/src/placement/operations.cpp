@@ -1,6 +1,7 @@
 #include "placement/operations.hpp"
 
 #include "base/peer_address.hpp"
+#include "base/printable.hpp"
 #include "base/to_size.hpp"
 
 #include <libraft/error.hpp>
@@ -23,7 +24,7 @@ Progress refuse(fmt::format_string<Args...> text, Args&&... args) {
 }
 
 std::string groups_text(std::size_t count) {
-  return count == 1 ? "1 group" : fmt::format("{} groups", count);
+  return base::counted(count, "group");
 }
 
 class Advance {
@@ -228,7 +229,8 @@ class Advance {
 
   [[nodiscard]] Progress check_room(std::size_t groups, std::size_t factor) const {
     if (groups == 0) return {};
-    if (factor > active_) return refuse("the groups need {} hosts, and the cluster has {}", factor, active_);
+    if (factor > active_)
+      return refuse("the groups need {}, and the cluster has {}", base::counted(factor, "host"), active_);
     std::uint64_t needed = groups * factor;
     for (const auto& [id, group] : map_.groups) needed += group.state == State::deleted ? 0 : group.factor;
     std::uint64_t room = 0;
@@ -236,10 +238,9 @@ class Advance {
       if (map_.is_active(id)) room += host.has_joined ? std::min(host.groups_max, needed) : needed;
     }
     if (needed <= room) return {};
-    return {.failure =
-                Failure{errc::overloaded, fmt::format("the hosts have room for {} replicas, and the groups need {}. "
-                                                      "Raise `groups_max` of their budgets, or add hosts",
-                                                      room, needed)}};
+    return {.failure = Failure{errc::overloaded, fmt::format("the hosts have room for {}, and the groups need {}. "
+                                                             "Raise `groups_max` of their budgets, or add hosts",
+                                                             base::counted(room, "replica"), needed)}};
   }
 
   [[nodiscard]] Progress begin(const Move& move, const GroupEntry& group, const std::string& moving) const {

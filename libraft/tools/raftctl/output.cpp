@@ -47,10 +47,6 @@ bool write_text(std::FILE* to, std::string_view lines) {
   return std::fwrite(shown.data(), 1, shown.size(), to) == shown.size() && std::fflush(to) == 0;
 }
 
-std::string counted(std::uint64_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
-
 std::string size_text(std::uint64_t bytes) {
   if (bytes < 1024) return counted(bytes, "byte");
   double size = static_cast<double>(bytes) / 1024;

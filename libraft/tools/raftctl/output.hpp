@@ -1,6 +1,7 @@
 // The output of raftctl: text that cannot control a terminal, or JSON.
 #pragma once
 
+#include "base/printable.hpp"
 #include "commands.hpp"
 
 #include <cstdint>
@@ -10,6 +11,8 @@
 
 namespace raftctl {
 
+using libraft::base::counted;
+
 /// Returns the field `error` for an exit code other than kDone.
 [[nodiscard]] std::string_view error_word_of(ExitCode code);
 /// Returns the JSON of a command that has failed: `{"ok":false,"error":"not_done","message":"..."}`.
@@ -18,8 +21,6 @@ namespace raftctl {
 [[nodiscard]] std::string printable_json(std::string_view json);
 /// Writes lines for people, with an escape for each other control character. Returns false if that fails.
 bool write_text(std::FILE* to, std::string_view lines);
-/// Returns a text such as "1 group" or "2 groups".
-[[nodiscard]] std::string counted(std::uint64_t count, std::string_view noun);
 /// Returns a text such as "1.5 MiB".
 [[nodiscard]] std::string size_text(std::uint64_t bytes);
 /// At a terminal, shows what the command will destroy, and throws Failure unless the user agrees.

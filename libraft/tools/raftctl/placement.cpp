@@ -169,7 +169,7 @@ Report restore(const Cluster& cluster, const Arguments& given) {
     const std::size_t running = groups_in(placement, "running").size();
     const std::size_t all = running + groups_in(placement, "waiting").size();
     const std::string line = all == 0 ? "Verifying the backup, and waiting for all hosts.\n"
-                                      : fmt::format("{} of {} are restored.\n", running, counted(all, "group"));
+                                      : fmt::format("Restored {} of {}.\n", running, counted(all, "group"));
     if (line != std::exchange(shown, line)) write_text(stderr, line);
   }
   done.get();

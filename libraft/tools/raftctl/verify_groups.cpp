@@ -89,7 +89,7 @@ void compare_groups(const Cluster& cluster, std::vector<ComparedGroup>& groups) 
   }
   for (std::future<void>& thread : threads) {
     while (thread.wait_for(kProgressInterval) == std::future_status::timeout) {
-      write_text(stderr, fmt::format("Compared {} of {} groups.\n", done.load(), groups.size()));
+      write_text(stderr, fmt::format("Compared {} of {}.\n", done.load(), counted(groups.size(), "group")));
     }
     thread.get();
   }
@@ -138,7 +138,7 @@ Report verify_groups(const Cluster& cluster, const std::vector<HostView>& endpoi
     if (report.exit_code == kDone) report.exit_code = kUnknown;
   }
   report.text += remarks_on_unknown(hosts);
-  report.text += fmt::format("All members agree in {} of {} groups.\n", agreeing, groups.size());
+  report.text += fmt::format("All members agree in {} of {}.\n", agreeing, counted(groups.size(), "group"));
   write_unknown(out.end_array(), hosts);
   out.member("agreeing", agreeing).member("ok", report.exit_code == kDone).end_object();
   report.json = out.take().value_or("{}");

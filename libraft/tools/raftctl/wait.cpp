@@ -198,7 +198,7 @@ class Judge {
       } else if (replica == replicas.end()) {
         object(name + " has no replica.");
       } else if (replica->second.applied < wanted) {
-        object(fmt::format("{} lags by {} entries.", name, leader.last - replica->second.applied));
+        object(fmt::format("{} lags by {}.", name, counted(leader.last - replica->second.applied, "entry", "entries")));
       } else if (!replica->second.problem.empty()) {
         object(fmt::format("{} is not ready: {}.", name, replica->second.problem));
       } else {
@@ -246,7 +246,8 @@ std::string obstacles_in(const Round& round) {
   const auto first = round.obstacles.begin();
   std::string text = fmt::format("{}", fmt::join(first, first + static_cast<std::ptrdiff_t>(shown), "\n"));
   if (shown < round.obstacles.size())
-    text += fmt::format("\nThere are {} more reasons.", round.obstacles.size() - shown);
+    text +=
+        fmt::format("\n{} not shown.", counted(round.obstacles.size() - shown, "more reason is", "more reasons are"));
   return text;
 }
 

@@ -31,7 +31,7 @@ TEST_CASE_METHOD(Explained, "the leader says who is silent, who catches up, and 
   status.progress[0].is_active = false;
   status.progress[0].silent_for = 1s;
   CHECK_THAT(text(),
-             test::contains_text("1 of 3 voters are available. The cluster needs 2 of them to serve requests.\n"));
+             test::contains_text("1 of 3 voters is available. The cluster needs 2 of them to serve requests.\n"));
   status.commit = {5000};
   status.progress[0] = {id("n2"), ProgressState::replicate, {71}, {72}, true, 1ms, {}, 250ms};
   status.progress[1] = {id("n3"), ProgressState::snapshot, {0}, {51}, true, 1ms, {}};
@@ -69,6 +69,9 @@ TEST_CASE_METHOD(Explained, "a node without a leader says who does not answer") 
         "n1 knows no leader.\n"
         "n3 does not answer n1.\n"
         "A new leader needs the votes of 2 of the 3 voters.\n");
+  status.configuration.outgoing_voters = {status.configuration.voters.front()};
+  CHECK_THAT(text(), test::contains_text("It also needs the vote of the only voter that is being replaced.\n"));
+  status.configuration.outgoing_voters.clear();
   status.leader = id("n2");
   CHECK(text() == "n2 leads in term 5.\n");
 }

@@ -50,4 +50,18 @@ TEST_CASE("the event log learns names from addresses, and the named logger uses 
   CHECK(log->lines == decltype(log->lines){{LogLevel::info, "voters: n1, n2"}, {LogLevel::debug, "node n2 is slow"}});
 }
 
+TEST_CASE("during a change, the event log lists only the voters that leave") {
+  const auto log = std::make_shared<LeveledLines>();
+  const auto events = event_log(log, std::make_shared<NodeNames>());
+  const auto peers = MemberAddresses{1000}.peers_of({{"n1", "http://a:1"}, {"n2", "http://b:2"}, {"n3", "http://c:3"}});
+  MembersChanged change;
+  change.configuration.value.outgoing_voters = {peers[0], peers[1]};
+  change.configuration.value.voters = peers;
+  events->on_event(change);
+  change.configuration.value.voters = {peers[0], peers[2]};
+  events->on_event(change);
+  CHECK(log->lines ==
+        decltype(log->lines){{LogLevel::info, "voters: n1, n2, n3"}, {LogLevel::info, "voters: n1, n3; leaving: n2"}});
+}
+
 }  // namespace libraft::readable

@@ -33,7 +33,7 @@ bool has_old_data(const Member& member) {
 TEST_CASE("a node warns if its options would found a cluster without the present majority") {
   NodeWorld world(1);
   grow_from_one(world);
-  CHECK(mentions(world[1].status().founding_risk, "1 of the 1 first voters"));
+  CHECK(mentions(world[1].status().founding_risk, "the only first voter"));
   CHECK(world[2].status().founding_risk.empty());
   world[1].crash();
   world.create_and_start(world[1]);

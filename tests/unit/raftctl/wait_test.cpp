@@ -127,7 +127,7 @@ TEST_CASE_METHOD(PretendedHosts, "wait compares an upgraded host with leaders of
   set(3, R"("state":"follower","lastApplied":9)", true);
   CHECK(wait() == kSafeToStop);
   set(2, R"("state":"follower","lastApplied":8)");
-  CHECK(wait() == "It is not safe to stop a node.\nGroup 7: host 2 lags by 1 entries.");
+  CHECK(wait() == "It is not safe to stop a node.\nGroup 7: host 2 lags by 1 entry.");
   set(2, R"("state":"follower","lastApplied":9)", true);
   CHECK_THAT(wait(), libraft::test::contains_text("No host lists a group."));
 }

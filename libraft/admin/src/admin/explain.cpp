@@ -111,10 +111,15 @@ class Explanation {
     for (const NodeId peer : status_.silent) say("{} does not answer {}.", labels_.in_words(peer), self());
     const Configuration& members = status_.configuration;
     if (members.voters.empty()) return say("{} is not a member yet. Add it on the leader.", self());
-    say("A new leader needs the votes of {} of the {} voters.", majority(members.voters), members.voters.size());
+    say("A new leader needs {}.", votes_of(members.voters));
     if (members.outgoing_voters.empty()) return;
-    say("It also needs the votes of {} of the {} voters that are being replaced.", majority(members.outgoing_voters),
-        members.outgoing_voters.size());
+    say("It also needs {} that {} being replaced.", votes_of(members.outgoing_voters),
+        members.outgoing_voters.size() == 1 ? "is" : "are");
+  }
+
+  static std::string votes_of(const std::vector<Peer>& voters) {
+    if (voters.size() == 1) return "the vote of the only voter";
+    return fmt::format("the votes of {} of the {} voters", majority(voters), voters.size());
   }
 
   void describe_followers() {
@@ -134,7 +139,8 @@ class Explanation {
       } else if (follower.state == ProgressState::snapshot) {
         say("{0} receives a snapshot, because the leader's log no longer has all entries that {0} needs.", name);
       } else if (lag > kUsualLag || (follower.is_behind && lag > 0)) {
-        say("{} lacks the last {} committed entries, and is catching up.", name, lag);
+        say("{} lacks the last {}, and is catching up.", name,
+            lag == 1 ? "committed entry" : fmt::format("{} committed entries", lag));
         if (follower.round_trip >= std::chrono::milliseconds(1)) {
           say("{} takes {:.0f} ms to acknowledge entries.", name,
               std::chrono::duration<double, std::milli>(follower.round_trip).count());
@@ -237,8 +243,8 @@ class Explanation {
     if (voters.size() == 1) {
       say("There is only one {}. If it fails, the cluster stops serving requests.", who);
     } else if (answering < needed) {
-      say("{} of {} {}s are available. The cluster needs {} of them to serve requests.", answering, voters.size(), who,
-          needed);
+      say("{} of {} {}s {} available. The cluster needs {} of them to serve requests.", answering, voters.size(), who,
+          answering == 1 ? "is" : "are", needed);
     } else if (answering == needed) {
       say("{} of {} {}s are available. If one of them fails, the cluster stops serving requests.", answering,
           voters.size(), who);

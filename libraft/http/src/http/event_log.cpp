@@ -83,7 +83,11 @@ class EventLog final : public Observer {
       return fmt::format("{}", fmt::join(shown, ", "));
     };
     std::string line = "voters: " + list(members.voters);
-    if (!members.outgoing_voters.empty()) line += "; leaving: " + list(members.outgoing_voters);
+    std::vector<Peer> leaving = members.outgoing_voters;
+    for (const Peer& voter : members.voters) {
+      std::erase_if(leaving, [&voter](const Peer& old) { return old.id == voter.id; });
+    }
+    if (!leaving.empty()) line += "; leaving: " + list(leaving);
     if (!members.learners.empty()) line += "; learners: " + list(members.learners);
     info(line);
   }

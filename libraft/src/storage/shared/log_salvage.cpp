@@ -8,6 +8,7 @@
 #include <map>
 #include <utility>
 
+#include "base/printable.hpp"
 #include "storage/shared/manifest.hpp"
 
 namespace libraft::storage::shared {
@@ -270,9 +271,9 @@ Outcome<Replayed> replay_or_salvage(const Directory& directory, const FoundSuper
       std::count_if(groups.begin(), groups.end(), [](const auto& each) { return each.second.state.loss != LogLoss{}; });
   log->damage = damage;
   log->scanned.remarks = fmt::format(
-      "{}. The log keeps what is intact. Of {} groups, {} must repair entries, and {} may have lost the end of their "
+      "{}. The log keeps what is intact. Of {}, {} must repair entries, and {} may have lost the end of their "
       "log. Check the disk.",
-      damage, groups.size(), log->damaged_groups.size(), unsure);
+      damage, base::counted(groups.size(), "group"), log->damaged_groups.size(), unsure);
   return log;
 }
 

@@ -1,6 +1,8 @@
 // The text and the exit status for the result of simulate().
 #include "run/waivers.hpp"
 
+#include "base/printable.hpp"
+
 #include <libraft/testkit/simulate.hpp>
 
 #include <fmt/format.h>
@@ -52,11 +54,12 @@ std::string to_text(const FailedRun& violation) {
       fmt::format("VIOLATION of {} by seed {}\n  {}\n", violation.invariant, violation.seed, violation.sentence);
   const std::size_t left = violation.plan.size();
   if (left == violation.plan_before) {
-    text += fmt::format("  {} faults struck in this run:\n", left);
+    text += fmt::format("  {} struck in this run:\n", base::counted(left, "fault"));
   } else if (left != 0) {
-    text += fmt::format("  {} of {} faults are enough to cause it:\n", left, violation.plan_before);
+    text += fmt::format("  {} of {} faults {} enough to cause it:\n", left, violation.plan_before,
+                        left == 1 ? "is" : "are");
   } else {
-    text += fmt::format("  None of {} faults is needed to cause it.\n", violation.plan_before);
+    text += fmt::format("  None of {} is needed to cause it.\n", base::counted(violation.plan_before, "fault"));
   }
   for (const std::string& event : violation.plan) text += fmt::format("    {}\n", event);
   return text + fmt::format("  repeat it with: {}\n", violation.replay);
