@@ -11,7 +11,7 @@ import shutil
 import sys
 import urllib.parse
 
-MERGED_PAGES = {"repair.html": "failures.html", "availability.html": "failures.html#failures_degraded-nodes"}
+MERGED_PAGES = {"repair.html": "failures.html", "availability.html": "failures.html#failures_impaired-nodes"}
 
 
 def main():
