@@ -2,6 +2,7 @@
   <navindex>
     <tab type="mainpage" title="Start"/>
     <tab type="user" url="@ref readme" title="A first program"/>
+    <tab type="user" url="@ref contents" title="All pages"/>
     <tab type="usergroup" title="Using libraft">
       <tab type="user" url="@ref concepts" title="Concepts"/>
       <tab type="user" url="@ref embedding" title="Embedding"/>
@@ -12,6 +13,8 @@
       <tab type="user" url="@ref comparison" title="Comparison"/>
       <tab type="user" url="@ref migrating" title="Coming from NuRaft or braft"/>
       <tab type="user" url="@ref packages" title="Building and packages"/>
+      <tab type="user" url="@ref platforms" title="Platforms"/>
+      <tab type="user" url="@ref compatibility" title="Compatibility"/>
       <tab type="user" url="@ref errors" title="Errors"/>
       <tab type="user" url="@ref sessions" title="Exactly-once writes"/>
       <tab type="user" url="@ref membership" title="Changing the members"/>
@@ -27,7 +30,7 @@
       <tab type="user" url="@ref placement" title="A cluster of hosts"/>
       <tab type="user" url="@ref recovery" title="Recovery"/>
       <tab type="user" url="@ref shared_log" title="The shared log"/>
-      <tab type="user" url="@ref quiescence" title="Quiescence"/>
+      <tab type="user" url="@ref quiescence" title="Sleeping groups"/>
       <tab type="user" url="@ref large_states" title="Large states"/>
       <tab type="user" url="@ref simulation" title="Deterministic simulation"/>
       <tab type="user" url="@ref linearizability" title="Linearizability checker"/>
@@ -36,6 +39,7 @@
       <tab type="user" url="@ref operations" title="Procedures and alerts"/>
       <tab type="user" url="@ref failures" title="Failures"/>
       <tab type="user" url="@ref upgrading" title="Upgrading"/>
+      <tab type="user" url="@ref old_releases" title="Upgrading from old releases"/>
       <tab type="user" url="@ref security" title="Security"/>
       <tab type="user" url="@ref raftctl" title="raftctl"/>
       <tab type="user" url="@ref live_options" title="Live options"/>
@@ -49,7 +53,11 @@
       <tab type="user" url="@ref contributing" title="Contributing"/>
       <tab type="user" url="@ref decisions" title="Decisions"/>
       <tab type="user" url="@ref formats" title="Formats"/>
+      <tab type="user" url="@ref elections" title="Who leads, and when"/>
+      <tab type="user" url="@ref repairs" title="Repairs and handshakes"/>
+      <tab type="user" url="@ref disk_use" title="Use of the disk"/>
       <tab type="user" url="@ref permits" title="Permits of a host"/>
+      <tab type="user" url="@ref costs" title="Costs of a host"/>
       <tab type="user" url="@ref writing_a_storage" title="Writing a storage"/>
       <tab type="user" url="@ref writing_a_transport" title="Writing a transport"/>
       <tab type="user" url="@ref driving_the_core" title="Driving the core"/>

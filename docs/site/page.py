@@ -13,8 +13,10 @@ import sys
 def page_id(path):
     """The id of the page for a file, or None if the file is not part of the site."""
     path = os.path.relpath(os.path.normpath(path))
-    if path in ("docs/index.md", "docs/site/start.md"):
+    if path == "docs/site/start.md":
         return "index"
+    if path == "docs/index.md":
+        return "contents"
     if path in ("README.md", "CONTRIBUTING.md"):
         return path[:-3].lower()
     if path == "docs/decisions/README.md":
