@@ -25,7 +25,7 @@ struct NoState final : libraft::StateMachine {
 std::unique_ptr<libraft::RaftNode> start_node(const libraft::LocalNetwork& network) {
   libraft::NodeOptions options;
   options.id = {1};
-  options.bootstrap.emplace().voters = {{{1}, ""}};
+  options.bootstrap.emplace().voters = {{{1}, "127.0.0.1:7000"}};
   libraft::Components components;
   components.transport = network.endpoint({1});
   components.storage = libraft::memory_storage();
@@ -80,6 +80,23 @@ bool can_change(int port) {
   return taken && taken->status == 200 && forged && forged->status == 403;
 }
 
+bool knows_urls(libraft::RaftNode& node) {
+  // sample: url of
+  // Each machine has its Raft port at 7000, and its admin endpoints at 8000.
+  libraft::AdminOptions options;
+  options.url_of = [](const libraft::Peer& peer) {
+    return "http://" + peer.address.substr(0, peer.address.rfind(':')) + ":8000";
+  };
+  options.address_of = [](const std::string& /*name*/, const std::string& url) {  // for `raftctl add`
+    const std::string address = url.substr(url.find("//") + 2);
+    return address.substr(0, address.rfind(':')) + ":7000";
+  };
+  libraft::AdminPages pages(node, options);
+  // end of sample
+  return pages.respond("GET", "/raft/members", "", "").body.find("http://127.0.0.1:8000") != std::string::npos &&
+         options.address_of("2", "http://127.0.0.2:8000") == "127.0.0.2:7000";
+}
+
 }  // namespace
 
 int main() {
@@ -103,4 +120,5 @@ int main() {
   // end of sample
   if (!own_port) throw std::system_error(own_port.error());
   show(*own_port);
+  return knows_urls(*node) ? 0 : 1;
 }

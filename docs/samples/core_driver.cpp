@@ -125,5 +125,6 @@ int main() {
     }
   }
   std::cout << "all three nodes applied the command\n";
+  return 0;
 }
 // end of sample

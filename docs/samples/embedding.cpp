@@ -29,14 +29,7 @@ class AddressBook final : public libraft::StateMachine {
  public:
   void apply(libraft::ApplyBatch& batch) override {
     for (libraft::AppliedCommand& command : batch) {
-      const std::string_view text = command.command();
-      const auto equals = text.find('=');
-      if (equals == std::string_view::npos) {
-        command.reply("malformed");  // every node gives the same reply
-        continue;
-      }
-      addresses_[std::string(text.substr(0, equals))] = text.substr(equals + 1);
-      command.reply("ok");
+      command.reply(store(command.command()) ? "ok" : "malformed");  // every node gives the same reply
     }
   }
 
@@ -47,25 +40,34 @@ class AddressBook final : public libraft::StateMachine {
 
   std::unique_ptr<libraft::SnapshotTask> begin_snapshot() override {
     std::string state;
-    for (const auto& [name, address] : addresses_) state += name + '=' + address + '\n';
+    for (const auto& [name, address] : addresses_) {
+      // An address may contain any byte, so a record has its size in front instead of a separator behind it.
+      const std::string record = name + '=' + address;
+      state += std::to_string(record.size()) + ' ' + record;
+    }
     return libraft::snapshot_of(libraft::Bytes(std::move(state)));
   }
 
   std::error_code restore(libraft::SnapshotReader& snapshot) override {
-    const auto state = libraft::read_all(snapshot, 1u << 30);
-    if (!state) return state.error();
     addresses_.clear();
-    for (std::string_view rest = state->view(); !rest.empty();) {
-      const std::string_view line = rest.substr(0, rest.find('\n'));
-      const auto equals = line.find('=');
-      if (equals == std::string_view::npos) return libraft::errc::malformed;
-      addresses_[std::string(line.substr(0, equals))] = line.substr(equals + 1);
-      rest.remove_prefix(std::min(line.size() + 1, rest.size()));
+    for (libraft::SnapshotScanner from(snapshot); from.remaining() > 0;) {
+      const auto size = from.number(' ');
+      if (!size) return size.error();
+      const auto record = from.bytes(*size);
+      if (!record) return record.error();
+      if (!store(*record)) return libraft::errc::corrupt_data;
     }
     return {};
   }
 
  private:
+  bool store(std::string_view text) {
+    const auto equals = text.find('=');
+    if (equals == std::string_view::npos) return false;
+    addresses_[std::string(text.substr(0, equals))] = text.substr(equals + 1);
+    return true;
+  }
+
   std::map<std::string, std::string> addresses_;
 };
 // end of sample

@@ -17,7 +17,7 @@ struct Journal final : libraft::StateMachine {
     return libraft::snapshot_of(libraft::Bytes(text));
   }
   std::error_code restore(libraft::SnapshotReader& snapshot) override {
-    text = libraft::read_all(snapshot, 1000).value().view();
+    text = libraft::read_all(snapshot, 1u << 30).value().view();
     return {};
   }
   std::string text;

@@ -60,4 +60,5 @@ int main() {
     if (!node->wait_applied(last, 10s)) return 1;
     std::cout << "a node holds " << node->query("", local).value().reply.view() << '\n';
   }
+  return 0;
 }

@@ -24,7 +24,7 @@ struct Text final : libraft::StateMachine {
     return libraft::snapshot_of(libraft::Bytes(text));
   }
   std::error_code restore(libraft::SnapshotReader& snapshot) override {
-    const auto state = libraft::read_all(snapshot, 1000);
+    const auto state = libraft::read_all(snapshot, 1u << 30);
     if (state) text = state->view();
     return state.error();
   }

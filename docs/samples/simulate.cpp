@@ -3,6 +3,7 @@
 #include <libraft/testkit/simulate.hpp>
 
 #include <cstdint>
+#include <cstdlib>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -18,8 +19,8 @@ class Auction final : public libraft::StateMachine {
   void apply(libraft::ApplyBatch& batch) override {
     for (libraft::AppliedCommand& command : batch) {
       const std::string text(command.command());
-      const auto space = text.find(' ');
-      bids_[text.substr(0, space)] = std::stoull(text.substr(space + 1)) % 4;
+      const auto space = text.find_first_of(" \n");
+      bids_[text.substr(0, space)] = std::strtoull(text.substr(space + 1).c_str(), nullptr, 10) % 4;
       command.reply(leader());
     }
   }

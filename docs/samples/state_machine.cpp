@@ -193,10 +193,10 @@ class Journal final : public libraft::StateMachine {
   std::optional<libraft::LogIndex> durable_index() const override { return table_.applied; }
 
   std::error_code restore(libraft::SnapshotReader& snapshot) override {
-    const auto text = libraft::read_all(snapshot, 1u << 30);
-    if (!text) return text.error();
+    const auto events = events_in(snapshot);
+    if (!events) return events.error();
     Transaction transaction(table_);
-    transaction.replace_all(lines_of(text->view()));
+    transaction.replace_all(*events);
     transaction.set_applied(snapshot.meta().last.index);
     transaction.commit();
     return {};
@@ -205,18 +205,21 @@ class Journal final : public libraft::StateMachine {
 
   std::unique_ptr<libraft::SnapshotTask> begin_snapshot() override {
     std::string text;
-    for (const std::string& event : table_.events) text += event + '\n';
+    for (const std::string& event : table_.events) text += std::to_string(event.size()) + ' ' + event;
     return libraft::snapshot_of(libraft::Bytes(std::move(text)));
   }
 
  private:
-  static std::vector<std::string> lines_of(std::string_view text) {
-    std::vector<std::string> lines;
-    for (auto end = text.find('\n'); end != std::string_view::npos; end = text.find('\n')) {
-      lines.emplace_back(text.substr(0, end));
-      text.remove_prefix(end + 1);
+  static libraft::Result<std::vector<std::string>> events_in(libraft::SnapshotReader& snapshot) {
+    std::vector<std::string> events;
+    for (libraft::SnapshotScanner from(snapshot); from.remaining() > 0;) {
+      const auto size = from.number(' ');
+      if (!size) return size.error();
+      const auto event = from.bytes(*size);
+      if (!event) return event.error();
+      events.emplace_back(*event);
     }
-    return lines;
+    return events;
   }
 
   Table& table_;

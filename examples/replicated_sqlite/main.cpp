@@ -99,12 +99,12 @@ class ReplicatedDatabase final : public libraft::StateMachine, private libraft::
     static CommandClock clock;
     const std::string set_applied = "UPDATE raft SET applied = ";
     for (auto& command : batch) {
-      const std::string text(command.command());  // the time and the statements
-      clock.unix_time = std::stoll(text);
+      const std::string text(command.command());  // the time, up to the year 9999, and the statements
+      clock.unix_time = std::strtoll(text.c_str(), nullptr, 10) % 253'402'300'800;
       // In a new connection, nothing depends on earlier commands, which a restarted node does not execute again.
       const Database database = open(file_, clock.zName);
       run(database, "BEGIN; " + set_applied + std::to_string(command.id().index.value));
-      command.reply(execute(database, text.substr(text.find(' '))));
+      command.reply(execute(database, text.substr(text.find(' ') + 1)));
     }
     run(database_, set_applied + std::to_string(batch.last().index.value));
   }
