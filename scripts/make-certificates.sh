@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # Makes a certificate authority and a certificate for each node, for tests and first steps with TLS.
 #
-# Usage: scripts/make-certificates.sh [--read-only | --revoke] FOLDER NAME[=HOST,...]...
+# Usage: scripts/make-certificates.sh [--administrator | --read-only | --revoke] FOLDER NAME[=HOST,...]...
 #   FOLDER  receives ca.pem and ca.key, and NAME.pem and NAME.key for each node; created if it is missing
 #   NAME    the DNS name that identifies the node; for tcp_transport, this is its id unless certificate_name says otherwise
 #   HOST    a host name or an IP address at which HTTPS clients reach the node
-#   --read-only  makes certificates for monitoring, which allow no changes and no access to data
-#   --revoke     adds the certificates NAME.pem to the revocation list crl.pem in FOLDER, and makes none
+#   --administrator  marks the certificates with OU=administrator, for nodes that require this mark
+#   --read-only      makes certificates for monitoring, which allow no changes and no access to data
+#   --revoke         adds the certificates NAME.pem to the revocation list crl.pem in FOLDER, and makes none
 #
 # If FOLDER contains an authority, it signs the new certificates. So you can add and renew nodes later. Everything is valid
 # for ten years. Keep ca.key away from the nodes: anyone who has it can join your cluster.
@@ -14,13 +15,13 @@ set -euo pipefail
 # shellcheck source=scripts/lib/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
-mode=administrator
+mode=unmarked
 case "${1:-}" in
   -h | --help)
     print_usage
     exit 0
     ;;
-  --read-only | --revoke)
+  --administrator | --read-only | --revoke)
     mode=${1#--}
     shift
     ;;
@@ -91,6 +92,7 @@ for argument in "$@"; do
   [[ $name =~ ^[A-Za-z0-9_-][A-Za-z0-9._-]*$ ]] || die "'$name' is not a DNS name"
   subject=/CN=$name holder="node $name"
   extensions=("subjectAltName=$names" "extendedKeyUsage=serverAuth,clientAuth")
+  [ "$mode" != administrator ] || subject=/OU=administrator$subject
   if [ "$mode" = read-only ]; then
     subject=/OU=read-only$subject holder="$name, read-only" extensions=("extendedKeyUsage=clientAuth")
   fi

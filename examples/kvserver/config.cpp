@@ -31,6 +31,7 @@ constexpr std::array kVariables{
     Variable{"KV_TLS_CA", "none", "PEM file with the CAs that sign the certificates of nodes and administrators"},
     Variable{"KV_HTTPS", "none", "HTTP ports that use TLS and demand a certificate: none, admin, client or all"},
     Variable{"KV_TLS_CLIENT_CA", "KV_TLS_CA", "PEM file with the CAs for the client port; none admits every client"},
+    Variable{"KV_TLS_REQUIRE_MARK", "0", "1 makes each certificate of KV_TLS_CA without OU=administrator read-only"},
     Variable{"KV_ANONYMOUS_PROBES", "0", "1 answers /livez and /readyz over HTTPS without a client certificate"},
     Variable{"KV_ALLOW_INSECURE", "0", "1 allows tcp to other machines without TLS"},
     Variable{"KV_BIND", "127.0.0.1", "IP address that both ports listen on"},

@@ -128,10 +128,8 @@ void Loader::load_adapters() {
 
 void Loader::check_tcp_port(const char* variable, std::uint16_t raft_port) {
   if (!config_.is_tcp || raft_port <= 65535 - kTcpPortOffset) return;
-  fail(
-      fmt::format("{}: with KV_TRANSPORT=tcp, the nodes use their Raft ports + {}, but {} is too high for that. "
-                  "Choose a lower port.",
-                  variable, kTcpPortOffset, raft_port));
+  constexpr auto kText = "{}: with KV_TRANSPORT=tcp, the nodes use their Raft ports + {}, but {} is too high for that.";
+  fail(fmt::format(kText, variable, kTcpPortOffset, raft_port) + " Choose a lower port.");
 }
 
 void Loader::load_tls() {
@@ -144,6 +142,8 @@ void Loader::load_tls() {
   if (client_ca && (https & kClient) == 0) {
     return fail("KV_TLS_CLIENT_CA: the client port does not use TLS. Set KV_HTTPS=all or KV_HTTPS=client.");
   }
+  const bool needs_mark = flag("KV_TLS_REQUIRE_MARK");
+  if (needs_mark && !ca) return fail("KV_TLS_REQUIRE_MARK: needs KV_TLS_CERT, KV_TLS_KEY and KV_TLS_CA.");
   if (!certificate && !key && !ca) {
     if (https != 0) fail("KV_HTTPS: needs KV_TLS_CERT, KV_TLS_KEY and KV_TLS_CA. Set all three.");
     return;
@@ -154,12 +154,12 @@ void Loader::load_tls() {
   if (!config_.is_tcp && https != kClient) {
     return fail("KV_TLS_CERT: the nodes do not use TLS over http. Set KV_TRANSPORT=tcp.");
   }
-  const libraft::TlsFiles files{*certificate, *key, *ca};
+  const libraft::TlsFiles files{*certificate, *key, *ca, needs_mark};
   if (config_.is_tcp) config_.tls = files;
   if ((https & kAdmin) != 0) config_.admin_tls = files;
   if ((https & kClient) == 0) return;
   const bool is_open = client_ca && in_lower_case(*client_ca) == "none";
-  config_.client_tls = {*certificate, *key, is_open ? "" : client_ca.value_or(*ca)};
+  config_.client_tls = {*certificate, *key, is_open ? "" : client_ca.value_or(*ca), needs_mark && !client_ca};
 }
 
 void Loader::load_advertise() {

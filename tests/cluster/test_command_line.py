@@ -41,6 +41,7 @@ WRONG_SETTINGS = [
     ("KV_ADVERTISE", "KV_ADVERTISE=localhost"),
     ("RAFT_NODES", "RAFT_NODES=nowhere"),
     ("KV_HTTPS", "KV_HTTPS=all"),
+    ("KV_TLS_REQUIRE_MARK", "KV_TLS_REQUIRE_MARK=1"),
 ]
 DEFAULTS = {
     "KVSTORE_PORT": "PORT, else 8080", "RAFT_PORT": "KVSTORE_PORT + 1000", "NODE_ID": "node-<KVSTORE_PORT>",
@@ -50,7 +51,7 @@ DEFAULTS = {
 }
 OTHER_VARIABLES = ["PORT", "PEERS", "RAFT_NODES", "KV_JOIN", "PEER_IDS", "KV_CLUSTER_STATE", "KV_TLS_CERT",
                    "KV_TLS_KEY", "KV_TLS_CA", "KV_ALLOW_INSECURE", "KV_CLUSTER", "KV_ALLOWED_ORIGINS", "KV_HTTPS",
-                   "KV_TLS_CLIENT_CA"]
+                   "KV_TLS_CLIENT_CA", "KV_TLS_REQUIRE_MARK"]
 
 
 @pytest.fixture

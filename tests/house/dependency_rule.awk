@@ -47,7 +47,7 @@ BEGIN {
   allow("src:tls", "data interface src:tls src:threads src:platform fmt asio openssl")
   allow("src:testkit", "data interface protocol codec completion storage host testkit src:testkit src:host src:placement src:routing src:node src:protocol src:storage src:core src:codec src:platform src:base fmt")
   allow("src:http", "data interface http src:http src:base src:threads src:tls src:platform fmt asio openssl rapidjson")
-  allow("src:readable", "data interface codec storage http readable src:readable src:http src:base src:storage src:platform fmt httplib xxhash")
+  allow("src:readable", "data interface codec storage http readable src:readable src:http src:base src:storage src:tls src:platform fmt httplib xxhash")
   allow("src:admin", "data interface node host storage http admin src:admin src:http src:placement src:platform src:base fmt")
   # Examples use public headers only, like any user.
   allow("example", "data interface protocol codec node host storage transport http readable admin testkit own asio fmt xxhash httplib rapidjson system other")

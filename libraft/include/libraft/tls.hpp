@@ -13,20 +13,24 @@ namespace libraft {
 /// @addtogroup run_a_node
 /// @{
 
-/// The files that identify a node, in PEM format. `scripts/make-certificates.sh` creates them for tests.
+/// The files that identify a node, in PEM format. Certificates and revocation lists may also be in DER.
+/// `scripts/make-certificates.sh` creates the files for tests.
 ///
 /// New connections use changed files, so you can renew a certificate without a restart. All ports of a process that
 /// name the same `certificate` and `key` switch together. If one of them cannot use the new files, the log says why,
 /// and the old ones stay in use.
 ///
 /// A certificate whose subject has the organizational unit `read-only` is for monitoring, and no node can use it. Each
-/// other one belongs to an administrator. See docs/operating/security.md.
+/// other one belongs to an administrator, unless `require_administrator_mark` is set. See docs/operating/security.md.
 struct TlsFiles {
   std::string certificate = {};  ///< the certificate of this node, followed by intermediate certificates, if any
   std::string key = {};          ///< the private key of the certificate, without a password
   /// The certificates of the authorities that may sign those of the other side, and their revocation lists, if any. A
   /// change also applies to open connections.
   std::string ca = {};
+  /// Treats each certificate as read-only unless its own subject has the organizational unit `administrator`. The
+  /// certificates of the nodes then need that mark too. Set it if your authority may drop `read-only` from a request.
+  bool require_administrator_mark = false;
 };
 
 /// Reads the files, and returns a sentence that says what is wrong with them, or an empty string.
@@ -52,7 +56,7 @@ struct TlsRefusals {
 
 /// Lets the OpenSSL context of an HTTP client treat intermediate authorities as the nodes do: it sends those that
 /// follow `files.certificate`, and trusts those that it has loaded without their root. It also obeys the revocation
-/// lists that it has loaded with them. Ignores a null context.
+/// lists that it has loaded with them, and those in `files.ca`. Ignores a null context.
 LIBRAFT_EXPORT void allow_intermediates(ssl_ctx_st* context, const TlsFiles& files);
 /// Does the same for an `httplib::SSLClient` with OpenSSL, whose accessor depends on the version of cpp-httplib.
 template <class Client>

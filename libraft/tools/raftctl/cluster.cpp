@@ -1,7 +1,9 @@
 #include "cluster.hpp"
 
 #include "base/printable.hpp"
+#include "output.hpp"
 #include "platform/signals.hpp"
+#include "tls/client.hpp"
 
 #include <libraft/http/node_names.hpp>
 #include <libraft/http/typed_input.hpp>
@@ -82,17 +84,17 @@ void check_files(const libraft::TlsFiles& tls) {
   if (tls.certificate.empty() != tls.key.empty()) throw Failure(kUsage, "--cert and --key need each other.");
   if (!tls.ca.empty() && !std::ifstream(tls.ca))
     throw Failure(kUsage, fmt::format("--cacert: cannot read '{}'.", tls.ca));
-  const std::string problem = tls.certificate.empty() ? "" : libraft::check_tls_files(tls);
+  const auto [problem, warnings] = libraft::tls::check_client_files(tls);
   if (!problem.empty()) throw Failure(kUsage, fmt::format("--cacert, --cert and --key: {}.", problem));
+  for (const std::string& sentence : warnings) write_text(stderr, fmt::format("Warning: {}.\n", sentence));
 }
 
 std::unique_ptr<httplib::ClientImpl> client_of(const libraft::readable::NodeUrl& place,
                                                [[maybe_unused]] const libraft::TlsFiles& tls) {
   if (place.scheme == "http") return std::make_unique<httplib::ClientImpl>(place.host, place.port);
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
-  auto client = std::make_unique<httplib::SSLClient>(place.host, place.port, tls.certificate, tls.key);
-  client->set_ca_cert_path(tls.ca);
-  libraft::allow_intermediates_in(*client, tls);
+  auto client = std::make_unique<httplib::SSLClient>(place.host, place.port);
+  libraft::tls::set_up_client(*client, tls);
   return client;
 #else
   throw Failure(kUsage, "This raftctl was built without TLS. Build it with a cpp-httplib that uses OpenSSL.");

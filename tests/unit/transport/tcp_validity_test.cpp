@@ -113,6 +113,41 @@ TEST_CASE("a read-only certificate is not that of a node, and neither is one tha
   CHECK(tls_refusals().read_only > refused);
 }
 
+TEST_CASE("a peer below a read-only authority is refused if the whole chain is trusted") {
+  const Certificates certificates("1");
+  const TlsFiles root = certificates.of("1");
+  const TlsFiles upper = issue(root, {"monitoring", "ca", 10, true, "read-only"});
+  const TlsFiles lower = issue(root, {"issuing", "monitoring", 10, true});
+  TlsFiles files = issue(root, {"2", "issuing"});
+  files.ca = root.ca;
+  std::ofstream(root.ca, std::ios::app) << std::ifstream(upper.certificate).rdbuf()
+                                        << std::ifstream(lower.certificate).rdbuf();
+  CHECK_THAT(check_tls_files(files, "2"), contains_text("has an authority that is read-only"));
+  TcpNode first(1, options_with(root));
+  TcpNode second(2, options_with(files));
+  second.know({1});
+  second.send(1, heartbeat());
+  CHECK(first.sink.wait([](const Told& told) { return told.lines_with("its certificate is read-only") > 0; }));
+  CHECK(first.sink.told().messages.empty());
+}
+
+TEST_CASE("a node that requires the mark of an administrator accepts only peers that have it") {
+  const Certificates certificates("3");
+  const TlsFiles unmarked = certificates.of("3");
+  TlsFiles files = issue(unmarked, {.name = "1", .authority = "ca", .unit = "administrator"});
+  files.require_administrator_mark = true;
+  TcpNode first(1, options_with(files));
+  TcpNode third(3, options_with(unmarked));
+  third.know({1});
+  third.send(1, heartbeat());
+  CHECK(first.sink.wait([](const Told& told) { return told.lines_with("it lacks OU=administrator") > 0; }));
+  CHECK(first.sink.told().messages.empty());
+  TcpNode second(2, options_with(issue(unmarked, {.name = "2", .authority = "ca", .unit = "Administrator"})));
+  second.know({1});
+  second.send(1, heartbeat());
+  CHECK(first.sink.wait([](const Told& told) { return !told.messages.empty(); }));
+}
+
 TEST_CASE("nodes that trust only each other start and renew, although they do not trust themselves") {
   const Certificates ours("1");
   const Certificates theirs("2");

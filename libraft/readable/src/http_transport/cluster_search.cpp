@@ -3,6 +3,7 @@
 #include "base/printable.hpp"
 #include "http_transport/sighting.hpp"
 #include "platform/http_client.hpp"
+#include "tls/client.hpp"
 
 #include <libraft/http/json.hpp>
 #include <libraft/http/url.hpp>
@@ -28,10 +29,8 @@ std::unique_ptr<httplib::ClientImpl> client_of([[maybe_unused]] const SearchOpti
   const auto place = parse_node_url(url, ignored).value_or(NodeUrl{});
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
   if (place.scheme == "https") {
-    const TlsFiles files = options.tls.value_or(TlsFiles{});
-    auto client = std::make_unique<httplib::SSLClient>(place.host, place.port, files.certificate, files.key);
-    client->set_ca_cert_path(files.ca);
-    allow_intermediates_in(*client, files);
+    auto client = std::make_unique<httplib::SSLClient>(place.host, place.port);
+    tls::set_up_client(*client, options.tls.value_or(TlsFiles{}));
     return client;
   }
 #endif

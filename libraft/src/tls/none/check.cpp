@@ -1,6 +1,8 @@
 // Takes the place of the folder openssl if libraft is built without OpenSSL.
 #include <libraft/tls.hpp>
 
+#include "tls/client.hpp"
+
 namespace libraft {
 
 std::string check_tls_files(const TlsFiles&, const std::string&) {
@@ -12,5 +14,13 @@ std::string check_https_files(const TlsFiles& files) {
 }
 
 void allow_intermediates(ssl_ctx_st*, const TlsFiles&) {}
+
+tls::ClientCheck tls::check_client_files(const TlsFiles& files) {
+  return {files.certificate.empty() ? std::string() : check_tls_files(files)};
+}
+
+bool tls::load_client_files(ssl_ctx_st*, const TlsFiles&) {
+  return false;
+}
 
 }  // namespace libraft

@@ -8,6 +8,10 @@
 #include <fmt/format.h>
 #include <asio/ssl/error.hpp>
 
+#include <algorithm>
+#include <new>
+#include <string_view>
+
 namespace libraft::tls {
 namespace {
 
@@ -32,7 +36,86 @@ std::vector<std::string> subject_values(X509* certificate, int kind) {
   return values;
 }
 
-/// `issuer` is null for a trusted authority. The signature only tells apart authorities that have the same name: the
+/// Ignores letter case and separators, because another spelling of "read-only" must not make an administrator.
+bool has_unit(X509* certificate, std::string_view letters) {
+  for (std::string& unit : subject_values(certificate, NID_organizationalUnitName)) {
+    std::erase_if(unit, [](char c) { return c == '-' || c == '_' || c == ' '; });
+    for (char& c : unit) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+    if (unit == letters) return true;
+  }
+  return false;
+}
+
+/// Returns what `print` writes to a BIO.
+template <class Print>
+std::string printed_by(Print print) {
+  const std::unique_ptr<BIO, decltype(&BIO_free)> out(BIO_new(BIO_s_mem()), &BIO_free);
+  if (!out) return {};
+  print(out.get());
+  std::string text(BIO_ctrl_pending(out.get()), ' ');
+  return BIO_read(out.get(), text.data(), static_cast<int>(text.size())) > 0 ? text : std::string();
+}
+
+/// `kind` is GEN_DNS, GEN_URI, GEN_EMAIL or GEN_IPADD.
+std::vector<std::string> alternative_names(X509* certificate, int kind) {
+  const std::unique_ptr<GENERAL_NAMES, decltype(&GENERAL_NAMES_free)> entries(
+      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)),
+      &GENERAL_NAMES_free);
+  std::vector<std::string> names;
+  for (int i = 0; i < sk_GENERAL_NAME_num(entries.get()); ++i) {
+    GENERAL_NAME* const entry = sk_GENERAL_NAME_value(entries.get(), i);
+    if (entry->type != kind) continue;
+    names.push_back(kind == GEN_IPADD ? printed_by([entry](BIO* out) { GENERAL_NAME_print(out, entry); })
+                                      : text_of(entry->d.ia5));
+  }
+  return names;
+}
+
+bool is_self_signed(X509* certificate) {
+  return (X509_get_extension_flags(certificate) & EXFLAG_SS) != 0;
+}
+
+/// Returns the trusted authorities whose key has signed the certificate. The store of `search` keeps them alive.
+std::vector<X509*> trusted_issuers_of(X509_STORE_CTX* search, X509* certificate) {
+  if (is_self_signed(certificate)) return {};
+  const std::unique_ptr<STACK_OF(X509), Verdict::Free> named(
+      X509_STORE_CTX_get1_certs(search, X509_get_issuer_name(certificate)));
+  std::vector<X509*> issuers;
+  for (int i = 0; i < sk_X509_num(named.get()); ++i) {
+    X509* const each = sk_X509_value(named.get(), i);
+    if (X509_verify(certificate, X509_get0_pubkey(each)) != 1) continue;
+    if (is_self_signed(each)) return {each};  // a trusted root does not depend on its cross-signatures
+    issuers.push_back(each);
+  }
+  return issuers;
+}
+
+struct ChainLink {
+  X509* certificate = nullptr;
+  X509* issuer = nullptr;  ///< null for a root, and if the issuer is unknown
+};
+
+/// Returns a verified chain and all trusted authorities above it. With X509_V_FLAG_PARTIAL_CHAIN, OpenSSL stops at the
+/// first trusted one. The upper ones only restrict a certificate, so their dates and purposes do not matter.
+std::vector<ChainLink> whole_chain(X509_STORE_CTX* search, const STACK_OF(X509) * chain) {
+  std::vector<ChainLink> links;
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    if (i > 0) links.back().issuer = sk_X509_value(chain, i);
+    links.push_back({sk_X509_value(chain, i)});
+  }
+  for (std::size_t i = 0; i < links.size(); ++i) {
+    if (links[i].issuer != nullptr) continue;
+    for (X509* const issuer : trusted_issuers_of(search, links[i].certificate)) {
+      links[i].issuer = issuer;  // all have the same key
+      // Authorities may have signed each other.
+      const auto is_it = [issuer](const ChainLink& link) { return X509_cmp(link.certificate, issuer) == 0; };
+      if (std::none_of(links.begin(), links.end(), is_it)) links.push_back({issuer});
+    }
+  }
+  return links;
+}
+
+/// `issuer` is null if it is unknown. The signature only tells apart authorities that have the same name: the
 /// lists themselves come from the trusted file.
 bool is_listed(X509_STORE_CTX* search, X509* certificate, X509* issuer) {
   STACK_OF(X509_CRL)* const lists = X509_STORE_CTX_get1_crls(search, X509_get_issuer_name(certificate));
@@ -50,18 +133,18 @@ bool is_listed(X509_STORE_CTX* search, X509* certificate, X509* issuer) {
 /// X509_V_FLAG_CRL_CHECK would refuse everyone whose authority has no list, or one that is past its next update.
 int verify_with_revocations(X509_STORE_CTX* search, void*) {
   if (X509_verify_cert(search) != 1) return 0;
-  const STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(search);
-  bool is_revoked = false;
+  int error = X509_V_OK;
   ERR_set_mark();
-  for (int i = 0; i < sk_X509_num(chain) && !is_revoked; ++i) {
-    X509* const certificate = sk_X509_value(chain, i);
-    const bool is_root = (X509_get_extension_flags(certificate) & EXFLAG_SS) != 0;
-    X509* const issuer = i + 1 < sk_X509_num(chain) ? sk_X509_value(chain, i + 1) : nullptr;
-    is_revoked = !is_root && is_listed(search, certificate, issuer);
+  try {
+    for (const auto& [certificate, issuer] : whole_chain(search, X509_STORE_CTX_get0_chain(search))) {
+      if (!is_self_signed(certificate) && is_listed(search, certificate, issuer)) error = X509_V_ERR_CERT_REVOKED;
+    }
+  } catch (const std::bad_alloc&) {  // it must not pass through OpenSSL
+    error = X509_V_ERR_OUT_OF_MEM;
   }
   ERR_pop_to_mark();
-  if (is_revoked) X509_STORE_CTX_set_error(search, X509_V_ERR_CERT_REVOKED);
-  return is_revoked ? 0 : 1;
+  if (error != X509_V_OK) X509_STORE_CTX_set_error(search, error);
+  return error == X509_V_OK ? 1 : 0;
 }
 
 /// With X509_V_FLAG_NO_CHECK_TIME, OpenSSL would no longer prefer the issuers that are valid now.
@@ -85,21 +168,19 @@ bool has_name(X509* certificate, const std::string& name) {
 }
 
 std::vector<std::string> dns_names_of(X509* certificate) {
-  const std::unique_ptr<GENERAL_NAMES, decltype(&GENERAL_NAMES_free)> entries(
-      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)),
-      &GENERAL_NAMES_free);
-  std::vector<std::string> names;
-  for (int i = 0; i < sk_GENERAL_NAME_num(entries.get()); ++i) {
-    const GENERAL_NAME* const entry = sk_GENERAL_NAME_value(entries.get(), i);
-    if (entry->type == GEN_DNS) names.push_back(text_of(entry->d.dNSName));
-  }
-  return names;
+  return alternative_names(certificate, GEN_DNS);
 }
 
 std::string holder_of(X509* certificate) {
-  std::vector<std::string> names = subject_values(certificate, NID_commonName);
-  if (names.empty()) names = dns_names_of(certificate);
-  return names.empty() ? std::string() : names.front();
+  for (const std::string& name : subject_values(certificate, NID_commonName)) {
+    if (!name.empty()) return name;
+  }
+  for (const int kind : {GEN_DNS, GEN_URI, GEN_EMAIL, GEN_IPADD}) {
+    for (const std::string& name : alternative_names(certificate, kind)) {
+      if (!name.empty()) return name;
+    }
+  }
+  return printed_by([&](BIO* out) { X509_NAME_print_ex(out, X509_get_subject_name(certificate), 0, XN_FLAG_RFC2253); });
 }
 
 std::string serial_of(X509* certificate) {
@@ -111,20 +192,24 @@ std::string serial_of(X509* certificate) {
 }
 
 bool is_read_only(X509* certificate) {
-  // Another spelling must not make an administrator.
-  for (std::string& unit : subject_values(certificate, NID_organizationalUnitName)) {
-    std::erase_if(unit, [](char c) { return c == '-' || c == '_' || c == ' '; });
-    for (char& c : unit) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    if (unit == "readonly") return true;
-  }
-  return false;
+  return has_unit(certificate, "readonly");
 }
 
-bool is_read_only(const STACK_OF(X509) * chain) {
-  for (int i = 0; i < sk_X509_num(chain); ++i) {
-    if (is_read_only(sk_X509_value(chain, i))) return true;
-  }
-  return false;
+bool is_read_only(const SSL_CTX* context, const STACK_OF(X509) * chain) {
+  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> search(X509_STORE_CTX_new(),
+                                                                               &X509_STORE_CTX_free);
+  if (!search || X509_STORE_CTX_init(search.get(), SSL_CTX_get_cert_store(context), nullptr, nullptr) != 1) return true;
+  const std::vector<ChainLink> links = whole_chain(search.get(), chain);
+  ERR_clear_error();
+  return std::any_of(links.begin(), links.end(), [](const ChainLink& link) { return is_read_only(link.certificate); });
+}
+
+bool is_read_only(const SSL* connection) {
+  return is_read_only(SSL_get_SSL_CTX(connection), SSL_get0_verified_chain(connection));
+}
+
+bool lacks_required_mark(const TlsFiles& files, X509* certificate) {
+  return files.require_administrator_mark && (certificate == nullptr || !has_unit(certificate, "administrator"));
 }
 
 void trust_as_nodes_do(SSL_CTX* context) {

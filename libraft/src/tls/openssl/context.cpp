@@ -1,75 +1,21 @@
 #include "tls/openssl/context.hpp"
 
-#include "platform/paths.hpp"
 #include "tls/openssl/certificates.hpp"
 
 #include <openssl/err.h>
-#include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
 #include <fmt/format.h>
-#include <asio/ssl/error.hpp>
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
 #include <ctime>
-#include <fstream>
 #include <string_view>
-#include <system_error>
 #include <utility>
 
 namespace libraft::tls {
 namespace {
 
-/// Holds a million revocations, and ends the reading of a device.
-constexpr std::size_t kPemBytesMax = 64u << 20;
-
-std::string cannot_use(const char* option, const std::string& file, std::string_view reason) {
-  return fmt::format("`tls.{}` is \"{}\", which cannot be used: {}", option, file, reason);
-}
-
-std::string read_pem(const char* option, const std::string& file, std::string& content) {
-  content.clear();
-  std::ifstream in(platform::path_of(file), std::ios::binary);
-  std::array<char, 4096> piece{};
-  while (in && content.size() <= kPemBytesMax) {
-    in.read(piece.data(), piece.size());
-    content.append(piece.data(), static_cast<std::size_t>(in.gcount()));
-  }
-  if (!in.eof()) return cannot_use(option, file, in ? "it is too large" : std::generic_category().message(errno));
-  return content.empty() ? cannot_use(option, file, "it is empty") : std::string();
-}
-
-/// Loads the certificates and the revocation lists of `pem.ca`. Returns what is wrong with them.
-std::string load_authorities(Context& context) {
-  const std::string& text = context.pem.ca;
-  const std::unique_ptr<BIO, decltype(&BIO_free)> in(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())),
-                                                     &BIO_free);
-  const auto no_password = [](char*, int, int, void*) { return 0; };
-  STACK_OF(X509_INFO)* const items = in ? PEM_X509_INFO_read_bio(in.get(), nullptr, no_password, nullptr) : nullptr;
-  X509_STORE* const store = SSL_CTX_get_cert_store(context.ssl.native_handle());
-  bool is_loaded = items != nullptr;
-  bool has_certificate = false;
-  for (int i = 0; i < sk_X509_INFO_num(items) && is_loaded; ++i) {
-    const X509_INFO* const item = sk_X509_INFO_value(items, i);
-    if (item->x509 != nullptr) has_certificate = is_loaded = X509_STORE_add_cert(store, item->x509) == 1;
-    if (item->crl == nullptr || !is_loaded) continue;
-    is_loaded = X509_STORE_add_crl(store, item->crl) == 1;
-    if (STACK_OF(X509_REVOKED)* const entries = X509_CRL_get_REVOKED(item->crl)) {
-      sk_X509_REVOKED_sort(entries);  // otherwise the first look-up would, on any thread
-      context.revocations += static_cast<std::size_t>(sk_X509_REVOKED_num(entries));
-    }
-  }
-  sk_X509_INFO_pop_free(items, X509_INFO_free);
-  const auto error = static_cast<int>(ERR_peek_last_error());
-  ERR_clear_error();
-  if (!is_loaded) return asio::error::get_ssl_category().message(error);
-  return has_certificate ? "" : "it has no certificate in PEM format";
-}
-
 std::string load_pem(Context& context, const Use& use) {
-  namespace ssl = asio::ssl;
   const TlsFiles& files = use.files;
   SSL_CTX* const handle = context.ssl.native_handle();
   SSL_CTX_set_min_proto_version(handle, TLS1_3_VERSION);
@@ -77,24 +23,12 @@ std::string load_pem(Context& context, const Use& use) {
   SSL_CTX_set_session_cache_mode(handle, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(handle, 0);
   trust_as_nodes_do(handle);
-  std::error_code error;
-  // OpenSSL would ask for a password on the terminal.
-  context.ssl.set_password_callback([](std::size_t, ssl::context::password_purpose) { return std::string(); }, error);
   if (use.demand != Use::Demand::nothing) {
     const bool is_required = use.demand == Use::Demand::valid_certificate;
-    context.ssl.set_verify_mode(ssl::verify_peer | (is_required ? ssl::verify_fail_if_no_peer_cert : 0), error);
-    if (const std::string why = load_authorities(context); !why.empty()) return cannot_use("ca", files.ca, why);
+    SSL_CTX_set_verify(handle, SSL_VERIFY_PEER | (is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nullptr);
+    if (std::string why = load_authorities(handle, files, context.pem, context.findings); !why.empty()) return why;
   }
-  if (context.ssl.use_certificate_chain(asio::buffer(context.pem.certificate), error); error) {
-    return cannot_use("certificate", files.certificate, error.message());
-  }
-  if (context.ssl.use_private_key(asio::buffer(context.pem.key), ssl::context::pem, error); error) {
-    return cannot_use("key", files.key, error.message());
-  }
-  // OpenSSL has compared the two only if they have the same algorithm.
-  if (SSL_CTX_check_private_key(handle) != 1) {
-    return fmt::format("`tls.key` is \"{}\", which does not belong to the certificate", files.key);
-  }
+  if (std::string why = load_identity(handle, files, context.pem, context.findings); !why.empty()) return why;
   if (use.name && !has_name(SSL_CTX_get0_certificate(handle), *use.name)) {
     return fmt::format("the certificate \"{}\" does not contain the DNS name of this node, \"{}\"", files.certificate,
                        *use.name);
@@ -159,8 +93,14 @@ void find_flaws(Context& context, const Use& use) {
       add(Flaw::no_client,
           whose + "lacks the purpose clientAuth or the key usage for it, which a node needs to connect to its peers");
     }
-    if (is_peer && is_read_only(each)) add(Flaw::read_only, whose + "is read-only, so it cannot be that of a node");
   }
+  if (is_peer && (is_read_only(own) || is_read_only(handle, verdict.chain.get()))) {
+    add(Flaw::read_only, fmt::format("{}is read-only, so it cannot be that of a node",
+                                     is_read_only(own) ? "" : "has an authority that "));
+  } else if (is_peer && lacks_required_mark(use.files, own)) {
+    add(Flaw::read_only, "is read-only because it lacks OU=administrator, so it cannot be that of a node");
+  }
+  if (!context.findings.unread.empty()) context.lasting_flaws.emplace(Flaw::unread_part, context.findings.unread);
   if (!can_sign_handshake(handle)) add(Flaw::unusable_key, "has a kind of key that TLS 1.3 cannot use");
 }
 

@@ -1,13 +1,14 @@
 // Context: the TLS files of one port as they were at one time, and what the other side would object to.
 #pragma once
 
+#include "tls/openssl/loading.hpp"
+
 #include <libraft/tls.hpp>
 
 #include <asio/ssl/context.hpp>
 
 #include <atomic>
 #include <chrono>
-#include <cstddef>
 #include <map>
 #include <memory>
 #include <optional>
@@ -31,13 +32,6 @@ struct Use {
   std::optional<std::string> name = {};  ///< the DNS name that the own certificate must contain
 };
 
-/// The contents of TlsFiles.
-struct Pem {
-  std::string certificate;
-  std::string key;
-  std::string ca;
-};
-
 /// The time in which a certificate and all of its authorities are valid.
 struct Validity {
   using Seconds = std::chrono::sys_seconds;
@@ -48,16 +42,16 @@ struct Validity {
   [[nodiscard]] static Seconds now() { return std::chrono::floor<Seconds::duration>(std::chrono::system_clock::now()); }
 };
 
-/// A reason for the other side to refuse the own certificate.
-enum class Flaw { time, untrusted, revoked, no_server, no_client, read_only, unusable_key };
+/// A reason for the other side to refuse the own certificate, or a part of `ca` that may hide revocations.
+enum class Flaw { time, untrusted, revoked, no_server, no_client, read_only, unusable_key, unread_part };
 
 /// Speaks TLS 1.3. Only `is_replaced` changes after make_context(), so any thread may use it.
 struct Context {
   Pem pem;
   asio::ssl::context ssl{asio::ssl::context::tls};
   Validity validity;
+  Findings findings;
   std::map<Flaw, std::string> lasting_flaws;  ///< all but Flaw::time, each with a sentence
-  std::size_t revocations = 0;                ///< the entries of the lists in `pem.ca`
   std::atomic<bool> is_replaced{false};       ///< tells open connections to verify the other side again
 };
 

@@ -58,6 +58,7 @@ void Credentials::log_news() {
     for (const auto& [flaw, sentence] : context->lasting_flaws) {
       log_(LogLevel::error, sentence + ". Replace the files; no restart is needed");
     }
+    for (const std::string& sentence : context->findings.warnings) log_(LogLevel::warning, sentence);
   }
   warn_of_end(context->validity);
 }
@@ -86,7 +87,13 @@ long Reverification::check(const SSL* connection) {
   context_ = credentials_.in_use();
   const std::unique_ptr<X509, decltype(&X509_free)> shown(SSL_get_peer_certificate(connection), &X509_free);
   if (!shown) return result_;
-  result_ = verify(context_->ssl.native_handle(), shown.get(), SSL_get_peer_cert_chain(connection)).error;
+  SSL_CTX* const handle = context_->ssl.native_handle();
+  const Verdict verdict = verify(handle, shown.get(), SSL_get_peer_cert_chain(connection));
+  result_ = verdict.error;
+  // A connection has the role of its handshake, so it must end if a new authority makes it read-only.
+  if (result_ == X509_V_OK && is_read_only(handle, verdict.chain.get()) && !is_read_only(connection)) {
+    result_ = X509_V_ERR_CERT_REJECTED;
+  }
   if (result_ != X509_V_OK && SSL_is_server(connection) != 0) {
     count(result_ == X509_V_ERR_CERT_REVOKED ? Refusal::revoked : Refusal::invalid);
   }

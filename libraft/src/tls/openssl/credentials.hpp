@@ -37,6 +37,7 @@ class LIBRAFT_EXPORT Credentials {
   /// Takes over changed files, and warns of the end of the certificate. Call it about once a second.
   void tend();
   [[nodiscard]] std::chrono::system_clock::time_point expiry() const;
+  [[nodiscard]] const TlsFiles& files() const { return port_.use.files; }
 
  private:
   void log_news();

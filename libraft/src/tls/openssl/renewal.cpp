@@ -185,7 +185,7 @@ std::size_t Renewal::revocations() const {
   std::map<std::string, std::size_t> of_files;
   for (const Port* port : ports_) {
     std::size_t& count = of_files[port->use.files.ca];
-    count = std::max(count, port->context->revocations);
+    count = std::max(count, port->context->findings.revocations);
   }
   std::size_t sum = 0;
   for (const auto& [file, count] : of_files) sum += count;

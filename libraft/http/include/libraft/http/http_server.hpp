@@ -27,7 +27,7 @@ namespace libraft::readable {
 /// Who has sent a request.
 struct ClientIdentity {
   std::string address = {};   ///< the IP address
-  std::string name = {};      ///< the common name of the certificate, or else its first DNS name; any characters
+  std::string name = {};      ///< the certificate's common name, or else a DNS name, URI or the like; any characters
   std::string serial = {};    ///< the serial number of the certificate in hexadecimal; empty if there is no certificate
   bool is_read_only = false;  ///< the certificate is for monitoring; see HttpServer::allow_read_only()
 };

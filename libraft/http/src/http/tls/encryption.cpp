@@ -68,7 +68,8 @@ class OpenSslSession final : public TlsSession {
     if (sk_X509_num(chain) <= 0) return;
     client.name = tls::holder_of(sk_X509_value(chain, 0));
     client.serial = tls::serial_of(sk_X509_value(chain, 0));
-    client.is_read_only = tls::is_read_only(chain);
+    client.is_read_only = tls::is_read_only(stream_.native_handle()) ||
+                          tls::lacks_required_mark(acceptor_.credentials.files(), sk_X509_value(chain, 0));
     is_identified_ = true;
   }
   [[nodiscard]] std::optional<HttpReply> refusal(const HttpHead& head) override {

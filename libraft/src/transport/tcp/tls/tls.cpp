@@ -54,12 +54,13 @@ class TlsStream final : public Stream {
   }
 
   [[nodiscard]] std::string objection_to(NodeId id) const override {
-    const STACK_OF(X509)* const chain = SSL_get0_verified_chain(channel_.handle());
-    if (tls::is_read_only(chain)) {
+    X509* const shown = sk_X509_value(SSL_get0_verified_chain(channel_.handle()), 0);
+    const bool is_unmarked = options_.tls && tls::lacks_required_mark(*options_.tls, shown);
+    if (is_unmarked || tls::is_read_only(channel_.handle())) {
       if (side_ == Side::accepts) tls::count(tls::Refusal::read_only);
-      return "its certificate is read-only, so it cannot be that of a node";
+      return fmt::format("its certificate is read-only{}, so it cannot be that of a node",
+                         is_unmarked ? " because it lacks OU=administrator" : "");
     }
-    X509* const shown = sk_X509_value(chain, 0);
     const std::string name = name_of(options_, id);
     if (has_name(shown, name) || has_other_name(shown, options_, id)) return {};
     if (side_ == Side::accepts) tls::count(tls::Refusal::invalid);
