@@ -3,20 +3,35 @@
 #include <libraft/http/typed_input.hpp>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace libraft::readable {
 namespace {
 
+/// Takes a name in lower case. Other names that begin alike, such as `maxAgents`, belong to the service.
+bool names_max_age(std::string_view letters) {
+  constexpr std::string_view kStem = "maxage";
+  constexpr std::array<std::string_view, 22> kUnits{
+      "",         "n",           "nano", "nanosecond", "u",   "usec",   "micro", "microsecond", "m",    "msec", "milli",
+      "millisec", "millisecond", "sec",  "second",     "min", "minute", "h",     "hr",          "hour", "d",    "day"};
+  if (!letters.starts_with(kStem)) return false;
+  letters.remove_prefix(kStem.size());
+  if (letters.starts_with("in")) letters.remove_prefix(2);
+  if (letters.ends_with('s')) letters.remove_suffix(1);
+  return std::find(kUnits.begin(), kUnits.end(), letters) != kUnits.end();
+}
+
 /// Ignoring such a parameter would give the client an older answer than it has asked for.
-bool is_misspelled_in(const HttpRequest& request, const std::string& name) {
-  return std::any_of(request.query.begin(), request.query.end(), [&name](const auto& each) {
+bool is_misspelled_in(const HttpRequest& request, std::string_view name, bool (*means_it)(std::string_view)) {
+  return std::any_of(request.query.begin(), request.query.end(), [&](const auto& each) {
     std::string letters = in_lower_case(each.first);
-    std::erase_if(letters, [](char c) { return c == '_' || c == '-'; });
-    return each.first != name && (letters == in_lower_case(name) || letters + "ms" == in_lower_case(name));
+    std::erase_if(letters, [](char c) { return c == '_' || c == '-' || c == '.' || c == ' '; });
+    return each.first != name && means_it(letters);
   });
 }
 
@@ -38,11 +53,12 @@ std::optional<HttpReply> read_max_age(const HttpRequest& request, ReadOptions& o
 }  // namespace
 
 std::optional<HttpReply> read_consistency(const HttpRequest& request, ReadOptions& options) {
-  if (is_misspelled_in(request, "consistency")) {
+  if (is_misspelled_in(request, "consistency", [](std::string_view letters) { return letters == "consistency"; })) {
     return error_reply(400, "bad_consistency", "Write the name of the parameter as consistency.");
   }
-  if (is_misspelled_in(request, "maxAgeMs")) {
-    return error_reply(400, "bad_max_age", "Write the name of the parameter as maxAgeMs.");
+  if (is_misspelled_in(request, "maxAgeMs", &names_max_age)) {
+    return error_reply(400, "bad_max_age",
+                       "Write the name of the parameter as maxAgeMs. Its value is in milliseconds.");
   }
   if (request.query.contains("maxAgeMs")) return read_max_age(request, options);
   if (!request.query.contains("consistency")) return std::nullopt;

@@ -13,7 +13,8 @@ namespace libraft::readable {
 /// ReadOptions::max_age from `maxAgeMs`, a whole number of milliseconds. With `maxAgeMs=0`, the read is linearizable.
 /// Without these parameters, `options` stays as it is.
 ///
-/// Returns the reply for a request that has a wrong value, a name in the wrong letter case, or both parameters.
+/// Returns the reply for a request that has a wrong value, both parameters, or a name with the wrong letter case or
+/// unit, such as `maxAgeSeconds`.
 /// @ingroup http
 [[nodiscard]] LIBRAFT_EXPORT std::optional<HttpReply> read_consistency(const HttpRequest& request,
                                                                        ReadOptions& options);
