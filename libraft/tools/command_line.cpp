@@ -7,8 +7,10 @@
 #include <fmt/ranges.h>
 #include <CLI/CLI.hpp>
 
+#include <algorithm>
 #include <cmath>
 #include <filesystem>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -36,13 +38,64 @@ CLI::Validator number_from(double least) {
   return CLI::Validator(judge, "", "number");
 }
 
-/// Returns the type of the value that follows an option, or an empty text if none does.
-std::string value_after(const CLI::App* command, const std::string& option_name) {
-  for (; command != nullptr; command = command->get_parent()) {
-    const CLI::Option* const option = command->get_option_no_throw(option_name);
-    if (option != nullptr) return option->get_items_expected_max() == 0 ? "" : option->get_type_name();
+CLI::Validator not_empty() {
+  return CLI::Validator([](const std::string& text) { return text.empty() ? "The value is empty." : ""; }, "", "text");
+}
+
+std::optional<double> seconds_in(std::string_view text) {
+  constexpr std::string_view kBlanks = " \t\r\n";
+  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
+  text = text.substr(0, text.find_last_not_of(kBlanks) + 1);
+  if (const auto plain = base::parse_number<double>(text); plain || text.empty()) return plain;
+  constexpr std::string_view kDigits = "0123456789.";
+  const std::map<std::string_view, double> units_ms{{"ms", 1}, {"s", 1e3}, {"m", 60e3}, {"min", 60e3}, {"h", 3600e3}};
+  double sum_ms = 0;
+  while (!text.empty()) {
+    const std::string_view digits = text.substr(0, text.find_first_not_of(kDigits));
+    text.remove_prefix(digits.size());
+    const auto number = base::parse_number<double>(digits);
+    const auto unit = units_ms.find(text.substr(0, text.find_first_of(kDigits)));
+    if (!number || unit == units_ms.end()) return std::nullopt;
+    text.remove_prefix(unit->first.size());
+    sum_ms += *number * unit->second;
   }
-  return {};
+  return sum_ms / 1e3;
+}
+
+/// Returns the option that a word such as `--name` or `--name=value` names, or null.
+const CLI::Option* option_in(const CLI::App* command, const std::string& word) {
+  for (; command != nullptr && word.starts_with('-'); command = command->get_parent()) {
+    if (const CLI::Option* const option = command->get_option_no_throw(word.substr(0, word.find('=')))) return option;
+  }
+  return nullptr;
+}
+
+/// Returns the type of the value that follows a word, or an empty text if none does.
+std::string value_after(const CLI::App* command, const std::string& word) {
+  const CLI::Option* const option = word.find('=') == std::string::npos ? option_in(command, word) : nullptr;
+  return option == nullptr || option->get_items_expected_max() == 0 ? "" : option->get_type_name();
+}
+
+/// Gives each `--name=` its empty value as a word, because CLI11 would take the next word instead. Throws if an option
+/// stands in the place of a value, as after `--name $UNSET`.
+std::vector<std::string> with_empty_values(const CLI::App* command, std::vector<std::string> words) {
+  for (std::size_t i = 1; i < words.size() && words[i] != "--"; ++i) {
+    const std::string word = words[i];
+    if (option_in(command, word) == nullptr) {
+      const auto named = command->get_subcommands([&word](const CLI::App* one) { return one->check_name(word); });
+      if (!named.empty()) command = named.front();
+    } else if (word.find('=') == word.size() - 1) {
+      words[i].pop_back();
+      if (value_after(command, words[i]).empty()) throw CLI::ArgumentMismatch(words[i] + " takes no empty value.");
+      ++i;
+      words.emplace(words.begin() + static_cast<std::ptrdiff_t>(i));
+    } else if (!value_after(command, word).empty()) {
+      ++i;
+      if (i == words.size() || option_in(command, words[i]) == nullptr) continue;
+      throw CLI::ArgumentMismatch(fmt::format("{0} lacks its value. If that is {1}, write {0}={1}.", word, words[i]));
+    }
+  }
+  return words;
 }
 
 }  // namespace
@@ -70,8 +123,20 @@ void CommandLine::choice(const char* name, std::string& value, const std::vector
   app_->add_option(name, value, help)->transform(is_one)->type_name(fmt::format("{}", fmt::join(choices, "|")));
 }
 
+void CommandLine::duration(const char* name, double& value_s, const std::string& help, double least_s) {
+  const auto take = [name, &value_s, least_s](const std::string& text) {
+    const auto seconds = seconds_in(text);
+    if (!seconds || !std::isfinite(*seconds) || *seconds < least_s) {
+      throw CLI::ValidationError(
+          name, fmt::format("\"{}\" is not a time of at least {} s, such as 10, 10s or 1m30s.", text, least_s));
+    }
+    value_s = *seconds;
+  };
+  app_->add_option_function<std::string>(name, take, help)->type_name("TIME");
+}
+
 void CommandLine::argument(const char* name, std::string& value, const std::string& help) {
-  app_->add_option(name, value, help)->required();
+  app_->add_option(name, value, help)->required()->check(not_empty());
 }
 
 CommandLine CommandLine::command(const char* name, const std::string& help) {
@@ -86,8 +151,10 @@ CommandLine CommandLine::command(const char* name, const std::string& help) {
   return CommandLine(added);
 }
 
-void CommandLine::take_text(const char* name, const std::string& help, std::function<void(const std::string&)> take) {
-  app_->add_option_function<std::string>(name, std::move(take), help);
+void CommandLine::take_text(const char* name, const std::string& help, Empty empty,
+                            std::function<void(const std::string&)> take) {
+  CLI::Option* const option = app_->add_option_function<std::string>(name, std::move(take), help);
+  if (empty == Empty::refused) option->check(not_empty());
 }
 
 void CommandLine::take_whole_number(const char* name, const std::string& help, std::uint64_t least,
@@ -106,9 +173,13 @@ void CommandLine::take_number(const char* name, const std::string& help, double 
 
 std::optional<int> CommandLine::parse(int argc, const char* const* argv) {
   try {
-    app_->parse(argc, argv);
+    const std::vector<std::string> words = with_empty_values(app_.get(), {argv, argv + argc});
+    std::vector<const char*> pointers(words.size());
+    std::transform(words.begin(), words.end(), pointers.begin(), [](const std::string& word) { return word.c_str(); });
+    app_->parse(static_cast<int>(pointers.size()), pointers.data());
   } catch (const CLI::ParseError& error) {
-    const bool lacks_command = app_->get_require_subcommand_min() > 0 && app_->get_subcommands().empty();
+    const bool lacks_command =
+        app_->parsed() && app_->get_require_subcommand_min() > 0 && app_->get_subcommands().empty();
     if (error.get_exit_code() == 0) return app_->exit(error);
     const std::vector<std::string> rest = app_->remaining();
     mistake_ = escaped(!lacks_command ? std::string(error.what())

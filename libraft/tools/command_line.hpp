@@ -23,10 +23,13 @@ class CommandLine {
   /// An option without a value. Sets `is_set` to true.
   void flag(const char* name, bool& is_set, const std::string& help);
 
-  /// Takes any text. `Text` is std::string or std::optional<std::string>.
+  /// Whether an empty text is a value. It usually comes from an unset variable, and must not select the default.
+  enum class Empty { refused, allowed };
+
+  /// Takes a text. `Text` is std::string or std::optional<std::string>.
   template <class Text>
-  void text(const char* name, Text& value, const std::string& help) {
-    take_text(name, help, [&value](const std::string& given) { value = given; });
+  void text(const char* name, Text& value, const std::string& help, Empty empty = Empty::refused) {
+    take_text(name, help, empty, [&value](const std::string& given) { value = given; });
   }
 
   /// Takes one of `choices`, in any letter case.
@@ -43,6 +46,9 @@ class CommandLine {
   void number(const char* name, Number& value, const std::string& help, double least = 0) {
     take_number(name, help, least, [&value](double given) { value = given; });
   }
+
+  /// Takes a time of at least `least_s`: a number of seconds, or numbers with units, such as 500ms, 10s, 1m30s or 2h.
+  void duration(const char* name, double& value_s, const std::string& help, double least_s = 0);
 
   /// A required argument without an option name. For an optional one, call text() with a name without dashes.
   void argument(const char* name, std::string& value, const std::string& help);
@@ -70,7 +76,7 @@ class CommandLine {
       const std::function<std::vector<std::string>(const std::string&)>& values_of) const;
 
  private:
-  void take_text(const char* name, const std::string& help, std::function<void(const std::string&)> take);
+  void take_text(const char* name, const std::string& help, Empty empty, std::function<void(const std::string&)> take);
   void take_whole_number(const char* name, const std::string& help, std::uint64_t least,
                          std::function<void(std::uint64_t)> take);
   void take_number(const char* name, const std::string& help, double least, std::function<void(double)> take);

@@ -284,6 +284,7 @@ TEST_CASE("simulate_main says what is wrong with its arguments or its service") 
   CHECK(complaint(service, "--see 1") == "The following argument was not expected: --see");
   CHECK(complaint(service, "--seed 1 --seed=2") == "--seed: At Most 1 required but received 2");
   CHECK(complaint(service, "--minutes nan") == "--minutes: \"nan\" is not a number of at least 0.");
+  CHECK(complaint(service, "--minutes= --seed=1") == "--minutes: \"\" is not a number of at least 0.");
   CHECK(complaint(service, "--profile slow") == "--profile: slow not in {swarm,fixed}");
   CHECK(complaint(service, "--trace") == "auction: --trace, --html and --events need --seed.");
   CHECK(complaint(service, "--faults x").ends_with("or bin/auction --faults list."));

@@ -144,7 +144,7 @@ void declare_tuning(CommandLine& line, Arguments& given) {
   member.argument("node", given.node, "the member");
   member.whole_number("--priority", given.priority,
                       "the healthy voter with the highest one leads; 0 avoids leadership");
-  member.text("--metadata", given.metadata, "any text, such as a zone");
+  member.text("--metadata", given.metadata, "any text, such as a zone", CommandLine::Empty::allowed);
   line.command("options", "Show the options that can change without a restart")
       .text("node", given.node, "the node (default: all members)");
   CommandLine options = line.command("set-options", "Change options of running nodes, until they restart");
@@ -158,14 +158,19 @@ void declare(CommandLine& line, Settings& settings) {
   line.text(
       "--endpoints", settings.endpoints,
       "URLs of one or more nodes, separated by commas (default: the variable RAFTCTL_ENDPOINTS, or the ports 9080 "
-      "to 9083 of this machine)");
+      "to 9083 of this machine)",
+      CommandLine::Empty::allowed);
   line.text("--cacert", settings.tls.ca,
-            "use TLS, and trust the CAs in this file (default: the variable RAFTCTL_CACERT)");
-  line.text("--cert", settings.tls.certificate, "use TLS with this certificate (default: the variable RAFTCTL_CERT)");
-  line.text("--key", settings.tls.key, "the private key of the certificate (default: the variable RAFTCTL_KEY)");
+            "use TLS, and trust the CAs in this file (default: the variable RAFTCTL_CACERT)",
+            CommandLine::Empty::allowed);
+  line.text("--cert", settings.tls.certificate, "use TLS with this certificate (default: the variable RAFTCTL_CERT)",
+            CommandLine::Empty::allowed);
+  line.text("--key", settings.tls.key, "the private key of the certificate (default: the variable RAFTCTL_KEY)",
+            CommandLine::Empty::allowed);
   line.whole_number("--group", settings.group, "on hosts of many groups, the group to show or change", 1);
   line.choice("-o,--output", settings.output, {"table", "json"}, "print text for people, or JSON (default: table)");
-  line.number("--timeout", settings.timeout_s, "give up after N seconds (default: 30)", 0.1);
+  line.duration("--timeout", settings.timeout_s, "give up after this time, such as 10, 10s or 2m (default: 30 seconds)",
+                0.1);
 
   Arguments& given = settings.arguments;
   CommandLine status = line.command("status", "Show all nodes, and how many of them may fail");

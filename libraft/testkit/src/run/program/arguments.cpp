@@ -144,11 +144,12 @@ std::string parse_arguments(std::span<const char* const> words, Arguments& argum
     std::string_view value = word.substr(std::min(name.size() + 1, word.size()));
     if (!flag->type.empty()) {
       if (!given.insert(name).second) refuse(fmt::format("{}: At Most 1 required but received 2", name));
-      if (value.empty() && ++i == words.size()) {
+      const bool has_value = word.size() > name.size();
+      if (!has_value && ++i == words.size()) {
         refuse(fmt::format("{}: 1 required {} missing", name, flag->type));
         break;
       }
-      if (value.empty()) value = words[i];
+      if (!has_value) value = words[i];
     }
     if (const std::string reason = flag->take(value); !reason.empty()) refuse(fmt::format("{}: {}", name, reason));
   }
