@@ -63,6 +63,19 @@ def test_a_backup_goes_through_pipes_and_links_and_is_verified_on_both_sides(clu
     cluster.check_keys(values)
 
 
+def test_a_backup_syncs_a_redirected_file_but_no_pipe(cluster, shell):
+    shell.need("raftctl")
+    [node] = cluster.start(1, **SETTINGS)
+    shell.env["RAFTCTL_ENDPOINTS"] = node.raft_url
+    shell.env["ASAN_OPTIONS"] = shell.env.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+    for error, status_for_file in (("ENOTSUP", 0), ("EIO", 1)):  # macOS has the first one for a pipe
+        shell.run("cc", "-shared", "-fPIC", "-xc", "-", "-o", "fsync.so",
+                  stdin=f"#include <errno.h>\nint fsync(int file) {{ errno = {error}; return -1; }}")
+        backup = "LD_PRELOAD=./fsync.so raftctl backup -"
+        shell.bash(f"set -o pipefail; {backup} | gzip | gzip -d | raftctl verify-backup -")
+        shell.run("bash", "-c", f"{backup} >file", status=status_for_file)
+
+
 def test_no_message_ends_up_in_a_streamed_backup(cluster, shell):
     shell.need("raftctl")
     [node] = cluster.start(1, **SETTINGS)

@@ -93,8 +93,12 @@ class StreamCopy final : public libraft::File {
 
   void finish() {
     write_piece();
-    // Only a stream that the shell has redirected to a file can be synced.
-    if (::fsync(fileno(to_)) != 0 && errno != EINVAL && errno != EROFS) check(last_system_error(), path_);
+    // Only a stream that the shell has redirected to a file or a disk can be synced. For the others, each system has
+    // its own error.
+    struct stat file {};
+    if (::fstat(fileno(to_), &file) != 0) check(last_system_error(), path_);
+    if (!S_ISREG(file.st_mode) && !S_ISBLK(file.st_mode)) return;
+    if (::fsync(fileno(to_)) != 0 && errno != EINVAL && errno != ENOTSUP) check(last_system_error(), path_);
   }
 
  private:
@@ -286,8 +290,8 @@ Report back_up(const Cluster& cluster, const Arguments& given) {
     out.member("local", true).member("omittedEntries", omitted);
     text += fmt::format("These are the data of {} alone, so acknowledged writes may be missing.\n", node.name());
     if (omitted > 0) {
-      text +=
-          fmt::format("Its log has {} more entries that it has not applied. A recovery would keep them.\n", omitted);
+      text += fmt::format("Its log has {} that it has not applied. A recovery would keep {}.\n",
+                          libraft::base::counted(omitted, "more entry", "more entries"), omitted == 1 ? "it" : "them");
     }
   }
   return {std::move(text), out.end_object().take().value_or("{}")};
