@@ -1,5 +1,5 @@
 # A kvserver of three nodes with TLS. docs/operating/kubernetes.md has the steps, including the Secret kvserver-tls.
-# No Kubernetes has run this file. tests/cluster/test_kubernetes.py runs its settings and probes on real processes.
+# No kubelet has run these pods. tests/cluster/test_kubernetes.py runs its settings and probes on real processes.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -63,6 +63,11 @@ spec:
   serviceName: kvserver-peers
   replicas: 3  # another number does not change the members of the cluster
   podManagementPolicy: Parallel  # the first pod cannot become ready alone
+  # With Parallel, a rolling update deletes a ready pod even while another one is down, and ignores the disruption
+  # budget. So a change of this file restarts nothing. The guide has the steps for that.
+  updateStrategy:
+    type: OnDelete
+    rollingUpdate: null  # removes the default from a StatefulSet that exists already
   minReadySeconds: 10
   selector:
     matchLabels:

@@ -143,6 +143,24 @@ def test_the_objects_of_the_manifest_fit_together():
         assert service["selector"] == labels
         assert all(PORTS[port["name"]] == port["port"] for port in service["ports"])
     assert "publishNotReadyAddresses" not in OBJECTS["Service", NAME]["spec"]
+    assert SET["updateStrategy"] == {"type": "OnDelete", "rollingUpdate": None}, "a rollout must delete no pod"
+
+
+@pytest.mark.label("docs")
+@pytest.mark.parametrize("down, broken, deleted", [("", "", "210"), ("0", "", ""), ("", "2", "2"), ("", "1", "21"),
+                                                   ("", "0", "210")])
+def test_the_upgrade_of_the_guide_deletes_no_pod_while_another_is_down(shell, down, broken, deleted):
+    """The pod `broken` does not come back. Only raftctl notices, because the readiness of a pod lags."""
+    kubectl = """kubectl() {
+        case "$*" in
+          "delete pod "*) printf %s "${3##*-}"; [ "${3##*-}" != "$broken" ] || down=$broken ;;
+          "exec "*" -- raftctl wait "*) [ -z "$down" ] ;;
+          *) [ "$1" = wait ] ;;
+        esac
+    }"""
+    [step] = [each for each in documents.steps(documents.read("operating/kubernetes.md")) if "delete" in each.commands]
+    done = shell.attempt("sh", "-c", f"{kubectl}\n{step.commands}", env={"down": down, "broken": broken})
+    assert (done.stdout, done.returncode) == (deleted, 1 if down or broken else 0)
 
 
 def test_the_pods_elect_a_leader_and_survive_updates_a_lost_volume_and_a_lost_quorum(sandbox, shell):
@@ -162,7 +180,7 @@ def test_the_pods_elect_a_leader_and_survive_updates_a_lost_volume_and_a_lost_qu
     for path in ("/metrics", "/raft/members"):
         assert first.get(path, CONTAINER["livenessProbe"]["httpGet"]) != 200, "only the probes need no certificate"
 
-    # A rolling update waits for nothing but the readiness probe. The last pod also loses its volume.
+    # A drain of the machines waits for nothing but the readiness probe. The last pod also loses its volume.
     world.config_maps[NAME]["KV_CLUSTER_STATE"] = "existing"
     for pod in reversed(pods):
         pod.delete()
