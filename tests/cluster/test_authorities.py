@@ -78,8 +78,9 @@ def test_the_role_of_an_upper_authority_counts_also_on_open_connections(site, sh
 
 def test_the_revocation_of_an_upper_authority_counts_but_its_expiry_does_not(site, shell):
     make_chain(site, "/CN=upper")
-    shell.run("openssl", "x509", "-in", site.keys / "upper.pem", "-CA", site.keys / "ca.pem", "-CAkey",
-              site.keys / "ca.key", "-CAcreateserial", "-days", 0, "-out", site.keys / "expired.pem")
+    shell.bash(f"""(cd certificates; echo {AUTHORITY} >extensions
+        openssl req -new -key upper.key -subj /CN=upper |
+          openssl x509 -req -CA ca.pem -CAkey ca.key -set_serial 7 -extfile extensions -days 0 -out expired.pem)""")
     shell.script("make-certificates.sh", "--revoke", site.keys, "upper")
     trust(site, "issuing", "middle", "expired", "ca", "crl")
     site.start()
