@@ -36,7 +36,7 @@ def test_a_node_with_a_full_disk_gives_the_reason_and_the_others_continue(cluste
 @pytest.mark.parametrize("threshold", ["1000000", "50"], ids=["log", "snapshot"])
 def test_a_follower_without_its_folder_gets_all_data_from_the_same_leader(cluster, shell, threshold):
     shell.need("raft_linearizability")
-    nodes = cluster.start(3, env={"RAFT_SNAPSHOT_THRESHOLD": threshold})
+    cluster.start(3, env={"RAFT_SNAPSHOT_THRESHOLD": threshold})
     leader, lost = cluster.leader(), cluster.followers()[0]
     term = leader.status()["term"]
     with cluster.workload() as load:
@@ -49,20 +49,6 @@ def test_a_follower_without_its_folder_gets_all_data_from_the_same_leader(cluste
     cluster.check(load)
     assert cluster.leader() is leader and leader.status()["term"] == term
     assert "lost log entries" in leader.log() and "lost log entries" in lost.log()
-
-    # The indexes in the answers give the order of the writes.
-    writes = [done for done in load.history if done.kind == "put"]
-    acknowledged = [write for write in writes if write.outcome == "ok"]
-    assert len({write.index for write in acknowledged} - {0}) == len(acknowledged)
-    for client in {write.client for write in acknowledged}:
-        indexes = [write.index for write in acknowledged if write.client == client]
-        assert indexes == sorted(indexes)
-    newest = {write.key: write.value for write in sorted(acknowledged, key=lambda write: write.index)}
-    unknown = {write.value for write in writes if write.outcome == "unknown"}
-    # cluster.check has read the keys whose only write was acknowledged.
-    for key in {write.key for write in writes if write.outcome != "ok" or write.value != newest[write.key]}:
-        values = {node.read(key) for node in nodes}
-        assert len(values) == 1 and values <= {newest.get(key), *unknown}, key
 
 
 @matrix({"5"}, size=(3, 5))

@@ -6,8 +6,9 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from .addresses import AddressBlock
+from .history import violations
 from .node import Node
-from .waiting import wait_until
+from .waiting import TIMEOUT_S, wait_until
 from .workload import Workload
 
 STORAGES = ("json", "wal")
@@ -23,7 +24,8 @@ REPORTED_LOG_LINES = 60
 class Cluster:
     """Owns the nodes of one test, named n1, n2 and so on. No process of theirs survives close()."""
 
-    def __init__(self, binary: Path, folder: Path) -> None:
+    def __init__(self, binary: Path, folder: Path, timeout_s: float = TIMEOUT_S) -> None:
+        self.timeout_s = timeout_s  # for an election, a write and convergence
         self.folder = folder
         self.nodes: list[Node] = []
         self.addresses = AddressBlock()
@@ -79,15 +81,18 @@ class Cluster:
     def awake(self) -> list[Node]:
         return [node for node in self.nodes if node.is_running and not node.is_paused]
 
+    def others(self, node: Node) -> list[Node]:
+        return [other for other in self.nodes if other is not node]
+
     def leader(self, among: Sequence[Node] | None = None) -> Node:
         """Waits until the nodes, by default the awake ones, agree on a term and on a leader among them."""
         def agreed_leader() -> Node | None:
             statuses = {node: node.status() for node in among or self.awake()}
             views = {(status.get("term"), status.get("leaderId")) for status in statuses.values()}
             leaders = [node for node, status in statuses.items() if status.get("state") == "leader"]
-            return leaders[0] if len(views) == 1 and leaders else None
+            return leaders[0] if len(views) == 1 and len(leaders) == 1 else None
 
-        return wait_until(agreed_leader, "the nodes agree on a leader")
+        return wait_until(agreed_leader, "the nodes agree on a leader", self.timeout_s)
 
     def followers(self, among: Sequence[Node] | None = None) -> list[Node]:
         leader = self.leader(among)
@@ -103,7 +108,7 @@ class Cluster:
                     return True
             return False
 
-        wait_until(is_acknowledged, f"the write of {key} is acknowledged")
+        wait_until(is_acknowledged, f"the write of {key} is acknowledged", self.timeout_s)
 
     def wait_caught_up(self, node: Node, among: Sequence[Node] | None = None) -> None:
         """Waits until the node has applied all that the leader has in its log now. Works under load."""
@@ -116,10 +121,11 @@ class Cluster:
         def has_converged() -> bool:
             statuses = [node.status() for node in among or self.awake()]
             terms = {status.get(name) for status in statuses for name in ("term", "lastLogTerm")}
-            indexes = {status.get(name) for status in statuses for name in ("lastLogIndex", "lastApplied")}
+            indexes = {status.get(name) for status in statuses
+                       for name in ("lastLogIndex", "commitIndex", "lastApplied")}
             return len(terms) == len(indexes) == 1 and any(status.get("state") == "leader" for status in statuses)
 
-        wait_until(has_converged, "the nodes have applied the same log")
+        wait_until(has_converged, "the nodes have applied the same log", self.timeout_s)
 
     def wait_healthy(self, among: Sequence[Node] | None = None) -> None:
         """Waits until the nodes have converged at their newest version, are the only members, and all count."""
@@ -149,8 +155,7 @@ class Cluster:
         self.write("probe", "1", among)
         self.wait_converged(among)
         for node in among or self.awake():
-            wrong = [key for key, value in values.items() if node.read(key) != value]
-            assert not wrong, f"{node.name} has lost or changed {len(wrong)} of {len(values)} keys: {wrong[:10]}"
+            node.check_values(values)
 
     def stop_nodes(self) -> None:
         """Stops the awake nodes with SIGTERM, the leader last, so that no new term begins."""
@@ -161,10 +166,13 @@ class Cluster:
         """Returns clients for a `with` block. They use these nodes, by default all that exist now."""
         return Workload(among or self.nodes, seed=int(os.environ.get("SEED") or 1))
 
-    def check(self, workload: Workload, among: Sequence[Node] | None = None) -> None:
-        """Checks after a workload that no node lacks an acknowledged write, and that the history is linearizable."""
+    def check(self, workload: Workload, among: Sequence[Node] | None = None, checker: Path | None = None) -> None:
+        """Checks after a workload that the history is linearizable, and that it explains the data of each node."""
         self.wait_converged(among)
-        workload.check(among or self.awake(), self._binary.with_name("raft_linearizability"), self.folder / "history")
+        checker = checker or self._binary.with_name("raft_linearizability")
+        workload.check(among or self.awake(), checker, self.folder / "history")
+        found = violations(workload.writes(), workload.sent, workload.contents)
+        assert not found, "\n".join([f"the nodes do not have the right data ({len(found)} violations):", *found[:20]])
 
     def problems(self) -> list[str]:
         """Lists the exits that the test did not wait for, and the reports of sanitizers."""

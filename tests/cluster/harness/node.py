@@ -7,7 +7,9 @@ import re
 import shutil
 import signal
 import subprocess
-from collections.abc import Sequence
+import time
+from collections.abc import Mapping, Sequence
+from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -42,8 +44,8 @@ class Reply:
 def fetch(method: str, url: str, body: object = None, timeout_s: float = REQUEST_TIMEOUT_S) -> Reply:
     """Sends a request to a server that is no Node, and follows redirects."""
     parts = urlsplit(url)
-    connection = http.client.HTTPConnection(parts.netloc, timeout=timeout_s)
-    reply = _send(connection, method, url.partition(parts.netloc)[2], body, {})
+    with closing(http.client.HTTPConnection(parts.netloc, timeout=timeout_s)) as connection:
+        reply = _send(connection, method, url.partition(parts.netloc)[2], body, {})
     if reply.status // 100 == 3:
         return fetch(method, urljoin(url, reply.headers["location"]), body, timeout_s)
     return reply
@@ -60,6 +62,7 @@ class Node:
     log_file: Path = field(repr=False)
     env: dict[str, str] = field(repr=False)  # overrides the variables that follow from the other fields
     wrapper: list[str] = field(default_factory=list, repr=False)  # a command that execs the kvserver, such as prlimit
+    request_timeout_s: float = field(default=REQUEST_TIMEOUT_S, repr=False)
     is_paused: bool = field(default=False, init=False, repr=False)
     _process: subprocess.Popen[bytes] | None = field(default=None, init=False, repr=False)
     _log_offset: int = field(default=0, init=False, repr=False)
@@ -115,6 +118,14 @@ class Node:
             return bool(self.status())
 
         wait_until(answers, f"{self.name} answers")
+
+    def wait_serving(self) -> None:
+        """Waits until the node has read its data. Its ports answer before that."""
+        def serves() -> bool:
+            assert self.is_running, f"{self.name} exited with status {self.unclaimed_exit}:\n{self.log()}"
+            return self.get("any").status in (200, 404)
+
+        wait_until(serves, f"{self.name} serves reads")
 
     def stop(self) -> None:
         """Sends SIGTERM and expects a clean exit."""
@@ -219,6 +230,22 @@ class Node:
         assert reply.status in (200, 404), f"{self.name} cannot read {key}: {reply}"
         return str(reply.json["value"]) if reply.status == 200 else None
 
+    def write_all(self, values: Mapping[str, str]) -> list[float]:
+        """Writes over one connection, and returns the seconds that each write took. Fails unless all succeed."""
+        durations_s = []
+        with closing(self._connection(self.address.client_port)) as connection:
+            for key, value in values.items():
+                begin = time.monotonic()
+                reply = _send(connection, "PUT", "/set", {"key": key, "value": value}, {})
+                durations_s.append(time.monotonic() - begin)
+                assert reply.status == 200, f"{self.name} did not acknowledge the write of {key}: {reply}"
+        return durations_s
+
+    def check_values(self, values: Mapping[str, str | None]) -> None:
+        """Checks the results of local reads. A key with the value None must be absent."""
+        wrong = [key for key, value in values.items() if self.read(key) != value]
+        assert not wrong, f"{self.name} has lost or changed {len(wrong)} of {len(values)} keys: {wrong[:10]}"
+
     def request(self, method: str, path: str, body: object = None, headers: dict[str, str] | None = None) -> Reply:
         """Sends one request to the client port. A body is sent as it is if it is bytes, and otherwise as JSON."""
         return self._exchange(self.address.client_port, method, path, body, headers or {})
@@ -228,8 +255,11 @@ class Node:
         return self._exchange(self.address.raft_port, method, path, body, headers or {})
 
     def _exchange(self, port: int, method: str, path: str, body: object, headers: dict[str, str]) -> Reply:
-        connection = http.client.HTTPConnection(self.address.host, port, timeout=REQUEST_TIMEOUT_S)
-        return _send(connection, method, path, body, headers)
+        with closing(self._connection(port)) as connection:
+            return _send(connection, method, path, body, headers)
+
+    def _connection(self, port: int) -> http.client.HTTPConnection:
+        return http.client.HTTPConnection(self.address.host, port, timeout=self.request_timeout_s)
 
     def _command(self) -> list[str]:
         # The parent-death signal ends the node even if ctest kills pytest after a timeout.
@@ -258,5 +288,3 @@ def _send(connection: http.client.HTTPConnection, method: str, path: str, body: 
                      headers={name.lower(): value for name, value in response.getheaders()})
     except (OSError, http.client.HTTPException) as error:
         return Reply(0, repr(error), was_sent=not isinstance(error, ConnectionRefusedError))
-    finally:
-        connection.close()

@@ -6,8 +6,7 @@ import shlex
 import shutil
 import subprocess
 from pathlib import Path
-
-import pytest
+from typing import NoReturn
 
 from .node import INHERITED_VARIABLES
 from .waiting import TIMEOUT_S, wait_until
@@ -74,13 +73,13 @@ class Shell:
         """Skips the test unless these programs of the project were built."""
         for program in programs:
             if not os.access(self._programs / program, os.X_OK):
-                pytest.skip(f"{program} was not built: it is not in {self._programs}")
+                _skip(f"{program} was not built: it is not in {self._programs}")
 
     def promtool(self) -> str:
         """Returns the path of the program that checks files for Prometheus, or skips the test."""
         found = shutil.which("promtool") or shutil.which(f"{PROJECT_ROOT}/build/tools/promtool")
         if found is None:
-            pytest.skip("promtool is missing. scripts/setup.sh gets it on Debian and Ubuntu.")
+            _skip("promtool is missing. scripts/setup.sh gets it on Debian and Ubuntu.")
         return str(found)
 
     def attempt(self, *command: object, stdin: str = "", env: dict[str, str] | None = None,
@@ -125,3 +124,8 @@ class Shell:
                 finally:
                     program.kill()
             print(f"=== {program.name}\n{program.output()[-REPORTED_CHARACTERS:]}")
+
+
+def _skip(reason: str) -> NoReturn:
+    import pytest  # only here, because the scripts import the harness on machines without pytest
+    pytest.skip(reason)
