@@ -26,20 +26,15 @@
 # The variables KV_STORAGE and KV_TRANSPORT choose the storage and the transport of the nodes.
 #
 # The exit status is 1 if a stage fails. Otherwise the last line is "PASS: Full validation runner completed."
-#
-# shellcheck disable=SC2317  # stages are called by name
 set -u
 # shellcheck source=scripts/lib/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# shellcheck source=scripts/lib/http.sh
-. "$project_root/scripts/lib/http.sh"
-# shellcheck source=scripts/lib/nodes.sh
-. "$project_root/scripts/lib/nodes.sh"
+# shellcheck source=scripts/lib/harness.sh
+. "$project_root/scripts/lib/harness.sh"
 # shellcheck source=scripts/lib/build.sh
 . "$project_root/scripts/lib/build.sh"
-# shellcheck source=scripts/lib/stages.sh
-. "$project_root/scripts/lib/stages.sh"
 
+all_stages=(A1 A2 B1 B2 C1 C2 D1 E1 F1 F2 G1 H1 P1 P2 P3 S1)
 stages=()
 while [ $# -gt 0 ]; do
   case "$1" in
@@ -66,28 +61,4 @@ done
 [ "${#stages[@]}" -gt 0 ] || stages=("${all_stages[@]}")
 
 ensure_kvserver
-need_programs curl jq awk
-
-run_stage() (
-  catch_exit
-  make_scratch "validate-$1"
-  "stage_$1"
-)
-
-failed=()
-for stage in "${stages[@]}"; do
-  begin=$SECONDS
-  run_stage "$stage"
-  status=$?
-  [ "$status" -lt 128 ] || exit "$status" # interrupted
-  if [ "$status" -ne 0 ]; then
-    note "FAIL [$stage] after $((SECONDS - begin)) s"
-    failed+=("$stage")
-  fi
-done
-
-if [ "${#failed[@]}" -gt 0 ]; then
-  note "FAIL: ${#failed[@]} of ${#stages[@]} stages: ${failed[*]}"
-  exit 1
-fi
-note "PASS: Full validation runner completed."
+exec_harness validate "${stages[@]}"

@@ -34,16 +34,6 @@ wait_until() {
   done
 }
 
-# holds_during SECONDS COMMAND...: repeats the command for this time. Returns 1 as soon as it fails.
-holds_during() {
-  local deadline=$((SECONDS + $1))
-  shift
-  while [ "$SECONDS" -le "$deadline" ]; do
-    "$@" || return 1
-    sleep 0.1
-  done
-}
-
 # on_exit FUNCTION: calls the function with the exit status when the script ends. The last one registered runs first.
 exit_actions=()
 on_exit() { exit_actions+=("$1"); }

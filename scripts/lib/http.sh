@@ -3,10 +3,8 @@
 
 HTTP_STATUS=000
 HTTP_BODY=
-HTTP_HEADERS=
 
-# http METHOD URL [BODY [CURL-OPTION...]]: sends a request and sets HTTP_STATUS (000 without a response), HTTP_BODY and
-# HTTP_HEADERS.
+# http METHOD URL [BODY [CURL-OPTION...]]: sends a request and sets HTTP_STATUS (000 without a response) and HTTP_BODY.
 http() {
   local method=$1 url=$2 answer
   local options=(-sS --noproxy '*' -D - -m "${HTTP_TIMEOUT:-8}" -X "$method")
@@ -22,19 +20,12 @@ http() {
   while [[ "$answer" == 'HTTP/1.1 100'* ]]; do
     answer=${answer#*$'\n\n'}
   done
-  HTTP_HEADERS=${answer%%$'\n\n'*}
   HTTP_BODY=
   [[ "$answer" != *$'\n\n'* ]] || HTTP_BODY=${answer#*$'\n\n'}
 }
 
 # field NAME: prints a member of the last JSON body, or nothing.
 field() { jq -r --arg name "$1" '.[$name] // empty' <<<"$HTTP_BODY" 2>/dev/null; }
-
-# header NAME: prints a header of the last response.
-header() {
-  awk -v name="$1" 'BEGIN { name = tolower(name) ":" }
-    tolower(substr($0, 1, length(name))) == name { sub(/^[^:]*: */, ""); print; exit }' <<<"$HTTP_HEADERS"
-}
 
 # port_is_taken ADDRESS PORT: succeeds if a process listens on it.
 port_is_taken() { (exec 3<>"/dev/tcp/$1/$2") 2>/dev/null; }

@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154,SC2120,SC2119  # variables are shared with the calling script
-# Clusters of kvserver processes. Source common.sh and http.sh first.
+# Clusters of kvserver processes for demonstrations and benchmarks. Tests use tests/cluster/harness.
+# Source common.sh and http.sh first.
 #
 # Each cluster has its own folder and its own address 127.x.y.z, so that several can run at the same time. The nodes are
 # numbered from 1 and named n1, n2, ...
@@ -112,18 +113,6 @@ node_resume() {
   node_paused[$1]=0
 }
 
-# node_wait_exit I SECONDS: waits for the process and sets NODE_EXIT to its exit status. Returns 1 after this time.
-node_wait_exit() {
-  local pid=${node_pids[$1]} deadline=$((SECONDS + $2))
-  while kill -0 "$pid" 2>/dev/null; do
-    [ "$SECONDS" -le "$deadline" ] || return 1
-    sleep 0.05
-  done
-  wait "$pid" 2>/dev/null
-  NODE_EXIT=$?
-  node_pids[$1]=0
-}
-
 kill_cluster() {
   local i
   if [ "${1:-0}" -ne 0 ] && [ "${1:-0}" -lt 128 ]; then
@@ -226,68 +215,7 @@ followers() {
   done
 }
 
-# kv_put I KEY VALUE, kv_get I KEY, kv_delete I KEY: send a request to node I and set HTTP_STATUS and HTTP_BODY. Keys and
-# values are not escaped.
-kv_put() { http PUT "$(node_url "$1")/set" "{\"key\":\"$2\",\"value\":\"$3\"}"; }
-kv_get() { http GET "$(node_url "$1")/get?key=$2"; }
-kv_delete() { http DELETE "$(node_url "$1")/delete?key=$2"; }
-
-try_write() { find_leader && kv_put "$LEADER" "$1" "$2" && [ "$HTTP_STATUS" = 200 ]; }
-
-# write_acknowledged KEY VALUE: retries the write until a leader acknowledges it.
-write_acknowledged() { wait_until 30 try_write "$@" || fail "the write of '$1' was not acknowledged within 30 s"; }
-
-# compose_writes I PREFIX FIRST LAST: prints a curl configuration that writes PREFIX<n>=value-<n>.
-compose_writes() {
-  local n
-  for ((n = $3; n <= $4; n++)); do
-    printf 'url = "%s/set"\nrequest = PUT\nheader = "Content-Type: application/json"\n' "$(node_url "$1")"
-    printf 'data = "{\\"key\\":\\"%s%d\\",\\"value\\":\\"value-%d\\"}"\n' "$2" "$n" "$n"
-    printf 'max-time = 8\noutput = /dev/null\nwrite-out = "%%{http_code}\\n"\nnoproxy = "*"\n'
-    [ "$n" -eq "$4" ] || echo next
-  done
-}
-
-# write_many I PREFIX FIRST LAST: sends these writes over one connection. Sets WRITTEN to the number of acknowledged ones.
-write_many() {
-  local config
-  config=$(mktemp "$scratch/writes.XXXX")
-  compose_writes "$@" >"$config"
-  WRITTEN=$(curl -s -K "$config" 2>/dev/null | grep -c '^200$')
-  rm -f "$config"
-}
-
 has_compacted_to() { [ "$(node_status "$1" .logBaseIndex)" -ge "$2" ]; }
-
-# write_until_compacted INDEX: writes until the log of the leader starts at INDEX or later. The leader compacts its log
-# only with a new snapshot, and it keeps entries for a follower that was there a moment ago.
-write_until_compacted() {
-  local written=0 deadline=$((SECONDS + 60))
-  until has_compacted_to "$LEADER" "$1"; do
-    [ "$SECONDS" -lt "$deadline" ] || fail "the leader still has entry $1 after $written more writes"
-    write_many "$LEADER" more $((written + 1)) $((written + 60))
-    [ "$WRITTEN" -eq 60 ] || fail "only $WRITTEN of 60 writes were acknowledged"
-    written=$((written + 60))
-  done
-}
-
-# node_has I KEY VALUE, node_lacks I KEY: check the result of a local read.
-node_has() { kv_get "$1" "$2" && [ "$HTTP_STATUS" = 200 ] && [ "$(field value)" = "$3" ]; }
-node_lacks() { kv_get "$1" "$2" && [ "$HTTP_STATUS" = 404 ]; }
-
-# all_have KEY VALUE, all_lack KEY: the same on every awake node.
-all_have() {
-  local i
-  for ((i = 1; i <= cluster_size; i++)); do
-    ! node_is_awake "$i" || node_has "$i" "$1" "$2" || return 1
-  done
-}
-all_lack() {
-  local i
-  for ((i = 1; i <= cluster_size; i++)); do
-    ! node_is_awake "$i" || node_lacks "$i" "$1" || return 1
-  done
-}
 
 # has_converged: succeeds if all awake nodes agree on the leader and have applied the same whole log.
 has_converged() {

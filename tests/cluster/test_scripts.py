@@ -7,14 +7,26 @@ from pathlib import Path
 import pytest
 
 from harness import PROJECT_ROOT, fetch, wait_until
+from validate import STAGES
 
 SCRIPTS = PROJECT_ROOT / "scripts"
 
 
 @pytest.mark.serial
-@pytest.mark.parametrize("stage", "A1 A2 B1 B2 C1 C2 D1 E1 F1 F2 G1 H1 P1 P2 P3 S1".split())
+@pytest.mark.parametrize("stage", STAGES)
 def test_the_kvserver_passes_the_validation(shell, kvserver, stage):
-    shell.script("validate.sh", stage)
+    assert shell.script("validate.sh", stage).startswith(f"PASS [{stage}] ")
+
+
+def test_the_validation_passes_settings_on_and_fails_after_a_report_of_a_sanitizer(shell, kvserver):
+    wrapper = shell.cwd / "sanitized"
+    wrapper.write_text(f'#!/bin/sh\necho "WARNING: ThreadSanitizer: with $KV_STORAGE"\nexec "{kvserver}"\n')
+    wrapper.chmod(0o755)
+    shell.env |= {"KV_STORAGE": "wal", "NODE_ID": "ignored", "PYTHONOPTIMIZE": "1"}
+    output = shell.script("validate.sh", "--binary", wrapper, "A2", status=1)
+    assert "FAIL: n1: WARNING: ThreadSanitizer: with wal" in output
+    assert "FAIL: 1 of 1 stages: A2" in output and "PASS" not in output
+    assert Path(re.search("Logs and data are in (.*)", output)[1], "data/n1").is_dir()
 
 
 @pytest.mark.serial
@@ -116,6 +128,7 @@ def test_the_scripts_explain_themselves_and_refuse_wrong_calls(shell):
         usage = shell.script(f"{name}.sh", "--help")
         assert f"Usage: scripts/{name}.sh" in usage and not re.search("(?m)^(shellcheck|#)", usage)
         shell.script(f"{name}.sh", "--no-such-option", status=2)
+    assert shell.script("validate.sh", "--list").split() == list(STAGES)
     for option in ("--rounds", "--writers"):  # such a run would test nothing
         assert f"{option} takes at least 1" in shell.script("chaos.sh", option, 0, status=2)
 
