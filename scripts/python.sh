@@ -17,9 +17,16 @@ case "${1:-}" in
   '' | -*) die "needs the name of a module (see --help)" ;;
 esac
 
+options=(-B)
+if [ "$1" = pytest ] && [ -w "$project_root/build" ]; then
+  # ctest starts pytest once for each test, and to compile the tests and the harness is nearly half of such a start.
+  unset PYTHONDONTWRITEBYTECODE
+  options=(-X "pycache_prefix=$project_root/build/pycache")
+fi
+
 for python in /usr/bin/python3 python3; do
   if "$python" -c 'import importlib.util, sys; sys.exit(not importlib.util.find_spec(sys.argv[1]))' "$1" 2>/dev/null; then
-    exec "$python" -B -m "$@"
+    exec "$python" "${options[@]}" -m "$@"
   fi
 done
 die "no python3 has the module '$1'. Install it with: scripts/setup.sh"
