@@ -136,7 +136,7 @@ class Agent::Round {
     const Configuration& members = status.configuration;
     const bool is_of_entry = entry.state == State::running && members.founder == entry.founder;
     if (is_of_entry && entry.target) return move(group, status, entry);
-    if (is_of_entry && members.goal) return cancel_if_forgotten(group, status);
+    if (members.goal) return cancel_if_forgotten(group, status);
     if (!is_settled(status)) return;
     // A placement that was recovered from an older copy may have missed a recovery of the group.
     if (base::supersedes(members.founder, entry.founder)) {
@@ -144,9 +144,15 @@ class Agent::Round {
       return;
     }
     const ReplicaSet present = replica_set_of(members.voters, members.learners);
-    // Such a placement may also have placed a group anew that runs elsewhere.
+    // Such a placement may also have placed a group anew that runs elsewhere, or missed that a new history has spread.
+    const bool is_expected = members.founder == entry.founder;
     const bool is_awaited =
-        entry.state == State::founding || (entry.state != State::running && entry.members.has(self_));
+        entry.state == State::founding || (entry.state != State::running && (is_expected || entry.members.has(self_)));
+    if (entry.state == State::restoring && is_expected && present != entry.members) {
+      // Only a report of the first member ends a restore. The present members follow it.
+      steps_.commands.emplace_back(
+          ReportGroup{group, peers_of(entry.members.voters, members), {}, entry.founder, LogIndex{1}, {}});
+    }
     const bool is_news = is_of_entry ? present != entry.members || entry.seen_at == LogIndex{} : is_awaited;
     if (is_news && status.commit > entry.seen_at) {
       steps_.commands.emplace_back(report_of(status, status.commit));

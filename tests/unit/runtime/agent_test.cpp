@@ -94,4 +94,35 @@ TEST_CASE_METHOD(OneReplica, "a replica that has failed on a full volume starts 
   CHECK(round(kAgentPatience).creations.empty());
 }
 
+TEST_CASE_METHOD(OneReplica, "a leader cancels a stuck move only if a recovered map may have missed it") {
+  replica.role = Role::leader;
+  using State = GroupEntry::State;
+  entry.state = GENERATE(State::running, State::founding, State::recovering, State::restoring);
+  Configuration& members = replica.configuration;
+  members.learners = {{{4}, "host"}};
+  members.goal = Membership{{{{1}, "host"}, {{2}, "host"}, {{4}, "host"}}, {}};
+  CHECK(round().changes.empty());
+  CHECK(round(kAgentPatience).changes.empty());
+  map.lineage.founder = {9};
+  CHECK(round().changes.empty());
+  const Steps steps = round(kAgentPatience);
+  REQUIRE(steps.changes.size() == 1);
+  CHECK(replica_set_of(steps.changes[0].goal.voters, steps.changes[0].goal.learners) == entry.members);
+}
+
+TEST_CASE_METHOD(OneReplica, "the map adopts a group that runs elsewhere than it has placed it") {
+  replica.role = Role::leader;
+  replica.configuration_at = {{4}, {2}};
+  using State = GroupEntry::State;
+  entry = {.state = GENERATE(State::founding, State::recovering, State::restoring), .factor = 3, .members = {{{4}}}};
+  if (entry.state != State::founding) {
+    entry.founder = replica.configuration.founder;
+    entry.ancestors = {{6}};
+  }
+  for (const Command& command : round().commands) map.apply(command, {2});
+  CHECK(entry.state == State::running);
+  CHECK(entry.founder == replica.configuration.founder);
+  CHECK(entry.members.voters == std::vector<NodeId>{{1}, {2}, {3}});
+}
+
 }  // namespace libraft::placement
