@@ -1,8 +1,8 @@
 cmake_minimum_required(VERSION 3.22)
 project(libraft VERSION 0.12.0 LANGUAGES CXX
-        DESCRIPTION "Raft consensus for C++20: embeddable, durable, proven by simulation")
+        DESCRIPTION "Raft consensus for C++20: embeddable, durable, tested by simulation")
 
-# The library is always built. These options add other parts. They are off if libraft is part of another project.
+# These options add parts to the library. They are off if libraft is part of another project.
 option(LIBRAFT_BUILD_HTTP "Build libraft::http and libraft::admin also without LIBRAFT_BUILD_READABLE (needs RapidJSON)" OFF)
 option(LIBRAFT_BUILD_READABLE "Build libraft::http, libraft::admin and libraft::readable, which has json_storage and http_transport (needs cpp-httplib and RapidJSON)" ${PROJECT_IS_TOP_LEVEL})
 option(LIBRAFT_BUILD_TESTKIT "Build libraft::testkit, which helps to test services that use libraft" ${PROJECT_IS_TOP_LEVEL})
@@ -13,12 +13,18 @@ option(LIBRAFT_BUILD_BENCHMARKS "Build the benchmarks (needs the testkit)" ${PRO
 option(LIBRAFT_BUILD_FUZZERS "Build the fuzzers with libFuzzer (needs clang). Otherwise they only run the inputs in tests/fuzz/corpus" OFF)
 option(LIBRAFT_INSTALL "Create the install step" ${PROJECT_IS_TOP_LEVEL})
 option(LIBRAFT_PACKAGES "Prepare the Debian packages. Use scripts/package.sh, which sets this and all other options" OFF)
-option(LIBRAFT_PRECOMPILE_HEADERS "Precompile common headers, which makes builds faster" OFF)
+option(LIBRAFT_CORE_ONLY "Build nothing but libraft::core, which needs neither Asio nor fmt" OFF)
+option(LIBRAFT_UNITY_BUILD "Compile many sources of libraft as one, which makes a whole build several times faster" ON)
+option(LIBRAFT_PRECOMPILE_HEADERS "Precompile common headers, which makes builds faster" ON)
 option(LIBRAFT_WERROR "Treat warnings as errors" OFF)
 option(BUILD_SHARED_LIBS "Build shared libraries" OFF)
 set(LIBRAFT_SANITIZE "" CACHE STRING "Sanitizers: address (with undefined behaviour), thread, or empty for none")
 
-if(NOT LIBRAFT_BUILD_TESTKIT)
+if(LIBRAFT_CORE_ONLY)
+  foreach(part IN ITEMS HTTP READABLE TESTKIT TOOLS EXAMPLES TESTS BENCHMARKS)
+    set(LIBRAFT_BUILD_${part} OFF)
+  endforeach()
+elseif(NOT LIBRAFT_BUILD_TESTKIT)
   foreach(part IN ITEMS TOOLS TESTS BENCHMARKS)
     if(LIBRAFT_BUILD_${part})
       message(FATAL_ERROR "LIBRAFT_BUILD_${part} needs the testkit. Set LIBRAFT_BUILD_TESTKIT=ON, or LIBRAFT_BUILD_${part}=OFF.")

@@ -1,5 +1,40 @@
+# Unity builds and precompiled headers. See docs/decisions/0012-sanitizer-builds-join-files.md.
+# These variables belong to libraft's folder, so the targets of a parent project do not see them.
+if(LIBRAFT_UNITY_BUILD)
+  set(CMAKE_UNITY_BUILD ON)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 64)
+  if(WIN32 OR CMAKE_SIZEOF_VOID_P EQUAL 4)  # COFF limits the size of an object, and 32 bits the memory of a compiler
+    set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
+  endif()
+
+  # Ninja starts more compilers than the machine has cores, and each can take 2 GiB.
+  if(NOT CMAKE_JOB_POOLS AND NOT CMAKE_JOB_POOL_COMPILE)
+    cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+    math(EXPR compilers_max "${memory_mib} / 2048")
+    if(compilers_max EQUAL 0)
+      set(compilers_max 1)
+    endif()
+    set_property(GLOBAL APPEND PROPERTY JOB_POOLS libraft_compile=${compilers_max})
+    set(CMAKE_JOB_POOL_COMPILE libraft_compile)
+  endif()
+endif()
+
+# libraft_join(target folder...): compiles the target's sources in and below these folders of src as one unit, which has
+# the name of the first folder. Sources that use the same templates belong together. A later call takes its folders from
+# an earlier one, and a source without a unit is compiled alone.
+function(libraft_join target name)
+  if(NOT CMAKE_UNITY_BUILD_BATCH_SIZE EQUAL 64)
+    return()
+  endif()
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+  foreach(folder IN ITEMS ${name} ${ARGN})
+    file(GLOB_RECURSE sources ${CMAKE_CURRENT_SOURCE_DIR}/src/${folder}/*.cpp)
+    set_source_files_properties(${sources} PROPERTIES UNITY_GROUP ${name})
+  endforeach()
+endfunction()
+
 # libraft_precompile(target <header>...): with LIBRAFT_PRECOMPILE_HEADERS, compiles these headers once and includes them in
-# all sources of the target. This hides missing #include lines, so the presets dev and clang do without it.
+# all sources of the target. This pays only for a target with several units.
 function(libraft_precompile target)
   if(LIBRAFT_PRECOMPILE_HEADERS)
     target_precompile_headers(${target} PRIVATE ${ARGN})

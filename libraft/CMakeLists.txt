@@ -2,20 +2,7 @@
 #   libraft_core  the protocol and the message codec, without dependencies
 #   libraft       the node, which needs Asio, and the storages and transports
 include(dependencies)
-libraft_find_global(Threads::Threads Threads)
-libraft_find_asio()
-libraft_find_global(fmt::fmt fmt)
 libraft_find_xxhash()
-libraft_find_openssl()
-
-if(TARGET OpenSSL::SSL)
-  option(LIBRAFT_TLS "Build TLS for tcp_transport (needs OpenSSL)" ON)
-else()
-  option(LIBRAFT_TLS "Build TLS for tcp_transport (needs OpenSSL)" OFF)
-endif()
-if(LIBRAFT_TLS AND NOT TARGET OpenSSL::SSL)
-  message(FATAL_ERROR "LIBRAFT_TLS needs OpenSSL. Install it (Debian: libssl-dev), or set LIBRAFT_TLS=OFF.")
-endif()
 
 # libraft_sources(variable folder...): sets the variable to all sources in these folders of src.
 function(libraft_sources variable)
@@ -73,6 +60,26 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND CMAKE_SYSTEM_NAME STREQUAL "Linu
     COMPILE_OPTIONS -mavx2 SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
   target_compile_definitions(libraft_core PRIVATE LIBRAFT_HAS_AVX2_DIGEST)
 endif()
+
+if(LIBRAFT_CORE_ONLY)
+  include(${PROJECT_SOURCE_DIR}/cmake/install.cmake)
+  return()
+endif()
+
+libraft_find_global(Threads::Threads Threads)
+libraft_find_asio()
+libraft_find_global(fmt::fmt fmt)
+libraft_find_openssl()
+
+if(TARGET OpenSSL::SSL)
+  option(LIBRAFT_TLS "Build TLS for tcp_transport (needs OpenSSL)" ON)
+else()
+  option(LIBRAFT_TLS "Build TLS for tcp_transport (needs OpenSSL)" OFF)
+endif()
+if(LIBRAFT_TLS AND NOT TARGET OpenSSL::SSL)
+  message(FATAL_ERROR "LIBRAFT_TLS needs OpenSSL. Install it (Debian: libssl-dev), or set LIBRAFT_TLS=OFF.")
+endif()
+
 if(LIBRAFT_TLS)
   set(tls tls/openssl transport/tcp/tls)
 else()
@@ -93,7 +100,10 @@ if(LIBRAFT_TLS)
   target_link_libraries(libraft PRIVATE OpenSSL::SSL)
 endif()
 
-libraft_precompile(libraft_core <algorithm> <map> <string> <vector> <libraft/core.hpp>)
+libraft_join(libraft node protocol)
+libraft_join(libraft host placement routing task)
+libraft_join(libraft storage)
+libraft_join(libraft runtime host/threads platform setup threads tls transport)
 libraft_precompile(libraft <algorithm> <functional> <map> <vector> <libraft/raft_node.hpp> <libraft/runtime.hpp> <fmt/format.h>)
 
 if(LIBRAFT_BUILD_HTTP OR LIBRAFT_BUILD_READABLE)
@@ -107,6 +117,4 @@ if(LIBRAFT_BUILD_TESTKIT)
   add_subdirectory(testkit)
 endif()
 
-if(LIBRAFT_INSTALL)
-  include(${PROJECT_SOURCE_DIR}/cmake/install.cmake)
-endif()
+include(${PROJECT_SOURCE_DIR}/cmake/install.cmake)

@@ -12,13 +12,20 @@
 # If FOLDER contains an authority, it signs the new certificates. So you can add and renew nodes later. Everything is valid
 # for ten years. Keep ca.key away from the nodes: anyone who has it can join your cluster.
 set -euo pipefail
-# shellcheck source=scripts/lib/common.sh
-. "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
+unset CDPATH
 
+# This file is installed alone, as raft-make-certificates, so it uses nothing of scripts/lib.
+die() { # message, exit status
+  printf '%s: %s\n' "${0##*/}" "$1" >&2
+  exit "${2:-2}"
+}
+
+command=raft-make-certificates
+[[ $0 != *.sh ]] || command=scripts/make-certificates.sh
 mode=unmarked
 case "${1:-}" in
   -h | --help)
-    print_usage
+    sed -n '2,${/^[^#]/q; s/^# \{0,1\}//p;}' "$0" | sed "s|scripts/make-certificates.sh|$command|"
     exit 0
     ;;
   --administrator | --read-only | --revoke)
@@ -31,7 +38,7 @@ for argument in "$@"; do
   # An option in another place would become a name, and the certificate beside it that of an administrator.
   [[ $argument != --* ]] || die "'$argument' is not an option here (see --help)"
 done
-need_programs openssl
+command -v openssl >/dev/null || die "the program 'openssl' is missing"
 folder=$1
 shift
 days=3650
@@ -43,7 +50,7 @@ trap 'rm -rf "$work"' EXIT
 
 # quietly COMMAND...: prints the output only if the command fails.
 quietly() {
-  "$@" >"$work/output" 2>&1 || fail "$1 $2 failed: $(cat "$work/output")"
+  "$@" >"$work/output" 2>&1 || die "$1 $2 failed: $(cat "$work/output")" 1
 }
 
 # new_key FILE
@@ -67,7 +74,7 @@ revoke() {
   done
   quietly openssl ca -config "$work/settings" -gencrl -out crl.pem.new
   mv crl.pem.new crl.pem
-  note "$folder/crl.pem: the revocation list. Append it to the authorities of each node"
+  echo "$folder/crl.pem: the revocation list. Append it to the authorities of each node"
 }
 
 if [ "$mode" = revoke ]; then
@@ -79,7 +86,7 @@ if [ ! -e "$folder/ca.key" ]; then
   new_key "$folder/ca.key"
   quietly openssl req -x509 -new -key "$folder/ca.key" -days "$days" \
     -subj "/CN=libraft test authority $(openssl rand -hex 4)" -addext "keyUsage=critical,keyCertSign,cRLSign" -out "$folder/ca.pem"
-  note "$folder/ca.pem: the authority, for all nodes"
+  echo "$folder/ca.pem: the authority, for all nodes"
 fi
 
 for argument in "$@"; do
@@ -106,5 +113,5 @@ for argument in "$@"; do
   cp "$work/certificate" "$folder/$name.pem.new"
   mv "$folder/$name.key.new" "$folder/$name.key"
   mv "$folder/$name.pem.new" "$folder/$name.pem"
-  note "$folder/$name.pem and $name.key: $holder"
+  echo "$folder/$name.pem and $name.key: $holder"
 done

@@ -68,9 +68,6 @@ function(libraft_test name)
   libraft_test_options(${name})
   libraft_program(${name})
   libraft_link_first(${name} ${ARG_LIBRARIES})
-  if(NOT CMAKE_CROSSCOMPILING)  # MinGW limits the size of an object file
-    set_target_properties(${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 64)  # the tests of a folder use the same templates
-  endif()
   target_precompile_headers(${name} REUSE_FROM test_headers)
   # The inner quotes keep the space at the end of the prefix.
   catch_discover_tests(${name} ${catch_arguments} TEST_PREFIX "'${name}: '" PROPERTIES LABELS "${ARG_LABELS}"

@@ -11,7 +11,6 @@ target_include_directories(kvserver_lib PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(kvserver_lib PUBLIC libraft::admin libraft::readable fmt::fmt PRIVATE httplib::httplib)
 target_compile_definitions(kvserver_lib PUBLIC KVSERVER_VERSION="${PROJECT_VERSION}")
 libraft_warnings(kvserver_lib)
-libraft_precompile(kvserver_lib <algorithm> <map> <mutex> <libraft/raft_node.hpp> <fmt/format.h>)
 
 add_executable(kvserver main.cpp)
 libraft_program(kvserver)

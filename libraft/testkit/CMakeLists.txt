@@ -15,5 +15,7 @@ target_compile_definitions(libraft_testkit PRIVATE LIBRAFT_VERSION="${PROJECT_VE
 libraft_has_small_numbers(libraft_suites)
 libraft_has_small_numbers(libraft_testkit)
 
-libraft_precompile(libraft_suites <algorithm> <functional> <map> <vector> <libraft/storage.hpp> <fmt/format.h>)
+libraft_join(libraft_testkit simulation checks specification linearizability)
+libraft_join(libraft_testkit run)
+libraft_join(libraft_testkit placed)
 libraft_precompile(libraft_testkit <algorithm> <map> <set> <libraft/core.hpp> <libraft/testkit/simulation.hpp> <fmt/format.h>)

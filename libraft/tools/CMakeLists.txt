@@ -33,6 +33,11 @@ if(WIN32)  # the others need processes and signals of POSIX
   return()
 endif()
 
+if(LIBRAFT_INSTALL)
+  install(PROGRAMS ${PROJECT_SOURCE_DIR}/scripts/make-certificates.sh DESTINATION ${CMAKE_INSTALL_BINDIR}
+    RENAME raft-make-certificates COMPONENT tools)
+endif()
+
 libraft_tool(raft_bench raft_bench/main.cpp LIBRARIES libraft)
 target_sources(raft_bench PRIVATE raft_bench/cluster.cpp raft_bench/counting_files.cpp raft_bench/limits.cpp
   raft_bench/link.cpp raft_bench/load.cpp raft_bench/members.cpp raft_bench/operations.cpp raft_bench/processes.cpp

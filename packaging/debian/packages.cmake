@@ -30,7 +30,7 @@ set(section_KVSERVER database)
 # CPack adds the libraries from other packages to these.
 set(library "${name_LIBRARY} (= ${DEBIAN_VERSION})")
 set(depends_DEV "${library}, libasio-dev (>= 1:1.22), libfmt-dev, libssl-dev")
-set(depends_TOOLS "${library}")
+set(depends_TOOLS "${library}, openssl")
 set(depends_KVSERVER "${library}, adduser")
 set(CPACK_DEBIAN_KVSERVER_PACKAGE_RECOMMENDS ${name_TOOLS})
 
@@ -47,8 +47,8 @@ This package contains the headers, and packages for CMake and pkg-config.")
 set(description_TOOLS "Raft consensus for C++20 - command-line programs
 ${about_libraft}
 This package contains raftctl, which shows and changes a cluster, and programs
-that test and measure clusters. It also contains alerts for Prometheus and a
-dashboard for Grafana.")
+that make certificates, and test and measure clusters. It also contains alerts
+for Prometheus and a dashboard for Grafana.")
 set(description_KVSERVER "replicated key-value store with an HTTP API
 A cluster of three nodes stores each write on at least two of them, and keeps
 working when one of them fails.
@@ -95,6 +95,10 @@ man_page(raft_bench tools "measure how fast a Raft cluster is")
 man_page(raft_linearizability tools "check what the clients of a cluster saw")
 man_page(raft_sim tools "simulate Raft clusters with faults")
 man_page(raft_wal tools "print and verify the log of a Raft node")
+configure_file(${PROJECT_SOURCE_DIR}/scripts/make-certificates.sh ${work}/raft-make-certificates COPYONLY)
+add_executable(raft-make-certificates IMPORTED)
+set_target_properties(raft-make-certificates PROPERTIES IMPORTED_LOCATION ${work}/raft-make-certificates)
+man_page(raft-make-certificates tools "make certificates for the nodes of a Raft cluster")
 install(CODE "execute_process(COMMAND gzip -9nf \$ENV{DESTDIR}/usr/share/man/man1/raftctl.1 COMMAND_ERROR_IS_FATAL ANY)"
   COMPONENT tools)
 

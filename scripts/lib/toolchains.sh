@@ -48,13 +48,13 @@ configure_platform() {
   fi
   if [[ ${compiler[0]} == */zig ]]; then # which has a cache of its own
     options+=(-DCMAKE_AR="$(command -v llvm-ar)" -DCMAKE_RANLIB="$(command -v llvm-ranlib)"
-      -DCMAKE_INSTALL_NAME_TOOL="$(llvm-config --bindir)/llvm-install-name-tool")
+      -DCMAKE_INSTALL_NAME_TOOL="$(llvm-config --bindir)/llvm-install-name-tool" -DLIBRAFT_PRECOMPILE_HEADERS=OFF)
   else
-    options+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DLIBRAFT_PRECOMPILE_HEADERS=ON)
+    options+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
   fi
   [ "$system" != Windows ] || options+=(-DCMAKE_RC_COMPILER=x86_64-w64-mingw32-windres)
   cmake -S "$project_root" -B "$platforms_folder/$1" -G Ninja --no-warn-unused-cli -DCMAKE_BUILD_TYPE=None \
     -DCMAKE_PROJECT_INCLUDE="$project_root/tests/platforms/packages.cmake" -DPACKAGE_HEADERS="$package_headers" \
-    -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=12 -DLIBRAFT_WERROR=ON -DLIBRAFT_INSTALL=OFF \
+    -DLIBRAFT_WERROR=ON -DLIBRAFT_INSTALL=OFF \
     -DLIBRAFT_BUILD_BENCHMARKS=OFF "${options[@]}" "${@:2}"
 }

@@ -6,6 +6,7 @@
 #   prefix KIND BUILD             install libraft from BUILD and move it to WORK/KIND
 #   tools KIND NAME...            run the installed tools in WORK/KIND
 #   package KIND                  build and run a project that finds libraft in WORK/KIND
+#   core KIND OPTION...           use the core without Asio: as a folder, installed alone, and from WORK/KIND
 #   other_asio KIND               the same project must not compile with another version of Asio
 #   asio_package                  find Asio through a package without a version, as vcpkg has it
 #   pkg_config KIND               the same with pkg-config instead of CMake
@@ -68,6 +69,7 @@ tools() {
     echo "--- $name"
     case "$name" in
       raft_sim) "$bin/$name" --seed 1 --seconds 1 ;;
+      raft-make-certificates) "$bin/$name" "$WORK/certificates" n1=127.0.0.1 ;;
       *) "$bin/$name" --help ;;
     esac
   done
@@ -76,6 +78,21 @@ tools() {
 package() {
   rm -rf "$WORK/package-$1"
   build_and_run "$SOURCE/tests/install/package" "$WORK/package-$1" -DCMAKE_PREFIX_PATH="$WORK/$1"
+  "$WORK/package-$1/service_user"
+}
+
+core() {
+  run_core() { # name, options
+    "$CMAKE" -G "$GENERATOR" -S "$SOURCE/tests/install/core" -B "$WORK/core/$1" -DCMAKE_CXX_COMPILER="$CXX" \
+      -DLIBRAFT_SOURCE="$SOURCE" "${@:2}"
+    "$CMAKE" --build "$WORK/core/$1"
+    "$WORK/core/$1/core_user"
+  }
+  rm -rf "$WORK/core"
+  run_core folder -DLIBRAFT_CORE_ONLY=ON -DLIBRAFT_INSTALL=ON "${@:2}"
+  "$CMAKE" --install "$WORK/core/folder" --prefix "$WORK/core/prefix"
+  run_core alone -DCMAKE_PREFIX_PATH="$WORK/core/prefix"
+  run_core whole -DCMAKE_PREFIX_PATH="$WORK/$1"
 }
 
 other_asio() {
@@ -102,13 +119,20 @@ asio_package() {
 }
 
 pkg_config() {
-  local pc flags
+  local pc program=$WORK/pkg-config-$1
   pc=$(find "$WORK/$1" -name libraft-cpp.pc -printf '%h')
-  flags=$(PKG_CONFIG_PATH=$pc pkg-config --cflags --libs libraft-cpp)
-  echo "pkg-config: $flags"
-  # shellcheck disable=SC2086  # several flags
-  "$CXX" -std=c++20 "$SOURCE/docs/samples/local_cluster.cpp" -o "$WORK/local_cluster-$1" $flags -Wl,-rpath,"$(dirname "$pc")"
-  "$WORK/local_cluster-$1"
+  export PKG_CONFIG_PATH=$pc
+  # shellcheck disable=SC2046  # several flags
+  run_with() { # source, packages
+    echo "--- $*"
+    ${CMAKE_CXX_COMPILER_LAUNCHER:-} "$CXX" -std=c++20 $(pkg-config --cflags "${@:2}") -c "$SOURCE/$1" -o "$program.o"
+    "$CXX" "$program.o" -o "$program" $(pkg-config --libs "${@:2}") -Wl,-rpath,"$(dirname "$pc")"
+    "$program"
+  }
+  run_with docs/samples/local_cluster.cpp libraft-cpp
+  run_with tests/install/core_user.cpp libraft-cpp-core
+  run_with tests/install/readable_user.cpp libraft-cpp-readable
+  run_with tests/install/service_user.cpp libraft-cpp-admin libraft-cpp-testkit
 }
 
 "$@"

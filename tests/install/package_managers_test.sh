@@ -18,8 +18,6 @@ set -euo pipefail
 
 work=$project_root/build/package-managers
 checkout=$work/checkout
-# These options only save time.
-quick=(-DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=12 -DLIBRAFT_PRECOMPILE_HEADERS=ON)
 
 # conda_environment FOLDER PACKAGE...
 conda_environment() {
@@ -52,8 +50,7 @@ step_conan() {
   for package in asio:1.22.1 fmt:9.1.0 openssl:3.0.0 xxhash:0.8.1; do
     conan export "$checkout/tests/install/system_package" --name "${package%:*}" --version "${package#*:}"
   done
-  conan create "$checkout/packaging/conan" --build=missing --no-remote --settings compiler.cppstd=20 \
-    --conf 'tools.cmake.cmaketoolchain:extra_variables={"CMAKE_UNITY_BUILD": "ON", "LIBRAFT_PRECOMPILE_HEADERS": "ON"}'
+  conan create "$checkout/packaging/conan" --build=missing --no-remote --settings compiler.cppstd=20
 }
 
 step_newest() {
@@ -61,7 +58,7 @@ step_newest() {
   # The package of cpp-httplib needs zstd, but does not declare it.
   conda_environment "$prefix" asio catch2 cli11 cpp-httplib 'fmt>=11' openssl rapidjson xxhash zstd
   rm -rf "$build"
-  cmake -S "$checkout" -B "$build" -G Ninja "${quick[@]}" -DCMAKE_PREFIX_PATH="$prefix" -DLIBRAFT_BUILD_BENCHMARKS=OFF \
+  cmake -S "$checkout" -B "$build" -G Ninja -DCMAKE_PREFIX_PATH="$prefix" -DLIBRAFT_BUILD_BENCHMARKS=OFF \
     -DCMAKE_EXE_LINKER_FLAGS="-L$prefix/lib -Wl,-rpath,$prefix/lib"
   cmake --build "$build" --parallel 2 -- -k 0
   ctest --test-dir "$build" -j 2 --output-on-failure --no-tests=error \

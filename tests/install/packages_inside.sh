@@ -74,6 +74,10 @@ g++ -std=c++20 /test/local_cluster.cpp -o /test/local_cluster "${flags[@]}"
 step "libraft-cpp-tools: simulate a cluster"
 raft_sim --seed 1 --seconds 1
 
+step "libraft-cpp-tools: make a certificate"
+raft-make-certificates /test/certificates n1
+openssl verify -CAfile /test/certificates/ca.pem /test/certificates/n1.pem
+
 step "libraft-cpp-kvserver: no node starts without settings"
 [ -z "$(systemctl list-units --all --quiet 'kvserver@*')" ] || fail "the installation has started a node"
 ! systemctl start kvserver@n1 2>/dev/null || fail "a node has started without settings"

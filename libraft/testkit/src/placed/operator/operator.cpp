@@ -29,7 +29,7 @@ std::string_view name_of(const placement::Operation& operation) {
 }
 
 /// Returns an empty text after an error.
-std::string bytes_of(Backup& backup) {
+std::string bytes_of(libraft::Backup& backup) {
   std::string bytes(backup.info().size, '\0');
   for (std::span<char> rest(bytes); !rest.empty();) {
     const Result<std::size_t> count = backup.read(rest);
@@ -61,7 +61,7 @@ task::Task<Outcome> restore_from(hosting::HostCluster& cluster, std::shared_ptr<
 task::Task<task::Done> save_replica(Fleet& fleet, SimulatedHost& host, hosting::LocalGroups& local, std::string id,
                                     bool discards) {
   std::string reason;
-  Result<Backup> backup = co_await local.back_up(id, reason);
+  Result<libraft::Backup> backup = co_await local.back_up(id, reason);
   const std::optional<StateId> state = backup ? state_in(bytes_of(*backup)) : std::nullopt;
   fleet.stage.trace(fmt::format("backup of {} on host {}: {}", id, host.id().value, backup ? "done" : reason));
   for (const StoredReplica& replica : state ? fleet.replicas(host.id()) : std::vector<StoredReplica>()) {
@@ -145,12 +145,13 @@ bool Operator::complete(const placement::Operation& operation, NodeId except) {
 
 void Operator::back_up(SimulatedHost& host, GroupId group) {
   if (host.cluster() == nullptr) return;
-  const auto keep = [this, group](std::error_code error, Backup backup) {
+  const auto keep = [this, group](std::error_code error, libraft::Backup backup) {
     std::string bytes = error ? std::string() : bytes_of(backup);
     if (!bytes.empty()) backups.try_emplace(group, std::move(bytes));
   };
-  host.cluster()->nodes().visit(
-      group, [&keep](node::Node& node) { node.backup({}, detail::make_completion<std::error_code, Backup>(keep)); });
+  host.cluster()->nodes().visit(group, [&keep](node::Node& node) {
+    node.backup({}, detail::make_completion<std::error_code, libraft::Backup>(keep));
+  });
 }
 
 void Operator::restore(SimulatedHost& host, GroupId group, const std::function<void(const Outcome&)>& done) {

@@ -1,0 +1,13 @@
+# A project that uses only libraft::core, on a system without Asio and fmt.
+cmake_minimum_required(VERSION 3.22)
+project(libraft_user LANGUAGES CXX)
+set(CMAKE_DISABLE_FIND_PACKAGE_Asio ON)
+set(CMAKE_DISABLE_FIND_PACKAGE_fmt ON)
+if(LIBRAFT_CORE_ONLY)
+  set(CMAKE_CXX_COMPILER_LAUNCHER bash ${PROJECT_SOURCE_DIR}/../reuse_object.sh ${REUSE_OBJECTS_OF} ${PROJECT_BINARY_DIR}/libraft)
+  add_subdirectory(${LIBRAFT_SOURCE} libraft)
+else()
+  find_package(libraft CONFIG REQUIRED COMPONENTS core)
+endif()
+add_executable(core_user ${LIBRAFT_SOURCE}/tests/install/core_user.cpp)
+target_link_libraries(core_user PRIVATE libraft::core)
