@@ -51,4 +51,7 @@ class Libraft(ConanFile):
         self.cpp_info.builddirs = ["lib/cmake/libraft"]
         self.cpp_info.libs = ["raft-cpp", "raft-cpp-core"]
         self.cpp_info.defines = ["ASIO_STANDALONE"]
-        self.cpp_info.system_libs = ["pthread"]
+        if self.settings.os == "Windows":
+            self.cpp_info.system_libs = ["ws2_32", "mswsock"]
+        elif self.settings.os in ("Linux", "FreeBSD"):
+            self.cpp_info.system_libs = ["pthread"]
