@@ -22,4 +22,5 @@ libraft_house_test("the kvserver has at most 2200 lines without its demo" ${hous
 libraft_house_test("mutants apply" ${house}/mutants.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("mutants.sh interprets reports correctly" ${house}/mutants_selftest.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("lint.py reports new files, and only those" ${house}/lint_selftest.sh ${PROJECT_SOURCE_DIR})
+libraft_house_test("compile-alone.py finds a missing include" ${house}/compile_alone_selftest.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("test.sh reports the stages that run in the background" ${house}/background_selftest.sh ${PROJECT_SOURCE_DIR})
