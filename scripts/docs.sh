@@ -3,7 +3,7 @@
 #
 # Usage: scripts/docs.sh
 #
-# Every warning of Doxygen is an error. scripts/setup.sh installs the tools that this needs.
+# Every warning of Doxygen is an error. `scripts/setup.sh --docs` installs the tools that this needs.
 set -euo pipefail
 # shellcheck source=scripts/lib/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"

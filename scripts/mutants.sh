@@ -16,6 +16,8 @@
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 # shellcheck source=scripts/lib/mutant_runs.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/mutant_runs.sh"
+# shellcheck source=scripts/lib/build.sh
+source "$(dirname "${BASH_SOURCE[0]}")/lib/build.sh"
 set -uo pipefail
 
 patches=$project_root/tests/mutants
@@ -56,16 +58,13 @@ copy_sources() {
   mv "$work/files.now" "$work/files"
 }
 
-# The files that mutants change are not joined with others, so that a mutant costs the compilation of one file.
+# The files that the chosen mutants change are not joined with others, so that a mutant costs the compilation of one file.
 configure() {
   local files options=(-DCMAKE_CATCH_DISCOVER_TESTS_DISCOVERY_MODE=PRE_TEST "-DCMAKE_PROJECT_libraft_INCLUDE=$work/alone.cmake")
-  files=$(all_patches | xargs -d '\n' sed -n 's|^+++ b/\(.*\.cpp\)$|\1|p' | sort -u)
-  echo "cmake_language(DEFER CALL set_source_files_properties $files
+  files=$(sed -n 's|^+++ b/\(.*\.cpp\)$|\1|p' "${chosen[@]}" | sort -u)
+  echo "cmake_language(DEFER CALL set_source_files_properties ${files:-none.cpp}
     DIRECTORY libraft PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)" >"$work/alone.cmake"
-  ! command -v ccache >/dev/null || options+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
-  export CCACHE_BASEDIR=${CCACHE_BASEDIR:-$project_root} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
-  export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
-  (cd "$tree" && cmake --preset release "${options[@]}") >"$work/build.log" 2>&1 ||
+  project_root=$tree configure_preset release -DLIBRAFT_WERROR=ON "${options[@]}" >"$work/build.log" 2>&1 ||
     { tail -n 30 "$work/build.log" >&2 && die "cmake failed. Its output is in $work/build.log"; }
 }
 

@@ -2,7 +2,8 @@
 # Builds and tests the project on the other supported Debian release: on Debian 13 if this is Debian 12, and vice versa.
 #
 # Usage: scripts/other-release.sh [COMMAND...]
-#   COMMAND...  what to run there, in the project's folder; default: scripts/test.sh --quick
+#   COMMAND...  what to run there, in the project's folder; default: scripts/test.sh, then the other Catch2 tests,
+#               with warnings as errors
 #
 # debootstrap installs the base system of the other release in build/other-release/ and the command runs in it by
 # chroot. The system and its build folder are kept, so that the next run is faster. Delete the folder to start afresh.
@@ -20,7 +21,7 @@ case "${1:-}" in
     ;;
   -*) die "unknown option '$1' (see --help)" ;;
 esac
-[ $# -gt 0 ] || set -- scripts/test.sh --quick
+[ $# -gt 0 ] || set -- bash -c 'scripts/test.sh --strict && scripts/test.sh --quick --continue --stage build-release --stage test-release'
 
 release=$(this_release)
 case "$release" in

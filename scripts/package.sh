@@ -18,7 +18,7 @@ case "${1:-}" in
     ;;
   *) die "unknown option '$1' (see --help)" ;;
 esac
-bash scripts/setup.sh --run
+bash scripts/setup.sh --packages
 need_programs cpack dpkg-buildflags file
 
 export DEBFULLNAME=${DEBFULLNAME:-libraft authors} DEBEMAIL=${DEBEMAIL:-$(id -un)@$(uname -n)}
@@ -29,10 +29,10 @@ LDFLAGS=$(dpkg-buildflags --get LDFLAGS)
 export CXXFLAGS LDFLAGS
 
 build=build/packages
-options=(-DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=12)
+options=()
 ! command -v ccache >/dev/null || options+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
 cmake -S . -B "$build" -G Ninja "${options[@]}" -DCMAKE_BUILD_TYPE=Release -DBUILD_SHARED_LIBS=ON \
-  -DCMAKE_INSTALL_PREFIX=/usr -DCMAKE_SKIP_INSTALL_RPATH=ON -DLIBRAFT_PACKAGES=ON -DLIBRAFT_PRECOMPILE_HEADERS=ON \
+  -DCMAKE_INSTALL_PREFIX=/usr -DCMAKE_SKIP_INSTALL_RPATH=ON -DLIBRAFT_PACKAGES=ON \
   -DLIBRAFT_ZSH_COMPLETIONS_DIR=share/zsh/vendor-completions -DLIBRAFT_BUILD_TESTS=OFF -DLIBRAFT_BUILD_BENCHMARKS=OFF
 cmake --build "$build"
 rm -rf "$build/deb"

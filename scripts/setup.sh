@@ -1,13 +1,24 @@
 #!/usr/bin/env bash
 # Installs the packages that libraft needs, with apt-get or Homebrew. On other systems it names what is missing.
 #
-# Usage: scripts/setup.sh [--library | --run | --cross | --platforms] [--check]
-#   (no option)  everything for work on libraft itself: tests, sanitizers, linters, documentation, a browser
-#   --library    only what building the library needs
-#   --run        only what building and running the kvserver and the tools needs
-#   --cross      the library's packages, and compilers for libc++, 32 bits and Windows; needs apt-get
-#   --platforms  all that scripts/platforms.sh needs, with qemu, Wine and zig; needs apt-get and micromamba
-#   --check      install nothing; list what is missing and exit with 1
+# Usage: scripts/setup.sh [PURPOSE...] [--check]
+#   --library       build the library
+#   --run           also build and run the kvserver, the admin endpoints and the tools
+#   --test          also run scripts/test.sh
+#   --all-programs  also build all other tests, the examples and the benchmarks
+#   --all-tests     also run these tests, some of them in a browser
+#   --cache         cache the results of the compiler
+#   --docs          build the website
+#   --sanitizers    build with clang and its sanitizers
+#   --lint          run the linters
+#   --rocksdb       test a state in RocksDB
+#   --old-releases  build earlier releases
+#   --packages      build the Debian packages
+#   --containers    test in a bare Debian system
+#   (no purpose)    all of the above
+#   --cross         compile for libc++, 32 bits and Windows; needs apt-get
+#   --platforms     run scripts/platforms.sh, with qemu, Wine and zig; needs apt-get and micromamba
+#   --check         install nothing; list what is missing and exit with 1
 #
 # With apt-get, it uses sudo unless it runs as root. When nothing is missing, it ends at once.
 set -euo pipefail
@@ -16,51 +27,69 @@ set -euo pipefail
 # shellcheck source=scripts/lib/debian.sh
 . "$project_root/scripts/lib/debian.sh"
 
-packages=(g++ cmake ninja-build ccache pkg-config libasio-dev libcpp-httplib-dev rapidjson-dev libfmt-dev
-  libcli11-dev libxxhash-dev libssl-dev dpkg-dev file curl jq procps ca-certificates)
-# The tests of upgrades build release 0.1.0, whose kvserver needs spdlog.
-test_packages=(git catch2 libbenchmark-dev libsqlite3-dev clang lld llvm clang-format doxygen doxygen-awesome-css shellcheck
-  clang-tidy-22 python3 python3-pytest python3-h11 python3-selenium python3-yaml flake8 mypy iproute2 mount debootstrap
-  e2fsprogs xfsprogs btrfs-progs squashfs-tools systemd-container chromium chromium-driver fish groff-base zsh
-  libspdlog-dev librocksdb-dev)
 cross_packages=(g++-arm-linux-gnueabihf g++-mingw-w64-x86-64-posix)
-platform_packages=(catch2 llvm g++-aarch64-linux-gnu qemu-user wine wine64)
+platform_packages=(llvm g++-aarch64-linux-gnu qemu-user wine wine64)
 
-# On other systems: a program or header, and after the colon its package, as Homebrew calls it.
-programs=(c++:llvm cmake:cmake ninja:ninja pkg-config:pkgconf curl:curl jq:jq)
-headers=(asio.hpp:asio httplib.h:cpp-httplib rapidjson/reader.h:rapidjson fmt/format.h:fmt CLI/CLI.hpp:cli11
-  xxhash.h:xxhash openssl/ssl.h:openssl)
-test_programs=(git ccache clang++:llvm clang-format clang-tidy:llvm doxygen shellcheck python3 pytest flake8 mypy
-  ip:iproute2 setpriv:util-linux chromium chromedriver fish groff zsh)
-test_headers=(catch2 benchmark/benchmark.h:google-benchmark spdlog/spdlog.h:spdlog)
+# `packages` are those of Debian. On other systems, the script looks for `programs` and `headers`. After the colon stands
+# their package, as Homebrew calls it.
+packages=(g++ cmake ninja-build libasio-dev libfmt-dev libxxhash-dev libssl-dev)
+programs=(c++:llvm cmake:cmake ninja:ninja)
+headers=(asio.hpp:asio fmt/format.h:fmt xxhash.h:xxhash openssl/ssl.h:openssl)
+
+purposes=''
+is_for() { [[ $purposes == *" $1 "* ]]; }
+
+add() { # purpose...
+  local purpose
+  for purpose in "$@"; do
+    ! is_for "$purpose" || continue
+    purposes+=" $purpose "
+    case "$purpose" in
+      library | cross) ;;
+      run)
+        packages+=(pkg-config libcpp-httplib-dev rapidjson-dev libcli11-dev curl jq procps python3 ca-certificates)
+        programs+=(pkg-config:pkgconf curl:curl jq:jq)
+        headers+=(httplib.h:cpp-httplib rapidjson/reader.h:rapidjson CLI/CLI.hpp:cli11)
+        ;;
+      test) add run && packages+=(catch2) programs+=(python3) headers+=(catch2) ;;
+      all-programs)
+        add test cache
+        packages+=(git libbenchmark-dev libsqlite3-dev python3-pytest python3-h11 python3-selenium python3-yaml)
+        programs+=(git pytest) headers+=(benchmark/benchmark.h:google-benchmark)
+        ;;
+      all-tests)
+        add lint # which has a test of its own
+        packages+=(clang-format shellcheck iproute2 mount e2fsprogs xfsprogs btrfs-progs squashfs-tools systemd-container
+          chromium chromium-driver fish groff-base zsh)
+        programs+=(clang-format shellcheck ip:iproute2 setpriv:util-linux chromium chromedriver fish groff zsh)
+        ;;
+      cache) packages+=(ccache) programs+=(ccache) ;;
+      docs) packages+=(doxygen doxygen-awesome-css python3) programs+=(doxygen python3) ;;
+      sanitizers) add all-programs && packages+=(clang lld llvm) programs+=(clang++:llvm) ;;
+      lint) add all-programs && packages+=(clang clang-tidy-22 flake8 mypy) programs+=(clang-tidy:llvm flake8 mypy) ;;
+      rocksdb) add all-programs && packages+=(librocksdb-dev) ;;
+      old-releases) add all-programs && packages+=(libspdlog-dev) headers+=(spdlog/spdlog.h:spdlog) ;; # for 0.1.0
+      packages) add run && packages+=(dpkg-dev file) ;;
+      containers) packages+=(git debootstrap systemd-container iproute2 mount) ;;
+      platforms) add cross test cache ;;
+      *) die "unknown option '--$purpose' (see --help)" ;;
+    esac
+  done
+}
 
 check_only=false
-for_tests=true
-toolchains=''
 for argument in "$@"; do
   case "$argument" in
-    --run) for_tests=false ;;
-    --library | --cross)
-      [ "$argument" = --library ] || toolchains=cross
-      for_tests=false
-      packages=(g++ cmake ninja-build libasio-dev libfmt-dev libxxhash-dev libssl-dev)
-      programs=(c++:llvm cmake:cmake ninja:ninja)
-      headers=(asio.hpp:asio fmt/format.h:fmt xxhash.h:xxhash openssl/ssl.h:openssl)
-      ;;
-    --platforms) for_tests=false toolchains=platforms ;;
     --check) check_only=true ;;
     -h | --help)
       print_usage
       exit 0
       ;;
+    --*) add "${argument#--}" ;;
     *) die "unknown option '$argument' (see --help)" ;;
   esac
 done
-if [ "$for_tests" = true ]; then
-  packages+=("${test_packages[@]}")
-  programs+=("${test_programs[@]}")
-  headers+=("${test_headers[@]}")
-fi
+[ -n "$purposes" ] || add all-tests docs sanitizers rocksdb old-releases packages containers
 
 install_packages() { # package...
   local installed package missing=()
@@ -127,7 +156,7 @@ install_toolchains() {
   local version
   version=$(libcxx_version)
   install_packages "${cross_packages[@]}" "clang-$version" "libc++-$version-dev" "libc++abi-$version-dev"
-  [ "$toolchains" = platforms ] || return 0
+  is_for platforms || return 0
   install_packages "${platform_packages[@]}"
   get_conda_packages
 }
@@ -150,7 +179,7 @@ install_without_apt() {
     has_header "${part%:*}" || missing+=("${part#*:}") lines+=$'\n'"  ${part#*:}, for the header <${part%:*}>"
   done
   [ -n "$lines" ] || return 0
-  if [ "$for_tests" = true ] || ! command -v brew >/dev/null; then # the tests need Linux
+  if is_for test || ! command -v brew >/dev/null; then # the tests need Linux
     die "this system has no apt-get. Install these packages with its own package manager:$lines"
   elif [ "$check_only" = true ]; then
     echo "setup: missing packages: ${missing[*]}"
@@ -162,12 +191,11 @@ install_without_apt() {
 
 if command -v apt-get >/dev/null && command -v dpkg-query >/dev/null; then
   install_packages "${packages[@]}"
-  [ -z "$toolchains" ] || install_toolchains
-  if [ "$for_tests" = true ]; then
-    install_sanitizers
-    get_promtool
-  fi
+  ! is_for cross || install_toolchains
+  ! is_for sanitizers || install_sanitizers
+  ! is_for all-tests || get_promtool
 else
-  [ -z "$toolchains" ] || die "--$toolchains needs apt-get"
+  ! is_for platforms || die "--platforms needs apt-get"
+  ! is_for cross || die "--cross needs apt-get"
   install_without_apt
 fi

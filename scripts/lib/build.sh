@@ -32,19 +32,38 @@ ensure_raft_bench() {
   RAFT_BENCH=$project_root/build/release/bin/raft_bench
 }
 
+# configure_preset PRESET OPTION...: CMake reads these variables only for a new folder. So a build that a user has begun
+# by hand keeps its commands, and nothing is compiled twice.
+configure_preset() (
+  cd "$project_root" || exit
+  if command -v ccache >/dev/null && [ "$(uname)" = Linux ]; then
+    export CMAKE_CXX_COMPILER_LAUNCHER="bash;$project_root/scripts/lib/cached_compiler.sh"
+  fi
+  cmake --preset "$@"
+)
+
+# Speeds up compilers and searches by up to a tenth. Not for tests of processes, some of which measure their memory.
+use_huge_pages() { export GLIBC_TUNABLES=${GLIBC_TUNABLES:-glibc.malloc.hugetlb=1}; }
+
+# build_targets FOLDER LOG TARGET...: prints a line for each compiled unit, and the compiler's messages if the build fails.
+build_targets() (
+  set -o pipefail
+  use_huge_pages
+  step='^\[[0-9]+/[0-9]+\] '
+  NINJA_STATUS='[%f/%t] ' ninja -C "$1" -j "${LIBRAFT_JOBS:-$(getconf _NPROCESSORS_ONLN)}" -k 0 "${@:3}" 2>&1 | tee "$2" |
+    while IFS= read -r line; do
+      [[ ! $line =~ ($step)Building.*/([^/]+)\.dir/ ]] || note "${BASH_REMATCH[1]}compiled ${BASH_REMATCH[2]}"
+    done && exit
+  grep -vE "$step" "$2" | tail -n 150 >&2
+  exit 1
+)
+
 build_program() { # target
-  local build=$project_root/build/release log=$project_root/build/run-build.log options=()
+  local build=$project_root/build/release log=$project_root/build/run-build.log
   bash "$project_root/scripts/setup.sh" --run || die "the required packages are missing"
   mkdir -p "$project_root/build"
-  if [ ! -e "$build/build.ninja" ]; then
-    options=(-DLIBRAFT_BUILD_TESTS=OFF -DLIBRAFT_BUILD_BENCHMARKS=OFF)
-    # Other compilers than those of the tests may have other warnings, and may not be called g++.
-    command -v apt-get >/dev/null || options+=(-DLIBRAFT_WERROR=OFF -DCMAKE_CXX_COMPILER="${CXX:-c++}")
-    ! command -v ccache >/dev/null || options+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
-    (cd "$project_root" && cmake --preset release "${options[@]}") >"$log" 2>&1 ||
-      { tail -n 30 "$log" >&2 && die "cmake failed. Its output is in $log"; }
-  fi
+  [ -e "$build/build.ninja" ] || configure_preset default >"$log" 2>&1 ||
+    { tail -n 30 "$log" >&2 && die "cmake failed. Its output is in $log"; }
   [ -x "$build/bin/$1" ] || note "building $1; this takes a few minutes the first time"
-  ninja -C "$build" "$1" >"$log" 2>&1 ||
-    { tail -n 40 "$log" >&2 && die "the build failed. Its output is in $log"; }
+  build_targets "$build" "$log" "$1" >&2 || die "the build failed. Its output is in $log"
 }

@@ -4,6 +4,10 @@
 set -euo pipefail
 source=${*: -1}
 root=${BASH_SOURCE[0]%/scripts/lib/*}
+# In depend mode ccache compares the headers themselves. Comparing preprocessed text would miss changed comments, after
+# which g++ rejects its precompiled header.
+export CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
+export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
 relative_root=$(realpath --relative-to=. "$root")
 set -- "${@/#-fsanitize-ignorelist="$root"/-fsanitize-ignorelist=$relative_root}"
 

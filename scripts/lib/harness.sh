@@ -13,5 +13,5 @@ exec_harness() {
       exec "$python" -BESu "$project_root/tests/cluster/$1.py" "${@:2}"
     fi
   done
-  die "needs python3 3.10 or newer. Install it with 'scripts/setup.sh'"
+  die "needs python3 3.10 or newer. Install it with 'scripts/setup.sh --run'"
 }

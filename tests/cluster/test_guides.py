@@ -171,8 +171,6 @@ def test_the_guide_to_the_kvserver_is_true(cluster, shell):
         return documents.has_settled(now := status()) and len(now["roundTripMicros"]) == 2
 
     def run(commands):
-        if "cmake" in commands:
-            return None
         if commands.startswith("scripts/run-cluster.sh"):
             start_local_cluster(shell, commands, local)
         elif commands.startswith("scripts/make-certificates.sh"):

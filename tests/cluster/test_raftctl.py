@@ -28,8 +28,6 @@ def test_the_guide_is_true_and_mistakes_are_explained(cluster, shell):
                  for port, url in ((8080, node.url), (9080, node.raft_url))}
 
     def run(commands):
-        if "cmake" in commands:
-            return None
         for node in (n4, n5):
             if f" {node.name} http" in commands:
                 node.spawn()  # the guide says to start a new node first
