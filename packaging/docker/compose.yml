@@ -16,7 +16,7 @@ x-node: &node
 x-settings: &settings
   PEERS: http://n1:9080,http://n2:9080,http://n3:9080
   PEER_IDS: n1,n2,n3
-  # Once all nodes have run, change this to "existing". A node that lost its volume then never founds a second cluster.
+  # Once all nodes have run, change this to "existing". A node that lost its volume then bootstraps no second cluster.
   KV_CLUSTER_STATE: new
 
 services:

@@ -5,7 +5,7 @@ kind: ConfigMap
 metadata:
   name: kvserver
 data:
-  # Once all pods are ready, change this to "existing". A pod that lost its volume then never founds a second cluster.
+  # Once all pods are ready, change this to "existing". A pod that lost its volume then bootstraps no second cluster.
   KV_CLUSTER_STATE: new
   PEER_IDS: kvserver-0,kvserver-1,kvserver-2
   PEERS: kvserver-0.kvserver-peers:9080,kvserver-1.kvserver-peers:9080,kvserver-2.kvserver-peers:9080

@@ -122,7 +122,7 @@ TEST_CASE("a peer below a read-only authority is refused if the whole chain is t
   files.ca = root.ca;
   std::ofstream(root.ca, std::ios::app) << std::ifstream(upper.certificate).rdbuf()
                                         << std::ifstream(lower.certificate).rdbuf();
-  CHECK_THAT(check_tls_files(files, "2"), contains_text("has an authority that is read-only"));
+  CHECK_THAT(check_tls_files(files, "2"), contains_text("has a CA that is read-only"));
   TcpNode first(1, options_with(root));
   TcpNode second(2, options_with(files));
   second.know({1});

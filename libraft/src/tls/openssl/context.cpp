@@ -95,8 +95,8 @@ void find_flaws(Context& context, const Use& use) {
     }
   }
   if (is_peer && (is_read_only(own) || is_read_only(handle, verdict.chain.get()))) {
-    add(Flaw::read_only, fmt::format("{}is read-only, so it cannot be that of a node",
-                                     is_read_only(own) ? "" : "has an authority that "));
+    add(Flaw::read_only,
+        fmt::format("{}is read-only, so it cannot be that of a node", is_read_only(own) ? "" : "has a CA that "));
   } else if (is_peer && lacks_required_mark(use.files, own)) {
     add(Flaw::read_only, "is read-only because it lacks OU=administrator, so it cannot be that of a node");
   }

@@ -78,7 +78,7 @@ std::vector<std::string> unused_parts(const Bundle& bundle, const std::string& c
   if (!bundle.damage.empty()) parts.push_back(bundle.damage);
   if (content != pem.ca) {
     if (!bundle.unread.empty()) parts.push_back(bundle.unread);
-    if (!bundle.lists.empty()) parts.emplace_back("a revocation list counts only in the file of the authorities");
+    if (!bundle.lists.empty()) parts.emplace_back("a revocation list counts only in the file of the CAs");
     if (!bundle.certificates.empty() && content != pem.certificate) parts.emplace_back("it has a certificate");
   }
   bool needs_key = content == pem.key;
@@ -115,9 +115,9 @@ std::string load_authorities(SSL_CTX* context, const TlsFiles& files, const Pem&
   for (const auto& list : bundle.lists) {
     if (X509_STORE_add_crl(store, list.get()) != 1) return cannot_use("ca", files.ca, last_reason_of_openssl());
     if (X509* const issuer = false_issuer_of(list.get(), bundle)) {
-      findings.warnings.push_back(partly_used(
-          "ca", files.ca,
-          fmt::format("a revocation list of \"{}\" lacks the signature of that authority", holder_of(issuer))));
+      findings.warnings.push_back(
+          partly_used("ca", files.ca,
+                      fmt::format("a revocation list of \"{}\" lacks the signature of that CA", holder_of(issuer))));
     }
     if (STACK_OF(X509_REVOKED)* const entries = X509_CRL_get_REVOKED(list.get())) {
       sk_X509_REVOKED_sort(entries);  // otherwise the first look-up would, on any thread
