@@ -82,8 +82,11 @@ host_rpc::Hello Placer::hello_for(NodeId host, const std::optional<Status>& own)
   host_rpc::Hello hello{.founders = {}, .commit = own ? own->commit : LogIndex{}};
   if (own && may_found_ && hello.commit == LogIndex{})
     hello.founders = replica_set_of(setup_.options.bootstrap->voters, {}).voters;
+  // A removed host that has recovered the placement is its only voter, and must not stop before it has handed over.
+  const bool votes = own && (core::find(own->configuration.voters, host) != nullptr ||
+                             core::find(own->configuration.outgoing_voters, host) != nullptr);
   // Until the first read, the map may be that of a placement which this host has left.
-  hello.is_removed = read_at_ != TimePoint::min() && map_->read([host](const ClusterMap& map) {
+  hello.is_removed = !votes && read_at_ != TimePoint::min() && map_->read([host](const ClusterMap& map) {
     return map.find(host) != nullptr && map.find(host)->state == HostEntry::State::removed;
   });
   hello.is_missed = hosts_.contains(host) && !hosts_.at(host);
