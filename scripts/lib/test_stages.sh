@@ -192,7 +192,7 @@ stage_simulate() {
     904006314 906009297; do
     "$sim" --hosts --no-placement --seed "$seed" --no-shrink || failed=1
   done
-  for seed in 914001457 917000564; do
+  for seed in 914001457 917000564 917002661 917003466 917005095; do
     "$sim" --placement --seed "$seed" || failed=1
   done
   "$sim" --hosts --seeds "$hosts" --first "$first" --jobs "$jobs" || failed=1

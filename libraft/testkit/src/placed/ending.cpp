@@ -30,7 +30,7 @@ Ending::Ending(const Incident::Actors& actors, Needs needs)
       calls_(actors.calls),
       recoveries_(actors.recoveries),
       clients_(actors.clients),
-      needs_(needs),
+      needs_(std::move(needs)),
       random_(stage_.stream(Draws::ending)) {}
 
 void Ending::run() {
@@ -53,7 +53,7 @@ void Ending::run() {
     if (!calls_.removed.contains(id) && !calls_.complete(calls_.addition_of(id)))
       stage_.fail("iM5", fmt::format("host {} is refused", id.value));
   }
-  if (may_lack_quorums) recover_groups();
+  if (may_lack_quorums || is_bootstrap_blocked()) recover_groups();
   complete_operations();
   std::string open;
   for (auto waited = 0s; !(open = problem()).empty(); ++waited) {
@@ -128,6 +128,19 @@ void Ending::evict_rivals(Incarnation placement) {
 }
 
 // Groups without a quorum.
+
+bool Ending::is_bootstrap_blocked() {
+  const auto is_founding = [this](GroupId group) {
+    const SimulatedHost* const leader = placement_leader();
+    return leader != nullptr && leader->cluster()->placer().map().read([group](const placement::ClusterMap& map) {
+      return map.find(group) != nullptr && map.find(group)->state == GroupEntry::State::founding;
+    });
+  };
+  const std::vector<GroupId>& groups = needs_.foreign_groups;
+  if (fleet_.run_until([&] { return std::none_of(groups.begin(), groups.end(), is_founding); }, 10s)) return false;
+  stage_.waivers.insert(Waiver::bootstrap_blocked);
+  return true;
+}
 
 hosting::Planned Ending::recover_on(SimulatedHost& host) {
   const auto result = std::make_shared<std::optional<hosting::Planned>>();

@@ -19,8 +19,9 @@ namespace libraft::testkit::placed {
 class LIBRAFT_EXPORT Ending {
  public:
   struct Needs {
-    NodeId moved_host = {};  ///< has a new address
-    bool recovery = false;   ///< a group may have lost its quorum for good
+    NodeId moved_host = {};                    ///< has a new address
+    bool recovery = false;                     ///< a group may have lost its quorum for good
+    std::vector<GroupId> foreign_groups = {};  ///< a host has had groups with these ids in another cluster
   };
 
   Ending(const Incident::Actors& actors, Needs needs);
@@ -34,6 +35,9 @@ class LIBRAFT_EXPORT Ending {
   [[nodiscard]] Incarnation chosen_placement();
   /// Moves the disks of the hosts of other placements to the shelf.
   void evict_rivals(Incarnation placement);
+  /// Returns true if the voters of a new group wait for a history that they have met on a host of another cluster. They
+  /// cannot tell it from a history of their own group, so only the operator may give it up.
+  [[nodiscard]] bool is_bootstrap_blocked();
   void recover_groups();
   [[nodiscard]] hosting::Planned recover_on(SimulatedHost& host);
   void replace_lost_group(SimulatedHost& host, GroupId group);

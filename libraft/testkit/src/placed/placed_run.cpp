@@ -55,8 +55,8 @@ class Run {
   void run() {
     begin();
     be_faulty();
-    Ending(actors_, {incident_.kind == Kind::new_address ? incident_.victim() : NodeId{}, incident_.needs_recovery()})
-        .run();
+    const NodeId moved_host = incident_.kind == Kind::new_address ? incident_.victim() : NodeId{};
+    Ending(actors_, {moved_host, incident_.needs_recovery(), incident_.foreign_groups()}).run();
     if (fleet_.stage.verdicts.has_violation()) fleet_.trace_situation();
   }
   [[nodiscard]] std::uint64_t requests() const { return clients_.completed(); }

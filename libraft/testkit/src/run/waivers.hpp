@@ -19,6 +19,7 @@
 #define LIBRAFT_WAIVERS(ROW) \
   ROW(all_healed, 30, "The recovery of a part heals all nodes, because a repair may wait for each.") \
   ROW(backup_unread, 2, "A backup may fail to be read, because the disk of its node had a fault.") \
+  ROW(bootstrap_blocked, 1, "A new group is recovered, because its voters have met another cluster's copy.") \
   ROW(clients_stopped, 1, "The clients stop, because a change of members needs snapshot after snapshot.") \
   ROW(damage_undone, 1, "A flipped bit is restored, because no node has repaired it.") \
   ROW(divergence_unchecked, 1, "A diverged node may go unnoticed, because no quorum runs any more.") \

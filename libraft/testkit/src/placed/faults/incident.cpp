@@ -107,6 +107,7 @@ bool Incident::choose_only_voter() {
 }
 
 void Incident::prepare() {
+  if (kind == Kind::second_founding) note_own_placement();
   if (kind != Kind::old_image || random_.below(4) != 0) return;
   const GroupId group = random_.below(2) == 0 ? group_ : GroupId{1 + random_.below(kGroups)};
   const NodeId to = fleet_.any_host(random_).id();
@@ -383,15 +384,24 @@ void Incident::found_alone() {
   faults_.split({victim_}, 1s);
   host().start();
   fleet_.run_until([this] { return host().is_member(); }, kPatience);
-  calls_.ask(host(), placement::Create{{{1}, {2}}, 1});
+  foreign_groups_ = {GroupId{1}, GroupId{2}};
+  calls_.ask(host(), placement::Create{foreign_groups_, 1});
   fleet_.run_until([this] { return host().placement() != Incarnation{}; }, 1s);
   fleet_.site.ledger.expect_other_cluster(host().placement());
   calls_.spared.insert(victim_);
 }
 
+/// On a stalled disk, the bootstrap ends only after found_alone() has returned.
+void Incident::note_own_placement() {
+  const Status own = host().status({});
+  if (own.log_last != LogId{} && own.configuration.founder == own.identity.incarnation)
+    fleet_.site.ledger.expect_other_cluster(own.configuration.founder);
+}
+
 void Incident::rejoin() {
   calls_.spared.erase(victim_);
   if (!std::exchange(is_away_, false)) return;
+  note_own_placement();
   fleet_.stage.strike(name_of(kind), victim_);
   host().crash();
   host().setup.members = fleet_.members_for(victim_);

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 namespace libraft::testkit::placed {
 
@@ -54,6 +55,8 @@ class Incident {
   [[nodiscard]] NodeId victim() const { return victim_; }
   /// Returns true if a group may have lost its quorum for good.
   [[nodiscard]] bool needs_recovery() const { return needs_recovery_; }
+  /// Returns the groups that the victim has bootstrapped in a cluster of its own.
+  [[nodiscard]] const std::vector<GroupId>& foreign_groups() const { return foreign_groups_; }
 
   const Kind kind;
 
@@ -70,6 +73,7 @@ class Incident {
   [[nodiscard]] bool restore_group();
   [[nodiscard]] bool begin_drill();
   void found_alone();
+  void note_own_placement();
   void rejoin();
   void suffer_disaster();
   void relocate();
@@ -86,6 +90,7 @@ class Incident {
   GroupId group_{1};  // of a backup, or with one voter
   std::optional<HostImage> image_;
   bool is_away_ = false;  // the victim runs without its own disk, or in another cluster
+  std::vector<GroupId> foreign_groups_;
   bool needs_recovery_ = false;
 };
 
