@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that each source of the libraries, tools and examples compiles alone. A unity build hides a missing include.
+"""Checks that each source of the libraries, tools, examples and samples compiles alone, with its own includes.
 
 Most of the time would go into the same few headers. So similar sources share a precompiled header, which holds only
 headers that each of them includes anyway. Sources that compiled with the same headers and flags before are skipped.
@@ -22,6 +22,7 @@ from pathlib import Path
 from lib.lint_cache import LintCache
 
 ROOT = Path(__file__).resolve().parents[1]
+BUILD = ROOT / "build/alone"
 # Sources are similar if they include the same ones of these expensive headers.
 EXPENSIVE = ("fmt/format.h", "asio/any_io_executor.hpp", "libraft/core.hpp", "libraft/storage.hpp", "core/context.hpp",
              "node/subsystem.hpp", "libraft/testkit/simulation.hpp")
@@ -35,6 +36,8 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--commands", type=Path, help="a compile_commands.json for clang; default: that of the project")
     entries = json.loads((parser.parse_args().commands or configure()).read_text())
+    tests = {ROOT / "tests", BUILD / "tests"}
+    entries = [entry for entry in entries if tests.isdisjoint(Path(entry["file"]).parents)]
     groups: dict[tuple[Command, frozenset[str]], list[Path]] = {}
     for entry in entries:
         # CMake writes "COMPILER FLAGS -o OBJECT -c SOURCE".
@@ -49,10 +52,8 @@ def main() -> int:
 
 
 def configure() -> Path:
-    build = ROOT / "build/alone"
-    subprocess.run(["cmake", "--preset", "clang", "-B", build, "-DLIBRAFT_BUILD_TESTS=OFF",
-                    "-DLIBRAFT_BUILD_BENCHMARKS=OFF"], cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
-    return build / "compile_commands.json"
+    subprocess.run(["cmake", "--preset", "clang", "-B", BUILD], cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
+    return BUILD / "compile_commands.json"
 
 
 def check(sources: list[Path], command: Command, cache: LintCache) -> list[str]:
