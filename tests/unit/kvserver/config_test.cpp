@@ -335,7 +335,7 @@ TEST_CASE("every variable is described once, with its default") {
     CHECK_FALSE(variable.default_value.empty());
     CHECK_FALSE(variable.meaning.empty());
   }
-  CHECK(seen.size() == 30);
+  CHECK(seen.size() == 31);
   for (const auto& [name, count] : seen) CHECK(count == 1);
 }
 
