@@ -2,7 +2,7 @@
 find_library(ROCKSDB_LIBRARY rocksdb)
 find_path(ROCKSDB_INCLUDE_DIR rocksdb/db.h)
 if(NOT ROCKSDB_LIBRARY OR NOT ROCKSDB_INCLUDE_DIR)
-  message(STATUS "RocksDB is not installed, so the full run will fail (Debian: librocksdb-dev)")
+  message(STATUS "RocksDB is not installed, so its tests are left out (Debian: librocksdb-dev)")
   return()
 endif()
 add_executable(rocksdb_test EXCLUDE_FROM_ALL rocksdb_test.cpp)
