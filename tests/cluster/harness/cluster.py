@@ -25,7 +25,7 @@ class Cluster:
     """Owns the nodes of one test, named n1, n2 and so on. No process of theirs survives close()."""
 
     def __init__(self, binary: Path, folder: Path, timeout_s: float = TIMEOUT_S) -> None:
-        self.timeout_s = timeout_s  # for an election, a write and convergence
+        self.timeout_s = timeout_s  # for a start, an election, a write and convergence
         self.folder = folder
         self.nodes: list[Node] = []
         self.addresses = AddressBlock()
@@ -56,6 +56,7 @@ class Cluster:
         if join is not None:
             settings["KV_JOIN"] = join.raft_url
         node = Node(name=f"n{number}", address=self.addresses.address(number), binary=binary or self._binary,
+                    start_timeout_s=self.timeout_s,
                     data_root=self.folder / "data", log_file=self.folder / f"n{number}.log", env=settings | (env or {}))
         self.nodes.append(node)
         return node

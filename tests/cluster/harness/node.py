@@ -63,6 +63,7 @@ class Node:
     env: dict[str, str] = field(repr=False)  # overrides the variables that follow from the other fields
     wrapper: list[str] = field(default_factory=list, repr=False)  # a command that execs the kvserver, such as prlimit
     request_timeout_s: float = field(default=REQUEST_TIMEOUT_S, repr=False)
+    start_timeout_s: float = field(default=TIMEOUT_S, repr=False)
     is_paused: bool = field(default=False, init=False, repr=False)
     _process: subprocess.Popen[bytes] | None = field(default=None, init=False, repr=False)
     _log_offset: int = field(default=0, init=False, repr=False)
@@ -117,7 +118,7 @@ class Node:
             assert self.is_running, f"{self.name} exited with status {self.unclaimed_exit}:\n{self.log()}"
             return bool(self.status())
 
-        wait_until(answers, f"{self.name} answers")
+        wait_until(answers, f"{self.name} answers", self.start_timeout_s)
 
     def wait_serving(self) -> None:
         """Waits until the node has read its data. Its ports answer before that."""
@@ -125,7 +126,7 @@ class Node:
             assert self.is_running, f"{self.name} exited with status {self.unclaimed_exit}:\n{self.log()}"
             return self.get("any").status in (200, 404)
 
-        wait_until(serves, f"{self.name} serves reads")
+        wait_until(serves, f"{self.name} serves reads", self.start_timeout_s)
 
     def stop(self) -> None:
         """Sends SIGTERM and expects a clean exit."""
