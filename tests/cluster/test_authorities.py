@@ -89,6 +89,29 @@ def test_the_revocation_of_an_upper_authority_counts_but_its_expiry_does_not(sit
     assert admitted(site, "client", "admin") == ["admin"]
 
 
+def test_a_ca_that_is_a_trusted_certificate_counts_for_its_purposes(site, shell):
+    def ca_with(*options):
+        return shell.run("openssl", "x509", "-in", site.keys / "ca.pem", *options).encode()
+
+    [node] = site.nodes
+    for options, lacking in [(("-addtrust", "serverAuth"), "clientAuth"), (("-addtrust", "clientAuth"), "serverAuth"),
+                             (("-addreject", "clientAuth"), "clientAuth")]:
+        trust(site, ca_with(*options))
+        assert f"TRUSTED CERTIFICATE without trust for {lacking}" in node.run("--check-config").stderr
+    both = ca_with("-addtrust", "serverAuth", "-addtrust", "clientAuth")
+    trust(site, both)
+    assert node.run("--check-config").returncode == 0
+    site.start()
+    assert "Warning" not in raftctl(site, "n1/ca.pem")
+    shell.script("make-certificates.sh", site.keys, "former")
+    shell.script("make-certificates.sh", "--revoke", site.keys, "former")
+    with site.connect(node, "admin", node.address.raft_port) as earlier:
+        assert exchange(earlier, "GET /livez")[0] == 200
+        trust(site, both, "crl")
+        assert admitted(site, "former", "admin") == ["admin"]
+        assert exchange(earlier, "GET /livez")[0] == 200
+
+
 def test_nodes_and_raftctl_read_each_encoding(site, shell):
     shell.script("make-certificates.sh", site.keys, "former")
     shell.script("make-certificates.sh", "--revoke", site.keys, "former")

@@ -217,13 +217,15 @@ void trust_as_nodes_do(SSL_CTX* context) {
   SSL_CTX_set_cert_verify_callback(context, &verify_with_revocations, nullptr);
 }
 
-Verdict verify(SSL_CTX* context, X509* certificate, STACK_OF(X509) * intermediates) {
+Verdict verify(SSL_CTX* context, X509* certificate, STACK_OF(X509) * intermediates, Holder holder) {
   const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> search(X509_STORE_CTX_new(),
                                                                                &X509_STORE_CTX_free);
   Verdict verdict{X509_V_ERR_OUT_OF_MEM, nullptr};
   if (search && X509_STORE_CTX_init(search.get(), SSL_CTX_get_cert_store(context), certificate, intermediates) == 1) {
     X509_STORE_CTX_set_flags(search.get(), X509_V_FLAG_PARTIAL_CHAIN);
     X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(search.get()), SSL_CTX_get_security_level(context));
+    X509_VERIFY_PARAM_set_trust(X509_STORE_CTX_get0_param(search.get()),
+                                holder == Holder::server ? X509_TRUST_SSL_SERVER : X509_TRUST_SSL_CLIENT);
     X509_STORE_CTX_set_verify_cb(search.get(), &ignore_time);
     const bool is_accepted = verify_with_revocations(search.get(), nullptr) == 1;
     const int error = X509_STORE_CTX_get_error(search.get());

@@ -47,8 +47,13 @@ struct Verdict {
   std::unique_ptr<STACK_OF(X509), Free> chain;
 };
 
-/// Verifies a certificate as a handshake with `context` would, except for its purpose and for the time.
-[[nodiscard]] Verdict verify(SSL_CTX* context, X509* certificate, STACK_OF(X509) * intermediates);
+/// The end of a connection that shows a certificate.
+enum class Holder { client, server };
+
+/// Verifies a certificate as a handshake with `context` would, except for its own purposes and for the time. An
+/// authority that is a TRUSTED CERTIFICATE may be trusted for one kind of holder only. For the other kind, the error is
+/// X509_V_ERR_CERT_REJECTED.
+[[nodiscard]] Verdict verify(SSL_CTX* context, X509* certificate, STACK_OF(X509) * intermediates, Holder holder);
 
 /// Counts a handshake that has ended with `error`, if this end is the server and has refused the client.
 LIBRAFT_EXPORT void count_failed_handshake(const SSL* connection, std::error_code error);

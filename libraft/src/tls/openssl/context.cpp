@@ -67,14 +67,24 @@ void find_flaws(Context& context, const Use& use) {
   X509* const own = SSL_CTX_get0_certificate(handle);
   STACK_OF(X509)* intermediates = nullptr;
   SSL_CTX_get_extra_chain_certs(handle, static_cast<void*>(&intermediates));
-  const Verdict verdict = verify(handle, own, intermediates);
+  const Verdict as_server = verify(handle, own, intermediates, Holder::server);
+  const Verdict as_client = verify(handle, own, intermediates, Holder::client);
+  const bool is_no_server = as_server.error == X509_V_ERR_CERT_REJECTED;
+  const bool is_no_client = as_client.error == X509_V_ERR_CERT_REJECTED;
+  const Verdict& verdict = is_no_server ? as_client : as_server;
   const auto add = [&](Flaw flaw, std::string_view what) {
     context.lasting_flaws.emplace(flaw, fmt::format("the certificate \"{}\" {}", use.files.certificate, what));
   };
   const bool is_peer = use.kind == Use::Kind::peer;
+  const bool needs_trust = is_peer && use.demand != Use::Demand::nothing;
   if (verdict.error == X509_V_ERR_CERT_REVOKED) {
     add(Flaw::revoked, "or its CA is revoked in `tls.ca`");
-  } else if (verdict.error != X509_V_OK && is_peer && use.demand != Use::Demand::nothing) {
+  } else if (needs_trust && (is_no_server || is_no_client)) {
+    add(Flaw::untrusted,
+        fmt::format("has a CA that `tls.ca`, \"{}\", stores as a TRUSTED CERTIFICATE without trust for "
+                    "{}. A node needs serverAuth and clientAuth",
+                    use.files.ca, is_no_server ? "serverAuth" : "clientAuth"));
+  } else if (needs_trust && verdict.error != X509_V_OK) {
     add(Flaw::untrusted, fmt::format("is not accepted by the CAs in `tls.ca`, \"{}\": {}", use.files.ca,
                                      X509_verify_cert_error_string(verdict.error)));
   }

@@ -88,7 +88,8 @@ long Reverification::check(const SSL* connection) {
   const std::unique_ptr<X509, decltype(&X509_free)> shown(SSL_get_peer_certificate(connection), &X509_free);
   if (!shown) return result_;
   SSL_CTX* const handle = context_->ssl.native_handle();
-  const Verdict verdict = verify(handle, shown.get(), SSL_get_peer_cert_chain(connection));
+  const Holder holder = SSL_is_server(connection) != 0 ? Holder::client : Holder::server;
+  const Verdict verdict = verify(handle, shown.get(), SSL_get_peer_cert_chain(connection), holder);
   result_ = verdict.error;
   // A connection has the role of its handshake, so it must end if a new authority makes it read-only.
   if (result_ == X509_V_OK && is_read_only(handle, verdict.chain.get()) && !is_read_only(connection)) {
