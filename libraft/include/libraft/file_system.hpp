@@ -108,6 +108,14 @@ struct LIBRAFT_EXPORT FileSystem {
   }
   /// Removes a directory if it exists and is empty. The change need not be durable. By default, the directory stays.
   virtual void remove_empty_directory(const std::string& path) { static_cast<void>(path); }
+  /// Returns how many bytes the system sends to the device if one byte of a file in the directory `path` changes.
+  ///
+  /// The logs pad their writes to this unit, so that a power failure cannot garble an earlier one. They round it to a
+  /// power of two from 4 KiB to 64 KiB. A FileSystem that wraps another one must forward this function.
+  [[nodiscard]] virtual std::uint64_t block_bytes(const std::string& path) {
+    static_cast<void>(path);
+    return 4096;
+  }
 };
 
 /// Reads a whole file. Returns `errc::message_too_large` if it is longer than `bytes_max`.

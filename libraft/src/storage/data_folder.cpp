@@ -103,6 +103,8 @@ std::error_code DataFolder::open_storage(bool is_lazy) {
   storage::Opened opened = is_lazy ? stored->open_lazily() : stored->open();
   storage::Opened found =
       opened.error() == errc::corrupt_data && stored->can_salvage() ? salvaged_state(*stored) : opened;
+  if (found.error() == errc::no_space && kinds_of_logs_in(path_) == std::pair(false, false))
+    found = std::optional<RecoveredState>();  // the node waits for space
   if (!found) return fail(found.error(), explain_storage_error(found.error(), stored->error_detail()));
   state_ = *std::move(found);
   has_looked_ = true;
@@ -184,8 +186,9 @@ FolderProblem DataFolder::explain_storage_error(std::error_code error, const std
 
 FolderProblem DataFolder::explain_folder_error(std::error_code error) const {
   if (is_lack_of_space(error)) {
-    return {FolderProblem::Cause::space,
-            fmt::format("{}: no space is left on the volume. Make room, and start the node again.", text_of(path_))};
+    return {
+        FolderProblem::Cause::space,
+        fmt::format("{}: no space is left on the volume. Enlarge it, or remove other files from it.", text_of(path_))};
   }
   return {FolderProblem::Cause::folder, fmt::format("cannot use the folder {}: {}. Check its path and its permissions.",
                                                     text_of(path_), error.message())};

@@ -52,6 +52,7 @@ class ForwardingFileSystem : public FileSystem {
   Result<std::unique_ptr<FileLock>> lock(const std::string& path) override { return below_.lock(path); }
   Result<std::uint64_t> free_bytes(const std::string& path) override { return below_.free_bytes(path); }
   void remove_empty_directory(const std::string& path) override { below_.remove_empty_directory(path); }
+  std::uint64_t block_bytes(const std::string& path) override { return below_.block_bytes(path); }
 
  protected:
   /// Gets each file that open() returns.

@@ -29,6 +29,7 @@ class CountingFiles final : public FileSystem {
   std::error_code sync_directory(const std::string& path) override { return files_->sync_directory(path); }
   Result<std::unique_ptr<FileLock>> lock(const std::string& path) override { return files_->lock(path); }
   Result<std::uint64_t> free_bytes(const std::string& path) override { return files_->free_bytes(path); }
+  std::uint64_t block_bytes(const std::string& path) override { return files_->block_bytes(path); }
 
  private:
   class CountingFile final : public File {

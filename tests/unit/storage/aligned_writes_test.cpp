@@ -26,7 +26,8 @@ Entry version_entry(std::uint64_t index, std::uint32_t version) {
 
 /// One of the two storages. Its second segment is aligned, and has the entries 2 to 4, each in a page of its own.
 struct Log {
-  explicit Log(bool shared) : is_shared(shared) {
+  explicit Log(bool shared, std::uint64_t block_bytes = kPage) : is_shared(shared) {
+    disk.set_block_bytes(block_bytes);
     reopen();
     run(Do().format());
     run(Do().hard_state(1, std::nullopt).entry(command(1)));
@@ -61,6 +62,18 @@ struct Log {
     REQUIRE(testkit::perform(*storage, step));
     stop();
     return disk.image();
+  }
+
+  /// Cuts the power at the sync of a write, and garbles the beginning of each block that the write has touched.
+  void garble_blocks_of(const testkit::StorageCommand& step) {
+    interrupt(step);
+    const std::vector<testkit::PendingChange> pending = disk.pending();
+    disk.crash(1);
+    const std::uint64_t block = disk.block_bytes("data");
+    for (const testkit::PendingChange& change : pending) {
+      if (change.kind != testkit::PendingChange::Kind::sector) continue;
+      disk.overwrite(change.path, change.offset - change.offset % block, "garbled");
+    }
   }
 
   const bool is_shared;
@@ -124,6 +137,37 @@ TEST_CASE("a power failure that only loses sectors of an aligned write raises no
     CHECK(log.reopen().last.index == LogIndex{5});
     log.stop();
   }
+}
+
+TEST_CASE("no write touches a block of an earlier one, also after a move to a volume with other blocks") {
+  const std::uint64_t before = kPage * GENERATE(1u, 4u);
+  const std::uint64_t after = kPage * GENERATE(1u, 4u, 16u);
+  Log log(GENERATE(false, true), before);
+  log.disk.set_block_bytes(after);
+  REQUIRE(log.reopen().last.index == LogIndex{4});
+  for (std::uint64_t index = 5; index <= 7; ++index) {
+    CAPTURE(before, after, log.is_shared, index);
+    log.garble_blocks_of(Do().entry(command(index)));
+    REQUIRE(log.reopen().last.index == LogIndex{index - 1});
+    log.run(Do().entry(command(index)));
+  }
+  CHECK(log.reopen().last.index == LogIndex{7});
+}
+
+TEST_CASE("the padding is a power of two from 4 KiB to 64 KiB, also in a rebuilt log") {
+  const auto [reported, page] = GENERATE(std::pair<std::uint64_t, std::uint64_t>{0, kPage},
+                                         std::pair<std::uint64_t, std::uint64_t>{3 * kPage, 4 * kPage},
+                                         std::pair<std::uint64_t, std::uint64_t>{1u << 30, 16 * kPage});
+  WalBench bench;
+  bench.disk.set_block_bytes(reported);
+  bench.open();
+  bench.run(Do().entry(version_entry(1, kAlignedWritesClusterVersion)));
+  for (std::uint64_t index = 2; index <= 6; ++index) bench.run(Do().entry(command(index)));
+  CHECK(bench.entry_places().at(2).offset == page);
+  Salvage& salvage = bench.salvage();
+  REQUIRE_FALSE(salvage.rebuild(bench.contents(salvage)));
+  CHECK(bench.difference().empty());
+  CHECK(bench.entry_places().at(6).offset == page);
 }
 
 TEST_CASE("an aligned log suspects a loss if its newest write is damaged after a crash") {
@@ -200,8 +244,9 @@ TEST_CASE("a rebuilt log stays aligned") {
 }
 
 TEST_CASE("the padding of small writes does not make the shared log grow") {
-  constexpr std::uint64_t kSegmentBytes = 64u << 10;
-  shared_logs::Groups groups(kSegmentBytes);
+  const std::uint64_t block = kPage * GENERATE(1u, 16u);
+  shared_logs::Groups groups(16 * block);
+  groups.disk.set_block_bytes(block);
   groups.open();
   groups.run(1, Do().format());
   groups.run(1, Do().entry(version_entry(1, kAlignedWritesClusterVersion)));

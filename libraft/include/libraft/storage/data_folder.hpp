@@ -57,7 +57,8 @@ class LIBRAFT_EXPORT DataFolder {
   /// Checks that this process may write to the folder, and completes an interrupted replacement. Returns the subfolder
   /// that then has the old data, or an empty path. open() does this too; call it to look at the files before.
   [[nodiscard]] Result<std::filesystem::path> prepare();
-  /// Opens and locks the storage. Accepts damage that the node can repair.
+  /// Opens and locks the storage. Accepts damage that the node can repair. An empty folder on a full volume may remain
+  /// unlocked, until its node has found space.
   [[nodiscard]] std::error_code open();
   /// Does the same with Storage::open_lazily. Use it if the state machine has a durable index. Any other node reads the
   /// data again.

@@ -24,7 +24,8 @@ struct SharedLogOptions {
   /// The file system that contains the folder, or null for that of the operating system. An object that you pass here
   /// must outlive the log, its storages and their snapshot readers.
   FileSystem* files = nullptr;
-  /// The size in bytes of a log file. The minimum is 4 KiB, and 32 KiB from cluster version 7 on. The maximum is 1 GiB.
+  /// The size in bytes of a log file. The minimum is 4 KiB, and 8 blocks from cluster version 7 on. The maximum is
+  /// 1 GiB.
   /// If the volume is short of space, the log makes smaller files.
   std::uint64_t segment_bytes = 64u << 20;
   /// Names a group whose entries keep an old file alive, so that you can ask it for a snapshot. It runs on a thread of
@@ -63,6 +64,9 @@ struct SharedLog {
   /// It removes a write that a crash has interrupted. After other damage, it keeps what is intact, and the storages of
   /// the groups report what they have lost. If it cannot tell their votes, it returns `errc::corrupt_data` and changes
   /// nothing.
+  ///
+  /// If a new or a damaged log finds the disk full, it still succeeds. Storage::open then returns `errc::no_space`
+  /// until there is room, and the nodes wait.
   [[nodiscard]] virtual std::error_code open() = 0;
   /// Returns the groups that have data, in ascending order.
   [[nodiscard]] virtual std::vector<GroupId> groups() const = 0;

@@ -339,6 +339,24 @@ Result<std::uint64_t> free_bytes_of_volume(const std::string& path) {
   return free;
 }
 
+/// Returns the size of the blocks of a file system that overwrites them in place, or else 0.
+///
+/// st_blksize would not do: XFS can report the width of a stripe there.
+std::uint64_t block_bytes_of_volume(const std::string& path) {
+  // Larger numbers are the transfer size of a network file system, or the record size of one that copies on write.
+  constexpr std::uint64_t kBlockBytesMax = 64u << 10;
+#if defined(__APPLE__) || defined(__FreeBSD__)
+  struct statfs volume {};
+  if (::statfs(path.c_str(), &volume) != 0) return 0;
+  const auto bytes = static_cast<std::uint64_t>(volume.f_iosize);  // f_bsize is only a fragment of a block of UFS
+#else
+  struct statvfs volume {};
+  if (::statvfs(path.c_str(), &volume) != 0) return 0;
+  const std::uint64_t bytes = volume.f_frsize;
+#endif
+  return bytes <= kBlockBytesMax ? bytes : 0;
+}
+
 class PosixFileSystem final : public FileSystem {
  public:
   Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
@@ -386,6 +404,11 @@ class PosixFileSystem final : public FileSystem {
     if (!free) return free.error();
     const bool has_freed = calls_after_removal_ > 0 && calls_after_removal_-- > 0;
     return std::min(*free, room_in_btrfs_quota(path, has_freed).value_or(*free));
+  }
+
+  /// Some file systems know only that a page is dirty, and not which of its blocks.
+  std::uint64_t block_bytes(const std::string& path) override {
+    return std::max<std::uint64_t>(block_bytes_of_volume(path), page_bytes());
   }
 
   Result<std::unique_ptr<FileLock>> lock(const std::string& path) override {

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <charconv>
 
 namespace libraft::storage {
@@ -60,6 +61,10 @@ Directory Directory::child(std::string_view name) const {
   Directory inner = *this;
   inner.path_ = path(name);
   return inner;
+}
+
+std::uint64_t Directory::page_bytes() const {
+  return std::bit_ceil(std::clamp(files_->block_bytes(path_), kPageBytesMin, kPageBytesMax));
 }
 
 Outcome<std::vector<std::string>> Directory::list() const {

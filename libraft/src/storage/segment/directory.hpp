@@ -51,6 +51,8 @@ class LIBRAFT_EXPORT Directory {
   [[nodiscard]] std::string path(std::string_view name) const { return path_ + "/" + std::string(name); }
   [[nodiscard]] std::string segment_path(std::uint64_t number) const { return path(segment_name(number)); }
   [[nodiscard]] Directory child(std::string_view name) const;
+  /// Returns the size to which aligned writes are padded on this volume. The directory must exist.
+  [[nodiscard]] std::uint64_t page_bytes() const;
 
   [[nodiscard]] Outcome<std::vector<std::string>> list() const;
   /// Returns the numbers of all segments, ascending.

@@ -115,11 +115,11 @@ void fill_unused(std::string& buffer, const Place& place, std::uint64_t size, La
   }
 }
 
-std::optional<std::string_view> WriteEncoder::finish(Layout layout) {
+std::optional<std::string_view> WriteEncoder::finish(Layout layout, std::uint64_t page_bytes) {
   if (layout == Layout::packed) return std::nullopt;
-  static constexpr std::array<char, kPageBytes> kZeros{};
-  const std::string_view data(kZeros.data(),
-                              base::to_size(padded_end(end().offset, layout) - end().offset - kHeaderBytes));
+  static constexpr std::array<char, kPageBytesMax> kZeros{};
+  const std::uint64_t bytes = padded_end(end().offset, layout, page_bytes) - end().offset - kHeaderBytes;
+  const std::string_view data(kZeros.data(), base::to_size(bytes));
   add(kPaddingRecord, {}, data);
   return data;
 }

@@ -27,15 +27,16 @@ using RecordType = WalRecord::Kind;
 /// How the writes of a segment follow each other.
 enum class Layout {
   packed,   ///< each begins where the one before it ends, and zeros follow the last one
-  aligned,  ///< each ends with a padding record at a multiple of kPageBytes, and an end marker follows the last one
+  aligned,  ///< each ends with a padding record at the end of a page, and an end marker follows the last one
 };
 
 inline constexpr RecordType kPaddingRecord{68};
 /// Shows that no write has reached its sector. It has no data, and is no part of the log.
 inline constexpr RecordType kEndMarker{69};
 
-/// The most that a write of one byte can garble: the largest physical sector, and the block of the file system.
-inline constexpr std::uint64_t kPageBytes = 4096;
+/// A page is the most that a write of one byte can garble; see FileSystem::block_bytes. No reader depends on its size.
+inline constexpr std::uint64_t kPageBytesMin = 4u << 10;
+inline constexpr std::uint64_t kPageBytesMax = 64u << 10;
 /// The smallest sector. Each one has its own end marker.
 inline constexpr std::uint64_t kMarkerDistanceBytes = 512;
 
@@ -52,8 +53,8 @@ constexpr std::uint64_t record_bytes(std::uint64_t data_bytes) {
 }
 
 /// Returns where a write ends whose other records end at `end`.
-constexpr std::uint64_t padded_end(std::uint64_t end, Layout layout) {
-  return layout == Layout::packed ? end : (end + kHeaderBytes + kPageBytes - 1) / kPageBytes * kPageBytes;
+constexpr std::uint64_t padded_end(std::uint64_t end, Layout layout, std::uint64_t page_bytes) {
+  return layout == Layout::packed ? end : (end + kHeaderBytes + page_bytes - 1) / page_bytes * page_bytes;
 }
 
 /// A place in the log.
@@ -91,8 +92,8 @@ struct Record {
 /// Extends `buffer`, which will be written at `place`, to `size` bytes with what follows the last write of a segment.
 void fill_unused(std::string& buffer, const Place& place, std::uint64_t size, Layout layout);
 /// The least that follows the last write of a segment. A part of a page would make the system read the rest first.
-constexpr std::uint64_t unused_bytes_min(Layout layout) {
-  return layout == Layout::packed ? kHeaderBytes : kPageBytes;
+constexpr std::uint64_t unused_bytes_min(Layout layout, std::uint64_t page_bytes) {
+  return layout == Layout::packed ? kHeaderBytes : page_bytes;
 }
 
 /// Encodes the records of one write.
@@ -108,7 +109,7 @@ class WriteEncoder {
   /// Adds the first record of a segment.
   void add_head(std::string_view data) { add(RecordType::segment, {LogIndex{place_.segment}, {}}, data); }
   /// Ends the write. Returns the data of its padding record, if the layout has one.
-  std::optional<std::string_view> finish(Layout layout);
+  std::optional<std::string_view> finish(Layout layout, std::uint64_t page_bytes);
 
   [[nodiscard]] Place end() const { return {place_.segment, place_.offset + bytes_.size()}; }
   // Of the last record.

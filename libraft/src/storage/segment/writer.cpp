@@ -10,11 +10,11 @@ namespace {
 
 constexpr std::size_t kBufferBytesKept = 8u << 20;
 constexpr std::uint64_t kPreparedBytes = 1u << 20;
-/// Writes of at least this size take less time without preparation.
-constexpr std::uint64_t kLargeWriteBytes = 32u << 10;
+/// Writes of at least this many pages take less time without preparation.
+constexpr std::uint64_t kLargeWritePages = 8;
 constexpr std::uint64_t kShortFileBytesMin = 4u << 10;
 /// An aligned file has room for a few writes.
-constexpr std::uint64_t kAlignedFileBytesMin = 32u << 10;
+constexpr std::uint64_t kAlignedFilePagesMin = 8;
 
 std::error_code read_exactly(File& file, std::uint64_t offset, std::uint64_t bytes, std::string& into) {
   into.resize(base::to_size(bytes));
@@ -39,6 +39,7 @@ Fault SegmentWriter::resume(const ScannedLog& log) {
   checksum_ = log.checksum;
   last_record_ = log.last_record;
   layout_ = log.layout;
+  page_bytes_ = directory_.page_bytes();
   file_size_ = log.file_size;
   return fault(reopen(log));
 }
@@ -93,11 +94,11 @@ std::error_code SegmentWriter::cut(std::uint64_t end) {
   filled_ = 0;
   if (layout_ == Layout::aligned) {
     buffer_.clear();
-    fill_unused(buffer_, {end_.segment, end}, kPageBytes, layout_);
+    fill_unused(buffer_, {end_.segment, end}, page_bytes_, layout_);
     const auto error = file_->write_at(end, buffer_);
     if (error && error != errc::no_space) return error;
     if (const auto failure = file_->sync()) return final_error(failure);
-    if (!error) file_size_ += kPageBytes;
+    if (!error) file_size_ += page_bytes_;
   }
   return file_->truncate(file_size_);
 }
@@ -127,7 +128,7 @@ std::error_code SegmentWriter::restore_unwritten(std::uint64_t from, std::uint64
 Fault SegmentWriter::append(const AddRecords& add_records) {
   WriteEncoder encoder(end_, checksum_, buffer_);
   add_records(encoder);
-  padding_ = encoder.finish(layout_);
+  padding_ = encoder.finish(layout_, page_bytes_);
   const Place end = encoder.end();
   if (const auto error = write_buffer(end_.offset)) return fault(error);
   advance(end, encoder);
@@ -152,12 +153,13 @@ std::error_code SegmentWriter::write_buffer(std::uint64_t offset) {
 
 Fault SegmentWriter::create(std::uint64_t segment, std::string_view head, Layout layout,
                             const AddRecords& add_records) {
+  if (!file_) page_bytes_ = directory_.page_bytes();
   WriteEncoder encoder({segment, 0}, checksum_, buffer_);
   encoder.add_head(head);
   add_records(encoder);
-  padding_ = encoder.finish(layout);
+  padding_ = encoder.finish(layout, page_bytes_);
   const Place end = encoder.end();
-  fill_unused(buffer_, {segment, 0}, buffer_.size() + unused_bytes_min(layout), layout);
+  fill_unused(buffer_, {segment, 0}, buffer_.size() + unused_bytes_min(layout, page_bytes_), layout);
   auto created = create_file(directory_.segment_path(segment), layout);
   if (!created) return fault_in(directory_.segment_path(segment), created.error());
   file_ = std::move(created->file);
@@ -182,10 +184,10 @@ void SegmentWriter::advance(const Place& end, const WriteEncoder& written) {
 /// A sync takes longer if the file system must note that reserved space is in use now. So a small write that reaches
 /// such space fills the next part of the file as well. To fill a whole file at once would stop all writes for too long.
 void SegmentWriter::end_write(std::uint64_t write_at) {
-  std::uint64_t end = write_at + buffer_.size() + unused_bytes_min(layout_);
+  std::uint64_t end = write_at + buffer_.size() + unused_bytes_min(layout_, page_bytes_);
   if (end <= filled_) return;
   if (end > prepared_) {
-    if (end - write_at < kLargeWriteBytes) end = std::min(end + kPreparedBytes, file_size_);
+    if (end - write_at < kLargeWritePages * page_bytes_) end = std::min(end + kPreparedBytes, file_size_);
     prepared_ = end;
   }
   if (layout_ == Layout::aligned) filled_ = end;
@@ -215,7 +217,7 @@ Result<SegmentWriter::NewFile> SegmentWriter::open_file(std::string& path) {
 std::uint64_t SegmentWriter::next_file_bytes(Layout layout, const Result<std::uint64_t>& free) const {
   const std::uint64_t bytes =
       free ? std::min(segment_bytes_, std::max(*free / kFilesInFreeSpace, kShortFileBytesMin)) : segment_bytes_;
-  return layout == Layout::aligned ? std::max(bytes, kAlignedFileBytesMin) : bytes;
+  return layout == Layout::aligned ? std::max(bytes, kAlignedFilePagesMin * page_bytes_) : bytes;
 }
 
 /// Creates a file that contains the buffer, durably. Until it is complete, it has a temporary name.

@@ -18,7 +18,8 @@ namespace libraft::storage {
 inline constexpr std::uint64_t kFilesInFreeSpace = 32;
 
 /// Invariant: a write that finds no space leaves no trace. After any other error, the object must not be used any more.
-/// In an aligned segment, no call writes to a page of a write that has succeeded, unless a sync has failed.
+/// In an aligned segment, no call writes to a page of a write that has succeeded, unless a sync has failed, or a torn
+/// write must be removed from a segment that was written with smaller pages.
 class SegmentWriter {
  public:
   using AddRecords = std::function<void(WriteEncoder&)>;
@@ -31,9 +32,11 @@ class SegmentWriter {
   /// Removes a torn write and the leftovers. They are evidence, so the superblock must have recorded them before.
   [[nodiscard]] Fault remove_remains(const ScannedLog& log);
 
-  /// Returns true if the file has room for this many bytes of records, and for their padding.
+  /// Returns true if the file has room for this many bytes of records, and for their padding. A segment that was
+  /// written with smaller pages may end within a page, and then has no room.
   [[nodiscard]] bool fits(std::uint64_t bytes) const {
-    return padded_end(end_.offset + bytes, layout_) + unused_bytes_min(layout_) <= file_size_;
+    if (layout_ == Layout::aligned && end_.offset % page_bytes_ != 0) return false;
+    return padded_end(end_.offset + bytes, layout_, page_bytes_) + unused_bytes_min(layout_, page_bytes_) <= file_size_;
   }
   /// Makes the records durable in the last segment. Returns errc::corrupt_data if the file was deleted.
   [[nodiscard]] Fault append(const AddRecords& add_records);
@@ -47,6 +50,7 @@ class SegmentWriter {
   [[nodiscard]] Layout layout() const { return layout_; }                   ///< of the last segment
   [[nodiscard]] std::uint64_t checksum() const { return checksum_; }        ///< of the last record
   [[nodiscard]] std::uint64_t last_record() const { return last_record_; }  ///< its position in the last segment
+  [[nodiscard]] std::uint64_t page_bytes() const { return page_bytes_; }
   /// The data of the record that has padded the last write.
   [[nodiscard]] std::optional<std::string_view> padding() const { return padding_; }
   /// Lets the system drop the beginning of the file from its cache.
@@ -83,6 +87,7 @@ class SegmentWriter {
   std::uint64_t last_record_ = 0;
   std::optional<std::string_view> padding_;
   Layout layout_ = Layout::packed;
+  std::uint64_t page_bytes_ = kPageBytesMin;
   std::uint64_t file_size_ = 0;
   std::uint64_t prepared_ = 0;  // up to here, the file needs no new space on the disk
   std::uint64_t filled_ = 0;    // up to here, the unused sectors have end markers

@@ -26,7 +26,7 @@ bool Cleaner::has_work() const {
   std::uint64_t live = 0;
   std::uint64_t garbage = 0;
   // The copies get padding too. If that counted as garbage, rewriting might never end.
-  const std::uint64_t padding = journal_.layout() == Layout::aligned ? kPageBytes : 0;
+  const std::uint64_t padding = journal_.layout() == Layout::aligned ? journal_.page_bytes() : 0;
   for (auto segment = segments.begin(); segment + 1 != segments.end(); ++segment) {
     live += segment->live;
     garbage += segment->end - std::min(segment->end, segment->live + padding);

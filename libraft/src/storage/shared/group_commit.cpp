@@ -16,7 +16,8 @@ namespace {
 constexpr std::uint64_t kTurnBytes = 4u << 20;
 /// Positions in a segment have 32 bits.
 constexpr std::uint64_t kRequestBytesMax = 1u << 30;
-constexpr std::uint64_t kCopiedBytesMin = 256u << 10;
+/// The padding of the copies must stay far below the garbage at which the cleaner begins.
+constexpr std::uint64_t kCopiedPagesMin = 64;
 constexpr std::size_t kGroupMemoBytesMax = 16u << 10;
 
 std::uint64_t weight_of(const Request& request) {
@@ -78,7 +79,8 @@ Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_
   }
   draft_.clear();
   // The cleaner must be faster than the groups, or the log would grow without a bound.
-  if (cleaner_.is_due()) cleaner_.add_copies(draft_, std::clamp(2 * bytes, kCopiedBytesMin, 8 * kTurnBytes));
+  const std::uint64_t copied_bytes = std::clamp(2 * bytes, kCopiedPagesMin * journal_.page_bytes(), 8 * kTurnBytes);
+  if (cleaner_.is_due()) cleaner_.add_copies(draft_, copied_bytes);
   for (Request* const request : requests) add(*request);
 
   const std::uint64_t segment = journal_.index().end().segment;
@@ -194,7 +196,7 @@ Fault GroupCommit::tend() {
 }
 
 bool GroupCommit::has_chores() const {
-  if (faults_.of_log()) return false;
+  if (!journal_.is_resumed() || faults_.of_log()) return false;
   if (cleaner_.needs_new_segment()) return true;
   return journal_.has_unused_segment() ? !is_superblock_stuck_ : cleaner_.is_due();
 }

@@ -44,7 +44,9 @@ class GroupCommit {
   void turn(std::vector<Request*>& waiting, std::vector<Request*>& done) noexcept;
   /// Returns true if a turn without requests would bring the deletion of a segment nearer.
   [[nodiscard]] bool has_chores() const;
-  [[nodiscard]] bool superblock_is_behind() const { return journal_.superblock_is_behind() && !faults_.of_log(); }
+  [[nodiscard]] bool superblock_is_behind() const {
+    return journal_.is_resumed() && journal_.superblock_is_behind() && !faults_.of_log();
+  }
   /// Records the end of an idle log.
   void settle() noexcept;
 

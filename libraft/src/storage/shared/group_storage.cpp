@@ -211,6 +211,7 @@ std::error_code GroupStorage::claim() {
 
 Result<std::optional<RecoveredState>> GroupStorage::open_as(Opening opening) {
   if (const auto error = claim()) return error;
+  if (Fault fault = log_->finish_opening(seen_)) return opened(std::move(fault));
   return opened(load(opening));
 }
 
@@ -236,6 +237,7 @@ Outcome<std::optional<RecoveredState>> GroupStorage::load(Opening opening) {
 
 Result<Salvage*> GroupStorage::salvage() {
   if (const auto error = claim()) return error;
+  if (Fault fault = log_->finish_opening(seen_)) return fail(std::move(fault));
   const auto explain = [this](Fault fault) { return fail(std::move(fault)); };
   auto salvage = std::make_unique<GroupSalvage>(*log_, snapshots_, owner_.group, explain);
   if (Fault fault = salvage->examine(snapshots_)) return fail(fault);
@@ -330,7 +332,8 @@ Result<bool> GroupStorage::reclaim() {
 
 class RefusingStorage final : public Storage {
  public:
-  explicit RefusingStorage(Fault fault) : fault_(std::move(fault)) {}
+  /// A node would wait in vain for space, because nobody opens the log again.
+  explicit RefusingStorage(Fault fault) : fault_{final_error(fault.error), std::move(fault.detail)} {}
 
   Result<std::optional<RecoveredState>> open() override { return fault_.error; }
   std::error_code format(const Identity&, const Configuration&) override { return fault_.error; }

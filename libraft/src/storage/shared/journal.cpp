@@ -41,28 +41,46 @@ Outcome<Replayed> Journal::replay() {
 }
 
 Fault Journal::resume(Replayed log) {
-  index_ = std::move(log.index);
+  {
+    const std::lock_guard lock(mutex_);
+    index_ = std::move(log.index);
+  }
   bounds_ = log.bounds;
   next_generation_ = log.next_generation;
   hints_ = std::move(log.hints);
   last_skipped_ = log.last_skipped;
-  if (Fault fault = lock_.explain(take_over(log))) return fault;
-  hint_files_.keep_only(bounds_.first, bounds_.end.segment);
-  for (const Hints& hints : log.missing_hints) hint_files_.write(hints);
-  if (bounds_.end.offset != 0) return {};
-  if (Fault fault = begin_segment({}, log.scanned.layout)) return fault;
-  if (log.is_salvaged) keep_aside(directory_, log.damaged_files, kKeptDamageBytesMax);
-  return write_superblock();
+  // After a crash or a failed sync, the last write may be only in the cache. The nodes promise what they find.
+  if (Fault fault = log.scanned.end != Place{} ? writer_.resume(log.scanned) : Fault{}) return lock_.explain(fault);
+  if (Fault fault = groups_.survey()) return lock_.explain(fault);
+  superblock_.resume();
+  replayed_ = std::move(log);
+  return {};
 }
 
-/// After a crash or a failed sync, the last write may be only in the cache. The nodes promise what they find.
+Fault Journal::finish_resume() {
+  if (is_resumed_) return {};
+  if (Fault lost = lock_.check()) return lost;
+  const Replayed& log = *replayed_;
+  if (Fault fault = is_taken_over_ ? Fault{} : lock_.explain(take_over(log))) return fault;
+  is_taken_over_ = true;
+  if (bounds_.end.offset == 0) {
+    if (Fault fault = begin_segment({}, log.scanned.layout)) return fault;
+    has_new_segment_ = true;
+    if (log.is_salvaged) keep_aside(directory_, log.damaged_files, kKeptDamageBytesMax);
+  }
+  if (Fault fault = has_new_segment_ ? write_superblock() : Fault{}) return fault;
+  replayed_.reset();
+  is_resumed_ = true;
+  return {};
+}
+
 Fault Journal::take_over(const Replayed& log) {
-  if (Fault fault = log.scanned.end != Place{} ? writer_.resume(log.scanned) : Fault{}) return fault;
-  if (Fault fault = groups_.survey()) return fault;
   // After a salvage, the superblock must have the states of the groups before a new write hides where the log ended.
-  superblock_.resume();
   if (Fault fault = store_superblock(bounds_, log.is_salvaged)) return fault;
-  return writer_.remove_remains(log.scanned);
+  if (Fault fault = writer_.remove_remains(log.scanned)) return fault;
+  hint_files_.keep_only(bounds_.first, bounds_.end.segment);
+  for (const Hints& hints : log.missing_hints) hint_files_.write(hints);
+  return {};
 }
 
 // --- Writing -------------------------------------------------------------------------------------------------------

@@ -67,8 +67,11 @@ class Journal {
 
   /// Locks the directory and reads the log, or salvages a damaged one. Changes nothing in a directory that has a log.
   [[nodiscard]] Outcome<Replayed> replay();
-  /// Makes the replayed log durable, or creates a new one. Removes what a crash has left behind.
+  /// Takes the replayed log over, and makes its last write durable. This needs no new space.
   [[nodiscard]] Fault resume(Replayed log);
+  /// Records what resume() has found, or creates a new log. Removes what a crash has left behind. After errc::no_space,
+  /// call it again. Nothing else may be written before it has succeeded.
+  [[nodiscard]] Fault finish_resume();
 
   [[nodiscard]] const GroupIndex& index() const { return index_; }
   [[nodiscard]] std::uint64_t take_generation() { return next_generation_++; }
@@ -80,6 +83,7 @@ class Journal {
   [[nodiscard]] Fault begin_segment(const Draft& draft, Layout layout);
   /// The layout of the last segment.
   [[nodiscard]] Layout layout() const { return writer_.layout(); }
+  [[nodiscard]] std::uint64_t page_bytes() const { return writer_.page_bytes(); }
   /// Records the end of the log in the superblock. Then deletes a few of the oldest segments, if no group needs them.
   [[nodiscard]] Fault write_superblock();
   [[nodiscard]] bool superblock_is_behind() const { return recorded_ != bounds_; }
@@ -97,6 +101,7 @@ class Journal {
     const std::lock_guard lock(mutex_);
     return visit(index_);
   }
+  [[nodiscard]] bool is_resumed() const { return is_resumed_; }
   [[nodiscard]] const Directory& directory() const { return directory_; }
   [[nodiscard]] std::uint64_t segment_bytes() const { return segment_bytes_; }
   [[nodiscard]] RetiredFiles& retired() { return retired_; }
@@ -121,6 +126,12 @@ class Journal {
   Manifest groups_{directory_};
   HintFiles hint_files_;
   std::uint64_t last_skipped_ = 0;
+  std::atomic<bool> is_resumed_{false};
+
+  // Until finish_resume() has succeeded.
+  std::optional<Replayed> replayed_;  // without its index and its hints
+  bool is_taken_over_ = false;
+  bool has_new_segment_ = false;
 
   // Used by the thread that writes.
   SegmentWriter writer_{directory_, retired_, segment_bytes_};

@@ -27,20 +27,51 @@ OpenLog::~OpenLog() {
 }
 
 Fault OpenLog::open() {
+  shortage_ = advance_opening();
+  if (!shortage_) return {{}, remarks_};
+  if (shortage_.error != errc::no_space) return shortage_;
+  if (!is_replayed_) {
+    // Only a folder without files is known to have no groups.
+    const auto names = directory_.list();
+    if (names ? !names->empty() : names.error() != std::errc::no_such_file_or_directory) return shortage_;
+  }
+  add_text(remarks_, " ", shortage_.detail + ". The groups of this log wait for space.");
+  return {{}, remarks_};
+}
+
+Fault OpenLog::finish_opening(Seen& seen) {
+  if (is_open_) return {};
+  const std::lock_guard lock(opening_mutex_);
+  if (is_open_) return {};
+  if (Fault fault = faults_.of_log()) return fault;
+  // Thousands of nodes may wait, and each attempt writes the states of all of them.
+  const bool is_first = !std::exchange(seen.has_waited, true);
+  if (opening_rounds_.is_due(seen.opening) || is_first) shortage_ = advance_opening();
+  if (shortage_ && shortage_.error != errc::no_space) faults_.fail(shortage_);
+  return shortage_;
+}
+
+Fault OpenLog::advance_opening() {
+  if (Fault fault = is_replayed_ ? Fault{} : replay()) return fault;
+  is_replayed_ = true;
+  // A tombstone must be durable before the files of its group are removed.
+  if (Fault fault = journal_.finish_resume()) return fault;
+  if (Fault fault = snapshots_.resume()) return fault;
+  static_cast<void>(measure());
+  is_open_ = true;
+  return {};
+}
+
+Fault OpenLog::replay() {
   auto log = journal_.replay();
   if (!log) return log.fault();
   if (Fault fault = snapshots_.survey(*log)) return fault;
-  std::string remarks = log->scanned.remarks;
+  remarks_ = log->scanned.remarks;
   was_salvaged_ = log->is_salvaged;
   // The log can be replayed again only when all groups have left the old segments.
   if (log->is_salvaged) cleaner_.evacuate(log->index.end().segment);
   for (const Owner& owner : log->damaged_groups) faults_.report_damage(owner, log->damage);
-  // A tombstone must be durable before the files of its group are removed.
-  if (Fault fault = journal_.resume(*std::move(log))) return fault;
-  if (Fault fault = snapshots_.resume()) return fault;
-  static_cast<void>(measure());
-  is_open_ = true;
-  return {{}, std::move(remarks)};
+  return journal_.resume(*std::move(log));
 }
 
 bool OpenLog::claim(GroupId group) {
@@ -62,6 +93,8 @@ Fault OpenLog::remove(GroupId group) {
                       return found != nullptr ? found->generation : 0;
                     })};
   if (owner.generation == 0) return faults_.of_log();
+  Seen seen;
+  if (Fault fault = finish_opening(seen)) return fault;
   if (Fault fault = queue_.run({.kind = Request::Kind::removal, .group = group})) return fault;
   snapshots_.remove(owner);
   faults_.forget(owner);

@@ -69,6 +69,8 @@ class OpenLog {
     std::uint64_t scrub = 0;
     std::uint64_t free_bytes = 0;
     std::uint64_t reclaim = 0;
+    std::uint64_t opening = 0;
+    bool has_waited = false;  ///< finish_opening() has found no space for it before
   };
 
   OpenLog(const std::string& folder, const SharedLogOptions& options);
@@ -76,8 +78,11 @@ class OpenLog {
   OpenLog& operator=(const OpenLog&) = delete;
   ~OpenLog();
 
-  /// Without an error, the detail says what was repaired.
+  /// Without an error, the detail says what was repaired. If the disk is full, it may only learn which groups exist.
   [[nodiscard]] Fault open();
+  /// Does what open() had no space for. No group may use the log before this has succeeded.
+  [[nodiscard]] Fault finish_opening(Seen& seen);
+  [[nodiscard]] bool is_open() const { return is_open_; }
   [[nodiscard]] bool was_salvaged() const { return was_salvaged_; }
 
   /// Says that a group is opened lazily. Returns how much of its snapshot the group must verify.
@@ -102,6 +107,8 @@ class OpenLog {
 
  private:
   [[nodiscard]] bool is_due(Rounds& rounds, std::uint64_t& seen) { return rounds.is_due(seen) || claims_ == 1; }
+  [[nodiscard]] Fault replay();
+  [[nodiscard]] Fault advance_opening();
   Result<std::uint64_t> measure();
   [[nodiscard]] std::uint64_t newest_segment() const;
 
@@ -112,9 +119,15 @@ class OpenLog {
   Cleaner cleaner_;
   GroupCommit commit_;
   WriteQueue queue_;
-  bool is_open_ = false;
+  std::atomic<bool> is_open_{false};
   bool was_salvaged_ = false;
 
+  std::mutex opening_mutex_;  // guards the three members below
+  bool is_replayed_ = false;
+  std::string remarks_;
+  Fault shortage_;  // of the last attempt to open
+
+  Rounds opening_rounds_;
   Rounds tend_rounds_;
   Rounds scrub_rounds_;
   Rounds free_bytes_rounds_;

@@ -119,7 +119,7 @@ class SharedLogOnFiles final : public DrivenLog {
     if (log_) log_->queue().take_turn();
   }
   [[nodiscard]] bool was_salvaged() const override { return log_ && log_->was_salvaged(); }
-  [[nodiscard]] bool is_usable() const override { return log_ && !log_->faults().of_log(); }
+  [[nodiscard]] bool is_usable() const override { return log_ && log_->is_open() && !log_->faults().of_log(); }
   [[nodiscard]] bool is_marked() const override {
     return is_usable() && !log_->journal().superblock_is_behind() && !log_->journal().superblock_needs_repair();
   }

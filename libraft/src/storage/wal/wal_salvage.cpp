@@ -193,6 +193,7 @@ Outcome<Superblock> WalSalvage::write_segment(const std::string& path, const Seg
   std::string buffer;
   const bool is_aligned = needs_alignment(head.configuration.value) || needs_alignment(damage_.state.configurations);
   const Layout layout = is_aligned ? Layout::aligned : Layout::packed;
+  const std::uint64_t page_bytes = directory_.page_bytes();
   for (bool has_more = true; has_more;) {
     const auto entries = contents.next_entries ? contents.next_entries() : std::vector<Entry>{};
     if (!entries) return entries.error();
@@ -207,10 +208,11 @@ Outcome<Superblock> WalSalvage::write_segment(const std::string& path, const Seg
       log.append(entry.id, encoder.end());
       encoder.add(static_cast<RecordType>(entry.kind), entry.id, entry.data.view());
     }
-    if (!buffer.empty()) encoder.finish(layout);
+    if (!buffer.empty()) encoder.finish(layout, page_bytes);
     const std::uint64_t at = std::exchange(end, encoder.end()).offset;
     checksum = encoder.checksum();
-    if (!has_more) fill_unused(buffer, {new_segment_, at}, buffer.size() + unused_bytes_min(layout), layout);
+    if (!has_more)
+      fill_unused(buffer, {new_segment_, at}, buffer.size() + unused_bytes_min(layout, page_bytes), layout);
     if (const auto error = (*file)->write_at(at, buffer)) return fault_in(path, error);
   }
   if (const auto error = (*file)->sync()) return fault_in(path, error);

@@ -274,6 +274,16 @@ Result<std::uint64_t> FaultFileSystem::free_bytes(const std::string&) {
   return impl_->bytes_max - std::min(impl_->bytes_max, impl_->disk.bytes_used());
 }
 
+void FaultFileSystem::set_block_bytes(std::uint64_t bytes) {
+  const std::lock_guard lock(impl_->mutex);
+  impl_->block_bytes = bytes;
+}
+
+std::uint64_t FaultFileSystem::block_bytes(const std::string&) {
+  const std::lock_guard lock(impl_->mutex);
+  return impl_->block_bytes;
+}
+
 std::vector<std::string> FaultFileSystem::paths() const {
   const std::lock_guard lock(impl_->mutex);
   return impl_->disk.paths();

@@ -43,6 +43,7 @@ struct FaultFileSystem::Impl {
   bool power_off = false;
   std::uint64_t bytes_max = kUnlimited;
   bool is_quota = false;
+  std::uint64_t block_bytes = 4096;
 
   std::uint64_t calls = 0;
   std::array<std::uint64_t, kCallKinds> calls_by_kind{};

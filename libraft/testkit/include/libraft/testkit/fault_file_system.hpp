@@ -145,6 +145,8 @@ class LIBRAFT_EXPORT FaultFileSystem final : public FileSystem {
   void set_bytes_max(std::uint64_t bytes_max);
   /// Works like set_bytes_max(), but free_bytes() does not show the limit, as under a quota of btrfs.
   void set_quota(std::uint64_t bytes_max);
+  /// Sets what block_bytes() returns, which is 4096 at first. The disk still keeps or loses each sector by itself.
+  void set_block_bytes(std::uint64_t bytes);
   /// Makes the disk full at its present size.
   void set_full();
   static constexpr std::uint64_t kUnlimited =
@@ -222,6 +224,8 @@ class LIBRAFT_EXPORT FaultFileSystem final : public FileSystem {
   [[nodiscard]] Result<std::unique_ptr<FileLock>> lock(const std::string& path) override;
   /// Returns what set_bytes_max() leaves. It does not count as a call, and no fault strikes it.
   [[nodiscard]] Result<std::uint64_t> free_bytes(const std::string& path) override;
+  /// It does not count as a call, and no fault strikes it.
+  [[nodiscard]] std::uint64_t block_bytes(const std::string& path) override;
 
   struct Impl;  ///< private
 
