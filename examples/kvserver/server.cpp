@@ -247,10 +247,8 @@ std::optional<StartRefused> Server::start_node() {
   };
   auto started = libraft::start_node(std::move(setup), std::make_unique<MapStateMachine>());
   if (refused) return refused;
-  if (!started) {
-    return StartRefused{1,
-                        fmt::format("The node cannot be created: {}. {}", started.error().message(), started.reason())};
-  }
+  if (!started)
+    return StartRefused{1, "The node cannot be created: " + started.error().message() + ". " + started.reason()};
   node_ = std::move(started).value();
   return std::nullopt;
 }
@@ -264,6 +262,7 @@ std::optional<StartRefused> Server::start_with_ports(libraft::RaftNode& node) {
   log_banner();
   const std::error_code error = node.start();
   if (!error) return std::nullopt;
+  if (error == libraft::errc::stopped) return StartRefused{0, "A signal has ended the wait for space."};
   const std::string problem = transport_->error_detail();
   if (!problem.empty()) return StartRefused{kExitConfig, fmt::format("KV_TRANSPORT=tcp: {}.", problem)};
   const auto failure = node.status().failure;
@@ -302,18 +301,16 @@ void Server::serve_clients(libraft::RaftNode& node) {
 std::optional<StartRefused> Server::open_port(HttpServer& server, const std::string& variable, std::uint16_t port) {
   const std::error_code error = server.start();
   if (!error) return std::nullopt;
-  if (error == libraft::errc::invalid_options) {
+  if (error == libraft::errc::invalid_options)
     return StartRefused{kExitConfig, fmt::format("KV_HTTPS, port {}: {}.", port, server.error_detail())};
-  }
   if (error == std::errc::address_in_use) {
     return StartRefused{kExitConfig,
                         fmt::format("{}: port {} is already in use on {}. Stop the other process or choose "
                                     "another port.",
                                     variable, port, config_.bind)};
   }
-  if (error == std::errc::address_not_available) {
+  if (error == std::errc::address_not_available)
     return StartRefused{kExitConfig, fmt::format("KV_BIND: {} is not an address of this machine.", config_.bind)};
-  }
   return StartRefused{kExitConfig, fmt::format("{}: cannot listen on port {} of {}: {}.", variable, port, config_.bind,
                                                error.message())};
 }
@@ -374,11 +371,15 @@ int serve(const Config& config) {
                         .other_name = config.other_name(),
                         .clusters = config.join.empty() ? config.named_clusters() : std::vector<libraft::ClusterId>(),
                         .tls = config.admin_tls});
-  for (bool starts_anew = true; starts_anew;) {
+  for (bool starts_anew = true; std::exchange(starts_anew, false);) {
     Server server(config, search);
     refused = server.start();
-    if (refused) break;
-    starts_anew = false;
+    if (refused && refused->exit_code != kExitFull) break;
+    if (refused) {  // a node waits for space by itself, but its folder is prepared before it exists
+      static_cast<void>(report({0, std::exchange(refused, std::nullopt)->sentence + " The server retries."}));
+      starts_anew = !signals.wait_for(std::chrono::seconds(2));
+      continue;
+    }
     while (!starts_anew && server.is_empty() && !signals.wait_for(kSearchInterval)) {
       starts_anew = server.search_again();
     }

@@ -118,29 +118,32 @@ auto reply_through(const HttpAnswer& answer, const char* prefix = "") {
   };
 }
 
-// A client that waits until a lock is free. It looks at the locks again only when the feed has a command for its lock.
+// A client that waits until a lock is free. The feed tells it when to look at the locks again. Each answer comes from a
+// linearizable query, so it is never stale.
 struct Waiter {
   void look() const {
     node->async_query("", [*this](std::error_code error, const libraft::Applied& locks) {
       if (error) return answer(error_reply(error));
       std::istringstream lines{std::string(locks.reply.view())};
       for (Lock lock; lines >> lock;) {
-        if (lock.name == name) return watch(next(locks.index));
+        if (lock.name != name) continue;
+        return is_late() ? answer({409, "still held\n", {}, "text/plain"}) : watch(next(locks.index));
       }
       answer({200, "free\n", {}, "text/plain"});
     });
   }
   void watch(libraft::LogIndex from) const {
-    if (std::chrono::steady_clock::now() >= deadline) return answer({409, "still held\n", {}, "text/plain"});
     node->async_read_commands(from, {}, [*this](std::error_code error, const libraft::CommandBatch& batch) {
       for (const libraft::CommittedCommand& each : batch.commands) {
         std::string verb, lock;
         std::istringstream(std::string(each.command.view())) >> verb >> lock;
         if (lock == name) return look();
       }
-      error ? look() : watch(batch.next);  // after errc::compacted, the state has what the feed lacks
+      // After errc::compacted, the state has what the feed lacks. On a node that is cut off, the query fails too.
+      error || is_late() ? look() : watch(batch.next);
     });
   }
+  bool is_late() const { return std::chrono::steady_clock::now() >= deadline; }
 
   libraft::RaftNode* node;
   HttpAnswer answer;

@@ -54,6 +54,7 @@ tests:
       - {series: 'libraft_applied_index{job="kv", instance="n1"}', values: 0+900x60}
       - {series: 'libraft_follower_answers{job="kv", instance="n1", follower="n2"}', values: 1x60}
       - {series: 'libraft_follower_answers{job="kv", instance="n1", follower="n3"}', values: 0x60}
+      - {series: 'libraft_follower_relayed{job="kv", instance="n1", follower="n2"}', values: 1x60}
       - {series: 'libraft_follower_match_index{job="kv", instance="n1", follower="n2"}', values: 0+900x60}
       - {series: 'libraft_leader_changes_total{job="kv", instance="n1"}', values: 0+1x60}
       - {series: 'libraft_write_seconds_bucket{job="kv", instance="n1", le="0.1"}', values: 0+90x60}
@@ -65,6 +66,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="LibraftNodeFailed", instance="n3"}', value: 1}
           - {labels: '{alertname="LibraftFollowerSilent", instance="n1", follower="n3"}', value: 1}
+          - {labels: '{alertname="LibraftFollowerRelayed", instance="n1", follower="n2"}', value: 1}
           - {labels: '{alertname="LibraftFollowerBehind", instance="n1", follower="n2"}', value: 1}
           - {labels: '{alertname="LibraftStateMachineBehind", instance="n1"}', value: 1}
           - {labels: '{alertname="LibraftLeaderUnstable"}', value: 1}

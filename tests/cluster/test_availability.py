@@ -70,11 +70,13 @@ def test_a_volume_within_a_read_only_root_works_and_is_not_called_damaged_when_f
     sandbox.volume(node.folder, size_mib=8)
     sandbox.run("mount", "-o", "remount,ro", str(node.data_root))
     sandbox.run("fallocate", "--length", "8M", str(node.folder / "filler"))
-    done = node.run()
-    assert done.returncode == 4 and "no space" in done.stderr
+    node.spawn()
+    node.wait_logged("the disk is full")
+    wait_until(lambda: node.metric("out_of_space") == 1, "the metrics say why the node waits")
+    assert "damaged" not in node.log()
 
     (node.folder / "filler").unlink()
-    cluster.start_nodes([node])
+    node.wait_serving()
     values = cluster.write_keys("kept", 3)
     node.stop()
     cluster.start_nodes([node])

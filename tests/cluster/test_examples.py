@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import socket
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -97,6 +98,17 @@ def test_a_lock_survives_the_leader_and_ends_unless_it_is_renewed(shell):
     assert ask("acquire", "raft usopp 1").isdigit()
     assert ask("wait", "raft") == "free"
     assert ask("acquire", "raft robin 60").isdigit()
+
+
+def test_a_client_that_waits_for_a_lock_on_a_node_without_a_quorum_is_sent_away(shell):
+    service = Service(shell, "lock_service", 8010)
+    leader = service.leader()
+    assert service.post(leader, "acquire", "ship luffy 3600").text.strip().isdigit()
+    with socket.create_connection(("127.0.0.1", 8010 + leader), timeout=60) as waiter:
+        waiter.sendall(b"POST /wait HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 4\r\n\r\nship")
+        assert service.post(leader, "acquire", "ship zoro 9").text.strip() == "held by luffy"
+        service.kill(*(set(NUMBERS) - {leader}))
+        assert waiter.recv(4096).startswith(b"HTTP/1.1 503")
 
 
 def test_the_database_refuses_unsafe_statements_and_survives_kills(shell):

@@ -1,4 +1,4 @@
-"""Volumes as containers get them: under a quota, or mounted inside a read-only image."""
+"""Volumes as containers get them: under a quota, with large blocks, or mounted inside a read-only image."""
 
 import os
 import shutil
@@ -43,6 +43,58 @@ def test_overwrites_go_on_under_a_btrfs_quota_and_a_full_one_is_a_pause(cluster,
         cluster.start_nodes([node])
         assert node.read("after", "linearizable") == value
         node.stop()
+
+
+def test_an_append_sends_no_acknowledged_write_to_the_device_again_although_blocks_have_16_kib(cluster, shell):
+    """A changed byte on the device shows it, because the cache would undo the change."""
+    with loop_volume(shell, "xfs", size_mib=320, mkfs_options=("-b", "size=16384")) as volume:
+        node = cluster.create(1, storage="wal", env={"RAFT_SNAPSHOT_THRESHOLD": "1000"})[0]
+        node.data_root = volume.folder
+        cluster.start_nodes([node])
+        wait_until(lambda: node.status().get("clusterVersion", 0) >= 7, "the node pads its writes")
+        for number in range(3):
+            value = f"acknowledged-{number}"
+            cluster.write("key", value)
+            volume.damage(value.encode())
+            cluster.write("key", "next")
+            assert not volume.has(value.encode())
+        node.kill()
+
+
+def is_waiting(node):
+    return all("its volume is full" in node.admin("GET", path).text for path in ("/raft/status", "/explain"))
+
+
+@pytest.mark.parametrize("storage", STORAGES)
+def test_a_node_waits_for_room_to_make_its_folder(cluster, sandbox, storage):
+    node = cluster.create(1, storage=storage)[0]
+    node.data_root = sandbox.volume(cluster.folder / "volume", size_mib=8)
+    sandbox.run("mount", "-o", "remount,nr_inodes=1", str(node.data_root))
+    node.spawn()
+    node.wait_logged("the disk is full")
+    node.stop()
+    node.wait_logged("A signal has ended the wait for space")
+    node.spawn()
+    node.wait_logged("the disk is full")
+    wait_until(lambda: is_waiting(node), "the status says why")
+    sandbox.run("mount", "-o", "remount,nr_inodes=100", str(node.data_root))
+    node.wait_serving()
+    cluster.check_keys(cluster.write_keys("kept", 3))
+
+
+def test_a_server_waits_for_room_to_join(cluster, sandbox):
+    [leader] = cluster.start(1, storage="wal")
+    node = cluster.add(join=leader, storage="wal")
+    node.data_root = sandbox.volume(cluster.folder / "volume", size_mib=8)
+    sandbox.run("fallocate", "--length", "8M", str(node.data_root / "filler"))
+    node.spawn()
+    node.wait_logged("no space is left on the volume.*The server retries")
+    node.stop()
+    node.spawn()
+    node.wait_logged("no space is left on the volume")
+    (node.data_root / "filler").unlink()
+    node.wait_serving()
+    cluster.check_keys(cluster.write_keys("kept", 3))
 
 
 @pytest.mark.parametrize("storage", STORAGES)

@@ -77,7 +77,7 @@ BEGIN {
   for (i in names) core_level[names[i]] = 3
   split("state context", names, " ")
   for (i in names) core_level[names[i]] = 4
-  split("role_transition timers followers cluster_version impairments grace_period", names, " ")
+  split("role_transition timers followers cluster_version impairments availability grace_period", names, " ")
   for (i in names) core_level[names[i]] = 5
   core_level["core"] = 7  # all other files, the handlers, have level 6
 }

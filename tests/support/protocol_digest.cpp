@@ -105,6 +105,7 @@ void add_progress(Hasher& hasher, const Progress& progress) {
   hasher.add(progress.refusal_round());
   hasher.add(progress.has_advanced() ? 1 : 0);
   hasher.add(progress.is_saturated() ? 1 : 0);
+  if (progress.readiness().is_applying) hasher.add(std::uint64_t{2});
   hasher.add(progress.log_read() != RequestId{} ? 1 : 0);
   hasher.add(progress.has_reading_failed() ? 1 : 0);
   hasher.add(static_cast<std::uint64_t>(progress.state()));
@@ -189,6 +190,13 @@ void add_policy(Hasher& hasher, const Named& named) {
     for (const auto& entry : named.by_name(quiescence.unreachable, [](const auto& peer) { return peer.first; })) {
       hasher.add(entry.first);
     }
+  }
+  if (state.takeover) hasher.add(state.takeover->last);
+  if (state.policy.reports_readiness) {
+    const ApplyRound& round = state.applying.round;
+    hasher.add(round.last > state.applying.applied ? round.last.value : 0);
+    hasher.add(state.timers.now >= round.late_at ? 1 : 0);
+    hasher.add(state.applying.is_behind(state.timers.now) ? 1 : 0);
   }
   if (state.policy.gates_campaigns) {
     hasher.add(static_cast<std::uint64_t>(state.gate.phase));

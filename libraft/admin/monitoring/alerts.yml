@@ -122,6 +122,14 @@ groups:
           summary: "{{ $labels.follower }} of {{ $labels.job }} does not answer the leader."
           description: "The cluster tolerates fewer failures until it returns. The endpoint /explain of the leader says how many."
 
+      - alert: LibraftFollowerRelayed
+        expr: libraft_follower_relayed == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.follower }} of {{ $labels.job }} answers the leader only through another member."
+          description: "It fails with that member, which the endpoint /explain of the leader names. Check the network between it and the leader."
+
       - alert: LibraftFollowerBehind
         expr: libraft_follower_match_index < on (job, instance) group_left () (libraft_commit_index offset 1m)
         for: 10m

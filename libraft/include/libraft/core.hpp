@@ -78,6 +78,8 @@ struct Health {
   bool is_lasting = false;
   /// Set it while space is short. The core then keeps at most this many bytes of entries that a snapshot covers.
   std::optional<std::uint64_t> trailing_bytes_max = {};
+  /// True once the node has begun to stop. It announces that to its leader, and neither campaigns nor takes over.
+  bool is_stopping = false;
 
   friend bool operator==(const Health&, const Health&) = default;
 };

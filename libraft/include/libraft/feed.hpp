@@ -26,7 +26,7 @@ struct CommittedCommand {
 /// The result of RaftNode::read_commands.
 struct CommandBatch {
   /// The commands before `next`, in the order of the log. Their indexes have gaps, because other entries and repeated
-  /// requests are left out. It may be empty.
+  /// requests are left out. If it is empty, the member was up to date at most a second before the wait ended.
   std::vector<CommittedCommand> commands;
   LogIndex next;  ///< the index from which to read next
 };
@@ -41,7 +41,8 @@ class FeedOptions {
 
   /// The maximum size in bytes of the entries that one batch covers. A single one is delivered even if it is larger.
   std::size_t bytes_max = 1u << 20;
-  /// How long the node waits for new entries. After this time, the result is an empty batch.
+  /// How long the node waits for new commands. The result is then an empty batch, as soon as the leader has confirmed
+  /// that the member is up to date. That wakes a sleeping group.
   Duration wait = std::chrono::seconds(1);
 };
 

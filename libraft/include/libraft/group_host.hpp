@@ -187,8 +187,9 @@ class GroupHost;
 
 /// Opens the log in HostSetup::folder, begins to listen, and starts the groups that the log has.
 ///
-/// Returns `errc::identity_mismatch` if a folder belongs to another host. A group that fails while it starts does not
-/// fail the host; GroupHost::unhealthy lists it. The host logs a sentence about an error, which `reason` receives too.
+/// Returns `errc::identity_mismatch` if a folder belongs to another host. A group that fails while it starts, or waits
+/// for space, does not hold the host up; GroupHost::unhealthy lists it. The host logs a sentence about an error, which
+/// `reason` receives too.
 [[nodiscard]] LIBRAFT_EXPORT Result<std::unique_ptr<GroupHost>> start_host(HostSetup setup,
                                                                            std::string* reason = nullptr);
 
@@ -278,7 +279,8 @@ class LIBRAFT_EXPORT GroupHost {
   ///
   /// Returns `errc::overloaded` and does nothing if HostBudget::groups_max would be exceeded. If a group does not
   /// start, the others still do, and it returns the first error. After `errc::timeout`, a group is still starting.
-  /// `reason`, if given, receives a sentence about the error.
+  /// A group that has found the disk full returns `errc::no_space`, and starts by itself when there is room. `reason`,
+  /// if given, receives a sentence about the error.
   [[nodiscard]] std::error_code create(std::vector<GroupId> groups, CreateOptions options = {},
                                        std::string* reason = nullptr);
 

@@ -84,7 +84,8 @@ struct AppendEntries {
 /// Answers an AppendEntries.
 ///
 /// An acceptance does not need `rejected`, and a refusal does not need `match`. The unused one announces the
-/// MemberVersions of the sender, because release 0.1.0 ignores it. A transport must carry both.
+/// MemberVersions of the sender, because release 0.1.0 ignores it. The `hint` of an acceptance may announce its
+/// timers. A transport must carry all fields.
 struct AppendEntriesReply {
   Term term;              ///< the term of the replying node
   bool accepted = false;  ///< true if the log contained `previous` and the entries are durable

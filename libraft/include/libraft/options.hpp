@@ -21,7 +21,8 @@ namespace libraft {
 ///
 /// Give all members the same `election_timeout`, `heartbeat_interval`, `pre_vote`, `check_quorum` and
 /// `command_bytes_max`. A difference does not affect safety, but it can cause needless elections, or commands that only
-/// some members accept. The other options may differ between members.
+/// some members accept. If the first two differ, the leader logs a warning, and uses the shortest heartbeat interval.
+/// The other options may differ between members.
 ///
 /// Section numbers such as §3.4 refer to the thesis of Diego Ongaro, "Consensus: Bridging Theory and Practice".
 struct CoreOptions {
@@ -127,6 +128,8 @@ struct CoreOptions {
   /// The maximum size in bytes of the entries that stay in the log for a reader of the feed, although the newest
   /// snapshot covers them. Zero disables this. See RaftNode::hold_log.
   ///
+  /// Each entry counts with its charged_bytes(). Padding does not count, so the files can be larger.
+  ///
   /// If the volume runs short of space, the node removes these entries too.
   std::uint64_t held_bytes_max = 0;
 
@@ -175,7 +178,7 @@ struct NodeOptions {
   /// If one write to its disk or one read takes longer than this, a leader gives way, and the node does not campaign
   /// until the call returns. After half of the time, `Status::impairment` reports it.
   Duration disk_stall_max = std::chrono::seconds(10);
-  /// How often the node retries a write or a restore when the disk is full.
+  /// How often the node retries a write, a restore, a repair or its start when the disk is full.
   Duration no_space_retry_interval = std::chrono::milliseconds(500);
   /// How long the disk may stay full before the node fails with `errc::no_space`.
   ///
@@ -243,7 +246,7 @@ struct NodeOptions {
   OnDivergence on_different_states = OnDivergence::stop;
 
   /// Lets an idle group sleep: its leader then sends a heartbeat only this often. Zero disables this. Use the same
-  /// value on all members.
+  /// value on all members: a follower with zero keeps the group awake.
   ///
   /// A request wakes the group at once, and so does a transport that reports the leader as unreachable. If the leader
   /// ends unnoticed, an election follows after two of these intervals. See docs/using/quiescence.md.
@@ -320,8 +323,9 @@ class ChangeOptions {
   /// since then, the leader refuses the change with `errc::membership_changed`. Leave it out when you repeat a call
   /// that timed out, because that call may already have changed the members.
   std::optional<LogId> only_after;
-  /// The leader refuses a change with `errc::no_majority` if half or more of the future voters do not answer. Set this
-  /// to true to make such a change anyway.
+  /// The leader refuses a change with `errc::no_majority` if half or more of the future voters do not answer, or if the
+  /// change would make the cluster depend on a voter that is impaired, stopping, or relayed by a member that leaves.
+  /// Set this to true to make such a change anyway.
   bool allow_silent_majority = false;
 };
 

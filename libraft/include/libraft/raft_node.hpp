@@ -126,6 +126,9 @@ class LIBRAFT_EXPORT RaftNode {
   /// If a component fails, the node enters the state `failed`, and `Status::failure` says why. Returns
   /// `errc::invalid_argument` if the node was already started, and `errc::stopped` if it is stopped during the start.
   ///
+  /// If the start needs space on a full disk, it waits for up to NodeOptions::no_space_max, and `Status::impairment`
+  /// says so.
+  ///
   /// Handler: `void(std::error_code)`
   template <class Token>
   auto async_start(Token&& token) {
@@ -262,7 +265,8 @@ class LIBRAFT_EXPORT RaftNode {
   /// if there are none. It works on every member, and never delays a commit. The guide is docs/using/feed.md.
   ///
   /// Returns `errc::compacted` if this node can no longer deliver the entry `from`, and `errc::timeout` if the storage
-  /// does not answer within NodeOptions::disk_stall_max.
+  /// does not answer within NodeOptions::disk_stall_max. Returns `errc::not_caught_up` in place of an empty batch if
+  /// this node is cut off, removed or behind for four election timeouts. Continue on another member then.
   ///
   /// Handler: `void(std::error_code, CommandBatch)`
   template <class Token>
@@ -333,8 +337,9 @@ class LIBRAFT_EXPORT RaftNode {
 
   /// Hands leadership to `target`, or to the most up-to-date follower if there is no `target` (§3.10).
   ///
-  /// Completes when another node is known to lead. Returns `errc::transfer_failed` if the target does not take over
-  /// within `timeout`. This node then continues to lead if it can. In rare cases, the target still takes over later.
+  /// Completes when another node is known to lead. The target takes over when it has the log and has applied it.
+  /// Returns `errc::transfer_failed` if that takes longer than `timeout`. This node then continues to lead if it can.
+  /// In rare cases, the target still takes over later.
   ///
   /// During the transfer, this node refuses proposals with `errc::transfer_in_progress`, so a long `timeout` costs
   /// availability.

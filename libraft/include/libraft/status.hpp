@@ -60,6 +60,22 @@ enum class Impairment {
 /// Returns the name of the impairment, such as "stalled_disk".
 [[nodiscard]] LIBRAFT_EXPORT std::string_view to_string(Impairment impairment);
 
+/// Whether a leader can count on a follower. If several reasons apply, it is the last one of this list.
+///
+/// Transfers of leadership, priorities, changes of members and may_fail() all go by it.
+enum class Availability {
+  available,    ///< it keeps up, and could lead
+  relayed,      ///< it answers only through another member, so it fails with that one
+  applying,     ///< it has the log, but its state machine is far behind
+  catching_up,  ///< it lacks entries, or its new disk does not count yet
+  impaired,     ///< see PeerProgress::impairment
+  too_old,      ///< its release cannot read the log
+  stopping,     ///< it has begun to stop
+  silent,       ///< it has not answered within the last election timeout
+};
+/// Returns the name of the availability, such as "catching_up".
+[[nodiscard]] LIBRAFT_EXPORT std::string_view to_string(Availability availability);
+
 /// The space on the volume of a storage.
 struct DiskSpace {
   std::uint64_t free_bytes = 0;     ///< as Storage::free_bytes last reported it; 0 while a write waits for space
@@ -90,6 +106,10 @@ struct PeerProgress {
   Impairment impairment = Impairment::none;
   /// True if the follower lacks entries that the leader had two election timeouts ago.
   bool is_behind = false;
+  Availability availability = Availability::silent;  ///< whether the leader can count on the follower
+  NodeId relayed_by = {};                            ///< the member that passes its messages on; mostly zero
+  Duration election_timeout = {};                    ///< that of the follower; zero if unknown
+  Duration heartbeat_interval = {};                  ///< that of the follower; zero if unknown
 
   friend bool operator==(const PeerProgress&, const PeerProgress&) = default;
 };
@@ -143,6 +163,12 @@ struct Status {
   bool is_asleep = false;    ///< true while the node is idle and its timers rest; see NodeOptions::sleep_interval
   LiveOptions options = {};  ///< the values in force; see RaftNode::set_options
 };
+
+/// Returns how many more voters may stop or fail while the cluster keeps serving. Pass the status of the leader; for
+/// any other, the result is zero.
+///
+/// The leader knows only its own connections. If two followers cannot reach each other, it does not notice.
+[[nodiscard]] LIBRAFT_EXPORT std::size_t may_fail(const Status& leader);
 
 /// Counts durations by their length.
 struct Histogram {

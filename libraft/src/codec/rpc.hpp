@@ -213,7 +213,7 @@ struct CheckpointOffer {
 
 // Other ways than the usual ones.
 
-/// Asks to pass a message on to its receiver, or hands it over.
+/// Asks to pass a message on to its receiver, or hands it over. The reply is Declined, or a Relayed with the answer.
 struct Relayed {
   Message message;
 

@@ -1,16 +1,31 @@
 #include "core/announcement.hpp"
 
+#include <algorithm>
+#include <chrono>
 #include <cstdint>
 
 namespace libraft::core {
 namespace {
 
 // From the lowest bit on: the newest and the allowed cluster version, as their distances from the base version, the
-// version of the state machine, and the impairment. Readers ignore the bits above. 50 bits stay exact in JSON.
+// version of the state machine, the impairment and the readiness. Readers ignore the bits above. 53 bits stay exact in
+// JSON.
 constexpr int kAllowedShift = 8;
 constexpr int kStateMachineShift = 16;
 constexpr int kImpairmentShift = 48;
 constexpr std::uint64_t kImpairmentMask = 3;  // a follower never announces Impairment::stalled_replication
+constexpr std::uint64_t kApplyingBit = std::uint64_t{1} << 50;
+constexpr std::uint64_t kStoppingBit = std::uint64_t{1} << 51;
+constexpr std::uint64_t kAnnouncedMicrosMax = std::uint64_t{1} << 50;
+
+std::uint64_t to_micros(Duration duration) {
+  const auto micros = std::chrono::ceil<std::chrono::microseconds>(duration).count();
+  return std::min(static_cast<std::uint64_t>(micros), kAnnouncedMicrosMax);
+}
+
+Duration from_micros(std::uint64_t micros) {
+  return std::chrono::microseconds(static_cast<std::int64_t>(std::min(micros, kAnnouncedMicrosMax)));
+}
 
 }  // namespace
 
@@ -39,6 +54,26 @@ void announce(Impairment impairment, AppendEntriesReply& reply) {
 Impairment impairment_in(const AppendEntriesReply& reply) {
   return static_cast<Impairment>((reply.accepted ? reply.rejected : reply.match).value >> kImpairmentShift &
                                  kImpairmentMask);
+}
+
+void announce(const Readiness& readiness, AppendEntriesReply& reply) {
+  LogIndex& unused = reply.accepted ? reply.rejected : reply.match;
+  unused.value |= (readiness.is_applying ? kApplyingBit : 0) | (readiness.is_stopping ? kStoppingBit : 0);
+}
+
+Readiness readiness_in(const AppendEntriesReply& reply) {
+  const std::uint64_t bits = (reply.accepted ? reply.rejected : reply.match).value;
+  return {(bits & kApplyingBit) != 0, (bits & kStoppingBit) != 0};
+}
+
+void announce(const FollowerTimers& timers, AppendEntriesReply& acceptance) {
+  acceptance.hint.index.value = to_micros(timers.heartbeat_interval) << 1 | (timers.may_quiesce ? 0 : 1);
+  acceptance.hint.term.value = to_micros(timers.election_timeout);
+}
+
+FollowerTimers timers_in(const AppendEntriesReply& acceptance) {
+  const LogId& bits = acceptance.hint;
+  return {from_micros(bits.term.value), from_micros(bits.index.value >> 1), (bits.index.value & 1) == 0};
 }
 
 }  // namespace libraft::core

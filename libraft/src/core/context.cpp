@@ -107,8 +107,14 @@ void send(Context& context, NodeId to, MessageBody body, Rests rests) {
 
 void reply(Context& context, const Routing& request, MessageBody body, Rests rests) {
   if (auto* answer = std::get_if<AppendEntriesReply>(&body)) {
-    announce(context.state.versions, *answer);
-    announce(context.state.health.impairment, *answer);
+    const State& state = context.state;
+    announce(state.versions, *answer);
+    announce(state.health.impairment, *answer);
+    announce(Readiness{state.applying.is_behind(context.now), state.health.is_stopping}, *answer);
+    if (answer->accepted && state.policy.reports_readiness) {
+      const CoreOptions& options = state.options;
+      announce(FollowerTimers{options.election_timeout, options.heartbeat_interval, state.may_quiesce()}, *answer);
+    }
   }
   send(context, request.from, std::move(body), rests);
   Routing& route = context.effects.messages.back().message.route;

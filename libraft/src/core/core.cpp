@@ -4,6 +4,7 @@
 
 #include "base/assert.hpp"
 #include "base/overloaded.hpp"
+#include "core/availability.hpp"
 #include "core/campaign_gate.hpp"
 #include "core/cluster_version.hpp"
 #include "core/commit.hpp"
@@ -246,6 +247,7 @@ void shrink_cache(Context& context) {
 
 /// Does everything that follows from the event.
 void settle(Context& context) {
+  advance_takeover(context);
   const bool has_won = conclude_election(context);
   if (context.leader() != nullptr) {
     if (has_won) arm_heartbeat(context);
@@ -256,6 +258,7 @@ void settle(Context& context) {
   context.state.founder = committed_founder(context.state);  // a truncation can remove the proof
   forward_reads(context);
   hand_out_committed(context);
+  watch_state_machine(context);
   maybe_take_snapshot(context);
   finish_batch(context);
   shrink_cache(context);
@@ -330,6 +333,7 @@ Core make_core(const CoreOptions& options, const CoreStart& start, const Policy&
   Core core(options, start);
   State& state = writable_state(core);
   state.policy = policy;
+  if (policy.reports_readiness) state.applying.round.last = state.log.last().index;
   begin_preference(state);
   return core;
 }
@@ -451,7 +455,9 @@ void Core::read_progress(std::vector<PeerProgress>& followers) const {
     const Duration silent_for = state_->timers.now - progress.heard_at();
     followers.push_back({id, progress.state(), progress.match(), progress.next(), is_active(*state_, progress),
                          silent_for, progress.disk(), Duration{}, progress.versions(), impairment_of(*state_, progress),
-                         is_behind(*state_, progress)});
+                         is_behind(*state_, progress), availability_of(*state_, id, progress),
+                         is_active(*state_, progress) ? relay_of(*state_, id) : NodeId{},
+                         progress.timers().election_timeout, progress.timers().heartbeat_interval});
   }
 }
 

@@ -143,7 +143,7 @@ void on_election_timeout(Context& context) {
     context.state.timers.election = kNever;
     return;
   }
-  if (is_stuck(context.state) || context.now < context.state.timers.rest_until) {  // see giving_way.hpp
+  if (is_unfit_to_lead(context.state) || context.now < context.state.timers.rest_until) {  // see giving_way.hpp
     context.mark(Mark::impaired_node_waits);
     become_follower(context, context.state.term, std::nullopt);
     return arm_election(context);

@@ -15,6 +15,10 @@ namespace libraft::core {
 
 /// Returns true if the storage or the state machine of this node has been stalled for too long.
 [[nodiscard]] bool is_stuck(const State& state);
+/// Returns true if this node must neither campaign nor take over.
+[[nodiscard]] inline bool is_unfit_to_lead(const State& state) {
+  return is_stuck(state) || state.health.is_stopping;
+}
 /// CoreOptions::commit_stall_max, with its lower limit.
 [[nodiscard]] Duration commit_patience(const CoreOptions& options);
 /// See CoreStatus::is_replication_stalled.

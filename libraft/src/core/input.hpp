@@ -20,6 +20,9 @@ struct Policy {
   Duration quiescence_interval = {};            ///< see NodeOptions::sleep_interval; needs RoundEnded
   std::optional<NodeId> preferred_leader = {};  ///< see NodeOptions::preferred_leader; needs VotersAnswered
   bool gates_campaigns = false;                 ///< needs CampaignPermitted
+  /// Announces the timers and the lag of the state machine, and takes over only without such a lag. It needs each
+  /// EntriesApplied in time.
+  bool reports_readiness = false;
   friend bool operator==(const Policy&, const Policy&) = default;
 };
 
@@ -76,13 +79,25 @@ struct OptionsChanged {
 struct LogHeld {
   LogIndex from;
 };
+/// The data of the committed entries in (after, last] have this size.
+struct LogMeasured {
+  LogIndex after;
+  LogIndex last;
+  std::uint64_t data_bytes = 0;
+};
+/// The requests to `peer` now pass through another member, or no longer.
+struct Detour {
+  NodeId peer;
+  NodeId via;  ///< zero: they take the direct way
+  friend bool operator==(const Detour&, const Detour&) = default;
+};
 /// The node gives this core up. Its transport may go on, so the peers get no other sign of that.
 struct Closing {};
 
 /// An input without Effects. Of CoreStatus, it can change only `health`.
 using Notice = std::variant<HealthChanged, PeerRepairing, CommitAwaited, SnapshotOffered, SnapshotCostChanged,
                             SnapshotPermitted, CampaignPermitted, VotersAnswered, RpcReceived, RoundEnded,
-                            PreferenceChanged, OptionsChanged, LogHeld, Closing>;
+                            PreferenceChanged, OptionsChanged, LogHeld, LogMeasured, Detour, Closing>;
 using Input = std::variant<Event, Notice>;
 
 /// What a step wants beyond its Effects.

@@ -1,9 +1,12 @@
 #include "core/leadership_transfer.hpp"
 
 #include "core/attributes.hpp"
+#include "core/availability.hpp"
 #include "core/election.hpp"
 #include "core/impairments.hpp"
+#include "core/preferred_leader.hpp"
 #include "core/role_transition.hpp"
+#include "core/timers.hpp"
 
 #include <tuple>
 #include <utility>
@@ -18,18 +21,16 @@ bool can_lead(const Context& context, NodeId id, const Progress& progress) {
   return voter != nullptr && is_same(*voter, {id, progress.disk()});
 }
 
-/// The voter that has most of the log, heard lately. An impaired one is the last choice. If there are priorities, the
-/// highest one among the voters that keep up goes first.
+/// The most available voter. Among those that keep up, the highest priority goes first, and then the longest log.
 std::optional<NodeId> most_advanced(const Context& context, const Leader& leader) {
   std::optional<NodeId> best;
-  std::tuple<bool, std::optional<std::uint32_t>, LogIndex> best_rank;
-  const Configuration& configuration = context.state.configuration();
+  std::tuple<int, std::uint32_t, LogIndex> best_rank;
   for (const auto& [id, progress] : leader.followers) {
-    if (!is_active(context.state, progress) || !can_lead(context, id, progress)) continue;
-    std::optional<std::uint32_t> priority;
-    if (!configuration.attributes.empty() && !is_behind(context.state, progress))
-      priority = priority_of(configuration, id);
-    const std::tuple rank(progress.impairment() == Impairment::none, priority, progress.match());
+    const Availability availability = availability_of(context.state, id, progress);
+    if (availability > Availability::impaired || !can_lead(context, id, progress)) continue;
+    const bool keeps_up = availability <= Availability::relayed;
+    const std::tuple rank(-static_cast<int>(availability),
+                          keeps_up ? priority_of(context.state.configuration(), id) : 0U, progress.match());
     if (!best || rank > best_rank) {
       best = id;
       best_rank = rank;
@@ -80,8 +81,7 @@ bool offer_leadership(Context& context) {
   Leader& leader = *context.leader();
   const auto target = most_advanced(context, leader);
   if (!target) return false;
-  const Progress& progress = *leader.followers.find(*target);
-  if (progress.impairment() != Impairment::none || is_behind(context.state, progress)) return false;
+  if (availability_of(context.state, *target, *leader.followers.find(*target)) > Availability::relayed) return false;
   hand_over(context);
   return true;
 }
@@ -99,27 +99,48 @@ void advance_transfer(Context& context) {
     return;
   }
   if (leader->founding) return;
-  const Progress* target = leader->followers.find(transfer.target);
+  Progress* const target = leader->followers.find(transfer.target);
   if (target == nullptr || target->match() != context.state.log.last().index) return;
   if (!can_lead(context, transfer.target, *target)) return;
   // The request may be lost, so it is repeated with the next heartbeat.
-  if (transfer.asked_at && context.now - *transfer.asked_at < context.state.options.heartbeat_interval) return;
+  if (transfer.asked_at && context.now - *transfer.asked_at < heartbeat_interval(context)) return;
   context.mark(transfer.asked_at ? Mark::transfer_asked_again : Mark::transfer_asked);
   transfer.asked_at = context.now;
+  if (context.state.policy.reports_readiness) target->commit_awaited(target->match());
   send(context, transfer.target, TimeoutNow{context.state.term}, Rests::on_term_write);
   context.effects.messages.back().message.route.to_incarnation = target->disk();  // no other one has the log
 }
 
 void on_timeout_now(Context& context, const Routing& route) {
   reply(context, route, TimeoutNowReply{context.state.term}, Rests::on_term_write);
-  const bool is_free =
-      std::holds_alternative<Follower>(context.state.role) || std::holds_alternative<PreCandidate>(context.state.role);
-  if (!is_free || !may_campaign(context.state) || is_stuck(context.state)) return;
+  State& state = context.state;
+  if (!state.takeover || state.takeover->term != state.term || state.takeover->last != state.log.last())
+    state.takeover = Takeover{state.term, state.log.last(), context.now, {}};
+  state.takeover->until = context.now + state.options.heartbeat_interval;
+}
+
+/// A leader answers no command before it has applied the earlier ones. The old leader can go on if this takes long, so
+/// the campaign waits for the state machine. To Raft, the request is only late.
+///
+/// The last entries can be applied only when they are committed. But a leader that cannot commit them must be replaced,
+/// so a later request ends that wait.
+void advance_takeover(Context& context) {
+  State& state = context.state;
+  if (!state.takeover) return;
+  const Takeover& asked = *state.takeover;
+  const bool is_wanted = asked.term == state.term && asked.last == state.log.last();
+  const bool is_free = std::holds_alternative<Follower>(state.role) || std::holds_alternative<PreCandidate>(state.role);
+  const bool obeys = is_wanted && is_free && may_campaign(state) && !is_unfit_to_lead(state);
+  if (obeys && context.now > asked.until) return;
+  const TimePoint last_asked_at = asked.until - state.options.heartbeat_interval;
+  const bool expects_commit = last_asked_at - asked.since < state.options.election_timeout / 4;
+  if (obeys && has_backlog(state, expects_commit ? asked.last.index : LogIndex{}))
+    return context.mark(Mark::transfer_waits_for_apply);
+  state.takeover.reset();
+  if (!obeys) return;
   context.mark(Mark::transfer_obeyed);
-  // The last transfer of this node has not failed, so nothing delays its next one.
-  if (priority_of(context.state.configuration(), context.state.self) == 0)
-    context.state.preference.forgiven_at = TimePoint::min();
   campaign(context, true);
+  on_taken_over(context);
 }
 
 }  // namespace libraft::core

@@ -17,5 +17,7 @@ bool offer_leadership(Context& context);
 void advance_transfer(Context& context);
 
 void on_timeout_now(Context& context, const Routing& route);
+/// After each event: campaigns if the leader has asked for that, and the state machine has caught up.
+void advance_takeover(Context& context);
 
 }  // namespace libraft::core

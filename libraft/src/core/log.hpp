@@ -37,6 +37,7 @@ class Log {
   [[nodiscard]] const TermRuns& terms() const { return runs_; }
   [[nodiscard]] const LogSizes& sizes() const { return sizes_; }
   void add_padding(std::uint64_t bytes) { sizes_.add_padding(bytes); }
+  void set_data_bytes(LogIndex after, LogIndex last, std::uint64_t bytes) { sizes_.set_data_bytes(after, last, bytes); }
   [[nodiscard]] TermAt term_at(LogIndex index) const { return runs_.term_at(index); }
   /// The entry id at an index that is known to be within [start, last].
   [[nodiscard]] LogId id_at(LogIndex index) const;

@@ -78,12 +78,13 @@ enum class Mark : std::uint8_t {
   read_proven_by_request,     ///< with the follower that asks, a quorum still follows the leader
   read_lost_with_leadership,  ///< a leader lost its role while reads waited
   // Handing over (§3.10).
-  transfer_asked,        ///< the target of a transfer has everything and was told to campaign
-  transfer_asked_again,  ///< the request to campaign was repeated, because nothing came of the first one
-  transfer_timed_out,    ///< a transfer took too long
-  transfer_done,         ///< the leader lost its role to an election that it had asked for
-  transfer_overtaken,    ///< the leader lost its role before it could ask for an election
-  transfer_obeyed,       ///< a node campaigned because its leader asked
+  transfer_asked,            ///< the target of a transfer has everything and was told to campaign
+  transfer_asked_again,      ///< the request to campaign was repeated, because nothing came of the first one
+  transfer_timed_out,        ///< a transfer took too long
+  transfer_done,             ///< the leader lost its role to an election that it had asked for
+  transfer_overtaken,        ///< the leader lost its role before it could ask for an election
+  transfer_obeyed,           ///< a node campaigned because its leader asked
+  transfer_waits_for_apply,  ///< the target of a transfer had entries to apply first
   // Snapshots (§5).
   snapshot_waits_for_disk,         ///< a snapshot is due, but what is applied is not durable here yet
   snapshot_given_up,               ///< an own snapshot was ready, and one from the leader had gone past it

@@ -1,6 +1,7 @@
 #include "core/membership.hpp"
 
 #include "core/attributes.hpp"
+#include "core/availability.hpp"
 #include "core/cluster_version.hpp"
 #include "core/preferred_leader.hpp"
 #include "core/timers.hpp"
@@ -46,14 +47,30 @@ bool is_absent(Context& context, NodeId id) {
   return progress != nullptr && is_silent(context, *progress, kAbsentTimeouts);
 }
 
-/// New voters count as present, because they become voters only after they have caught up.
-bool has_majority(Context& context, const std::vector<Peer>& voters) {
+/// New voters count, because they become voters only after they have caught up.
+template <class Counts>
+bool has_majority(Context& context, const std::vector<Peer>& voters, const Counts& counts) {
   const std::vector<Peer>& present = context.state.configuration().voters;
-  const auto silent = std::count_if(voters.begin(), voters.end(), [&](const Peer& peer) {
+  const auto missing = std::count_if(voters.begin(), voters.end(), [&](const Peer& peer) {
     const Progress* progress = context.leader()->followers.find(peer.id);
-    return progress != nullptr && find(present, peer.id) != nullptr && is_silent(context, *progress);
+    return progress != nullptr && find(present, peer.id) != nullptr && !counts(peer.id, *progress);
   });
-  return voters.size() - static_cast<std::size_t>(silent) >= majority(voters.size());
+  return voters.size() - static_cast<std::size_t>(missing) >= majority(voters.size());
+}
+
+bool could_commit(Context& context, const Membership& members) {
+  return has_majority(context, members.voters, [&](NodeId id, const Progress& progress) {
+    return availability_of(context.state, id, progress) <= Availability::catching_up &&
+           stays_reachable(context.state, id, progress, members);
+  });
+}
+
+/// A cluster that depends on an impaired voter already may try any change for which a majority answers.
+bool keeps_majority(Context& context, const Membership& goal) {
+  const Configuration& now = context.state.configuration();
+  const auto answers = [&](NodeId, const Progress& progress) { return !is_silent(context, progress); };
+  return has_majority(context, goal.voters, answers) &&
+         (could_commit(context, goal) || !could_commit(context, {now.voters, now.learners}));
 }
 
 std::error_code refusal(Context& context, const ChangeRequested& request) {
@@ -61,7 +78,7 @@ std::error_code refusal(Context& context, const ChangeRequested& request) {
   if (request.only_after && *request.only_after != context.state.configurations.newest().at) {
     return errc::membership_changed;
   }
-  if (!request.allow_silent_majority && !has_majority(context, request.goal.voters)) return errc::no_majority;
+  if (!request.allow_silent_majority && !keeps_majority(context, request.goal)) return errc::no_majority;
   return {};
 }
 
@@ -170,11 +187,12 @@ std::optional<Configuration> take_disks(Context& context) {
   return next;
 }
 
-/// Returns true if the disk in the configuration answers, and has that configuration.
+/// Returns true if the disk in the configuration has that configuration, and will answer when the goal is reached.
 bool is_present(Context& context, const Peer& voter) {
   if (voter.id == context.state.self) return true;
   const Progress* progress = context.leader()->followers.find(voter.id);
-  return progress != nullptr && !is_silent(context, *progress) && is_same(voter, {voter.id, progress->disk()}) &&
+  return progress != nullptr && is_same(voter, {voter.id, progress->disk()}) &&
+         stays_reachable(context.state, voter.id, *progress, *context.state.configuration().goal) &&
          progress->match() >= context.state.configurations.newest().at.index;
 }
 

@@ -3,6 +3,7 @@
 #include "base/api/live_options.hpp"
 #include "base/assert.hpp"
 #include "base/overloaded.hpp"
+#include "core/availability.hpp"
 #include "core/campaign_gate.hpp"
 #include "core/grace_period.hpp"
 #include "core/impairments.hpp"
@@ -110,6 +111,8 @@ void on_notice(Context& context, const Notice& notice) {
                  },
                  [&](const OptionsChanged& options) { on_options_changed(context, options.change); },
                  [&](const LogHeld& hold) { state.snapshots.held_from = hold.from; },
+                 [&](const Detour& detour) { on_detour(state, detour); },
+                 [&](const LogMeasured& part) { state.log.set_data_bytes(part.after, part.last, part.data_bytes); },
                  [&](const Closing&) {
                    reset_gate(context);
                    if (context.leader() != nullptr) wake_followers(context);

@@ -1,7 +1,7 @@
 #include "core/preferred_leader.hpp"
 
 #include "core/attributes.hpp"
-#include "core/impairments.hpp"
+#include "core/availability.hpp"
 #include "core/timers.hpp"
 
 #include <algorithm>
@@ -11,7 +11,8 @@
 namespace libraft::core {
 namespace {
 
-/// A node that has handed over in order to stop is gone after this many election timeouts.
+/// A leader that was asked to take over keeps its role for this many election timeouts. A node of an older release does
+/// not announce that it stops, and is gone by then.
 constexpr int kHandoverTimeoutsMin = 3;
 /// The wait doubles with each transfer up to this, because a node that cannot keep leadership costs availability.
 constexpr int kHandoverTimeoutsMax = 192;
@@ -30,12 +31,6 @@ std::pair<std::uint32_t, bool> rank_of(const State& state, NodeId id) {
   return {priority, priority != 0 && state.policy.preferred_leader == id};
 }
 
-bool is_fit(const State& state, const Peer& voter, const Progress& progress) {
-  if (!is_same(voter, {voter.id, progress.disk()}) || impairment_of(state, progress) != Impairment::none) return false;
-  const bool keeps_up = progress.state() == ProgressState::replicate && !is_behind(state, progress);
-  return keeps_up && is_active(state, progress);
-}
-
 struct Successor {
   NodeId id;
   const Progress* progress = nullptr;
@@ -49,8 +44,6 @@ std::optional<Successor> fit_successor(const Context& context) {
   const auto* const leader = std::get_if<Leader>(&state.role);
   if (leader == nullptr || !has_ranks(state)) return std::nullopt;
   const auto own = rank_of(state, state.self);
-  // A transfer would delay the change of members. But a change that cannot end must not block maintenance.
-  if (state.configuration().goal && own.first != 0) return std::nullopt;
   const auto order = [&](const Successor& each) {
     // The founder is random, so the groups of a host choose different voters among equal ones.
     RandomState tie{state.configuration().founder.value ^ each.id.value};
@@ -60,25 +53,13 @@ std::optional<Successor> fit_successor(const Context& context) {
   for (const Peer& voter : state.configuration().voters) {
     if (rank_of(state, voter.id) <= own) continue;
     const Progress* const progress = leader->followers.find(voter.id);
-    if (progress == nullptr || !is_fit(state, voter, *progress)) continue;
+    if (progress == nullptr || availability_of(state, voter.id, *progress) != Availability::available) continue;
     const Preference& preference = state.preference;
     const Successor next{voter.id, progress,
                          preference.distrusted == voter.id ? preference.distrusted_until : TimePoint::min()};
     if (!best || order(next) > order(*best)) best = next;
   }
   return best;
-}
-
-/// A leader may have won only because its log was newer. It need not wait once a voter of a higher priority has its
-/// entries, unless that voter has got leadership from it lately, or has just handed over, perhaps in order to stop.
-bool may_hurry(const State& state, const Successor& successor) {
-  const std::uint32_t own = priority_of(state.configuration(), state.self);
-  if (priority_of(state.configuration(), successor.id) == own) return false;
-  // Two voters that cannot keep leadership could take turns.
-  const int wait_max = (successor.id == state.preference.last_successor ? 1 : 4) * kHandoverTimeoutsMin;
-  if (state.preference.wait_timeouts > wait_max) return false;
-  return successor.progress->match() >= state.applying.commit &&
-         (own == 0 || successor.id != state.preference.last_leader);
 }
 
 bool has_highest_rank(const State& state) {
@@ -112,7 +93,6 @@ void watch_preferred_leader(Context& context) {
   Preference& preference = context.state.preference;
   const std::optional<NodeId> leader = leader_of_term(state);
   if (leader || preference.first_term != state.term || state.timers.election == kNever) preference.first_term.reset();
-  if (leader && leader != state.self && !state.configuration().attributes.empty()) preference.last_leader = *leader;
   // A node whose large messages are lost is a fit follower. Without this rule, each other voter would try it in turn.
   const bool follows = leader && leader != state.self && rank_of(state, *leader) > rank_of(state, state.self);
   const bool has_entry = state.log.last().term == state.term;
@@ -134,6 +114,15 @@ void reset_preference(Context& context) {
   if (context.leader() != nullptr) context.leader()->handover_at = kNever;
 }
 
+void on_taken_over(Context& context) {
+  State& state = context.state;
+  if (priority_of(state.configuration(), state.self) != 0) {
+    state.preference.taken_over_in = state.term;
+  } else {
+    state.preference.forgiven_at = TimePoint::min();  // its last transfer has not failed
+  }
+}
+
 void consider_handover(Context& context) {
   const State& state = context.state;
   Preference& preference = context.state.preference;
@@ -145,11 +134,14 @@ void consider_handover(Context& context) {
   }
   const TimePoint now = context.real_now;
   const Duration timeout = state.options.election_timeout;
-  if (handover_at == kNever) {
-    if (now >= preference.forgiven_at) preference.wait_timeouts = kHandoverTimeoutsMin;
-    handover_at = now + preference.wait_timeouts * timeout;
-  }
-  if (now < successor->trusted_at || (now < handover_at && !may_hurry(state, *successor))) return;
+  if (now >= preference.forgiven_at) preference.wait_timeouts = kHandoverTimeoutsMin;
+  if (handover_at == kNever) handover_at = now + preference.wait_timeouts * timeout;
+  // This node may have won only because its log was newer.
+  const bool is_by_priority = rank_of(state, successor->id).first != rank_of(state, state.self).first;
+  const bool hurries = is_by_priority && preference.taken_over_in != state.term &&
+                       preference.wait_timeouts <= 2 * kHandoverTimeoutsMin &&
+                       successor->progress->match() >= state.applying.commit;
+  if (now < successor->trusted_at || (now < handover_at && !hurries)) return;
   // The call that has changed a priority ends with the commit of its entry.
   if (state.configurations.newest().at.index > state.applying.commit) return;
   // A transfer to a node that has just gone would refuse commands for an election timeout.
@@ -157,8 +149,8 @@ void consider_handover(Context& context) {
   handover_at = kNever;
   preference.wait_timeouts = std::min(2 * preference.wait_timeouts, kHandoverTimeoutsMax);
   preference.forgiven_at = now + 2 * kHandoverTimeoutsMax * timeout;
-  context.output.handover = preference.last_successor = successor->id;
-  context.output.is_by_priority = rank_of(state, successor->id).first != rank_of(state, state.self).first;
+  context.output.handover = successor->id;
+  context.output.is_by_priority = is_by_priority;
 }
 
 bool is_handover_near(const Context& context) {

@@ -16,8 +16,10 @@ void on_voters_answered(Context& context);
 void watch_preferred_leader(Context& context);
 /// The ranks have changed, so earlier transfers no longer count.
 void reset_preference(Context& context);
+/// This node campaigns because its leader has asked. It does not undo that at once, unless it has the priority zero.
+void on_taken_over(Context& context);
 
-/// On a leader, with each heartbeat: asks for a transfer once a voter of a higher rank has been fit for a while.
+/// On a leader, with each heartbeat: asks for a transfer once a voter of a higher rank has been available for a while.
 void consider_handover(Context& context);
 /// Returns true if this node leads and will ask for a transfer soon.
 [[nodiscard]] bool is_handover_near(const Context& context);

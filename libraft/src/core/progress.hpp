@@ -1,6 +1,7 @@
 // The state of one follower, as its leader knows it.
 #pragma once
 
+#include "core/announcement.hpp"
 #include "core/inflight_window.hpp"
 #include "core/snapshot_window.hpp"
 
@@ -83,6 +84,12 @@ class Progress {
   /// The impairment in the last reply.
   [[nodiscard]] Impairment impairment() const { return impairment_; }
   void set_impairment(Impairment impairment) { impairment_ = impairment; }
+  /// The readiness in the last reply.
+  [[nodiscard]] const Readiness& readiness() const { return readiness_; }
+  void set_readiness(const Readiness& readiness) { readiness_ = readiness; }
+  /// The timers in the last acceptance.
+  [[nodiscard]] const FollowerTimers& timers() const { return timers_; }
+  void set_timers(const FollowerTimers& timers) { timers_ = timers; }
   /// Samples the lag of the follower; `last` is the end of the log. Call it with each heartbeat.
   void sample_lag(LogIndex last, TimePoint now, bool is_answering);
   /// For how long the follower has lacked the entries of the oldest sample that it has not reached.
@@ -128,6 +135,8 @@ class Progress {
   [[nodiscard]] LogIndex told_commit() const { return told_commit_; }
   /// A read on the follower waits until it has applied `index`.
   void read_confirmed(LogIndex index) { awaited_commit_ = std::max(awaited_commit_, index); }
+  /// The target of a transfer waits in the same way.
+  void commit_awaited(LogIndex index) { read_confirmed(index); }
   [[nodiscard]] LogIndex awaited_commit() const { return awaited_commit_; }
   [[nodiscard]] bool has_advanced() const { return advanced_since_heartbeat_; }
   [[nodiscard]] bool has_reading_failed() const { return has_reading_failed_; }
@@ -231,6 +240,8 @@ class Progress {
   TimePoint went_back_at_;
   Lag lag_;
   Impairment impairment_ = Impairment::none;
+  Readiness readiness_;
+  FollowerTimers timers_;
   std::uint64_t read_sequence_ = 0;
   std::uint64_t suspicion_round_ = 0;
   std::uint64_t refusal_round_ = 0;

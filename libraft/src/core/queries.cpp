@@ -1,6 +1,7 @@
 #include "core/queries.hpp"
 
 #include "base/to_size.hpp"
+#include "core/availability.hpp"
 #include "core/impairments.hpp"
 #include "core/quiescence.hpp"
 
@@ -26,6 +27,10 @@ bool is_settled_leader(const Core& core) {
   const State& state = state_of(core);
   const auto* const leader = std::get_if<Leader>(&state.role);
   return leader != nullptr && state.applying.applied >= leader->term_start;
+}
+
+NodeId relay_of(const Core& core, NodeId peer) {
+  return relay_of(state_of(core), peer);
 }
 
 const ConfigurationAt& configuration_at(const Core& core, LogIndex index) {

@@ -21,6 +21,9 @@ namespace libraft::core {
 /// Returns true if the node leads and has applied all entries of earlier terms.
 [[nodiscard]] LIBRAFT_EXPORT bool is_settled_leader(const Core& core);
 
+/// Returns the member that the last Detour has named for `peer`, or zero.
+[[nodiscard]] LIBRAFT_EXPORT NodeId relay_of(const Core& core, NodeId peer);
+
 /// Returns the configuration that is in force at `index`.
 [[nodiscard]] LIBRAFT_EXPORT const ConfigurationAt& configuration_at(const Core& core, LogIndex index);
 /// Returns the last entry of each term in the log. Valid until the next step.

@@ -64,12 +64,14 @@ TimePoint probe_at(const State& state) {
   return std::max(state.timers.leader_heard, state.quiescence.probed_at) + state.options.heartbeat_interval * 3 / 2;
 }
 
-/// A follower that is down does not keep the group awake. It wakes the leader when it returns.
+/// A follower that is down does not keep the group awake. It wakes the leader when it returns. One that still applies
+/// does, or the leader would not learn that it is done.
 bool have_followers_answered(const State& state, const Leader& leader, const Quiescence::Heartbeat& heartbeat) {
   return std::all_of(leader.followers.begin(), leader.followers.end(), [&](const auto& each) {
     const Progress& progress = each.second;
     const bool has_answered = progress.heard_at() >= heartbeat.at && progress.match() == heartbeat.commit;
-    return has_answered || state.timers.now - progress.heard_at() > state.options.election_timeout;
+    const bool lets_rest = progress.timers().may_quiesce && !progress.readiness().is_applying;
+    return (has_answered && lets_rest) || state.timers.now - progress.heard_at() > state.options.election_timeout;
   });
 }
 

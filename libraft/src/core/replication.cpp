@@ -2,6 +2,7 @@
 
 #include "base/assert.hpp"
 #include "core/announcement.hpp"
+#include "core/availability.hpp"
 #include "core/cluster_version.hpp"
 #include "core/followers.hpp"
 #include "core/impairments.hpp"
@@ -39,6 +40,19 @@ std::error_code refusal(const Context& context, const Propose& request, std::siz
   return {};
 }
 
+/// The entries for a relayed follower share a connection with those for the member that relays them, and the majority
+/// may need that one. So they are small, and only one such message waits ahead of another.
+std::size_t append_bytes_for(const State& state, NodeId to) {
+  const std::size_t bytes = state.options.append_bytes_max;
+  return relay_of(state, to) == NodeId{} ? bytes : std::max<std::size_t>(bytes / kRelayedAppendFraction, 1);
+}
+
+bool has_room_for(const State& state, NodeId to, const Progress& progress) {
+  if (!progress.can_send(state.options)) return false;
+  const InflightWindow* const window = progress.window();
+  return relay_of(state, to) == NodeId{} || window == nullptr || window->bytes() < append_bytes_for(state, to);
+}
+
 void send_append(Context& context, NodeId to, Progress& progress, LogId previous, Entries entries) {
   std::size_t bytes = 0;
   for (const Entry& entry : entries) bytes += charged_bytes(entry);
@@ -52,7 +66,7 @@ void send_append(Context& context, NodeId to, Progress& progress, LogId previous
   progress.commit_told(std::min(context.state.applying.commit, last));
 }
 
-void read_for_follower(Context& context, Progress& progress) {
+void read_for_follower(Context& context, NodeId to, Progress& progress) {
   if (progress.log_read() != RequestId{}) return;
   context.mark(Mark::log_read_for_follower);
   State& state = context.state;
@@ -61,7 +75,7 @@ void read_for_follower(Context& context, Progress& progress) {
   const LogIndex last =
       std::min(state.log.durable(), LogIndex{progress.next().value + state.options.append_entries_max - 1});
   context.effects.log_reads.push_back(
-      {state.counters.last_request, progress.next(), last, state.options.append_bytes_max});
+      {state.counters.last_request, progress.next(), last, append_bytes_for(state, to)});
 }
 
 /// Sends one append with entries. Returns false if nothing more can be sent now.
@@ -83,13 +97,13 @@ bool send_next(Context& context, NodeId to, Progress& progress) {
     begin_snapshot_transfer(context, progress);
     return false;
   }
-  if (!progress.can_send(state.options)) {
+  if (!has_room_for(state, to, progress)) {
     if (progress.state() == ProgressState::replicate && !progress.is_saturated()) context.mark(Mark::window_full);
     return false;
   }
-  auto entries = state.log.slice(progress.next(), state.options.append_entries_max, state.options.append_bytes_max);
+  auto entries = state.log.slice(progress.next(), state.options.append_entries_max, append_bytes_for(state, to));
   if (!entries) {
-    read_for_follower(context, progress);
+    read_for_follower(context, to, progress);
     return false;
   }
   send_append(context, to, progress, {before, std::get<Term>(term)}, std::move(*entries));
@@ -150,6 +164,14 @@ void on_acknowledged_refused(Context& context, NodeId from, Progress& progress, 
   progress.entries_lost(kept, ++leader.read_sequence);
 }
 
+/// A follower with shorter timers than this leader would time out before the next heartbeat (§3.9).
+void take_timers(Context& context, Progress& progress, const FollowerTimers& timers) {
+  progress.set_timers(timers);
+  const Duration wanted = timers.heartbeat_interval;
+  if (wanted == Duration::zero() || wanted >= context.state.options.heartbeat_interval) return;
+  if (context.state.timers.heartbeat - context.now > heartbeat_interval(context)) send_heartbeats(context);
+}
+
 }  // namespace
 
 void on_propose(Context& context, const Propose& request) {
@@ -185,6 +207,7 @@ void on_append_entries_reply(Context& context, const Routing& route, const Appen
   arm_quorum_check(context);
   progress->set_versions(announcement_in(answer));
   progress->set_impairment(impairment_in(answer));
+  progress->set_readiness(readiness_in(answer));
   if (cannot_read_log(context.state, *progress)) {
     // Such a follower refuses entries that fit its log, so its refusals say nothing about that log.
     if (progress->state() != ProgressState::probe) progress->become_probe();
@@ -194,7 +217,7 @@ void on_append_entries_reply(Context& context, const Routing& route, const Appen
   if (answer.accepted) {
     if (!progress->is_current(round)) return context.mark(Mark::acknowledgement_before_loss);
     if (answer.match <= log.last().index) progress->accepted(answer.match, log.last().index);
-    return;
+    return take_timers(context, *progress, timers_in(answer));
   }
   // The logs agree at most up to the hint. If the terms differ there, no entry of that term agrees (§3.5).
   const LogIndex bound = std::min({answer.hint.index, answer.rejected, log.last().index});
@@ -229,7 +252,7 @@ bool on_log_read_for_follower(Context& context, const LogRead& read) {
     }
     if (!log.matches(read.entries.back().id) || !log.matches(read.entries.front().id)) return true;
     const TermAt term = log.term_at(previous(progress.next()));
-    if (!progress.can_send(context.state.options) || !std::holds_alternative<Term>(term)) return true;
+    if (!has_room_for(context.state, id, progress) || !std::holds_alternative<Term>(term)) return true;
     if (cannot_read_log(context.state, progress)) return true;
     send_append(context, id, progress, {previous(progress.next()), std::get<Term>(term)}, read.entries);
     return true;

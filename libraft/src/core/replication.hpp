@@ -5,7 +5,13 @@
 
 #include <libraft/event.hpp>
 
+#include <cstddef>
+
 namespace libraft::core {
+
+/// A message to a relayed follower has at most this fraction of CoreOptions::append_bytes_max: 256 KiB by default,
+/// which take 0.1 s at 20 Mbit/s.
+inline constexpr std::size_t kRelayedAppendFraction = 4;
 
 /// Appends commands to the log, or reports why they are refused.
 void on_propose(Context& context, const Propose& request);

@@ -61,10 +61,12 @@ std::uint64_t trailing_bytes_max(const State& state) {
 /// Returns up to which entry the reader of the feed lets the log be compacted, if a snapshot covers `covered`.
 LogIndex released_upto(const State& state, LogIndex covered) {
   if (state.options.held_bytes_max == 0) return covered;
-  const std::uint64_t bytes_max =
-      std::min(state.options.held_bytes_max, state.health.trailing_bytes_max.value_or(~std::uint64_t{0}));
+  const LogSizes& sizes = state.log.sizes();
+  // Only entries that certainly exceed the bound break the hold. For the space on the volume, padding counts too.
+  const LogIndex by_bound = sizes.lowest_possibly_within(covered, state.options.held_bytes_max);
+  const LogIndex by_space = sizes.lowest_within(covered, state.health.trailing_bytes_max.value_or(~std::uint64_t{0}));
   const LogIndex released = previous(std::max(state.snapshots.held_from, LogIndex{1}));
-  return std::max(released, state.log.sizes().lowest_within(covered, bytes_max));
+  return std::max({released, by_bound, by_space});
 }
 
 /// Frees space without a new snapshot, for which there may be no room.

@@ -21,6 +21,7 @@
 #include <optional>
 #include <set>
 #include <variant>
+#include <vector>
 
 namespace libraft::core {
 
@@ -105,6 +106,15 @@ struct Transfer {
   TimePoint deadline;
   std::optional<TimePoint> asked_at;  ///< when the last TimeoutNow was sent
   friend bool operator==(const Transfer&, const Transfer&) = default;
+};
+
+/// The leader of `term` has asked this node to take over, and its state machine has not caught up yet.
+struct Takeover {
+  Term term;
+  LogId last;       ///< a later entry shows that the leader has given up
+  TimePoint since;  ///< the first request
+  TimePoint until;  ///< the leader asks again while it waits
+  friend bool operator==(const Takeover&, const Takeover&) = default;
 };
 
 /// Whether the oldest uncommitted entry comes closer to a majority.
@@ -203,6 +213,15 @@ struct Snapshots {
   friend bool operator==(const Snapshots&, const Snapshots&) = default;
 };
 
+/// The state machine catches up with the commit index in rounds, as a new member does with the log (§4.2.1). The first
+/// round covers the log that the node has started with, and is late from its beginning.
+struct ApplyRound {
+  LogIndex last;
+  TimePoint late_at = TimePoint::min();  ///< kNever if there is nothing to apply
+  bool follows_late_one = false;
+  friend bool operator==(const ApplyRound&, const ApplyRound&) = default;
+};
+
 /// How far entries are committed and applied. Invariant: applied <= handed_out <= commit.
 struct Applying {
   LogIndex commit;
@@ -211,6 +230,12 @@ struct Applying {
   bool durable_only = false;
   RequestId log_read;        ///< reads entries to apply from storage; zero: none
   UnappliedBytes unapplied;  ///< handed out and not applied
+  ApplyRound round;          ///< stays empty without Policy::reports_readiness
+
+  /// See Availability::applying.
+  [[nodiscard]] bool is_behind(TimePoint now) const {
+    return applied < round.last && (round.follows_late_one || now >= round.late_at);
+  }
   friend bool operator==(const Applying&, const Applying&) = default;
 };
 
@@ -286,8 +311,7 @@ struct Preference {
   TimePoint without_entry_since = kNever;    ///< a node of a higher rank leads, but no entry of its term has arrived
   NodeId distrusted;                         ///< the last one that has led like that
   TimePoint distrusted_until = TimePoint::min();  ///< it gets no leadership before
-  NodeId last_leader;                             ///< the last one that this node has followed, if there are priorities
-  NodeId last_successor;                          ///< the target of its last transfer
+  Term taken_over_in;                             ///< the last term that this node has begun because its leader asked
   friend bool operator==(const Preference&, const Preference&) = default;
 };
 
@@ -316,6 +340,8 @@ struct State {
   std::optional<Incarnation> vote_incarnation;
   PersistId term_write;  ///< the newest write that changed term or vote
   RoleState role;
+  base::Boxed<Takeover> takeover;
+  std::vector<Detour> detours;  ///< of the members that are relayed; mostly empty
 
   Log log;
   Applying applying;

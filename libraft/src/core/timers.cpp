@@ -2,8 +2,10 @@
 
 #include "core/attributes.hpp"
 #include "core/grace_period.hpp"
+#include "core/impairments.hpp"
 
 #include <algorithm>
+#include <chrono>
 
 namespace libraft::core {
 
@@ -73,8 +75,19 @@ void hurry_election(Context& context) {
   timers.election = std::min(timers.election, context.now + one / 4 + one * turns);
 }
 
+Duration heartbeat_interval(Context& context) {
+  constexpr Duration kAnnouncedMin = std::chrono::milliseconds(1);  // the network can deliver anything
+  Duration interval = context.state.options.heartbeat_interval;
+  for (const auto& [id, progress] : context.leader()->followers) {
+    const Duration wanted = progress.timers().heartbeat_interval;
+    if (wanted == Duration::zero() || !is_active(context.state, progress)) continue;
+    interval = std::min(interval, std::max(wanted, kAnnouncedMin));
+  }
+  return interval;
+}
+
 void arm_heartbeat(Context& context) {
-  context.state.timers.heartbeat = context.now + context.state.options.heartbeat_interval;
+  context.state.timers.heartbeat = context.now + heartbeat_interval(context);
 }
 
 void arm_quorum_check(Context& context) {

@@ -12,6 +12,8 @@ void arm_election(Context& context);
 /// If the leader's connection was lost, begins the next election soon. The voters take turns in the order of their
 /// priorities, so that they do not split the votes.
 void hurry_election(Context& context);
+/// On a leader: returns the shortest heartbeat interval among its own and those of the followers that answer.
+[[nodiscard]] Duration heartbeat_interval(Context& context);
 /// On a leader: sets the deadline of the next heartbeat.
 void arm_heartbeat(Context& context);
 /// On a leader: sets the deadline at which it steps down unless a quorum answers again (§6.2).

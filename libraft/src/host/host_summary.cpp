@@ -1,5 +1,6 @@
 #include "host/host_summary.hpp"
 
+#include "base/api/availability.hpp"
 #include "base/api/live_options.hpp"
 
 #include <fmt/format.h>
@@ -23,6 +24,8 @@ void add_hosts(const Status& status, std::map<NodeId, std::string>& hosts) {
 
 std::string problem_of(const Status& status) {
   if (status.failure) return "it has failed: " + status.failure->reason;
+  const bool has_no_core = status.state == NodeState::starting || !status.repair.empty();
+  if (has_no_core && status.impairment == Impairment::no_space) return "it waits for space on its volume";
   if (status.state != NodeState::running) return fmt::format("its state is \"{}\"", to_string(status.state));
   if (!status.repair.empty()) return "it repairs its data: " + status.repair;
   if (status.is_removed) return "the group has removed this node. Remove the group from this host";
@@ -32,12 +35,10 @@ std::string problem_of(const Status& status) {
   if (!status.leader) return "it knows no leader";
   if (!status.silent.empty()) return fmt::format("node {} does not answer", status.silent.front().value);
   for (const PeerProgress& follower : status.progress) {
-    // A leader falls asleep before it counts a follower as silent.
-    if (!follower.is_active) return fmt::format("node {} does not answer", follower.id.value);
-    if (follower.impairment != Impairment::none) {
-      return fmt::format("node {} is impaired: {}", follower.id.value, to_string(follower.impairment));
-    }
-    if (follower.is_behind) return fmt::format("node {} lags", follower.id.value);
+    if (follower.availability == Availability::available) continue;
+    std::string problem = fmt::format("node {} {}", follower.id.value, base::in_words(follower.availability));
+    if (follower.availability == Availability::impaired) problem += fmt::format(": {}", to_string(follower.impairment));
+    return problem;
   }
   return {};
 }

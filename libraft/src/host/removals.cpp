@@ -43,6 +43,7 @@ Failure unknown_id(const std::string& id) {
 /// Starts a node that is its only voter, and stops it when it has made a backup.
 Task<Result<Backup>> backup_of(node::Node& node, std::string& reason) {
   const task::Future<std::error_code> started;
+  node.detach_start_without_space();  // the caller gets the error
   node.start(task::completion_of(started));
   std::error_code error = co_await started.get();
   const auto backup = std::make_shared<Backup>();

@@ -42,6 +42,7 @@ task::Task<bool> StartWindow::start(node::Node& node, Duration leader_patience, 
         [&] { node.wait_leader(leader_patience, detail::make_completion<std::error_code, NodeId>(on_leader)); });
     base::with_retries([&] { self->on_started(node, error, *batch); });
   };
+  node.detach_start_without_space();
   node.start(detail::make_completion<std::error_code>(on_end));
   co_return true;
 }
@@ -72,8 +73,9 @@ void StartWindow::on_started(const node::Node& node, std::error_code error, Batc
   const std::lock_guard lock(mutex_);
   if (error && !batch.failure) {
     const Status status = node.status();
-    batch.failure = Failure{error, fmt::format("group {} did not start: {}", status.identity.group.value,
-                                               status.failure ? status.failure->reason : error.message())};
+    std::string why = status.failure ? status.failure->reason : error.message();
+    if (error == errc::no_space && !status.failure) why = "the disk is full. The group starts when there is space";
+    batch.failure = Failure{error, fmt::format("group {} did not start: {}", status.identity.group.value, why)};
   }
   --starting_;
   --batch.starting;

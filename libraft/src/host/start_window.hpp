@@ -15,7 +15,8 @@
 
 namespace libraft::hosting {
 
-/// Invariant: at most HostBudget::starts_max nodes are starting. Thread-safe.
+/// Invariant: at most HostBudget::starts_max nodes are starting, apart from those that have found the disk full.
+/// Thread-safe.
 ///
 /// A node also waits while HostBudget::elections_max others have no leader yet. But if the other hosts are down, no
 /// wave would ever end. So once a node has found no leader in time, the present batches no longer wait for leaders.

@@ -60,6 +60,7 @@ class Driver final : private EventSink {
   void on_permits_changed();
   /// Call it when Environment::options have taken this change.
   void on_options_changed(const LiveOptions& change);
+  void on_stop_begun() { notify(StopBegun{}); }
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline() const;
 

@@ -62,14 +62,23 @@ std::unique_ptr<Recovery> Node::make_recovery() {
   plan.genesis.attributes = {};
   plan.held = held_ ? &*held_ : nullptr;
   plan.is_damaged = damage_.has_value();
+  plan.follows_repair = repair_ != nullptr;
   plan.revelation = revelation_;
   plan.is_suspicion_refuted = repair_ && repair_->is_suspicion_refuted();
   plan.may_salvage = repairs_in_a_row_ < kRepairsInARowMax;
   plan.has_scrub = options_.scrub_bytes_per_second != 0;
   if (options_.sleep_interval != Duration::zero()) plan.lane = &runtime_;  // such nodes start in thousands
-  if (state_ != NodeState::starting) plan.budget = budget_link_.get();     // the host limits the starts itself
-  return std::make_unique<Recovery>(*components_.storage, machine_, runtime_, std::move(plan),
-                                    RestoreRetry(options_, reporter_), *this);
+  plan.budget = budget_link_.get();
+  plan.is_admitted = state_ == NodeState::starting;
+  return std::make_unique<Recovery>(*components_.storage, machine_, runtime_, std::move(plan), space_retry_, *this);
+}
+
+void Node::on_space_wait_changed() {
+  board_.note_space_wait(space_retry_.is_waiting() || (repair_ && repair_->lacks_space()));
+  arm();
+  if (!detaches_start_ || !space_retry_.is_waiting()) return;
+  Completion<> started = std::move(started_);
+  end_with(started, errc::no_space);
 }
 
 void Node::on_recovered(Recovered recovered) {
@@ -96,7 +105,7 @@ void Node::end_recovery(const Identity& identity, const std::function<void()>& b
   } catch (...) {
     fail({failure_by_exception().error, base::exception_text("the node could not start: ")});
   }
-  if (is_first) started(failure_ ? failure_->error : std::error_code{});
+  end_with(started, failure_ ? failure_->error : std::error_code{});
 }
 
 void Node::begin_to_run(const Recovered& recovered) {
@@ -233,6 +242,7 @@ void Node::begin_to_stop() {
   if (state_ != NodeState::running) return;
   enter(NodeState::stopping);
   if (!driver_) return;
+  driver_->on_stop_begun();
   stop_deadline_ = deadline_after(runtime_.now(), stop_options_.transfer_timeout);
   is_handing_over_ = driver_->status().role == Role::leader &&
                      has_other_voters(driver_->core().configuration().value, identity_.node) &&

@@ -111,7 +111,7 @@ void Node::query(std::string request, ReadOptions options, Completion<Applied> d
 
 void Node::read_commands(LogIndex from, FeedOptions options, Completion<CommandBatch> done) {
   inbox_.put(FeedRequest{std::max(from, LogIndex{1}), std::min(options.bytes_max, FeedOptions::kBytesMax),
-                         deadline_after(runtime_.now(), options.wait), std::move(done)});
+                         deadline_after(runtime_.now(), std::max(options.wait, Duration::zero())), std::move(done)});
 }
 
 void Node::hold_log(LogIndex from) {
@@ -330,7 +330,7 @@ void Node::take(IncomingRequest&& incoming) {
   if (!error && driver_) return driver_->take(std::move(incoming.request));
   if (std::holds_alternative<ProposeRequest>(incoming.request)) ++reporter_.metrics().proposals_refused;
   if (error) return end_with(incoming.request, error);
-  parked_.take(std::move(incoming.request));
+  parked_.take(std::move(incoming.request), runtime_.now(), options_.core.election_timeout);
   arm();
 }
 

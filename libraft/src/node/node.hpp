@@ -77,7 +77,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   // Any thread. Each completion runs exactly once, on the protocol lane, never inside the call.
 
   /// Recovers from the storage (and formats an empty one), then takes part in the cluster. After an error the node is
-  /// in state `failed`.
+  /// in state `failed`. If the disk is full, it waits for space.
   void start(Completion<> done);
   /// Refuses new requests, hands leadership over, lets requests in flight complete, and stops the transport, the lanes
   /// and the storage. Succeeds also after a failure and when repeated. Returns errc::timeout if a lane stays busy.
@@ -126,6 +126,9 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void watch_leadership(std::function<void(Term)> watcher) { leadership_watcher_ = std::move(watcher); }
   /// Call it before start(). `pause` lets the background lane rest for at most the given time.
   void pace_snapshots(std::function<void(Duration)> pause) { pause_ = std::move(pause); }
+  /// Call it before start(), which then ends with errc::no_space as soon as it has to wait for space. The node remains
+  /// in state `starting`, and goes on by itself.
+  void detach_start_without_space() { detaches_start_ = true; }
   /// Call it before start().
   void set_provenance(const Provenance& provenance) {
     provenance_ = provenance;
@@ -226,7 +229,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void on_recovered(Recovered recovered) override;
   void on_salvaged(Salvage& salvage, const Recovered& recovered) override;
   void on_not_recovered(Failure failure) override;
-  void on_recovery_paused() override { arm(); }
+  void on_space_wait_changed() override;
   /// Calls `begin` unless the node is stopping, and completes the start.
   void end_recovery(const Identity& identity, const std::function<void()>& begin);
   void begin_to_run(const Recovered& recovered);
@@ -250,7 +253,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void on_retired() noexcept;
   void begin_to_repair(Salvage& salvage, const protocol::Metadata& metadata);
   void on_repaired() override;
-  void on_repair_failed(Failure failure) override { fail(std::move(failure)); }
+  void on_repair_failed(Failure failure) override;
   void on_repair_step() override;
   void announce(protocol::LogAnnouncer announcer);
   void send_announcements();
@@ -284,7 +287,9 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   std::unique_ptr<Driver> driver_;
   std::unique_ptr<RepairDriver> repair_;
   std::optional<protocol::LogAnnouncer> announcer_;  // from the finding of damage until the next core
+  SpaceRetry space_retry_{options_, reporter_};      // while there is no core
   Completion<> started_;
+  bool detaches_start_ = false;
   bool is_recovering_ = false;  // a Recovery or the drain before it runs, and its end continues a stop
   bool has_transport_ = false;  // Transport::start was called
 

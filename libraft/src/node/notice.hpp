@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <system_error>
 #include <variant>
 #include <vector>
 
@@ -24,6 +25,8 @@ struct TransportStarted {};
 struct PermitsChanged {};
 /// Some of the LiveOptions in Services::options have new values.
 struct OptionsChanged {};
+/// The node has begun to stop. It hands over and completes its requests first.
+struct StopBegun {};
 
 // Between client and apply.
 
@@ -84,9 +87,21 @@ struct BackupOpened {
   Result<std::shared_ptr<SnapshotReader>> snapshot;
 };
 
+// Between feed and client.
+
+/// Asks for a read index of bounded age, and waits until it is applied.
+struct ConfirmState {
+  Duration max_age;
+  TimePoint deadline;
+};
+struct StateConfirmed {
+  std::error_code error;
+  LogIndex index;
+};
+
 /// An input goes to the protocol, and each other kind to all subsystems.
-using Notice = std::variant<protocol::Input, TransportStarted, PermitsChanged, OptionsChanged, RunQuery, QueryAnswered,
-                            StateAdvanced, SnapshotBegun, BeginCapture, CaptureBegun, SendCapture, CloseCapture,
-                            SnapshotAwaited, OpenBackup, BackupOpened>;
+using Notice = std::variant<protocol::Input, TransportStarted, PermitsChanged, OptionsChanged, StopBegun, RunQuery,
+                            QueryAnswered, StateAdvanced, SnapshotBegun, BeginCapture, CaptureBegun, SendCapture,
+                            CloseCapture, SnapshotAwaited, OpenBackup, BackupOpened, ConfirmState, StateConfirmed>;
 
 }  // namespace libraft::node

@@ -55,12 +55,13 @@ struct HoldRequest {
   Completion<> done;
 };
 struct FeedRequest {
+  /// How many election timeouts a reader stays with a node that is out of touch. Enough for a split vote.
+  static constexpr int kPatienceTimeouts = 4;
+
   LogIndex from;
   std::size_t bytes_max = 0;
   TimePoint deadline;  ///< of the wait for new entries
   Completion<CommandBatch> done;
-
-  void end_empty() { done({}, {{}, from}); }
 };
 struct SubmitRequest {
   protocol::Submission call;
@@ -157,7 +158,7 @@ template <class... Kinds>
 
 /// Returns the error of a request that still waits at its deadline.
 [[nodiscard]] inline errc late_error_of(const Request& request) {
-  if (is_one_of<ReadIndexRequest, QueryRequest, WaitAppliedRequest>(request)) return errc::not_caught_up;
+  if (is_one_of<ReadIndexRequest, QueryRequest, WaitAppliedRequest, FeedRequest>(request)) return errc::not_caught_up;
   if (is_one_of<SubmitRequest>(request)) return errc::no_leader;
   return is_one_of<TransferRequest>(request) ? errc::transfer_failed : errc::timeout;
 }

@@ -90,13 +90,14 @@ void Node::on_retired() noexcept try {
 void Node::begin_to_repair(Salvage& salvage, const protocol::Metadata& metadata) {
   damage_.reset();
   ++repairs_in_a_row_;
-  ++reporter_.metrics().damage_found;
+  const bool is_repeated = space_retry_.is_waiting();
+  if (!is_repeated) ++reporter_.metrics().damage_found;
   reporter_.marks().hit(Mark::repair_begun);
   repair_ = std::make_unique<RepairDriver>(
       options_, identity_, protocol::Repair::Self{metadata, versions_.announced, draw()},
       RepairDriver::Parts{salvage, *components_.storage, *components_.transport, runtime_, reporter_, *this,
                           held_ ? &*held_ : nullptr, budget_link_.get()});
-  reporter_.log(LogLevel::warning, "{}", repair_->repair().situation(options_));
+  if (!is_repeated) reporter_.log(LogLevel::warning, "{}", repair_->repair().situation(options_));
   on_repair_step();
   if (!start_transport()) return;
   if (state_ == NodeState::starting) enter(NodeState::running);
@@ -106,13 +107,26 @@ void Node::begin_to_repair(Salvage& salvage, const protocol::Metadata& metadata)
 
 void Node::on_repair_step() {
   board_.note_repair(repair_->repair().situation(options_), &repair_->repair().plan(), reporter_.metrics());
-  arm();
+  on_space_wait_changed();
 }
 
 /// The repair is on the call stack. It stays, closed, until the recovery has ended.
 void Node::on_repaired() {
   board_.note_repair("the storage is repaired, and the node reads it", nullptr, reporter_.metrics());
+  space_retry_.on_space();
+  on_space_wait_changed();
   recover();
+}
+
+/// A Salvage serves for one attempt only, so a repair that has found no space begins again.
+void Node::on_repair_failed(Failure failure) {
+  if (failure.error != errc::no_space) return fail(std::move(failure));
+  // Each attempt reads the whole log, and may ask the peers.
+  if (auto overdue = space_retry_.on_no_space(failure.reason, runtime_.now(), options_.core.election_timeout))
+    return fail(*std::move(overdue));
+  --repairs_in_a_row_;
+  recover();
+  on_space_wait_changed();
 }
 
 std::uint64_t Node::draw() {

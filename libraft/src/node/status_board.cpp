@@ -44,6 +44,11 @@ void StatusBoard::note_repair(std::string repair, const protocol::RepairPlan* pl
   versions_ = members_.value.versions;
 }
 
+void StatusBoard::note_space_wait(bool is_waiting) {
+  const std::lock_guard lock(mutex_);
+  waits_for_space_ = is_waiting;
+}
+
 void StatusBoard::note(const Driver& driver) {
   metrics_.requests_waiting = driver.requests_waiting();
   core_ = driver.status();
@@ -72,6 +77,7 @@ Status StatusBoard::status() const {
     status.space = round_.space;
     status.certificate_expiry = round_.certificate_expiry;
   }
+  if (waits_for_space_ && life_.state <= NodeState::running) status.impairment = Impairment::no_space;
   status.term = core_.term;
   status.voted_for = core_.vote;
   status.commit = core_.commit;

@@ -37,6 +37,9 @@ class StatusBoard {
   /// The node has no core. `repair` says why, and `plan` is null until the storage is examined.
   void note_repair(std::string repair, const protocol::RepairPlan* plan, const Metrics& metrics);
 
+  /// The node has no core, and needs space before it can get one.
+  void note_space_wait(bool is_waiting);
+
   [[nodiscard]] Status status() const;
   [[nodiscard]] Metrics metrics() const;
   [[nodiscard]] std::optional<NodeId> leader() const;
@@ -56,6 +59,7 @@ class StatusBoard {
   Versions versions_;
   RoundStatus round_;
   std::string repair_;
+  bool waits_for_space_ = false;
 };
 
 }  // namespace libraft::node

@@ -18,9 +18,11 @@ bool is_one_of(const rpc::Body& body) {
   return (std::holds_alternative<Kinds>(body) || ...);
 }
 
-bool is_kind_of_request(const rpc::Body& body) {
-  return is_one_of<rpc::Handshake, rpc::EntriesWanted, rpc::SnapshotWanted, rpc::AddressesWanted, rpc::Forwarded,
-                   rpc::JoinWanted, rpc::CheckpointWanted, rpc::Relayed>(body);
+/// Returns false if a reply has the kind of a request, or the other way round.
+bool has_right_direction(const rpc::Rpc& rpc) {
+  return is_one_of<rpc::Relayed>(rpc.body) ||
+         rpc.is_request == is_one_of<rpc::Handshake, rpc::EntriesWanted, rpc::SnapshotWanted, rpc::AddressesWanted,
+                                     rpc::Forwarded, rpc::JoinWanted, rpc::CheckpointWanted>(rpc.body);
 }
 
 void pass_on(const core::Output& wanted, Output& out) {
@@ -41,14 +43,15 @@ Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup set
       self_(start.recovered.identity),
       reads_rpcs_(start.versions.newest.cluster >= kNotesClusterVersion),
       core_(core::make_core(options.core, start,
-                            {options.sleep_interval, options.preferred_leader, setup.gates_campaigns})),
+                            {options.sleep_interval, options.preferred_leader, setup.gates_campaigns, true})),
       status_(core_.status()),
       awaits_voters_(core::awaits_voters(core_)),
       handshake_(options.core, start, std::move(setup.metadata), setup.judges_clusters),
       forwarding_(setup.origin),
       joining_(options, status_),
       addresses_(self_.node, options.bootstrap.value_or(Configuration{})),
-      comparison_(setup.origin, setup.rpc_bytes_max, start.now) {
+      comparison_(setup.origin, setup.rpc_bytes_max, start.now),
+      relay_(start.versions) {
   follow_members();
 }
 
@@ -127,7 +130,7 @@ bool Protocol::on_message(const Context& context, const Message& message) {
 }
 
 void Protocol::on_rpc(const Context& context, const rpc::Rpc& rpc) {
-  if (rpc.is_request != is_kind_of_request(rpc.body) || is_of_other_cluster(rpc.route, status_.founder)) {
+  if (!has_right_direction(rpc) || is_of_other_cluster(rpc.route, status_.founder)) {
     const bool lacks_reply = rpc.is_request && !is_one_of<rpc::Handshake>(rpc.body);
     if (lacks_reply) context.out.send(rpc::reply_to(rpc.route, context.members().founder, rpc::Declined{}));
     return;

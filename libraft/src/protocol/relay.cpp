@@ -2,6 +2,7 @@
 
 #include "codec/rpc_codec.hpp"
 #include "core/members.hpp"
+#include "core/queries.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -14,6 +15,8 @@ namespace {
 constexpr std::uint8_t kProbeDoublingsMax = 3;
 /// A node that has just started may answer on a detour first. So the log names one when a direct probe has failed.
 constexpr std::uint8_t kQuietProbes = 2;
+/// As many as a leader has messages in flight by default. Beyond it, the oldest carrier gets no reply.
+constexpr std::size_t kCarriersMax = 64;
 
 /// Returns a request to `to` from the sender of `route`.
 Message message_with(rpc::Body body, NodeId to, const Routing& route, Incarnation founder) {
@@ -51,7 +54,7 @@ void Relay::on_sending(const Context& context, std::vector<Message>& messages,
     Link* const link = find(message.route.to);
     const bool is_reply_to_detour = message.route.exchange == kRelayedExchange;
     if (is_reply_to_detour) message.route.exchange = 0;
-    if (link == nullptr) continue;
+    if ((is_reply_to_detour && answer_carrier(context, message)) || link == nullptr) continue;
     const bool asks = is_request(message.body);
     if (asks) link->unanswered_since = std::min(link->unanswered_since, context.now);
     const bool is_silent = link->unanswered_since <= overdue;
@@ -65,6 +68,22 @@ void Relay::on_sending(const Context& context, std::vector<Message>& messages,
     }
   }
   std::move(probes.begin(), probes.end(), std::back_inserter(messages));
+}
+
+/// The newest carrier goes first, because a transport may have given up the older ones.
+bool Relay::answer_carrier(const Context& context, Message& message) {
+  const auto carrier = std::find_if(carriers_.rbegin(), carriers_.rend(),
+                                    [&message](const Carrier& each) { return each.origin == message.route.to; });
+  if (carrier == carriers_.rend()) return false;
+  const Routing own = message.route;
+  rpc::Rpc reply = rpc::reply_to(carrier->route, context.status.founder, rpc::Relayed{std::move(message)});
+  reply.route.cluster = own.cluster;
+  reply.route.group = own.group;
+  reply.route.from = own.from;
+  reply.route.from_incarnation = own.from_incarnation;
+  message = codec::pack(reply);
+  carriers_.erase(std::next(carrier).base());
+  return true;
 }
 
 void Relay::probe(const Context& context, Link& link, const Routing& route, std::vector<Message>& probes) const {
@@ -95,36 +114,58 @@ void Relay::on_message(const Context& context, const Message& message) {
   if (message.route.exchange == kRelayedExchange) return;
   link->direct_reply_at = context.now;
   link->is_relayed = false;
+  tell_core(context, *link);
   if (!std::exchange(link->is_logged, false)) return;
   context.out.log(LogLevel::info, "node {} answers directly again", link->peer.value);
+}
+
+bool Relay::knows_relay(const Context& context, NodeId via) {
+  return context.members().versions.cluster >= kRelayClusterVersion && find(via) != nullptr;
 }
 
 void Relay::on_rpc(const Context& context, const rpc::Rpc& rpc, const IsAddressCertain& is_address_certain) {
   const auto* const relayed = std::get_if<rpc::Relayed>(&rpc.body);
   if (relayed == nullptr) return;
-  context.reply(rpc.route, rpc::Declined{});
-  if (context.members().versions.cluster < kRelayClusterVersion) return;  // this node has yet to catch up
   const Routing& route = relayed->message.route;
   const bool is_of_group = route.cluster == context.self.cluster && route.group == context.self.group;
-  if (!is_of_group || rpc.route.exchange == kRelayedExchange || find(rpc.route.from) == nullptr) return;
-  if (route.to != context.self.node) {
-    const Link* const onward = find(route.to);
-    if (route.from == rpc.route.from && onward != nullptr && !onward->is_relayed) context.request(route.to, *relayed);
-    return;
+  const bool is_valid = is_supported_ && is_of_group && rpc.route.exchange != kRelayedExchange;
+  const bool is_for_this_disk = route.to == context.self.node && (route.to_incarnation == Incarnation{} ||
+                                                                  route.to_incarnation == context.self.incarnation);
+  const bool has_passed_another = route.from != rpc.route.from && route.from != context.self.node;
+  if (is_valid && is_for_this_disk && has_passed_another) return take_own(context, rpc, is_address_certain);
+  if (rpc.is_request) context.reply(rpc.route, rpc::Declined{});
+  if (!is_valid || !knows_relay(context, rpc.route.from)) return;
+  const Link* const onward = find(route.to);
+  if (route.from == rpc.route.from && onward != nullptr && !onward->is_relayed) context.request(route.to, *relayed);
+}
+
+/// A node that is empty or far behind may have no address for the relay. So its answer returns as the reply.
+void Relay::take_own(const Context& context, const rpc::Rpc& rpc, const IsAddressCertain& is_address_certain) {
+  Message message = std::get<rpc::Relayed>(rpc.body).message;
+  Link* const link = knows_relay(context, rpc.route.from) ? find(message.route.from) : nullptr;
+  if (link == nullptr && rpc.is_request && is_request(message.body)) {
+    if (carriers_.size() == kCarriersMax) carriers_.erase(carriers_.begin());
+    carriers_.push_back({message.route.from, rpc.route});
+  } else {
+    if (rpc.is_request) context.reply(rpc.route, rpc::Declined{});
+    if (link == nullptr) return;
+    std::erase_if(carriers_, [link](const Carrier& each) { return each.origin == link->peer; });
+    link->via = rpc.route.from;
+    if (is_address_certain(link->peer)) take_detour(context, *link);
+    tell_core(context, *link);
+    if (link->is_relayed && link->direct_probes == kQuietProbes && !std::exchange(link->is_logged, true)) {
+      context.out.log(LogLevel::warning, "node {} answers only through node {}. Check the network and its address",
+                      link->peer.value, link->via.value);
+    }
   }
-  Link* const link = find(route.from);
-  const bool is_for_this_disk =
-      route.to_incarnation == Incarnation{} || route.to_incarnation == context.self.incarnation;
-  if (link == nullptr || route.from == rpc.route.from || !is_for_this_disk) return;
-  link->via = rpc.route.from;
-  if (is_address_certain(link->peer)) take_detour(context, *link);
-  if (link->is_relayed && link->direct_probes == kQuietProbes && !std::exchange(link->is_logged, true)) {
-    context.out.log(LogLevel::warning, "node {} answers only through node {}. Check the network and its address",
-                    link->peer.value, link->via.value);
-  }
-  Message message = relayed->message;
   message.route.exchange = kRelayedExchange;
   context.out.events.emplace_back(MessageReceived{std::move(message)});
+}
+
+/// The core keeps the last way on which the peer was heard, also while the peer is silent.
+void Relay::tell_core(const Context& context, const Link& link) {
+  const NodeId via = link.is_relayed ? link.via : NodeId{};
+  if (core::relay_of(context.core, link.peer) != via) context.out.notices.emplace_back(core::Detour{link.peer, via});
 }
 
 /// The last messages on a detour arrive after the link has answered again.

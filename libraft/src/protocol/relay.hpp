@@ -1,7 +1,8 @@
 // Relay: takes the messages between two members through a third one while their own link is down.
 //
-// To Raft, this is only a network that delays, loses and reorders (§3.3), so no decision depends on it. See Alfatafta
-// et al., "Toward a Generic Fault Tolerance Technique for Partial Network Partitioning", OSDI 2020.
+// To Raft, this is only a network that delays, loses and reorders (§3.3), so no vote or commit depends on it. The core
+// learns of each detour, because a relayed member fails with its relay. See Alfatafta et al., "Toward a Generic Fault
+// Tolerance Technique for Partial Network Partitioning", OSDI 2020.
 #pragma once
 
 #include "protocol/context.hpp"
@@ -27,6 +28,8 @@ class Relay {
   /// Returns false for a member whose address may be wrong. A detour would hide that.
   using IsAddressCertain = std::function<bool(NodeId)>;
 
+  explicit Relay(const MemberVersions& own) : is_supported_(own.newest.cluster >= kRelayClusterVersion) {}
+
   /// Wraps the messages that take a detour, and adds probes. Their routes are complete, and they may leave now.
   void on_sending(const Context& context, std::vector<Message>& messages, const IsAddressCertain& is_address_certain);
   /// Takes each message, also one that on_rpc() has unwrapped.
@@ -50,11 +53,25 @@ class Relay {
     bool is_logged = false;
   };
 
+  /// A request that has brought one of `origin`, and whose reply will carry the answer to it.
+  struct Carrier {
+    NodeId origin;
+    Routing route;
+  };
+
   [[nodiscard]] Link* find(NodeId peer);
+  /// Returns false if no carrier waits for a reply to the receiver of `message`.
+  [[nodiscard]] bool answer_carrier(const Context& context, Message& message);
+  void take_own(const Context& context, const rpc::Rpc& rpc, const IsAddressCertain& is_address_certain);
+  [[nodiscard]] bool knows_relay(const Context& context, NodeId via);
   void probe(const Context& context, Link& link, const Routing& route, std::vector<Message>& probes) const;
   void take_detour(const Context& context, Link& link);
 
-  std::vector<Link> links_;  // one for each other member
+  static void tell_core(const Context& context, const Link& link);
+
+  bool is_supported_;
+  std::vector<Link> links_;        // one for each other member
+  std::vector<Carrier> carriers_;  // the oldest first
 };
 
 }  // namespace libraft::protocol

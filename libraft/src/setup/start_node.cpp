@@ -2,6 +2,7 @@
 
 #include "base/host_folder.hpp"
 #include "base/peer_address.hpp"
+#include "setup/stop_signals.hpp"
 
 #include <libraft/storage/posix_file_system.hpp>
 #include <libraft/storage/wal_storage.hpp>
@@ -10,6 +11,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
+#include <future>
+#include <thread>
 
 namespace libraft {
 namespace {
@@ -22,6 +26,40 @@ std::unique_ptr<Transport> default_transport(const NodeSetup& setup, const Peer&
   tcp.message_bytes_max = std::max(tcp.message_bytes_max, options.core.command_bytes_max);
   return tcp_transport(std::move(tcp));
 }
+
+/// The owner of a StopSignals cannot react to a signal while it is in start_node(), and a start may wait for space for
+/// ever. So this stops such a node. Any other start goes on, and the owner stops the node afterwards.
+class SpaceWaitBreaker {
+ public:
+  explicit SpaceWaitBreaker(RaftNode& node) {
+    if (setup::stop_signal_state() == setup::SignalState::unwatched) return;
+    thread_ = std::thread([this, &node, ended = ended_.get_future()] {
+      while (!has_stopped_ && ended.wait_for(std::chrono::milliseconds(50)) == std::future_status::timeout) {
+        if (setup::stop_signal_state() != setup::SignalState::taken) continue;
+        const Status status = node.status();
+        has_stopped_ = status.state == NodeState::starting && status.impairment == Impairment::no_space;
+        if (has_stopped_) static_cast<void>(node.stop());
+      }
+    });
+  }
+  ~SpaceWaitBreaker() { static_cast<void>(end()); }
+  SpaceWaitBreaker(const SpaceWaitBreaker&) = delete;
+  SpaceWaitBreaker& operator=(const SpaceWaitBreaker&) = delete;
+
+  /// Returns true if it has stopped the node.
+  [[nodiscard]] bool end() {
+    if (thread_.joinable()) {
+      ended_.set_value();
+      thread_.join();
+    }
+    return has_stopped_;
+  }
+
+ private:
+  std::promise<void> ended_;
+  bool has_stopped_ = false;  // belongs to the thread while it runs
+  std::thread thread_;
+};
 
 }  // namespace
 
@@ -61,9 +99,10 @@ StartedNode start_node(NodeSetup setup, std::unique_ptr<StateMachine> state_mach
   std::string reason;
   auto node = RaftNode::create(std::move(options), std::move(components), {}, &reason);
   if (!node) return StartedNode(Failure{node.error(), std::move(reason)});
-  if (const std::error_code error = setup.start ? setup.start(**node) : (*node)->start()) {
-    return StartedNode((*node)->status().failure.value_or(Failure{error, error.message()}));
-  }
+  SpaceWaitBreaker breaker(**node);
+  const std::error_code error = setup.start ? setup.start(**node) : (*node)->start();
+  if (breaker.end()) return StartedNode(Failure{errc::no_space, "a signal has ended the wait for space on the volume"});
+  if (error) return StartedNode((*node)->status().failure.value_or(Failure{error, error.message()}));
   return StartedNode(*std::move(node));
 }
 

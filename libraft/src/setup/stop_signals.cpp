@@ -1,8 +1,11 @@
-#include <libraft/start_node.hpp>
+#include "setup/stop_signals.hpp"
 
 #include "platform/signals.hpp"
 
+#include <libraft/start_node.hpp>
+
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <csignal>
@@ -18,13 +21,23 @@ Duration within_a_century(Duration time) {
   return std::min<Duration>(time, std::chrono::years(100));
 }
 
+std::atomic<setup::SignalState>& signal_state() {
+  static std::atomic state{setup::SignalState::unwatched};
+  return state;
+}
+
 }  // namespace
+
+setup::SignalState setup::stop_signal_state() {
+  return signal_state();
+}
 
 struct StopSignals::State {
   void watch(Duration stop_max, const std::function<void()>& on_overdue) {
     platform::wait_for_stop_signal();
     std::unique_lock lock(mutex);
     has_come = true;
+    if (!is_ending) signal_state() = setup::SignalState::taken;
     changed.notify_all();
     if (!on_overdue || changed.wait_for(lock, within_a_century(stop_max), [this] { return is_ending; })) return;
     lock.unlock();
@@ -49,6 +62,7 @@ void StopSignals::release() {
 
 StopSignals::StopSignals(Duration stop_max, std::function<void()> on_overdue) : state_(std::make_unique<State>()) {
   hold();
+  signal_state() = setup::SignalState::awaited;
   state_->thread = std::thread(&State::watch, state_.get(), stop_max, std::move(on_overdue));
 }
 
@@ -56,6 +70,7 @@ StopSignals::~StopSignals() {
   {
     const std::lock_guard lock(state_->mutex);
     state_->is_ending = true;
+    signal_state() = setup::SignalState::unwatched;
     if (!state_->has_come) platform::end_wait_for_stop_signal(state_->thread);
   }
   state_->changed.notify_all();

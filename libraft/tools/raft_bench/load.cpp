@@ -44,6 +44,8 @@ Latencies Load::measure(const std::function<void()>& mark) {
   stop();
   if (refusals_ > 0)
     fmt::print(stderr, "raft_bench: the leader was overloaded, and refused {} times\n", refusals_.load());
+  if (readers_overtaken_ > 0)
+    fmt::print(stderr, "raft_bench: readers fell behind the start of the log {} times\n", readers_overtaken_.load());
   return result(measured.count());
 }
 
@@ -59,10 +61,15 @@ void Load::run_until(const std::function<bool()>& is_done) {
 
 void Load::start() {
   if (settings_.reads_feed) feed_reader_ = std::thread([this] { follow_feed(*nodes_.front()); });
+  const std::uint64_t readers = nodes_.empty() ? 0 : settings_.readers;
+  in_flight_ = readers + (settings_.rate ? 0 : settings_.window);
+  for (std::uint64_t i = 0; i < readers; ++i) {
+    RaftNode& node = *nodes_[i % nodes_.size()];
+    read_feed(node, next(node.status().applied));
+  }
   if (settings_.rate) {
     pacer_ = std::thread([this] { pace(*settings_.rate); });
   } else {
-    in_flight_ = settings_.window;
     for (std::uint64_t i = 0; i < settings_.window; ++i) begin(*nodes_[i % nodes_.size()], Clock::now());
   }
 }
@@ -94,6 +101,18 @@ void Load::follow_feed(RaftNode& node) {
     }
     from = batch->next;
   }
+}
+
+void Load::read_feed(RaftNode& node, LogIndex from) {
+  node.async_read_commands(from, {}, [this, &node](std::error_code error, const CommandBatch& batch) {
+    const bool is_overtaken = error == errc::compacted;
+    if (is_overtaken) ++readers_overtaken_;
+    const bool has_failed = error && !is_overtaken;
+    if (!has_failed && !is_stopping_) return read_feed(node, is_overtaken ? next(node.status().applied) : batch.next);
+    const std::lock_guard lock(mutex_);
+    if (has_failed && !error_) error_ = error;
+    if (--in_flight_ == 0) idle_.notify_all();
+  });
 }
 
 void Load::begin(RaftNode& node, Clock::time_point due) {

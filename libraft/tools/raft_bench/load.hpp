@@ -48,6 +48,7 @@ class Load {
   void complete(RaftNode& node, Clock::time_point due, std::error_code error);
   void pace(double rate);
   void follow_feed(RaftNode& node);
+  void read_feed(RaftNode& node, LogIndex from);
   void stop();
   [[nodiscard]] Latencies result(double seconds);
 
@@ -59,6 +60,7 @@ class Load {
   std::thread feed_reader_;
   std::atomic<std::uint64_t> begun_ = 0;
   std::atomic<std::uint64_t> refusals_{0};
+  std::atomic<std::uint64_t> readers_overtaken_{0};
   std::atomic<bool> is_stopping_ = false;
 
   std::mutex mutex_;
@@ -67,7 +69,7 @@ class Load {
   Clock::time_point measured_since_ = Clock::time_point::max();
   Clock::time_point measured_until_ = Clock::time_point::max();
   std::uint64_t completed_ = 0;  // in the measured time
-  std::uint64_t in_flight_ = 0;
+  std::uint64_t in_flight_ = 0;  // operations and readers
   std::error_code error_;
   std::vector<float> latencies_us_;  // of the operations that were due in the measured time
 };

@@ -77,6 +77,7 @@ std::string load_problem(const Settings& settings, const std::string& limit) {
   if (settings.max_age_ms > 3'600'000) return "--max-age-ms takes at most 3600000";
   if (settings.reads_feed && (settings.groups != 0 || settings.transfer))
     return "--feed works with neither --groups nor --transfer";
+  if (settings.readers > 0 && settings.transfer) return "--readers does not work with --transfer";
   if (settings.rate && *settings.rate <= 0) return "--rate must be above 0";
   const std::size_t overhead = settings.call == "submit" ? libraft::SubmitOptions::kOverheadBytes : 0;
   const std::size_t bytes_max = libraft::CoreOptions().command_bytes_max - overhead;
@@ -106,7 +107,7 @@ std::string groups_problem(const Settings& settings, const std::string& limit) {
   if (!is_plain || (!limit.empty() && limit != "all") || settings.rate || settings.transfer ||
       !settings.has_default_snapshots()) {
     return "--groups works only with --window, --bytes, --reads, --seconds, --call, --nodes, --tls, --state-mib, "
-           "--folder, --idle, --baseline, --limits, --workers, --logs, --allocations and --stuck";
+           "--folder, --idle, --baseline, --limits, --workers, --logs, --allocations, --readers and --stuck";
   }
   if (!limit.empty() && (settings.idle || settings.reads_percent > 0 || settings.tls)) {
     return "the bare loop of --limits only writes, without TLS. Leave out --idle, --reads and --tls";
@@ -260,6 +261,8 @@ void declare_options(libraft::tools::CommandLine& command_line, Settings& settin
   command_line.number("--max-age-ms", settings.max_age_ms, "let the reads accept a state of this age (default: 0)");
   command_line.flag("--feed", settings.reads_feed,
                     "let a thread read all commands from the feed, and hold the log for it");
+  command_line.whole_number("--readers", settings.readers,
+                            "let this many asynchronous readers follow the feed, without a hold (default: 0)");
   command_line.whole_number("--seconds", settings.seconds, "length of the measurement (default: 5)", 1);
   command_line.choice("--call", settings.call, {"propose", "submit"}, "how commands are written (default: propose)");
   command_line.choice(

@@ -40,6 +40,7 @@ struct Settings {
   bool has_stuck_group = false;  ///< the state machines of the first group never return
   double max_age_ms = 0;         ///< of the reads; zero for linearizable ones
   bool reads_feed = false;       ///< a thread follows the feed of the node that takes the operations
+  std::uint64_t readers = 0;     ///< asynchronous readers that wait for the feed of that node
 
   [[nodiscard]] bool has_default_snapshots() const { return !snapshot_entries && !snapshot_seconds; }
 };

@@ -34,7 +34,8 @@ struct Replica {
   std::uint64_t applied = 0;
   std::uint64_t may_fail = 0;
   std::vector<Member> peers;
-  std::string problem;  ///< why it is not ready; mostly empty
+  std::string problem;      ///< why it is not ready; mostly empty
+  std::string unavailable;  ///< on a leader: a voter that it does not count on, and why
   bool is_changing = false;
 };
 
@@ -66,6 +67,8 @@ Replica replica_in(const json::Value& status, std::string name) {
   for (const json::Value& peer : list_in(status, "peers")) {
     replica.peers.push_back(
         {text_in(peer, "id"), is_set_in(peer, "learner") ? "learner" : "voter", text_in(peer, "raftUrl"), {}, {}});
+    const std::string problem = text_in(peer, "problem");
+    if (!problem.empty() && !is_set_in(peer, "learner")) replica.unavailable = text_in(peer, "id") + " " + problem;
   }
   replica.problem = text_in(status, "problem");
   replica.is_changing = is_set_in(status, "changing");
@@ -206,7 +209,9 @@ class Judge {
       }
       are_ready = false;
     }
-    if (are_ready && leader.may_fail == 0) object(leader.name + " does not count on enough voters yet.");
+    if (!are_ready || leader.may_fail != 0) return;
+    object(fmt::format("{} does not count on enough voters yet{}{}.", leader.name,
+                       leader.unavailable.empty() ? "" : ": ", leader.unavailable));
   }
 
   std::map<std::uint64_t, std::uint64_t> ends_;  // of the log of each leader, one round ago

@@ -4,7 +4,7 @@ import contextlib
 import errno
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -26,6 +26,11 @@ class LoopVolume:
         self.shell.run("umount", self.folder)
         self.shell.run("mount", "-o", self.options, self.device, self.folder)
 
+    def has(self, text: bytes) -> bool:
+        """Returns true if the device has the text."""
+        with self.image.open("rb", buffering=0) as image:
+            return any(text in data for _, data in _written_parts(image.fileno()))
+
     def damage(self, text: bytes) -> None:
         """Changes the first byte of each copy of the text on the device. The cache of the volume keeps its bytes."""
         self.shell.run("sync", "--file-system", self.folder)
@@ -38,7 +43,8 @@ class LoopVolume:
 
 
 @contextlib.contextmanager
-def loop_volume(shell: Shell, kind: str, size_mib: int, options: str = "defaults") -> Iterator[LoopVolume]:
+def loop_volume(shell: Shell, kind: str, size_mib: int, options: str = "defaults",
+                mkfs_options: Sequence[str] = ()) -> Iterator[LoopVolume]:
     """Formats and mounts a new image in the folder of the shell, or skips the test with the reason."""
     def prepare(*command: object) -> str:
         done = shell.attempt(*command)
@@ -51,7 +57,7 @@ def loop_volume(shell: Shell, kind: str, size_mib: int, options: str = "defaults
     image, folder = shell.cwd / "disk", shell.cwd / "mounted"
     folder.mkdir()
     shell.run("truncate", "--size", f"{size_mib}M", image)
-    prepare(f"mkfs.{kind}", "-q", image)
+    prepare(f"mkfs.{kind}", "-q", *mkfs_options, image)
     with contextlib.ExitStack() as stack:
         device = prepare("losetup", "--find", "--show", image)
         stack.callback(shell.run, "losetup", "--detach", device)

@@ -42,6 +42,7 @@ struct ClusterStatus {
                                  std::chrono::milliseconds(20),
                                  {},
                                  std::chrono::microseconds(350)});
+      status.progress.back().availability = Availability::available;
     }
   }
 

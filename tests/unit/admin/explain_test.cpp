@@ -28,13 +28,14 @@ TEST_CASE_METHOD(Explained, "the leader says who is silent, who catches up, and 
         "n1 leads in term 5.\n"
         "n3 has not answered for 4.2 s.\n"
         "2 of 3 voters are available. If one of them fails, the cluster stops serving requests.\n");
-  status.progress[0].is_active = false;
+  status.progress[0].availability = Availability::silent;
   status.progress[0].silent_for = 1s;
   CHECK_THAT(text(),
              test::contains_text("1 of 3 voters is available. The cluster needs 2 of them to serve requests.\n"));
   status.commit = {5000};
   status.progress[0] = {id("n2"), ProgressState::replicate, {71}, {72}, true, 1ms, {}, 250ms};
   status.progress[1] = {id("n3"), ProgressState::snapshot, {0}, {51}, true, 1ms, {}};
+  for (PeerProgress& follower : status.progress) follower.availability = Availability::catching_up;
   CHECK_THAT(text(),
              test::contains_text("n2 lacks the last 4929 committed entries, and is catching up.\n"
                                  "n2 takes 250 ms to acknowledge entries.\n"
@@ -45,9 +46,29 @@ TEST_CASE_METHOD(Explained, "the leader says who is silent, who catches up, and 
 TEST_CASE_METHOD(Explained, "a new leader does not count followers that have not answered yet") {
   lead();
   status.progress[1] = {id("n3"), ProgressState::probe, {0}, {71}, true, 10ms, {}};
+  status.progress[1].availability = Availability::catching_up;
   CHECK(text() ==
         "n1 leads in term 5.\n"
         "n3 has not told the leader yet how much of the log it has.\n"
+        "2 of 3 voters are available. If one of them fails, the cluster stops serving requests.\n");
+}
+
+TEST_CASE_METHOD(Explained, "a relay, other timers and a priority that has to wait are explained") {
+  lead();
+  status.options.election_timeout = 10s;
+  status.options.heartbeat_interval = 3s;
+  status.configuration.attributes = {{id("n3"), 9}};
+  PeerProgress& remote = status.progress[1];
+  remote.availability = Availability::relayed;
+  remote.relayed_by = id("n2");
+  remote.election_timeout = 1s;
+  remote.heartbeat_interval = 100ms;
+  CHECK(text() ==
+        "n1 leads in term 5.\n"
+        "n3 answers only through n2, so it fails with n2. Check the network between n3 and n1.\n"
+        "n3 has an election timeout of 1000 ms and a heartbeat interval of 100 ms, but its leader has 10000 ms and "
+        "3000 ms. Give all members the same values, also for their next start.\n"
+        "n3 has a higher priority than n1, and gets leadership when it has been available for a while.\n"
         "2 of 3 voters are available. If one of them fails, the cluster stops serving requests.\n");
 }
 

@@ -38,7 +38,8 @@ TEST_CASE_METHOD(Described, "the status of a leader contains the progress of eac
   CHECK_THAT(json(), test::contains_text(R"("nextIndex":{"n2":72,"n3":51},"matchIndex":{"n2":71,"n3":0},)"
                                          R"("roundTripMicros":{"n2":350},"mayFail":0,"peers":)"));
   CHECK_THAT(json(), test::contains_text(R"("clientUrl":"http://n2:8080","answers":true})"));
-  CHECK_THAT(json(), test::contains_text(R"("clientUrl":"","answers":false})"));
+  CHECK_THAT(json(), test::contains_text(R"("clientUrl":"","answers":false,)"
+                                         R"("availability":"silent","problem":"does not answer"})"));
 }
 
 TEST_CASE_METHOD(Described, "a leader counts how many voters may fail, and during a change the smaller number") {

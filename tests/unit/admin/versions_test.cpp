@@ -32,8 +32,8 @@ TEST_CASE_METHOD(MixedReleases, "the explanation names each member that keeps th
 }
 
 TEST_CASE_METHOD(MixedReleases, "the explanation names both versions of a member that is too old") {
-  status.versions = {3, 1};
-  status.progress.at(1).state = ProgressState::probe;
+  status.versions = status.configuration.versions = {3, 1};
+  status.progress.at(1).availability = Availability::too_old;
   CHECK(explanation() ==
         "n1 leads in term 5.\n"
         "n3 is refused: it supports only version 2, and the cluster has version 3. Upgrade it or remove it.\n"

@@ -371,8 +371,8 @@ TEST_CASE("random schedules keep every safety rule, and a healed cluster converg
       "snapshot_overtaken_by_appends", "second_disk_refused"};
   // These cores are never told about their health, and no link or joiner stays broken for long.
   const std::set<std::string_view> needs_impairment{
-      "impaired_leader_hands_over", "leader_without_progress", "impaired_node_waits", "proposal_without_space",
-      "entries_withheld_for_space", "log_trimmed_for_space",   "absent_joiner_passed"};
+      "impaired_leader_hands_over", "leader_without_progress", "impaired_node_waits",  "proposal_without_space",
+      "entries_withheld_for_space", "log_trimmed_for_space",   "absent_joiner_passed", "transfer_waits_for_apply"};
   for (std::size_t i = 0; i < marks.size(); ++i) {
     const std::string_view name = core::Marks::name_of(static_cast<core::Mark>(i));
     CAPTURE(name);

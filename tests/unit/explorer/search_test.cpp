@@ -39,7 +39,7 @@ TEST_CASE("a tiny bound is explored to its end, and has this many states with ev
   const Exploration tried({}, tiny(), {}, {});
   CHECK_FALSE(tried.result.violation);
   CHECK(tried.result.is_complete);
-  CHECK(tried.result.states == 66943);
+  CHECK(tried.result.states == 67596);
   CHECK(tried.result.depth == 36);
 }
 
@@ -68,7 +68,7 @@ TEST_CASE("states with equal digests have equal successors") {
   SearchLimits search_limits;
   search_limits.depth_max = 14;
   const Exploration tried({}, limits, options, search_limits);
-  CHECK(tried.catalogue.mismatches().empty());
+  CHECK(tried.catalogue.mismatches() == std::vector<std::string>{});
   CHECK(tried.catalogue.nodes() > 500);
 }
 

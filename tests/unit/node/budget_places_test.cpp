@@ -215,9 +215,13 @@ TEST_CASE_METHOD(HostedGroup, "a follower restores a snapshot only with a place,
 TEST_CASE_METHOD(HostedGroup, "the restore of a leader goes before those of followers") {
   ask_for(host(3).restores, another);
   install_beside_other_restore();
-  world[1].transfer(NodeId{3}, 1s);
+  world.network.disconnect(NodeId{2});
+  world[1].propose("only on 1 and 3");
   world.pass(500ms);
-  REQUIRE(world[3].leads());
+  world[1].crash();
+  world.network.reconnect(NodeId{2});
+  REQUIRE(world.run_until([&] { return world[3].leads(); }, 5s));
+  world.pass(200ms);
   another.reset();
   CHECK_FALSE(other->is_granted());
   world.run();

@@ -261,6 +261,7 @@ TEST_CASE("a start waits for space to restore its snapshot, and a stop ends the 
   const auto started = follower.start();
   test.world.pass(60s);
   REQUIRE(started->calls == 0);
+  CHECK(follower.status().impairment == Impairment::no_space);
   if (GENERATE(true, false)) {
     test.has_room = true;
     CHECK(test.world.all_reach({"a", "b"}));

@@ -476,6 +476,21 @@ TEST_CASE("json storage: a write to a full disk changes nothing and can be retri
   CHECK(node->reopen() != before);
 }
 
+TEST_CASE("json storage: a first start that a full disk cuts short anywhere can be repeated") {
+  for (std::uint64_t bytes = 0; bytes < 1500; bytes += 50) {
+    Node node;
+    const auto start = [&node] {
+      const auto opened = node.storage->open();
+      return opened && !*opened ? node.storage->format(identity(), genesis()) : opened.error();
+    };
+    node.disk.set_bytes_max(bytes);
+    for (const std::error_code error : {start(), start()}) CHECK((!error || error == errc::no_space));
+    node.disk.set_bytes_max(FaultFileSystem::kUnlimited);
+    REQUIRE_FALSE(start());
+    CHECK(node.reopen().identity == identity());
+  }
+}
+
 TEST_CASE("json storage: a write that a full disk cut short leaves no lines in the log") {
   auto node = Node::formatted();
   REQUIRE_FALSE(write_entries(*node->storage, commands(1, 5, 1)));

@@ -109,6 +109,64 @@ TEST_CASE_METHOD(HostCluster, "the groups of a host keep one reserve of space, a
   CHECK(found == state_bytes);
 }
 
+TEST_CASE_METHOD(HostCluster, "a host starts on a full volume, and its groups wait for space or for a stop") {
+  constexpr std::uint64_t kGroups = 3;
+  testkit::FaultFileSystem files;
+  files.set_full();
+  HostSetup setup = setup_alone();
+  setup.budget.starts_max = 1;
+  setup.adjust_log = [&files](SharedLogOptions& log) {
+    log.files = &files;
+    log.segment_bytes = 64u << 10;
+  };
+  const auto require_wait = [&](const GroupHost& host) {
+    const std::vector<UnhealthyGroup> waiting = host.unhealthy();
+    REQUIRE(waiting.size() == kGroups);
+    for (const UnhealthyGroup& each : waiting) CHECK(each.problem == "it waits for space on its volume");
+  };
+  const auto make_room = [&](const GroupHost& host, const std::string& count) {
+    files.set_bytes_max(testkit::FaultFileSystem::kUnlimited);
+    REQUIRE(comes_true([&] { return host.unhealthy().empty(); }));
+    for (const GroupId group : range(1, kGroups)) CHECK(count_up(host, group.value) == count);
+  };
+  auto host = start_host(setup).value();
+  CHECK(host->create(range(1, kGroups)) == errc::no_space);
+  require_wait(*host);
+  make_room(*host, "1");
+
+  host.reset();
+  for (const std::string& path : files.paths()) {
+    if (path.ends_with(".wal")) files.overwrite(path, 0, "damaged");
+  }
+  files.set_bytes_max(0);  // so that the removal of a spare segment makes no room
+  host = start_host(setup).value();
+  require_wait(*host);
+  CHECK_FALSE(host->stop());
+  host = start_host(setup).value();
+  make_room(*host, "2");
+}
+
+TEST_CASE_METHOD(HostCluster, "the placement group waits for space or for a stop") {
+  testkit::FaultFileSystem files;
+  files.set_full();
+  HostSetup setup = setup_alone();
+  setup.adjust_log = [&files](SharedLogOptions& log) {
+    log.files = &files;
+    log.segment_bytes = 64u << 10;
+  };
+  const auto host = start_host(setup).value();
+  auto creation = std::async(std::launch::async, [&] { return host->placement().create_groups(range(1, 2), {}); });
+  CHECK(comes_true([&] { return lines->has("The node waits for space"); }));
+  if (GENERATE(false, true)) {
+    CHECK_FALSE(host->stop());
+    CHECK(creation.get() == errc::interrupted);
+  } else {
+    files.set_bytes_max(testkit::FaultFileSystem::kUnlimited);
+    REQUIRE_FALSE(creation.get());
+    CHECK(count_up(*host, 2) == "1");
+  }
+}
+
 TEST_CASE_METHOD(HostsWithHangingDisk, "a host hands over the quiescent groups of a log that hangs, and only those") {
   create_on_all(range(1, 6));  // the even ones are in the second folder
   const auto leads = [this](std::uint64_t group) { return running[2]->group({group})->leader() == NodeId{1}; };

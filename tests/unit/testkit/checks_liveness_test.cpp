@@ -94,6 +94,27 @@ TEST_CASE("iL6: healed nodes may elect a few leaders and one more for each crash
   }
 }
 
+TEST_CASE("iL6: each healed node may hand over to a broken one twice") {
+  Stage stage;
+  testkit::LivenessCheck liveness(stage.ledger);
+  liveness.begin({kOne, kTwo}, 1s);
+  std::uint64_t term = 0;
+  const auto take_over = [&] {
+    stage.set_term(kThree, ++term, 3);
+    stage.set_leader(kThree);
+    stage.memory(kThree).preference.taken_over_in = Term{term};
+    liveness.on_stepped(kThree, stage.cores.at(kThree));
+  };
+  while (term < 5) take_over();
+  CHECK_FALSE(liveness.has_excused_elections());
+  while (term < 5 + 2 * 4) take_over();
+  CHECK(liveness.judge_elections());
+  CHECK(liveness.has_excused_elections());
+  take_over();
+  CHECK_FALSE(liveness.judge_elections());
+  CHECK(stage.verdict() == "iL6");
+}
+
 TEST_CASE("iL6: healed nodes may campaign in a limited number of terms") {
   Stage stage;
   testkit::LivenessCheck liveness(stage.ledger);

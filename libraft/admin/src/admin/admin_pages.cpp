@@ -123,6 +123,8 @@ class AdminPages::Impl {
   [[nodiscard]] HttpReply status(const HttpRequest&) const {
     const Status status = node_.status();
     if (status.state == NodeState::created || status.state == NodeState::starting) {  // the status is empty until then
+      if (status.impairment == Impairment::no_space)
+        return error_reply(503, "starting", "This node cannot start, because its volume is full. It waits for room.");
       return error_reply(503, "starting", "This node is still reading its data. Retry in a moment.");
     }
     return readable_by_pages(

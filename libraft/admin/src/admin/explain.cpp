@@ -1,8 +1,8 @@
 #include "admin/explain.hpp"
 
-#include "admin/availability.hpp"
 #include "admin/health.hpp"
 #include "admin/pending_change.hpp"
+#include "base/api/availability.hpp"
 
 #include <libraft/http/typed_input.hpp>
 
@@ -47,7 +47,11 @@ class Explanation {
     switch (status_.state) {
       case NodeState::created:
       case NodeState::starting:
-        say("{} is still reading its data.", self());
+        if (status_.impairment == Impairment::no_space) {
+          say("{} cannot start, because its volume is full. {}", self(), remedy_of(status_.impairment));
+        } else {
+          say("{} is still reading its data.", self());
+        }
         return false;
       case NodeState::stopping:
         say("{} is shutting down.", self());
@@ -65,6 +69,7 @@ class Explanation {
     if (status_.is_removed && is_group()) say("The group has removed {}. Remove the group from its host.", self());
     if (status_.is_removed && !is_group()) say("The cluster has removed {}. Stop it.", self());
     if (!status_.repair.empty()) describe_repair();
+    if (!status_.repair.empty()) describe_impairment();
     return !status_.is_removed && status_.repair.empty();
   }
 
@@ -119,33 +124,20 @@ class Explanation {
 
   static std::string votes_of(const std::vector<Peer>& voters) {
     if (voters.size() == 1) return "the vote of the only voter";
-    return fmt::format("the votes of {} of the {} voters", majority(voters), voters.size());
+    return fmt::format("the votes of {} of the {} voters", base::majority_of(voters), voters.size());
   }
 
   void describe_followers() {
     if (!is_leader()) return;
     for (const PeerProgress& follower : status_.progress) {
       const std::string name = labels_.in_words(follower.id);
-      const std::uint64_t lag = status_.commit.value - std::min(status_.commit, follower.match).value;
-      if (!follower.is_active) {
-        say("{} has not answered for {:.1f} s.", name, std::chrono::duration<double>(follower.silent_for).count());
-      } else if (follower.versions && !follower.versions->supports(status_.versions)) {
-        say("{} is refused: it {}. Upgrade it or {}.", name, why_too_old(*follower.versions, status_.versions),
-            is_new_voter(follower.id) ? "cancel the change of the members" : "remove it");
-      } else if (follower.impairment != Impairment::none) {
-        describe_impairment(name, follower.impairment);
-      } else if (follower.state == ProgressState::probe) {
-        say("{} has not told the leader yet how much of the log it has.", name);
-      } else if (follower.state == ProgressState::snapshot) {
-        say("{0} receives a snapshot, because the leader's log no longer has all entries that {0} needs.", name);
-      } else if (lag > kUsualLag || (follower.is_behind && lag > 0)) {
-        say("{} lacks the last {}, and is catching up.", name,
-            lag == 1 ? "committed entry" : fmt::format("{} committed entries", lag));
-        if (follower.round_trip >= std::chrono::milliseconds(1)) {
-          say("{} takes {:.0f} ms to acknowledge entries.", name,
-              std::chrono::duration<double, std::milli>(follower.round_trip).count());
-        }
+      describe_availability(name, follower);
+      if (follower.relayed_by != NodeId{}) {
+        say("{0} answers only through {1}, so it fails with {1}. Check the network between {0} and {2}.", name,
+            labels_.in_words(follower.relayed_by), self());
       }
+      describe_timers(name, follower);
+      describe_priority(name, follower);
     }
   }
 
@@ -216,6 +208,58 @@ class Explanation {
       say("{} is impaired: {}. {}", name, meaning_of(impairment), remedy_of(impairment));
   }
 
+  void describe_availability(const std::string& name, const PeerProgress& follower) {
+    switch (follower.availability) {
+      case Availability::silent:
+        return say("{} has not answered for {:.1f} s.", name,
+                   std::chrono::duration<double>(follower.silent_for).count());
+      case Availability::too_old:
+        return say("{} is refused: it {}. Upgrade it or {}.", name,
+                   why_too_old(follower.versions.value_or(MemberVersions{}), status_.configuration.versions),
+                   is_new_voter(follower.id) ? "cancel the change of the members" : "remove it");
+      case Availability::impaired:
+        return describe_impairment(name, follower.impairment);
+      case Availability::stopping:
+      case Availability::applying:
+        return say("{} {}.", name, base::in_words(follower.availability));
+      case Availability::catching_up:
+      case Availability::relayed:
+      case Availability::available:
+        return describe_log(name, follower);
+    }
+  }
+
+  void describe_log(const std::string& name, const PeerProgress& follower) {
+    const std::uint64_t lag = status_.commit.value - std::min(status_.commit, follower.match).value;
+    if (follower.state == ProgressState::probe) {
+      say("{} has not told the leader yet how much of the log it has.", name);
+    } else if (follower.state == ProgressState::snapshot) {
+      say("{0} receives a snapshot, because the leader's log no longer has all entries that {0} needs.", name);
+    } else if (lag > kUsualLag || (follower.is_behind && lag > 0)) {
+      say("{} lacks the last {}, and is catching up.", name,
+          lag == 1 ? "committed entry" : fmt::format("{} committed entries", lag));
+      if (follower.round_trip >= std::chrono::milliseconds(1)) {
+        say("{} takes {:.0f} ms to acknowledge entries.", name,
+            std::chrono::duration<double, std::milli>(follower.round_trip).count());
+      }
+    }
+  }
+
+  void describe_timers(const std::string& name, const PeerProgress& follower) {
+    const LiveOptions& own = status_.options;
+    if (!own.election_timeout || !own.heartbeat_interval) return;
+    const std::string words = base::timers_that_differ(follower, *own.election_timeout, *own.heartbeat_interval);
+    if (!words.empty()) say("{} {}. Give all members the same values, also for their next start.", name, words);
+  }
+
+  void describe_priority(const std::string& name, const PeerProgress& follower) {
+    const Configuration& members = status_.configuration;
+    const auto is_it = [&follower](const Peer& voter) { return voter.id == follower.id; };
+    if (std::none_of(members.voters.begin(), members.voters.end(), is_it)) return;
+    if (attributes_of(members, follower.id).priority <= attributes_of(members, status_.identity.node).priority) return;
+    say("{} has a higher priority than {}, and gets leadership when it has been available for a while.", name, self());
+  }
+
   void describe_change() {
     const std::vector<NodeId> leaving = leaving_voters(status_.configuration);
     if (!leaving.empty()) say("The change removes {} from the voters.", in_words(leaving, labels_));
@@ -238,8 +282,8 @@ class Explanation {
   }
 
   void describe_majority_of(const std::vector<Peer>& voters, std::string_view who) {
-    const std::size_t answering = count_available(status_, voters);
-    const std::size_t needed = majority(voters);
+    const std::size_t answering = base::count_available(status_, voters);
+    const std::size_t needed = base::majority_of(voters);
     if (voters.size() == 1) {
       say("There is only one {}. If it fails, the cluster stops serving requests.", who);
     } else if (answering < needed) {

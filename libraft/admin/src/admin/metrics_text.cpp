@@ -126,6 +126,10 @@ void write_followers(Text& out, const Status& status, const Labels& labels) {
   for (const PeerProgress& peer : status.progress) {
     out.of_follower("follower_answers", labels.text(peer.id), peer.is_active ? 1 : 0);
   }
+  out.begin("follower_relayed", "1 if the follower answers only through another member.", "gauge");
+  for (const PeerProgress& peer : status.progress) {
+    out.of_follower("follower_relayed", labels.text(peer.id), peer.relayed_by != NodeId{} ? 1 : 0);
+  }
   out.begin("follower_round_trip_seconds", "How long the follower took to acknowledge recent log entries.", "gauge");
   for (const PeerProgress& peer : status.progress) {
     out.of_follower("follower_round_trip_seconds", labels.text(peer.id), in_seconds(peer.round_trip));

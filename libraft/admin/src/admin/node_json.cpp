@@ -1,9 +1,9 @@
 #include "admin/node_json.hpp"
 
-#include "admin/availability.hpp"
 #include "admin/health.hpp"
 #include "admin/option_pages.hpp"
 #include "admin/pending_change.hpp"
+#include "base/api/availability.hpp"
 
 #include <libraft/admin/admin_pages.hpp>
 #include <libraft/http/json.hpp>
@@ -45,7 +45,7 @@ void write_progress(json::Writer& out, const Status& status, const Labels& label
     const auto micros = std::chrono::duration_cast<std::chrono::microseconds>(peer.round_trip).count();
     if (micros > 0) out.member(labels.text(peer.id), static_cast<std::uint64_t>(micros));
   }
-  out.end_object().member("mayFail", count_spare(status));
+  out.end_object().member("mayFail", std::uint64_t{may_fail(status)});
 }
 
 void write_versions(json::Writer& out, const MemberVersions& versions) {
@@ -68,6 +68,11 @@ void write_peers(json::Writer& out, const Status& status, const Labels& labels, 
       for (const PeerProgress& follower : status.progress) {
         if (follower.id != peer.id) continue;
         out.member("answers", follower.is_active);
+        if (follower.availability != Availability::available) {
+          out.member("availability", to_string(follower.availability))
+              .member("problem", base::in_words(follower.availability));
+        }
+        if (follower.relayed_by != NodeId{}) out.member("relayedBy", labels.text(follower.relayed_by));
         if (follower.impairment != Impairment::none) out.member("impairment", to_string(follower.impairment));
         if (follower.versions) write_versions(out, *follower.versions);
       }
@@ -201,7 +206,7 @@ void write_replica(json::Writer& out, const Status& status, const Labels& labels
       .member("lastLogTerm", status.log_last.term.value)
       .member("lastApplied", status.applied.value)
       .member("changing", members.goal.has_value() || !members.outgoing_voters.empty());
-  if (status.role == Role::leader) out.member("mayFail", count_spare(status));
+  if (status.role == Role::leader) out.member("mayFail", std::uint64_t{may_fail(status)});
   std::vector<Check> checks = ready_checks(status);
   checks.push_back({"vote", problem_of_vote(status)});
   const auto failed = std::find_if(checks.begin(), checks.end(), [](const Check& one) { return !one.problem.empty(); });

@@ -37,7 +37,7 @@ const char* text_of(errc code) {
     case errc::membership_changed:
       return "the members of the cluster have changed in the meantime";
     case errc::no_majority:
-      return "the new members have no majority that answers";
+      return "the new members have no majority that answers, is not impaired, and needs no relay that leaves";
     case errc::no_leader:
       return "there is no leader";
     case errc::cluster_too_old:

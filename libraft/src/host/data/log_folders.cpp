@@ -161,6 +161,9 @@ Outcome LogFolders::open_log(std::size_t number) {
     error = folder.log->open();
   }
   if (error) return Failure{error, folder.log->error_detail()};
+  // A new log may wait for space. But a folder with an id and without a log would count as lost after a restart.
+  if (folders_.size() > 1 && !base::is_folder_of_host(files_, folder.path))
+    return failure_at(folder.path, errc::no_space);
   note(folder.log->error_detail());
   const std::vector<GroupId> groups = folder.log->groups();
   if (number != 0 && folder.id.empty() && !groups.empty()) {

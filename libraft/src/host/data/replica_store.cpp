@@ -78,7 +78,7 @@ Outcome ReplicaStore::recover(Storage& from, Storage& to, Incarnation founder) c
 /// While release 0.11.0 had the file `recovery.ID`, the only whole copy of that group was in the folder `recovery`.
 Outcome ReplicaStore::finish_old_recoveries() const {
   constexpr std::string_view kPrefix = "recovery.";
-  const Result<std::vector<std::string>> names = files_->list(setup_.folder);
+  const Result<std::vector<std::string>> names = names_in(*files_, setup_.folder);
   if (!names) return failure_of(names.error(), setup_.folder);
   for (const std::string& name : *names) {
     GroupId group;

@@ -337,7 +337,7 @@ void Applier::continue_with(std::vector<Task>& tasks, std::size_t first) {
 }
 
 void Applier::wait_for_space(std::vector<Task>& tasks, std::size_t first, TimePoint begun) {
-  if (auto failure = retry_.on_no_space(begun, runtime_.now())) {
+  if (auto failure = retry_.on_restore_without_space(begun, runtime_.now())) {
     error_ = failure->error;
     detail_ = std::move(failure->reason);
     is_running_ = true;
@@ -359,7 +359,7 @@ void Applier::wait_for_space(std::vector<Task>& tasks, std::size_t first, TimePo
 }
 
 void Applier::report(Restore& task) {
-  retry_.on_restored();
+  retry_.on_space();
   const LogIndex index = task.meta.last.index;
   parts_.reporter.on_snapshot_installed(task.meta.last);
   report_filter(task.filter_fill_ppm);

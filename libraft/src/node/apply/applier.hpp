@@ -7,7 +7,7 @@
 #include "node/inspection.hpp"
 #include "node/own_versions.hpp"
 #include "node/reporter.hpp"
-#include "node/state/restore_retry.hpp"
+#include "node/space/space_retry.hpp"
 #include "node/state/saved_state.hpp"
 #include "node/state/session_machine.hpp"
 #include "protocol/output.hpp"
@@ -78,7 +78,7 @@ class Applier final : private Job {
   void on_time(TimePoint now) {
     if (retry_.take_due(now)) start();
   }
-  [[nodiscard]] const RestoreRetry& restore_retry() const { return retry_; }
+  [[nodiscard]] const SpaceRetry& restore_retry() const { return retry_; }
   [[nodiscard]] const Permit& restore_permit() const { return restore_permit_; }
 
   /// When the current job was submitted, or a restore began to wait; kNever if there is neither. The wait counts, so
@@ -163,7 +163,7 @@ class Applier final : private Job {
   const Parts parts_;
 
   Permit restore_permit_;
-  RestoreRetry retry_;
+  SpaceRetry retry_;
   base::Queue<Task> queue_;
   LogIndex handed_in_;                             // the last entry that a task covers
   std::optional<protocol::TakeCheckpoint> order_;  // for a later entry

@@ -2,6 +2,7 @@
 
 #include "base/memory/retry.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace libraft::node {
@@ -16,18 +17,19 @@ bool waits_for_core(const Request& request) {
 
 }  // namespace
 
-void ParkedRequests::take(Request&& request) {
+void ParkedRequests::take(Request&& request, TimePoint now, Duration election_timeout) {
   if (!waits_for_core(request)) return end_with(request, errc::not_leader);
   if (parked_.size() >= count_max_) return end_with(request, errc::overloaded);
-  const TimePoint deadline = deadline_of(request);
+  TimePoint deadline = deadline_of(request);
+  if (is_one_of<FeedRequest>(request))
+    deadline = std::min(deadline, deadline_after(now, FeedRequest::kPatienceTimeouts * election_timeout));
   parked_.emplace(deadline, std::move(request));
 }
 
 void ParkedRequests::on_time(TimePoint now) {
   while (next_deadline() <= now) {
     auto late = parked_.extract(parked_.begin());
-    auto* const feed = std::get_if<FeedRequest>(&late.mapped());
-    feed != nullptr ? feed->end_empty() : end_with(late.mapped(), late_error_of(late.mapped()));
+    end_with(late.mapped(), late_error_of(late.mapped()));
   }
 }
 

@@ -10,12 +10,12 @@
 namespace libraft::node {
 
 /// Protocol lane only. A request that needs a leader ends at once, so that its caller can try another node. The others
-/// wait for the next core, until their deadlines.
+/// wait for the next core, until their deadlines. A reader of the feed may have none, so it is sent away earlier.
 class ParkedRequests {
  public:
   explicit ParkedRequests(std::size_t count_max) : count_max_(count_max) {}
 
-  void take(Request&& request);
+  void take(Request&& request, TimePoint now, Duration election_timeout);
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline() const { return parked_.empty() ? kNever : parked_.begin()->first; }
   /// Removes and returns all requests.

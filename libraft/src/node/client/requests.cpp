@@ -96,11 +96,12 @@ void Requests::take(QueryRequest request) {
   pending_.add_read(read_group(), std::move(request));
 }
 
-void Requests::take_bounded(Request&& read, TimePoint now) {
+void Requests::take_bounded(Request&& read, TimePoint now, Refresh refresh) {
   if (is_full()) return end_with(read, errc::overloaded);
   const Duration max_age = max_age_of(read);
   const std::optional<LogIndex> index = freshness_.index_within(max_age, now, status_.applied);
-  if (!index || freshness_.is_refresh_due(max_age, now)) freshness_.on_requested(read_group(), now);
+  const bool asks = !index || (refresh == Refresh::early && freshness_.is_refresh_due(max_age, now));
+  if (asks) freshness_.on_requested(read_group(), now);
   if (!index) return pending_.add_read(read_group(), std::move(read));
   pending_.add_confirmed_read(std::move(read), *index, status_.applied);
 }

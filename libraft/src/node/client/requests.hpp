@@ -46,12 +46,15 @@ class Requests {
     const CoreStatus& status;  ///< after the last step
   };
 
+  /// Whether a read of bounded age asks for the next read index early, so that later ones need not wait for it.
+  enum class Refresh { early, on_demand };
+
   Requests(const NodeOptions& options, NodeId self, const Parts& parts);
 
   /// Takes a request. It may end in this call.
   void take(Request&& request);
   /// Takes a read that has a maximum age. `now` is Runtime::boot_time().
-  void take_bounded(Request&& read, TimePoint now);
+  void take_bounded(Request&& read, TimePoint now, Refresh refresh = Refresh::early);
   /// Call it only while this node leads a cluster that allows envelopes.
   void take(SubmittedBatch batch);
   [[nodiscard]] bool has_event() const;

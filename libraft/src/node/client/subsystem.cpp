@@ -116,6 +116,16 @@ void ClientSubsystem::read_commit() {
   requests_.take(Request(ReadIndexRequest{Consistency::linearizable, deadline, std::move(done)}));
 }
 
+void ClientSubsystem::confirm_state(const ConfirmState& question) {
+  auto done = detail::make_completion<std::error_code, LogIndex>([this](std::error_code error, LogIndex index) {
+    node_.events.post(StateConfirmed{error, index});
+  });
+  // An early refresh would wake a quiescent group twice as often.
+  requests_.take_bounded(
+      ReadIndexRequest{Consistency::linearizable, question.deadline, std::move(done), question.max_age},
+      node_.runtime.boot_time(), Requests::Refresh::on_demand);
+}
+
 void ClientSubsystem::hand_over(std::optional<NodeId> successor, TimePoint deadline, Completion<> done) {
   const Duration timeout = node_.options.core.election_timeout;
   deadline = std::min(node_.runtime.now() + timeout, deadline);
@@ -151,6 +161,8 @@ void ClientSubsystem::on_notice(Notice& notice) {
     const auto& snapshot = backup->snapshot;
     pending_.on_backup_opened(backup->id,
                               snapshot ? Result<Backup>(Backup(node_.protocol.self(), *snapshot)) : snapshot.error());
+  } else if (const auto* question = std::get_if<ConfirmState>(&notice)) {
+    confirm_state(*question);
   }
 }
 

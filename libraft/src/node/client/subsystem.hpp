@@ -56,6 +56,7 @@ class ClientSubsystem : public Subsystem {
   void take_change(ChangeRequest request);
   void append(protocol::AppendBatch batch);
   void read_commit();
+  void confirm_state(const ConfirmState& question);
   void hand_over(std::optional<NodeId> successor, TimePoint deadline, Completion<> done);
   void on_judged(const protocol::ChangeJudged& verdict);
   void on_handed_over(const protocol::ChangeHandedOver& verdict);

@@ -1,90 +1,125 @@
 #include "node/feed/feed.hpp"
 
 #include "core/queries.hpp"
+#include "node/feed/storage_reads.hpp"
 
 #include <libraft/error.hpp>
 
 #include <algorithm>
+#include <chrono>
 
 namespace libraft::node {
+namespace {
+
+/// The pause after an answer. It is several times what the answer costs, even if it wakes a thread.
+constexpr Duration kPausePerAnswer = std::chrono::microseconds(40);
+constexpr Duration kPausePerCommand = std::chrono::nanoseconds(100);
+/// Idle time up to this counts toward later pauses. So a few readers never wait, and a timer serves many at once.
+constexpr Duration kPauseCreditMax = std::chrono::milliseconds(2);
+
+}  // namespace
 
 void Feed::take(FeedRequest&& request) {
-  // A read whose request has timed out still waits for the storage.
-  if (std::max(readers_.size(), reads_.size()) >= node_.options.inbox_messages_max) {
+  // A read whose readers have timed out still waits for the storage.
+  if (std::max(waiting_.size() + served_, reads_.size()) >= node_.options.inbox_messages_max) {
     return end_with(request.done, errc::overloaded);
   }
-  const Number number = ++last_number_;
-  const FeedRequest& reader = readers_.emplace(number, std::move(request)).first->second;
-  by_index_.emplace(reader.from, number);
-  by_deadline_.emplace(reader.deadline, number);
+  waiting_.add(std::move(request));
 }
 
 void Feed::serve() {
-  // A node applies committed entries before its own disk has them, and the cache may drop them at any time after that.
-  const CoreStatus& status = node_.status;
-  const LogIndex last = std::min(status.applied, status.durable);
-  while (!is_closed_ && !by_index_.empty() && by_index_.begin()->first <= std::max(last, status.log_start.index)) {
-    serve(by_index_.extract(by_index_.begin()).value().second, last);
+  while (!is_closed_) {
+    if (ready_.empty()) begin_sweep();
+    if (ready_.empty()) break;
+    const TimePoint now = node_.runtime.now();
+    if (now < paused_until_) break;
+    Cohort& cohort = ready_.front();
+    cohort.batch ? answer_one(cohort, now) : prepare(cohort);
+    if (cohort.readers.empty()) ready_.pop_front();
+  }
+  waiting_.watch_leader();
+}
+
+void Feed::begin_sweep() {
+  sweep_last_ = waiting_.last_deliverable();
+  while (std::optional<FeedRequest> reader = waiting_.take_next()) {
+    const Position position{reader->from, reader->bytes_max};
+    if (ready_.empty() || ready_.back().position != position) ready_.push_back({position});
+    ready_.back().readers.push_back(*std::move(reader));
+    ++served_;
   }
 }
 
-void Feed::serve(Number number, LogIndex last) {
-  const FeedRequest& reader = readers_.at(number);
-  if (reader.from <= node_.status.log_start.index || !node_.machine.apply_history().covers(reader.from)) {
-    return fail(number, errc::compacted);
+/// Gives the cohort its batch, or takes its readers away.
+void Feed::prepare(Cohort& cohort) {
+  const auto [from, bytes_max] = cohort.position;
+  if (from <= node_.status.log_start.index || !node_.machine.apply_history().covers(from)) {
+    return fail(cohort.readers, errc::compacted);
   }
-  const std::optional<Entries> cached = core::cached_entries(node_.core, reader.from, last, reader.bytes_max);
-  cached ? answer(number, cached->view()) : read(number, last);
+  const std::optional<Entries> cached = core::cached_entries(node_.core, from, sweep_last_, bytes_max);
+  cached ? fill(cohort, cached->view()) : read(cohort);
 }
 
-void Feed::read(Number number, LogIndex last) {
-  FeedRequest& reader = readers_.at(number);
-  by_deadline_.erase({reader.deadline, number});
-  reader.deadline = deadline_after(node_.runtime.now(), node_.options.disk_stall_max);
-  by_deadline_.emplace(reader.deadline, number);
-  reads_.add([&storage = node_.storage, first = reader.from, last,
-              bytes_max = reader.bytes_max] { return storage.read(first, last, bytes_max); },
-             [this, number](const Result<std::vector<Entry>>& entries) { on_read(number, entries); });
-}
-
-void Feed::on_read(Number number, const Result<std::vector<Entry>>& entries) {
-  const std::error_code error = entries.error();
-  // An installed snapshot removes the whole log.
-  const bool is_gone = error == errc::compacted || error == errc::unavailable || (entries && entries->empty());
-  const bool lacks_descriptors =
-      error == std::errc::too_many_files_open || error == std::errc::too_many_files_open_in_system;
-  if (error && !is_gone && !lacks_descriptors) {
-    const std::string detail = node_.storage.error_detail();
-    return node_.events.fail(error, "the storage could not read: " + (detail.empty() ? error.message() : detail));
+void Feed::read(Cohort& cohort) {
+  const Position position = cohort.position;
+  const auto [reading, is_new] = reading_.try_emplace(position);
+  for (; !cohort.readers.empty(); cohort.readers.pop_front()) {
+    reading->second.push_back(std::move(cohort.readers.front()));
   }
-  if (!readers_.contains(number)) return;
-  if (is_gone || lacks_descriptors) return fail(number, is_gone ? errc::compacted : errc::overloaded);
-  answer(number, *entries);
+  stalled_at_ = std::min(stalled_at_, deadline_after(node_.runtime.now(), node_.options.disk_stall_max));
+  if (!is_new) return;
+  reads_.add(
+      [&storage = node_.storage, position, last = end_of_read(node_, position.first, sweep_last_, position.second)] {
+        return storage.read(position.first, last, position.second);
+      },
+      [this, position](const Result<std::vector<Entry>>& entries) { on_read(position, entries); });
 }
 
-void Feed::answer(Number number, std::span<const Entry> entries) {
-  CommandBatch batch{{}, next(entries.back().id.index)};
-  if (!node_.machine.apply_history().append_commands(entries, batch.commands)) return fail(number, errc::compacted);
-  remove(number).done({}, std::move(batch));
+void Feed::on_read(const Position& position, const Result<std::vector<Entry>>& entries) {
+  const std::error_code error = judge_read(node_, entries);
+  if (error == errc::node_failed) return;
+  Cohort cohort{position, std::move(reading_.extract(position).mapped())};
+  stalled_at_ = reading_.empty() ? kNever : deadline_after(node_.runtime.now(), node_.options.disk_stall_max);
+  error ? fail(cohort.readers, error) : fill(cohort, *entries);
+  if (!cohort.readers.empty()) ready_.push_back(std::move(cohort));
+  node_.events.wake();
+}
+
+void Feed::fill(Cohort& cohort, std::span<const Entry> entries) {
+  CommandBatch& batch = cohort.batch.emplace(CommandBatch{{}, next(entries.back().id.index)});
+  if (!node_.machine.apply_history().append_commands(entries, batch.commands)) fail(cohort.readers, errc::compacted);
+}
+
+void Feed::answer_one(Cohort& cohort, TimePoint now) {
+  CommandBatch& batch = *cohort.batch;
+  paused_until_ = std::max(paused_until_, now - kPauseCreditMax) + kPausePerAnswer +
+                  kPausePerCommand * static_cast<Duration::rep>(batch.commands.size());
+  FeedRequest reader = std::move(cohort.readers.front());
+  cohort.readers.pop_front();
+  --served_;
+  if (batch.commands.empty()) {
+    // An empty batch would say that the member is up to date, so the reader waits on behind these entries.
+    reader.from = batch.next;
+    return waiting_.add(std::move(reader));
+  }
+  reader.done({}, cohort.readers.empty() ? std::move(batch) : CommandBatch(batch));
 }
 
 void Feed::on_time(TimePoint now) {
-  while (next_deadline() <= now) {
-    const Number number = by_deadline_.begin()->second;
-    const bool is_waiting = by_index_.contains({readers_.at(number).from, number});
-    is_waiting ? remove(number).end_empty() : fail(number, errc::timeout);
-  }
+  waiting_.on_time(now);
+  if (now < stalled_at_) return;
+  stalled_at_ = kNever;
+  for (auto& [position, readers] : reading_) fail(readers, errc::timeout);
 }
 
-FeedRequest Feed::remove(Number number) {
-  FeedRequest request = std::move(readers_.extract(number).mapped());
-  by_index_.erase({request.from, number});
-  by_deadline_.erase({request.deadline, number});
-  return request;
+TimePoint Feed::next_deadline() const {
+  const TimePoint resume_at = ready_.empty() ? kNever : paused_until_ + kPauseCreditMax / 2;
+  return std::min({waiting_.next_deadline(), resume_at, stalled_at_});
 }
 
-void Feed::fail(Number number, std::error_code error) {
-  remove(number).done(error, {});
+void Feed::fail(Readers& readers, std::error_code error) {
+  served_ -= readers.size();
+  for (FeedRequest& reader : std::exchange(readers, {})) end_with(reader.done, error);
 }
 
 void Feed::close() {
@@ -93,10 +128,11 @@ void Feed::close() {
 }
 
 void Feed::end_all(std::error_code error) {
-  while (!readers_.empty()) {
-    const Number number = readers_.begin()->first;
-    error == errc::not_leader ? remove(number).end_empty() : fail(number, error);
-  }
+  if (error == errc::not_leader) error = errc::not_caught_up;
+  waiting_.end_all(error);
+  for (Cohort& cohort : ready_) fail(cohort.readers, error);
+  ready_.clear();
+  for (auto& [position, readers] : reading_) fail(readers, error);
 }
 
 }  // namespace libraft::node

@@ -39,6 +39,7 @@ bool HealthWatch::update(const Activity& lanes, TimePoint now) {
   const Duration machine = busy_for(lanes.apply, now);
   Health health;
   health.trailing_bytes_max = space_.trailing_bytes_max();
+  health.is_stopping = is_stopping_;
   if (disk >= options_.disk_stall_max / 2 && disk > Duration{}) {
     health.impairment = Impairment::stalled_disk;
     health.is_lasting = disk >= options_.disk_stall_max || machine >= options_.apply_stall_max;

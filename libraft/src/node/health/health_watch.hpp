@@ -18,6 +18,7 @@ class HealthWatch {
   HealthWatch(const NodeOptions& options, Reporter& reporter);
 
   void on_options_changed();
+  void on_stop_begun() { is_stopping_ = true; }
   [[nodiscard]] SpaceWatch& space() { return space_; }
   [[nodiscard]] const SpaceWatch& space() const { return space_; }
 
@@ -36,6 +37,7 @@ class HealthWatch {
   std::optional<TimePoint> full_since_;
   Health health_;
   bool is_restore_waiting_ = false;
+  bool is_stopping_ = false;
 };
 
 /// Returns the usage of the storage of `core`, except SpaceUsage::unwritten.

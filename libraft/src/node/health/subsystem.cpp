@@ -5,6 +5,7 @@
 #include "node/advice.hpp"
 
 #include <utility>
+#include <vector>
 
 namespace libraft::node {
 namespace {
@@ -21,7 +22,8 @@ HealthSubsystem::HealthSubsystem(const Services& node)
           node.options, node.storage, node.runtime,
           {node.events, node.reporter, [this](std::optional<std::uint64_t> free) { on_measured(free); }, node.lane}),
       peers_(node.protocol.self().node, kSilentElectionTimeouts * node.options.core.election_timeout, node.reporter),
-      versions_(node.versions.announced, node.reporter) {}
+      versions_(node.versions.announced, node.reporter),
+      timers_(node.reporter) {}
 
 void HealthSubsystem::begin() {
   watch_members();
@@ -52,13 +54,19 @@ void HealthSubsystem::on_notice(Notice& notice) {
     maintenance_.on_options_changed();
     peers_.set_silence_max(kSilentElectionTimeouts * node_.options.core.election_timeout);
   }
+  if (std::holds_alternative<StopBegun>(notice)) {
+    health_.on_stop_begun();
+    update_health();
+  }
   if (!std::holds_alternative<TransportStarted>(notice)) return;
   has_transport_ = true;
   certificate_expiry_ = node_.transport.certificate_expiry();
 }
 
 void HealthSubsystem::on_time(TimePoint now) {
-  versions_.on_time(node_.core.committed_configuration().value.versions, node_.core.progress());
+  const std::vector<PeerProgress> followers = node_.core.progress();
+  versions_.on_time(node_.core.committed_configuration().value.versions, followers);
+  timers_.on_time(now, node_.options.core, followers);
   peers_.on_time(core::awake_time(node_.core, now), node_.status, node_.protocol.addresses().in_use());
   report_lost_peers(now);
   maintenance_.on_time(now);

@@ -5,6 +5,7 @@
 #include "node/health/maintenance.hpp"
 #include "node/health/peer_watch.hpp"
 #include "node/health/round_trips.hpp"
+#include "node/health/timer_watch.hpp"
 #include "node/health/version_watch.hpp"
 #include "node/subsystem.hpp"
 
@@ -49,6 +50,7 @@ class HealthSubsystem : public Subsystem {
   PeerWatch peers_;
   RoundTrips round_trips_;
   VersionWatch versions_;
+  TimerWatch timers_;
   std::optional<LogId> members_at_;  // the entry with the members that were reported last
   std::string founding_risk_;
   bool is_replacing_ = false;  // see is_replacing()

@@ -60,6 +60,14 @@ std::error_code apply_rest(LogIndex applied, const RecoveredState& state, Storag
   return {};
 }
 
+void adopt(SnapshotMeta meta, RecoveredState& state) {
+  state.start = state.last = meta.last;
+  state.term_runs.clear();
+  state.log_bytes = 0;
+  state.configurations = {meta.configuration};
+  state.snapshot = std::move(meta);
+}
+
 }  // namespace
 
 std::optional<Failure> bump_log(LogId start, LogIndex applied, RecoveredState& state, Storage& storage,
@@ -69,26 +77,30 @@ std::optional<Failure> bump_log(LogId start, LogIndex applied, RecoveredState& s
     return Failure{error, fmt::format("the first start of the recovered cluster could not {}: {}", what,
                                       detail.empty() ? error.message() : detail)};
   };
-  if (const auto error = apply_rest(applied, state, storage, machine, stop)) return failure(error, "read the log");
   SnapshotMeta meta;
   meta.last = start;
   meta.configuration = state.configurations.back();
-  machine.skip_to(start, meta.configuration.value.versions.state_machine);
+  WriteBatch batch;
+  batch.new_start = start;
+  if (applied < start.index) {
+    if (const auto error = apply_rest(applied, state, storage, machine, stop))
+      return failure(error == errc::no_space ? errc::io_error : error, "read the log");
+    machine.skip_to(start, meta.configuration.value.versions.state_machine);
+  } else if (const auto newest = storage.newest_snapshot(); newest && (*newest)->meta().last == start) {
+    // The last attempt had room for the snapshot, but not for the batch.
+    if (const auto error = storage.write(batch)) return failure(error, "replace the log");
+    adopt((*newest)->meta(), state);
+    return std::nullopt;
+  }
 
   const std::unique_ptr<SnapshotTask> task = machine.begin_snapshot();
   if (!task) return Failure{errc::state_machine_failed, "the state machine returned no task from begin_snapshot()"};
   auto writer = storage.create_snapshot(meta);
   const SaveErrors errors = writer ? save_state(*task, stop, **writer, meta) : SaveErrors{writer.error(), {}};
   std::error_code error = errors.storage ? errors.storage : errors.machine;
-  WriteBatch batch;
-  batch.new_start = start;
   if (!error) error = storage.publish(*std::move(writer), batch);
   if (error) return failure(error, "save a snapshot");
-  state.start = state.last = start;
-  state.term_runs.clear();
-  state.log_bytes = 0;
-  state.configurations = {meta.configuration};
-  state.snapshot = std::move(meta);
+  adopt(std::move(meta), state);
   return std::nullopt;
 }
 

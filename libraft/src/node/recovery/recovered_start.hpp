@@ -18,7 +18,8 @@ namespace libraft::node {
 /// only.
 ///
 /// The log stays until the snapshot is published, so the next start repeats this after a crash. A durable state machine
-/// may then be at `start` already, which equals the end of the log.
+/// may then be at `start` already, which equals the end of the log. After errc::no_space, call it again with `start` as
+/// `applied`.
 [[nodiscard]] std::optional<Failure> bump_log(LogId start, LogIndex applied, RecoveredState& state, Storage& storage,
                                               SessionMachine& machine, const StopFlag& stop);
 

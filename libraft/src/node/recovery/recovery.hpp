@@ -4,15 +4,16 @@
 //     storage lane   open; if the storage is empty, format it and open it again; check its identity; find the
 //                    snapshot; note this start in the memo. If the storage is damaged, salvage it for a Repair instead
 //     apply lane     ask the state machine what it holds; if the snapshot covers more, apply the log up to it, or
-//                    verify and restore it, again and again while there is no space; otherwise bring the sessions up to
-//                    the state machine
+//                    verify and restore it; otherwise bring the sessions up to the state machine
+//
+// A step that finds no space is repeated after a pause. The storage is then opened anew, as after a restart.
 #pragma once
 
 #include "node/budget/shared_budget.hpp"
 #include "node/inspection.hpp"
 #include "node/lanes/storage_lane.hpp"
 #include "node/own_versions.hpp"
-#include "node/state/restore_retry.hpp"
+#include "node/space/space_retry.hpp"
 #include "node/state/saved_state.hpp"
 #include "node/state/session_machine.hpp"
 #include "protocol/metadata.hpp"
@@ -55,8 +56,8 @@ class Recovery final : private WriteJob {
     /// Of `recovered`, only the identity and the metadata are set.
     virtual void on_salvaged(Salvage& salvage, const Recovered& recovered) = 0;
     virtual void on_not_recovered(Failure failure) = 0;
-    /// May come before them: next_deadline() has changed.
-    virtual void on_recovery_paused() = 0;
+    /// May come before them: the SpaceRetry has changed.
+    virtual void on_space_wait_changed() = 0;
 
    protected:
     ~Listener() = default;
@@ -69,6 +70,7 @@ class Recovery final : private WriteJob {
     // If the node has had a core before:
     HeldState* held = nullptr;  ///< null if the state machine has no command
     bool is_damaged = false;    ///< the storage has reported damage
+    bool follows_repair = false;
     std::optional<protocol::Revelation> revelation = {};
     bool may_salvage = true;
     bool has_scrub = false;             ///< a scrub finds the damage that a lazy start leaves unnoticed
@@ -76,9 +78,11 @@ class Recovery final : private WriteJob {
     /// If set, the memo is a write of its own, for which no thread waits. Many nodes then share its sync.
     StorageLane* lane = nullptr;
     BudgetLink* budget = nullptr;  ///< if set, a restore waits for a permit
+    bool is_admitted = false;      ///< the host limits the starts itself, so only a repeated restore needs a permit
   };
 
-  Recovery(Storage& storage, SessionMachine& machine, Runtime& runtime, Plan plan, RestoreRetry retry,
+  /// If `retry` waits, the recovery begins after its pause.
+  Recovery(Storage& storage, SessionMachine& machine, Runtime& runtime, Plan plan, SpaceRetry& retry,
            Listener& listener)
       : storage_(storage),
         machine_(machine),
@@ -93,20 +97,34 @@ class Recovery final : private WriteJob {
   void cancel();
   /// Call it when the BudgetLink reports a change.
   void on_permits_changed();
-  /// Repeats a restore that has found no space.
+  /// Repeats a step that has found no space.
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline() const { return retry_.next_deadline(); }
   [[nodiscard]] PermitsHeld permits_held() const { return {.restores = restore_permit_.is_held() ? 1U : 0U}; }
 
  private:
   using Kind = protocol::Revelation::Kind;
-  enum class Step { durability, storage, memo, state_machine, late_salvage, cancelled };
+  enum class Step { preparation, storage, memo, state_machine, late_salvage, cancelled };
 
   void run() noexcept override;
   [[nodiscard]] bool begin(WriteListener& listener) noexcept override;
   void end(std::error_code error) noexcept override;
   void done() noexcept override;
+  void wait_for_space();
+  void note_space();
+  void turn_to_storage();
   void turn_to_state_machine();
+  void prepare();
+  [[nodiscard]] bool is_revealed(Kind kind) const { return plan_.revelation && plan_.revelation->kind == kind; }
+  /// A node that has a revelation reads or replaces its whole log.
+  [[nodiscard]] bool may_be_lazy() const {
+    return plan_.has_scrub && can_salvage() && !plan_.is_damaged && !plan_.revelation;
+  }
+  [[nodiscard]] bool can_salvage() const { return plan_.may_salvage && storage_.can_salvage(); }
+  void fail(std::error_code error, std::string_view what);
+  void fail_by_exception(std::string_view what);
+
+  // recovery_storage.cpp
   void open_storage();
   void salvage_storage();
   void check_identity();
@@ -117,8 +135,11 @@ class Recovery final : private WriteJob {
   [[nodiscard]] Result<bool> has_commands();
   void refuse_second_cluster();
   void note_start();
+
+  // recovery_state_machine.cpp
   void restore_state_machine();
   void finish_state_machine(LogIndex applied);
+  void bump(LogIndex applied);
   void restore_snapshot();
   void restore_again();
   void examine_snapshot();
@@ -126,18 +147,14 @@ class Recovery final : private WriteJob {
   void reach_snapshot(std::optional<LogIndex> durable);
   [[nodiscard]] bool has_received_snapshot();
   void discard_restored_snapshot(LogIndex applied);
-  [[nodiscard]] bool is_revealed(Kind kind) const { return plan_.revelation && plan_.revelation->kind == kind; }
-  [[nodiscard]] bool can_salvage() const { return plan_.may_salvage && storage_.can_salvage(); }
   [[nodiscard]] std::error_code recover_sessions(LogIndex upto);
-  void fail(std::error_code error, std::string_view what);
-  void fail_by_exception(std::string_view what);
 
   Storage& storage_;
   SessionMachine& machine_;
   Runtime& runtime_;
   const Plan plan_;
   Listener& listener_;
-  RestoreRetry retry_;      // protocol lane only
+  SpaceRetry& retry_;       // protocol lane only
   TimePoint submitted_at_;  // likewise; of the step of the state machine
   Permit restore_permit_;   // protocol lane only
 
@@ -150,8 +167,11 @@ class Recovery final : private WriteJob {
   Salvage* salvage_ = nullptr;
   bool is_snapshot_damaged_ = false;  // since the storage was opened
   bool is_placeholder_ = false;
-  bool lacks_space_ = false;  // the last restore has found no space, so the state is unknown
-  std::string lost_state_;    // says why the placeholder counts as damaged
+  bool is_repeated_ = false;       // a lack of space has ended an earlier attempt
+  bool has_found_data_ = false;    // in any attempt
+  bool is_half_restored_ = false;  // the last restore has found no space, so the state is unknown
+  bool is_bumping_ = false;        // only the snapshot of bump_log() is missing
+  std::string lost_state_;         // says why the placeholder counts as damaged
   std::unique_ptr<Salvage> without_snapshot_;
   StopFlag stop_;
   std::optional<Failure> failure_;

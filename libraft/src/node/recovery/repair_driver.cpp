@@ -116,8 +116,8 @@ void RepairDriver::save_state() {
         const std::unique_ptr<SnapshotTask> task = std::move(held.task);
         auto writer = parts_.salvage.create_snapshot(held.meta);
         if (!writer) return writer.error();
-        writer_ = *std::move(writer);
-        const SaveErrors errors = node::save_state(*task, stop_, *writer_, held.meta);
+        const SaveErrors errors = node::save_state(*task, stop_, **writer, held.meta);
+        if (!errors.storage && !errors.machine) writer_ = *std::move(writer);
         return errors.storage ? errors.storage : errors.machine;
       },
       [this](std::error_code error) {
@@ -143,7 +143,8 @@ void RepairDriver::store(const Repair::StorePart& action) {
         if (const auto error = writer_->write(data.view())) return error;
         return action.is_last ? writer_->finish(wanted.meta) : std::error_code{};
       },
-      [this](std::error_code error) {
+      [this, is_last = action.is_last](std::error_code error) {
+        if (error || is_last) lacks_space_ = error == errc::no_space;
         if (!error || error == errc::corrupt_data || error == errc::no_space)
           return step(&Repair::on_part_stored, error);
         fail(error, "the snapshot of a peer could not be stored: " + error.message());
@@ -152,6 +153,7 @@ void RepairDriver::store(const Repair::StorePart& action) {
 
 void RepairDriver::rebuild(Repair::RebuildStorage contents) {
   supplier_.release_permits();
+  lacks_space_ = false;
   const bool refutes_suspicion = contents.refutes_suspicion;
   errands_.add(
       [this, log = std::move(contents)] {

@@ -23,7 +23,7 @@ class RepairDriver {
   struct Host {
     /// The storage is rebuilt, and must be opened again. The repair is closed.
     virtual void on_repaired() = 0;
-    /// The repair is closed.
+    /// The repair is closed. After errc::no_space, the storage can be opened again for another one.
     virtual void on_repair_failed(Failure failure) = 0;
     /// The situation or the deadline may have changed.
     virtual void on_repair_step() = 0;
@@ -57,6 +57,9 @@ class RepairDriver {
   /// True if the storage is rebuilt with RebuildStorage::refutes_suspicion.
   [[nodiscard]] bool is_suspicion_refuted() const { return is_suspicion_refuted_; }
 
+  /// True while the repair goes on, but has found no space for the snapshot of a peer.
+  [[nodiscard]] bool lacks_space() const { return lacks_space_ && !stop_.requested(); }
+
   /// Starts nothing more and sends nothing more.
   void close();
   /// Releases everything that belongs to the storage. Call it on the storage lane, after close().
@@ -83,6 +86,7 @@ class RepairDriver {
   Supplier supplier_;
   StopFlag stop_;
   bool is_suspicion_refuted_ = false;
+  bool lacks_space_ = false;
 
   // Used by the storage lane.
   std::unique_ptr<SnapshotWriter> writer_;  // of the new snapshot

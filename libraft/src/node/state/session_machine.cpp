@@ -233,13 +233,16 @@ void SessionMachine::redo(std::span<const Entry> entries, std::uint32_t state_ma
 }
 
 std::error_code SessionMachine::open_area() {
-  if (std::exchange(has_asked_for_area_, true)) return {};
-  DurableState* const state = machine_.durable_state();
-  if (state == nullptr) return {};
-  TransferFolder folder = state->transfer_folder();
-  if (!folder.files || folder.path.empty()) return errc::invalid_argument;
-  area_ = std::make_unique<TransferArea>(*state, std::move(folder));
-  return area_->open();
+  if (has_opened_area_) return {};
+  // After a lack of space, the area exists already.
+  if (DurableState* const state = area_ ? nullptr : machine_.durable_state()) {
+    TransferFolder folder = state->transfer_folder();
+    if (!folder.files || folder.path.empty()) return errc::invalid_argument;
+    area_ = std::make_unique<TransferArea>(*state, std::move(folder));
+  }
+  const std::error_code error = area_ ? area_->open() : std::error_code{};
+  has_opened_area_ = !error;
+  return error;
 }
 
 Result<BegunCapture> SessionMachine::begin_capture() {

@@ -116,7 +116,7 @@ class SessionMachine final : public StateMachine {
   std::uint64_t origin_ = 0;
   std::vector<protocol::Settled> settled_;
   std::atomic<bool> are_snapshots_plain_ = true;
-  bool has_asked_for_area_ = false;
+  bool has_opened_area_ = false;
   bool has_loaded_placeholder_ = false;
   std::unique_ptr<TransferArea> area_;
 };

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 namespace libraft::testkit {
 namespace {
@@ -44,6 +45,7 @@ void BoundsCheck::on_core_ended(NodeId node) {
   pre_votes_.erase(node);
   sending_.erase(node);
   held_from_.erase(node);
+  relayed_.erase(node);
 }
 
 void BoundsCheck::on_stepped(NodeId node, const Core& core) {
@@ -56,6 +58,7 @@ void BoundsCheck::on_stepped(NodeId node, const Core& core) {
   terms.nodes = std::max(terms.nodes, members.voters.size() + members.outgoing_voters.size() + members.learners.size());
   judge_apply(node, state);
   judge_leader(node, state);
+  judge_relayed(node, state);
   note_transfers(node, state);
   const core::Log& log = state.log;
   if (log.durable() == log.last().index && log.cached_bytes() > state.options.entry_cache_bytes) {
@@ -128,6 +131,25 @@ void BoundsCheck::judge_leader(NodeId node, const core::State& state) {
     report(
         "iB1", node,
         fmt::format("{} messages with {} bytes are in flight to node {}", window->size(), window->bytes(), id.value));
+  }
+}
+
+/// More may be in flight from before the detour, but then nothing is added. The last message may have been read before.
+void BoundsCheck::judge_relayed(NodeId node, const core::State& state) {
+  const auto* leader = std::get_if<core::Leader>(&state.role);
+  if (leader == nullptr || state.detours.empty()) return static_cast<void>(relayed_.erase(node));
+  const CoreOptions& options = state.options;
+  const std::size_t bytes_max = options.append_bytes_max * 5 / 4 + entry_bytes_max(options);
+  const std::map<NodeId, LogIndex> before = std::exchange(relayed_[node], {});
+  for (const core::Detour& detour : state.detours) {
+    const core::Progress* const progress = leader->followers.find(detour.peer);
+    if (progress == nullptr || progress->window() == nullptr) continue;
+    relayed_[node][detour.peer] = progress->next();
+    const bool has_sent = before.contains(detour.peer) && before.at(detour.peer) < progress->next();
+    if (!has_sent || progress->window()->bytes() <= bytes_max) continue;
+    report("iB9", node,
+           fmt::format("{} bytes for node {} fill the connection to its relay", progress->window()->bytes(),
+                       detour.peer.value));
   }
 }
 

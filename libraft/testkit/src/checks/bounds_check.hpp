@@ -4,6 +4,7 @@
 //   iB3  snapshots are taken when they are due, and the log behind them is shortened
 //   iB5  the size of messages
 //   iB6  how often a node asks for pre-votes
+//   iB9  the entries in flight to a relayed follower
 //   iL7  the number of steps and messages of the cluster in a second of virtual time
 #pragma once
 
@@ -41,6 +42,7 @@ class BoundsCheck final : public Watcher {
  private:
   void judge_pre_vote(NodeId node, Term term, const CoreOptions& options);
   void judge_leader(NodeId node, const core::State& state);
+  void judge_relayed(NodeId node, const core::State& state);
   void judge_apply(NodeId node, const core::State& state);
   void note_options(NodeId node, const core::State& state);
   void note_transfers(NodeId node, const core::State& state);
@@ -69,6 +71,8 @@ class BoundsCheck final : public Watcher {
   std::map<NodeId, CoreOptions> options_;
   std::map<NodeId, LogIndex> held_from_;  // by the reader of the feed
   std::set<NodeId> sending_;              ///< leaders with a follower that receives a snapshot
+  /// By leader: the next entry for each follower that was relayed at its last step.
+  std::map<NodeId, std::map<NodeId, LogIndex>> relayed_;
   /// While a disk does not respond, the leader of each new term may fill another window.
   struct Terms {
     Term now;

@@ -151,6 +151,7 @@ void Checks::on_failed(NodeId node, const Failure& failure) {
   liveness_.on_failed(node, failure);
   if (has_failed_in_pause(failure)) return ledger_.verdicts.report("iL16", node, failure.reason);
   if (is_state_disk_to_blame_ && is_state_disk_to_blame_(node, failure)) return;
+  if (has_not_waited_for_space(failure)) return ledger_.verdicts.report("iL18", node, failure.reason);
   // An assertion of the core, or an exception from the state machine.
   const bool is_bug = failure.error == errc::invariant_violated || failure.error == errc::state_machine_failed;
   if (is_bug) ledger_.verdicts.report("core", node, failure.reason);

@@ -20,6 +20,9 @@ constexpr std::size_t kElections = 5;
 // An attempt fails if the votes are split. This is rare, because election timeouts are random. More than four attempts
 // for each election cannot be bad luck.
 constexpr std::size_t kAttemptsPerElection = 4;
+// A broken voter with a higher priority may look healthy as a follower, and lose each leadership. Each node tries it
+// this often before its wait becomes long (core/preferred_leader.cpp), and each try costs two elections.
+constexpr std::size_t kQuickHandovers = 2;
 constexpr int kSteadyTimeouts = 6;  // more than kElections, so an election in each timeout is noticed
 
 }  // namespace
@@ -29,6 +32,7 @@ void LivenessCheck::begin(std::vector<NodeId> healed, Duration timeout_max) {
   timeout_max_ = timeout_max;
   begun_ = ledger_.verdicts.now();
   elected_.clear();
+  handed_to_broken_.clear();
   campaigned_.clear();
   crashes_ = 0;
   highest_ = {};
@@ -64,7 +68,9 @@ void LivenessCheck::on_stepped(NodeId node, const Core& core) {
   if (healed_.empty() || state.term <= highest_) return;
   const bool is_healed = std::find(healed_.begin(), healed_.end(), node) != healed_.end() && ledger_.is_member(node);
   if (is_healed && std::holds_alternative<core::Candidate>(state.role)) campaigned_.insert(state.term);
-  if (std::holds_alternative<core::Leader>(state.role)) elected_.insert(state.term);
+  if (!std::holds_alternative<core::Leader>(state.role)) return;
+  elected_.insert(state.term);
+  if (!is_healed && state.preference.taken_over_in == state.term) handed_to_broken_.insert(state.term);
 }
 
 void LivenessCheck::on_started(NodeId node, std::uint64_t) {
@@ -179,8 +185,13 @@ bool LivenessCheck::judge_removed() {
   return false;
 }
 
+bool LivenessCheck::has_excused_elections() const {
+  return elected_.size() > kElections + crashes_;
+}
+
 bool LivenessCheck::judge_elections() {
-  const std::size_t elections_max = kElections + crashes_;
+  const std::size_t handovers = std::min(handed_to_broken_.size(), kQuickHandovers * healed_.size());
+  const std::size_t elections_max = kElections + crashes_ + 2 * handovers;
   const std::string healed = fmt::format("among {} healed nodes with {} crashes", healed_.size(), crashes_);
   if (elected_.size() > elections_max) {
     ledger_.verdicts.report("iL6", {}, fmt::format("{} leaders were elected {}", elected_.size(), healed));

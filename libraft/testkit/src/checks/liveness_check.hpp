@@ -40,6 +40,8 @@ class LivenessCheck final : public Watcher {
   [[nodiscard]] bool is_absent(NodeId node) const;
   [[nodiscard]] bool has_failed(NodeId node) const { return failed_.contains(node); }
   [[nodiscard]] std::size_t elections() const { return elected_.size(); }
+  /// Returns true if iL6 holds only because the healed nodes have handed over to a broken one.
+  [[nodiscard]] bool has_excused_elections() const;
 
   // Each function returns whether its rule holds. It reports a violation if the rule does not hold in time.
   bool judge_leader();
@@ -76,6 +78,7 @@ class LivenessCheck final : public Watcher {
   TimePoint begun_{};
   Term highest_;  // the highest term at begin()
   std::set<Term> elected_;
+  std::set<Term> handed_to_broken_;            // terms that a node which is not healed has taken over
   std::set<Term> campaigned_;                  // terms in which a healed node asked for votes
   std::map<NodeId, TimePoint> last_campaign_;  // of each node, with or without success
   std::set<NodeId> failed_;

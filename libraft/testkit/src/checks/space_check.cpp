@@ -31,6 +31,10 @@ bool has_failed_in_pause(const Failure& failure) {
          (is_of_restore && reason.ends_with(make_error_code(errc::no_space).message()));
 }
 
+bool has_not_waited_for_space(const Failure& failure) {
+  return failure.error == errc::no_space && failure.reason.find("the disk stayed full") == std::string::npos;
+}
+
 void SpaceCheck::on_written(NodeId node, const WriteBatch& batch, std::error_code error) {
   const TimePoint now = ledger_.verdicts.now();
   if (error != errc::no_space && !batch.new_start) {

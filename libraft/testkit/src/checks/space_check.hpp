@@ -2,6 +2,7 @@
 //
 //   iL15  it tries to remove the entries that its snapshot covers, whatever free space its storage reports
 //   iL16  a restore that finds no space neither fails the node, nor is followed by another call of the state machine
+//   iL18  a full disk fails a node only after NodeOptions::no_space_max, also at its start and in a repair
 #pragma once
 
 #include "checks/ledger.hpp"
@@ -17,6 +18,8 @@ inline constexpr const char* kHalfRestored = "it was called after a restore that
 
 /// Returns true if the failure breaks iL16.
 [[nodiscard]] bool has_failed_in_pause(const Failure& failure);
+/// Returns true if the failure breaks iL18.
+[[nodiscard]] bool has_not_waited_for_space(const Failure& failure);
 
 class SpaceCheck final : public Watcher {
  public:

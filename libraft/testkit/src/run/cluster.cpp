@@ -99,6 +99,11 @@ Cluster::Cluster(const Service& service, const Settings& settings, Cluster* firs
     if (machine.timer_delay != Duration::zero()) simulation_.set_timer_delay(id, machine.timer_delay);
     if (settings.faults.contains(Fault::address))
       network_of(simulation_).set_place(id, "node-" + std::to_string(id.value));
+    const bool may_garble = has_disks_ && !settings.hosts && settings.faults.contains(Fault::garbled_sector);
+    if (may_garble && service.storage.survives_garbled_blocks &&
+        stream(settings.seed, Purpose::blocks, id.value).chance(250000)) {
+      disk_of(simulation_, id).files().set_block_bytes(8192);
+    }
   }
 }
 

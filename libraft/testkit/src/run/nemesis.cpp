@@ -270,6 +270,7 @@ void Nemesis::crash_for(NodeId id, Duration duration) {
 
 // The log opens within the start, so no event could strike it.
 void Nemesis::restart(NodeId id) {
+  fill_before_start(id);
   const SimulatedLog* const log = find_log(cluster_.simulation(), id);
   const bool may_strike = log != nullptr && era_ == 0 && settings_.faults.contains(Fault::crash_in_write);
   Random random = stream(settings_.seed, Purpose::opening, id.value << 32 | cluster_.lives(id));

@@ -77,6 +77,7 @@ class Nemesis final : public Watcher {
   void restart(NodeId id);
   void stop_for(NodeId id, Duration duration);
   void crash_again(NodeId id, std::uint64_t times, std::uint64_t draw);
+  void fill_before_start(NodeId id);
   void make_room(NodeId id);
   void hold(NodeId id, Duration duration, bool is_disk);
   void stand_still(NodeId id);

@@ -2,6 +2,7 @@
 #include "run/waivers.hpp"
 
 #include "base/printable.hpp"
+#include "checks/feature_pairs.hpp"
 
 #include <libraft/testkit/simulate.hpp>
 
@@ -46,7 +47,7 @@ std::string waivers_json(const SimulateReport& report) {
 }
 
 std::string to_text(const FailedRun& violation) {
-  if (violation.invariant == kWaiverRule) {
+  if (violation.invariant == kWaiverRule || violation.invariant == kPairRule) {
     return fmt::format("VIOLATION of {} by the search\n  {}\n  repeat it with: {}\n", violation.invariant,
                        violation.sentence, violation.replay);
   }
@@ -94,6 +95,7 @@ std::string to_text(const SimulateReport& report) {
 std::string counts_of(const SimulateReport& report) {
   return table("Faults (number of runs, or number of strikes if they strike at certain times)", report.faults) +
          table("Effects on the simulated cluster", report.effects) + table("Rare situations", report.marks) +
+         table("Features that were active at the same moment", report.pairs) +
          table("Waivers (number of runs)", report.waivers);
 }
 

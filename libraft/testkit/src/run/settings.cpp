@@ -102,6 +102,8 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
     {"request.options", "an administrator changes options of running nodes, also to invalid ones", 120000, false},
     {"request.feed", "each node has a reader of its feed, which may hold the log back", 150000, false},
     {"request.bounded_reads", "clients read with a maximum age", 120000, false},
+    {"operator.maintenance", "at the end, an operator stops or removes a node, or hands over, as the nodes advise",
+     300000, false},
 }};
 
 constexpr const KindOfFault& kind_of(Fault fault) {

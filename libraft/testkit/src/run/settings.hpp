@@ -94,8 +94,9 @@ enum class Fault : std::uint8_t {
   live_options,
   feed,
   bounded_reads,
+  maintenance,  // no workload, but a phase when all else is healed
 };
-inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::bounded_reads) + 1;
+inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::maintenance) + 1;
 inline constexpr std::size_t kFaultsOfTheWholeRun = static_cast<std::size_t>(Fault::partition);
 [[nodiscard]] constexpr bool needs_hosts(Fault fault) {
   return fault >= Fault::group_restart && fault <= Fault::group_turnover;
@@ -137,6 +138,8 @@ enum class Purpose : std::uint64_t {
   release = 5000,
   guest = 6000,
   opening = 7000,
+  blocks = 8000,
+  full_start = 8500,
   storing = 9000,
   backups,
   disaster,
@@ -144,7 +147,8 @@ enum class Purpose : std::uint64_t {
   priorities = 9600,
   live_options,
   feed,
-  bounded_reads
+  bounded_reads,
+  planned_work
 };
 [[nodiscard]] inline Random stream(std::uint64_t seed, Purpose purpose, std::uint64_t part = 0) {
   return Random(seed, static_cast<std::uint64_t>(purpose) + part);

@@ -100,6 +100,7 @@ class Sweep {
     for (const auto& [fault, count] : result.faults) report_.faults[fault] += count;
     for (const auto& [effect, count] : result.effects) report_.effects[effect] += count;
     for (const auto& [mark, count] : result.marks) report_.marks[mark] += count;
+    for (const auto& [pair, count] : result.pairs) report_.pairs[pair] += count;
     for (const Waiver waiver : result.waivers) ++report_.waivers[std::string(kind_of(waiver).name)];
     if (violation) report_.violations.push_back(*std::move(violation));
   }
@@ -147,6 +148,7 @@ SimulateReport simulate(const Service& service, const SimulateOptions& options) 
   if (options.hosts) drop_marks_of_one_group(report);
   for (FailedRun& violation : judge_waivers(service, options, report))
     report.violations.push_back(std::move(violation));
+  for (FailedRun& violation : judge_pairs(service, options, report)) report.violations.push_back(std::move(violation));
   return report;
 }
 

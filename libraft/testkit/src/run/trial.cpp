@@ -49,6 +49,7 @@ Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watc
   Simulation& simulation = cluster_.simulation();
   watch(simulation, checks_);
   watch(simulation, *this);
+  watch(simulation, pairs_);
   watch(simulation, limits_);
   watch(simulation, nemesis_);
   if (disaster_.due() || settings_.faults.contains(Fault::backup)) watch(simulation, backups_);
@@ -108,6 +109,10 @@ TrialResult Trial::run() {
   } catch (...) {
     if (!finding_) finding_ = thrown(std::current_exception(), agenda_.now());
   }
+  if (has_lost_log()) {
+    cluster_.waive(Waiver::manifest_without_room);
+    finding_.reset();
+  }
   TrialResult result;
   result.finding = finding_;
   result.simulated = agenda_.now() - TimePoint{};
@@ -122,7 +127,17 @@ TrialResult Trial::run() {
   if (guests_) guests_->count(result.requests, result.marks);
   if (checks_.clients().reads_not_judged() != 0) cluster_.waive(Waiver::read_unchecked);
   result.waivers = cluster_.waivers();
+  result.pairs = pairs_.counts();
   return result;
+}
+
+/// On a full disk, a shared log may be without a manifest for a moment. Damage that shows then cannot be repaired.
+bool Trial::has_lost_log() const {
+  if (!guests_ || !finding_ || finding_->invariant != "iD7" || !nemesis_.strikes().contains(Fault::no_space))
+    return false;
+  const auto disk = checks_.ledger().disks.find(finding_->node);
+  return finding_->sentence.find("The superblock has no manifest") != std::string::npos &&
+         disk != checks_.ledger().disks.end() && disk->second.harm != DiskShadow::Harm::none;
 }
 
 void Trial::run_to(TimePoint end) {
@@ -138,7 +153,7 @@ void Trial::take_verdict() {
   if (finding_ || !verdict) return;
   std::string where = guest != nullptr ? fmt::format("group {}: ", guest->id().value) : "";
   if (verdict->node != NodeId{}) where += fmt::format("node {}: ", verdict->node.value);
-  finding_ = Finding{verdict->invariant, where + verdict->sentence, verdict->time};
+  finding_ = Finding{verdict->invariant, where + verdict->sentence, verdict->time, verdict->node};
   if (verdict->invariant.starts_with("iL") || verdict->invariant == "iZ2") {
     finding_->sentence += ": " + (guest != nullptr ? guest->situation() : situation());
   }
@@ -150,6 +165,16 @@ bool Trial::await(const std::function<bool()>& judge) {
     run_to(agenda_.now() + std::chrono::milliseconds(10));
   }
   return !finding_;
+}
+
+bool Trial::await_within(Duration limit, std::string_view invariant, std::string_view complaint,
+                         const std::function<bool()>& condition) {
+  const TimePoint end = agenda_.now() + limit;
+  return await([&] {
+    if (condition()) return true;
+    if (agenda_.now() >= end) find(std::string(invariant), fmt::format("{}: {}", complaint, situation()));
+    return false;
+  });
 }
 
 // If the checks have noticed a violation before, that one becomes the finding.
@@ -187,8 +212,11 @@ void Trial::on_failed(NodeId id, const Failure& failure) {
   const bool has_lost = (is_known && disk->second.has_forgotten()) || nemesis_.strikes().contains(Fault::lost_entries);
   if (failure.error == errc::state_machine_ahead && (is_harmed || has_lost)) return;
   if (failure.error == errc::unsupported_version && releases_.was_old(id)) return;
+  take_verdict();
+  if (finding_) return agenda_.interrupt();
   find("iD7", fmt::format("node {} failed without a fault of its disk: {} ({})", id.value, failure.reason,
                           failure.error.message()));
+  finding_->node = id;
 }
 
 std::map<std::string, std::uint64_t> Trial::faults() const {

@@ -4,6 +4,7 @@
 
 #include "checks/checks.hpp"
 #include "checks/disk_view.hpp"
+#include "checks/feature_pairs.hpp"
 #include "run/agenda.hpp"
 #include "run/caretaker.hpp"
 #include "run/clients.hpp"
@@ -28,6 +29,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace libraft::testkit {
@@ -37,6 +39,7 @@ struct Finding {
   std::string invariant;
   std::string sentence;
   TimePoint at{};
+  NodeId node = {};  ///< that broke the rule; may be zero
 };
 
 struct TrialResult {
@@ -52,6 +55,7 @@ struct TrialResult {
   std::map<std::string, std::uint64_t> effects;  ///< how often each FaultNote::kind was reported
   std::map<std::string, std::uint64_t> marks;    ///< how often each coverage mark was reached
   Waivers waivers;
+  PairCounts pairs = {};
 };
 
 class Trial final : private Watcher {
@@ -85,6 +89,8 @@ class Trial final : private Watcher {
   void relocate();
   /// See LastCopy. Only in some runs.
   void leave_last_copy();
+  /// See Maintenance. Only in some runs.
+  void maintain();
   void audit();
   /// Has a member of the healed cluster make a backup (iK2). Only in some runs.
   void back_up();
@@ -109,6 +115,9 @@ class Trial final : private Watcher {
   /// Runs until `judge` returns true, and then returns true. Returns false after a finding. There is no other time
   /// limit, so `judge` must report a violation if the condition takes too long.
   bool await(const std::function<bool()>& judge);
+  /// Runs until `condition` is true. After `limit`, the complaint becomes the finding.
+  bool await_within(Duration limit, std::string_view invariant, std::string_view complaint,
+                    const std::function<bool()>& condition);
   /// Runs until the nodes have the same state. The time limit is that of LivenessCheck plus `allowance`.
   void await_even(const std::set<NodeId>& nodes, Duration allowance);
   /// Stores a finding, unless there already is one, and ends the run.
@@ -123,6 +132,7 @@ class Trial final : private Watcher {
   [[nodiscard]] std::set<NodeId> draw_core();
   /// The longest election timeout, including delays of messages and work. All time limits are multiples of it.
   [[nodiscard]] Duration timeout_max() const;
+  [[nodiscard]] bool has_lost_log() const;
   /// The time that the nodes may need to find all damage, and to end a suspicion.
   [[nodiscard]] Duration finding_time(const std::set<NodeId>& nodes) const;
   /// The time that the slowest node may need to catch up.
@@ -136,6 +146,7 @@ class Trial final : private Watcher {
   const std::unique_ptr<Model> model_;
   DiskView disks_;
   Checks checks_;
+  FeaturePairs pairs_;
   Watcher* const watcher_;
   Cluster cluster_;
   Agenda agenda_;

@@ -1,5 +1,7 @@
 #include "run/waivers.hpp"
 
+#include "checks/feature_pairs.hpp"
+
 #include <fmt/format.h>
 
 #include <string>
@@ -40,6 +42,21 @@ std::vector<FailedRun> judge_waivers(const Service& service, const SimulateOptio
                     report.seeds, kind.name, kind.percent_max, runs_max, kind.description);
     violation.replay = replay_of_search(options, report);
     violations.push_back(std::move(violation));
+  }
+  return violations;
+}
+
+std::vector<FailedRun> judge_pairs(const Service& service, const SimulateOptions& options,
+                                   const SimulateReport& report) {
+  if (!service.bounds_waivers || !has_default_mix(options) || options.hosts || report.seeds < kPairRunsMin) return {};
+  std::vector<FailedRun> violations;
+  for (const auto& [pair, count] : report.pairs) {
+    if (count != 0) continue;
+    violations.push_back({report.first_seed,
+                          std::string(kPairRule),
+                          fmt::format("In {} runs, these features never met: {}.", report.seeds, pair),
+                          replay_of_search(options, report),
+                          {}});
   }
   return violations;
 }

@@ -22,17 +22,23 @@
   ROW(bootstrap_blocked, 1, "A new group is recovered, because its voters have met another cluster's copy.") \
   ROW(clients_stopped, 1, "The clients stop, because a change of members needs snapshot after snapshot.") \
   ROW(damage_undone, 1, "A flipped bit is restored, because no node has repaired it.") \
+  ROW(deleted_group_returned, 1, "A deleted group lacks writes, because an older placement has brought it back.") \
   ROW(divergence_unchecked, 1, "A diverged node may go unnoticed, because no quorum runs any more.") \
+  ROW(elections_excused, 1, "There are more elections, because a broken node with a higher priority takes over.") \
   ROW(group_abandoned, 1, "A further group is late, and is excused because of damage that was found since.") \
   ROW(group_excused, 30, "A further group need not make progress, because its healed nodes are no quorum.") \
   ROW(group_given_up, 3, "The operator deletes a group, because it has no replica to recover from and no backup.") \
   ROW(history_unchecked, 40, "Only the rules iM apply to a group from now on, because it may get a second history.") \
   ROW(last_copy_skipped, 1, "No write is reduced to its last copy, because a node is still impaired.") \
   ROW(last_copy_spared, 1, "No write is reduced to its last copy, because a bare majority did not store it.") \
+  ROW(lost_write_skipped, 1, "A history goes on without an acknowledged write, because its only disk was damaged.") \
+  ROW(manifest_without_room, 1, "The run ends early, because a damaged log had no room for its manifest.") \
   ROW(mark_restored, 1, "The damage of a mark is taken back, because a crash has torn the other copy.") \
   ROW(outsider_stopped, 1, "A broken node is stopped, because a repair waits for its newer log.") \
+  ROW(placement_lost, 1, "An earlier placement may prevail, because the only disk with the recovered one was struck.") \
   ROW(read_unchecked, 1, "The answer to a read is not checked, because the model has left that state.") \
   ROW(recovery_skipped, 3, "No cluster is recovered, because no disk is of use.") \
+  ROW(refused_recovery_unused, 1, "A recovery lacks a write that an earlier one has, because that is set aside.") \
   ROW(rejoining_unchecked, 30, "Wiped founders need not rejoin, because the other members are no quorum.") \
   ROW(removed_node_stopped, 1, "A removed node is stopped, because nobody would tell it the new addresses.") \
   ROW(renewal_skipped, 1, "No host rewrites its log, because the chosen one is still impaired.") \
@@ -80,5 +86,8 @@ inline constexpr std::uint64_t kWaiverMarginRuns = 5;
 /// and only if the seeds decide the runs.
 [[nodiscard]] std::vector<FailedRun> judge_waivers(const Service& service, const SimulateOptions& options,
                                                    const SimulateReport& report);
+/// Returns a violation for each pair of features that has never met. It applies to the same searches, without hosts.
+[[nodiscard]] std::vector<FailedRun> judge_pairs(const Service& service, const SimulateOptions& options,
+                                                 const SimulateReport& report);
 
 }  // namespace libraft::testkit

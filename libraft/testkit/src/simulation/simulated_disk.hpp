@@ -113,6 +113,8 @@ class SimulatedDisk {
 /// Works like Simulation::fill_disk, with a quota.
 void fill_quota(Simulation& simulation, NodeId id, std::uint64_t bytes_left);
 
+/// Returns the disk behind Simulation::disk, which must exist.
+[[nodiscard]] SimulatedDisk& disk_of(Simulation& simulation, NodeId id);
 /// Returns the disk behind Simulation::state_machine_disk.
 [[nodiscard]] SimulatedDisk& state_disk_of(Simulation& simulation, NodeId id);
 

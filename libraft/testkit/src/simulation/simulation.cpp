@@ -66,6 +66,10 @@ bool corrupt_file(Simulation& simulation, NodeId id, const Corruption& corruptio
   return world.corrupt(world.member(id), corruption);
 }
 
+SimulatedDisk& disk_of(Simulation& simulation, NodeId id) {
+  return *SimulationAccess::world(simulation).member(id).disk;
+}
+
 SimulatedDisk& state_disk_of(Simulation& simulation, NodeId id) {
   static_cast<void>(simulation.state_machine_disk(id));  // creates it
   return *SimulationAccess::world(simulation).member(id).state_disk;

@@ -372,6 +372,7 @@ bool Simulation::World::swap_disk(Member& member) {
   if (member.node || !member.disk) return false;
   if (!member.spare_disk) member.spare_disk = std::make_unique<SimulatedDisk>(options_.seed + member.lives, member.id);
   member.disk->free();  // free_disk() would not reach it any more
+  member.spare_disk->files().set_block_bytes(member.disk->files().block_bytes("/"));
   member.disk.swap(member.spare_disk);
   if (member.state_disk) {
     FaultFileSystem& files = member.state_disk->files();

@@ -77,6 +77,7 @@ DiskStorage wal_storages() {
   };
   storage.find = find;
   storage.survives_garbled_sectors = true;
+  storage.survives_garbled_blocks = true;
   return storage;
 }
 

@@ -12,9 +12,10 @@ LogIndex majority_index(const std::vector<Peer>& voters, const Reached& reached)
   LogIndex best;
   for (const Peer& candidate : voters) {
     const LogIndex index = reached(candidate);
+    if (index <= best) continue;
     std::size_t count = 0;
     for (const Peer& voter : voters) count += std::size_t{reached(voter) >= index};
-    if (2 * count > voters.size()) best = std::max(best, index);
+    if (2 * count > voters.size()) best = index;
   }
   return best;
 }

@@ -220,6 +220,7 @@ class Specification {
   // Roles: specification.cpp.
   void update_term(Term term);
   void campaign();
+  void take_over(const CoreStep& step);
   void conclude_pre_vote(const CoreStep&);
   void conclude_election(const CoreStep&);
   [[nodiscard]] LogIndex quorum_match(bool with_all_disks) const;
@@ -328,6 +329,8 @@ class Specification {
   LogIndex applied_;
 
   bool is_told_removed_ = false;  ///< by another node, and no leader has sent anything since
+
+  std::optional<Term> asked_to_take_over_;  ///< by the leader of this term (§3.10)
 
   Candidacy candidacy_;    ///< of a pre-candidate or candidate
   Leadership leadership_;  ///< of a leader

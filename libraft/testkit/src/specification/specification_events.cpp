@@ -23,11 +23,12 @@ void Specification::take(const CoreStep& step, const TimeAdvanced&) {
   }
   if (!after.leader) leader_.reset();
   // A candidate that is not a voter any more may give up.
-  if (after.role == Role::follower && after.term == term_ && (is_unfit || !has_voter(members(), self())))
+  if (after.role == Role::follower && after.term == term_ &&
+      (is_unfit || after.health.is_stopping || !has_voter(members(), self())))
     role_ = Role::follower;
   // A learner that a change makes a voter may be the only node that can win, although its vote does not count.
   const bool is_future_voter = members().goal && lists(members().goal->voters, self().node);
-  if (!(may_campaign() || is_future_voter) || is_unfit) return;
+  if (!(may_campaign() || is_future_voter) || is_unfit || after.health.is_stopping) return;
   if (!options_.pre_vote) {
     if (after.term != term_ && after.role == Role::candidate) campaign();
     return;
@@ -50,8 +51,9 @@ void Specification::take(const CoreStep&, const Persisted& persisted) {
   if (disk_.start().index > log_.start().index) log_.begin_after(disk_.start());
 }
 
-void Specification::take(const CoreStep&, const EntriesApplied& applied) {
+void Specification::take(const CoreStep& step, const EntriesApplied& applied) {
   applied_ = std::max(applied_, std::min(applied.upto, handed_out_));
+  if (asked_to_take_over_ == term_ && step.after.term != term_) take_over(step);
 }
 
 /// A leader appends all commands of a proposal or none. The new entries have its current term (§3.5).

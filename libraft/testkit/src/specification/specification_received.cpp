@@ -221,10 +221,16 @@ void Specification::receive(const CoreStep&, const Routing& route, const Install
   if (disk != nullptr && reply.installed) match(*disk, reply.last.index);
 }
 
-/// The leader hands over: campaign at once, without a pre-vote (§3.10).
+/// The leader hands over: campaign without a pre-vote (§3.10). A node may apply its log first.
 void Specification::receive(const CoreStep& step, const Routing&, const TimeoutNow& request) {
-  if (request.term < term_ || role_ == Role::leader || !may_campaign() || is_stuck(step.after.health)) return;
-  if (role_ == Role::candidate && step.after.term == term_) return;
+  if (request.term < term_) return;
+  asked_to_take_over_ = term_;
+  if (step.after.term != term_ || (role_ != Role::candidate && applied_ >= log_.last().index)) take_over(step);
+}
+
+void Specification::take_over(const CoreStep& step) {
+  const Health& health = step.after.health;
+  if (role_ == Role::leader || !may_campaign() || is_stuck(health) || health.is_stopping) return;
   campaign();
   candidacy_.is_transfer = true;
 }

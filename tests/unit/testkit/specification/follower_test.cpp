@@ -148,8 +148,8 @@ TEST_CASE("specification: a pre-vote changes no term and comes before an electio
 }
 
 TEST_CASE("specification: the target of a leadership transfer campaigns at once") {
-  Stage stage(disk_with({3}, {1}), CoreOptions{});
-  stage.allow(stage.append({2}, append_of(3, {{1}, {1}}, {}), {{1}, {1}}, 0, 0));
+  Stage stage(disk_with({3}, {}), CoreOptions{});
+  stage.allow(stage.append({2}, append_of(3, {}, {}), {}, 0, 0));
   Step hears = stage.message({2}, TimeoutNow{{3}});
   hears.send({2}, TimeoutNowReply{{3}});
   stage.refuse(hears, "the term is 3, and must be 4");
@@ -158,6 +158,19 @@ TEST_CASE("specification: the target of a leadership transfer campaigns at once"
   campaigns.send({2}, TimeoutNowReply{{4}}, 1);
   stage.refuse(campaigns, "an election in term 4 is not called a transfer");
   for (const std::size_t place : {0u, 1u}) campaigns.sent<RequestVote>(place).leadership_transfer = true;
+  stage.allow(campaigns);
+}
+
+TEST_CASE("specification: the target of a leadership transfer may apply its log first") {
+  Stage stage(disk_with({3}, {1}), CoreOptions{});
+  stage.allow(stage.append({2}, append_of(3, {{1}, {1}}, {}), {{1}, {1}}, 0, 0));
+  Step campaigns = stage.campaign(1);
+  campaigns.event = EntriesApplied{};
+  for (const std::size_t place : {0u, 1u}) campaigns.sent<RequestVote>(place).leadership_transfer = true;
+  stage.refuse(campaigns, "the term is 4, and must be 3");
+  Step hears = stage.message({2}, TimeoutNow{{3}});
+  hears.send({2}, TimeoutNowReply{{3}});
+  stage.allow(hears);
   stage.allow(campaigns);
 }
 

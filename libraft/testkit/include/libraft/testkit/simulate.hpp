@@ -233,6 +233,8 @@ struct SimulateReport {
   /// How many runs used each waiver, that is, helped the cluster or left out a check. Unused waivers are absent.
   /// docs/internals/checks.md lists them.
   std::map<std::string, std::uint64_t> waivers = {};
+  /// How often each pair of features, such as "relay + repair", became active at the same moment in one group.
+  std::map<std::string, std::uint64_t> pairs = {};
 };
 
 /// Returns a sentence that describes the first invalid option, or an empty string if all are valid.

@@ -109,6 +109,8 @@ struct DiskStorage {
   /// Set it if, from cluster version 7 on, the storage loses no acknowledged data when a power failure garbles a sector
   /// that was being written. simulate() then demands that, and otherwise treats such a sector as damage.
   bool survives_garbled_sectors = false;
+  /// Set it if the same holds for a block of FileSystem::block_bytes. Some disks then have blocks of 8 KiB.
+  bool survives_garbled_blocks = false;
 };
 
 /// Returns the durable storage of the library (wal_storage) for the nodes of a Simulation.

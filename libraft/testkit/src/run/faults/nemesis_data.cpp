@@ -1,6 +1,7 @@
 // The faults of Nemesis that destroy stored data. Nothing here repairs them: the nodes must do that.
 #include "run/nemesis.hpp"
 
+#include "simulation/simulated_disk.hpp"
 #include "simulation/simulated_log.hpp"
 
 #include <libraft/status.hpp>
@@ -219,7 +220,8 @@ void Nemesis::garble(NodeId id) {
   const auto contents = cluster_.simulation().disk(id)->contents(sector.path);
   if (!contents || sector.offset >= contents->size()) return;
   const bool is_harmless = limits_.must_survive_garbling(id);
-  const std::uint64_t bytes = is_harmless && random.chance(500000) ? 4096 : sector.size;
+  const std::uint64_t block = disk_of(cluster_.simulation(), id).files().block_bytes("/");
+  const std::uint64_t bytes = is_harmless && random.chance(500000) ? block : sector.size;
   Corruption garbled = zeros_at(sector.path, *contents, sector.offset - sector.offset % bytes, bytes);
   garbled.is_harmless = is_harmless;
   if (random.chance(800000)) {

@@ -32,6 +32,17 @@ void Nemesis::impair(const FaultEvent& event, NodeId node) {
   }
 }
 
+// A start needs space mostly after another fault: for an empty disk, for a repair, or for a new incarnation.
+void Nemesis::fill_before_start(NodeId id) {
+  if (era_ != 0 || !settings_.faults.contains(Fault::no_space) || !cluster_.has_disks() || cluster_.is_up(id)) return;
+  Random random = stream(settings_.seed, Purpose::full_start, id.value << 32 | cluster_.lives(id));
+  if (!random.chance(500000)) return;
+  count(Fault::no_space);
+  full_.insert(id);
+  cluster_.simulation().fill_disk(id, random.chance(500000) ? 0 : random.log_between(1, 32u << 10));
+  later(random.log_between(std::chrono::milliseconds(50), std::chrono::seconds(3)), [this, id] { make_room(id); });
+}
+
 bool Nemesis::impair_for_good(NodeId id, Random& random) {
   std::vector<Fault> kinds{Fault::large_loss, Fault::hung_machine, Fault::small_volume};
   std::erase_if(kinds, [this](Fault kind) {

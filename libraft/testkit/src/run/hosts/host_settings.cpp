@@ -18,7 +18,7 @@ using std::chrono::seconds;
 bool can_strike_hosts(Fault fault) {
   // The simulator arranges these for one group only. A shared log always writes without blocking.
   constexpr std::array kOthers{Fault::lost_entries, Fault::swapped_disk, Fault::wiped_founders, Fault::address,
-                               Fault::divergence,   Fault::async_writes, Fault::last_copy};
+                               Fault::divergence,   Fault::async_writes, Fault::last_copy,      Fault::maintenance};
   return std::find(kOthers.begin(), kOthers.end(), fault) == kOthers.end();
 }
 

@@ -5,6 +5,7 @@
 #include "core/members.hpp"
 #include "run/phases/diverging.hpp"
 #include "run/phases/last_copy.hpp"
+#include "run/phases/maintenance.hpp"
 #include "run/phases/refounding.hpp"
 #include "run/phases/relocation.hpp"
 #include "run/workloads/priority_workload.hpp"
@@ -30,6 +31,7 @@ void Trial::go_through_phases() {
     checks_.finish();  // safety still holds
     return take_verdict();
   }
+  if (!finding_) maintain();
   if (!finding_) leave_last_copy();
   if (!finding_) relocate();
   if (!finding_) audit();
@@ -51,6 +53,7 @@ void Trial::begin() {
   caretaker_.begin();
   backups_.begin(plan_);
   for (const auto& workload : workloads_) workload->begin();
+  pairs_.set_feed(settings_.faults.contains(Fault::feed));
   Plan faults = plan_;
   std::erase_if(faults, [](const FaultEvent& event) { return event.fault == Fault::backup; });
   nemesis_.begin(faults);
@@ -63,6 +66,7 @@ void Trial::be_faulty() {
   }
   run_to(TimePoint(settings_.under_faults));
   for (const auto& workload : workloads_) workload->stop();
+  pairs_.set_feed(false);
 }
 
 std::set<NodeId> Trial::draw_core() {
@@ -125,7 +129,8 @@ void Trial::recover_core() {
   clients_.stop();
   caretaker_.stop();
   await_even(core, agenda_.now() - begun + patience);
-  if (!finding_) liveness.judge_elections();
+  if (!finding_ && liveness.judge_elections() && liveness.has_excused_elections())
+    cluster_.waive(Waiver::elections_excused);
   take_verdict();
   await_guests();
 }
@@ -283,6 +288,27 @@ void Trial::await_guests() {
   if (guests_) await([this] { return guests_->have_recovered(); });
 }
 
+void Trial::maintain() {
+  if (!settings_.faults.contains(Fault::maintenance)) return;
+  // A new disk gets the whole log, one message at a time at worst.
+  const auto entries = static_cast<Duration::rep>(checks_.ledger().history.committed().value);
+  const Duration limit = 40 * timeout_max() + 2 * std::max(settings_.clients.patience, settings_.clients.timeout) +
+                         2 * transfer_time({cluster_.ids().begin(), cluster_.ids().end()}) +
+                         entries * latency_of(settings_);
+  Maintenance::Host host{
+      timeout_max(), std::bind_front(&Trial::await_within, this, limit), std::bind_front(&Trial::find, this), {}};
+  host.on_task = [this](const FaultNote& note) {
+    on_fault(note);
+    if (watcher_ != nullptr) watcher_->on_fault(note);
+  };
+  {
+    Maintenance maintenance(cluster_, clients_, checks_.ledger(), machine_limits_, settings_, std::move(host));
+    if (!maintenance.is_possible()) return;
+    maintenance.run();
+  }
+  if (!finding_) heal_all();
+}
+
 void Trial::leave_last_copy() {
   if (!settings_.faults.contains(Fault::last_copy)) return;
   LastCopy::Host host{timeout_max(), {}, {}};
@@ -310,12 +336,7 @@ void Trial::relocate() {
   const Duration patience = std::max(settings_.clients.patience, settings_.clients.timeout);
   Relocation::Host host;
   host.await = [&](std::string_view invariant, std::string_view complaint, const std::function<bool()>& condition) {
-    const TimePoint end = agenda_.now() + 40 * timeout_max() + 2 * patience + 2 * transfer_time(all);
-    return await([&] {
-      if (condition()) return true;
-      if (agenda_.now() >= end) find(std::string(invariant), fmt::format("{}: {}", complaint, situation()));
-      return false;
-    });
+    return await_within(40 * timeout_max() + 2 * patience + 2 * transfer_time(all), invariant, complaint, condition);
   };
   host.find = [this](std::string invariant, std::string sentence) { find(std::move(invariant), std::move(sentence)); };
   host.on_strike = [this](const FaultNote& note) {
@@ -409,7 +430,8 @@ void Trial::begin_new_cluster() {
 }
 
 void Trial::run_unchecked(const std::function<std::optional<BrokenRule>()>& phase) {
-  for (Watcher* const watcher : std::initializer_list<Watcher*>{&checks_, this, &limits_, &nemesis_, &backups_})
+  for (Watcher* const watcher :
+       std::initializer_list<Watcher*>{&checks_, this, &pairs_, &limits_, &nemesis_, &backups_})
     unwatch(cluster_.simulation(), *watcher);
   for (const auto& workload : workloads_) unwatch(cluster_.simulation(), *workload);
   watch(cluster_.simulation(), checks_.mark_counter());

@@ -105,7 +105,8 @@ std::vector<Flag> flags_into(Arguments& arguments) {
       {"--no-shrink", "", take_switch(arguments.no_shrink), "do not search for a smaller run with the same violation"},
       {"--no-specification", "", take_switch(arguments.no_specification),
        "do not compare each step with the specification (iS11), so that other rules find bugs first"},
-      {"--counts", "", take_switch(arguments.counts), "print how often each fault and each rare situation occurred"},
+      {"--counts", "", take_switch(arguments.counts),
+       "print how often each fault, each rare situation and each pair of features occurred"},
   };
 }
 

@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
+#include <iterator>
 
 namespace libraft::testkit {
 namespace {
@@ -18,7 +20,7 @@ constexpr std::uint64_t kHoldsWholeLog = std::uint64_t{1} << 40;
 std::uint64_t held_bytes_of(const Settings& settings) {
   Random random = stream(~settings.seed, Purpose::feed);
   if (!settings.faults.contains(Fault::feed) || random.chance(300000)) return 0;
-  return random.chance(700000) ? kHoldsWholeLog : random.log_between(1, 64u << 10);
+  return random.chance(400000) ? kHoldsWholeLog : random.log_between(1, 64u << 10);
 }
 
 void FeedWorkload::begin() {
@@ -29,13 +31,18 @@ void FeedWorkload::on_batch(NodeId, const ApplyBatch& batch) {
   for (const AppliedCommand& each : batch) {
     applied_.try_emplace(each.id().index, CommittedCommand{each.id(), each.bytes(), batch.state_machine_version()});
   }
-  last_applied_ = std::max(last_applied_, batch.last().index);
+  if (batch.last().index > last_applied_) applied_since_[run_.agenda.now()] = last_applied_ = batch.last().index;
 }
 
 void FeedWorkload::on_core_step(NodeId id, const node::CoreStep& step) {
   const auto& write = step.effects.persist;
   const bool installs = write && write->publish && !std::holds_alternative<SnapshotSaved>(step.event);
   if (installs || step.after.health.trailing_bytes_max) excuse(id);
+  if (!write) return;
+  for (const Entry& entry : write->entries) {
+    entry_bytes_[entry.id.index] = std::max(entry_bytes_[entry.id.index], charged_bytes(entry));
+  }
+  if (write->publish) readers_[id].covered = std::max(readers_[id].covered, write->publish->last.index);
 }
 
 /// Damage may have cut the log short of the snapshot, which then replaces it.
@@ -65,8 +72,9 @@ void FeedWorkload::read(NodeId id, LogIndex from, bool is_look_back) {
   FeedOptions options;
   options.bytes_max = random_.log_between(1, 1u << 20);
   options.wait = random_.log_between(Duration(1), 2 * pause_);
-  auto done = [this, id, from, is_look_back, bytes_max = options.bytes_max](std::error_code error,
-                                                                            const CommandBatch& batch) {
+  auto done = [this, id, from, is_look_back, bytes_max = options.bytes_max,
+               needed = needed_for_empty_batch(options.wait)](std::error_code error, const CommandBatch& batch) {
+    if (!error && batch.commands.empty()) judge_empty(id, needed, batch);
     if (!error) judge(id, std::max(from, LogIndex{1}), bytes_max, batch);
     if (!is_look_back) on_read(id, error, batch);
   };
@@ -79,10 +87,11 @@ void FeedWorkload::on_read(NodeId id, std::error_code error, const CommandBatch&
   reader.is_reading = false;
   const Status status = simulation().status(id);
   if (error == errc::compacted) {
-    if (reader.is_held) {
+    if (reader.is_held && is_within_bound(reader)) {
       run_.find("iF2", fmt::format("node {} no longer delivers entry {}, which its reader holds", id.value,
                                    reader.next.value));
     }
+    reader.is_held = false;
     reader.next = std::max(reader.next, next(status.applied));
   }
   if (error || batch.next == reader.next) return;
@@ -90,7 +99,7 @@ void FeedWorkload::on_read(NodeId id, std::error_code error, const CommandBatch&
   const bool is_stored = status.versions.cluster >= kNewestClusterVersion && status.configuration_at.index < batch.next;
   // A batch from before an excuse proves nothing, and neither does one from entries whose removal has begun.
   const bool is_excused = batch.next <= reader.excused_upto;
-  reader.is_held = reader.is_held || (held_bytes_ == kHoldsWholeLog && is_stored && !is_excused);
+  reader.is_held = reader.is_held || (held_bytes_ != 0 && is_stored && !is_excused);
   reader.next = batch.next;
   if (run_.cluster.is_up(id)) node_of(simulation(), id).hold_log(reader.next);
 }
@@ -106,6 +115,30 @@ void FeedWorkload::judge(NodeId id, LogIndex from, std::size_t bytes_max, const 
   run_.find("iF1", fmt::format("node {} delivers {} commands with {} bytes from entry {} to before {}, which {}",
                                id.value, batch.commands.size(), bytes, from.value, batch.next.value,
                                is_equal ? "exceeds the limit" : "are not those that were applied"));
+}
+
+/// A clock that jumps can end the wait at once. So only the part of the second that lies before the call counts.
+LogIndex FeedWorkload::needed_for_empty_batch(Duration wait) const {
+  const Duration age = std::max<Duration>(std::chrono::seconds(1) - wait, Duration::zero());
+  // The clock of the node may be 20 % too slow, and rounds.
+  return std::prev(applied_since_.lower_bound(run_.agenda.now() - age * 5 / 4 - Duration(4)))->second;
+}
+
+void FeedWorkload::judge_empty(NodeId id, LogIndex needed, const CommandBatch& batch) const {
+  if (batch.next > needed) return;
+  run_.find("iF3", fmt::format("node {} delivers an empty batch before entry {}, long after entry {} was applied",
+                               id.value, batch.next.value, needed.value));
+}
+
+bool FeedWorkload::is_within_bound(const Reader& reader) const {
+  if (held_bytes_ == kHoldsWholeLog) return true;
+  std::uint64_t bytes = 0;
+  for (LogIndex index = reader.next; index <= reader.covered && bytes <= held_bytes_; index = next(index)) {
+    const auto entry = entry_bytes_.find(index);
+    if (entry == entry_bytes_.end()) return false;  // no core has written it, so its size is unknown
+    bytes += entry->second;
+  }
+  return bytes <= held_bytes_;
 }
 
 }  // namespace libraft::testkit

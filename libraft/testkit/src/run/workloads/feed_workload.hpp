@@ -1,8 +1,9 @@
 // FeedWorkload: each node has a reader of its feed, which outlives the node and sometimes looks back.
 //
 //   iF1  a reader gets exactly the commands that the state machines applied, with their versions, in bounded batches
-//   iF2  a reader that holds the log gets no `compacted`, also after a restart, unless the node has installed a
-//        snapshot, lacks space, or has had damage
+//   iF2  a reader whose hold is within its bound gets no `compacted`, also after a restart, unless the node has
+//        installed a snapshot, lacks space, or has had damage
+//   iF3  a reader that gets an empty batch lacks no entry that any node had applied a second before its wait ended
 #pragma once
 
 #include "run/workloads/workload.hpp"
@@ -41,7 +42,8 @@ class FeedWorkload final : public Workload {
   struct Reader {
     LogIndex next{1};
     bool is_reading = false;
-    bool is_held = false;   ///< the node must be able to deliver `next`
+    bool is_held = false;   ///< the node must be able to deliver `next`, while the hold is within its bound
+    LogIndex covered;       ///< by the newest snapshot that the node has ever begun to publish
     LogIndex excused_upto;  ///< the node may have lost the entries before this one
   };
 
@@ -49,6 +51,9 @@ class FeedWorkload final : public Workload {
   void read(NodeId id, LogIndex from, bool is_look_back);
   void on_read(NodeId id, std::error_code error, const CommandBatch& batch);
   void judge(NodeId id, LogIndex from, std::size_t bytes_max, const CommandBatch& batch) const;
+  [[nodiscard]] LogIndex needed_for_empty_batch(Duration wait) const;
+  void judge_empty(NodeId id, LogIndex needed, const CommandBatch& batch) const;
+  [[nodiscard]] bool is_within_bound(const Reader& reader) const;
   void excuse(NodeId id);
 
   const std::uint64_t held_bytes_ = held_bytes_of(run_.settings);
@@ -56,6 +61,8 @@ class FeedWorkload final : public Workload {
   std::map<NodeId, Reader> readers_;
   std::map<LogIndex, CommittedCommand> applied_;  // by any node
   LogIndex last_applied_;
+  std::map<TimePoint, LogIndex> applied_since_{{TimePoint::min(), {}}};  // `last_applied_`, from each time on
+  std::map<LogIndex, std::size_t> entry_bytes_;                          // of the largest entry with each index
 };
 
 }  // namespace libraft::testkit

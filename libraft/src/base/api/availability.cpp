@@ -1,0 +1,89 @@
+#include "base/api/availability.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+namespace libraft {
+
+std::size_t base::count_available(const Status& leader, const std::vector<Peer>& voters) {
+  const auto is_available = [&leader](const Peer& voter) {
+    if (voter.id == leader.identity.node)
+      return leader.impairment == Impairment::none && leader.state != NodeState::stopping;
+    return std::any_of(leader.progress.begin(), leader.progress.end(), [&voter](const PeerProgress& follower) {
+      // In joint consensus, a voter may be listed with its lost disk too.
+      const bool has_disk = voter.incarnation == Incarnation{} || voter.incarnation == follower.disk;
+      return follower.id == voter.id && has_disk && follower.availability == Availability::available;
+    });
+  };
+  return static_cast<std::size_t>(std::count_if(voters.begin(), voters.end(), is_available));
+}
+
+std::size_t may_fail(const Status& leader) {
+  if (leader.role != Role::leader) return 0;
+  const auto spare = [&leader](const std::vector<Peer>& voters) {
+    const std::size_t needed = base::majority_of(voters);
+    return std::max(base::count_available(leader, voters), needed) - needed;
+  };
+  const Configuration& members = leader.configuration;
+  return members.outgoing_voters.empty() ? spare(members.voters)
+                                         : std::min(spare(members.voters), spare(members.outgoing_voters));
+}
+
+std::string_view to_string(Availability availability) {
+  switch (availability) {
+    case Availability::available:
+      return "available";
+    case Availability::relayed:
+      return "relayed";
+    case Availability::applying:
+      return "applying";
+    case Availability::catching_up:
+      return "catching_up";
+    case Availability::impaired:
+      return "impaired";
+    case Availability::too_old:
+      return "too_old";
+    case Availability::stopping:
+      return "stopping";
+    case Availability::silent:
+      return "silent";
+  }
+  return "unknown";
+}
+
+std::string_view base::in_words(Availability availability) {
+  switch (availability) {
+    case Availability::available:
+      return "is available";
+    case Availability::relayed:
+      return "answers only through another member";
+    case Availability::applying:
+      return "has yet to apply its log";
+    case Availability::catching_up:
+      return "lags";
+    case Availability::impaired:
+      return "is impaired";
+    case Availability::too_old:
+      return "is too old for the cluster";
+    case Availability::stopping:
+      return "is stopping";
+    case Availability::silent:
+      return "does not answer";
+  }
+  return {};
+}
+
+std::string base::timers_that_differ(const PeerProgress& follower, Duration election_timeout,
+                                     Duration heartbeat_interval) {
+  if (!follower.is_active || follower.heartbeat_interval == Duration::zero()) return {};
+  const auto ms = [](Duration duration) { return std::chrono::ceil<std::chrono::milliseconds>(duration).count(); };
+  if (ms(follower.election_timeout) == ms(election_timeout) &&
+      ms(follower.heartbeat_interval) == ms(heartbeat_interval))
+    return {};
+  const auto text = [&ms](Duration duration) { return std::to_string(ms(duration)) + " ms"; };
+  return "has an election timeout of " + text(follower.election_timeout) + " and a heartbeat interval of " +
+         text(follower.heartbeat_interval) + ", but its leader has " + text(election_timeout) + " and " +
+         text(heartbeat_interval);
+}
+
+}  // namespace libraft

@@ -1,0 +1,26 @@
+// How many voters a leader can count on, and why not on the others. core/availability.hpp judges each one.
+#pragma once
+
+#include <libraft/export.hpp>
+#include <libraft/status.hpp>
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace libraft::base {
+
+/// Returns how many of `voters` must be available, so that the cluster can serve requests.
+[[nodiscard]] inline std::size_t majority_of(const std::vector<Peer>& voters) {
+  return voters.size() / 2 + 1;
+}
+/// Returns how many of `voters` are available, including the leader. `leader` is its status.
+[[nodiscard]] LIBRAFT_EXPORT std::size_t count_available(const Status& leader, const std::vector<Peer>& voters);
+/// Returns the end of a sentence that begins with the name of a follower, such as "does not answer".
+[[nodiscard]] LIBRAFT_EXPORT std::string_view in_words(Availability availability);
+/// Returns such words if a follower that answers has other timers than these of its leader, and otherwise nothing.
+[[nodiscard]] LIBRAFT_EXPORT std::string timers_that_differ(const PeerProgress& follower, Duration election_timeout,
+                                                            Duration heartbeat_interval);
+
+}  // namespace libraft::base

@@ -1,0 +1,73 @@
+#include "checks/feature_pairs.hpp"
+
+#include "core/state.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace libraft::testkit {
+
+void FeaturePairs::set_feed(bool has_readers) {
+  set({}, Features().set(kFeed, has_readers));
+}
+
+PairCounts FeaturePairs::counts() const {
+  constexpr std::array<std::string_view, kFeatures> kNames{
+      "relay",    "priorities", "change of members", "live options", "feed", "quiescence", "repair",
+      "transfer", "replay",     "stopping",          "full volume"};
+  PairCounts counts;
+  for (std::size_t a = 0; a < kFeatures; ++a) {
+    for (std::size_t b = a + 1; b < kFeatures; ++b)
+      counts[fmt::format("{} + {}", kNames.at(a), kNames.at(b))] = meetings_.at(a).at(b);
+  }
+  return counts;
+}
+
+void FeaturePairs::on_core_started(NodeId node, const CoreOptions& options, const CoreStart&, const CoreStatus&) {
+  nodes_[node].first_options = options;
+  set(node, {});
+}
+
+void FeaturePairs::on_salvaged(NodeId node, const Damage&) {
+  set(node, Features().set(kRepair));
+}
+
+void FeaturePairs::on_stepped(NodeId node, const Core& core) {
+  const core::State& state = core::state_of(core);
+  const Configuration& members = state.configuration();
+  const auto* const leader = std::get_if<core::Leader>(&state.role);
+  const auto has_priority = [](const MemberAttributes& member) {
+    return member.priority != MemberAttributes{}.priority;
+  };
+  const auto is_in_use = [&](const core::Detour& detour) {
+    const core::Progress* const progress = leader->followers.find(detour.peer);
+    return progress != nullptr && state.timers.now - progress->heard_at() < state.options.election_timeout;
+  };
+  Features active;
+  active[kRelay] = leader != nullptr && std::any_of(state.detours.begin(), state.detours.end(), is_in_use);
+  active[kPriorities] = std::any_of(members.attributes.begin(), members.attributes.end(), has_priority);
+  active[kMembers] = leader != nullptr && (members.goal || !members.outgoing_voters.empty());
+  active[kLiveOptions] = state.options != nodes_[node].first_options;
+  active[kQuiescence] = state.quiescence.is_quiescent();
+  active[kTransfer] = leader != nullptr && leader->transfer;
+  active[kReplay] = state.applying.applied < state.applying.commit && state.applying.is_behind(state.timers.now);
+  active[kStopping] = state.health.is_stopping;
+  active[kFullVolume] = state.health.impairment == Impairment::no_space;
+  set(node, active);
+}
+
+void FeaturePairs::set(NodeId node, Features active) {
+  if (std::exchange(nodes_[node].active, active) == active) return;
+  Features all;
+  for (const auto& [id, seen] : nodes_) all |= seen.active;
+  const Features before = std::exchange(active_, all);
+  for (std::size_t a = 0; a < kFeatures; ++a) {
+    for (std::size_t b = a + 1; all[a] && b < kFeatures; ++b) {
+      if (all[b] && !(before[a] && before[b])) ++meetings_.at(a).at(b);
+    }
+  }
+}
+
+}  // namespace libraft::testkit
