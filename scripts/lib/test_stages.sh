@@ -14,7 +14,7 @@ install_for() {
       *-asan | *-tsan | process-sanitized | fuzz | compile-alone) purposes+=(--sanitizers) ;;
       docs | rocksdb) purposes+=("--$name") ;;
       portability) purposes+=(--cross --cache) ;;
-      lint) purposes+=(--lint --cross) ;; # the sources for Windows need its headers
+      lint) purposes+=(--lint --cross --rocksdb) ;; # for the headers of Windows and of RocksDB
       build-old | old-programs) purposes+=(--old-releases) ;;
       packages | other-release) purposes+=(--containers) ;;
       package-managers) purposes+=(--containers --all-programs) ;;
@@ -189,10 +189,12 @@ stage_simulate() {
   echo "hosts of several groups, half of them with a placement"
   # These failed once.
   for seed in 1709 2731 7907 8348 9461 803008401 851004523 851005315 871006547 891000475 891003176 896003703 \
-    904006314 906009297; do
+    904006314 906009297 927008862 927013220; do
     "$sim" --hosts --no-placement --seed "$seed" --no-shrink || failed=1
   done
-  for seed in 914001457 917000564 917002661 917003466 917005095; do
+  for seed in 914001457 917000564 917002661 917003466 917005095 921000339 923001621 923001727 \
+    924001693 924001753 927004327 927011253 927013081 927016105 927017373 930002743 931000585 931003719 \
+    931006225; do
     "$sim" --placement --seed "$seed" || failed=1
   done
   "$sim" --hosts --seeds "$hosts" --first "$first" --jobs "$jobs" || failed=1

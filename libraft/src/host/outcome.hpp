@@ -1,6 +1,7 @@
 // Outcome: how the calls within a host end.
 #pragma once
 
+#include <libraft/error.hpp>
 #include <libraft/status.hpp>
 
 #include <fmt/format.h>

@@ -2,6 +2,7 @@
 
 #include "base/descent.hpp"
 #include "core/members.hpp"
+#include "placement/standing.hpp"
 #include "placement/verdict.hpp"
 
 #include <libraft/error.hpp>
@@ -20,9 +21,24 @@ bool is_settled(const Status& status) {
          status.configuration_at.index <= status.commit && status.commit != LogIndex{};
 }
 
-/// Returns true if a full volume has ended the node, mostly at its start. A running node waits for space.
+/// Returns true if the volume has stayed full for NodeOptions::no_space_max.
 bool has_lacked_space(const Status& status) {
   return status.failure && status.failure->error == errc::no_space;
+}
+
+/// Returns a voter that stays and can take over, if the move takes the leader away (§4.2.2). Otherwise zero.
+NodeId successor_of(const Status& leader, const GroupEntry& entry) {
+  const Configuration& members = leader.configuration;
+  const NodeId self = leader.identity.node;
+  NodeId best;
+  // A priority may bring leadership back during the move. Each further handover would restart its snapshot transfer.
+  if (contains(entry.future().voters, self) || members.goal) return best;
+  for (const PeerProgress& each : leader.progress) {
+    const bool stays = core::find(members.voters, each.id) != nullptr && contains(entry.future().voters, each.id);
+    const bool may_lead = each.availability == Availability::available && attributes_of(members, each.id).priority != 0;
+    if (stays && may_lead && (best == NodeId{} || each.id == entry.leader)) best = each.id;
+  }
+  return best;
 }
 
 ReportGroup report_of(const Status& status, LogIndex commit, LogIndex revision = {}) {
@@ -82,7 +98,9 @@ class Agent::Round {
     const Status& status = seen.status;
     const GroupEntry* entry = map_.find(group);
     if (entry != nullptr && entry->state == State::wanted) entry = nullptr;
-    if (status.state < NodeState::running) {
+    // A host must be able to give a replica up, above all if its volume is full.
+    const bool is_unwanted = entry != nullptr && (entry->state == State::deleted || must_leave(*entry, self_));
+    if (status.state < NodeState::running && !(is_unwanted && waits_for_space(status))) {
       has_unreported_ = has_unreported_ || entry == nullptr;
       steps_.is_waiting = steps_.is_waiting || seen.is_foreign || seen.is_quarantined;
       return;
@@ -105,7 +123,11 @@ class Agent::Round {
     if (status.state != NodeState::running || !status.repair.empty()) return;
     prefer(group, status, entry->leader);
     if (entry->state != State::running || entry->target || must_leave(*entry, self_)) steps_.is_waiting = true;
-    if (status.role == Role::leader) lead(group, status, *entry);
+    if (status.role == Role::leader) return lead(group, status, *entry);
+    // A placement that was recovered from an older copy may lack the host of the leader, which then cannot read it.
+    const Peer* const leader = knows_leader(status) ? core::find(status.configuration, *status.leader) : nullptr;
+    if (leader != nullptr && map_.lineage != Lineage{} && map_.find(leader->id) == nullptr)
+      steps_.commands.emplace_back(ReportHost{leader->id, leader->address});
   }
 
   /// Returns true if each round has called it for the group, for as long as the patience lasts.
@@ -136,7 +158,7 @@ class Agent::Round {
     const Configuration& members = status.configuration;
     const bool is_of_entry = entry.state == State::running && members.founder == entry.founder;
     if (is_of_entry && entry.target) return move(group, status, entry);
-    if (members.goal) return cancel_if_forgotten(group, status);
+    if (members.goal) return cancel_if_forgotten(group, status, entry);
     if (!is_settled(status)) return;
     // A placement that was recovered from an older copy may have missed a recovery of the group.
     if (base::supersedes(members.founder, entry.founder)) {
@@ -161,18 +183,23 @@ class Agent::Round {
     }
   }
 
-  /// A placement that was recovered from an older copy may have missed a move, whose new hosts then make no replica.
-  void cancel_if_forgotten(GroupId group, const Status& status) {
+  /// The new hosts of a move that the map lacks make no replica. A placement that was recovered from an older copy may
+  /// have missed the move, and a rolled-back disk may bring back one that has ended. Any other change is the
+  /// operator's, and waits for as long as its hosts exist.
+  void cancel_if_forgotten(GroupId group, const Status& status, const GroupEntry& entry) {
     const Configuration& members = status.configuration;
+    bool is_forgotten = map_.lineage != Lineage{} || status.configuration_at.index <= entry.seen_at;
     Membership before{members.voters, {}};
     bool is_stuck = false;
     for (const Peer& learner : members.learners) {
       const auto answers = [&learner](const PeerProgress& each) { return each.id == learner.id && each.is_active; };
       const bool joins = members.goal && core::find(members.goal->voters, learner.id) != nullptr;
       is_stuck = is_stuck || (joins && std::none_of(status.progress.begin(), status.progress.end(), answers));
+      const HostEntry* const host = map_.find(learner.id);
+      is_forgotten = is_forgotten || (joins && host != nullptr && host->state == HostEntry::State::removed);
       if (!joins) before.learners.push_back(learner);
     }
-    if (is_stuck && map_.lineage != Lineage{} && members.outgoing_voters.empty() && has_waited_in_vain(group))
+    if (is_stuck && is_forgotten && members.outgoing_voters.empty() && has_waited_in_vain(group))
       steps_.changes.push_back({group, std::move(before), status.configuration_at});
   }
 
@@ -186,6 +213,12 @@ class Agent::Round {
     }
     if (!move.is_confirmed) return steps_.confirmations.push_back(group);
     const Configuration& members = status.configuration;
+    // A leader that removes itself steps down with commands in flight, and may never learn their outcome.
+    if (const NodeId heir = successor_of(status, entry);
+        heir != NodeId{} && !std::exchange(move.has_handed_over, true)) {
+      steps_.transfers.emplace_back(group, heir);
+      return;
+    }
     const Membership goal = goal_of(*entry.target, members);
     if (members.goal ? !core::is_equal(*members.goal, goal) : !core::is_reached(members, goal)) {
       return steps_.changes.push_back({group, goal, status.configuration_at});

@@ -3,10 +3,12 @@
 #include "base/peer_address.hpp"
 #include "base/printable.hpp"
 #include "base/to_size.hpp"
+#include "placement/group_list.hpp"
 
 #include <libraft/error.hpp>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
@@ -17,6 +19,7 @@ namespace {
 using State = GroupEntry::State;
 
 constexpr std::size_t kDefaultReplicas = 3;
+constexpr std::size_t kListedMovesMax = 8;
 
 template <class... Args>
 Progress refuse(fmt::format_string<Args...> text, Args&&... args) {
@@ -27,9 +30,23 @@ std::string groups_text(std::size_t count) {
   return base::counted(count, "group");
 }
 
+/// Counts replicas.
+struct Room {
+  std::uint64_t needed = 0;
+  std::uint64_t at_most = 0;   ///< if the hosts that have not joined have no limit
+  std::uint64_t expected = 0;  ///< if those of them that run have the smallest limit of the others
+  bool is_by_budget = false;   ///< some host could take more if its limit were higher
+
+  [[nodiscard]] bool is_short() const { return at_most < needed; }
+  [[nodiscard]] std::string text() const {
+    return fmt::format("the hosts have room for {}, and the groups need {}. {}", base::counted(at_most, "replica"),
+                       needed, is_by_budget ? "Raise `groups_max` of their budgets, or add hosts" : "Add hosts");
+  }
+};
+
 class Advance {
  public:
-  explicit Advance(const ClusterMap& map) : map_(map) {
+  Advance(const ClusterMap& map, const std::set<NodeId>& unreachable) : map_(map), unreachable_(unreachable) {
     for (const auto& [id, host] : map.hosts) {
       if (!map.is_active(id)) continue;
       ++active_;
@@ -40,7 +57,8 @@ class Advance {
   Progress operator()(const Create& create) const {
     const std::size_t factor = factor_of(create.replicas);
     Progress progress;
-    std::size_t waiting = 0;
+    std::vector<GroupId> waiting;
+    bool has_unplaced = false;
     for (const GroupId id : create.groups) {
       const GroupEntry* const group = map_.find(id);
       if (group == nullptr) progress.commands.emplace_back(WantGroup{id, factor});
@@ -48,12 +66,16 @@ class Advance {
       // The removal of a host and this operation may have passed their checks at the same time.
       if (group != nullptr && group->state == State::wanted && group->factor > active_)
         return check_room(1, base::to_size(group->factor));
-      if (group == nullptr || group->state != State::running) ++waiting;
+      if (group == nullptr || group->state != State::running) waiting.push_back(id);
+      has_unplaced = has_unplaced || (group != nullptr && group->state == State::wanted);
     }
-    if (Progress refusal = check_room(progress.commands.size(), factor); refusal.failure) return refusal;
-    if (waiting == 0) return progress;
-    progress.waits_for = fmt::format("waiting for a first leader of {}", groups_text(waiting));
+    if (Progress lack = check_room(progress.commands.size(), factor); lack.failure || !lack.waits_for.empty())
+      return lack;
+    if (waiting.empty()) return progress;
+    progress.waits_for = fmt::format("waiting for a first leader of {}", groups_text(waiting.size()));
     if (silent_ != NodeId{}) progress.waits_for += ", and " + for_silent().waits_for;
+    progress.waits_for += obstacle_of(waiting);
+    if (const Room room = room_for(0, 0); has_unplaced && room.is_short()) progress.waits_for += ", but " + room.text();
     return progress;
   }
 
@@ -75,14 +97,14 @@ class Advance {
     if (map_.find(move.from) == nullptr) return refuse("there is no host {}", move.from.value);
     if (move.from == move.to) return refuse("the replica would move from host {} to the same one", move.to.value);
     if (group->state != State::running || group->seen_at == LogIndex{}) {
-      return {fmt::format("waiting for a leader of group {}", move.group.value)};
+      return {fmt::format("waiting for a leader of group {}{}", move.group.value, obstacle_of({move.group}))};
     }
     const bool is_planned = group->future().has(move.to) && !group->future().has(move.from);
     if (is_planned && !group->target) return {};
     const std::string moving = fmt::format("moving group {} to host {}", move.group.value, move.to.value);
     if (is_planned) {
       move.has_begun = true;
-      return {moving};
+      return {moving + obstacle_of({move.group})};
     }
     if (move.has_begun) {
       return {.failure = Failure{errc::cancelled, fmt::format("the cluster has given the move up, because host {} is "
@@ -90,7 +112,7 @@ class Advance {
                                                               move.to.value)}};
     }
     if (group->target || contains(group->leavers, move.to)) {
-      return {fmt::format("waiting for an earlier move of group {}", move.group.value)};
+      return {fmt::format("waiting for an earlier move of group {}{}", move.group.value, obstacle_of({move.group}))};
     }
     return begin(move, *group, moving);
   }
@@ -105,7 +127,10 @@ class Advance {
     for (const auto& [other, entry] : map_.hosts) {
       if (other == id || entry.state == HostEntry::State::removed || !base::is_same_place(entry.address, address))
         continue;
-      return refuse("host {} has the address {} already. Remove that host first", other.value, address);
+      return refuse(
+          "host {} has the address {} already. Remove that host first, or use another address. If it has lost its "
+          "disk, start it with its old id and `cluster_exists`",
+          other.value, address);
     }
     const std::string waiting = fmt::format("waiting for host {} to answer at {}", id.value, address);
     if (!map_.is_active(id) || host->address != address) return {waiting, {AddHost{id, address}}};
@@ -116,19 +141,29 @@ class Advance {
     const HostEntry* const host = map_.find(removal.host);
     if (host == nullptr) return refuse("there is no host {}", removal.host.value);
     if (host->state == HostEntry::State::removed) return {};
-    std::size_t left = 0;
+    std::vector<GroupId> left;
     std::uint64_t needed = 1;
     for (const auto& [id, group] : map_.groups) {
-      if (group.needs(removal.host)) ++left;
+      if (group.needs(removal.host)) left.push_back(id);
       if (group.state != State::deleted) needed = std::max(needed, group.factor);
     }
-    Progress progress{fmt::format("host {} still has {}", removal.host.value, groups_text(left))};
-    if (left == 0) progress.waits_for = fmt::format("waiting for host {} to leave", removal.host.value);
-    if (host->state == HostEntry::State::draining) return progress;
+    Progress progress{
+        fmt::format("host {} still has {}{}", removal.host.value, groups_text(left.size()), obstacle_of(left))};
+    if (left.empty()) progress.waits_for = fmt::format("waiting for host {} to leave", removal.host.value);
+    const Room room = room_for(0, 0, removal.host);
+    if (host->state == HostEntry::State::draining) {
+      // Another removal or a creation may have passed its checks at the same time.
+      if (!left.empty() && room.is_short())
+        progress.waits_for += fmt::format(". Without it, {}. To end the removal, add it again", room.text());
+      return progress;
+    }
     if (active_ <= needed) {
       return refuse("without host {}, too few would be left: the groups need {}. Add a host first", removal.host.value,
                     needed);
     }
+    if (!left.empty() && room.is_short())
+      return {.failure =
+                  Failure{errc::overloaded, fmt::format("without host {}, {}", removal.host.value, room.text())}};
     progress.commands.emplace_back(DrainHost{removal.host});
     return progress;
   }
@@ -136,10 +171,17 @@ class Advance {
   Progress operator()(Rebalance& rebalance) const {
     if (!rebalance.after) rebalance.after = map_.rebalanced;
     if (map_.rebalanced != *rebalance.after) return {};
-    const auto moves = std::count_if(map_.groups.begin(), map_.groups.end(),
-                                     [](const auto& each) { return each.second.target.has_value(); });
-    Progress progress{moves == 0 ? "planning the next moves"
-                                 : "moving " + groups_text(static_cast<std::size_t>(moves))};
+    std::vector<GroupId> moving;
+    for (const auto& [id, group] : map_.groups) {
+      if (group.target) moving.push_back(id);
+    }
+    // The number stays the same while the moves follow each other, so only their groups show the progress.
+    std::vector<GroupId> named = moving;
+    named.resize(std::min(named.size(), kListedMovesMax));
+    Progress progress{moving.empty()
+                          ? "planning the next moves"
+                          : fmt::format("moving {}: {}{}{}", groups_text(moving.size()), group_list_text(named),
+                                        named == moving ? "" : " and others", obstacle_of(moving))};
     if (map_.rebalance == LogIndex{}) progress.commands.emplace_back(BeginRebalance{});
     return progress;
   }
@@ -168,8 +210,8 @@ class Advance {
       progress.commands.emplace_back(RestoreGroup{id, factor, reserve.host, source});
       progress.waits_for = "reserving the groups";
     }
-    const Progress refusal = check_room(progress.commands.size(), factor);
-    return refusal.failure ? refusal : progress;
+    const Progress lack = check_room(progress.commands.size(), factor);
+    return lack.failure || !lack.waits_for.empty() ? lack : progress;
   }
 
   Progress operator()(const AwaitVoters& await) const {
@@ -231,16 +273,53 @@ class Advance {
     if (groups == 0) return {};
     if (factor > active_)
       return refuse("the groups need {}, and the cluster has {}", base::counted(factor, "host"), active_);
-    std::uint64_t needed = groups * factor;
-    for (const auto& [id, group] : map_.groups) needed += group.state == State::deleted ? 0 : group.factor;
-    std::uint64_t room = 0;
-    for (const auto& [id, host] : map_.hosts) {
-      if (map_.is_active(id)) room += host.has_joined ? std::min(host.groups_max, needed) : needed;
+    const Room room = room_for(groups, factor);
+    if (!room.is_by_budget) return {};
+    if (room.is_short()) return {.failure = Failure{errc::overloaded, room.text()}};
+    return {room.expected < room.needed ? "waiting for all hosts to tell how many groups they can take" : ""};
+  }
+
+  /// Counts the present groups and the new ones. A host takes at most one replica of each.
+  [[nodiscard]] Room room_for(std::uint64_t groups, std::uint64_t factor, NodeId without = {}) const {
+    Room room{groups * factor};
+    for (const auto& [id, group] : map_.groups) {
+      if (group.state == State::deleted) continue;
+      ++groups;
+      room.needed += group.factor;
     }
-    if (needed <= room) return {};
-    return {.failure = Failure{errc::overloaded, fmt::format("the hosts have room for {}, and the groups need {}. "
-                                                             "Raise `groups_max` of their budgets, or add hosts",
-                                                             base::counted(room, "replica"), needed)}};
+    std::optional<std::uint64_t> smallest;
+    std::uint64_t joining = 0;
+    for (const auto& [id, host] : map_.hosts) {
+      if (!map_.is_active(id) || id == without) continue;
+      const std::uint64_t takes = host.has_joined ? std::min(host.groups_max, groups) : groups;
+      room.at_most += takes;
+      if (host.has_joined) smallest = std::min(takes, smallest.value_or(takes));
+      if (!host.has_joined && !unreachable_.contains(id)) ++joining;
+    }
+    room.expected = room.at_most - joining * (groups - smallest.value_or(0));
+    room.is_by_budget = smallest.value_or(0) < groups;
+    return room;
+  }
+
+  /// Returns a further sentence about the first group that waits for an unreachable host, or nothing.
+  [[nodiscard]] std::string obstacle_of(const std::vector<GroupId>& groups) const {
+    for (const GroupId id : groups) {
+      const GroupEntry* const group = map_.find(id);
+      if (group == nullptr) continue;
+      std::vector<std::uint64_t> missed;
+      for (const NodeId host : group->members.voters) {
+        if (unreachable_.contains(host)) missed.push_back(host.value);
+      }
+      if (!missed.empty() && 2 * missed.size() >= group->members.voters.size()) {
+        return fmt::format(". Group {} has no quorum without {} {}, which cannot be reached", id.value,
+                           missed.size() == 1 ? "host" : "the hosts", fmt::join(missed, ", "));
+      }
+      for (const NodeId host : group->future().all()) {
+        if (!group->members.has(host) && unreachable_.contains(host))
+          return fmt::format(". Group {} moves to host {}, which cannot be reached", id.value, host.value);
+      }
+    }
+    return {};
   }
 
   [[nodiscard]] Progress begin(const Move& move, const GroupEntry& group, const std::string& moving) const {
@@ -263,15 +342,16 @@ class Advance {
   }
 
   const ClusterMap& map_;
+  const std::set<NodeId>& unreachable_;
   std::size_t active_ = 0;
   NodeId silent_;  // an active host that has not joined
 };
 
 }  // namespace
 
-Progress advance(Operation& operation, const ClusterMap& map) {
+Progress advance(Operation& operation, const ClusterMap& map, const std::set<NodeId>& unreachable) {
   if (map.hosts.empty()) return {"bootstrapping the placement group"};
-  return std::visit(Advance(map), operation);
+  return std::visit(Advance(map, unreachable), operation);
 }
 
 }  // namespace libraft::placement

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -67,7 +68,9 @@ struct Progress {
   std::optional<Failure> failure = {};
 };
 
-/// `map` has all commands that were committed when the operation began.
-[[nodiscard]] LIBRAFT_EXPORT Progress advance(Operation& operation, const ClusterMap& map);
+/// `map` has all commands that were committed when the operation began. This host has no connection to the
+/// `unreachable` ones.
+[[nodiscard]] LIBRAFT_EXPORT Progress advance(Operation& operation, const ClusterMap& map,
+                                              const std::set<NodeId>& unreachable = {});
 
 }  // namespace libraft::placement

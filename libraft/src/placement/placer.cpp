@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 
 namespace libraft::placement {
@@ -26,10 +27,13 @@ constexpr std::size_t kCommandsOfRound = 4000;
 
 Liveness liveness_of(const Status& leader, Duration down_after) {
   Liveness hosts{{leader.identity.node}, {}};
+  if (leader.impairment != Impairment::none) hosts.impaired.insert(leader.identity.node);
   for (const PeerProgress& follower : leader.progress) {
     if (follower.silent_for >= down_after) hosts.down.insert(follower.id);
     // A new leader counts each follower as active at first.
     if (follower.is_active && follower.versions) hosts.up.insert(follower.id);
+    if (follower.availability == Availability::impaired || follower.availability == Availability::stopping)
+      hosts.impaired.insert(follower.id);
   }
   return hosts;
 }
@@ -299,11 +303,17 @@ void Placer::on_worked(Outcome failure) {
 }
 
 void Placer::advance_operations(std::vector<Command>& commands) {
+  std::set<NodeId> unreachable;
+  for (const auto& [host, is_reachable] : hosts_) {
+    if (!is_reachable) unreachable.insert(host);
+  }
   for (auto asked = asked_.begin(); asked != asked_.end();) {
     Progress progress{"waiting for the placement group"};
-    if (asked->is_in_round && asked->operation) progress = advance(*asked->operation, *round_->map);
+    if (asked->is_in_round && asked->operation) progress = advance(*asked->operation, *round_->map, unreachable);
     if (!progress.failure && !progress.waits_for.empty()) {
       std::move(progress.commands.begin(), progress.commands.end(), std::back_inserter(commands));
+      if (!last_problem_.empty())
+        progress.waits_for += fmt::format(". Host {} is held up: {}", setup_.self.host.value, last_problem_);
       if (asked->is_in_round) asked->waits_for = std::move(progress.waits_for);
       ++asked;
       continue;

@@ -45,6 +45,13 @@ void Placer::on_opened(const Opening& opening, const Outcome& failure) {
     channel_.set_founder(awaited_);
   }
   publish_founder();
+  // A change that was meant for a copy, such as a deletion, must not reach the original.
+  if (opening.kind == Opening::Kind::abandon) {
+    end_operations([](const Asked& asked) -> Outcome {
+      if (!asked.operation || std::holds_alternative<Refresh>(*asked.operation)) return std::nullopt;
+      return Failure{errc::cancelled, "this host has left its placement for that of another cluster"};
+    });
+  }
   if (opening.kind != Opening::Kind::recover) return;
   may_found_ = false;
   // Each other request was made for the history that has just been replaced.

@@ -59,6 +59,11 @@ class Planner {
 
   [[nodiscard]] bool is_up(NodeId host) const { return hosts_.up.contains(host); }
   [[nodiscard]] bool is_down(NodeId host) const { return hosts_.down.contains(host); }
+  /// A host that has yet to join for the first time may be starting together with the others.
+  [[nodiscard]] bool is_unfit(NodeId host) const {
+    const bool has_joined = map_.find(host) != nullptr && map_.find(host)->has_joined;
+    return is_down(host) || hosts_.impaired.contains(host) || (has_joined && !is_up(host));
+  }
   [[nodiscard]] bool has_quorum(const GroupEntry& group) const {
     const std::vector<NodeId>& voters = group.members.voters;
     const auto up = std::count_if(voters.begin(), voters.end(), [this](NodeId host) { return is_up(host); });
@@ -101,17 +106,22 @@ class Planner {
     }));
   }
 
-  /// Returns the best host for another replica beside `set`, or zero. Only a new group may get one that is not up.
+  /// Returns the best host for another replica beside `set`, or zero. Only a new group may get an unfit one.
   [[nodiscard]] NodeId best_host(GroupId id, const GroupEntry& group, const ReplicaSet& set, NodeId except = {}) {
     NodeId best;
-    std::tuple<bool, std::size_t, std::size_t, std::uint64_t> best_rank;
+    std::tuple<bool, bool, std::size_t, bool, std::size_t, std::uint64_t> best_rank;
+    const auto is_absent = [this](NodeId host) { return !is_up(host) || is_unfit(host); };
+    const auto absent = std::count_if(set.voters.begin(), set.voters.end(), is_absent);
+    const bool decides_quorum = 2 * static_cast<std::uint64_t>(absent + 1) >= group.factor;
     for (const auto& [host, entry] : map_.hosts) {
       const Load& load = loads_[host];
       const bool has_room = !entry.has_joined || group.needs(host) || load.replicas + load.leaving < entry.groups_max;
-      const bool is_ready = group.state == State::wanted || (entry.has_joined && is_up(host));
+      const bool is_ready = group.state == State::wanted || (entry.has_joined && !is_unfit(host));
       if (!map_.is_active(host) || !has_room || !is_ready) continue;
       if (host == except || set.has(host) || contains(group.leavers, host)) continue;
-      const std::tuple rank(is_down(host), zone_mates(host, set), load.replicas, scatter(id, host));
+      // A host that only restarts must not cost a group its third zone.
+      const std::tuple rank(is_down(host), decides_quorum && is_absent(host), zone_mates(host, set), is_unfit(host),
+                            load.replicas, scatter(id, host));
       if (best != NodeId{} && rank >= best_rank) continue;
       best = host;
       best_rank = rank;
@@ -130,7 +140,7 @@ class Planner {
 
   [[nodiscard]] NodeId least_leading(const std::vector<NodeId>& voters) {
     return *std::min_element(voters.begin(), voters.end(), [this](NodeId a, NodeId b) {
-      return std::pair(is_down(a), loads_[a].leads) < std::pair(is_down(b), loads_[b].leads);
+      return std::pair(is_unfit(a), loads_[a].leads) < std::pair(is_unfit(b), loads_[b].leads);
     });
   }
 
@@ -252,36 +262,6 @@ class Planner {
 
 std::vector<Command> plan(const ClusterMap& map, const Liveness& hosts, const Configuration& own) {
   return Planner(map, hosts).run(own);
-}
-
-std::optional<Membership> plan_own_members(const ClusterMap& map, const Liveness& hosts, const Configuration& own) {
-  const std::vector<NodeId> members = core::members(own);
-  const auto is_known = [&map](NodeId host) { return map.find(host) != nullptr; };
-  if (!own.outgoing_voters.empty() || !std::all_of(members.begin(), members.end(), is_known)) return std::nullopt;
-  std::vector<NodeId> voters;
-  std::size_t active = 0;
-  for (const Peer& voter : own.voters) {
-    if (map.is_active(voter.id)) voters.push_back(voter.id);
-  }
-  for (const auto& [id, host] : map.hosts) {
-    if (!map.is_active(id)) continue;
-    ++active;
-    const bool is_ready = host.has_joined && hosts.up.contains(id) && !contains(voters, id);
-    if (is_ready && voters.size() < kPlacementVotersMax) voters.push_back(id);
-  }
-  // A voter that leaves waits for its successor.
-  if (voters.empty() || voters.size() < std::min(active, own.voters.size()))
-    voters = replica_set_of(own.voters, {}).voters;
-  Membership goal;
-  for (const auto& [id, host] : map.hosts) {
-    const bool votes = contains(voters, id);
-    if (host.state == HostEntry::State::removed && !votes) continue;
-    const Peer* const member = core::find(own, id);
-    (votes ? goal.voters : goal.learners)
-        .push_back({id, member == nullptr || host.is_moving ? host.address : member->address});
-  }
-  if (own.goal ? core::is_equal(*own.goal, goal) : core::is_reached(own, goal)) return std::nullopt;
-  return goal;
 }
 
 }  // namespace libraft::placement

@@ -18,10 +18,11 @@ inline constexpr std::size_t kIncomingMovesMax = 8;
 /// The voters of the placement group. All other hosts are its learners.
 inline constexpr std::size_t kPlacementVotersMax = 5;
 
-/// A host that has only just fallen silent is in neither set.
+/// A host that has only just fallen silent is neither up nor down.
 struct Liveness {
   std::set<NodeId> up;
   std::set<NodeId> down;
+  std::set<NodeId> impaired = {};  ///< or stopping; these may be up, and then count for a quorum
 };
 
 /// Returns the next commands: for new groups, for drains, for groups with too few voters, and for a rebalance. `own`

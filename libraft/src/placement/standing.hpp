@@ -15,6 +15,10 @@ namespace libraft::placement {
 
 /// A node that is no member yet never forgets its leader, so that one does not count.
 [[nodiscard]] bool knows_leader(const Status& status);
+/// Returns true if a full disk holds the start of the node up. Its status then says nothing about its data.
+[[nodiscard]] inline bool waits_for_space(const Status& status) {
+  return status.state == NodeState::starting && status.impairment == Impairment::no_space;
+}
 
 struct Side {
   Incarnation founder;

@@ -323,7 +323,7 @@ void Router::end(Request& request, std::error_code error, Applied result) {
 void Router::on_call(const Caller& caller, const host_rpc::Call& call) {
   if (is_closed_ || call.group == kPlacementGroup) return;
   std::optional<host_rpc::Answer> answer =
-      serve(replicas_, call, [postbox = postbox_, caller](host_rpc::Answer&& late) {
+      serve(replicas_, setup_.self, call, [postbox = postbox_, caller](host_rpc::Answer&& late) {
         postbox->put(Served{caller, std::move(late)});
       });
   if (!answer) return;

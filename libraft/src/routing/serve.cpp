@@ -16,6 +16,14 @@ bool has_data(const Status& status) {
          status.log_last != LogId{} && core::is_member(status.configuration, status.identity.node);
 }
 
+/// A voter that leaves may never get the entry that removes it. It would then wait for a leader that ignores it.
+bool stays(const Status& status) {
+  const Configuration& members = status.configuration;
+  const NodeId self = status.identity.node;
+  return has_data(status) &&
+         (core::find(members.voters, self) != nullptr || core::find(members.learners, self) != nullptr);
+}
+
 void begin(node::Node& node, const host_rpc::Call& call, node::Completion<Applied> done) {
   if (call.kind == Kind::submit) {
     SubmitOptions options;
@@ -34,13 +42,15 @@ void begin(node::Node& node, const host_rpc::Call& call, node::Completion<Applie
 
 }  // namespace
 
-std::optional<host_rpc::Answer> serve(Replicas& replicas, const host_rpc::Call& call,
+std::optional<host_rpc::Answer> serve(Replicas& replicas, NodeId self, const host_rpc::Call& call,
                                       std::function<void(host_rpc::Answer&&)> on_answer) {
   struct Work {
     const host_rpc::Call& call;
     std::function<void(host_rpc::Answer&&)>& on_answer;
+    NodeId self;
     std::optional<host_rpc::Answer> answer;
-  } work{call, on_answer, host_rpc::Answer{call.id, call.attempt, call.kind, false, false, {}, errc::no_leader, {}}};
+  } work{call, on_answer, self,
+         host_rpc::Answer{call.id, call.attempt, call.kind, false, false, {}, errc::no_leader, {}}};
   // One capture keeps the function from allocating.
   const bool is_here = replicas.visit(call.group, [&work](node::Node& node) {
     host_rpc::Answer& answer = *work.answer;
@@ -50,6 +60,8 @@ std::optional<host_rpc::Answer> serve(Replicas& replicas, const host_rpc::Call& 
       const Status status = node.status();
       if (!has_data(status)) return;
       answer.result.index = status.commit;
+    } else if (answer.leader != work.self && !stays(node.status())) {
+      return;
     }
     answer.error = {};
     if (answer.kind == Kind::locate) return;

@@ -10,7 +10,7 @@
 namespace libraft::routing {
 
 /// Returns the answer if it is known at once. Otherwise, `on_answer` gets it later, on the lane of the replica.
-[[nodiscard]] std::optional<host_rpc::Answer> serve(Replicas& replicas, const host_rpc::Call& call,
+[[nodiscard]] std::optional<host_rpc::Answer> serve(Replicas& replicas, NodeId self, const host_rpc::Call& call,
                                                     std::function<void(host_rpc::Answer&&)> on_answer);
 
 }  // namespace libraft::routing

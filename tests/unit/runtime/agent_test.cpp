@@ -61,6 +61,30 @@ TEST_CASE_METHOD(OneReplica, "a leader confirms its term for each target before 
   CHECK(confirms_first());
 }
 
+TEST_CASE_METHOD(OneReplica, "a leader tries once to hand over before it moves its own replica") {
+  replica.role = Role::leader;
+  entry.target = {{{2}, {3}, {4}}};
+  entry.leader = {4};
+  for (const std::uint64_t id : {2u, 3u, 4u}) {
+    replica.progress.emplace_back().id = {id};
+    replica.progress.back().availability = id == 2 ? Availability::applying : Availability::available;
+  }
+  CHECK(round().transfers.empty());
+  agent.on_confirmed({1});
+  const Steps first = round();
+  CHECK(first.transfers == std::vector{std::pair(GroupId{1}, NodeId{3})});
+  CHECK(first.changes.empty());
+  const Steps second = round();
+  CHECK(second.transfers.empty());
+  REQUIRE(second.changes.size() == 1);
+
+  replica.configuration.goal = second.changes.front().goal;
+  replica.term = {4};
+  CHECK(round().confirmations.size() == 1);
+  agent.on_confirmed({1});
+  CHECK(round().transfers.empty());
+}
+
 TEST_CASE_METHOD(OneReplica, "a host sets a replica from an older disk aside when no leader has claimed it for long") {
   entry.members = {{{2}, {3}, {4}}};
   CHECK(round().removals.empty());
@@ -94,7 +118,21 @@ TEST_CASE_METHOD(OneReplica, "a replica that has failed on a full volume starts 
   CHECK(round(kAgentPatience).creations.empty());
 }
 
-TEST_CASE_METHOD(OneReplica, "a leader cancels a stuck move only if a recovered map may have missed it") {
+TEST_CASE_METHOD(OneReplica, "a replica that waits for space to start stays, unless the placement has moved it") {
+  replica.state = NodeState::starting;
+  replica.impairment = Impairment::no_space;
+  replica.configuration = {};
+  const Steps waiting = round();
+  CHECK((waiting.removals.empty() && waiting.creations.empty()));
+  entry.members = {{{2}, {3}, {4}}};
+  entry.leavers = {{1}};
+  CHECK(round().removals.at(0).fate == Removal::Fate::set_aside);
+  replica.impairment = Impairment::none;
+  CHECK(round().removals.empty());
+}
+
+TEST_CASE_METHOD(OneReplica, "a leader cancels a stuck move only if the operator cannot complete it") {
+  replica.configuration_at = {next(entry.seen_at), {2}};
   replica.role = Role::leader;
   using State = GroupEntry::State;
   entry.state = GENERATE(State::running, State::founding, State::recovering, State::restoring);
@@ -103,11 +141,28 @@ TEST_CASE_METHOD(OneReplica, "a leader cancels a stuck move only if a recovered 
   members.goal = Membership{{{{1}, "host"}, {{2}, "host"}, {{4}, "host"}}, {}};
   CHECK(round().changes.empty());
   CHECK(round(kAgentPatience).changes.empty());
-  map.lineage.founder = {9};
+  SECTION("a recovered map may have missed it") {
+    map.lineage.founder = {9};
+  }
+  SECTION("a rolled-back disk has brought it back") {
+    replica.configuration_at.index = entry.seen_at;
+  }
+  SECTION("its new host was removed") {
+    map.hosts[{4}].state = HostEntry::State::removed;
+  }
   CHECK(round().changes.empty());
   const Steps steps = round(kAgentPatience);
   REQUIRE(steps.changes.size() == 1);
   CHECK(replica_set_of(steps.changes[0].goal.voters, steps.changes[0].goal.learners) == entry.members);
+}
+
+TEST_CASE_METHOD(OneReplica, "a recovered map learns of a host that leads one of its groups") {
+  replica.leader = NodeId{3};
+  CHECK(round().commands.empty());
+  map.lineage.founder = {9};
+  for (const Command& command : round().commands) map.apply(command, {2});
+  CHECK(map.hosts == std::map<NodeId, HostEntry>{{{3}, {"host"}}});
+  CHECK(round().commands.empty());
 }
 
 TEST_CASE_METHOD(OneReplica, "the map adopts a group that runs elsewhere than it has placed it") {

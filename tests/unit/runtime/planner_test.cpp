@@ -101,6 +101,88 @@ TEST_CASE_METHOD(Planned, "the replicas of a group avoid sharing a zone, even at
   }
 }
 
+TEST_CASE_METHOD(Planned, "neither new groups nor moves go to a host that has just fallen silent or is impaired") {
+  for (std::uint64_t id = 1; id <= 6; ++id) add_host(id);
+  hosts.up.erase({5});
+  hosts.impaired = {{6}};
+  create(20);
+  apply(DrainHost{{1}});
+  apply(BeginRebalance{});
+  settle();
+  for (const auto& [id, group] : map.groups) CHECK(group.members.voters == std::vector<NodeId>{{2}, {3}, {4}});
+}
+
+TEST_CASE_METHOD(Planned, "a new group takes a silent host for the sake of its zone, but never a silent majority") {
+  for (std::uint64_t id = 1; id <= 5; ++id) add_host(id, std::string(1, " aaabc"[id]));
+  hosts.up.erase({5});
+  const bool are_both_silent = GENERATE(false, true);
+  if (are_both_silent) hosts.up.erase({4});
+  create(10);
+  for (const auto& [id, group] : map.groups)
+    CHECK(int{group.members.has({4})} + int{group.members.has({5})} == (are_both_silent ? 1 : 2));
+}
+
+TEST_CASE_METHOD(Planned, "an unfit host that a new group needs does not become its leader") {
+  for (std::uint64_t id = 1; id <= 3; ++id) add_host(id);
+  hosts.up.erase({1});
+  hosts.impaired = {{2}};
+  create(6);
+  for (const auto& [id, group] : map.groups) CHECK(group.leader == NodeId{3});
+}
+
+TEST_CASE_METHOD(Planned, "hosts that have yet to start get a minority of a new group") {
+  for (std::uint64_t id = 1; id <= 3; ++id) add_host(id);
+  for (std::uint64_t id = 4; id <= 5; ++id) apply(AddHost{{id}, "late"});
+  create(20);
+  for (const auto& [id, group] : map.groups) CHECK_FALSE((group.members.has({4}) && group.members.has({5})));
+  CHECK(spread(false) < 20 / 2);
+}
+
+TEST_CASE("the voters of the placement group survive the loss of a zone if they can") {
+  // Each letter is the zone of a host. The first five hosts are the voters at the beginning.
+  const auto voters_of = [](std::string_view zones, NodeId silent = {}) {
+    Planned cluster;
+    Configuration own;
+    for (std::uint64_t id = 1; id <= zones.size(); ++id) {
+      cluster.add_host(id, zones[id - 1] == '-' ? "" : std::string(1, zones[id - 1]));
+      (id <= kPlacementVotersMax ? own.voters : own.learners).push_back({{id}, "host"});
+    }
+    cluster.hosts.up.erase(silent);
+    if (const auto goal = plan_own_members(cluster.map, cluster.hosts, own)) {
+      own.voters = goal->voters;
+      own.learners = goal->learners;
+    }
+    cluster.hosts.up.erase({1});
+    CHECK_FALSE(plan_own_members(cluster.map, cluster.hosts, own));
+    std::string ids;
+    for (const Peer& voter : own.voters) ids += std::to_string(voter.id.value);
+    return ids;
+  };
+  CHECK(voters_of("------") == "12345");
+  CHECK(voters_of("aaabbc") == "12456");
+  CHECK(voters_of("aaabbbccc") == "12457");
+  CHECK(voters_of("aaabbb") == "12345");
+  CHECK(voters_of("aabc") == "134");
+  CHECK(voters_of("aaabc") == "145");
+  CHECK(voters_of("aaabc", {5}) == "12345");
+  CHECK(voters_of("aaabbc", {6}) == "12345");
+}
+
+TEST_CASE_METHOD(Planned, "a voter of the placement group leaves without a successor only if it is down") {
+  const std::uint64_t voters = GENERATE(3u, 5u);
+  Configuration own;
+  for (std::uint64_t id = 1; id <= voters + 1; ++id) {
+    add_host(id);
+    (id <= voters ? own.voters : own.learners).push_back({{id}, "host"});
+  }
+  hosts.up.erase({voters + 1});
+  apply(DrainHost{{1}});
+  CHECK_FALSE(plan_own_members(map, hosts, own));
+  hosts.up.erase({1});
+  hosts.down = {{1}};
+  CHECK(plan_own_members(map, hosts, own).value_or(Membership{own.voters, {}}).voters.size() == (voters == 5 ? 4 : 3));
+}
+
 TEST_CASE_METHOD(Planned, "a group that grows keeps a draining host in its target, unless that host is down") {
   for (std::uint64_t id = 1; id <= 3; ++id) add_host(id);
   apply(WantGroup{{1}, 3});
@@ -120,6 +202,48 @@ TEST_CASE_METHOD(Planned, "a creation that has raced with the removal of a host 
   apply(WantGroup{{1}, 3});
   Operation creation = Create{{{1}}, 3};
   CHECK(advance(creation, map).failure.value_or(Failure()).reason == "the groups need 3 hosts, and the cluster has 2");
+}
+
+TEST_CASE_METHOD(Planned, "the first creation records nothing until it knows that the hosts have room") {
+  for (std::uint64_t id = 1; id <= 3; ++id) apply(AddHost{{id}, "host"});
+  Operation creation = Create{{{1}, {2}, {3}}};
+  const Progress first = advance(creation, map);
+  CHECK(first.waits_for == "waiting for all hosts to tell how many groups they can take");
+  CHECK(first.commands.empty());
+  apply(JoinHost{{1}, {}, 100});
+  CHECK(advance(creation, map).commands.size() == 3);
+  apply(JoinHost{{2}, {}, 2});
+  CHECK(advance(creation, map).failure.value_or(Failure()).error == errc::overloaded);
+}
+
+TEST_CASE_METHOD(Planned, "a removal is refused if the other hosts lack room, and says so if it has begun") {
+  for (std::uint64_t id = 1; id <= 4; ++id) add_host(id);
+  create(12);
+  for (std::uint64_t id = 1; id <= 4; ++id) apply(JoinHost{{id}, {}, 10});
+  const std::string lack =
+      "the hosts have room for 30 replicas, and the groups need 36. Raise `groups_max` of their budgets, or add hosts";
+  Operation removal = Remove{{4}};
+  const Failure refusal = advance(removal, map).failure.value_or(Failure());
+  CHECK(refusal.error == errc::overloaded);
+  CHECK(refusal.reason == "without host 4, " + lack);
+  apply(DrainHost{{4}});
+  CHECK(advance(removal, map).waits_for ==
+        "host 4 still has 9 groups. Without it, " + lack + ". To end the removal, add it again");
+}
+
+TEST_CASE_METHOD(Planned, "an operation names the unreachable hosts that a group waits for") {
+  for (std::uint64_t id = 1; id <= 3; ++id) add_host(id);
+  create(1);
+  add_host(4);
+  apply(MoveGroup{{1}, map.find(GroupId{1})->revision, {{{2}, {3}, {4}}}, {2}});
+  for (Operation operation : std::vector<Operation>{Move{{1}, {1}, {4}}, Remove{{1}}, Rebalance{}}) {
+    const std::string plain = advance(operation, map).waits_for;
+    CHECK(advance(operation, map, {NodeId{1}}).waits_for == plain);
+    CHECK(advance(operation, map, {NodeId{4}}).waits_for ==
+          plain + ". Group 1 moves to host 4, which cannot be reached");
+    CHECK(advance(operation, map, {NodeId{1}, NodeId{2}}).waits_for ==
+          plain + ". Group 1 has no quorum without the hosts 1, 2, which cannot be reached");
+  }
 }
 
 TEST_CASE("the commands of the placement keep their encoding") {

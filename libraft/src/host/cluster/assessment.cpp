@@ -98,9 +98,6 @@ class Assessor {
       if (is_reachable) alive.insert(host);
       if (!replicas_.contains(host) && !alive.contains(host)) found.lost.push_back(host);
     }
-    const auto is_removed = [this](NodeId host) {
-      return map_ && map_->find(host) != nullptr && map_->find(host)->state == placement::HostEntry::State::removed;
-    };
     for (const NodeId host : alive) {
       if (!replicas_.contains(host) && !is_removed(host)) found.silent.push_back(host);
     }
@@ -112,6 +109,14 @@ class Assessor {
     found.choices =
         placement::choose_survivors({replicas_, map_.get(), inquiry_.options.groups, inquiry_.only_survivor}, healthy_);
     return found;
+  }
+
+  /// A removal is final, so an old map proves it too. That matters for a host that only others still reach.
+  [[nodiscard]] bool is_removed(NodeId host) const {
+    const auto has_removed = [host](const placement::ClusterMap& map) {
+      return map.find(host) != nullptr && map.find(host)->state == placement::HostEntry::State::removed;
+    };
+    return map_ ? has_removed(*map_) : !hosts_.contains(host) && cluster_.placer().map().read(has_removed);
   }
 
   [[nodiscard]] bool waits_for_elections(const Assessment& found, TimePoint now) const {

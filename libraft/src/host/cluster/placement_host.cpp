@@ -15,7 +15,7 @@ Result<bool> PlacementHost::has_data(std::string& reason) {
   const std::unique_ptr<Storage> storage = local_.store.storage(kPlacementGroup);
   const auto state = storage->open();
   reason = storage->error_detail();
-  if (state.error() == errc::corrupt_data) return true;  // the node repairs it
+  if (state.error() == errc::corrupt_data || state.error() == errc::no_space) return true;  // the node repairs or waits
   if (!state) return state.error();
   if (!*state) return false;
   const Identity& owner = (*state)->identity;
@@ -75,9 +75,12 @@ Outcome PlacementHost::prepare_data(const Opening& opening, Incarnation founder)
   SetAside& set_aside = local_.set_aside;
   if (opening.kind == Opening::Kind::keep) return set_aside.settle(kPlacementGroup);
   const bool abandons = opening.kind == Opening::Kind::abandon;
-  // The marks come first, because nothing tells afterwards that the host has had another placement.
-  if (const auto error = abandons ? local_.foreign.add(local_.store.logs()->groups()) : std::error_code{})
-    return failure_of(error, local_.setup.folder);
+  // The marks come first, because nothing tells afterwards that the host has had another placement. A replica that is
+  // still starting is not in the log yet, and would bootstrap its group in the other cluster.
+  for (const std::vector<GroupId>& groups : {local_.table->groups(), local_.store.logs()->groups()}) {
+    if (const auto error = abandons ? local_.foreign.add(groups) : std::error_code{})
+      return failure_of(error, local_.setup.folder);
+  }
   SetAsideRecord record{.group = kPlacementGroup, .founder = founder, .is_forked = abandons, .reason = opening.reason};
   if (opening.kind != Opening::Kind::recover) return set_aside.add(std::move(record));
   if (Outcome failure = set_aside.recover(std::move(record), opening.founder)) return failure;
@@ -92,6 +95,7 @@ Task<Outcome> PlacementHost::start_node(Process::Parts parts, Incarnation founde
   const std::shared_ptr<node::Node>& node = replica->node;
   node->set_provenance({.founder = founder, .judges_clusters = false});  // see placement/standing.hpp
   node->follow_placement({});
+  node->detach_start_without_space();  // a stop of the host needs the claim
   const task::Future<std::error_code> started;
   node->start(task::completion_of(started));
   const std::error_code error = co_await started.get();
@@ -100,6 +104,7 @@ Task<Outcome> PlacementHost::start_node(Process::Parts parts, Incarnation founde
     const std::lock_guard lock(node_mutex_);
     node_ = node;
   }
+  if (error == errc::no_space && !status.failure) co_return std::nullopt;
   if (!error || error == errc::identity_mismatch) co_return std::nullopt;  // the placer sets such a log aside
   co_return failure_of(error, "the placement group did not start", status.failure ? status.failure->reason : "");
 }

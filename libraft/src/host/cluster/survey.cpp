@@ -34,6 +34,11 @@ std::optional<Surveyed> show_node(HostCluster& cluster, GroupId group) {
     if (!status.repair.empty()) replica.condition = Surveyed::Condition::damaged;
     if (status.state < NodeState::running || status.state == NodeState::stopping)
       replica.condition = Surveyed::Condition::starting;
+    // A replica that was never formatted must not hold a recovery up.
+    if (placement::waits_for_space(status) && cluster.local().store.replicas_of(group).empty()) {
+      replica.condition = Surveyed::Condition::unreadable;
+      replica.problem = "it waits for space on its volume";
+    }
     if (status.failure && status.log_last == LogId{}) {
       replica.condition = Surveyed::Condition::unreadable;
       replica.problem = status.failure->reason.substr(0, kProblemBytesMax);

@@ -45,6 +45,7 @@ void Ending::run() {
   clients_.tend();
   fleet_.site.ledger.check_kept(fleet_.replicas());
   clear_states();
+  if (fleet_.placement_needs(needs_.moved_host)) announce_address();
   const bool may_lack_quorums = needs_.recovery || recoveries_.have_begun();
   if (may_lack_quorums || !fleet_.site.watch(kPlacementGroup).is_checked()) unite_placements();
   if (needs_.moved_host != NodeId{} && !calls_.complete(calls_.addition_of(needs_.moved_host), needs_.moved_host))
@@ -68,6 +69,16 @@ void Ending::run() {
 bool Ending::calls_open() const {
   return std::any_of(fleet_.hosts.begin(), fleet_.hosts.end(),
                      [](const SimulatedHost& each) { return each.is_busy(); });
+}
+
+void Ending::announce_address() {
+  const Peer moved = calls_.addition_of(needs_.moved_host).host;
+  for (SimulatedHost& host : fleet_.hosts) {
+    std::erase_if(host.setup.members, [&moved](const Peer& each) { return each.id == moved.id; });
+    host.setup.members.push_back(moved);
+  }
+  faults_.restart_all();
+  fleet_.run_for(2s);
 }
 
 // One placement.
@@ -97,7 +108,10 @@ void Ending::unite_placements() {
     SimulatedHost* best = nullptr;
     for (SimulatedHost& host : fleet_.hosts) {
       if (!host.is_member() || host.placement() != chosen) continue;
-      if (best == nullptr || host.status(kPlacementGroup).role == Role::leader) best = &host;
+      // No answer reaches a host at a new address, and its error says to ask another one.
+      const bool is_unreachable = round > 0 && best != nullptr && best->id() == needs_.moved_host &&
+                                  best->status(kPlacementGroup).role != Role::leader;
+      if (best == nullptr || is_unreachable || host.status(kPlacementGroup).role == Role::leader) best = &host;
     }
     if (best == nullptr) return;
     const bool leads = best->status(kPlacementGroup).role == Role::leader;

@@ -30,6 +30,8 @@ class LIBRAFT_EXPORT Ending {
 
  private:
   [[nodiscard]] bool calls_open() const;
+  /// Restarts all hosts with the address of the moved one in their setup.
+  void announce_address();
   void unite_placements();
   /// Returns the founder of the placement that the operator takes for the right one.
   [[nodiscard]] Incarnation chosen_placement();

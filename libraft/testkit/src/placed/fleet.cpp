@@ -1,6 +1,7 @@
 #include "placed/fleet.hpp"
 
 #include "checks/text.hpp"
+#include "core/members.hpp"
 #include "run/trace.hpp"
 
 #include <fmt/format.h>
@@ -70,6 +71,13 @@ std::vector<Peer> Fleet::members_for(NodeId id) const {
   return members;
 }
 
+bool Fleet::placement_needs(NodeId id) const {
+  return std::any_of(hosts.begin(), hosts.end(), [id](const SimulatedHost& each) {
+    const std::vector<Peer> voters = each.status({}).configuration.voters;
+    return voters.size() < kFactor && core::find(voters, id) != nullptr;
+  });
+}
+
 void Fleet::trace_situation() const {
   for (const SimulatedHost& each : hosts) {
     for (GroupId group; each.is_up() && group.value <= kGroups; ++group.value) {
@@ -103,7 +111,10 @@ std::vector<StoredReplica> Fleet::replicas(NodeId only) {
   const auto add = [&](const HostImage& image, NodeId id) {
     for (StoredReplica& replica : replicas_in(image, id)) {
       if (id == NodeId{}) replica.set_aside_as = "a disk on the shelf";
-      if (!discarded.contains({id, replica.set_aside_as})) all.push_back(std::move(replica));
+      const bool is_discarded = replica.set_aside_as.empty()
+                                    ? discarded_in_place.contains({id, replica.group, replica.incarnation})
+                                    : discarded.contains({id, replica.set_aside_as});
+      if (!is_discarded) all.push_back(std::move(replica));
     }
   };
   for (const SimulatedHost& each : hosts) {

@@ -11,6 +11,7 @@
 #include <functional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -38,6 +39,8 @@ class LIBRAFT_EXPORT Fleet {
   [[nodiscard]] SimulatedHost& any_host(RandomStream& random);
   /// Returns what HostSetup::members should be.
   [[nodiscard]] std::vector<Peer> members_for(NodeId id) const;
+  /// Returns true if the placement group has no quorum without this host. A cluster without groups may shrink to two.
+  [[nodiscard]] bool placement_needs(NodeId id) const;
 
   /// Traces the state of each replica, and the map of each host that leads the placement group.
   void trace_situation() const;
@@ -58,6 +61,8 @@ class LIBRAFT_EXPORT Fleet {
   std::set<NodeId> started;                            ///< the hosts that have ever been started for this cluster
   std::vector<HostImage> shelf;                        ///< disks that were taken out, and not destroyed
   std::set<std::pair<NodeId, std::string>> discarded;  ///< replicas that were set aside
+  /// Those of them that a full volume has kept in their place.
+  std::set<std::tuple<NodeId, GroupId, Incarnation>> discarded_in_place;
 
  private:
   const std::uint64_t founders_;

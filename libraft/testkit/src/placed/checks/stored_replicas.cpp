@@ -54,6 +54,7 @@ class DiskReader {
     const Result<storage::OldData> old = storage::open_old_data(storage, true, reason);
     if (!old) return;
     const RecoveredState& state = old->found.state;
+    replica.incarnation = state.identity.incarnation;
     if (!state.configurations.empty()) replica.founder = state.configurations.back().value.founder;
     LogIndex index = state.start.index;
     if (state.snapshot) {

@@ -19,6 +19,7 @@ struct StoredReplica {
   std::string set_aside_as = {};  ///< empty if it is in its place
   bool is_forked = false;         ///< see SetAsideRecord
   Incarnation founder = {};
+  Incarnation incarnation = {};
   StateId snapshot = 0;
   std::map<LogId, std::uint64_t> writes = {};  ///< in its log
 };

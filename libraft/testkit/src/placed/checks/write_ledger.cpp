@@ -1,5 +1,6 @@
 #include "placed/checks/write_ledger.hpp"
 
+#include "base/descent.hpp"
 #include "core/members.hpp"
 
 #include <libraft/error.hpp>
@@ -77,8 +78,21 @@ void WriteLedger::end(std::uint64_t number, std::error_code error, LogIndex inde
   if (write.acknowledged == 0) return fail("iM3", "is acknowledged as an entry in which no replica has executed it");
   const State& state = states_[write.acknowledged];
   const bool is_same_history = state.origin.founder == states_[write.floor].origin.founder;
-  if (is_same_history && group.before_forks.empty() && !descends(write.acknowledged, write.floor))
-    fail("iM3", "is executed without one that was acknowledged before it began");
+  // The only voter of a group takes damage to its last write for a torn write, and goes on.
+  const auto is_lost_floor = [&write](const Write& each) { return each.acknowledged == write.floor && each.is_lost; };
+  // A placement that is recovered from an older copy may not know of a deletion, and runs what is left of the group.
+  const bool may_have_returned =
+      group.may_be_deleted && std::any_of(replacements_.begin(), replacements_.end(),
+                                          [](const Replacement& each) { return each.survivors.contains(GroupId{}); });
+  if (is_same_history && group.before_forks.empty() && !descends(write.acknowledged, write.floor)) {
+    if (std::any_of(writes_.begin(), writes_.end(), is_lost_floor)) {
+      stage_.waivers.insert(Waiver::lost_write_skipped);
+    } else if (may_have_returned) {
+      stage_.waivers.insert(Waiver::deleted_group_returned);
+    } else {
+      fail("iM3", "is executed without one that was acknowledged before it began");
+    }
+  }
   if (!descends(group.newest, write.acknowledged) && !other_clusters_.contains(state.origin.placement))
     group.newest = write.acknowledged;
 }
@@ -116,13 +130,19 @@ void WriteLedger::expect_fork(GroupId group) {
 
 // The disks.
 
-std::set<std::uint64_t> WriteLedger::writes_in(Replicas replicas, TimePoint time) const {
+std::set<std::uint64_t> WriteLedger::writes_in(Replicas replicas, TimePoint time) {
   std::set<std::uint64_t> numbers;
   for (std::uint64_t number = 1; number < writes_.size(); ++number) {
-    const auto has_it = [&](const StoredReplica& replica) { return !replica.is_forked && has(replica, number); };
-    const Write& write = writes_[number];
-    if (write.acknowledged != 0 && write.ended_at < time && std::any_of(replicas.begin(), replicas.end(), has_it))
-      numbers.insert(number);
+    Write& write = writes_[number];
+    if (write.acknowledged == 0 || write.ended_at >= time) continue;
+    for (const StoredReplica& replica : replicas) {
+      if (replica.is_forked || !has(replica, number)) continue;
+      // No recovery begins with another recovery that the placement has refused.
+      const bool is_refused = !replica.set_aside_as.empty() &&
+                              base::supersedes(replica.founder, states_[write.acknowledged].origin.founder);
+      write.is_in_refused_recovery = write.is_in_refused_recovery || is_refused;
+      if (!is_refused) numbers.insert(number);
+    }
   }
   return numbers;
 }
@@ -193,7 +213,9 @@ void WriteLedger::check_last(std::uint64_t last) {
       return stage_.fail("iM3", fmt::format("group {} has lost write {}, which host {} executed as entry {}",
                                             write.group.value, number, lost.origin.host.value, lost.at.index.value));
     }
-    if (!write.is_lost && !groups_[write.group].may_be_deleted) ++stage_.marks["placed_write_only_set_aside"];
+    if (write.is_lost || groups_[write.group].may_be_deleted) continue;
+    ++stage_.marks["placed_write_only_set_aside"];
+    if (write.is_in_refused_recovery) stage_.waivers.insert(Waiver::refused_recovery_unused);
   }
 }
 

@@ -73,7 +73,7 @@ class WriteLedger {
   /// The result stays valid.
   Replacement& add(Replacement replacement) { return replacements_.emplace_back(std::move(replacement)); }
   /// Returns the writes that were acknowledged before `time`, and that a recovery from `replicas` can keep.
-  [[nodiscard]] std::set<std::uint64_t> writes_in(Replicas replicas, TimePoint time) const;
+  [[nodiscard]] std::set<std::uint64_t> writes_in(Replicas replicas, TimePoint time);
   /// Call it after a fault or the operator has destroyed data, and check_kept() before.
   void excuse_lost(Replicas replicas);
 
@@ -98,6 +98,7 @@ class WriteLedger {
     TimePoint ended_at = kNever;
     bool is_refused = false;
     bool is_lost = false;
+    bool is_in_refused_recovery = false;  ///< writes_in() has passed over such a copy
   };
   struct History {
     TimePoint decided_at = kNever;  ///< no later than this

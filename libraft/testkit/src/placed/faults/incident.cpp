@@ -181,8 +181,9 @@ bool Incident::may_lose_disk() {
 void Incident::take_disk() {
   fleet_.stage.strike(name_of(kind), victim_);
   host().crash();
+  recoveries_.on_disk_struck(victim_);
   for (const GroupId group : calls_.single_voters) fleet_.expect_histories(group);
-  needs_recovery_ = needs_recovery_ || !calls_.single_voters.empty();
+  needs_recovery_ = needs_recovery_ || !calls_.single_voters.empty() || fleet_.placement_needs(victim_);
 }
 
 bool Incident::lose_disk() {
@@ -252,6 +253,7 @@ bool Incident::damage() {
   HostDisk& disk = host().machine.disk;
   if (disk.disk.has_had_fault() || host().local() == nullptr) return false;  // a superblock may be missing
   fleet_.stage.strike(name_of(kind), victim_);
+  recoveries_.on_disk_struck(victim_);
   for (const GroupId group : calls_.single_voters) fleet_.expect_histories(group);
   needs_recovery_ = needs_recovery_ || !calls_.single_voters.empty();
   for (const GroupWatch& watch : fleet_.site.groups) watch.of_nodes.on_damaged(victim_);

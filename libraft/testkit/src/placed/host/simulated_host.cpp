@@ -98,7 +98,10 @@ void SimulatedHost::on_started(const Outcome& failure) {
   has_ended_ = failure.has_value();
   if (!failure) return;
   stage_.trace(fmt::format("host {} does not start: {}", id().value, failure->reason));
-  if (!may_refuse_start && !machine.disk.disk.has_had_fault() && !machine.disk.disk.may_refuse_writes())
+  // Only the ids of further folders need space at once.
+  const bool must_wait = failure->error == errc::no_space && setup.more_folders.empty();
+  const bool has_fault = machine.disk.disk.has_had_fault() || machine.disk.disk.may_refuse_writes();
+  if (!may_refuse_start && (must_wait || !has_fault))
     stage_.fail("iM5", fmt::format("host {} does not start: {}", id().value, failure->reason));
 }
 
@@ -109,6 +112,7 @@ void SimulatedHost::on_thrown() {
 void SimulatedHost::stop() {
   if (cluster() == nullptr) return;
   is_serving_ = false;
+  life_->placement_at_stop = placement();
   call(life_->cluster->stop({}), [this](const Outcome& /*failure*/) { has_ended_ = true; });
 }
 
@@ -137,8 +141,9 @@ std::unique_ptr<StateMachine> SimulatedHost::make_machine(GroupId group) {
   return std::make_unique<RecordedMachine>(
       disk != nullptr ? service.durable_machine(disk->files) : service.machine(), disk,
       [this, group](StateId before, std::uint64_t write, LogId at) {
-        return machine.site.ledger.advance(
-            before, write, at, {id(), founder_of(group), placement(), life_->local.foreign.contains(group)});
+        const Incarnation under = life_->placement_at_stop.value_or(placement());
+        return machine.site.ledger.advance(before, write, at,
+                                           {id(), founder_of(group), under, life_->local.foreign.contains(group)});
       });
 }
 

@@ -77,7 +77,8 @@ class LIBRAFT_EXPORT SimulatedHost {
     std::unique_ptr<hosting::HostCluster> cluster;
     std::unique_ptr<task::Runner> runner = std::make_unique<task::Runner>(process.add_runtime());
     std::size_t calls = 0;
-    std::set<GroupId> stopped;  ///< groups whose data may be taken away next
+    std::set<GroupId> stopped;                     ///< groups whose data may be taken away next
+    std::optional<Incarnation> placement_at_stop;  ///< the other groups outlast the placement group
   };
 
   void visit(GroupId group, const std::function<void(node::Node&)>& use) const;

@@ -71,7 +71,12 @@ task::Task<task::Done> save_replica(Fleet& fleet, SimulatedHost& host, hosting::
       fleet.stage.fail("iM9", fmt::format("the backup of {} on host {} lacks a write of it", id, host.id().value));
   }
   if (!discards) co_return task::Done();
-  fleet.destroy_data([&] { fleet.discarded.emplace(host.id(), id); });
+  fleet.destroy_data([&] {
+    fleet.discarded.emplace(host.id(), id);
+    const auto item = local.set_aside.find(id);
+    if (item && item->record.step == hosting::SetAsideRecord::Step::stopped)
+      fleet.discarded_in_place.emplace(host.id(), item->record.group, item->record.occupant);
+  });
   const Outcome failure = co_await local.discard(id);
   if (!failure) ++fleet.stage.marks["placed_replica_discarded"];
   co_return task::Done();

@@ -74,6 +74,15 @@ void Recoveries::begin(SimulatedHost& host, Call call) {
   host.call(run(host, *host.cluster(), std::move(call)), std::move(report));
 }
 
+void Recoveries::on_disk_struck(NodeId victim) {
+  const auto has_copy = [&](const SimulatedHost& each) {
+    return each.id() != victim && each.placement() == decided_placement_;
+  };
+  if (decided_placement_ == Incarnation{} || std::any_of(fleet_.hosts.begin(), fleet_.hosts.end(), has_copy)) return;
+  decided_placement_ = {};
+  fleet_.stage.waivers.insert(Waiver::placement_lost);
+}
+
 task::Task<Planned> Recoveries::run(SimulatedHost& host, hosting::HostCluster& cluster, Call call) {
   Stage& stage = fleet_.stage;
   const NodeId only_survivor = call.is_on_own_host ? host.id() : NodeId{};

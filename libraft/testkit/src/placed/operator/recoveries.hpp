@@ -36,6 +36,8 @@ class LIBRAFT_EXPORT Recoveries {
 
   /// Does nothing if the host has no placement.
   void begin(SimulatedHost& host, Call call);
+  /// A recovery cannot prevail if the only disk with its result is lost or damaged.
+  void on_disk_struck(NodeId victim);
 
   /// Returns true if some plan has had a survivor.
   [[nodiscard]] bool have_begun() const { return have_begun_; }
