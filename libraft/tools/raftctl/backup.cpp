@@ -170,6 +170,20 @@ BackupContents save_to_stream(BackupSource& source, const Arguments& given, std:
   return contents;
 }
 
+void download_to(libraft::File& file, BackupSource& source, const std::string& path) {
+  for (std::uint64_t offset = 0; !source.is_complete();) {
+    try {
+      const std::string piece = source.next_piece();
+      check(file.write_at(offset, piece), path);
+      offset += piece.size();
+    } catch (const Unavailable&) {
+      const std::optional<std::uint64_t> kept = source.repeat_group();
+      if (!kept) throw;
+      check(file.truncate(offset = *kept), path);
+    }
+  }
+}
+
 /// An older backup with the same name stays until the new one is verified and durable.
 BackupContents save_to_file(BackupSource& source, const Arguments& given) {
   Download::defer_stop_signals();
@@ -181,12 +195,7 @@ BackupContents save_to_file(BackupSource& source, const Arguments& given) {
   try {
     std::error_code ignored;  // some file systems have no permissions
     fs::permissions(part, fs::perms::owner_read | fs::perms::owner_write, ignored);
-    std::uint64_t offset = 0;
-    while (!source.is_complete()) {
-      const std::string piece = source.next_piece();
-      check((*file)->write_at(offset, piece), given.file);
-      offset += piece.size();
-    }
+    download_to(**file, source, given.file);
     check((*file)->sync(), given.file);
     contents = verified(**file, source);
     check(files->rename(part, given.file), given.file);

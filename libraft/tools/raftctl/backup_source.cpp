@@ -69,12 +69,26 @@ std::string BackupSource::next_piece() {
   if (download_ && !download_->is_complete()) return download_->next_piece();
   if (!is_set_) throw Failure(kNotDone, makers_.front().url + " has sent an empty backup.");
   const std::size_t count = makers_.size() + left_.size();
-  const std::string head = makers_.empty() ? libraft::hosting::head_of_set(count) : "";
+  std::string head = makers_.empty() ? libraft::hosting::head_of_set(count) : "";
   if (10 * makers_.size() / count != 10 * (makers_.size() + 1) / count) {
     write_text(stderr, fmt::format("Saving group {} of {}.\n", makers_.size() + 1, count));
   }
   begin_group();
-  return head + libraft::hosting::head_of_part(download_ ? download_->size() : 0);
+  head += libraft::hosting::head_of_part(download_->size());
+  begin_ = std::exchange(end_, end_ + head.size() + download_->size());
+  return head;
+}
+
+std::optional<std::uint64_t> BackupSource::repeat_group() {
+  constexpr int kRepeatsMax = 7;  // a rolling restart strikes each replica once
+  // Without a quorum, the next copy could be older than the one that was chosen.
+  if (!is_set_ || is_local_ || ++repeats_ > kRepeatsMax) return std::nullopt;
+  write_text(stderr, fmt::format("Host {} has broken off, so group {} begins anew.\n", makers_.back().name(), group_));
+  std::erase(urls_, makers_.back().url);
+  download_.reset();
+  makers_.pop_back();
+  left_[group_] = urls_;
+  return end_ = begin_;
 }
 
 void BackupSource::begin_group() {
@@ -97,6 +111,8 @@ void BackupSource::begin_group() {
         continue;
       }
       makers_.push_back(*std::move(node));
+      if (std::exchange(group_, group) != group) repeats_ = 0;
+      urls_ = urls;
       left_.erase(left_.begin());
       return;
     }

@@ -24,6 +24,9 @@ class BackupSource {
 
   [[nodiscard]] bool is_complete() const;
   [[nodiscard]] std::string next_piece();
+  /// Call it after next_piece() has thrown Unavailable. The next piece then begins the present group anew, and the
+  /// result is its offset in the file. Returns nullopt for a single or a local backup, and after many attempts.
+  [[nodiscard]] std::optional<std::uint64_t> repeat_group();
   /// Returns the node of each backup that has begun.
   [[nodiscard]] const std::vector<Node>& makers() const { return makers_; }
   [[nodiscard]] std::string name() const { return is_set_ ? "the hosts" : makers_.front().name(); }
@@ -40,6 +43,12 @@ class BackupSource {
   std::map<std::uint64_t, std::vector<std::string>> left_;  // the URLs of the replicas of each group, the best first
   std::vector<Node> makers_;
   std::optional<Download> download_;
+  // Of the present group in a set.
+  std::uint64_t group_ = 0;
+  std::vector<std::string> urls_;
+  std::uint64_t begin_ = 0;  // in the file; the first group includes the head of the set
+  std::uint64_t end_ = 0;
+  int repeats_ = 0;
 };
 
 }  // namespace raftctl

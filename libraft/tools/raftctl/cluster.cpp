@@ -286,8 +286,12 @@ std::optional<Node> Cluster::find_leader(const Node& contact) const {
     auto node = look_at(url, ignored);
     return node && node->is_foreign_to(contact) ? std::nullopt : node;
   };
+  std::vector<std::string> urls = urls_;
+  for (const Member& member : contact.members.list) {  // the endpoints may be hosts without a replica
+    if (group_ && std::find(urls.begin(), urls.end(), member.raft_url) == urls.end()) urls.push_back(member.raft_url);
+  }
   std::optional<Node> other;
-  for (const std::string& url : urls_) {
+  for (const std::string& url : urls) {
     auto node = look(url);
     if (!node) continue;
     if (node->leads()) return node;
@@ -312,7 +316,7 @@ std::optional<Node> Cluster::look_at(const std::string& url, std::string& proble
   } else if (text_in(node.status, "error") == "starting") {
     problem = "is still starting";
   } else if (text_in(node.status, "error") == "needs_group") {
-    problem = "hosts many groups. Name one with --group, or see 'raftctl groups'";
+    problem = kNeedsGroup;
   } else if (text_in(node.status, "error") == "no_group") {
     problem = "is not a member of this group";
   } else if (text_in(node.status, "error") == "tls_required") {

@@ -31,6 +31,9 @@ class Failure : public std::runtime_error {
   ExitCode exit_code;
 };
 
+/// The problem that Cluster::look_at() reports for a host of many groups, if the command names none.
+inline constexpr std::string_view kNeedsGroup = "hosts many groups. Name one with --group, or see 'raftctl groups'";
+
 /// The answer of a node.
 struct Answer {
   int status = 0;         ///< 0 if there is none

@@ -135,6 +135,17 @@ std::uint64_t take_snapshot(const Cluster& cluster, const Node& node) {
   return saved;
 }
 
+Report describe_hosts(const Cluster& cluster, const Arguments& given) {
+  if (!given.is_watching) fmt::print(stderr, "These hosts have many groups. Name one with --group to see its nodes.\n");
+  return show_groups(cluster, given);
+}
+
+Report report_of_explanation(const std::string& text) {
+  json::Writer out;
+  out.begin_object().member("explanation", text).end_object();
+  return {text, out.take().value_or("{}")};
+}
+
 std::string change_in(const Members& members) {
   if (!members.is_changing) return {};
   std::string text = "\nThe members are changing.\n";
@@ -145,7 +156,7 @@ std::string change_in(const Members& members) {
 
 }  // namespace
 
-Report show_status(const Cluster& cluster, const Arguments&) {
+Report show_status(const Cluster& cluster, const Arguments& given) try {
   const Survey found = survey(cluster);
   const Node& contact = found.contact;
   std::vector<std::array<std::string, 7>> rows{{"NODE", "STATE", "TERM", "COMMITTED", "APPLIED", "URL", "VERSION"}};
@@ -170,6 +181,8 @@ Report show_status(const Cluster& cluster, const Arguments&) {
   const std::string mismatches = mismatches_in(found);
   notes += mismatches.empty() ? explanation_of(cluster, contact) : mismatches + "\n";
   return {table(rows) + "\n" + notes, status_json(found), contact.leads() && mismatches.empty() ? kDone : kNotDone};
+} catch (const NeedsGroup&) {
+  return describe_hosts(cluster, given);
 }
 
 Report show_members(const Cluster& cluster, const Arguments&) {
@@ -184,7 +197,7 @@ Report show_members(const Cluster& cluster, const Arguments&) {
   return {table(rows) + change_in(members), members.json};
 }
 
-Report explain(const Cluster& cluster, const Arguments& given) {
+Report explain(const Cluster& cluster, const Arguments& given) try {
   const Survey found = survey(cluster);
   const std::string text =
       explanation_of(cluster, found.contact, given.entry ? fmt::format("?entry={}", *given.entry) : "");
@@ -192,9 +205,10 @@ Report explain(const Cluster& cluster, const Arguments& given) {
   if (const std::string mismatches = mismatches_in(found); !mismatches.empty()) {
     throw Failure(kNotDone, mismatches + "\n\n" + text.substr(0, text.find_last_not_of('\n') + 1));
   }
-  json::Writer out;
-  out.begin_object().member("explanation", text).end_object();
-  return {text, out.take().value_or("{}")};
+  return report_of_explanation(text);
+} catch (const NeedsGroup&) {
+  if (given.entry) throw;
+  return report_of_explanation(describe_hosts(cluster, given).text);
 }
 
 Report transfer(const Cluster& cluster, const Arguments& given) {

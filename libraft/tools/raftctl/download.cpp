@@ -79,7 +79,11 @@ std::string Download::next_piece() {
     }
     const std::string error = error_word_in(answer);
     if ((answer.status == 0 || error == "overloaded" || error == "reply_dropped") && patient.pause()) continue;
-    static_cast<void>(content_of(answer, url_));
+    try {
+      static_cast<void>(content_of(answer, url_));
+    } catch (const Failure& failure) {
+      throw Unavailable(failure.exit_code, failure.what());
+    }
     throw Failure(kNotDone, url_ + " has sent only a part of the backup.");
   }
 }

@@ -10,7 +10,7 @@
 
 namespace raftctl {
 
-/// A node cannot begin a backup now, but may later.
+/// A node cannot begin or continue a backup now. A new one may succeed.
 struct Unavailable : Failure {
   using Failure::Failure;
 };

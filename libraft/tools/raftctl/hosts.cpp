@@ -24,6 +24,14 @@ HostView look_at_host(const Cluster& cluster, const std::string& url, std::uint6
   return host;
 }
 
+/// Returns a sentence if another host than `id` has answered.
+std::string wrong_host(const HostView& host, const std::string& id) {
+  constexpr std::size_t kBareIdDigits = 16;  // the pages show such an id for a name that they do not know
+  const bool is_bare_id = id.size() == kBareIdDigits && id.find_first_not_of("0123456789abcdef") == std::string::npos;
+  if (!host.answers() || host.id == id || is_bare_id) return {};
+  return fmt::format("{} leads to host {}, and not to host {}.", host.url, host.id, id);
+}
+
 void require_an_answer(const std::vector<HostView>& endpoints) {
   std::string problems;
   for (const HostView& host : endpoints) {
@@ -87,7 +95,8 @@ class HostSearch {
   bool follow_members() {
     const auto asked = ask("members");
     for (auto [id, host] : asked) {
-      require_id(host, id);
+      if (const std::string mismatch = wrong_host(host, id); !mismatch.empty())
+        host = {id, host.url, {0, "leads to another host", false}, {}, mismatch};
       if (!host.answers()) host.id = id;
       std::vector<HostView>& side = is_fellow(host) ? present_ : rivals_;
       side.push_back(std::move(host));
@@ -191,6 +200,18 @@ std::vector<HostView> hosts_for_all_groups(const Cluster& cluster) {
   return std::move(hosts.present);
 }
 
+std::vector<std::string> urls_of_hosts(const Cluster& cluster) {
+  std::vector<std::string> urls;
+  const std::vector<HostView> endpoints = look_at_hosts(cluster, cluster.urls(), 0);
+  if (std::none_of(endpoints.begin(), endpoints.end(), [](const HostView& host) { return host.answers(); }))
+    return urls;
+  const Hosts hosts = find_hosts(cluster, endpoints, 0);
+  for (const HostView& host : hosts.present) {
+    if (host.answers() && !host.is_contradicted()) urls.push_back(host.url);
+  }
+  return urls;
+}
+
 std::vector<HostView> hosts_with_placement(const Cluster& cluster, const Hosts& hosts) {
   std::vector<HostView> fit = hosts.present;
   const auto rank = [&urls = cluster.urls()](const HostView& host) {
@@ -213,6 +234,9 @@ std::vector<HostView> answering_hosts(const Hosts& hosts) {
 
 std::string remarks_on_rivals(const Hosts& hosts) {
   std::string text;
+  for (const HostView& host : hosts.present) {
+    if (!host.mismatch.empty()) text += host.mismatch + '\n';
+  }
   for (const HostView& host : hosts.rivals) {
     text += fmt::format("Host {} at {} is left out, because its group {} belongs to another cluster, {}.\n", host.id,
                         host.url, number_in(host.summary, "firstGroup"), host.cluster().text());
@@ -298,10 +322,7 @@ void require_one_cluster(const std::vector<HostView>& hosts) {
 }
 
 void require_id(const HostView& host, const std::string& id) {
-  constexpr std::size_t kBareIdDigits = 16;  // the pages show such an id for a name that they do not know
-  const bool is_bare_id = id.size() == kBareIdDigits && id.find_first_not_of("0123456789abcdef") == std::string::npos;
-  if (!host.answers() || host.id == id || is_bare_id) return;
-  throw Failure(kNotDone, fmt::format("{} leads to host {}, and not to host {}.", host.url, host.id, id));
+  if (const std::string mismatch = wrong_host(host, id); !mismatch.empty()) throw Failure(kNotDone, mismatch);
 }
 
 }  // namespace raftctl

@@ -17,7 +17,8 @@ struct HostView {
   std::string id;
   std::string url;
   Answer answer;
-  json::Value summary = {};  ///< null if the answer is none
+  json::Value summary = {};   ///< null if the answer is none
+  std::string mismatch = {};  ///< a sentence if another host answers at `url`; this one then counts as silent
 
   [[nodiscard]] bool answers() const { return summary.find("groups") != nullptr; }
   /// Returns true for a host of release 0.11.0 or earlier, which plans no recovery and sets nothing aside.
@@ -37,14 +38,17 @@ struct Hosts {
   std::vector<HostView> rivals = {};  ///< the others name them, but their groups belong to another cluster
 };
 
-/// Follows the members of the groups from the `endpoints` on, of which one must answer. Throws Failure otherwise, and
-/// if a URL leads to another host than expected. If the endpoints include rivals, the cluster is that of most of them.
+/// Follows the members of the groups from the `endpoints` on, of which one must answer. Throws Failure otherwise.
+/// If the endpoints include rivals, the cluster is that of most of them.
 [[nodiscard]] Hosts find_hosts(const Cluster& cluster, const std::vector<HostView>& endpoints, std::uint64_t limit);
 /// Returns the hosts if the endpoints are hosts and no group is named, and otherwise nothing. Throws as find_hosts().
 [[nodiscard]] std::vector<HostView> hosts_for_all_groups(const Cluster& cluster);
+/// Returns the URLs of all hosts that answer. It is empty if no endpoint is a host.
+[[nodiscard]] std::vector<std::string> urls_of_hosts(const Cluster& cluster);
 /// Returns the hosts that answer and have a placement, the endpoints first. Throws Failure if there is none.
 [[nodiscard]] std::vector<HostView> hosts_with_placement(const Cluster& cluster, const Hosts& hosts);
-/// Returns a line for each of Hosts::rivals, and for each host that reports a rival or is contradicted.
+/// Returns a line for each of Hosts::rivals, for each host that reports a rival or is contradicted, and for each URL
+/// that leads to another host.
 [[nodiscard]] std::string remarks_on_rivals(const Hosts& hosts);
 /// Returns a line for each host that has set replicas aside.
 [[nodiscard]] std::string remarks_on_set_aside(const Hosts& hosts);

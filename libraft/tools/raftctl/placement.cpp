@@ -5,6 +5,8 @@
 #include "placement/group_list.hpp"
 #include "table.hpp"
 
+#include <libraft/http/typed_input.hpp>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -81,6 +83,18 @@ void carry_out(const Cluster& cluster, const Operation& operation, const std::ve
                        : Failure(kNotDone, state);
 }
 
+/// A host that does not answer may start later. A host can have several names, so only numbers are compared.
+void require_named_host(const Cluster& cluster, const Arguments& given) {
+  std::string url(libraft::readable::unwrapped(given.url));
+  if (url.find("://") == std::string::npos) url.insert(0, "http://");
+  const HostView host = look_at_hosts(cluster.renewed(), {url}, 0).front();
+  const auto is_number = [](const std::string& id) { return id.find_first_not_of("0123456789") == std::string::npos; };
+  std::string id(libraft::readable::unwrapped(given.new_node));
+  if (id == host.id || !is_number(id) || !is_number(host.id)) return;
+  id.erase(0, id.find_first_not_of('0'));
+  if (!id.empty()) require_id(host, id);
+}
+
 Report success(const std::string& sentence) {
   return {sentence + '\n', R"({"ok":true})"};
 }
@@ -89,16 +103,22 @@ Report success(const std::string& sentence) {
 
 Report show_placement(const Cluster& cluster, const Arguments& /*given*/) {
   const Hosts hosts = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
-  const std::string remarks = remarks_on_rivals(hosts) + remarks_on_set_aside(hosts);
+  std::string remarks = remarks_on_rivals(hosts) + remarks_on_set_aside(hosts);
   const std::string url = hosts_with_placement(cluster, hosts).front().url;
   const Answer answer = cluster.renewed().send(url, "GET", "/raft/placement");
   const json::Value placement = content_of(answer, url);
   if (list_in(placement, "hosts").empty()) return {"This host knows no placement yet.\n" + remarks, answer.body};
   std::vector<std::array<std::string, 5>> rows{{"HOST", "STATE", "REPLICAS", "ZONE", "URL"}};
   for (const json::Value& host : list_in(placement, "hosts")) {
-    const char* const state = is_set_in(host, "joined") ? "active" : "joining";
-    rows.push_back({text_in(host, "id"), is_set_in(host, "draining") ? "draining" : state,
-                    std::to_string(number_in(host, "replicas")), text_in(host, "zone"), text_in(host, "raftUrl")});
+    const std::string id = text_in(host, "id");
+    std::string state = is_set_in(host, "draining") ? "draining" : is_set_in(host, "joined") ? "active" : "joining";
+    const auto is_silent = [&id](const HostView& view) { return view.id == id && !view.answers(); };
+    if (std::any_of(hosts.present.begin(), hosts.present.end(), is_silent)) {
+      state = state == "active" ? "silent" : state.append(", silent");
+      remarks += fmt::format("Host {} does not answer. See 'raftctl groups'.\n", id);
+    }
+    rows.push_back(
+        {id, state, std::to_string(number_in(host, "replicas")), text_in(host, "zone"), text_in(host, "raftUrl")});
   }
   std::string text = table(rows) + '\n';
   for (const char* const state : {"running", "waiting", "moving"}) {
@@ -132,6 +152,7 @@ Report move_replica(const Cluster& cluster, const Arguments& given) {
 
 Report add_host(const Cluster& cluster, const Arguments& given) {
   std::vector<HostView> hosts = hosts_of(cluster);
+  require_named_host(cluster, given);
   std::stable_partition(hosts.begin(), hosts.end(), [&](const HostView& host) { return host.id != given.new_node; });
   carry_out(cluster, {"add-host", {{"id", given.new_node}, {"raftUrl", given.url}}}, hosts);
   return success(fmt::format("Host {} is in the cluster. 'raftctl rebalance' gives it its share.", given.new_node));

@@ -1,5 +1,7 @@
 #include "survey.hpp"
 
+#include "hosts.hpp"
+
 #include <libraft/http/node_names.hpp>
 
 #include <fmt/format.h>
@@ -57,16 +59,39 @@ void require_one_cluster(const std::vector<Node>& nodes) {
                               "or a restore, stop the nodes that still run with the old data.");
 }
 
-Node find_contact(const Cluster& cluster, Looks& looks) {
-  for (const std::string& url : cluster.urls()) looks.ask(url);
+/// Returns at least one node.
+std::vector<Node> first_nodes(const Cluster& cluster, Looks& looks) {
   std::vector<Node> nodes;
   std::string problems;
-  for (const std::string& url : cluster.urls()) {
-    const Look& look = looks.at(url);
-    if (look.node) nodes.push_back(*look.node);
-    if (!look.node) problems += fmt::format("  {} {}\n", url, look.problem);
+  std::vector<std::string> urls = cluster.urls();
+  const auto ask = [&] {
+    for (const std::string& url : urls) looks.ask(url);
+    for (const std::string& url : urls) {
+      const Look& look = looks.at(url);
+      if (look.node) nodes.push_back(*look.node);
+      if (!look.node) problems += fmt::format("  {} {}\n", url, look.problem);
+    }
+  };
+  ask();
+  const std::optional<std::uint64_t> group = cluster.group();
+  if (group && std::none_of(nodes.begin(), nodes.end(), [](const Node& node) { return node.has_log(); })) {
+    urls = urls_of_hosts(cluster);
+    const bool has_hosts = !urls.empty();
+    for (const std::string& asked : cluster.urls()) std::erase(urls, asked);
+    ask();
+    if (nodes.empty() && has_hosts)
+      throw Failure(kNotDone,
+                    fmt::format("No host that answers has group {}:\n{}See 'raftctl placement'.", *group, problems));
   }
-  if (nodes.empty()) throw no_contact(problems);
+  if (!nodes.empty()) return nodes;
+  for (const std::string& url : urls) {
+    if (looks.at(url).problem == kNeedsGroup) throw NeedsGroup(kNotDone, fmt::format("{} {}.", url, kNeedsGroup));
+  }
+  throw no_contact(problems);
+}
+
+Node find_contact(const Cluster& cluster, Looks& looks) {
+  const std::vector<Node> nodes = first_nodes(cluster, looks);
   require_one_cluster(nodes);
   for (const Node& node : nodes) looks.ask(node.leader_url());
   // A deposed leader may not know it yet, and an empty node knows no members.

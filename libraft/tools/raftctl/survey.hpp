@@ -21,8 +21,13 @@ struct Survey {
   std::vector<Sighting> members;  ///< as the contact lists them
 };
 
-/// Asks the endpoints, and then all members. Throws Failure if no endpoint answers, or if they belong to different
-/// clusters.
+/// The endpoints are hosts of many groups, and the command names none.
+struct NeedsGroup : Failure {
+  using Failure::Failure;
+};
+
+/// Asks the endpoints, and then all members. If no endpoint has the named group, it looks for it on the other hosts.
+/// Throws NeedsGroup, or Failure if no endpoint answers, or if they belong to different clusters.
 [[nodiscard]] Survey survey(const Cluster& cluster);
 /// Returns a line for each URL that leads to another node or cluster, and advice. Empty if there is none.
 [[nodiscard]] std::string mismatches_in(const Survey& found);

@@ -2,6 +2,7 @@
 #include "commands.hpp"
 #include "support/catch.hpp"
 #include "support/host_cluster.hpp"
+#include "support/temporary_directory.hpp"
 
 #include <libraft/admin/host_pages.hpp>
 
@@ -9,7 +10,9 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <filesystem>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -114,6 +117,38 @@ TEST_CASE("groups and verify sum a dead host up in one line") {
             "\nAll members agree in 0 of 2 groups.\n");
 }
 
+TEST_CASE("a backup into a file begins a group anew if its host restarts") {
+  AdministeredHosts hosts(1);
+  const int restart_at = GENERATE(1, 2, 0);  // the number of a piece; 0 stands for each
+  std::mutex mutex;
+  std::optional<HostPages> pages;
+  int pieces = 0;
+  const auto answer = [&](const readable::HttpRequest& request) {
+    const std::lock_guard lock(mutex);
+    AdminOptions options;
+    options.changes = AdminChanges::everyone;
+    const bool restarts = request.path == "/raft/backup/piece" && (++pieces == restart_at || restart_at == 0);
+    if (!pages || restarts) pages.emplace(*hosts.running[1], options);
+    std::string query;
+    for (const auto& [name, value] : request.query) query.append(name).append("=").append(value).append("&");
+    return pages->respond(request.method, request.path, query, request.body);
+  };
+  readable::HttpServer server{{}};
+  for (const char* path : {"/raft/groups", "/raft/replicas", "/raft/status", "/raft/members"})
+    server.route("GET", path, answer);
+  for (const char* path : {"/raft/backup", "/raft/backup/piece"}) server.route("POST", path, answer);
+  REQUIRE_FALSE(server.start());
+
+  const TemporaryDirectory folder;
+  raftctl::Arguments given;
+  given.file = folder.path() + "/all.backup";
+  const std::string url = "http://127.0.0.1:" + std::to_string(server.port());
+  CHECK_THAT(output_of(raftctl::back_up, url, {}, given), contains_text(restart_at == 0 ? "failed: " : "has 2 groups"));
+  CHECK(std::filesystem::is_empty(folder.path()) == (restart_at == 0));
+  const std::lock_guard lock(mutex);
+  CHECK(pieces == (restart_at == 0 ? 8 : 3));
+}
+
 TEST_CASE("hosts of two clusters with the same id are told apart") {
   const AdministeredHosts ours(1);
   const AdministeredHosts theirs(1);
@@ -123,12 +158,13 @@ TEST_CASE("hosts of two clusters with the same id are told apart") {
   CHECK_THAT(output_of(raftctl::show_status, both, 2), contains_text("failed: The endpoints belong to different"));
 }
 
-TEST_CASE("a URL that leads to another host fails the commands") {
+TEST_CASE("a URL that leads to another host fails only the commands that need that host") {
   AdministeredHosts hosts(3);
   hosts.ports[3] = hosts.ports[2].load();
   const std::string url = hosts.url_of(1);
-  CHECK(output_of(raftctl::show_groups, url, {}) ==
-        "failed: " + hosts.url_of(2) + " leads to host 2, and not to host 3.");
+  const raftctl::Report groups = raftctl::show_groups(raftctl::Cluster(url, std::chrono::seconds(60)), {});
+  CHECK_THAT(groups.text, contains_text("\n\n" + hosts.url_of(2) + " leads to host 2, and not to host 3.\n"));
+  CHECK(groups.exit_code == raftctl::kNotDone);
   CHECK_THAT(output_of(raftctl::take_snapshots, url, 1), contains_text(" leads to 2, and not to 3.\n"));
 }
 
