@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# compile_alone_selftest.sh ROOT: neither the shared header nor the cache of compile-alone.py hides a missing include.
+# compile_alone_selftest.sh ROOT: neither a shared header nor the cache of compile-alone.py hides a missing include.
 set -u
 # shellcheck source=scripts/lib/common.sh
 . "${1:?the root of the project}/scripts/lib/common.sh"
@@ -12,6 +12,12 @@ printf '#pragma once\nstruct Entry {};\n' >entry.hpp
 printf '#pragma once\n#include "entry.hpp"\n' >log.hpp
 printf '#include "entry.hpp"\n#include "log.hpp"\nEntry first;\n' >first.cpp
 printf '#include "log.hpp"\nEntry second;\n' >second.cpp
+# Enough headers for a chain of two precompiled ones: three sources share the first, and two the second.
+for number in {1..30}; do
+  echo '#pragma once' >"$number.hpp"
+  echo "#include \"$number.hpp\"" | tee -a first.cpp >>second.cpp
+done
+printf '#include "%s.hpp"\n' {1..20} >third.cpp
 touch -d yesterday ./*pp
 jq -n '[$ARGS.positional[] | {file: ., command: "clang++ -o object -c source"}]' --args "$scratch"/*.cpp >commands.json
 
@@ -21,7 +27,7 @@ expect() { # the exit status, a part of the output
   [[ $? == "$1" && $output == *"$2"* ]] || fail "expected the status $1 and '$2' after: $output"
 }
 
-expect 0 '2 of 2 sources compile alone'
+expect 0 '3 of 3 sources compile alone'
 printf '#pragma once\n#ifdef OTHER_SYSTEM\n#include "entry.hpp"\n#endif\n' >log.hpp
 expect 1 'second.cpp does not compile alone'
-expect 1 '1 of 2 sources compile alone'
+expect 1 '2 of 3 sources compile alone'
