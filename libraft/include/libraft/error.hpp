@@ -35,6 +35,7 @@ enum class errc {
   cluster_too_old = 17,     ///< the cluster has not reached the version that the request needs; nothing was done
   sequence_reused = 18,     ///< another command was executed with this client and sequence number
   invalid_since = 19,       ///< the cluster has not committed `SubmitOptions::since` yet; nothing was appended
+  unknown_group = 30,       ///< the hosts have no such group; the error also equals `invalid_argument`
   // The outcome is unknown.
   timeout = 20,          ///< the request did not complete in time; a proposed command may still be executed
   leadership_lost = 21,  ///< the command was appended, but this node lost its leadership before it was committed
@@ -119,3 +120,15 @@ template <>
 struct std::is_error_code_enum<libraft::errc> : std::true_type {};
 template <>
 struct std::is_error_condition_enum<libraft::condition> : std::true_type {};
+
+namespace libraft {
+
+/// Returns true if `error` is `value`, or a special case of it: `errc::unknown_group` is one of
+/// `errc::invalid_argument`.
+[[nodiscard]] inline bool operator==(const std::error_code& error, errc value) noexcept {
+  const auto is = [&error](errc code) { return error.value() == static_cast<int>(code); };
+  return (is(value) || (value == errc::invalid_argument && is(errc::unknown_group))) &&
+         error.category() == raft_category();
+}
+
+}  // namespace libraft

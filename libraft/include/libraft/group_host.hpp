@@ -227,7 +227,7 @@ class LIBRAFT_EXPORT GroupHost {
   ///
   /// The host finds a replica that serves, and retries over elections, moves and broken links until the timeout. The
   /// results and the handler are those of RaftNode::async_submit(), except that a replica on this host may apply the
-  /// command later. Returns `errc::invalid_argument` if all hosts say that there is no such group.
+  /// command later. Returns `errc::unknown_group` if all hosts say that there is no such group.
   ///
   /// Handler: `void(std::error_code, Applied)`
   template <class Token>

@@ -93,7 +93,8 @@ class Advance {
   Progress operator()(Move& move) const {
     const GroupEntry* const group = map_.find(move.group);
     if (group == nullptr && silent_ != NodeId{}) return for_silent();
-    if (group == nullptr || group->state == State::deleted) return refuse("there is no group {}", move.group.value);
+    if (group == nullptr || group->state == State::deleted)
+      return {.failure = Failure{errc::unknown_group, fmt::format("there is no group {}", move.group.value)}};
     if (map_.find(move.from) == nullptr) return refuse("there is no host {}", move.from.value);
     if (move.from == move.to) return refuse("the replica would move from host {} to the same one", move.to.value);
     if (group->state != State::running || group->seen_at == LogIndex{}) {

@@ -227,7 +227,7 @@ void Router::end_pass(Request& request) {
   // A replica that moves can escape one pass.
   if (request.is_absent_so_far && request.pass > 0 && request.copies == 0 &&
       !setup_.whereabouts(request.call.group).is_expected) {
-    return end(request, errc::invalid_argument);
+    return end(request, errc::unknown_group);
   }
   request.asked = {};
   request.position = 0;

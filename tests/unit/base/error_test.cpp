@@ -40,7 +40,7 @@ bool is_among(const std::vector<errc>& codes, errc code) {
 
 TEST_CASE("each error has one meaning for the caller") {
   const auto all = all_errors();
-  CHECK(all.size() == 45);
+  CHECK(all.size() == 46);
   for (const errc code : all) {
     const std::error_code error = code;
     CAPTURE(error.message());
@@ -59,6 +59,17 @@ TEST_CASE("no two errors have the same text, and all are of one category") {
   }
   CHECK(std::string(raft_category().name()) == "libraft");
   CHECK(std::string(condition_category().name()) == "libraft.condition");
+}
+
+TEST_CASE("an error equals only its own errc, except that an unknown group is also an invalid argument") {
+  for (const errc code : all_errors()) {
+    for (const errc other : all_errors()) {
+      const bool matches = code == other || (code == errc::unknown_group && other == errc::invalid_argument);
+      CHECK((make_error_code(code) == other) == matches);
+      CHECK((other != make_error_code(code)) != matches);
+    }
+    CHECK(std::error_code(static_cast<int>(code), std::generic_category()) != code);
+  }
 }
 
 TEST_CASE("errors of other categories and success have no meaning") {

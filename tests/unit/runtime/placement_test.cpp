@@ -38,6 +38,8 @@ TEST_CASE_METHOD(HostCluster, "each host serves groups that live on one host, al
     CHECK(running[host]->groups().size() == 1);
   }
   CHECK(running[1]->submit({9}, Bytes("up")).error() == errc::invalid_argument);
+  CHECK(running[1]->query({9}, "").error() == errc::unknown_group);
+  CHECK(placement.move_replica({{9}, {1}, {2}}) == errc::unknown_group);
   CHECK(running[1]->query({0}, "").error() == errc::invalid_argument);
 
   const NodeId from = placement.status().groups.at(1).voters.at(0);

@@ -46,6 +46,8 @@ const char* text_of(errc code) {
       return "another command was executed with this client and sequence number";
     case errc::invalid_since:
       return "the cluster has not committed the index that the request gives as since";
+    case errc::unknown_group:
+      return "there is no such group";
     case errc::session_expired:
       return "the session has expired; an earlier attempt may have been executed";
     case errc::reply_expired:
