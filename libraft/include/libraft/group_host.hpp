@@ -189,7 +189,7 @@ class GroupHost;
 ///
 /// Returns `errc::identity_mismatch` if a folder belongs to another host. A group that fails while it starts, or waits
 /// for space, does not hold the host up; GroupHost::unhealthy lists it. The host logs a sentence about an error, which
-/// `reason` receives too.
+/// `reason` receives too, and which Result::value throws.
 [[nodiscard]] LIBRAFT_EXPORT Result<std::unique_ptr<GroupHost>> start_host(HostSetup setup,
                                                                            std::string* reason = nullptr);
 

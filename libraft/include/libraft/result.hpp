@@ -5,11 +5,33 @@
 #include <libraft/error.hpp>
 
 #include <concepts>
+#include <memory>
+#include <string>
 #include <system_error>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
 namespace libraft {
+
+/// @cond
+namespace detail {
+
+/// Only the result of a factory has room for a sentence, so that the others stay as small as their values.
+template <class T>
+struct ReasonOf {
+  [[nodiscard]] std::system_error exception(std::error_code error) const { return std::system_error(error); }
+};
+template <class T>
+struct ReasonOf<std::unique_ptr<T>> {
+  [[nodiscard]] std::system_error exception(std::error_code error) const {
+    return text.empty() ? std::system_error(error) : std::system_error(error, text);
+  }
+  std::string text;
+};
+
+}  // namespace detail
+/// @endcond
 
 /// @addtogroup run_a_node
 /// @{
@@ -30,6 +52,9 @@ class [[nodiscard]] Result {
   Result(std::error_code error) : state_(std::in_place_index<1>, error) {}  // NOLINT(google-explicit-constructor)
   /// Holds `error`.
   Result(errc error) : Result(make_error_code(error)) {}  // NOLINT(google-explicit-constructor)
+  /// Holds `error`, and a sentence about it for value(). `T` must be a std::unique_ptr.
+  Result(std::error_code error, std::string reason) requires(!std::is_empty_v<detail::ReasonOf<T>>)
+      : reason_{std::move(reason)}, state_(std::in_place_index<1>, error) {}
   /// Holds a value that is converted from `value`, such as a string literal or a pointer to a derived class.
   template <class U>
   requires(std::convertible_to<U&&, T> && !std::same_as<std::remove_cvref_t<U>, Result> &&
@@ -56,13 +81,15 @@ class [[nodiscard]] Result {
     return state_.index() == 1 ? *std::get_if<1>(&state_) : std::error_code{};
   }
 
-  /// Returns the value, or throws std::system_error if there is none.
+  /// Returns the value, or throws std::system_error if there is none. After start_host() and RaftNode::create, its
+  /// text has the reason.
   [[nodiscard]] T value() && {
-    if (!*this) detail::throw_exception(std::system_error(error()));
+    if (!*this) detail::throw_exception(reason_.exception(error()));
     return std::get<0>(std::move(state_));
   }
 
  private:
+  [[no_unique_address]] detail::ReasonOf<T> reason_;
   std::variant<T, std::error_code> state_;
 };
 

@@ -168,7 +168,7 @@ Result<std::unique_ptr<RaftNode>> detail::NodeFactory::create(NodeOptions option
                                                               std::string* reason) {
   const std::string objection = objection_to(options, components);
   if (reason != nullptr) *reason = objection;
-  if (!objection.empty()) return errc::invalid_options;
+  if (!objection.empty()) return {errc::invalid_options, objection};
   try {
     auto impl =
         std::make_unique<RaftNode::Impl>(std::move(options), std::move(components), make_runtime(), std::move(shared));

@@ -251,6 +251,7 @@ TEST_CASE_METHOD(HostCluster, "a host says what is wrong with its setup") {
     change(setup);
     std::string reason;
     CHECK(start_host(setup, &reason).error() == errc::invalid_options);
+    CHECK_THROWS_WITH(start_host(setup).value(), contains_text(reason));
     CHECK(lines->has("the host did not start: " + reason));
     return reason;
   };

@@ -90,7 +90,7 @@ Result<std::unique_ptr<GroupHost>> start_host(HostSetup setup, std::string* reas
   if (logger->is_enabled(LogLevel::error)) {
     logger->log(LogLevel::error, "the host did not start: " + base::printable(failure->reason));
   }
-  return error;
+  return {error, std::move(failure->reason)};
 }
 
 GroupHost::GroupHost(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
