@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <future>
 #include <iomanip>
 #include <iostream>
 #include <map>
@@ -92,14 +91,13 @@ std::string with_port_plus(int offset, const std::string& address) {
   return address.substr(0, port) + std::to_string(std::strtol(address.c_str() + port, nullptr, 10) + offset);
 }
 
-// Waits until the other hosts run. Each of them may ask, because a repeated call changes nothing.
+// The call waits until the other hosts run. Each of them may ask, because a repeated call changes nothing.
 void create_shards(libraft::GroupHost& host) {
   std::vector<libraft::GroupId> shards(kShards);
   for (std::size_t i = 0; i < kShards; ++i) shards[i] = {i + 1};
-  std::string reason;
-  if (host.placement().create_groups(shards, {.timeout = std::chrono::days(1)}, &reason)) {
-    std::cerr << "The groups are not complete: " << reason << '\n';
-  }
+  host.placement().async_create_groups(shards, {.timeout = std::chrono::days(1)}, [](auto error, const auto& reason) {
+    if (error) std::cerr << "The groups are not complete: " << reason << '\n';
+  });
 }
 
 void serve(std::uint64_t number, const std::vector<std::string>& addresses, const std::string& mode) {
@@ -124,9 +122,8 @@ void serve(std::uint64_t number, const std::vector<std::string>& addresses, cons
     server.route(method, "/values", [&](auto& request, const auto& answer) { handle(*host, request, answer); });
   }
   pages.install(server);
-  std::future<void> creation;
   if (const auto error = server.start()) throw std::system_error(error, own);
-  if (mode.empty() && host->groups().empty()) creation = std::async(std::launch::async, create_shards, std::ref(*host));
+  if (mode.empty() && host->groups().empty()) create_shards(*host);
   std::cout << "Node " << number << " runs. See its groups at http://" << own << "/ui" << std::endl;
 
   signals.wait();

@@ -17,7 +17,7 @@ BEGIN {
   allow("header:completion", "data")
   allow("header:detail", "data completion detail asio")
   allow("header:node", "data interface completion detail node asio")
-  allow("header:host", "data interface node host storage transport")
+  allow("header:host", "data interface detail node host storage transport")
   allow("header:storage", "data interface codec storage")
   allow("header:transport", "data interface codec transport")
   allow("header:tcp", "data interface codec transport asio")

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <fstream>
 #include <future>
 #include <mutex>
 #include <string>
@@ -60,6 +61,12 @@ inline std::string count_up(const GroupHost& host, std::uint64_t group) {
   options.timeout = std::chrono::seconds(60);
   const auto done = host.group({group})->submit(Bytes("up"), options);
   return done ? std::string(done->reply.view()) : done.error().message();
+}
+
+inline void write_backup(Backup backup, const std::string& path) {
+  std::ofstream file(path, std::ios::binary);
+  std::string block(4096, '\0');
+  for (std::size_t count = 0; (count = backup.read(block).value()) != 0;) file << block.substr(0, count);
 }
 
 struct HostCluster {

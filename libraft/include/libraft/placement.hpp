@@ -2,6 +2,8 @@
 #pragma once
 
 #include <libraft/configuration.hpp>
+#include <libraft/detail/handler_operation.hpp>
+#include <libraft/detail/handler_signature.hpp>
 #include <libraft/export.hpp>
 #include <libraft/file_system.hpp>
 #include <libraft/result.hpp>
@@ -11,6 +13,7 @@
 #include <cstddef>
 #include <string>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 namespace libraft {
@@ -116,8 +119,9 @@ struct PlacementStatus {
 /// after `errc::timeout`, it says what the operation waits for. A call that cannot be carried out returns
 /// `errc::invalid_argument`, or `errc::overloaded` if the hosts lack room, and changes nothing.
 ///
-/// **Thread safety.** Any thread may call any function. All but status() block. In an observer, a state machine, a
-/// function of HostSetup, or a handler without an executor, they return `errc::would_deadlock`.
+/// **Thread safety.** Any thread may call any function. Those that return an error block. In an observer, a state
+/// machine, a function of HostSetup, or a handler without an executor, they return `errc::would_deadlock`. Use their
+/// asynchronous forms there.
 ///
 /// The guide is docs/using/placement.md.
 class LIBRAFT_EXPORT Placement {
@@ -127,6 +131,8 @@ class LIBRAFT_EXPORT Placement {
 
   /// Creates groups on the hosts with the fewest replicas, and waits until each has had a leader. It skips groups that
   /// exist. An id is not zero, and is never reused for another group.
+  ///
+  /// Returns `errc::invalid_options` if HostSetup::adjust of this host gives one of the new groups invalid options.
   [[nodiscard]] std::error_code create_groups(std::vector<GroupId> groups, PlacementOptions options = {},
                                               std::string* reason = nullptr);
   /// Deletes groups for good. It skips unknown ones. Each host deletes its data when it learns of that, which may be
@@ -186,10 +192,97 @@ class LIBRAFT_EXPORT Placement {
   /// Returns the placement as this host knows it. It may be out of date, above all just after a start.
   [[nodiscard]] PlacementStatus status() const;
 
+  /// @name Asynchronous forms
+  /// Each takes a completion token, as RaftNode::async_submit() does. If the host stops, the open calls end.
+  ///
+  /// Handler: `void(std::error_code, std::string reason)`, or `void(std::error_code, RecoveryPlan, std::string reason)`
+  /// where the blocking form returns a plan.
+  /// @{
+
+  /// See create_groups().
+  template <class Token>
+  auto async_create_groups(std::vector<GroupId> groups, PlacementOptions options, Token&& token) {
+    return initiate<std::string>(token, &Placement::begin_create_groups, std::move(groups), std::move(options));
+  }
+  /// See delete_groups().
+  template <class Token>
+  auto async_delete_groups(std::vector<GroupId> groups, PlacementOptions options, Token&& token) {
+    return initiate<std::string>(token, &Placement::begin_delete_groups, std::move(groups), std::move(options));
+  }
+  /// See move_replica().
+  template <class Token>
+  auto async_move_replica(ReplicaMove move, PlacementOptions options, Token&& token) {
+    return initiate<std::string>(token, &Placement::begin_move_replica, move, std::move(options));
+  }
+  /// See add_host().
+  template <class Token>
+  auto async_add_host(Peer host, PlacementOptions options, Token&& token) {
+    return initiate<std::string>(token, &Placement::begin_add_host, std::move(host), std::move(options));
+  }
+  /// See remove_host().
+  template <class Token>
+  auto async_remove_host(NodeId host, PlacementOptions options, Token&& token) {
+    return initiate<std::string>(token, &Placement::begin_remove_host, host, std::move(options));
+  }
+  /// See rebalance().
+  template <class Token>
+  auto async_rebalance(PlacementOptions options, Token&& token) {
+    return initiate<std::string>(token, &Placement::begin_rebalance, std::move(options));
+  }
+  /// See restore(). `backup` must live until the call has completed.
+  template <class Token>
+  auto async_restore(File& backup, PlacementOptions options, Token&& token) {
+    return initiate<std::string>(token, &Placement::begin_restore, &backup, std::move(options));
+  }
+  /// See plan_recovery().
+  template <class Token>
+  auto async_plan_recovery(RecoveryOptions options, Token&& token) {
+    return initiate<RecoveryPlan, std::string>(token, &Placement::begin_plan_recovery, std::move(options));
+  }
+  /// See recover().
+  template <class Token>
+  auto async_recover(RecoveryPlan plan, PlacementOptions options, Token&& token) {
+    return initiate<RecoveryPlan, std::string>(token, &Placement::begin_recover, std::move(plan), std::move(options));
+  }
+  /// See recover_groups().
+  template <class Token>
+  auto async_recover_groups(std::vector<GroupId> groups, PlacementOptions options, Token&& token) {
+    return initiate<std::string>(token, &Placement::begin_recover_groups, std::move(groups), std::move(options));
+  }
+
+  /// @}
+
  private:
   friend hosting::HostCluster;
+  using Completion = detail::Completion<std::error_code, std::string>;
+  using PlanCompletion = detail::Completion<std::error_code, RecoveryPlan, std::string>;
+
   explicit Placement(hosting::HostCluster& cluster) : cluster_(cluster) {}
   ~Placement() = default;
+
+  template <class... Results, class Token, class Begin, class... Arguments>
+  auto initiate(Token& token, Begin begin, Arguments... arguments) {
+    if constexpr (detail::check_handler<Token, Results...>()) {
+      return asio::async_initiate<Token, void(std::error_code, Results...)>(
+          [this, begin](auto handler, Arguments... given) {
+            using Operation = detail::HandlerOperation<decltype(handler), std::error_code, Results...>;
+            (this->*begin)(std::move(given)..., Operation::create(std::move(handler), handler_queue()));
+          },
+          token, std::move(arguments)...);
+    }
+  }
+
+  void begin_create_groups(std::vector<GroupId> groups, PlacementOptions options, Completion done);
+  void begin_delete_groups(std::vector<GroupId> groups, PlacementOptions options, Completion done);
+  void begin_move_replica(ReplicaMove move, PlacementOptions options, Completion done);
+  void begin_add_host(Peer host, PlacementOptions options, Completion done);
+  void begin_remove_host(NodeId host, PlacementOptions options, Completion done);
+  void begin_rebalance(PlacementOptions options, Completion done);
+  void begin_restore(File* backup, PlacementOptions options, Completion done);
+  void begin_plan_recovery(RecoveryOptions options, PlanCompletion done);
+  void begin_recover(RecoveryPlan plan, PlacementOptions options, PlanCompletion done);
+  void begin_recover_groups(std::vector<GroupId> groups, PlacementOptions options, Completion done);
+  [[nodiscard]] detail::HandlerQueue& handler_queue() const;
 
   hosting::HostCluster& cluster_;
 };

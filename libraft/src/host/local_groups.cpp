@@ -304,6 +304,22 @@ bool LocalGroups::is_declined(GroupId group) const {
 
 // Options.
 
+Task<Outcome> LocalGroups::check_options(std::vector<GroupId> groups) {
+  std::unique_lock lock(options_mutex_);
+  const LiveOptions changed = changed_options_;
+  lock.unlock();
+  for (const GroupId group : groups) {
+    const placement::NewReplica placed{group, {{setup.id, own_address(setup)}}, setup.id};
+    NodeOptions options = options_of(group, setup, {false, true, &placed}).node;
+    base::overlay(changed, options);
+    if (const std::string objection = validate(options); !objection.empty()) {
+      co_return Failure{errc::invalid_options,
+                        fmt::format("group {} would have invalid options: {}", group.value, objection)};
+    }
+  }
+  co_return std::nullopt;
+}
+
 Outcome LocalGroups::set_options(const LiveOptions& change, const std::function<void(const Replica&)>& apply) {
   std::vector<Replica> replicas;  // end after the lock
   const std::lock_guard lock(options_mutex_);

@@ -61,6 +61,8 @@ class LIBRAFT_EXPORT LocalGroups {
 
   [[nodiscard]] Task<Outcome> create(std::vector<GroupId> groups, CreateOptions options);
   [[nodiscard]] Task<Outcome> create_placed(std::span<const placement::NewReplica> replicas);
+  /// Fails if one of the groups would get invalid options when the placement creates it here.
+  [[nodiscard]] Task<Outcome> check_options(std::vector<GroupId> groups);
   /// Checks the change, keeps it for the groups that start later, and calls `apply` for each replica.
   [[nodiscard]] Outcome set_options(const LiveOptions& change, const std::function<void(const Replica&)>& apply);
   void prefer(GroupId group, NodeId leader);

@@ -3,10 +3,13 @@
 #include "support/catch.hpp"
 #include "support/host_cluster.hpp"
 
+#include <libraft/storage/posix_file_system.hpp>
+
 #include <asio/use_future.hpp>
 
 #include <atomic>
 #include <filesystem>
+#include <future>
 
 namespace libraft::test::hosts {
 namespace {
@@ -21,7 +24,84 @@ std::string routed_count(const GroupHost& host, std::uint64_t group) {
   return reply_of(host.submit({group}, Bytes("up"), options));
 }
 
+/// Returns a handler that reports "done", or the error with its reason.
+auto report_to(std::promise<std::string>& outcome) {
+  return [&outcome](std::error_code error, const std::string& reason) {
+    outcome.set_value(error ? error.message() + ": " + reason : "done");
+  };
+}
+
 }  // namespace
+
+TEST_CASE_METHOD(HostCluster, "the asynchronous calls of the placement change the cluster, also from a handler") {
+  start_all();
+  Placement& placement = running[1]->placement();
+  std::promise<std::string> deleted;
+  placement.async_create_groups(range(1, 2), {.replicas = 1}, [&](std::error_code, const std::string&) {
+    placement.async_delete_groups({{2}}, {}, report_to(deleted));
+  });
+  REQUIRE(deleted.get_future().get() == "done");
+  REQUIRE(placement.status().groups.size() == 1);
+  const auto voter = [&placement] { return placement.status().groups.at(0).voters.at(0); };
+
+  const NodeId to{voter().value % 3 + 1};
+  CHECK(placement.async_move_replica({{1}, voter(), to}, {}, asio::use_future).get().empty());
+  CHECK(voter() == to);
+  CHECK(placement.async_add_host(peers[1], {}, asio::use_future).get().empty());
+  CHECK(placement.async_rebalance({}, asio::use_future).get().empty());
+  const auto [plan, reason] = placement.async_plan_recovery({}, asio::use_future).get();
+  CHECK(plan.answering == std::vector<NodeId>{{1}, {2}, {3}});
+  CHECK(std::get<RecoveryPlan>(placement.async_recover(plan, {}, asio::use_future).get()).groups.empty());
+  CHECK(running[to.value]->placement().async_recover_groups({{1}}, {}, asio::use_future).get().empty());
+  CHECK(placement.async_remove_host({3}, {}, asio::use_future).get().empty());
+  CHECK(placement.status().hosts.size() == 2);
+}
+
+TEST_CASE_METHOD(HostCluster, "an asynchronous call of the placement ends once: refused, timed out or by a stop") {
+  Placement& placement = start(setup_of(1)).placement();  // one of three hosts has no majority
+  std::array<std::promise<std::string>, 4> outcomes;
+  placement.async_delete_groups({{0}}, {}, report_to(outcomes[0]));
+  CHECK(outcomes[0].get_future().get() == "invalid argument: the id of a group must not be 0");
+  placement.async_rebalance({.timeout = std::chrono::milliseconds(10)}, report_to(outcomes[1]));
+  CHECK(outcomes[1].get_future().get().starts_with("timed out; the outcome is unknown: waiting for "));
+
+  placement.async_create_groups({{1}}, {}, report_to(outcomes[2]));
+  REQUIRE(!running[1]->stop());
+  placement.async_remove_host({2}, {}, report_to(outcomes[3]));
+  running[1].reset();
+  CHECK(outcomes[2].get_future().get().ends_with(": the host has stopped"));
+  CHECK(outcomes[3].get_future().get() == "the node is not running: the host has stopped");
+}
+
+TEST_CASE_METHOD(HostCluster, "an asynchronous restore fills a new cluster") {
+  GroupHost& first = start(setup_alone());
+  REQUIRE(!first.placement().create_groups({{1}}));
+  REQUIRE(routed_count(first, 1) == "1");
+  write_backup(first.group({1})->backup().value(), folder / "saved");
+  const auto file = posix_file_system()->open(folder / "saved", OpenMode::read).value();
+  running[1].reset();
+
+  HostSetup setup = setup_alone();
+  setup.folder = folder / "new";
+  setup.cluster = {7};
+  GroupHost& second = start(std::move(setup));
+  CHECK(second.placement().async_restore(*file, {}, asio::use_future).get().empty());
+  CHECK(routed_count(second, 1) == "2");
+}
+
+TEST_CASE_METHOD(HostCluster, "the placement refuses a group whose options are invalid, and records none of the call") {
+  HostSetup setup = setup_alone();
+  setup.adjust = [](NodeOptions& options) {
+    if (options.group == GroupId{2}) options.core.election_timeout = options.core.heartbeat_interval;
+  };
+  Placement& placement = start(std::move(setup)).placement();
+  std::string reason;
+  CHECK(placement.create_groups(range(1, 2), {}, &reason) == errc::invalid_options);
+  CHECK(reason.starts_with("group 2 would have invalid options: "));
+  CHECK_THAT(reason, contains_text("election_timeout"));
+  REQUIRE(!placement.create_groups({{3}}));
+  CHECK(placement.status().groups.size() == 1);
+}
 
 TEST_CASE_METHOD(HostCluster, "each host serves groups that live on one host, also while one moves") {
   const auto deleted = std::make_shared<std::atomic<std::uint64_t>>();

@@ -21,12 +21,6 @@ std::string count_through(const GroupHost& host, GroupId group) {
   return done ? std::string(done->reply.view()) : done.error().message();
 }
 
-void write_backup(Backup& backup, const std::string& path) {
-  std::ofstream file(path, std::ios::binary);
-  std::string block(4096, '\0');
-  for (std::size_t count = 0; (count = backup.read(block).value()) != 0;) file << block.substr(0, count);
-}
-
 }  // namespace
 
 TEST_CASE_METHOD(HostCluster, "hosts with cluster_exists have all writes when their unmounted disks are back") {
@@ -87,10 +81,7 @@ TEST_CASE_METHOD(HostCluster, "the writes that a recovery has left out come back
   CHECK(kept.bytes > 0);
   CHECK(host.summary().set_aside == 2);
   CHECK(lines->has("set the replica of group 1 aside as " + kept.id));
-  {
-    Backup backup = host.back_up_set_aside(kept.id).value();
-    write_backup(backup, folder / "saved");
-  }
+  write_backup(host.back_up_set_aside(kept.id).value(), folder / "saved");
   CHECK(host.discard_set_aside("../" + kept.id) == errc::invalid_argument);
   REQUIRE(!host.discard_set_aside(kept.id));
   CHECK(!std::filesystem::exists(folder / ("2/set_aside/" + kept.id)));

@@ -6,6 +6,7 @@
 
 #include <asio/async_result.hpp>
 
+#include <string>
 #include <system_error>
 #include <type_traits>
 
@@ -13,6 +14,7 @@ namespace libraft {
 struct Applied;
 class Backup;
 struct CommandBatch;
+struct RecoveryPlan;
 struct Verification;
 }  // namespace libraft
 
@@ -40,6 +42,11 @@ consteval bool check_handler() {
     static_assert(fits, "the completion handler must be callable as void(std::error_code, libraft::Verification)");
   } else if constexpr (std::is_same_v<Given, HandlerResults<CommandBatch>>) {
     static_assert(fits, "the completion handler must be callable as void(std::error_code, libraft::CommandBatch)");
+  } else if constexpr (std::is_same_v<Given, HandlerResults<std::string>>) {
+    static_assert(fits, "the completion handler must be callable as void(std::error_code, std::string)");
+  } else if constexpr (std::is_same_v<Given, HandlerResults<RecoveryPlan, std::string>>) {
+    static_assert(
+        fits, "the completion handler must be callable as void(std::error_code, libraft::RecoveryPlan, std::string)");
   } else {
     static_assert(std::is_same_v<Given, HandlerResults<LogId>>, "add the signature of the new request above");
     static_assert(fits, "the completion handler must be callable as void(std::error_code, libraft::LogId)");

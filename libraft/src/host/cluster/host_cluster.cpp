@@ -114,6 +114,24 @@ Task<Outcome> HostCluster::run(placement::Operation operation, Duration timeout)
   return end.get();
 }
 
+Task<Outcome> HostCluster::create(std::vector<GroupId> groups, PlacementOptions options) {
+  const TimePoint deadline = node::deadline_after(local_.process.now(), options.timeout);
+  std::vector<GroupId> unknown = groups;
+  const std::shared_ptr<const placement::ClusterMap> map = placer_->map().copy();
+  std::erase_if(unknown, [&map](GroupId group) { return map->find(group) != nullptr; });
+  // Among the tasks of the placer, HostSetup::adjust runs one call at a time. If it throws, the start reports that.
+  const task::Future<Outcome> checked;
+  const auto on_checked = [checked](Outcome outcome) { checked.set(std::move(outcome)); };
+  if (!tasks_->spawn(local_.check_options(std::move(unknown)), on_checked, [checked] { checked.set({}); }))
+    co_return stop_failure();
+  const std::optional<Outcome> verdict = co_await checked.within(options.timeout);
+  if (!verdict) co_return Failure{errc::timeout, "waiting for this host to check the options of the groups"};
+  Outcome failure = *verdict;
+  placement::Operation creation = placement::Create{std::move(groups), options.replicas};
+  if (!failure) failure = co_await run(std::move(creation), time_left(deadline, local_.process.now()));
+  co_return failure;
+}
+
 void HostCluster::describe(HostSummary& summary) const {
   const bool has_placement = placer_->map().read([&summary](const placement::ClusterMap& map) {
     for (const auto& [id, host] : map.hosts) {

@@ -66,6 +66,8 @@ class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, pri
   [[nodiscard]] routing::Replicas& nodes() { return host_; }
   /// Runs an operation, and waits for its end.
   [[nodiscard]] Task<Outcome> run(placement::Operation operation, Duration timeout);
+  /// Runs placement::Create, unless the groups could not start here.
+  [[nodiscard]] Task<Outcome> create(std::vector<GroupId> groups, PlacementOptions options);
   void describe(HostSummary& summary) const;
 
  private:

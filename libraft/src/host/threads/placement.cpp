@@ -1,4 +1,5 @@
-// Placement: checks the arguments of users, and turns their calls into operations.
+// Placement: checks the arguments of users, and turns their calls into tasks. The blocking form of a call runs its task
+// in the calling thread, and the asynchronous form on the host.
 #include <libraft/placement.hpp>
 
 #include "base/peer_address.hpp"
@@ -7,19 +8,23 @@
 #include "host/cluster/recovery.hpp"
 #include "host/cluster/restore.hpp"
 #include "host/threads/blocking_call.hpp"
+#include "host/threads/threaded_process.hpp"
 #include "host/threads/worker_runtime.hpp"
+#include "node/event_sink.hpp"
 #include "transport/tcp/address.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 namespace libraft {
 namespace {
 
 using hosting::hand_out;
+using hosting::HostCluster;
 using hosting::Outcome;
+using hosting::Planned;
+using hosting::Task;
 
 /// Sorts the ids, and drops repeated ones.
 Outcome tidy_groups(std::vector<GroupId>& groups) {
@@ -29,81 +34,181 @@ Outcome tidy_groups(std::vector<GroupId>& groups) {
   return Failure{errc::invalid_argument, "the id of a group must not be 0"};
 }
 
-/// Makes the task only if the calling thread may wait for it.
-template <class Begin>
-std::error_code call(const Begin& begin, std::string* reason) {
-  if (hosting::WorkerRuntime::is_any_needed_here()) return hand_out(hosting::deadlock_failure(), reason);
-  return hand_out(hosting::wait_for(begin()), reason);
+Outcome check_host(const Peer& host) {
+  constexpr std::size_t kAddressBytesMax = 1024;
+  if (host.id == NodeId{}) return Failure{errc::invalid_argument, "the id of a host must not be 0"};
+  if (host.address.size() <= kAddressBytesMax && transport::split_address(base::without_name(host.address))) return {};
+  return Failure{errc::invalid_argument, "the address must have a name and a port, such as 10.0.0.4:7000"};
 }
 
-std::error_code run(hosting::HostCluster& cluster, placement::Operation operation, Duration timeout,
-                    std::string* reason) {
-  return call([&] { return cluster.run(std::move(operation), timeout); }, reason);
+// The tasks. Each does nothing until it is awaited.
+
+Task<Outcome> operation_task(HostCluster& cluster, placement::Operation operation, Duration timeout,
+                             Outcome failure = {}) {
+  if (!failure) failure = co_await cluster.run(std::move(operation), timeout);
+  co_return failure;
 }
 
-Result<RecoveryPlan> wait_for_plan(hosting::Task<hosting::Planned> task, std::string* reason) {
+Task<Outcome> creation_task(HostCluster& cluster, std::vector<GroupId> groups, PlacementOptions options) {
+  Outcome failure = tidy_groups(groups);
+  if (!failure) failure = co_await cluster.create(std::move(groups), std::move(options));
+  co_return failure;
+}
+
+Task<Outcome> deletion_task(HostCluster& cluster, std::vector<GroupId> groups, Duration timeout) {
+  Outcome failure = tidy_groups(groups);
+  return operation_task(cluster, placement::Delete{std::move(groups)}, timeout, std::move(failure));
+}
+
+Task<Outcome> addition_task(HostCluster& cluster, Peer host, Duration timeout) {
+  Outcome failure = check_host(host);
+  return operation_task(cluster, placement::Add{std::move(host)}, timeout, std::move(failure));
+}
+
+Task<Outcome> restore_task(HostCluster& cluster, File& backup, PlacementOptions options) {
+  Outcome failure = tidy_groups(options.groups);
+  if (!failure) failure = co_await hosting::restore_groups(cluster, backup, std::move(options));
+  co_return failure;
+}
+
+Task<Planned> planning_task(HostCluster& cluster, RecoveryOptions options) {
+  Planned planned{tidy_groups(options.groups)};
+  if (!planned.failure) planned = co_await hosting::plan_recovery(cluster, std::move(options), NodeId());
+  co_return planned;
+}
+
+Task<Planned> recovery_task(HostCluster& cluster, RecoveryPlan plan, Duration timeout) {
+  Planned planned{tidy_groups(plan.options.groups)};
+  if (!planned.failure) planned = co_await hosting::recover(cluster, std::move(plan), NodeId(), timeout);
+  co_return planned;
+}
+
+Task<Outcome> own_recovery_task(HostCluster& cluster, std::vector<GroupId> groups, Duration timeout) {
+  Outcome failure = tidy_groups(groups);
+  if (!failure) failure = co_await hosting::recover_on_this_host(cluster, std::move(groups), timeout);
+  co_return failure;
+}
+
+// The two ways to run them.
+
+std::error_code block_on(Task<Outcome> task, std::string* reason) {
   if (hosting::WorkerRuntime::is_any_needed_here()) return hand_out(hosting::deadlock_failure(), reason);
-  hosting::Planned planned = hosting::wait_for(std::move(task));
+  return hand_out(hosting::wait_for(std::move(task)), reason);
+}
+
+Result<RecoveryPlan> block_on(Task<Planned> task, std::string* reason) {
+  if (hosting::WorkerRuntime::is_any_needed_here()) return hand_out(hosting::deadlock_failure(), reason);
+  Planned planned = hosting::wait_for(std::move(task));
   const std::error_code error = hand_out(planned.failure, reason);
   return error ? Result<RecoveryPlan>(error) : std::move(planned.plan);
+}
+
+void complete(detail::Completion<std::error_code, std::string>& done, Outcome outcome) {
+  outcome ? done(outcome->error, std::move(outcome->reason)) : done({}, {});
+}
+
+void complete(detail::Completion<std::error_code, RecoveryPlan, std::string>& done, Planned planned) {
+  Outcome& failure = planned.failure;
+  failure ? done(failure->error, {}, std::move(failure->reason)) : done({}, std::move(planned.plan), {});
+}
+
+template <class T, class Done>
+void spawn_call(task::TaskGroup& tasks, Task<T> task, Done done) {
+  const auto shared = std::make_shared<Done>(std::move(done));
+  const auto end = [shared](T result) { complete(*shared, std::move(result)); };
+  const auto fail = [end] { end(T{node::failure_by_exception()}); };
+  if (!tasks.spawn(std::move(task), end, fail)) end(T{hosting::stop_failure()});
+}
+
+/// Only a GroupHost hands its Placement out.
+hosting::ThreadedProcess& process_of(HostCluster& cluster) {
+  return static_cast<hosting::ThreadedProcess&>(cluster.local().process);
 }
 
 }  // namespace
 
 // NOLINTBEGIN(performance-unnecessary-value-param): released signatures take the options by value
 std::error_code Placement::create_groups(std::vector<GroupId> groups, PlacementOptions options, std::string* reason) {
-  if (const Outcome failure = tidy_groups(groups)) return hand_out(failure, reason);
-  return run(cluster_, placement::Create{std::move(groups), options.replicas}, options.timeout, reason);
+  return block_on(creation_task(cluster_, std::move(groups), std::move(options)), reason);
+}
+void Placement::begin_create_groups(std::vector<GroupId> groups, PlacementOptions options, Completion done) {
+  spawn_call(process_of(cluster_).calls(), creation_task(cluster_, std::move(groups), std::move(options)),
+             std::move(done));
 }
 
 std::error_code Placement::delete_groups(std::vector<GroupId> groups, PlacementOptions options, std::string* reason) {
-  if (const Outcome failure = tidy_groups(groups)) return hand_out(failure, reason);
-  return run(cluster_, placement::Delete{std::move(groups)}, options.timeout, reason);
+  return block_on(deletion_task(cluster_, std::move(groups), options.timeout), reason);
+}
+void Placement::begin_delete_groups(std::vector<GroupId> groups, PlacementOptions options, Completion done) {
+  spawn_call(process_of(cluster_).calls(), deletion_task(cluster_, std::move(groups), options.timeout),
+             std::move(done));
 }
 
 std::error_code Placement::move_replica(ReplicaMove move, PlacementOptions options, std::string* reason) {
-  return run(cluster_, placement::Move{move.group, move.from, move.to}, options.timeout, reason);
+  return block_on(operation_task(cluster_, placement::Move{move.group, move.from, move.to}, options.timeout), reason);
+}
+void Placement::begin_move_replica(ReplicaMove move, PlacementOptions options, Completion done) {
+  spawn_call(process_of(cluster_).calls(),
+             operation_task(cluster_, placement::Move{move.group, move.from, move.to}, options.timeout),
+             std::move(done));
 }
 
 std::error_code Placement::add_host(Peer host, PlacementOptions options, std::string* reason) {
-  constexpr std::size_t kAddressBytesMax = 1024;
-  if (host.id == NodeId{}) return hand_out(Failure{errc::invalid_argument, "the id of a host must not be 0"}, reason);
-  if (host.address.size() > kAddressBytesMax || !transport::split_address(base::without_name(host.address))) {
-    return hand_out(Failure{errc::invalid_argument, "the address must have a name and a port, such as 10.0.0.4:7000"},
-                    reason);
-  }
-  return run(cluster_, placement::Add{std::move(host)}, options.timeout, reason);
+  return block_on(addition_task(cluster_, std::move(host), options.timeout), reason);
+}
+void Placement::begin_add_host(Peer host, PlacementOptions options, Completion done) {
+  spawn_call(process_of(cluster_).calls(), addition_task(cluster_, std::move(host), options.timeout), std::move(done));
 }
 
 std::error_code Placement::remove_host(NodeId host, PlacementOptions options, std::string* reason) {
-  return run(cluster_, placement::Remove{host}, options.timeout, reason);
+  return block_on(operation_task(cluster_, placement::Remove{host}, options.timeout), reason);
+}
+void Placement::begin_remove_host(NodeId host, PlacementOptions options, Completion done) {
+  spawn_call(process_of(cluster_).calls(), operation_task(cluster_, placement::Remove{host}, options.timeout),
+             std::move(done));
 }
 
 std::error_code Placement::rebalance(PlacementOptions options, std::string* reason) {
-  return run(cluster_, placement::Rebalance{}, options.timeout, reason);
+  return block_on(operation_task(cluster_, placement::Rebalance{}, options.timeout), reason);
+}
+void Placement::begin_rebalance(PlacementOptions options, Completion done) {
+  spawn_call(process_of(cluster_).calls(), operation_task(cluster_, placement::Rebalance{}, options.timeout),
+             std::move(done));
 }
 
 std::error_code Placement::restore(File& backup, PlacementOptions options, std::string* reason) {
-  if (const Outcome failure = tidy_groups(options.groups)) return hand_out(failure, reason);
-  return call([&] { return hosting::restore_groups(cluster_, backup, std::move(options)); }, reason);
+  return block_on(restore_task(cluster_, backup, std::move(options)), reason);
+}
+void Placement::begin_restore(File* backup, PlacementOptions options, Completion done) {
+  spawn_call(process_of(cluster_).restores(), restore_task(cluster_, *backup, std::move(options)), std::move(done));
 }
 
 Result<RecoveryPlan> Placement::plan_recovery(RecoveryOptions options, std::string* reason) {
-  if (const Outcome failure = tidy_groups(options.groups)) return hand_out(failure, reason);
-  return wait_for_plan(hosting::plan_recovery(cluster_, std::move(options), {}), reason);
+  return block_on(planning_task(cluster_, std::move(options)), reason);
+}
+void Placement::begin_plan_recovery(RecoveryOptions options, PlanCompletion done) {
+  spawn_call(process_of(cluster_).calls(), planning_task(cluster_, std::move(options)), std::move(done));
 }
 
 Result<RecoveryPlan> Placement::recover(const RecoveryPlan& plan, PlacementOptions options, std::string* reason) {
-  RecoveryPlan tidy = plan;
-  if (const Outcome failure = tidy_groups(tidy.options.groups)) return hand_out(failure, reason);
-  return wait_for_plan(hosting::recover(cluster_, std::move(tidy), {}, options.timeout), reason);
+  return block_on(recovery_task(cluster_, plan, options.timeout), reason);
+}
+void Placement::begin_recover(RecoveryPlan plan, PlacementOptions options, PlanCompletion done) {
+  spawn_call(process_of(cluster_).calls(), recovery_task(cluster_, std::move(plan), options.timeout), std::move(done));
 }
 
 std::error_code Placement::recover_groups(std::vector<GroupId> groups, PlacementOptions options, std::string* reason) {
-  if (const Outcome failure = tidy_groups(groups)) return hand_out(failure, reason);
-  return call([&] { return hosting::recover_on_this_host(cluster_, std::move(groups), options.timeout); }, reason);
+  return block_on(own_recovery_task(cluster_, std::move(groups), options.timeout), reason);
+}
+void Placement::begin_recover_groups(std::vector<GroupId> groups, PlacementOptions options, Completion done) {
+  spawn_call(process_of(cluster_).calls(), own_recovery_task(cluster_, std::move(groups), options.timeout),
+             std::move(done));
 }
 // NOLINTEND(performance-unnecessary-value-param)
+
+detail::HandlerQueue& Placement::handler_queue() const {
+  return process_of(cluster_).router_runtime(0);
+}
 
 PlacementStatus Placement::status() const {
   using HostState = placement::HostEntry::State;

@@ -2,6 +2,7 @@
 
 #include "base/peer_address.hpp"
 #include "host/data/replica_store.hpp"
+#include "host/threads/blocking_call.hpp"
 #include "host/threads/worker_runtime.hpp"
 #include "runtime/lane_timer.hpp"
 #include "runtime/node_factory.hpp"
@@ -21,6 +22,7 @@ ThreadedProcess::ThreadedProcess(const HostSetup& setup)
       files_(posix_file_system()),
       log_watch_(setup.id, setup.logger) {
   while (runtimes_.size() < workers_.all().size()) runtimes_.push_back(runtime_on(runtimes_.size(), disk_));
+  for (auto* const tasks : {&calls_, &restores_}) tasks->emplace(*runtimes_.emplace_back(runtime_on(0, disk_)));
 }
 
 TimePoint ThreadedProcess::now() const {
@@ -104,6 +106,8 @@ void ThreadedProcess::close() {
 }
 
 void ThreadedProcess::drain() {
+  for (task::TaskGroup* const tasks : {&calls(), &restores()})
+    base::with_retries([tasks] { static_cast<void>(wait_for(tasks->join())); });
   for (const auto& runtime : runtimes_) runtime->shut_down();
 }
 

@@ -6,6 +6,7 @@
 #include "host/threads/log_watch.hpp"
 #include "host/threads/workers.hpp"
 #include "runtime/node_runtime.hpp"
+#include "task/task_group.hpp"
 #include "transport/tcp/shared/shared_tcp.hpp"
 
 #include <libraft/group_host.hpp>
@@ -13,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <random>
 #include <string>
 #include <vector>
@@ -53,6 +55,9 @@ class ThreadedProcess final : public Process {
   void drain() override;
 
   [[nodiscard]] std::vector<std::string> stalled_logs() const { return log_watch_.stalled(); }
+  /// These run the asynchronous calls of Placement. A restore reads its file, and must not hold the other calls up.
+  [[nodiscard]] task::TaskGroup& calls() { return *calls_; }
+  [[nodiscard]] task::TaskGroup& restores() { return *restores_; }
 
  private:
   [[nodiscard]] std::unique_ptr<runtime::NodeRuntime> runtime_on(std::size_t worker,
@@ -66,6 +71,8 @@ class ThreadedProcess final : public Process {
   LogWatch log_watch_;
   std::unique_ptr<transport::ShardedTcp> tcp_;
   std::vector<std::unique_ptr<runtime::NodeRuntime>> runtimes_;  // first those of the routers
+  std::optional<task::TaskGroup> calls_;
+  std::optional<task::TaskGroup> restores_;
   std::mutex mutex_;
   // By mutex_:
   std::random_device device_;
