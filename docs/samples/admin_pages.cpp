@@ -81,20 +81,11 @@ bool can_change(int port) {
 }
 
 bool knows_urls(libraft::RaftNode& node) {
-  // sample: url of
+  // sample: port offset
   // Each machine has its Raft port at 7000, and its admin endpoints at 8000.
-  libraft::AdminOptions options;
-  options.url_of = [](const libraft::Peer& peer) {
-    return "http://" + peer.address.substr(0, peer.address.rfind(':')) + ":8000";
-  };
-  options.address_of = [](const std::string& /*name*/, const std::string& url) {  // for `raftctl add`
-    const std::string address = url.substr(url.find("//") + 2);
-    return address.substr(0, address.rfind(':')) + ":7000";
-  };
-  libraft::AdminPages pages(node, options);
+  libraft::AdminPages pages(node, {.port_offset = 1000});
   // end of sample
-  return pages.respond("GET", "/raft/members", "", "").body.find("http://127.0.0.1:8000") != std::string::npos &&
-         options.address_of("2", "http://127.0.0.2:8000") == "127.0.0.2:7000";
+  return pages.respond("GET", "/raft/members", "", "").body.find("http://127.0.0.1:8000") != std::string::npos;
 }
 
 }  // namespace

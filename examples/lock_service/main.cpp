@@ -156,8 +156,8 @@ void serve(std::uint64_t number) {
   const libraft::NodeSetup setup{.id = {number}, .folder = "locks-" + std::to_string(number), .members = members};
   const auto node = libraft::start_node(setup, std::make_unique<Locks>()).value();
   const auto expiry = node->while_leading([&](const auto& leadership) { end_old_locks(*node, leadership); });
-  const auto url = [](libraft::NodeId id) { return "http://127.0.0.1:" + std::to_string(8010 + id.value); };
-  const libraft::AdminPages pages(*node, {.url_of = [&](const libraft::Peer& peer) { return url(peer.id); }});
+  const std::string url = "http://127.0.0.1:" + std::to_string(8010 + number);
+  const libraft::AdminPages pages(*node, {.port_offset = 1000});
   HttpServer server({.port = static_cast<std::uint16_t>(8010 + number), .body_bytes_max = 1000});
   for (const std::string verb : {"acquire", "renew", "release"}) {
     server.route("POST", '/' + verb, [&, verb](const HttpRequest& request, const HttpAnswer& answer) {
@@ -173,8 +173,8 @@ void serve(std::uint64_t number) {
     node->async_query("", reply_through(answer, "200 "));  // linearizable, on every node
   });
   pages.install(server);
-  if (const auto error = server.start()) throw std::system_error(error, url({number}));
-  std::cout << "Node " << number << " runs. Watch the cluster at " << url({number}) << "/ui" << std::endl;
+  if (const auto error = server.start()) throw std::system_error(error, url);
+  std::cout << "Node " << number << " runs. Watch the cluster at " << url << "/ui" << std::endl;
   ::pause();
 }
 

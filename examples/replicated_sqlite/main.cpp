@@ -160,8 +160,8 @@ void serve(std::uint64_t number) {
   asio::thread_pool readers(4);  // for queries; a client that waits for the cluster needs no thread
   const auto node = libraft::start_node(setup, std::make_unique<ReplicatedDatabase>(name + ".db")).value();
 
-  const auto url = [](libraft::NodeId id) { return "http://127.0.0.1:" + std::to_string(8020 + id.value); };
-  const libraft::AdminPages pages(*node, {.url_of = [&](const libraft::Peer& peer) { return url(peer.id); }});
+  const std::string url = "http://127.0.0.1:" + std::to_string(8020 + number);
+  const libraft::AdminPages pages(*node, {.port_offset = 1000});
   HttpServer server({.port = static_cast<std::uint16_t>(8020 + number), .body_bytes_max = 1'000'000});
   pages.install(server);
   server.route("POST", "/execute", [&](const HttpRequest& request, const HttpAnswer& answer) {
@@ -177,8 +177,8 @@ void serve(std::uint64_t number) {
     // Then this node has executed everything that was acknowledged before.
     node->async_read_index(asio::bind_executor(readers, std::move(read)));
   });
-  if (const auto error = server.start()) throw std::system_error(error, url({number}));
-  std::cout << "Node " << number << " runs. Watch the cluster at " << url({number}) << "/ui" << std::endl;
+  if (const auto error = server.start()) throw std::system_error(error, url);
+  std::cout << "Node " << number << " runs. Watch the cluster at " << url << "/ui" << std::endl;
   ::pause();
 }
 

@@ -6,7 +6,6 @@
 #include <libraft/libraft.hpp>
 
 #include <algorithm>
-#include <cstdlib>
 #include <iomanip>
 #include <iostream>
 #include <map>
@@ -19,6 +18,8 @@ using namespace libraft::readable;
 
 // The number is part of the data: with another one, most keys would belong to another group.
 constexpr std::uint64_t kShards = 60;
+// Clients and raftctl reach a host at its Raft port plus this number.
+constexpr int kPortOffset = 1000;
 
 libraft::GroupId shard_of(const std::string& key) {
   return {libraft::stable_hash(key) % kShards + 1};
@@ -85,12 +86,6 @@ void handle(const libraft::GroupHost& host, const HttpRequest& request, const Ht
   });
 }
 
-// The pages of a host have the port of its Raft address plus 1000.
-std::string with_port_plus(int offset, const std::string& address) {
-  const std::size_t port = address.rfind(':') + 1;
-  return address.substr(0, port) + std::to_string(std::strtol(address.c_str() + port, nullptr, 10) + offset);
-}
-
 // The call waits until the other hosts run. Each of them may ask, because a repeated call changes nothing.
 void create_shards(libraft::GroupHost& host) {
   std::vector<libraft::GroupId> shards(kShards);
@@ -111,13 +106,12 @@ void serve(std::uint64_t number, const std::vector<std::string>& addresses, cons
   const auto host = libraft::start_host(std::move(setup)).value();
 
   // Through these pages, raftctl adds and removes hosts, makes and restores backups, and recovers groups.
-  const libraft::HostPages pages(
-      *host, {.changes = libraft::AdminChanges::local_only,
-              .url_of = [](const libraft::Peer& peer) { return "http://" + with_port_plus(1000, peer.address); },
-              .address_of = [](auto&, auto& url) { return with_port_plus(-1000, url.substr(url.find("//") + 2)); }});
-  const std::string own = with_port_plus(1000, addresses[static_cast<std::size_t>(number - 1)]);
-  const auto port = static_cast<std::uint16_t>(std::stoul(own.substr(own.rfind(':') + 1)));
-  HttpServer server({.address = own.substr(0, own.rfind(':')), .port = port, .body_bytes_max = 64u << 10});
+  const libraft::HostPages pages(*host, {.changes = libraft::AdminChanges::local_only, .port_offset = kPortOffset});
+  const std::string& address = addresses[static_cast<std::size_t>(number - 1)];
+  const std::string ip = address.substr(0, address.rfind(':'));
+  const auto port = static_cast<std::uint16_t>(std::stoi(address.substr(ip.size() + 1)) + kPortOffset);
+  const std::string own = ip + ':' + std::to_string(port);
+  HttpServer server({.address = ip, .port = port, .body_bytes_max = 64u << 10});
   for (const char* method : {"GET", "PUT", "DELETE"}) {
     server.route(method, "/values", [&](auto& request, const auto& answer) { handle(*host, request, answer); });
   }

@@ -1,4 +1,5 @@
 // The pages of nodes that run.
+#include "admin/replies.hpp"
 #include "support/catch.hpp"
 #include "support/host_cluster.hpp"
 
@@ -58,6 +59,26 @@ struct Nodes {
 };
 
 }  // namespace
+
+TEST_CASE("one offset converts between the address of a member and the URL of its pages") {
+  const AdminOptions options = admin::with_defaults({.port_offset = 1000});
+  CHECK(options.url_of({{1}, "10.0.0.1:7000"}) == "http://10.0.0.1:8000");
+  CHECK(options.url_of({{1}, "n1@[::1]:7001"}) == "http://[::1]:8001");
+  CHECK(options.url_of({{1}, "10.0.0.1:65000"}).empty());
+  CHECK(options.url_of({{1}, ""}).empty());
+  CHECK(options.address_of("4", "https://kv4:8004") == "kv4:7004");
+  CHECK(admin::with_defaults({.port_offset = -1}).url_of({{1}, "kv1:7000"}) == "http://kv1:6999");
+  CHECK(admin::with_defaults({}).url_of({{1}, "kv1:7000"}) == "http://kv1:7000");
+}
+
+TEST_CASE("the pages refuse a new member whose URL has no Raft port at the offset") {
+  Nodes cluster;
+  const AdminPages pages(cluster.node(cluster.leader), {.changes = AdminChanges::everyone, .port_offset = 1000});
+  CHECK_THAT(pages.respond("GET", "/raft/members").body, contains_text(R"("raftUrl":"http://host-2:8000")"));
+  const HttpReply reply = pages.respond("POST", "/raft/members", "", R"({"id":"4","raftUrl":"http://host-4:80"})");
+  CHECK(reply.status == 400);
+  CHECK_THAT(reply.body, contains_text("the Raft port +1000."));
+}
 
 TEST_CASE("the pages show a cluster that works") {
   Nodes cluster;

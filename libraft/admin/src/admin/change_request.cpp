@@ -95,7 +95,12 @@ Peer ChangeRequest::new_node(const AdminOptions& options) {
   if (refusal_ || !url) return {};
   if (options.names && name != labels_.text(added.id)) options.names->add(added.id, name);
   // The address may contain the name. That must be the one from which the id is made, and not a display name.
-  return {added.id, options.address_of(options.names ? labels_.protocol_name(added.id) : name, url->text())};
+  std::string address = options.address_of(options.names ? labels_.protocol_name(added.id) : name, url->text());
+  if (address.empty() && options.port_offset != 0) {
+    refuse("bad_url", fmt::format("The raftUrl must be that of the admin endpoints, whose port is the Raft port {:+}.",
+                                  options.port_offset));
+  }
+  return {added.id, std::move(address)};
 }
 
 void ChangeRequest::refuse(std::string_view word, const std::string& sentence) {

@@ -1,16 +1,32 @@
 #include "admin/replies.hpp"
 
+#include "base/peer_address.hpp"
 #include "http/router.hpp"
 
 #include <libraft/http/typed_input.hpp>
 
 #include <charconv>
+#include <cstdint>
 #include <utility>
 
 namespace libraft::admin {
 
 using readable::HttpReply;
 using readable::HttpRequest;
+
+namespace {
+
+/// Returns an empty string if `place` is invalid, or if the sum is no port.
+std::string with_port_plus(std::int64_t offset, std::string_view place) {
+  if (offset == 0) return std::string(place);
+  std::string why;
+  std::optional<readable::NodeUrl> url = readable::parse_node_url("http://" + std::string(place), why);
+  if (!url || url->port + offset < 1 || url->port + offset > UINT16_MAX) return {};
+  url->port = static_cast<std::uint16_t>(url->port + offset);
+  return url->authority();
+}
+
+}  // namespace
 
 HttpReply text_reply(int status, std::string text) {
   HttpReply reply = readable::json_reply(status, std::move(text));
@@ -92,15 +108,16 @@ std::optional<std::uint64_t> whole_number(std::string_view text) {
 
 AdminOptions with_defaults(AdminOptions options) {
   if (!options.url_of) {
-    options.url_of = [](const Peer& peer) {
-      const bool is_url = peer.address.empty() || peer.address.find("://") != std::string::npos;
-      return is_url ? peer.address : "http://" + peer.address;
+    options.url_of = [offset = options.port_offset](const Peer& peer) {
+      if (peer.address.find("://") != std::string::npos) return peer.address;
+      const std::string place = with_port_plus(offset, base::without_name(peer.address));
+      return place.empty() ? std::string() : "http://" + place;
     };
   }
   if (!options.address_of) {
-    options.address_of = [](const std::string&, const std::string& url) {
+    options.address_of = [offset = std::int64_t{options.port_offset}](const std::string&, const std::string& url) {
       const std::size_t scheme = url.find("://");
-      return scheme == std::string::npos ? url : url.substr(scheme + 3);
+      return with_port_plus(-offset, scheme == std::string::npos ? url : url.substr(scheme + 3));
     };
   }
   return options;

@@ -36,18 +36,20 @@ struct AdminOptions {
   std::shared_ptr<readable::NodeNames> names = nullptr;
   AdminChanges changes = AdminChanges::nobody;  ///< who may change the cluster
   std::chrono::milliseconds timeout{3000};      ///< the longest time for a change
-  /// Returns the URL of the pages of a member. By default, it is "http://" and the address of the member. If you use
-  /// tcp_transport(), set this function and `address_of`, because the pages have another port. See
-  /// docs/using/monitoring.md.
+  /// Returns the URL of the pages of a member. By default, it is "http://" and the address of the member, with
+  /// `port_offset` added to its port.
   ///
   /// Several threads may call this function and `address_of` at the same time.
   std::function<std::string(const Peer&)> url_of = nullptr;
   /// Returns the address at which the transport reaches a new member. `name` is the name of the member, and `url` the
-  /// URL of its pages. By default, the address is `url` without "http://".
+  /// URL of its pages. By default, the address is `url` without "http://", and with `port_offset` taken off its port.
   std::function<std::string(const std::string& name, const std::string& url)> address_of = nullptr;
   /// Receives two lines for each change and each backup: who has asked for it, and its outcome. By default, it is the
   /// logger of the node or the host.
   std::shared_ptr<Logger> audit_logger = nullptr;
+  /// The port of the pages of each member minus that of its transport, such as 1000 for 8000 and 7000. Set it if you
+  /// use TCP, as start_node() and start_host() do. If the difference is not the same everywhere, set the two functions.
+  int port_offset = 0;
 };
 
 /// Pages about a node, for administrators, monitoring and tools. They can open a port of their own with serve(), and
