@@ -1,5 +1,6 @@
 # Scenarios for alerts.yml. Run them with: promtool test rules tests/cluster/alerts_test.yml
 # `1x60` means the value 1, and 60 more samples of it. `0+5x60` grows by 5 with each sample.
+# The job "kv" has nodes, and the job "shards" has hosts. test_monitoring.py checks that real ones offer these series.
 rule_files: [../../libraft/admin/monitoring/alerts.yml]
 evaluation_interval: 30s
 tests:
@@ -167,6 +168,11 @@ tests:
       - {series: 'libraft_groups_by_state{job="shards", instance="h1", state="running"}', values: 1000x60}
       - {series: 'libraft_groups_by_state{job="shards", instance="h1", state="failed"}', values: 0x60}
       - {series: 'libraft_leader_changes_total{job="shards", instance="h1"}', values: 1000x44 1666x15}
+      - {series: 'libraft_placement_has_leader{job="shards", instance="h1"}', values: 1x48 0 1x11}
+      - {series: 'libraft_follower_answers{job="shards", instance="h1", follower="h2"}', values: 1x48 0 1x11}
+      - {series: 'libraft_follower_behind{job="shards", instance="h1", follower="h2"}', values: 0x44 1x10 0x5}
+      - {series: 'libraft_entries_to_apply{job="shards", instance="h1"}', values: 500x60}
+      - {series: 'libraft_entries_applied_total{job="shards", instance="h1"}', values: 0+1000x60}
     promql_expr_test:
       - {eval_time: 25m, expr: 'ALERTS{alertstate="firing"}'}
 
@@ -204,3 +210,47 @@ tests:
         exp_samples:
           - {labels: '{alertname="LibraftReplicasSetAside", instance="h1"}', value: 1}
           - {labels: '{alertname="LibraftRivalPlacement", instance="h3"}', value: 1}
+
+  - name: h1 has trouble with its data, h2 with its volume, and h3 with its followers and its state machines
+    interval: 30s
+    input_series:
+      - {series: 'libraft_damage_found_total{job="shards", instance="h1"}', values: 1x60}
+      - {series: 'libraft_possible_losses_total{job="shards", instance="h1"}', values: 1x60}
+      - {series: 'libraft_repairing{job="shards", instance="h1"}', values: 1x60}
+      - {series: 'libraft_abstaining{job="shards", instance="h1"}', values: 1x60}
+      - {series: 'libraft_divergences{job="shards", instance="h1"}', values: 3x60}
+      - {series: 'libraft_session_filter_fill_ratio{job="shards", instance="h1"}', values: 0.3x60}
+      - {series: 'libraft_certificate_expiry_timestamp_seconds{job="shards", instance="h1"}', values: 600x60}
+      - {series: 'libraft_stalled{job="shards", instance="h2"}', values: 1x60}
+      - {series: 'libraft_out_of_space{job="shards", instance="h2"}', values: 1x60}
+      - {series: 'libraft_free_bytes{job="shards", instance="h2"}', values: 100x60}
+      - {series: 'libraft_reserve_bytes{job="shards", instance="h2"}', values: 100x60}
+      - {series: 'libraft_write_seconds_bucket{job="shards", instance="h2", le="0.1"}', values: 0+90x60}
+      - {series: 'libraft_write_seconds_bucket{job="shards", instance="h2", le="0.25"}', values: 0+100x60}
+      - {series: 'libraft_write_seconds_bucket{job="shards", instance="h2", le="+Inf"}', values: 0+100x60}
+      - {series: 'libraft_follower_answers{job="shards", instance="h3", follower="h4"}', values: 0x60}
+      - {series: 'libraft_follower_relayed{job="shards", instance="h3", follower="h1"}', values: 1x60}
+      - {series: 'libraft_follower_behind{job="shards", instance="h3", follower="h2"}', values: 1x60}
+      - {series: 'libraft_entries_to_apply{job="shards", instance="h3"}', values: 5000x60}
+      - {series: 'libraft_entries_applied_total{job="shards", instance="h3"}', values: 0+1000x60}
+      - {series: 'libraft_placement_has_leader{job="shards", instance="h3"}', values: 0x60}
+    promql_expr_test:
+      - eval_time: 25m
+        expr: count by (alertname, instance, follower) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="LibraftDamageFound", instance="h1"}', value: 1}
+          - {labels: '{alertname="LibraftPossibleDataLoss", instance="h1"}', value: 1}
+          - {labels: '{alertname="LibraftRepairStuck", instance="h1"}', value: 1}
+          - {labels: '{alertname="LibraftNodeAbstains", instance="h1"}', value: 1}
+          - {labels: '{alertname="LibraftReplicasDiverged"}', value: 1}
+          - {labels: '{alertname="LibraftSessionFilterFilling"}', value: 1}
+          - {labels: '{alertname="LibraftCertificateExpires", instance="h1"}', value: 1}
+          - {labels: '{alertname="LibraftNodeStalled", instance="h2"}', value: 1}
+          - {labels: '{alertname="LibraftOutOfSpace", instance="h2"}', value: 1}
+          - {labels: '{alertname="LibraftSpaceLow", instance="h2"}', value: 1}
+          - {labels: '{alertname="LibraftSlowDisk", instance="h2"}', value: 1}
+          - {labels: '{alertname="LibraftFollowerSilent", instance="h3", follower="h4"}', value: 1}
+          - {labels: '{alertname="LibraftFollowerRelayed", instance="h3", follower="h1"}', value: 1}
+          - {labels: '{alertname="LibraftFollowerBehind", instance="h3", follower="h2"}', value: 1}
+          - {labels: '{alertname="LibraftStateMachineBehind", instance="h3"}', value: 1}
+          - {labels: '{alertname="LibraftPlacementNoLeader"}', value: 1}

@@ -65,6 +65,7 @@ def test_the_page_of_a_host_follows_the_loss_of_one_host_and_of_the_majority(hos
     page.wait(lambda: page.all("#hosts td:nth-child(3)") == ["20"] * 3, "that each host leads a third")
     page.wait_text("#map .key", "^60 healthy0 moving0 degraded0 unavailable$")
     assert all(text.endswith("iB") for text in page.all("#hosts td:nth-child(4)"))
+    page.wait_text("#hosts p", r"^Placement group: 3 of 3 voters \(1, 2, 3\) answer this page, and host \d leads.$")
     click_on_first_cell(page)
     page.wait(lambda: page.all("#group td:nth-child(2)") == ["leader", "follower", "follower"], "the first group")
     assert page.all("#group a", "href") == ["http://127.0.0.1:8031/ui?group=1"]
@@ -74,9 +75,12 @@ def test_the_page_of_a_host_follows_the_loss_of_one_host_and_of_the_majority(hos
     page.wait_text("#state p", "^Host 3 does not answer this page.$")
     page.wait_text("#map .key", "^0 healthy0 moving60 degraded0 unavailable$")
     page.wait_text("#problems li", r"^On host 1, groups 1, .* more: node 3 does not answer.$")
+    page.wait(lambda: page.all("#hosts td:nth-child(5)") == ["healthy", "healthy", "no answer"], "the states")
+    page.wait_text("#hosts p", "^Placement group: 2 of 3 voters .* leads.$")
     page.save_picture("hosts-degraded")
     hosts[2].crash()
     page.wait_text("#state h1", "^No leader answers for 60 of 60 groups$")
+    page.wait_text("#state p", "The placement group has no leader")
 
     field = page.driver.find_element("css selector", "#group input")
     field.clear()
@@ -110,6 +114,17 @@ def test_the_page_of_a_host_reports_no_outage_for_the_groups_that_an_older_relea
             page.driver.get(url + "/ui")
             page.wait_text("#hosts tbody tr", "^221unknownolder release")
             page.wait_text("#state h1", "^2 groups on 2 hosts, all with a leader$")
+
+
+def test_the_page_of_a_host_blames_a_host_that_answers_it_but_not_its_leaders(html, page):
+    empty = {"members": [], "leads": [], "follows": ["1"], "changing": [], "changes": [], "problems": []}
+    with pretended_host({"/raft/overview": json.dumps({**empty, "nodeId": "2"})}) as other:
+        overview = {**empty, "nodeId": "1", "members": [{"id": "1"}, {"id": "2", "raftUrl": other}], "leads": ["1"],
+                    "follows": [], "problems": [{"problem": "node 2 does not answer", "groups": ["1"]}],
+                    "unhealthyBecauseOf": [{"id": "2", "groups": 1}]}
+        with pretended_host({"/ui": html, "/raft/overview": json.dumps(overview)}) as url:
+            page.driver.get(url + "/ui")
+            page.wait(lambda: page.all("#hosts td:nth-child(5)") == ["healthy", "degrades 1 group"], "the states")
 
 
 def test_the_page_of_a_host_shows_replicas_that_are_set_aside_and_a_rival_as_text(html, page):

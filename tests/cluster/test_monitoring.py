@@ -6,12 +6,29 @@ from pathlib import Path
 
 import pytest
 
-from harness import PROJECT_ROOT, documents
+from harness import PROJECT_ROOT, documents, wait_until
+from harness.sharded import start_hosts
 
 FOLDER = PROJECT_ROOT / "libraft/admin/monitoring"
+SCENARIOS = Path(__file__).with_name("alerts_test.yml")
+ALERTS = re.findall("- alert: (.*)", (FOLDER / "alerts.yml").read_text())
+OF_NODES = {"LibraftNoLeader", "LibraftNodeFailed"}  # a host has alerts about its groups instead
+OF_HOSTS = {"LibraftGroupsWithoutLeader", "LibraftGroupsFailed", "LibraftGroupsUnhealthy", "LibraftPlacementNoLeader",
+            "LibraftReplicasSetAside", "LibraftRivalPlacement"}
 
 
-def test_the_metrics_are_valid_and_include_all_that_alerts_and_dashboard_use(cluster, shell):
+def names_in(text):
+    return set(re.findall(r"libraft_\w+", text)) - {"libraft_certificate_expiry_timestamp_seconds"}  # needs TLS
+
+
+def alerts_that_can_fire(job, metrics):
+    """Returns the alerts of the scenarios of this job, after a check that they use only these metrics."""
+    scenarios = "".join(each for each in SCENARIOS.read_text().split("- name:") if f'job="{job}"' in each)
+    assert names_in(scenarios) - names_in(metrics) == set()
+    return set(re.findall(r'alertname="(\w+)"', scenarios))
+
+
+def test_the_metrics_of_a_node_are_valid_and_serve_the_dashboard_and_each_alert(cluster, shell):
     promtool = shell.promtool()
     nodes = cluster.start(3)
     cluster.write("name", "luffy")
@@ -20,23 +37,40 @@ def test_the_metrics_are_valid_and_include_all_that_alerts_and_dashboard_use(clu
         assert page.status == 200
         shell.run(promtool, "check", "metrics", stdin=page.text)
 
-    used = {name for file in FOLDER.rglob("*") if file.is_file()
-            for name in re.findall("libraft_[a-z_]+", file.read_text())}
-    offered = set(re.findall(r"\w+", cluster.leader().admin("GET", "/metrics").text))
-    # Only hosts and nodes with TLS have these; see unit/admin.
-    others = {"libraft_groups", "libraft_groups_by_state", "libraft_groups_unhealthy", "libraft_groups_without_leader",
-              "libraft_replicas_set_aside", "libraft_rival_placement", "libraft_certificate_expiry_timestamp_seconds"}
-    assert used and used - offered <= others
+    metrics = cluster.leader().admin("GET", "/metrics").text
+    assert names_in((FOLDER / "dashboard.json").read_text()) - names_in(metrics) == set()
+    assert alerts_that_can_fire("kv", metrics) == set(ALERTS) - OF_HOSTS
+
+
+def test_the_metrics_of_a_host_are_valid_and_serve_each_alert(sandbox, shell):
+    promtool = shell.promtool()
+    first, second, third = start_hosts(shell, 3, "1-6")
+
+    def wait_for(*lines):
+        def metrics():
+            text = first.ask("GET", "/metrics").text
+            return all(f"\nlibraft_{line}\n" in text for line in lines) and text
+
+        return wait_until(metrics, f"the host reports {lines}", interval_s=0.1)
+
+    metrics = wait_for('follower_answers{follower="3"} 1', "placement_has_leader 1", "out_of_space 0")
+    shell.run(promtool, "check", "metrics", stdin=metrics)
+    assert alerts_that_can_fire("shards", metrics) == set(ALERTS) - OF_NODES
+
+    third.process.crash()
+    wait_for('follower_answers{follower="2"} 1', 'follower_answers{follower="3"} 0', "placement_has_leader 1")
+    second.process.crash()
+    wait_for("placement_has_leader 0")
+    assert "The placement group has no leader." in first.raftctl("placement")
 
 
 @pytest.mark.label("docs")
 def test_the_alerts_fire_when_they_should_and_are_explained(shell):
     promtool = shell.promtool()
     shell.run(promtool, "check", "config", FOLDER / "prometheus.yml")  # this includes alerts.yml
-    shell.run(promtool, "test", "rules", Path(__file__).with_name("alerts_test.yml"))
-    alerts = re.findall("- alert: (.*)", (FOLDER / "alerts.yml").read_text())
+    shell.run(promtool, "test", "rules", SCENARIOS)
     guide = documents.read("operating/operations.md")
-    assert sorted(alerts) == sorted(re.findall(r"(?m)^\| `(Libraft[A-Za-z]*)`", guide))
+    assert sorted(ALERTS) == sorted(re.findall(r"(?m)^\| `(Libraft[A-Za-z]*)`", guide))
 
     # The queries of the dashboard, in the form of recording rules.
     panels = json.loads((FOLDER / "dashboard.json").read_text())["panels"]

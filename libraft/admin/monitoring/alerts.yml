@@ -1,5 +1,6 @@
 # Prometheus alerts for any service that serves the /metrics endpoint of libraft. Each cluster needs a job of its own.
-# docs/operating/operations.md explains the alerts.
+# docs/operating/operations.md explains the alerts. On a host, /raft/groups takes the place of /explain: it names the
+# groups that have a problem.
 groups:
   - name: libraft
     rules:
@@ -131,15 +132,20 @@ groups:
           description: "It fails with that member, which the endpoint /explain of the leader names. Check the network between it and the leader."
 
       - alert: LibraftFollowerBehind
-        expr: libraft_follower_match_index < on (job, instance) group_left () (libraft_commit_index offset 1m)
+        expr: >-
+          libraft_follower_match_index < on (job, instance) group_left () (libraft_commit_index offset 1m)
+          or libraft_follower_behind == 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.follower }} of {{ $labels.job }} lacks entries that were committed over a minute ago."
+          summary: "{{ $labels.follower }} of {{ $labels.job }} has lagged behind its leader for 10 minutes."
           description: "It may be receiving a large snapshot. Otherwise, its disk or its network is too slow for the load."
 
       - alert: LibraftStateMachineBehind
-        expr: libraft_applied_index < libraft_commit_index offset 1m
+        # A host has no single index. It is behind if it has more to apply than it has applied in a minute.
+        expr: >-
+          libraft_applied_index < libraft_commit_index offset 1m
+          or libraft_entries_to_apply > 60 * rate(libraft_entries_applied_total[5m])
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -188,6 +194,14 @@ groups:
         annotations:
           summary: "{{ $value }} groups on {{ $labels.instance }} of {{ $labels.job }} have a problem."
           description: "They may tolerate fewer failures. The endpoint /raft/groups of the host names each group and its problem."
+
+      - alert: LibraftPlacementNoLeader
+        expr: max by (job) (libraft_placement_has_leader) == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The placement group of {{ $labels.job }} has no leader, so no group can be created or moved."
+          description: "The other groups do not need it. Start the hosts that are down. The endpoint /ui of any host names the voters."
 
       - alert: LibraftReplicasSetAside
         expr: libraft_replicas_set_aside > 0

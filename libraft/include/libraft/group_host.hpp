@@ -129,6 +129,15 @@ struct CreateOptions {
   bool groups_exist = false;
 };
 
+/// How another host follows the groups that this one leads, in numbers of groups.
+struct FollowerSummary {
+  std::size_t silent = 0;   ///< see Availability::silent
+  std::size_t relayed = 0;  ///< see PeerProgress::relayed_by
+  std::size_t behind = 0;   ///< see PeerProgress::is_behind; only voters count, because each new replica is behind
+
+  friend bool operator==(const FollowerSummary&, const FollowerSummary&) = default;
+};
+
 /// The state of all groups of a host, as GroupHost::summary returns it.
 struct HostSummary {
   std::size_t groups = 0;                   ///< the number of groups
@@ -159,6 +168,19 @@ struct HostSummary {
   std::string rival = {};
   /// True while this host keeps routed requests from its own replicas, because they may not be those of the cluster.
   bool is_contradicted = false;
+  /// The unhealthy groups whose problem is with another host, such as a follower that does not answer, by that host.
+  std::map<NodeId, std::size_t> unhealthy_because_of = {};
+  std::map<NodeId, FollowerSummary> followers = {};    ///< of the groups that this host leads
+  std::map<Impairment, std::size_t> impairments = {};  ///< the number of groups with each impairment that occurs
+  std::size_t repairing = 0;                           ///< groups with a Status::repair
+  std::size_t abstaining = 0;                          ///< groups with a Status::abstention, if this node is a voter
+  std::size_t divergences = 0;                         ///< the elements of Status::divergences of all groups
+  std::uint64_t entries_to_apply = 0;                  ///< committed entries that are not applied yet
+  /// The space of the folder with the least room for its reserve; nullopt if no group has measured any.
+  std::optional<DiskSpace> space = {};
+  std::vector<NodeId> placement_voters = {};  ///< of the placement group, ascending; empty if this host has none
+  /// The leader of the placement group. While no host knows one, the calls of Placement wait.
+  std::optional<NodeId> placement_leader = {};
 };
 
 /// A replica that has had to stop, but may have acknowledged writes that no other one has. The host keeps it until you

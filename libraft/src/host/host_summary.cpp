@@ -2,11 +2,13 @@
 
 #include "base/api/availability.hpp"
 #include "base/api/live_options.hpp"
+#include "core/members.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 namespace libraft::hosting {
 namespace {
@@ -20,9 +22,27 @@ void add_hosts(const Status& status, std::map<NodeId, std::string>& hosts) {
   for (const Peer& peer : status.moved) hosts[peer.id] = peer.address;
 }
 
-}  // namespace
+void add_troubles(const Status& status, HostSummary& summary) {
+  const auto votes = [&status](NodeId id) { return core::find(status.configuration.voters, id) != nullptr; };
+  if (const Problem problem = problem_of(status); !problem.text.empty()) {
+    ++summary.unhealthy;
+    if (problem.host != NodeId{}) ++summary.unhealthy_because_of[problem.host];
+  }
+  if (status.impairment != Impairment::none) ++summary.impairments[status.impairment];
+  if (!status.repair.empty()) ++summary.repairing;
+  if (!status.abstention.empty() && votes(status.identity.node)) ++summary.abstaining;
+  summary.divergences += status.divergences.size();
+  if (status.state == NodeState::running && status.applied < status.commit)
+    summary.entries_to_apply += status.commit.value - status.applied.value;
+  for (const PeerProgress& follower : status.progress) {
+    FollowerSummary& groups = summary.followers[follower.id];
+    if (follower.availability == Availability::silent) ++groups.silent;
+    if (follower.relayed_by != NodeId{}) ++groups.relayed;
+    if (follower.is_behind && votes(follower.id)) ++groups.behind;
+  }
+}
 
-std::string problem_of(const Status& status) {
+std::string own_problem_of(const Status& status) {
   if (status.failure) return "it has failed: " + status.failure->reason;
   const bool has_no_core = status.state == NodeState::starting || !status.repair.empty();
   if (has_no_core && status.impairment == Impairment::no_space) return "it waits for space on its volume";
@@ -32,13 +52,21 @@ std::string problem_of(const Status& status) {
   if (status.impairment != Impairment::none) return fmt::format("it is impaired: {}", to_string(status.impairment));
   if (!status.divergences.empty()) return "its replicas differ: " + to_string(status.divergences.front());
   if (!status.abstention.empty()) return "it abstains: " + status.abstention;
-  if (!status.leader) return "it knows no leader";
-  if (!status.silent.empty()) return fmt::format("node {} does not answer", status.silent.front().value);
+  return {};
+}
+
+}  // namespace
+
+Problem problem_of(const Status& status) {
+  if (std::string own = own_problem_of(status); !own.empty()) return {std::move(own)};
+  const NodeId silent = status.silent.empty() ? NodeId{} : status.silent.front();
+  if (!status.leader) return {"it knows no leader", silent};
+  if (silent != NodeId{}) return {fmt::format("node {} does not answer", silent.value), silent};
   for (const PeerProgress& follower : status.progress) {
     if (follower.availability == Availability::available) continue;
-    std::string problem = fmt::format("node {} {}", follower.id.value, base::in_words(follower.availability));
-    if (follower.availability == Availability::impaired) problem += fmt::format(": {}", to_string(follower.impairment));
-    return problem;
+    std::string text = fmt::format("node {} {}", follower.id.value, base::in_words(follower.availability));
+    if (follower.availability == Availability::impaired) text += fmt::format(": {}", to_string(follower.impairment));
+    return {std::move(text), follower.id};
   }
   return {};
 }
@@ -54,9 +82,16 @@ void add_status(const Status& status, HostSummary& summary) {
   if (status.state == NodeState::running) ++summary.roles[status.role];
   ++(status.leader ? summary.leaders[*status.leader] : summary.without_leader);
   if (status.is_asleep) ++summary.asleep;
-  if (!problem_of(status).empty()) ++summary.unhealthy;
+  add_troubles(status, summary);
   // A sleeping group may not have noticed a renewal yet.
   if (status.certificate_expiry > summary.certificate_expiry) summary.certificate_expiry = status.certificate_expiry;
+}
+
+void add_space(const DiskSpace& space, HostSummary& summary) {
+  const auto reserves_in = [](const DiskSpace& each) {
+    return static_cast<double>(each.free_bytes) / static_cast<double>(std::max<std::uint64_t>(each.reserve_bytes, 1));
+  };
+  if (!summary.space || reserves_in(space) < reserves_in(*summary.space)) summary.space = space;
 }
 
 void add_metrics(const Metrics& metrics, Metrics& sum) {

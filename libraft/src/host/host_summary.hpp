@@ -8,10 +8,17 @@
 
 namespace libraft::hosting {
 
-/// Returns the most serious problem of a group, or an empty string if it is healthy.
-[[nodiscard]] std::string problem_of(const Status& status);
+struct Problem {
+  std::string text;  ///< empty if the group is healthy
+  NodeId host = {};  ///< the other host that causes it, or zero
+};
+
+/// Returns the most serious problem of a group.
+[[nodiscard]] Problem problem_of(const Status& status);
 /// Counts one group.
 void add_status(const Status& status, HostSummary& summary);
+/// Keeps the space of a folder if no other one has less room for its reserve.
+void add_space(const DiskSpace& space, HostSummary& summary);
 void add_metrics(const Metrics& metrics, Metrics& sum);
 
 }  // namespace libraft::hosting

@@ -120,6 +120,12 @@ Report show_placement(const Cluster& cluster, const Arguments& /*given*/) {
     rows.push_back(
         {id, state, std::to_string(number_in(host, "replicas")), text_in(host, "zone"), text_in(host, "raftUrl")});
   }
+  const auto has = [&hosts](std::string_view field) {
+    const auto has_it = [field](const HostView& view) { return view.summary.find(field) != nullptr; };
+    return std::any_of(hosts.present.begin(), hosts.present.end(), has_it);
+  };
+  if (has("placementVoters") && !has("placementLeader"))
+    remarks += "The placement group has no leader. So this may be out of date, and all operations wait.\n";
   std::string text = table(rows) + '\n';
   for (const char* const state : {"running", "waiting", "moving"}) {
     if (!text_in(placement, state).empty()) text += fmt::format("Groups {}: {}\n", state, text_in(placement, state));

@@ -93,3 +93,33 @@ TEST_CASE("the metrics of a host show what it has set aside, and whether it has 
   summary.rival = "host 2 has another placement";
   CHECK(libraft::admin::metrics_text(summary, labels).find("\nlibraft_rival_placement 1\n") != std::string::npos);
 }
+
+TEST_CASE("the metrics of a host have the names of a node for each trouble of any group") {
+  HostSummary summary;
+  const admin::Labels labels(nullptr);
+  const auto check = [&](const std::vector<std::string>& lines) {
+    const std::string text = admin::metrics_text(summary, labels);
+    for (const std::string& line : lines) CHECK_THAT(text, contains_text("\nlibraft_" + line + "\n"));
+  };
+  check({"repairing 0", "abstaining 0", "stalled 0", "out_of_space 0", "divergences 0", "entries_to_apply 0"});
+  for (const char* const name : {"libraft_free_bytes", "libraft_placement", "libraft_follower"})
+    CHECK(admin::metrics_text(summary, labels).find(name) == std::string::npos);
+
+  summary.repairing = summary.abstaining = summary.divergences = 2;
+  summary.entries_to_apply = 9;
+  summary.impairments[Impairment::no_space] = 5;
+  summary.space = DiskSpace{500, 70};
+  summary.followers[{2}].silent = 1;
+  summary.followers[{3}] = {.relayed = 4, .behind = 2};
+  summary.placement_voters = {{1}};
+  summary.certificate_expiry = std::chrono::sys_seconds(1900000000s);
+  check({"repairing 1", "abstaining 1", "stalled 0", "out_of_space 1", "divergences 2", "entries_to_apply 9",
+         "free_bytes 500", "reserve_bytes 70", "placement_has_leader 0",
+         "certificate_expiry_timestamp_seconds 1900000000"});
+  check({R"(follower_answers{follower="2"} 0)", R"(follower_answers{follower="3"} 1)",
+         R"(follower_relayed{follower="2"} 0)", R"(follower_relayed{follower="3"} 1)",
+         R"(follower_behind{follower="2"} 0)", R"(follower_behind{follower="3"} 1)"});
+  summary.impairments = {{Impairment::stalled_state_machine, 1}};
+  summary.placement_leader = NodeId{1};
+  check({"stalled 1", "out_of_space 0", "placement_has_leader 1"});
+}

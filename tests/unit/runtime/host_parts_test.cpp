@@ -1,6 +1,7 @@
 // The parts of a GroupHost that need no node.
 #include "host/group_log.hpp"
 #include "host/group_options.hpp"
+#include "host/host_summary.hpp"
 #include "support/catch.hpp"
 #include "support/host_cluster.hpp"
 
@@ -40,6 +41,61 @@ TEST_CASE("groups prefer their voters in turn, unless the user chooses") {
   CHECK(std::vector{preferred(1), preferred(2), preferred(3)} == std::vector<std::uint64_t>{9, 7, 0});
   setup.spreads_leaders = false;
   CHECK(std::vector{preferred(1), preferred(2)} == std::vector<std::uint64_t>{9, 0});
+}
+
+TEST_CASE("a summary charges each problem to the host that causes it") {
+  Status leader;
+  leader.identity.node = {1};
+  leader.state = NodeState::running;
+  leader.role = Role::leader;
+  leader.leader = NodeId{1};
+  leader.configuration.voters = {{{1}, "a"}, {{2}, "b"}, {{3}, "c"}};
+  for (const NodeId id : {NodeId{2}, NodeId{3}, NodeId{4}}) {
+    leader.progress.emplace_back().id = id;
+    leader.progress.back().availability = Availability::available;
+  }
+  HostSummary summary;
+  const auto add = [&](const auto& change) {
+    Status status = leader;
+    change(status);
+    hosting::add_status(status, summary);
+  };
+  add([](Status& it) { it.commit = {7}; });
+  add([](Status& it) { it.progress[1].availability = Availability::silent; });
+  add([](Status& it) {
+    it.progress[0].availability = Availability::relayed;
+    it.progress[0].relayed_by = {3};
+    it.progress[1].is_behind = it.progress[2].is_behind = true;
+  });
+  add([](Status& it) {
+    it.leader.reset();
+    it.silent = {{3}};
+  });
+  CHECK(summary.unhealthy == 3);
+  CHECK(summary.unhealthy_because_of == std::map<NodeId, std::size_t>{{{2}, 1}, {{3}, 2}});
+  CHECK(summary.followers == std::map<NodeId, FollowerSummary>{
+                                 {{2}, {.relayed = 1}}, {{3}, {.silent = 1, .behind = 1}}, {{4}, FollowerSummary()}});
+  CHECK(summary.entries_to_apply == 7);
+
+  add([](Status& it) { it.impairment = Impairment::no_space; });
+  add([](Status& it) { it.repair = "entry 7 is damaged"; });
+  add([](Status& it) { it.abstention = "it has lost its disk"; });
+  add([](Status& it) {
+    it.abstention = "it is new";
+    it.identity.node = {4};
+  });
+  add([](Status& it) { it.divergences.resize(2); });
+  CHECK(summary.unhealthy == 8);
+  CHECK(summary.unhealthy_because_of.size() == 2);
+  CHECK(summary.impairments == std::map<Impairment, std::size_t>{{Impairment::no_space, 1}});
+  CHECK(std::vector{summary.repairing, summary.abstaining, summary.divergences} == std::vector<std::size_t>{1, 1, 2});
+}
+
+TEST_CASE("a summary has the space of the folder with the least room for its reserve") {
+  HostSummary summary;
+  for (const DiskSpace& space : {DiskSpace{100, 10}, DiskSpace{900, 300}, DiskSpace{50, 0}})
+    hosting::add_space(space, summary);
+  CHECK(summary.space == DiskSpace{900, 300});
 }
 
 TEST_CASE("the caches of all groups fit into the budget") {

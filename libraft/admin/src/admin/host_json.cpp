@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <map>
 #include <memory>
-#include <optional>
 #include <set>
 #include <span>
 #include <vector>
@@ -129,7 +128,6 @@ std::string HostJson::overview() const {
   std::vector<GroupId> led;
   std::vector<GroupId> followed;
   std::vector<GroupId> changing;
-  std::optional<std::uint64_t> free_bytes;
   out.key("changes").begin_array();
   for (const GroupId group : host_.groups()) {
     const std::shared_ptr<RaftNode> node = host_.group(group);
@@ -137,17 +135,20 @@ std::string HostJson::overview() const {
     const Status status = node->status();
     const bool leads = status.state == NodeState::running && status.role == Role::leader;
     (leads ? led : followed).push_back(group);
-    if (status.space) free_bytes = std::min(status.space->free_bytes, free_bytes.value_or(UINT64_MAX));
     if (!leads || (!status.configuration.goal && status.configuration.outgoing_voters.empty())) continue;
     changing.push_back(group);
     if (changing.size() <= kChangesShownMax) write_change(out, status);
   }
   out.end_array();
-  if (free_bytes) out.member("freeBytes", *free_bytes);
+  if (summary.space) out.member("freeBytes", summary.space->free_bytes);
   write_groups(out.key("leads"), led);
   write_groups(out.key("follows"), followed);
   write_groups(out.key("changing"), changing);
   write_problems(out, summary.unhealthy == 0 ? std::vector<UnhealthyGroup>() : host_.unhealthy());
+  out.key("unhealthyBecauseOf").begin_array();
+  for (const auto& [host, groups] : summary.unhealthy_because_of)
+    out.begin_object().member("id", labels_.text(host)).member("groups", groups).end_object();
+  out.end_array();
   write_histories(out, summary);
   if (summary.set_aside != 0) write_set_aside(out.key("setAsideReplicas"), host_.set_aside(), kSetAsideShownMax);
   return out.end_object().take().value_or("{}");
@@ -173,6 +174,11 @@ void HostJson::write_hosts(HostWriter& out, const HostSummary& summary) const {
   if (!others.empty() && host_.placement().status().hosts.empty()) write("otherMembers", others);
   if (summary.lacks_groups) out.member("lacksGroups", true);
   if (!summary.stalled_logs.empty()) out.member("stalledLogs", summary.stalled_logs.size());
+  if (summary.placement_voters.empty()) return;
+  out.key("placementVoters").begin_array();
+  for (const NodeId voter : summary.placement_voters) out.string(labels_.text(voter));
+  out.end_array();
+  if (summary.placement_leader) out.member("placementLeader", labels_.text(summary.placement_leader));
 }
 
 /// Hosts often keep the default cluster id. Then only the founder of a common group tells two clusters apart.

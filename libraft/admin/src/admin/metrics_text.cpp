@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <optional>
 #include <string_view>
 
 namespace libraft::admin {
@@ -88,21 +89,42 @@ void write_refusals(Text& out, const TlsRefusals& refusals) {
   out.labelled(kName, "reason", "read_only", refusals.read_only);
 }
 
+bool is_stall(Impairment impairment) {
+  return impairment != Impairment::none && impairment != Impairment::no_space;
+}
+
+/// Of a node, or of any group of a host. The same alerts serve both.
+struct Condition {
+  bool is_repairing = false;
+  bool abstains = false;
+  bool is_stalled = false;
+  bool is_out_of_space = false;
+  std::size_t divergences = 0;
+  std::optional<DiskSpace> space;
+};
+
+void write_condition(Text& out, const Condition& condition) {
+  out.gauge("repairing", "1 while the node repairs its stored data.", condition.is_repairing ? 1 : 0);
+  out.gauge("abstaining", "1 while the node abstains from votes or does not count for a majority.",
+            condition.abstains ? 1 : 0);
+  out.gauge("stalled", "1 while the disk, the state machine or the replication of the node makes no progress.",
+            condition.is_stalled ? 1 : 0);
+  out.gauge("out_of_space", "1 while the volume has no room for more commands.", condition.is_out_of_space ? 1 : 0);
+  out.gauge("divergences", "Known differences between the replicas of the cluster.", condition.divergences);
+  if (!condition.space) return;
+  out.gauge("free_bytes", "The free space of the volume.", condition.space->free_bytes);
+  out.gauge("reserve_bytes", "The part of the free space that is kept for the next snapshot.",
+            condition.space->reserve_bytes);
+}
+
 void write_state(Text& out, const Status& status) {
   out.gauge("running", "1 if the node takes part in the cluster.", status.state == NodeState::running ? 1 : 0);
-  out.gauge("repairing", "1 while the node repairs its stored data.", status.repair.empty() ? 0 : 1);
-  out.gauge("abstaining", "1 while the node abstains from votes or does not count for a majority.",
-            status.abstention.empty() ? 0 : 1);
-  out.gauge("stalled", "1 while the disk, the state machine or the replication of the node makes no progress.",
-            status.impairment != Impairment::none && status.impairment != Impairment::no_space ? 1 : 0);
-  out.gauge("out_of_space", "1 while the volume has no room for more commands.",
-            status.impairment == Impairment::no_space ? 1 : 0);
-  out.gauge("divergences", "Known differences between the replicas of the cluster.", status.divergences.size());
-  if (status.space) {
-    out.gauge("free_bytes", "The free space of the volume.", status.space->free_bytes);
-    out.gauge("reserve_bytes", "The part of the free space that is kept for the next snapshot.",
-              status.space->reserve_bytes);
-  }
+  write_condition(out, {.is_repairing = !status.repair.empty(),
+                        .abstains = !status.abstention.empty(),
+                        .is_stalled = is_stall(status.impairment),
+                        .is_out_of_space = status.impairment == Impairment::no_space,
+                        .divergences = status.divergences.size(),
+                        .space = status.space});
   if (status.certificate_expiry) write_expiry(out, *status.certificate_expiry);
   out.gauge("is_leader", "1 if the node leads.", status.role == Role::leader ? 1 : 0);
   out.gauge("has_leader", "1 if the node knows the leader.", status.leader ? 1 : 0);
@@ -134,6 +156,20 @@ void write_followers(Text& out, const Status& status, const Labels& labels) {
   for (const PeerProgress& peer : status.progress) {
     out.of_follower("follower_round_trip_seconds", labels.text(peer.id), in_seconds(peer.round_trip));
   }
+}
+
+void write_followers(Text& out, const HostSummary& summary, const Labels& labels) {
+  if (summary.followers.empty()) return;
+  const auto write = [&](std::string_view name, std::string_view help, const auto& is_set) {
+    out.begin(name, help, "gauge");
+    for (const auto& [id, groups] : summary.followers) out.of_follower(name, labels.text(id), is_set(groups) ? 1 : 0);
+  };
+  write("follower_answers", "1 if the follower answers in all groups that this host leads.",
+        [](const FollowerSummary& groups) { return groups.silent == 0; });
+  write("follower_relayed", "1 if the follower answers only through another member in any group.",
+        [](const FollowerSummary& groups) { return groups.relayed != 0; });
+  write("follower_behind", "1 if the follower is a voter that lacks old entries in any group.",
+        [](const FollowerSummary& groups) { return groups.behind != 0; });
 }
 
 void write_versions(Text& out, const Status& status, const Labels& labels) {
@@ -211,6 +247,21 @@ std::string metrics_text(const HostSummary& summary, const Labels& labels) {
   out.gauge("set_aside_bytes", "The size of the replicas that are set aside.", summary.set_aside_bytes);
   out.gauge("rival_placement", "1 while another host has a placement with an unrelated history.",
             summary.rival.empty() ? 0 : 1);
+  if (!summary.placement_voters.empty()) {
+    out.gauge("placement_has_leader", "1 if the host knows the leader of the placement group.",
+              summary.placement_leader ? 1 : 0);
+  }
+  const auto is_stalled = [](const auto& each) { return is_stall(each.first); };
+  write_condition(out, {.is_repairing = summary.repairing != 0,
+                        .abstains = summary.abstaining != 0,
+                        .is_stalled = !summary.stalled_logs.empty() ||
+                                      std::any_of(summary.impairments.begin(), summary.impairments.end(), is_stalled),
+                        .is_out_of_space = summary.impairments.contains(Impairment::no_space),
+                        .divergences = summary.divergences,
+                        .space = summary.space});
+  out.gauge("entries_to_apply", "Committed entries that the state machines have yet to apply.",
+            summary.entries_to_apply);
+  write_followers(out, summary, labels);
   out.begin("groups_by_state", "The number of groups in each state.", "gauge");
   for (const NodeState state : {NodeState::created, NodeState::starting, NodeState::running, NodeState::stopping,
                                 NodeState::stopped, NodeState::failed}) {

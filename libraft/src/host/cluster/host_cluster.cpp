@@ -141,6 +141,10 @@ void HostCluster::describe(HostSummary& summary) const {
   });
   summary.lacks_groups =
       placer_->lacks_groups() || placer_->is_removed() || (is_on_lost_disk_ && summary.groups == 0 && !has_placement);
+  if (const std::optional<Status> own = placer_->status_of(routing::kPlacementGroup)) {
+    summary.placement_voters = placement::replica_set_of(own->configuration.voters, {}).voters;
+    if (placement::knows_leader(*own)) summary.placement_leader = own->leader;
+  }
   const std::optional<placement::Placer::Rival> rival = placer_->rival();
   if (rival) summary.rival = placement::advice_on_rival(rival->host);
   summary.is_contradicted = (rival && rival->prevails) || !local_.foreign.is_empty();

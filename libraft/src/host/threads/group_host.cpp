@@ -198,6 +198,7 @@ HostSummary GroupHost::summary() const {
     hosting::add_status(replica.node->status(), summary);
     hosting::add_metrics(replica.node->metrics(), summary.metrics);
   }
+  for (const DiskSpace& space : impl_->process.spaces()) hosting::add_space(space, summary);
   impl_->cluster.describe(summary);
   summary.stalled_logs = impl_->process.stalled_logs();
   for (const SetAsideReplica& replica : set_aside()) {
@@ -211,7 +212,7 @@ HostSummary GroupHost::summary() const {
 std::vector<UnhealthyGroup> GroupHost::unhealthy() const {
   std::vector<UnhealthyGroup> found;
   for (const hosting::Replica& replica : impl_->local.table->contents().replicas) {
-    std::string problem = hosting::problem_of(replica.node->status());
+    std::string problem = hosting::problem_of(replica.node->status()).text;
     if (!problem.empty()) found.push_back({replica.group, std::move(problem)});
   }
   return found;

@@ -76,13 +76,14 @@ Result<Replica> ThreadedProcess::make_node(Parts parts, std::string& reason) {
   const Duration stall_max = parts.options.disk_stall_max;
   auto node = detail::NodeFactory::create(
       std::move(parts.options), std::move(parts.components), [&] { return runtime_on(worker, background); },
-      {std::move(parts.budget), std::move(parts.space)}, &reason);
+      {std::move(parts.budget), parts.space}, &reason);
   if (!node && is_of_user) workers_.release(group);
   if (!node) return node.error();
   if (is_of_user) {
     log_watch_.add_limit(stall_max);
     const std::lock_guard lock(mutex_);
     backgrounds_[group] = background;
+    if (parts.space) spaces_.insert(parts.space);
   }
   const std::shared_ptr<RaftNode> handle = *std::move(node);
   return Replica{group, {handle, &detail::NodeFactory::node_of(*handle)}, handle};
@@ -98,6 +99,15 @@ void ThreadedProcess::on_stopped(GroupId group) {
   workers_.release(group);
   const std::lock_guard lock(mutex_);
   backgrounds_.erase(group);
+}
+
+std::vector<DiskSpace> ThreadedProcess::spaces() {
+  std::vector<DiskSpace> known;
+  const std::lock_guard lock(mutex_);
+  for (const auto& folder : spaces_) {
+    if (const std::optional<DiskSpace> space = folder->space()) known.push_back(*space);
+  }
+  return known;
 }
 
 void ThreadedProcess::close() {

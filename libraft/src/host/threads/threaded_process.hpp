@@ -16,6 +16,7 @@
 #include <mutex>
 #include <optional>
 #include <random>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -55,6 +56,8 @@ class ThreadedProcess final : public Process {
   void drain() override;
 
   [[nodiscard]] std::vector<std::string> stalled_logs() const { return log_watch_.stalled(); }
+  /// Returns the space of each folder that has groups.
+  [[nodiscard]] std::vector<DiskSpace> spaces();
   /// These run the asynchronous calls of Placement. A restore reads its file, and must not hold the other calls up.
   [[nodiscard]] task::TaskGroup& calls() { return *calls_; }
   [[nodiscard]] task::TaskGroup& restores() { return *restores_; }
@@ -77,6 +80,7 @@ class ThreadedProcess final : public Process {
   // By mutex_:
   std::random_device device_;
   std::map<GroupId, std::shared_ptr<DiskWorkers::Client>> backgrounds_;  // each runs that lane of a replica
+  std::set<std::shared_ptr<node::SharedSpace>> spaces_;
 };
 
 }  // namespace libraft::hosting

@@ -45,6 +45,11 @@ void SharedSpace::Share::follow(SpaceWatch& own) const {
   own.follow(space_.volume_, space_.shares_.size());
 }
 
+std::optional<DiskSpace> SharedSpace::space() {
+  const std::lock_guard lock(mutex_);
+  return shares_.empty() ? std::nullopt : volume_.space();
+}
+
 void SharedSpace::replace(SpaceUsage& old, const SpaceUsage& usage) {
   if (usage.snapshot != old.snapshot) {
     if (usage.snapshot != 0) snapshots_.insert(usage.snapshot);  // first, because it may throw

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -42,6 +43,9 @@ class SharedSpace {
 
   /// See HostBudget::snapshots_max.
   explicit SharedSpace(std::size_t snapshots_max) : snapshots_max_(snapshots_max) {}
+
+  /// Returns the last measurement of any node, or nullopt if no node uses the folder.
+  [[nodiscard]] std::optional<DiskSpace> space();
 
  private:
   enum class Level { ample, short_of_space, exhausted };
