@@ -36,7 +36,8 @@ def test_status_explain_and_placement_describe_the_hosts(sandbox, shell):
 def test_a_mistyped_id_is_refused_or_blocks_nothing(sandbox, shell):
     first = start_hosts(shell, 3, "1-3")[0]
     new = Host(shell, 4)
-    shell.run("raftctl", "--endpoints", first.url, "--timeout", 2, "add-host", 5, new.url, status=3)
+    waited = shell.run("raftctl", "--endpoints", first.url, "--timeout", 2, "add-host", 5, new.url, status=3)
+    assert "Waiting for host 5 to answer at 127.0.0.1:7034." in waited
     wait_until(lambda: len(first.page("/raft/placement")["hosts"]) == 4, "the cluster has stored the mistake")
     new.start("sharded", *addresses(1, 2, 3, 4), "--join")
 

@@ -38,7 +38,10 @@ struct Operation {
     if (replicas != 0) out.member("replicas", replicas);
     const std::optional<std::string> body = out.end_object().take();
     if (!body) throw Failure(kUsage, "An argument is not valid UTF-8.");
-    return (is_long ? cluster.without_timeout() : cluster).send(url, "POST", "/raft/placement/" + name, *body);
+    const std::string path = "/raft/placement/" + name;
+    if (is_long) return cluster.without_timeout().send(url, "POST", path, *body);
+    // The host must name what it waits for before the time is up here.
+    return cluster.send(url, "POST", fmt::format("{}?waitMs={}", path, cluster.timeout().count() / 2), *body);
   }
 };
 

@@ -30,6 +30,7 @@ using readable::HttpRequest;
 /// A restore and a recovery run only during their call, and each call begins with work of its own.
 constexpr std::chrono::minutes kRestoreTimeout{10};
 constexpr std::chrono::minutes kRecoveryTimeout{1};
+constexpr std::uint64_t kWaitMaxMs = 24 * 3600 * 1000;
 
 std::vector<GroupId> groups_in(ChangeRequest& asked) {
   return asked.groups(asked.text("groups", "bad_groups"));
@@ -105,7 +106,10 @@ HttpReply PlacementPages::carry_out(const Change& change, const HttpRequest& req
   Configuration hosts;
   hosts.voters = host_.members();
   for (const PlacedHost& host : placement_.status().hosts) hosts.voters.push_back({host.id, host.address});
-  Call call{{labels_, hosts}, {.timeout = std::min<std::chrono::milliseconds>(options_.timeout, std::chrono::days(1))}};
+  const std::optional<std::uint64_t> wait_ms = whole_number(request.parameter("waitMs", std::to_string(kWaitMaxMs)));
+  if (!wait_ms) return error_reply(400, "bad_query", "The parameter waitMs must be a whole number.");
+  const std::chrono::milliseconds wait(static_cast<std::int64_t>(std::min(*wait_ms, kWaitMaxMs)));
+  Call call{{labels_, hosts}, {.timeout = std::min(options_.timeout, wait)}};
   const std::error_code error = (this->*change.run)(request.body.empty() ? "{}" : request.body, call);
   if (call.asked.refusal()) return *call.asked.refusal();
   if (call.reply) return *std::move(call.reply);
