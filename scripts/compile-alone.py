@@ -29,6 +29,9 @@ COSTS = {"asio": 5, "CLI": 40, "filesystem": 5, "fmt": 10, "httplib.h": 20}
 PRECOMPILING_COST = 8
 DIRECTIVE = re.compile(r'^#\s*(if|endif|include [<"](.*?)[>"])', re.MULTILINE)
 INCLUDED = re.compile(r"^\.+ (.*)\n", re.MULTILINE)  # what the compiler prints for -H
+# <cmath> of libstdc++ also has a variable with the name of this macro. clang 14 then drops the macro from the chain,
+# unless the same precompiled header defines it again.
+KEPT_MACRO = "#ifdef __N\n#undef __N\n#define __N(text) (text)\n#endif\n"
 
 Command = tuple[str, ...]
 Headers = dict[str, Path | None]  # in the order of their inclusion; those of the project have a path
@@ -84,7 +87,7 @@ class Checker:
             sources = [source for source in sources if source not in branch]
         for source in sources:
             error, included = run_compiler(self._command, *base.flags, "-fsyntax-only", str(source))
-            if error and base.flags:  # clang 14 can lose a macro in a chain, so only the plain compilation counts
+            if error and base.flags:  # the chain may be at fault, so only the plain compilation counts
                 error, included = run_compiler(self._command, "-fsyntax-only", str(source))
             if error:
                 errors.append(error)
@@ -114,7 +117,7 @@ class Checker:
     def _precompile(self, headers: Headers, base: Precompiled, folder: Path) -> Precompiled:
         """If the headers do not compile, the sources parse them themselves, and report the error."""
         file = folder / "common.hpp"
-        file.write_text("".join(f'#include "{path or name}"\n' for name, path in headers.items()))
+        file.write_text("".join(f'#include "{path or name}"\n' for name, path in headers.items()) + KEPT_MACRO)
         error, included = run_compiler(self._command, *base.flags, "-fpch-instantiate-templates", str(file),
                                        "-o", f"{file}.pch")
         flags = base.flags if error else ("-include-pch", f"{file}.pch")
