@@ -96,7 +96,7 @@ prove_baseline() {
   note "building ${targets[*]}"
   build "${targets[@]}" || { tail -n 30 "$work/build.log" >&2 && die "the sources do not build without a mutant"; }
   for killer in "${killers[@]}"; do
-    run_killer "$killer"
+    seconds_max=600 run_killer "$killer" # no failure ends this run early
     [ "$outcome" = passed ] || fail "'$killer' does not pass without a mutant: $outcome $evidence"
   done
   note "${#killers[@]} killers pass without a mutant"
