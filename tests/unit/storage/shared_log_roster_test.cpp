@@ -146,6 +146,28 @@ TEST_CASE("a shared log without room for its roster votes, and trusts no outdate
   }
 }
 
+TEST_CASE("a salvaged shared log keeps its roster on a full disk, and refuses a vote for which that has no room") {
+  Survivors groups;
+  groups.options.segment_bytes = 64u << 10;
+  groups.open();
+  groups.begin_with_votes();
+  groups.crash(0);
+  groups.damage(text_of(2, 1));  // it keeps the damaged file until its group is repaired
+  groups.open();
+  groups.append(1, 2, 5000);  // begins a large file
+  groups.disk.set_full();
+  groups.run(1, Do().hard_state(3, NodeId{3}));
+  groups.run(1, Do().memo(std::string(4000, 'm')));
+  groups.run(1, Do().idle());
+  CHECK(perform(groups[1], Do().hard_state(4, NodeId{3})) == errc::no_space);
+  CHECK(!groups.mark().appendix.empty());
+  groups.disk.set_bytes_max(testkit::FaultFileSystem::kUnlimited);
+  if (GENERATE(false, true)) groups.run(1, Do().hard_state(4, NodeId{3}));
+  groups.crash(0);
+  groups.open();
+  CHECK(groups.examine().unreadable.size() == 1);
+}
+
 TEST_CASE("the roster of a shared log on a full disk takes the room of its old files") {
   Survivors groups;
   groups.options.segment_bytes = 64u << 10;

@@ -88,10 +88,10 @@ Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_
   const auto needs_alignment = [](const Request* request) { return request->needs_alignment && !request->result; };
   const Layout layout =
       std::any_of(requests.begin(), requests.end(), needs_alignment) ? Layout::aligned : journal_.layout();
-  Fault fault;
-  if (cleaner_.needs_new_segment() || layout != journal_.layout()) {
+  Fault fault = needs_superblock_ ? journal_.reserve_manifest(draft_) : Fault{};
+  if (!fault && (cleaner_.needs_new_segment() || layout != journal_.layout())) {
     fault = journal_.begin_segment(draft_, layout);
-  } else if (!draft_.records().empty()) {
+  } else if (!fault && !draft_.records().empty()) {
     fault = journal_.append(draft_);
   }
   if (fault.error == errc::no_space) fault = write_what_fits(requests, fault);
@@ -119,7 +119,8 @@ Fault GroupCommit::write_what_fits(const std::vector<Request*>& requests, const 
     const bool needs_superblock = needs_superblock_;
     add(*request);
     const bool has_layout = !request->needs_alignment || journal_.layout() == Layout::aligned;
-    if (draft_.records().size() == records || (has_layout && journal_.fits(draft_.bytes()))) continue;
+    if (draft_.records().size() == records) continue;
+    if (has_layout && journal_.fits(draft_.bytes()) && (!needs_superblock_ || journal_.fits_manifest(draft_))) continue;
     draft_.keep_first(records);
     needs_superblock_ = needs_superblock;
     request->result = no_space;

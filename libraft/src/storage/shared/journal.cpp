@@ -46,6 +46,7 @@ Fault Journal::resume(Replayed log) {
     index_ = std::move(log.index);
   }
   bounds_ = log.bounds;
+  if (log.is_salvaged) first_after_salvage_ = bounds_.end.segment;
   next_generation_ = log.next_generation;
   hints_ = std::move(log.hints);
   last_skipped_ = log.last_skipped;
@@ -84,6 +85,17 @@ Fault Journal::take_over(const Replayed& log) {
 }
 
 // --- Writing -------------------------------------------------------------------------------------------------------
+
+Fault Journal::reserve_manifest(const Draft& draft) {
+  return fits_manifest(draft) ? Fault{} : fault_in(directory_.path("roster.*"), groups_.reserve(index_, draft.bytes()));
+}
+
+/// No record adds more than its own size to the state of its group.
+bool Journal::fits_manifest(const Draft& draft) {
+  if (!needs_salvage(bounds_)) return true;
+  for (const Draft::Record& record : draft.records()) groups_.note(record.owner.group);
+  return groups_.has_room(index_, draft.bytes());
+}
 
 Fault Journal::append(const Draft& draft) {
   if (!fits(draft.bytes())) return begin_segment(draft, layout());
@@ -144,7 +156,7 @@ Fault Journal::write_superblock() {
   while (unused < kDroppedSegmentsMax && unused + 1 < segments.size() && segments[unused].live == 0) ++unused;
   Bounds wanted = bounds_;
   wanted.first += unused;
-  if (Fault fault = lock_.explain(store_superblock(wanted, false))) return fault;
+  if (Fault fault = lock_.explain(store_superblock(wanted, needs_salvage(wanted)))) return fault;
   for (; bounds_.first < wanted.first; ++bounds_.first) {
     {
       const std::lock_guard lock(mutex_);
@@ -157,7 +169,7 @@ Fault Journal::write_superblock() {
 }
 
 /// A full disk must not stop the votes. An outdated manifest would hide them, so the superblock then has none. The
-/// files of the old manifest mostly make room for a new one.
+/// files of the old manifest mostly make room for a new one. With `needs_groups`, the old superblock stays instead.
 Fault Journal::store_superblock(const Bounds& bounds, bool needs_groups) {
   auto appendix = groups_.prepare(index_, next_generation_);
   if (!appendix && (needs_groups || appendix.error() != errc::no_space)) {

@@ -77,6 +77,10 @@ class Journal {
   [[nodiscard]] std::uint64_t take_generation() { return next_generation_++; }
   /// Returns true if the last segment has room for this many bytes of records.
   [[nodiscard]] bool fits(std::uint64_t bytes) const { return writer_.fits(bytes); }
+  /// A salvaged log opens only with a manifest. So it must have room for one before it writes records that need a
+  /// superblock. The first function makes that room, and the second only looks. Any other log always has enough.
+  [[nodiscard]] Fault reserve_manifest(const Draft& draft);
+  [[nodiscard]] bool fits_manifest(const Draft& draft);
   /// Makes the records durable in the last segment, or in a new one if they do not fit.
   [[nodiscard]] Fault append(const Draft& draft);
   /// Makes the records durable in a new segment.
@@ -117,6 +121,7 @@ class Journal {
   void begin_hints(std::uint64_t segment);
   [[nodiscard]] Fault commit(const Draft& draft);
   [[nodiscard]] Fault store_superblock(const Bounds& bounds, bool needs_groups);
+  [[nodiscard]] bool needs_salvage(const Bounds& bounds) const { return bounds.first < first_after_salvage_; }
 
   const Directory& directory_;
   const std::uint64_t segment_bytes_;
@@ -137,6 +142,7 @@ class Journal {
   SegmentWriter writer_{directory_, retired_, segment_bytes_};
   Bounds bounds_;
   Bounds recorded_;
+  std::uint64_t first_after_salvage_ = 0;  // a segment; each start salvages again while there are older ones
   std::uint64_t next_generation_ = 1;
   std::optional<Hints> hints_;  // of the last segment, if it has all records so far
 

@@ -73,10 +73,7 @@ Result<std::string> Manifest::prepare(const GroupIndex& index, std::uint64_t nex
         error == errc::no_space || error == std::errc::no_such_file_or_directory || is_too_many_files(error);
     if (!needs_new_files) return error;
   }
-  give_up_files();
-  changed_.clear();
-  for (const auto& [id, group] : index.groups()) changed_.insert(id);
-  std::string items = encode_changes(index);
+  std::string items = begin_anew(index);
   if (items.size() > kItemBytesInSuperblockMax) {
     if (const auto error = create(items)) return as_no_space(error);
     items.clear();
@@ -84,6 +81,30 @@ Result<std::string> Manifest::prepare(const GroupIndex& index, std::uint64_t nex
   const std::lock_guard lock(mutex_);
   is_whole_ = true;
   return encode_appendix(next_generation, part_, items);
+}
+
+bool Manifest::has_room(const GroupIndex& index, std::uint64_t bytes) const {
+  if (needs_repair()) return false;
+  bytes += encode_changes(index).size();
+  return bytes <= kItemBytesInSuperblockMax || part_.bytes + bytes <= reserved_;
+}
+
+std::error_code Manifest::reserve(const GroupIndex& index, std::uint64_t bytes) {
+  if (has_room(index, bytes)) return {};
+  const std::string items = begin_anew(index);
+  if (items.size() + bytes > kItemBytesInSuperblockMax) {
+    if (const auto error = create(items, bytes)) return as_no_space(error);
+  }
+  const std::lock_guard lock(mutex_);
+  is_whole_ = true;
+  return {};
+}
+
+std::string Manifest::begin_anew(const GroupIndex& index) {
+  give_up_files();
+  changed_.clear();
+  for (const auto& [id, group] : index.groups()) changed_.insert(id);
+  return encode_changes(index);
 }
 
 /// Sorted, so that equal calls give equal files.
@@ -115,9 +136,10 @@ std::error_code Manifest::append(std::string_view items) {
 }
 
 /// No superblock names the new number yet, so the files need no temporary names.
-std::error_code Manifest::create(std::string_view items) {
+std::error_code Manifest::create(std::string_view items, std::uint64_t more_room) {
   const std::uint64_t number = ++last_number_;
-  const std::uint64_t size = items.size() + std::max<std::uint64_t>(items.size(), kRoomMin);
+  const std::uint64_t size = items.size() + std::max<std::uint64_t>(items.size(), kRoomMin) + more_room;
+  bool is_reserved = true;
   std::vector<std::unique_ptr<File>> made;
   std::error_code error;
   for (const int copy : kCopies) {
@@ -129,7 +151,9 @@ std::error_code Manifest::create(std::string_view items) {
   for (const std::unique_ptr<File>& file : made) {
     if (error) break;
     // The states come first. Without room for changes, the next append() finds no space.
-    if (const auto failure = file->truncate(size); failure != errc::no_space) error = failure;
+    const std::error_code failure = file->truncate(size);
+    if (failure != errc::no_space || more_room != 0) error = failure;
+    is_reserved = is_reserved && !failure;
     if (!error) error = final_error(file->sync());
   }
   if (!error) error = directory_.sync();
@@ -137,7 +161,7 @@ std::error_code Manifest::create(std::string_view items) {
     for (const int copy : kCopies) directory_.discard(copy_name(number, copy));
     return error;
   }
-  reserved_ = size;
+  reserved_ = is_reserved ? size : items.size();
   add_to_part(number, items);
   return {};
 }

@@ -40,6 +40,10 @@ class Manifest {
   /// Returns the appendix for a superblock at the end of `index`, after it has made the files durable that the appendix
   /// names. After errc::no_space, the superblock must do without an appendix.
   [[nodiscard]] Result<std::string> prepare(const GroupIndex& index, std::uint64_t next_generation);
+  /// Returns true if prepare() will need no new space, even if the noted states grow by `bytes`.
+  [[nodiscard]] bool has_room(const GroupIndex& index, std::uint64_t bytes) const;
+  /// Writes new files unless has_room() holds. The old ones stay until remove_replaced().
+  [[nodiscard]] std::error_code reserve(const GroupIndex& index, std::uint64_t bytes);
   /// Call it when both copies of the superblock have the result of the last prepare(). Returns true if it has freed
   /// space.
   bool remove_replaced();
@@ -52,7 +56,9 @@ class Manifest {
  private:
   [[nodiscard]] std::string encode_changes(const GroupIndex& index) const;
   [[nodiscard]] std::error_code append(std::string_view items);
-  [[nodiscard]] std::error_code create(std::string_view items);
+  [[nodiscard]] std::error_code create(std::string_view items, std::uint64_t more_room = 0);
+  /// Gives the files up, and returns the items of all groups.
+  [[nodiscard]] std::string begin_anew(const GroupIndex& index);
   void add_to_part(std::uint64_t number, std::string_view items);
   void give_up_files();
 
