@@ -17,7 +17,14 @@ class DemoPage(Page):
         return next(state for row, state in rows if row.startswith(node))
 
     def click(self, label):
-        self.driver.find_element("xpath", f"//button[@aria-label='{label}']").click()
+        """Uses the keyboard, because the text above a button may grow between aiming at it and pressing the mouse."""
+        selector = f"button[aria-label='{label}']:enabled"
+        self.wait(lambda: self.all(selector), f"the button {label}")
+        self.driver.find_element("css selector", selector).send_keys("\n")
+
+    def question(self):
+        from selenium.webdriver.support.expected_conditions import alert_is_present
+        return wait_until(lambda: alert_is_present()(self.driver), "the page asks a question", interval_s=0.1)
 
 
 @pytest.fixture
@@ -72,7 +79,7 @@ def test_a_user_breaks_repairs_and_changes_the_cluster_in_a_browser(shell, demo,
     target = "n2" if page.leader() == "n1" else "n1"
     page.wait(lambda: len(page.all("#changes button")) == 6, "the controls")
     page.click(f"Make leader: {target}")
-    question = page.driver.switch_to.alert
+    question = page.question()
     assert question.text == f"Make {target} the leader?"
     question.accept()
     page.leader(target)
