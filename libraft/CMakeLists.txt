@@ -88,7 +88,8 @@ endif()
 libraft_library(libraft OUTPUT_NAME raft-cpp EXPORT_NAME libraft
   DIRS protocol protocol/recovery
        node node/apply node/budget node/space node/client node/feed node/health node/lanes node/log node/recovery
-       node/snapshot node/state ${LIBRAFT_PLATFORM_DIRS} task routing placement host host/cluster host/data host/threads
+       node/snapshot node/state ${LIBRAFT_PLATFORM_DIRS} task routing placement placement/map placement/operations
+       placement/planner host host/cluster host/data host/threads
        runtime setup
        storage storage/segment storage/shared storage/wal threads tls transport transport/tcp transport/tcp/shared ${tls})
 target_link_libraries(libraft PUBLIC libraft_core Asio::Asio Threads::Threads PRIVATE fmt::fmt)

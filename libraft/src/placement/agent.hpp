@@ -3,7 +3,7 @@
 // It keeps no plan. Each round looks at the map and the replicas anew, so any step may fail or be cut off by a crash.
 #pragma once
 
-#include "placement/cluster_map.hpp"
+#include "placement/map/cluster_map.hpp"
 
 #include <libraft/export.hpp>
 #include <libraft/status.hpp>

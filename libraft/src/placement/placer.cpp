@@ -2,8 +2,8 @@
 #include "placement/placer.hpp"
 
 #include "base/overloaded.hpp"
-#include "placement/map_codec.hpp"
-#include "placement/planner.hpp"
+#include "placement/map/map_codec.hpp"
+#include "placement/planner/planner.hpp"
 
 #include <fmt/format.h>
 

@@ -7,8 +7,8 @@
 
 #include "placement/agent.hpp"
 #include "placement/host.hpp"
-#include "placement/map_machine.hpp"
-#include "placement/operations.hpp"
+#include "placement/map/map_machine.hpp"
+#include "placement/operations/operations.hpp"
 #include "placement/standing.hpp"
 #include "routing/channel.hpp"
 #include "routing/postbox.hpp"

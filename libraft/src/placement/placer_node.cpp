@@ -5,7 +5,7 @@
 #include "base/index_bump.hpp"
 #include "base/peer_address.hpp"
 #include "core/members.hpp"
-#include "placement/planner.hpp"
+#include "placement/planner/planner.hpp"
 
 #include <fmt/format.h>
 

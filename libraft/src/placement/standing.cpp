@@ -2,7 +2,7 @@
 
 #include "base/descent.hpp"
 #include "core/members.hpp"
-#include "placement/cluster_map.hpp"
+#include "placement/map/cluster_map.hpp"
 
 #include <fmt/format.h>
 

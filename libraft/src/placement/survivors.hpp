@@ -1,7 +1,7 @@
 // Chooses the survivors of a recovery from what the hosts have shown. See unsafe recovery in TiKV's PD.
 #pragma once
 
-#include "placement/cluster_map.hpp"
+#include "placement/map/cluster_map.hpp"
 #include "routing/host_rpc.hpp"
 
 #include <libraft/export.hpp>

@@ -1,7 +1,7 @@
 // The rules that order the histories of a group, choose a survivor, and decide the fate of a replica.
 #include "base/descent.hpp"
 #include "host/data/set_aside_record.hpp"
-#include "placement/map_codec.hpp"
+#include "placement/map/map_codec.hpp"
 #include "placement/standing.hpp"
 #include "placement/survivors.hpp"
 #include "placement/verdict.hpp"

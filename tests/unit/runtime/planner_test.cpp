@@ -1,9 +1,9 @@
 // The planner and the cluster map, without nodes: each move succeeds at once.
-#include "placement/planner.hpp"
+#include "placement/planner/planner.hpp"
 
 #include "placement/group_list.hpp"
-#include "placement/map_codec.hpp"
-#include "placement/operations.hpp"
+#include "placement/map/map_codec.hpp"
+#include "placement/operations/operations.hpp"
 #include "support/catch.hpp"
 
 #include <algorithm>

@@ -5,7 +5,7 @@
 #include "base/printable.hpp"
 #include "host/data/folders.hpp"
 #include "host/data/replica_copy.hpp"
-#include "placement/cluster_map.hpp"
+#include "placement/map/cluster_map.hpp"
 #include "routing/replicas.hpp"
 
 #include <libraft/storage/recover_cluster.hpp>

@@ -3,7 +3,7 @@
 
 #include "placed/faults/passing_faults.hpp"
 #include "placed/fleet.hpp"
-#include "placement/operations.hpp"
+#include "placement/operations/operations.hpp"
 
 #include <libraft/export.hpp>
 

@@ -2,7 +2,7 @@
 // so that a later release may choose differently.
 #pragma once
 
-#include "placement/cluster_map.hpp"
+#include "placement/map/cluster_map.hpp"
 
 #include <libraft/export.hpp>
 

@@ -2,7 +2,7 @@
 // still needs. So it may be repeated on any host.
 #pragma once
 
-#include "placement/cluster_map.hpp"
+#include "placement/map/cluster_map.hpp"
 
 #include <libraft/export.hpp>
 #include <libraft/status.hpp>

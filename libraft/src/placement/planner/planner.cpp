@@ -1,7 +1,7 @@
-#include "placement/planner.hpp"
+#include "placement/planner/planner.hpp"
 
 #include "core/members.hpp"
-#include "placement/leader_balance.hpp"
+#include "placement/planner/leader_balance.hpp"
 
 #include <algorithm>
 #include <map>

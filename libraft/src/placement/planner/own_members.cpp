@@ -1,5 +1,5 @@
 // The part of the planner that chooses the members of the placement group.
-#include "placement/planner.hpp"
+#include "placement/planner/planner.hpp"
 
 #include "core/members.hpp"
 

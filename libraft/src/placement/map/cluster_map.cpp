@@ -1,4 +1,4 @@
-#include "placement/cluster_map.hpp"
+#include "placement/map/cluster_map.hpp"
 
 #include "base/index_bump.hpp"
 

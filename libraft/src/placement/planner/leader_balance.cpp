@@ -1,4 +1,4 @@
-#include "placement/leader_balance.hpp"
+#include "placement/planner/leader_balance.hpp"
 
 #include <algorithm>
 #include <deque>

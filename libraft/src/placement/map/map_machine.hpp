@@ -1,7 +1,7 @@
 // The state machine of the placement group, and the way in which other threads read its map.
 #pragma once
 
-#include "placement/cluster_map.hpp"
+#include "placement/map/cluster_map.hpp"
 
 #include <libraft/export.hpp>
 #include <libraft/state_machine.hpp>

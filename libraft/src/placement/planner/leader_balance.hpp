@@ -1,7 +1,7 @@
 // Spreads the preferred leaders of groups over their hosts.
 #pragma once
 
-#include "placement/cluster_map.hpp"
+#include "placement/map/cluster_map.hpp"
 
 #include <cstddef>
 #include <map>

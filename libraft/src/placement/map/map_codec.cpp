@@ -1,4 +1,4 @@
-#include "placement/map_codec.hpp"
+#include "placement/map/map_codec.hpp"
 
 #include "codec/fields.hpp"
 

@@ -1,4 +1,4 @@
-#include "placement/operations.hpp"
+#include "placement/operations/operations.hpp"
 
 #include "base/peer_address.hpp"
 #include "base/printable.hpp"

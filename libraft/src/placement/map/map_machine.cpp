@@ -1,6 +1,6 @@
-#include "placement/map_machine.hpp"
+#include "placement/map/map_machine.hpp"
 
-#include "placement/map_codec.hpp"
+#include "placement/map/map_codec.hpp"
 
 #include <limits>
 #include <system_error>

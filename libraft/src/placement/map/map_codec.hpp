@@ -1,7 +1,7 @@
 // The commands and the snapshots of the placement group. docs/internals/formats.md has the grammar.
 #pragma once
 
-#include "placement/cluster_map.hpp"
+#include "placement/map/cluster_map.hpp"
 
 #include <libraft/bytes.hpp>
 #include <libraft/export.hpp>
