@@ -110,8 +110,18 @@ void Node::query(std::string request, ReadOptions options, Completion<Applied> d
 }
 
 void Node::read_commands(LogIndex from, FeedOptions options, Completion<CommandBatch> done) {
-  inbox_.put(FeedRequest{std::max(from, LogIndex{1}), std::min(options.bytes_max, FeedOptions::kBytesMax),
-                         deadline_after(runtime_.now(), std::max(options.wait, Duration::zero())), std::move(done)});
+  inbox_.put(feed_request(from, options, std::move(done)));
+}
+
+void Node::read_entries(LogIndex from, FeedOptions options, Completion<CommandBatch> done) {
+  FeedRequest request = feed_request(from, options, std::move(done));
+  request.ends_behind_entries = true;
+  inbox_.put(std::move(request));
+}
+
+FeedRequest Node::feed_request(LogIndex from, FeedOptions options, Completion<CommandBatch> done) const {
+  return {std::max(from, LogIndex{1}), std::min(options.bytes_max, FeedOptions::kBytesMax),
+          deadline_after(runtime_.now(), std::max(options.wait, Duration::zero())), std::move(done)};
 }
 
 void Node::hold_log(LogIndex from) {
@@ -344,7 +354,7 @@ void Node::on_placement(const PlacementRequest& request) {
   if (!request.preferred_leader) return;
   {
     const std::lock_guard lock(options_mutex_);
-    options_.preferred_leader = request.preferred_leader;
+    options_.preferred_leader = request.preferred_leader == NodeId{} ? std::nullopt : request.preferred_leader;
   }
   if (driver_) driver_->deliver(core::PreferenceChanged{*request.preferred_leader});
 }

@@ -85,7 +85,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
 
   /// Fails a running node.
   void abort(Failure failure);
-  /// Says that the hosts place this group. A leader, if given, replaces NodeOptions::preferred_leader.
+  /// Says that the hosts place this group. A leader, if given, replaces NodeOptions::preferred_leader; zero is none.
   void follow_placement(std::optional<NodeId> preferred_leader);
   /// See Provenance::is_unverified.
   void end_quarantine();
@@ -96,6 +96,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void read_index(ReadOptions options, Completion<LogIndex> done);
   void query(std::string request, ReadOptions options, Completion<Applied> done);
   void read_commands(LogIndex from, FeedOptions options, Completion<CommandBatch> done);
+  /// Unlike read_commands(), also ends behind entries without a command. So a router can go on at another replica.
+  void read_entries(LogIndex from, FeedOptions options, Completion<CommandBatch> done);
   void hold_log(LogIndex from);
   void wait_applied(LogIndex index, Duration timeout, Completion<LogIndex> done);
   void wait_leader(Duration timeout, Completion<NodeId> done);
@@ -210,6 +212,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void take(Message&& message);
   void take(const PeerNotice& notice);
   void take(IncomingRequest&& incoming);
+  [[nodiscard]] FeedRequest feed_request(LogIndex from, FeedOptions options, Completion<CommandBatch> done) const;
   void on_placement(const PlacementRequest& request);
   void on_set_options(OptionsRequest request);
   [[nodiscard]] bool is_for_this_node(const Routing& route) const;

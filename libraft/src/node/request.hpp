@@ -62,6 +62,7 @@ struct FeedRequest {
   std::size_t bytes_max = 0;
   TimePoint deadline;  ///< of the wait for new entries
   Completion<CommandBatch> done;
+  bool ends_behind_entries = false;  ///< see Node::read_entries()
 };
 struct SubmitRequest {
   protocol::Submission call;

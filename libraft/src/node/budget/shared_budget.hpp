@@ -61,9 +61,9 @@ class BudgetLink final : private Job {
     return link == nullptr ? Permit(nullptr) : Permit(&(link->budget_.*pool), &link->post_);
   }
   /// Returns null if the node has a reserve of disk space of its own.
-  friend std::unique_ptr<SharedSpace::Share> share_of_space(BudgetLink* link) {
+  friend std::unique_ptr<SharedSpace::Share> share_of_space(BudgetLink* link, GroupId group) {
     if (link == nullptr || link->space_ == nullptr) return nullptr;
-    return std::make_unique<SharedSpace::Share>(*link->space_, link->post_);
+    return std::make_unique<SharedSpace::Share>(*link->space_, group, link->post_);
   }
 
  private:

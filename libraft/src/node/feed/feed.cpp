@@ -97,7 +97,7 @@ void Feed::answer_one(Cohort& cohort, TimePoint now) {
   FeedRequest reader = std::move(cohort.readers.front());
   cohort.readers.pop_front();
   --served_;
-  if (batch.commands.empty()) {
+  if (batch.commands.empty() && !reader.ends_behind_entries) {
     // An empty batch would say that the member is up to date, so the reader waits on behind these entries.
     reader.from = batch.next;
     return waiting_.add(std::move(reader));

@@ -128,7 +128,8 @@ SpaceUsage HealthSubsystem::usage() const {
   SpaceUsage usage = usage_of(node_.core);
   usage.unwritten = activity.unwritten_bytes;
   // The storage gets no received snapshot of a DurableState, and the next one of its own is a placeholder.
-  if (node_.machine.area() != nullptr) usage.incoming = 0;
+  usage.has_durable_state = node_.machine.area() != nullptr;
+  if (usage.has_durable_state) usage.incoming = 0;
   if (activity.is_snapshot_oversized) usage.snapshot = 0;
   return usage;
 }

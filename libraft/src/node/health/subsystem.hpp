@@ -45,7 +45,8 @@ class HealthSubsystem : public Subsystem {
   void update_health();
 
   HealthWatch health_;
-  std::unique_ptr<SharedSpace::Share> share_ = share_of_space(node_.budget);  // null outside a host
+  std::unique_ptr<SharedSpace::Share> share_ =
+      share_of_space(node_.budget, node_.options.group);  // null outside a host
   Maintenance maintenance_;
   PeerWatch peers_;
   RoundTrips round_trips_;

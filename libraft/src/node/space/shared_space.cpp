@@ -5,7 +5,8 @@
 
 namespace libraft::node {
 
-SharedSpace::Share::Share(SharedSpace& space, const std::function<void()>& wake) : space_(space), wake_(wake) {
+SharedSpace::Share::Share(SharedSpace& space, GroupId group, const std::function<void()>& wake)
+    : space_(space), group_(group), wake_(wake) {
   const std::lock_guard lock(space_.mutex_);
   space_.shares_.push_back(this);
 }
@@ -48,6 +49,13 @@ void SharedSpace::Share::follow(SpaceWatch& own) const {
 std::optional<DiskSpace> SharedSpace::space() {
   const std::lock_guard lock(mutex_);
   return shares_.empty() ? std::nullopt : volume_.space();
+}
+
+std::map<GroupId, SpaceUsage> SharedSpace::usages() {
+  std::map<GroupId, SpaceUsage> all;
+  const std::lock_guard lock(mutex_);
+  for (const Share* const share : shares_) all.emplace(share->group_, share->usage_);
+  return all;
 }
 
 void SharedSpace::replace(SpaceUsage& old, const SpaceUsage& usage) {

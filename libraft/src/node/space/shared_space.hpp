@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <set>
@@ -23,7 +24,7 @@ class SharedSpace {
   class Share {
    public:
     /// Any thread calls `wake` when the node should call follow().
-    Share(SharedSpace& space, const std::function<void()>& wake);
+    Share(SharedSpace& space, GroupId group, const std::function<void()>& wake);
     ~Share();
     Share(const Share&) = delete;
     Share& operator=(const Share&) = delete;
@@ -37,6 +38,7 @@ class SharedSpace {
     friend SharedSpace;
 
     SharedSpace& space_;
+    const GroupId group_;
     const std::function<void()>& wake_;
     SpaceUsage usage_;
   };
@@ -46,6 +48,8 @@ class SharedSpace {
 
   /// Returns the last measurement of any node, or nullopt if no node uses the folder.
   [[nodiscard]] std::optional<DiskSpace> space();
+  /// Returns the last report of each node.
+  [[nodiscard]] std::map<GroupId, SpaceUsage> usages();
 
  private:
   enum class Level { ample, short_of_space, exhausted };
