@@ -122,7 +122,7 @@ void Connection::on_hello(const Hello& hello) {
   }
   if (std::string refusal = refusal_of(hello.route); !refusal.empty()) {
     // The hello of this node tells the other one what is wrong, so it goes out first.
-    refusal_ = Problem{std::move(refusal), true};
+    refusal_ = Problem{std::move(refusal), true, true};
     if (queue_.empty()) end(*refusal_);
     return;
   }

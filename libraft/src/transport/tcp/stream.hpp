@@ -23,7 +23,8 @@ class Connection;
 /// Why a connection ended, or was never made.
 struct Problem {
   std::string text;
-  bool is_refusal = false;  ///< one node refused the other, so someone has to correct something
+  bool is_refusal = false;   ///< one node refused the other, so someone has to correct something
+  bool is_stranger = false;  ///< its hello shows that the other end is not the expected node
 };
 
 /// Calls a function of a connection when an operation ends. Keeps the connection alive until then.

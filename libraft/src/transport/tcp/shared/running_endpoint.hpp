@@ -43,6 +43,9 @@ class RunningEndpoint {
   void set_peers(Ticket& ticket, std::span<const Peer> peers) { shard_of(ticket).set_peers(ticket, peers); }
   void send(Ticket& ticket, std::span<Message> messages) { shard_of(ticket).send(ticket, messages); }
   void stop_group(const Ticket& ticket);
+  void probe(const Peer& peer, const Probe::Done& done) {
+    shards_.front()->add([peer, done](Switchboard& own) { own.probe(peer, done); });
+  }
 
  private:
   struct Logged {

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <atomic>
 #include <mutex>
 #include <random>
@@ -32,13 +33,14 @@ struct Hub {
 
 class TransportOfGroup final : public Transport {
  public:
-  TransportOfGroup(std::shared_ptr<Hub> hub, std::size_t worker) : hub_(std::move(hub)), worker_(worker) {}
+  TransportOfGroup(std::shared_ptr<Hub> hub, std::size_t worker, std::size_t message_bytes_max)
+      : hub_(std::move(hub)), worker_(worker), message_bytes_max_(message_bytes_max) {}
   TransportOfGroup(const TransportOfGroup&) = delete;
   TransportOfGroup& operator=(const TransportOfGroup&) = delete;
   ~TransportOfGroup() override { stop(); }
 
   [[nodiscard]] TransportLimits limits() const override {
-    return {hub_->options.message_bytes_max, TransportLimits{}.in_flight_max};
+    return {std::min(message_bytes_max_, hub_->options.message_bytes_max), TransportLimits{}.in_flight_max};
   }
 
   [[nodiscard]] std::error_code start(const Identity& self, MessageSink& sink) override {
@@ -81,6 +83,7 @@ class TransportOfGroup final : public Transport {
 
   const std::shared_ptr<Hub> hub_;
   const std::size_t worker_;
+  const std::size_t message_bytes_max_;
   std::optional<Ticket> ticket_;
   std::string problem_;  ///< of the last start()
 };
@@ -117,9 +120,11 @@ class SharedEndpoint final : public ShardedTcp {
   }
 
   [[nodiscard]] std::unique_ptr<Transport> transport() override { return transport_on(0); }
-  [[nodiscard]] std::unique_ptr<Transport> transport_on(std::size_t worker) override {
-    return std::make_unique<TransportOfGroup>(hub_, worker);
+  [[nodiscard]] std::unique_ptr<Transport> limited_transport_on(std::size_t worker,
+                                                                std::size_t message_bytes_max) override {
+    return std::make_unique<TransportOfGroup>(hub_, worker, message_bytes_max);
   }
+  void probe(const Peer& peer, Probe::Done done) override { hub_->running.load()->probe(peer, done); }
 
   [[nodiscard]] std::string error_detail() const override {
     const std::lock_guard lock(hub_->mutex);

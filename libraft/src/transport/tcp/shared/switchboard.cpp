@@ -42,6 +42,7 @@ void Switchboard::close() {
   is_closed_ = true;
   next_keepalive_.cancel();
   destinations_.clear();
+  probes_.clear();
   port_.close();
   unflushed_.clear();
 }
@@ -237,6 +238,7 @@ void Switchboard::schedule_keepalive() {
 }
 
 void Switchboard::send_keepalives() {
+  probes_.remove_if([](const Probe& probe) { return probe.has_ended(); });
   for (auto& [place, destination] : destinations_) destination.on_keepalive();
   publish_outages();
   std::vector<std::pair<std::shared_ptr<Connection>, Problem>> ending;

@@ -5,10 +5,12 @@
 #include "transport/tcp/shared/destination.hpp"
 #include "transport/tcp/shared/outages.hpp"
 #include "transport/tcp/shared/outlet.hpp"
+#include "transport/tcp/shared/probe.hpp"
 
 #include <asio/steady_timer.hpp>
 
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <span>
@@ -49,6 +51,7 @@ class Switchboard final : public Multiplexer {
   void stop_group(GroupId id);
   /// The peer is up, so this node need not wait before it connects again.
   void hurry(NodeId peer);
+  void probe(const Peer& peer, Probe::Done done) { probes_.emplace_back(shared_, peer, std::move(done)); }
   /// Call it after the functions above.
   void finish_batch();
 
@@ -93,6 +96,7 @@ class Switchboard final : public Multiplexer {
   std::vector<std::shared_ptr<Connection>> unflushed_;
   std::map<Place, Destination> destinations_;  // after `lines_`, because it closes connections when it is destroyed
   bool may_have_unused_ = false;               ///< destinations
+  std::list<Probe> probes_;                    ///< until the keepalive after their end
   Port port_;
   asio::steady_timer next_keepalive_;
   bool is_closed_ = false;

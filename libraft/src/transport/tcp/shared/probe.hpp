@@ -1,0 +1,47 @@
+// Probe: connects to an address in order to learn who answers there.
+#pragma once
+
+#include "transport/tcp/link.hpp"
+
+#include <libraft/error.hpp>
+#include <libraft/status.hpp>
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+
+namespace libraft::transport {
+
+/// Reports the result of its first attempt; see ShardedTcp::probe. Use it on the executor only.
+class Probe final : public Link::Listener {
+ public:
+  using Done = std::function<void(std::optional<Failure>)>;
+
+  Probe(Shared& shared, const Peer& peer, Done done)
+      : done_(std::move(done)),
+        name_(shared, [this](bool has_changed) { link_->on_looked_up(has_changed); }),
+        link_(std::make_shared<Link>(shared, *this, name_, peer)) {
+    link_->start();
+  }
+  virtual ~Probe() { link_->stop(); }
+  Probe(const Probe&) = delete;
+  Probe& operator=(const Probe&) = delete;
+
+  [[nodiscard]] bool has_ended() const { return !done_; }
+
+ private:
+  void on_link_open() override { end(std::nullopt); }
+  void on_link_failed(const Problem& problem) override {
+    end(Failure{problem.is_stranger ? errc::identity_mismatch : errc::timeout, problem.is_refusal ? problem.text : ""});
+  }
+  void end(std::optional<Failure> failure) {
+    if (const Done done = std::exchange(done_, nullptr)) done(std::move(failure));
+  }
+
+  Done done_;
+  NameLookup name_;
+  const std::shared_ptr<Link> link_;
+};
+
+}  // namespace libraft::transport
