@@ -53,14 +53,22 @@ void body_fields(auto& io, MaybeConst<Calls> auto& batch) {
   for (auto& call : io.count(batch.calls, kBatchItemsMax, sizeof(Call::id))) {
     io.fixed(call.id);
     io.varint(call.attempt, call.group.value);
-    io.choice(call.kind, Call::Kind::bounded_query);
+    io.choice(call.kind, Call::Kind::feed);
     io.boolean(call.may_relay);
     timeout_fields(io, call.timeout);
     io.text(call.client, kClientBytesMax);
     io.varint(call.sequence, call.since.value);
     io.text(call.data);
     if (call.kind == Call::Kind::bounded_query) timeout_fields(io, call.max_age);
+    if (call.kind != Call::Kind::feed) continue;
+    timeout_fields(io, call.wait);
+    io.varint(call.bytes_max);
   }
+}
+
+void command_fields(auto& io, MaybeConst<CommittedCommand> auto& each) {
+  io.varint(each.id.index.value, each.id.term.value, each.state_machine_version);
+  io.text(each.command);
 }
 
 void body_fields(auto& io, MaybeConst<Answers> auto& batch) {
@@ -68,7 +76,7 @@ void body_fields(auto& io, MaybeConst<Answers> auto& batch) {
   for (auto& answer : io.count(batch.answers, kBatchItemsMax, sizeof(Answer::id))) {
     io.fixed(answer.id);
     io.varint(answer.attempt);
-    io.choice(answer.kind, Call::Kind::bounded_query);
+    io.choice(answer.kind, Call::Kind::feed);
     io.boolean(answer.is_absent, answer.is_relayed);
     io.varint(answer.leader.value);
     error_fields(io, answer.error);
@@ -162,6 +170,22 @@ Result<Body> unpack(const Message& carrier) {
   in.finish();
   if (in.failed()) return in.error();
   return body;
+}
+
+Bytes encode_feed(const std::vector<CommittedCommand>& commands) {
+  std::string bytes;
+  codec::Encoder io{codec::Writer(bytes)};
+  for (const CommittedCommand& each : commands) command_fields(io, each);
+  return Bytes(std::move(bytes));
+}
+
+Result<std::vector<CommittedCommand>> decode_feed(const Bytes& reply) {
+  codec::Reader in(reply, kHostLimits, nullptr);
+  codec::Decoder io{in};
+  std::vector<CommittedCommand> commands;
+  while (!in.failed() && in.at() < reply.size()) command_fields(io, commands.emplace_back());
+  if (in.failed()) return in.error();
+  return commands;
 }
 
 }  // namespace libraft::host_rpc

@@ -4,9 +4,11 @@
 #include <libraft/components.hpp>
 #include <libraft/configuration.hpp>
 #include <libraft/export.hpp>
+#include <libraft/feed.hpp>
 #include <libraft/message.hpp>
 #include <libraft/result.hpp>
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <system_error>
@@ -23,6 +25,9 @@ struct Call {
     query,
     local_query,
     bounded_query,
+    /// Reads the feed from `since` on. The result has the next index, and the commands as its reply. If that index is
+    /// zero, the reader is up to date. Release 0.11.0 drops all Calls that contain this kind.
+    feed,
   };
 
   std::uint64_t id = 0;       ///< the answer repeats it
@@ -36,9 +41,13 @@ struct Call {
   LogIndex since;
   Bytes data;             ///< the command or the query
   Duration max_age = {};  ///< of a bounded query
+  Duration wait = {};     ///< these two are those of FeedOptions
+  std::size_t bytes_max = 0;
 
   /// Returns true if a replica without a leader may be able to answer.
-  [[nodiscard]] bool accepts_stale_state() const { return kind == Kind::local_query || kind == Kind::bounded_query; }
+  [[nodiscard]] bool accepts_stale_state() const {
+    return kind == Kind::local_query || kind == Kind::bounded_query || kind == Kind::feed;
+  }
 };
 
 struct Answer {
@@ -145,5 +154,9 @@ using Body = std::variant<Calls, Answers, Hello, Standing, SurveyWanted, Survey,
 [[nodiscard]] LIBRAFT_EXPORT bool is_carrier(const Message& message);
 [[nodiscard]] LIBRAFT_EXPORT Message pack(const Routing& route, const Body& body, bool is_request);
 [[nodiscard]] LIBRAFT_EXPORT Result<Body> unpack(const Message& carrier);
+
+/// The reply to a read of the feed. It is empty if there are no commands.
+[[nodiscard]] Bytes encode_feed(const std::vector<CommittedCommand>& commands);
+[[nodiscard]] Result<std::vector<CommittedCommand>> decode_feed(const Bytes& reply);
 
 }  // namespace libraft::host_rpc

@@ -19,6 +19,8 @@ constexpr int kFirstPausesInPatience = 64;
 constexpr unsigned kPauseDoublingsMax = 5;
 /// A session that expires within this many times the patience after the last answer of its group fails a command.
 constexpr int kSinceAgeMax = 10;
+/// A read of the feed goes on for this many times the patience after its wait: four election timeouts of a group.
+constexpr int kFeedPatiences = 16;
 
 /// Returns true if another replica, or a later attempt, may do better.
 bool is_about_replica(std::error_code error) {
@@ -68,6 +70,23 @@ void Router::query(GroupId group, std::string request, ReadOptions options, node
   admit({{0, 0, group, kind, false, {}, {}, 0, {}, Bytes(std::move(request)), options.max_age},
          node::deadline_after(runtime_.now(), options.timeout),
          std::move(done)});
+}
+
+void Router::read_commands(GroupId group, LogIndex from, FeedOptions options, node::Completion<CommandBatch> done) {
+  host_rpc::Call call;
+  call.group = group;
+  call.kind = Kind::feed;
+  call.since = std::max(from, LogIndex{1});
+  call.wait = std::max(options.wait, Duration::zero());
+  call.bytes_max = std::min({options.bytes_max, FeedOptions::kBytesMax, channel_.message_bytes_max() / 2});
+  const TimePoint wait_until = node::deadline_after(runtime_.now(), call.wait);
+  auto decode = [pass_on = std::move(done)](std::error_code error, const Applied& result) mutable {
+    if (error) return pass_on(error == errc::no_leader ? errc::not_caught_up : error, {});
+    auto commands = base::with_retries([&result] { return host_rpc::decode_feed(result.reply); });
+    commands ? pass_on({}, {*std::move(commands), result.index}) : pass_on(commands.error(), {});
+  };
+  admit({std::move(call), node::deadline_after(wait_until, kFeedPatiences * setup_.patience),
+         detail::make_completion<std::error_code, Applied>(std::move(decode))});
 }
 
 void Router::admit(Request request) {
@@ -183,6 +202,7 @@ bool Router::is_reachable(NodeId host) const {
 
 void Router::begin(Request request) {
   const std::uint64_t id = request.call.id = ++last_id_;
+  request.wait_until = node::deadline_after(now_, request.call.wait);
   Request& open = base::with_retries([&] { return requests_.try_emplace(id, std::move(request)); }).first->second;
   if (is_closed_) return end(open, errc::stopped);
   base::with_retries([&] { advance(open); });
@@ -225,6 +245,8 @@ NodeId Router::next_host(Request& request, bool& may_relay) {
 void Router::end_pass(Request& request) {
   if (request.relayed_for != NodeId{}) return end(request, request.copies > 0 ? errc::timeout : request.refusal);
   // A replica that moves can escape one pass.
+  if (request.is_absent_so_far && request.pass > 0 && request.refusal == errc::compacted)
+    return end(request, errc::compacted);
   if (request.is_absent_so_far && request.pass > 0 && request.copies == 0 &&
       !setup_.whereabouts(request.call.group).is_expected) {
     return end(request, errc::unknown_group);
@@ -239,7 +261,9 @@ void Router::ask(Request& request, NodeId host, bool may_relay) {
   if (request.call.kind == Kind::submit && request.call.client.empty()) name(request);
   request.asked = host;
   ++request.call.attempt;
-  wait(request, setup_.patience * (1 << std::min(request.pass, kPatienceDoublingsMax)));
+  // A lost call must not keep a reader of the feed for its whole wait.
+  request.call.wait = std::clamp(request.wait_until - now_, Duration::zero(), kFeedPatiences * setup_.patience);
+  wait(request, request.call.wait + setup_.patience * (1 << std::min(request.pass, kPatienceDoublingsMax)));
   host_rpc::Call call = request.call;
   call.may_relay = may_relay && host != setup_.self;
   call.timeout = request.deadline == kNever ? Duration::max() : request.deadline - now_;
@@ -278,6 +302,7 @@ void Router::on_answer(NodeId host, host_rpc::Answer& answer) {
   if (found == requests_.end()) return;
   Request& request = found->second;
   if (answer.error) return on_refusal(request, answer);
+  if (answer.kind == Kind::feed) return on_batch(request, answer);
   Route& route = routes_[request.call.group];
   route.host = is_reachable(answer.leader) ? answer.leader : host;
   route.is_relayed = answer.is_relayed && route.host == host;
@@ -292,6 +317,21 @@ void Router::on_answer(NodeId host, host_rpc::Answer& answer) {
   advance(request);
 }
 
+/// A batch without commands ends the request only if it says that the reader is up to date after its whole wait.
+void Router::on_batch(Request& request, host_rpc::Answer& answer) {
+  Applied& batch = answer.result;
+  if (!batch.reply.empty() || request.relayed_for != NodeId{}) return end(request, {}, std::move(batch));
+  if (answer.attempt != request.call.attempt) return;
+  // The clock of the other host may run a little faster.
+  const bool is_complete =
+      batch.index == LogIndex{} && request.wait_until - now_ < setup_.patience / kFirstPausesInPatience;
+  batch.index = request.call.since = std::max(request.call.since, batch.index);
+  if (is_complete) return end(request, {}, std::move(batch));
+  request.refusal = errc::no_leader;
+  request.position = 0;
+  advance(request);
+}
+
 void Router::on_refusal(Request& request, const host_rpc::Answer& answer) {
   const std::error_code error = answer.error;
   // TCP delivers each call once, so its refusal is certain.
@@ -299,10 +339,11 @@ void Router::on_refusal(Request& request, const host_rpc::Answer& answer) {
   const bool is_certain = request.copies == 0 || error == condition::outcome_unknown || is_about_command(error);
   // A replica from before a recovery has not reached the index that the router has named.
   const bool is_outdated = error == errc::invalid_since && request.name;
-  if (!is_about_replica(error) && !is_outdated && is_certain) return end(request, error);
+  const bool lacks_entry = error == errc::compacted && answer.kind == Kind::feed;
+  if (!is_about_replica(error) && !is_outdated && !lacks_entry && is_certain) return end(request, error);
   if (answer.attempt != request.call.attempt || request.asked == NodeId{}) return;
-  request.is_absent_so_far = request.is_absent_so_far && answer.is_absent;
-  if (error == errc::not_caught_up) request.refusal = error;
+  request.is_absent_so_far = request.is_absent_so_far && (answer.is_absent || lacks_entry);
+  if (lacks_entry || (error == errc::not_caught_up && request.refusal != errc::compacted)) request.refusal = error;
   advance(request);
 }
 

@@ -60,6 +60,7 @@ class LIBRAFT_EXPORT Router {
   /// `done` may run inside the call.
   void submit(GroupId group, Bytes command, SubmitOptions options, node::Completion<Applied> done);
   void query(GroupId group, std::string request, ReadOptions options, node::Completion<Applied> done);
+  void read_commands(GroupId group, LogIndex from, FeedOptions options, node::Completion<CommandBatch> done);
 
   // From the channel.
   void take(const Routing& route, host_rpc::Calls&& calls);
@@ -82,12 +83,13 @@ class LIBRAFT_EXPORT Router {
 
     std::optional<Sessions::Name> name = {};  ///< if the router has named the command
     TimePoint due_at = kNever;                ///< of the next attempt
+    TimePoint wait_until = {};                ///< a replica waits for new commands of the feed until then
     NodeId asked = {};                        ///< by the newest attempt; zero during a pause
     NodeId asked_first = {};                  ///< in this pass over the hosts
     std::size_t position = 0;                 ///< in this pass
     unsigned pass = 0;
-    unsigned copies = 0;                        ///< attempts that may have an effect
-    bool is_absent_so_far = true;               ///< each host in this pass has said that it has no replica
+    unsigned copies = 0;           ///< attempts that may have an effect
+    bool is_absent_so_far = true;  ///< each host in this pass has said that it has no replica, or not that entry
     std::error_code refusal = errc::no_leader;  ///< the last one
   };
   /// What the router knows about a group.
@@ -130,6 +132,7 @@ class LIBRAFT_EXPORT Router {
   void name(Request& request);
   void wait(Request& request, Duration time);
   void on_answer(NodeId host, host_rpc::Answer& answer);
+  void on_batch(Request& request, host_rpc::Answer& answer);
   void on_refusal(Request& request, const host_rpc::Answer& answer);
   void end(Request& request, std::error_code error, Applied result = {});
   [[nodiscard]] bool is_reachable(NodeId host) const;

@@ -1,5 +1,6 @@
 #include "routing/serve.hpp"
 
+#include "base/memory/retry.hpp"
 #include "core/members.hpp"
 
 #include <string>
@@ -19,12 +20,34 @@ bool has_data(const Status& status) {
 /// A voter that leaves may never get the entry that removes it. It would then wait for a leader that ignores it.
 bool stays(const Status& status) {
   const Configuration& members = status.configuration;
-  const NodeId self = status.identity.node;
-  return has_data(status) &&
-         (core::find(members.voters, self) != nullptr || core::find(members.learners, self) != nullptr);
+  const auto lists_it = [self = status.identity.node](const auto& some) {
+    return core::find(some.voters, self) != nullptr || core::find(some.learners, self) != nullptr;
+  };
+  return has_data(status) && lists_it(members) && (!members.goal || lists_it(*members.goal));
+}
+
+/// Any replica may deliver what it has applied, also one that has left. Only one that gets new entries may wait.
+bool serves_feed(const Status& status, LogIndex from) {
+  const bool has_entry = status.state == NodeState::running && status.repair.empty() && from <= status.applied;
+  return has_entry || status.role == Role::leader || (status.leader && stays(status));
+}
+
+void begin_feed(node::Node& node, const host_rpc::Call& call, node::Completion<Applied> done) {
+  FeedOptions options;
+  options.wait = call.wait;
+  options.bytes_max = call.bytes_max;
+  auto encode = [from = call.since, pass_on = std::move(done)](std::error_code error,
+                                                               const CommandBatch& batch) mutable {
+    Applied result;
+    if (batch.next > from) result.index = batch.next;
+    result.reply = base::with_retries([&batch] { return host_rpc::encode_feed(batch.commands); });
+    pass_on(error, std::move(result));
+  };
+  node.read_entries(call.since, options, detail::make_completion<std::error_code, CommandBatch>(std::move(encode)));
 }
 
 void begin(node::Node& node, const host_rpc::Call& call, node::Completion<Applied> done) {
+  if (call.kind == Kind::feed) return begin_feed(node, call, std::move(done));
   if (call.kind == Kind::submit) {
     SubmitOptions options;
     options.timeout = call.timeout;
@@ -56,7 +79,9 @@ std::optional<host_rpc::Answer> serve(Replicas& replicas, NodeId self, const hos
     host_rpc::Answer& answer = *work.answer;
     answer.leader = node.leader().value_or(NodeId{});
     if (answer.leader == NodeId{} && !work.call.accepts_stale_state()) return;
-    if (answer.kind == Kind::locate || work.call.accepts_stale_state()) {
+    if (answer.kind == Kind::feed) {
+      if (!serves_feed(node.status(), work.call.since)) return;
+    } else if (answer.kind == Kind::locate || work.call.accepts_stale_state()) {
       const Status status = node.status();
       if (!has_data(status)) return;
       answer.result.index = status.commit;
