@@ -3,6 +3,7 @@
 
 #include <libraft/backup.hpp>
 #include <libraft/export.hpp>
+#include <libraft/feed.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/observer.hpp>
 #include <libraft/placement.hpp>
@@ -121,6 +122,11 @@ struct HostSetup {
   /// replica from this host, and again after an exception or a crash. So does GroupHost::discard_set_aside. A state in
   /// memory needs none.
   std::function<void(GroupId)> delete_state = {};
+  /// If a host has been silent for this long, the Placement gives its groups new voters on the other hosts. When it has
+  /// been back for as long, a rebalance begins. Choose more than a reboot takes, and the same value on all hosts.
+  ///
+  /// By default, only Placement::remove_host replaces a host.
+  std::optional<Duration> replace_after = {};
 };
 
 /// The options of GroupHost::create.
@@ -289,6 +295,34 @@ class LIBRAFT_EXPORT GroupHost {
   /// Queries `group` and waits for the answer. See async_query().
   [[nodiscard]] Result<Applied> query(GroupId group, std::string request, ReadOptions options = ReadOptions()) const;
 
+  /// Reads the feed of `group` from any replica on any host, as RaftNode::async_read_commands() does from one. A reader
+  /// that continues at CommandBatch::next misses and repeats nothing while the group moves or hosts fail.
+  ///
+  /// Returns `errc::compacted` if no replica that answers has the entry `from`, and `errc::not_caught_up` if none is up
+  /// to date. The host tries for 16 s after FeedOptions::wait.
+  ///
+  /// Handler: `void(std::error_code, CommandBatch)`
+  template <class Token>
+  auto async_read_commands(GroupId group, LogIndex from, FeedOptions options, Token&& token) const {
+    auto begin = [from, options, this, group](FeedCompletion done) {
+      begin_read_commands(group, from, options, std::move(done));
+    };
+    return initiate<CommandBatch>(group, std::move(begin), token);
+  }
+  /// Reads the feed of `group`, with default options.
+  template <class Token>
+  auto async_read_commands(GroupId group, LogIndex from, Token&& token) const {
+    return async_read_commands(group, from, FeedOptions(), std::forward<Token>(token));
+  }
+  /// Reads the feed of `group` and waits for the batch. See async_read_commands().
+  [[nodiscard]] Result<CommandBatch> read_commands(GroupId group, LogIndex from,
+                                                   FeedOptions options = FeedOptions()) const;
+  /// Keeps the entries of `group` from `from` on, as RaftNode::hold_log does, but on all replicas and across moves.
+  ///
+  /// It returns at once, and the Placement records the position within a few seconds. Without a placement, only the
+  /// replica on this host gets it. The highest LogIndex ends the hold.
+  void hold_log(GroupId group, LogIndex from);
+
   /// Returns the placement of the cluster. It lives as long as this host.
   [[nodiscard]] Placement& placement() const;
 
@@ -358,18 +392,19 @@ class LIBRAFT_EXPORT GroupHost {
   friend Result<std::unique_ptr<GroupHost>> start_host(HostSetup setup, std::string* reason);
 
   using Completion = detail::Completion<std::error_code, Applied>;
+  using FeedCompletion = detail::Completion<std::error_code, CommandBatch>;
 
   class Impl;
   explicit GroupHost(std::unique_ptr<Impl> impl);
 
-  template <class Begin, class Token>
+  template <class Value = Applied, class Begin, class Token>
   auto initiate(GroupId group, Begin begin, Token& token) const {
-    if constexpr (detail::check_handler<Token, Applied>()) {
-      return asio::async_initiate<Token, void(std::error_code, Applied)>(
+    if constexpr (detail::check_handler<Token, Value>()) {
+      return asio::async_initiate<Token, void(std::error_code, Value)>(
           // NOLINTNEXTLINE(performance-unnecessary-value-param): the call moves from its captures
           [](auto handler, detail::HandlerQueue* queue, Begin start) {
-            start(detail::HandlerOperation<decltype(handler), std::error_code, Applied>::create(std::move(handler),
-                                                                                                *queue));
+            start(detail::HandlerOperation<decltype(handler), std::error_code, Value>::create(std::move(handler),
+                                                                                              *queue));
           },
           token, &handler_queue(group), std::move(begin));
     }
@@ -377,6 +412,7 @@ class LIBRAFT_EXPORT GroupHost {
 
   void begin_submit(GroupId group, Bytes command, SubmitOptions options, Completion done) const;
   void begin_query(GroupId group, std::string request, ReadOptions options, Completion done) const;
+  void begin_read_commands(GroupId group, LogIndex from, FeedOptions options, FeedCompletion done) const;
   [[nodiscard]] detail::HandlerQueue& handler_queue(GroupId group) const;
 
   std::unique_ptr<Impl> impl_;

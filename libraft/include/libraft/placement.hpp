@@ -76,11 +76,15 @@ struct ReplicaMove {
 
 /// A host in a PlacementStatus.
 struct PlacedHost {
-  NodeId id;                 ///< see HostSetup::id
-  std::string address;       ///< at which the other hosts reach it
-  std::string zone;          ///< see HostSetup::zone
-  bool has_joined = false;   ///< false until it has answered once
-  bool is_draining = false;  ///< true while Placement::remove_host moves its replicas away
+  NodeId id;                       ///< see HostSetup::id
+  std::string address;             ///< at which the other hosts reach it
+  std::string zone;                ///< see HostSetup::zone
+  bool has_joined = false;         ///< false until it has answered once
+  bool is_draining = false;        ///< true while Placement::remove_host moves its replicas away
+  bool is_in_maintenance = false;  ///< see Placement::begin_maintenance
+  /// True from the end of HostSetup::replace_after until the host has been up again for as long.
+  bool is_dead = false;
+  std::string problem = {};  ///< why the host cannot create or delete a replica; mostly empty
 };
 
 /// A group in a PlacementStatus.
@@ -92,6 +96,7 @@ struct PlacedGroup {
   std::vector<NodeId> learners;  ///< ascending
   std::vector<NodeId> target;    ///< its voters after the move under way; empty without a move
   NodeId leader;                 ///< the preferred leader; zero if the placement has chosen none
+  LogIndex held_from = {};       ///< the position of GroupHost::hold_log that the cluster has recorded, or zero
 };
 
 /// The hosts and the groups of a cluster. Both lists are ascending, and empty until the placement is first used.
@@ -100,6 +105,9 @@ struct PlacementStatus {
   std::vector<PlacedGroup> groups;  ///< without deleted ones
   bool is_rebalancing = false;      ///< true while a rebalance is under way
   LogId log_last = {};              ///< the end of the log of the placement on this host; zero if it has none
+  /// True once all hosts have answered with release 0.12.0 or later. Placement::set_replicas, Placement::cancel_moves
+  /// and maintenance wait for that.
+  bool is_upgraded = false;
 };
 
 /// Decides where the groups of a cluster live. Get it from GroupHost::placement() of any host.
@@ -130,7 +138,8 @@ class LIBRAFT_EXPORT Placement {
   Placement& operator=(const Placement&) = delete;
 
   /// Creates groups on the hosts with the fewest replicas, and waits until each has had a leader. It skips groups that
-  /// exist. An id is not zero, and is never reused for another group.
+  /// exist, but refuses if PlacementOptions::replicas names another number than they have. An id is not zero, and is
+  /// never reused for another group.
   ///
   /// Returns `errc::invalid_options` if HostSetup::adjust of this host gives one of the new groups invalid options.
   [[nodiscard]] std::error_code create_groups(std::vector<GroupId> groups, PlacementOptions options = {},
@@ -139,19 +148,35 @@ class LIBRAFT_EXPORT Placement {
   /// after the call.
   [[nodiscard]] std::error_code delete_groups(std::vector<GroupId> groups, PlacementOptions options = {},
                                               std::string* reason = nullptr);
-  /// Moves one replica. The old one leaves when the new one has all data. Returns `errc::cancelled` if the cluster
-  /// gives the move up, because the new host is down or is being removed.
+  /// Adds or removes voters until each of the groups has `replicas` of them.
+  [[nodiscard]] std::error_code set_replicas(std::vector<GroupId> groups, std::size_t replicas,
+                                             PlacementOptions options = {}, std::string* reason = nullptr);
+  /// Moves one replica, or redirects it if it is moving. The old one leaves when the new one has all data. Returns
+  /// `errc::cancelled` if the cluster gives the move up, because the new host is down, full or being removed.
   [[nodiscard]] std::error_code move_replica(ReplicaMove move, PlacementOptions options = {},
                                              std::string* reason = nullptr);
 
   /// Adds a host, and waits until it answers. It gets new groups from then on, and others by rebalance(). For a known
   /// host, the call changes the address, and ends a removal that is under way.
+  ///
+  /// It refuses if another host answers at the address. A new host that runs may have the address of a lost one.
   [[nodiscard]] std::error_code add_host(Peer host, PlacementOptions options = {}, std::string* reason = nullptr);
   /// Moves all replicas off a host, which may be down, and removes it for good. It refuses if too few hosts would
   /// remain.
   [[nodiscard]] std::error_code remove_host(NodeId host, PlacementOptions options = {}, std::string* reason = nullptr);
   /// Spreads the replicas, and then the leaders, evenly over the hosts that are up.
   [[nodiscard]] std::error_code rebalance(PlacementOptions options = {}, std::string* reason = nullptr);
+  /// Ends the rebalance and all removals of hosts, and takes the moves under way back. Their calls return
+  /// `errc::cancelled`. A move goes on if it changes the number of voters, or leaves a host that is silent or impaired.
+  [[nodiscard]] std::error_code cancel_moves(PlacementOptions options = {}, std::string* reason = nullptr);
+
+  /// Prepares a host for a stop, and waits until it has handed its leaderships over. Until end_maintenance(), it keeps
+  /// its replicas, gets new ones only as the last choice, and is never replaced because it is silent.
+  [[nodiscard]] std::error_code begin_maintenance(NodeId host, PlacementOptions options = {},
+                                                  std::string* reason = nullptr);
+  /// Ends the maintenance of a host, whose leaderships then return.
+  [[nodiscard]] std::error_code end_maintenance(NodeId host, PlacementOptions options = {},
+                                                std::string* reason = nullptr);
 
   /// Restores the groups of a file that `raftctl backup` has made, and spreads them over the hosts. It verifies the
   /// whole file first, so that must not be a pipe. The other groups serve meanwhile.
@@ -209,6 +234,12 @@ class LIBRAFT_EXPORT Placement {
   auto async_delete_groups(std::vector<GroupId> groups, PlacementOptions options, Token&& token) {
     return initiate<std::string>(token, &Placement::begin_delete_groups, std::move(groups), std::move(options));
   }
+  /// See set_replicas().
+  template <class Token>
+  auto async_set_replicas(std::vector<GroupId> groups, std::size_t replicas, PlacementOptions options, Token&& token) {
+    return initiate<std::string>(token, &Placement::begin_set_replicas, std::move(groups), replicas,
+                                 std::move(options));
+  }
   /// See move_replica().
   template <class Token>
   auto async_move_replica(ReplicaMove move, PlacementOptions options, Token&& token) {
@@ -228,6 +259,21 @@ class LIBRAFT_EXPORT Placement {
   template <class Token>
   auto async_rebalance(PlacementOptions options, Token&& token) {
     return initiate<std::string>(token, &Placement::begin_rebalance, std::move(options));
+  }
+  /// See cancel_moves().
+  template <class Token>
+  auto async_cancel_moves(PlacementOptions options, Token&& token) {
+    return initiate<std::string>(token, &Placement::begin_cancel_moves, std::move(options));
+  }
+  /// See begin_maintenance().
+  template <class Token>
+  auto async_begin_maintenance(NodeId host, PlacementOptions options, Token&& token) {
+    return initiate<std::string>(token, &Placement::begin_set_maintenance, host, true, std::move(options));
+  }
+  /// See end_maintenance().
+  template <class Token>
+  auto async_end_maintenance(NodeId host, PlacementOptions options, Token&& token) {
+    return initiate<std::string>(token, &Placement::begin_set_maintenance, host, false, std::move(options));
   }
   /// See restore(). `backup` must live until the call has completed.
   template <class Token>
@@ -278,6 +324,9 @@ class LIBRAFT_EXPORT Placement {
   void begin_add_host(Peer host, PlacementOptions options, Completion done);
   void begin_remove_host(NodeId host, PlacementOptions options, Completion done);
   void begin_rebalance(PlacementOptions options, Completion done);
+  void begin_set_replicas(std::vector<GroupId> groups, std::size_t replicas, PlacementOptions options, Completion done);
+  void begin_cancel_moves(PlacementOptions options, Completion done);
+  void begin_set_maintenance(NodeId host, bool is_on, PlacementOptions options, Completion done);
   void begin_restore(File* backup, PlacementOptions options, Completion done);
   void begin_plan_recovery(RecoveryOptions options, PlanCompletion done);
   void begin_recover(RecoveryPlan plan, PlacementOptions options, PlanCompletion done);

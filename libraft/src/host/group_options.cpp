@@ -66,6 +66,7 @@ std::string problem_of(const HostSetup& setup) {
   if (!setup.make_state_machine) return "`make_state_machine` is empty";
   if (setup.zone.size() > kZoneBytesMax) return fmt::format("`zone` must have at most {} bytes", kZoneBytesMax);
   if (setup.start_timeout <= Duration::zero()) return "`start_timeout` must be positive";
+  if (setup.replace_after && *setup.replace_after <= Duration::zero()) return "`replace_after` must be positive";
   const HostBudget& budget = setup.budget;
   if (budget.groups_max == 0 || budget.starts_max == 0 || budget.elections_max == 0) {
     return "`groups_max`, `starts_max` and `elections_max` of the budget must be positive";

@@ -27,6 +27,7 @@ struct Replica {
   std::shared_ptr<node::Node> node = {};
   std::shared_ptr<RaftNode> handle = {};  ///< owns `node`, and is what users get; null in the simulator
   bool has_own_preference = false;        ///< see GroupOptions
+  NodeId own_leader = {};                 ///< the preferred one unless the placement chooses another; may be zero
 };
 
 /// Invariant: only the holder of a claim on a group adds or erases its replica, until the table is closed. Thread-safe.

@@ -278,10 +278,13 @@ Task<Outcome> LocalGroups::start(GroupId group, Batch batch, const placement::Ne
   std::unique_lock options_lock(options_mutex_);
   base::overlay(changed_options_, parts.options);
   const Duration leader_patience = parts.options.core.election_timeout / 2;
+  const NodeId first_leader = parts.options.preferred_leader.value_or(NodeId{});
+  if (parts.options.hold_versions) holds_versions_ = true;
   std::string reason;
   Result<Replica> replica = process.make_node(std::move(parts), reason);
   if (!replica) co_return refusal_of(group, replica.error(), reason);
   replica->has_own_preference = has_own_preference;
+  if (has_own_preference || placed == nullptr || placed->leader == NodeId{}) replica->own_leader = first_leader;
   replica->node->set_provenance({placed != nullptr ? placed->founder : Incarnation{}, is_opening_ && is_placed_});
   if (is_placed_) replica->node->follow_placement({});
   table->add(*replica);
@@ -290,16 +293,15 @@ Task<Outcome> LocalGroups::start(GroupId group, Batch batch, const placement::Ne
   co_return has_begun ? Outcome() : stop_failure();
 }
 
-void LocalGroups::prefer(GroupId group, NodeId leader) {
-  table->visit(group, [leader](const Replica& replica) {
-    const bool replaces = leader != NodeId{} && !replica.has_own_preference;
-    replica.node->follow_placement(replaces ? std::optional(leader) : std::nullopt);
+void LocalGroups::prefer(GroupId group, NodeId leader, const std::vector<NodeId>& in_maintenance) {
+  table->visit(group, [&](const Replica& replica) {
+    const NodeId chosen = leader != NodeId{} && !replica.has_own_preference ? leader : replica.own_leader;
+    replica.node->follow_placement(placement::contains(in_maintenance, chosen) ? NodeId{} : chosen);
   });
 }
 
-bool LocalGroups::is_declined(GroupId group) const {
-  const Result<bool> is_listed = declined_->contains(group);
-  return !is_listed || *is_listed;
+Result<bool> LocalGroups::is_declined(GroupId group) const {
+  return declined_->contains(group);
 }
 
 // Options.

@@ -65,8 +65,10 @@ class LIBRAFT_EXPORT LocalGroups {
   [[nodiscard]] Task<Outcome> check_options(std::vector<GroupId> groups);
   /// Checks the change, keeps it for the groups that start later, and calls `apply` for each replica.
   [[nodiscard]] Outcome set_options(const LiveOptions& change, const std::function<void(const Replica&)>& apply);
-  void prefer(GroupId group, NodeId leader);
-  [[nodiscard]] bool is_declined(GroupId group) const;
+  void prefer(GroupId group, NodeId leader, const std::vector<NodeId>& in_maintenance);
+  [[nodiscard]] Result<bool> is_declined(GroupId group) const;
+  /// Returns true if any group has started with NodeOptions::hold_versions.
+  [[nodiscard]] bool holds_versions() const { return holds_versions_; }
   [[nodiscard]] bool is_closed() const { return is_closed_; }
   /// Says that the host runs the placement group.
   void note_placement() { is_placed_ = true; }
@@ -130,6 +132,7 @@ class LIBRAFT_EXPORT LocalGroups {
   std::optional<GroupSet> founded_;
   std::optional<GroupSet> declined_;  // the user has removed them, so the placement must not create them again
   std::atomic<bool> is_placed_ = false;
+  std::atomic<bool> holds_versions_ = false;
   std::mutex options_mutex_;     // a new node is in the table before a change that it lacks looks there
   LiveOptions changed_options_;  // by options_mutex_
   std::mutex replays_mutex_;

@@ -50,6 +50,9 @@ struct Process {
   [[nodiscard]] virtual Outcome listen() = 0;
   /// Returns the transport between hosts.
   [[nodiscard]] virtual std::unique_ptr<Transport> transport() = 0;
+  /// Connects to a host once. `done` gets errc::identity_mismatch if another one answers, and errc::timeout if none
+  /// does. It may run on any thread, inside the call, or never.
+  virtual void probe(const Peer& host, std::function<void(Outcome)> done) = 0;
 
   /// After an error, `reason` says why.
   [[nodiscard]] virtual Result<Replica> make_node(Parts parts, std::string& reason) = 0;

@@ -1,6 +1,7 @@
 #include "placement/agent.hpp"
 
 #include "base/descent.hpp"
+#include "base/to_size.hpp"
 #include "core/members.hpp"
 #include "placement/standing.hpp"
 #include "placement/verdict.hpp"
@@ -14,6 +15,9 @@ namespace {
 
 using State = GroupEntry::State;
 
+/// The writes of a group wait for its handover, which shares the processor with the others.
+constexpr std::size_t kHandoversOfRound = 128;
+
 /// Returns true if the members of a leader are committed, and do not change.
 bool is_settled(const Status& status) {
   const Configuration& members = status.configuration;
@@ -26,19 +30,32 @@ bool has_lacked_space(const Status& status) {
   return status.failure && status.failure->error == errc::no_space;
 }
 
-/// Returns a voter that stays and can take over, if the move takes the leader away (§4.2.2). Otherwise zero.
-NodeId successor_of(const Status& leader, const GroupEntry& entry) {
-  const Configuration& members = leader.configuration;
-  const NodeId self = leader.identity.node;
-  NodeId best;
-  // A priority may bring leadership back during the move. Each further handover would restart its snapshot transfer.
-  if (contains(entry.future().voters, self) || members.goal) return best;
+/// Returns an available voter that `may_lead` accepts: the preferred one, or else another one for each group.
+NodeId heir_of(const Status& leader, NodeId preferred, const std::function<bool(NodeId)>& may_lead) {
+  std::vector<NodeId> heirs;
   for (const PeerProgress& each : leader.progress) {
-    const bool stays = core::find(members.voters, each.id) != nullptr && contains(entry.future().voters, each.id);
-    const bool may_lead = each.availability == Availability::available && attributes_of(members, each.id).priority != 0;
-    if (stays && may_lead && (best == NodeId{} || each.id == entry.leader)) best = each.id;
+    const bool votes = core::find(leader.configuration.voters, each.id) != nullptr;
+    if (votes && each.availability == Availability::available && may_lead(each.id)) heirs.push_back(each.id);
   }
-  return best;
+  if (heirs.empty()) return {};
+  return contains(heirs, preferred) ? preferred : heirs[base::to_size(leader.identity.group.value % heirs.size())];
+}
+
+/// Returns a voter that stays and can take over, if the move takes the leader away (§4.2.2). Otherwise zero.
+NodeId successor_of(const Status& leader, const GroupEntry& entry, const ClusterMap& map) {
+  const Configuration& members = leader.configuration;
+  // A priority may bring leadership back during the move. Each further handover would restart its snapshot transfer.
+  if (contains(entry.future().voters, leader.identity.node) || members.goal) return {};
+  return heir_of(leader, entry.leader, [&](NodeId host) {
+    return contains(entry.future().voters, host) && attributes_of(members, host).priority != 0 &&
+           !map.is_in_maintenance(host);
+  });
+}
+
+/// A new member begins with a snapshot, so the entries before that may be only on the hosts that the group has left.
+bool is_held_for_reader(const Status& status, const GroupEntry& entry) {
+  return entry.awaits_reader() && status.state == NodeState::running && status.log_start.index < entry.held_from &&
+         entry.held_from <= status.applied;
 }
 
 ReportGroup report_of(const Status& status, LogIndex commit, LogIndex revision = {}) {
@@ -58,9 +75,15 @@ class Agent::Round {
         may_restart_(local.now >= agent.restart_at_),
         orphaned_before_(std::exchange(agent.orphaned_since_, {})),
         moves_before_(std::exchange(agent.moves_, {})),
-        preferences_before_(std::exchange(agent.preferences_, {})) {}
+        told_before_(std::exchange(agent.told_, {})) {}
 
   Steps run() {
+    for (const auto& [id, host] : map_.hosts) {
+      if (host.is_in_maintenance) steps_.in_maintenance.push_back(id);
+    }
+    std::erase_if(agent_.next_handovers_at_, [this](const auto& each) { return each.second <= local_.now; });
+    if (local_.placement != nullptr && local_.placement->role == Role::leader)
+      hand_over_for_maintenance(*local_.placement, {});
     for (const GroupId group : local_.groups) {
       if (const std::optional<Seen> seen = local_.look_at(group)) look_at(group, *seen);
     }
@@ -73,6 +96,7 @@ class Agent::Round {
     const bool is_known =
         own == nullptr || (own->has_joined && own->zone == join.zone && own->groups_max == join.groups_max);
     if (!is_known && !has_unreported_) steps_.commands.emplace_back(join);
+    agent_.in_maintenance_ = steps_.in_maintenance;
     return std::move(steps_);
   }
 
@@ -87,7 +111,12 @@ class Agent::Round {
     }
     if (!entry.needs(self_) || entry.state == State::restoring) return;
     if (entry.state == State::recovering) return steps_.recoveries.push_back({group, entry.founder});
-    if (entry.members.has(self_) && local_.is_declined(group)) return;
+    if (const Result<bool> is_declined = entry.members.has(self_) ? local_.is_declined(group) : false;
+        !is_declined || *is_declined) {
+      if (is_declined && entry.state == State::running && !contains(entry.decliners, self_))
+        steps_.commands.emplace_back(DeclineGroup{group, self_, true});
+      return;
+    }
     // Only a group that has never had a leader is founded. An empty disk must wait for the leader (§3.8).
     const bool founds = entry.state == State::founding;
     steps_.creations.push_back(
@@ -98,6 +127,8 @@ class Agent::Round {
     const Status& status = seen.status;
     const GroupEntry* entry = map_.find(group);
     if (entry != nullptr && entry->state == State::wanted) entry = nullptr;
+    if (entry != nullptr && contains(entry->decliners, self_))
+      steps_.commands.emplace_back(DeclineGroup{group, self_, false});
     // A host must be able to give a replica up, above all if its volume is full.
     const bool is_unwanted = entry != nullptr && (entry->state == State::deleted || must_leave(*entry, self_));
     if (status.state < NodeState::running && !(is_unwanted && waits_for_space(status))) {
@@ -109,6 +140,7 @@ class Agent::Round {
     if (is_survivor && history_of(seen) != entry->founder) return steps_.recoveries.push_back({group, entry->founder});
     if (std::optional<Verdict> verdict = verdict_on(seen, entry)) {
       has_unreported_ = has_unreported_ || entry == nullptr;
+      if (verdict->fate == Removal::Fate::deleted && entry != nullptr && is_held_for_reader(status, *entry)) return;
       if (verdict->needs_patience && !has_waited_in_vain(group)) return;
       const LogIndex revision = entry != nullptr && must_leave(*entry, self_) ? entry->revision : LogIndex{};
       return steps_.removals.push_back(
@@ -121,7 +153,10 @@ class Agent::Round {
       return look_at_absent(group, *entry);
     }
     if (status.state != NodeState::running || !status.repair.empty()) return;
-    prefer(group, status, entry->leader);
+    tell(group, status, *entry);
+    if (!entry->target && entry->members.has(self_) && status.applied >= entry->seen_at &&
+        is_held_for_reader(status, *entry))
+      steps_.commands.emplace_back(KeepHold{group, entry->revision});
     if (entry->state != State::running || entry->target || must_leave(*entry, self_)) steps_.is_waiting = true;
     if (status.role == Role::leader) return lead(group, status, *entry);
     // A placement that was recovered from an older copy may lack the host of the leader, which then cannot read it.
@@ -146,16 +181,40 @@ class Agent::Round {
         report_of(status, status.role == Role::leader && is_settled(status) ? status.commit : LogIndex{}));
   }
 
-  void prefer(GroupId group, const Status& status, NodeId leader) {
-    const std::pair preference(status.identity.incarnation, leader);
-    agent_.preferences_.emplace_hint(agent_.preferences_.end(), group, preference);
-    const auto before = preferences_before_.find(group);
-    if (before == preferences_before_.end() || before->second != preference)
-      steps_.preferences.emplace_back(group, leader);
+  void tell(GroupId group, const Status& status, const GroupEntry& entry) {
+    const Told told{status.identity.incarnation, entry.leader, entry.held_from};
+    agent_.told_.emplace_hint(agent_.told_.end(), group, told);
+    const auto before = told_before_.find(group);
+    const bool is_new = before == told_before_.end() || before->second.node != told.node;
+    if (is_new || before->second.leader != told.leader || steps_.in_maintenance != agent_.in_maintenance_)
+      steps_.preferences.emplace_back(group, told.leader);
+    if (told.held_from != (is_new ? LogIndex{} : before->second.held_from))
+      steps_.holds.emplace_back(group, told.held_from);
+  }
+
+  /// Returns true if it begins a transfer. One that fails holds the writes up, so the next one waits.
+  bool hand_over_for_maintenance(const Status& leader, NodeId preferred) {
+    if (!map_.is_in_maintenance(self_)) return false;
+    const GroupId group = leader.identity.group;
+    const Configuration& members = leader.configuration;
+    const auto may_lead = [&](NodeId host) {
+      return !map_.is_in_maintenance(host) &&
+             attributes_of(members, host).priority >= attributes_of(members, self_).priority;
+    };
+    const std::vector<NodeId> voters = replica_set_of(members.voters, {}).voters;
+    if (std::none_of(voters.begin(), voters.end(), may_lead)) return false;
+    steps_.must_hand_over = steps_.is_waiting = true;
+    const NodeId heir = heir_of(leader, preferred, may_lead);
+    if (heir == NodeId{} || steps_.transfers.size() >= kHandoversOfRound) return false;
+    if (!agent_.next_handovers_at_.try_emplace(group, local_.now + agent_.patience_ / 2).second) return false;
+    steps_.transfers.emplace_back(group, heir);
+    return true;
   }
 
   void lead(GroupId group, const Status& status, const GroupEntry& entry) {
     const Configuration& members = status.configuration;
+    steps_.led.push_back(group);
+    if (hand_over_for_maintenance(status, entry.leader)) return;
     const bool is_of_entry = entry.state == State::running && members.founder == entry.founder;
     if (is_of_entry && entry.target) return move(group, status, entry);
     if (members.goal) return cancel_if_forgotten(group, status, entry);
@@ -214,7 +273,7 @@ class Agent::Round {
     if (!move.is_confirmed) return steps_.confirmations.push_back(group);
     const Configuration& members = status.configuration;
     // A leader that removes itself steps down with commands in flight, and may never learn their outcome.
-    if (const NodeId heir = successor_of(status, entry);
+    if (const NodeId heir = successor_of(status, entry, map_);
         heir != NodeId{} && !std::exchange(move.has_handed_over, true)) {
       steps_.transfers.emplace_back(group, heir);
       return;
@@ -226,6 +285,7 @@ class Agent::Round {
     if (!is_settled(status)) return;
     const auto is_preferred = [&entry](const PeerProgress& each) { return each.id == entry.leader && each.is_active; };
     const bool is_outranked =
+        map_.is_in_maintenance(entry.leader) ||
         attributes_of(members, entry.leader).priority < attributes_of(members, status.identity.node).priority;
     if (!is_outranked && std::any_of(status.progress.begin(), status.progress.end(), is_preferred) &&
         !std::exchange(move.has_handed_over, true)) {
@@ -258,7 +318,7 @@ class Agent::Round {
   const bool may_restart_;
   const std::map<GroupId, TimePoint> orphaned_before_;
   const std::map<GroupId, Move> moves_before_;
-  const std::map<GroupId, std::pair<Incarnation, NodeId>> preferences_before_;
+  const std::map<GroupId, Told> told_before_;
   Steps steps_;
   bool has_unreported_ = false;
 };

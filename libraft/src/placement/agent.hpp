@@ -6,6 +6,7 @@
 #include "placement/map/cluster_map.hpp"
 
 #include <libraft/export.hpp>
+#include <libraft/result.hpp>
 #include <libraft/status.hpp>
 
 #include <functional>
@@ -53,10 +54,14 @@ struct Steps {
   std::vector<NewReplica> creations;
   std::vector<std::pair<GroupId, NodeId>> preferences;  ///< see Node::follow_placement()
   std::vector<GroupId> confirmations;                   ///< get a read index, and then call Agent::on_confirmed()
+  std::vector<NodeId> in_maintenance;                   ///< no node prefers these hosts
+  std::vector<std::pair<GroupId, LogIndex>> holds;      ///< see Node::hold_log()
   std::vector<Change> changes;
   std::vector<std::pair<GroupId, NodeId>> transfers;
   std::vector<Command> commands;
-  bool is_waiting = false;  ///< for a replica, so the next round should follow soon
+  std::vector<GroupId> led;     ///< by this host
+  bool must_hand_over = false;  ///< this host is in maintenance, and leads a group that another one may lead
+  bool is_waiting = false;      ///< for a replica, so the next round should follow soon
 };
 
 class LIBRAFT_EXPORT Agent {
@@ -73,8 +78,9 @@ class LIBRAFT_EXPORT Agent {
     std::span<const GroupId> groups;  ///< ascending
     std::function<std::optional<Seen>(GroupId)> look_at;
     /// Returns true if the user has removed the replica, and has not created it again.
-    std::function<bool(GroupId)> is_declined;
+    std::function<Result<bool>(GroupId)> is_declined;
     TimePoint now;
+    const Status* placement = nullptr;  ///< of the node of the placement group
   };
 
   /// A replica that the map does not list is set aside when it has heard of no leader for `patience`. One that has
@@ -93,6 +99,12 @@ class LIBRAFT_EXPORT Agent {
     bool is_confirmed = false;  ///< the host has led in `term` after it had read `revision`
     bool has_handed_over = false;
   };
+  /// What a running node has been told.
+  struct Told {
+    Incarnation node;
+    NodeId leader;
+    LogIndex held_from;
+  };
   class Round;
 
   const JoinHost self_;
@@ -100,7 +112,9 @@ class LIBRAFT_EXPORT Agent {
   TimePoint restart_at_ = TimePoint::min();
   std::map<GroupId, TimePoint> orphaned_since_;
   std::map<GroupId, Move> moves_;
-  std::map<GroupId, std::pair<Incarnation, NodeId>> preferences_;  // that the running nodes have
+  std::map<GroupId, Told> told_;
+  std::vector<NodeId> in_maintenance_;              // as in the last round
+  std::map<GroupId, TimePoint> next_handovers_at_;  // for the maintenance of this host
 };
 
 }  // namespace libraft::placement

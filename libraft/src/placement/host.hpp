@@ -2,6 +2,7 @@
 #pragma once
 
 #include "placement/agent.hpp"
+#include "placement/reports.hpp"
 #include "routing/replicas.hpp"
 #include "task/task.hpp"
 
@@ -40,9 +41,11 @@ struct Host : routing::Replicas {
   /// See Agent::Seen.
   [[nodiscard]] virtual bool is_foreign(GroupId group) = 0;
   /// See Agent::Local. It may block.
-  [[nodiscard]] virtual bool is_declined(GroupId group) = 0;
-  /// Carries out the removals, recoveries, admissions, creations and preferences. Keeps the removals that are complete,
-  /// and drops the creations if any has failed.
+  [[nodiscard]] virtual Result<bool> is_declined(GroupId group) = 0;
+  /// It may block.
+  [[nodiscard]] virtual Measurement measure() = 0;
+  /// Carries out the removals, recoveries, admissions, creations, preferences and holds. Keeps the removals that are
+  /// complete, and drops the creations if any has failed.
   [[nodiscard]] virtual task::Task<Outcome> change_replicas(Steps& steps) = 0;
   /// Ends the node of the placement group, if there is one, and starts another.
   [[nodiscard]] virtual task::Task<Outcome> open_placement(Opening opening, NodeOptions options,

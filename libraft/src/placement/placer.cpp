@@ -25,19 +25,6 @@ constexpr int kBusyRounds = 40;
 constexpr std::size_t kCommandsOfEntry = 250;
 constexpr std::size_t kCommandsOfRound = 4000;
 
-Liveness liveness_of(const Status& leader, Duration down_after) {
-  Liveness hosts{{leader.identity.node}, {}};
-  if (leader.impairment != Impairment::none) hosts.impaired.insert(leader.identity.node);
-  for (const PeerProgress& follower : leader.progress) {
-    if (follower.silent_for >= down_after) hosts.down.insert(follower.id);
-    // A new leader counts each follower as active at first.
-    if (follower.is_active && follower.versions) hosts.up.insert(follower.id);
-    if (follower.availability == Availability::impaired || follower.availability == Availability::stopping)
-      hosts.impaired.insert(follower.id);
-  }
-  return hosts;
-}
-
 }  // namespace
 
 Placer::Placer(Setup setup, Runtime& runtime, task::TaskGroup& tasks, Host& host, routing::Channel& channel)
@@ -51,6 +38,7 @@ Placer::Placer(Setup setup, Runtime& runtime, task::TaskGroup& tasks, Host& host
       map_(std::make_shared<SharedMap>([postbox = postbox_] { postbox->put(MapChanged{}); })),
       is_in_use_(setup_.has_data || setup_.has_left),
       agent_(setup_.self, kDownTimeouts * timeout_),
+      watch_({timeout_, kDownTimeouts * timeout_, setup_.replace_after}),
       // A cluster from before the placement has `cluster_exists`, and yet no placement group.
       may_found_(setup_.has_data || (!setup_.has_left && (!setup_.options.cluster_exists || setup_.has_groups))) {}
 
@@ -66,6 +54,16 @@ void Placer::run(Operation operation, Duration timeout, Done done) {
 
 void Placer::recover(Incarnation founder, Duration timeout, Done done) {
   ask({std::nullopt, node::deadline_after(runtime_.now(), timeout), std::move(done), founder});
+}
+
+void Placer::hold_log(GroupId group, LogIndex from) {
+  host_.visit(group, [from](node::Node& node) { node.hold_log(from); });
+  if (!is_in_use_) return;
+  reports_.hold(group, from);
+  const auto is_first = [group](const ClusterMap& map) {
+    return map.find(group) != nullptr && map.find(group)->held_from == LogIndex{};
+  };
+  if (map_->read(is_first)) postbox_->put(MapChanged{});
 }
 
 void Placer::ask(Asked asked) {
@@ -99,7 +97,7 @@ routing::Whereabouts Placer::whereabouts(GroupId group) const {
   return map_->read([&](const ClusterMap& map) {
     if (const GroupEntry* const entry = map.find(group)) {
       found.hosts = entry->members.voters;
-      found.is_expected = entry->state != GroupEntry::State::deleted;
+      found.is_expected = !entry->is_gone();
     }
     return found;
   });
@@ -250,8 +248,10 @@ std::optional<Agent::Seen> Placer::look_at(GroupId group) const {
 task::Task<Outcome> Placer::reconcile() {
   const std::shared_ptr<const ClusterMap> map = map_->copy();
   const std::vector<GroupId> groups = host_.groups();
-  Steps steps = agent_.decide(*map, {groups, [this](GroupId group) { return look_at(group); },
-                                     [this](GroupId group) { return host_.is_declined(group); }, round_->begun_at});
+  Status own = status_of(routing::kPlacementGroup).value_or(Status());
+  Steps steps =
+      agent_.decide(*map, {groups, [this](GroupId group) { return look_at(group); },
+                           [this](GroupId group) { return host_.is_declined(group); }, round_->begun_at, &own});
   const std::size_t creations = steps.creations.size();
   Outcome failure = co_await host_.change_replicas(steps);
   for (const Removal& removal : steps.removals) {
@@ -262,19 +262,31 @@ task::Task<Outcome> Placer::reconcile() {
   if (!steps.removals.empty() || !steps.creations.empty() || (!failure && !steps.recoveries.empty()))
     steps.is_waiting = true;
 
-  if (const std::optional<Status> own = status_of(routing::kPlacementGroup); own && own->role == Role::leader) {
-    const Liveness hosts = liveness_of(*own, kDownTimeouts * timeout_);
-    std::vector<Command> planned = plan(*map, hosts, own->configuration);
-    std::move(planned.begin(), planned.end(), std::back_inserter(steps.commands));
-    if (auto goal = plan_own_members(*map, hosts, own->configuration)) {
-      steps.changes.push_back({routing::kPlacementGroup, *std::move(goal), own->configuration_at});
-    }
-    // The planner gets no signal when the placement group has changed its members.
-    if (!steps.changes.empty() || own->configuration.goal) steps.is_waiting = true;
-  }
+  own = status_of(routing::kPlacementGroup).value_or(Status());
+  if (own.role == Role::leader) lead(*map, own, steps);
+  reports_.add_to(steps, *map, host_.measure(), failure ? failure->reason : "", round_->begun_at);
+  round_->version = own.versions.state_machine;
+  if (round_->version < kPlacementVersion) std::erase_if(steps.commands, needs_upgrade);
   round_->map = map;
   round_->steps = std::move(steps);
   co_return failure;
+}
+
+void Placer::lead(const ClusterMap& map, const Status& own, Steps& steps) {
+  const Liveness hosts = watch_.look(map, own, runtime_.now(), steps.commands);
+  for (const NodeId id : hosts.dead) {
+    if (dead_.contains(id)) continue;
+    host_.log(LogLevel::warning,
+              fmt::format("host {} has been silent for `replace_after`, so its groups get new voters", id.value));
+  }
+  dead_ = hosts.dead;
+  std::vector<Command> planned = plan(map, hosts, own.configuration);
+  std::move(planned.begin(), planned.end(), std::back_inserter(steps.commands));
+  if (auto goal = plan_own_members(map, hosts, own.configuration)) {
+    steps.changes.push_back({routing::kPlacementGroup, *std::move(goal), own.configuration_at});
+  }
+  // The planner gets no signal when the placement group has changed its members.
+  if (!steps.changes.empty() || own.configuration.goal) steps.is_waiting = true;
 }
 
 void Placer::on_worked(Outcome failure) {
@@ -309,10 +321,11 @@ void Placer::advance_operations(std::vector<Command>& commands) {
   }
   for (auto asked = asked_.begin(); asked != asked_.end();) {
     Progress progress{"waiting for the placement group"};
-    if (asked->is_in_round && asked->operation) progress = advance(*asked->operation, *round_->map, unreachable);
+    if (asked->is_in_round && asked->operation)
+      progress = advance(*asked->operation, *round_->map, unreachable, round_->version);
     if (!progress.failure && !progress.waits_for.empty()) {
       std::move(progress.commands.begin(), progress.commands.end(), std::back_inserter(commands));
-      if (!last_problem_.empty())
+      if (progress.waits_for.find(last_problem_) == std::string::npos)
         progress.waits_for += fmt::format(". Host {} is held up: {}", setup_.self.host.value, last_problem_);
       if (asked->is_in_round) asked->waits_for = std::move(progress.waits_for);
       ++asked;
@@ -372,8 +385,10 @@ void Placer::carry_out(Steps& steps) {
 void Placer::end_round() {
   // A command that the map ignores comes again in each round, and each one causes the next round.
   if (!round_->steps.commands.empty()) rest_until_ = std::max(rest_until_, round_->begun_at + timeout_ / kBusyRounds);
+  // No change of the map tells of a new version, or of an election that a host in maintenance has won.
+  const bool is_watchful = !asked_.empty() || contains(round_->steps.in_maintenance, setup_.self.host);
   round_.reset();
-  hurry(kIdleTimeouts * timeout_);
+  hurry(is_watchful ? timeout_ / 2 : kIdleTimeouts * timeout_);
 }
 
 void Placer::end_operations(const std::function<std::optional<Failure>(const Asked&)>& failure_of) {

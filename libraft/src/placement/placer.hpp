@@ -9,6 +9,8 @@
 #include "placement/host.hpp"
 #include "placement/map/map_machine.hpp"
 #include "placement/operations/operations.hpp"
+#include "placement/planner/host_watch.hpp"
+#include "placement/reports.hpp"
 #include "placement/standing.hpp"
 #include "routing/channel.hpp"
 #include "routing/postbox.hpp"
@@ -25,6 +27,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -34,16 +37,17 @@ namespace libraft::placement {
 /// Any thread may call the public functions. The rest runs on the protocol lane of the runtime, except for work(),
 /// which is a task.
 ///
-/// Invariant: at most one round runs, and only it touches `agent_` and `round_`.
+/// Invariant: at most one round runs, and only it touches `agent_`, `watch_` and `round_`.
 class LIBRAFT_EXPORT Placer {
  public:
   struct Setup {
     /// Of the node of the placement group. `bootstrap` lists the first hosts as voters.
     NodeOptions options;
     JoinHost self;
-    bool has_data = false;    ///< the host has run the placement group before
-    bool has_groups = false;  ///< its log is not empty
-    bool has_left = false;    ///< it has set a replica of the placement group aside
+    bool has_data = false;                       ///< the host has run the placement group before
+    bool has_groups = false;                     ///< its log is not empty
+    bool has_left = false;                       ///< it has set a replica of the placement group aside
+    std::optional<Duration> replace_after = {};  ///< see HostSetup
   };
   /// Gets nullopt after a success.
   using Done = std::function<void(std::optional<Failure>)>;
@@ -67,6 +71,8 @@ class LIBRAFT_EXPORT Placer {
   void run(Operation operation, Duration timeout, Done done);
   /// Makes this host the only voter of the placement group, in a history with this founder.
   void recover(Incarnation founder, Duration timeout, Done done);
+  /// See GroupHost::hold_log.
+  void hold_log(GroupId group, LogIndex from);
   /// Ends all operations, and refuses further ones.
   void close();
 
@@ -126,6 +132,7 @@ class LIBRAFT_EXPORT Placer {
     bool retires = false;
     NodeOptions options = {};  ///< for the opening
     std::shared_ptr<const ClusterMap> map = {};
+    std::uint32_t version = 0;  ///< see kPlacementVersion
     Steps steps = {};
     std::optional<Failure> failure = {};
     std::size_t steps_open = 0;
@@ -143,6 +150,7 @@ class LIBRAFT_EXPORT Placer {
   void begin_work();
   [[nodiscard]] task::Task<Outcome> work();
   [[nodiscard]] task::Task<Outcome> reconcile();
+  void lead(const ClusterMap& map, const Status& own, Steps& steps);
   [[nodiscard]] std::optional<Agent::Seen> look_at(GroupId group) const;
   void on_worked(Outcome failure);
   void carry_out(Steps& steps);
@@ -181,6 +189,9 @@ class LIBRAFT_EXPORT Placer {
   Rival rival_;  // by rival_mutex_
 
   Agent agent_;
+  Reports reports_{setup_.self.host, timeout_ / 2};
+  HostWatch watch_;
+  std::set<NodeId> dead_;  // so that each is logged once
   std::list<Asked> asked_;
   routing::Hosts hosts_;
   std::optional<Round> round_;

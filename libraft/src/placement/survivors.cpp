@@ -162,8 +162,7 @@ std::vector<Choice> choose_survivors(const Findings& findings, std::set<GroupId>
   }
   if (takes_all && findings.map != nullptr) {
     for (const auto& [group, entry] : findings.map->groups) {
-      if (entry.state != GroupEntry::State::deleted && entry.state != GroupEntry::State::wanted)
-        groups.try_emplace(group);
+      if (!entry.is_gone() && entry.state != GroupEntry::State::wanted) groups.try_emplace(group);
     }
   }
   for (const auto& [host, replicas] : findings.replicas) {
@@ -175,7 +174,7 @@ std::vector<Choice> choose_survivors(const Findings& findings, std::set<GroupId>
   std::vector<Choice> choices;
   for (auto& [group, shown] : groups) {
     const GroupEntry* const entry = findings.map != nullptr ? findings.map->find(group) : nullptr;
-    if (entry != nullptr && entry->state == GroupEntry::State::deleted) {
+    if (entry != nullptr && entry->is_gone()) {
       choices.push_back({group, Choice::Kind::no_data, {}, "It was deleted.", {}, entry->founder});
       continue;
     }

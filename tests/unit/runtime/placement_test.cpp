@@ -49,6 +49,11 @@ TEST_CASE_METHOD(HostCluster, "the asynchronous calls of the placement change th
   CHECK(voter() == to);
   CHECK(placement.async_add_host(peers[1], {}, asio::use_future).get().empty());
   CHECK(placement.async_rebalance({}, asio::use_future).get().empty());
+  CHECK(placement.async_cancel_moves({}, asio::use_future).get().empty());
+  CHECK(placement.async_set_replicas({{1}}, 1, {}, asio::use_future).get().empty());
+  CHECK(placement.async_begin_maintenance({2}, {}, asio::use_future).get().empty());
+  CHECK(placement.status().hosts.at(1).is_in_maintenance);
+  CHECK(placement.async_end_maintenance({2}, {}, asio::use_future).get().empty());
   const auto [plan, reason] = placement.async_plan_recovery({}, asio::use_future).get();
   CHECK(plan.answering == std::vector<NodeId>{{1}, {2}, {3}});
   CHECK(std::get<RecoveryPlan>(placement.async_recover(plan, {}, asio::use_future).get()).groups.empty());
@@ -185,6 +190,80 @@ TEST_CASE_METHOD(HostCluster, "the placement follows changes that are made by ha
   CHECK(comes_true([&] { return voters() == std::vector{new_peer.id} && !old_host.group({1}); }));
   CHECK(!old_host.remove({{1}}));
   CHECK(routed_count(old_host, 1) == "2");
+}
+
+TEST_CASE_METHOD(HostCluster, "a group that is removed by hand on all members leaves the placement") {
+  start_all();
+  Placement& placement = running[1]->placement();
+  REQUIRE(!placement.create_groups({{1}}));
+  REQUIRE(!placement.create_groups({{2}}, {.replicas = 2}));
+  for (const Peer& peer : peers) REQUIRE(comes_true([&] { return running[peer.id.value]->group({1}) != nullptr; }));
+  for (const Peer& peer : peers) REQUIRE(!running[peer.id.value]->remove({{1}}));
+  REQUIRE(comes_true([&placement] { return placement.status().groups.size() == 1; }));
+  CHECK(!placement.remove_host({3}));
+}
+
+TEST_CASE_METHOD(HostCluster, "a host is not added under another id than its own") {
+  start_all();
+  std::string reason;
+  CHECK(running[1]->placement().add_host({{5}, peers[2].address}, {}, &reason) == errc::invalid_argument);
+  CHECK(reason.starts_with("host 5 is not at " + peers[2].address + ": node 3 has this address"));
+  CHECK(running[1]->placement().status().hosts.empty());
+}
+
+TEST_CASE_METHOD(HostCluster, "a paused reader of the feed misses nothing while the only replica of its group moves") {
+  for (const Peer& peer : peers) {
+    HostSetup setup = setup_of(peer.id.value);
+    setup.adjust = [usual = setup.adjust](NodeOptions& options) {
+      usual(options);
+      options.core.trailing_entries = 0;
+      options.core.held_bytes_max = 1u << 20;
+    };
+    start(std::move(setup));
+  }
+  REQUIRE(!running[1]->placement().create_groups({{1}}, {.replicas = 1}));
+  GroupHost& from = *running[running[1]->placement().status().groups.at(0).voters.at(0).value];
+  GroupHost& to = *running[from.id().value % 3 + 1];
+  GroupHost& reader = *running[to.id().value % 3 + 1];
+  const LogIndex held = next(reader.submit({1}, Bytes("0")).value().index);
+  REQUIRE(!reader.placement().create_groups({{1}}));  // so that this host has joined the placement
+  reader.hold_log({1}, held);
+  REQUIRE(comes_true([&] { return from.placement().status().groups.at(0).held_from == held; }));
+  from.group({1})->hold_log(held);  // its host does so in its next round
+  for (const char* const command : {"1", "2"}) REQUIRE(reader.submit({1}, Bytes(command)));
+  REQUIRE(from.group({1})->snapshot(std::chrono::seconds(60)));
+  REQUIRE(!reader.placement().move_replica({{1}, from.id(), to.id()}));
+  REQUIRE(reader.submit({1}, Bytes("3")));
+  REQUIRE(to.group({1})->read_commands(held).error() == errc::compacted);
+
+  std::string text;
+  CommandBatch batch{{}, held};
+  do {
+    batch = reader.async_read_commands({1}, batch.next, asio::use_future).get();
+    for (const CommittedCommand& each : batch.commands) text += each.command.view();
+  } while (!batch.commands.empty());
+  CHECK(text == "123");
+  reader.hold_log({1}, batch.next);
+  CHECK(comes_true([&from] { return !from.group({1}); }));
+  CHECK(reader.read_commands({1}, held).error() == errc::compacted);
+  CHECK(reader.read_commands({9}, held).error() == errc::unknown_group);
+}
+
+TEST_CASE_METHOD(HostCluster, "a large command needs only `command_bytes_max` to reach another host and its feed") {
+  for (const Peer& peer : peers) {
+    HostSetup setup = setup_of(peer.id.value);
+    setup.adjust = [first = peers[0]](NodeOptions& options) {
+      options.bootstrap.emplace().voters = {first};
+      options.core.command_bytes_max = 18u << 20;
+    };
+    start(std::move(setup));
+  }
+  REQUIRE(!running[1]->create({{1}}));
+  const Bytes command(std::string(17u << 20, 'x'));
+  SubmitOptions options;
+  options.timeout = std::chrono::seconds(60);
+  const LogIndex index = running[2]->submit({1}, command, options).value().index;
+  CHECK(running[3]->read_commands({1}, index).value().commands.at(0).command.size() == command.size());
 }
 
 TEST_CASE_METHOD(HostCluster, "a host whose log has lost both marks keeps it aside, and gets its groups back") {

@@ -4,7 +4,7 @@
 #include "placement/group_list.hpp"
 #include "placement/map/map_codec.hpp"
 #include "placement/operations/operations.hpp"
-#include "support/catch.hpp"
+#include "planned_cluster.hpp"
 
 #include <algorithm>
 #include <map>
@@ -12,64 +12,6 @@
 #include <string>
 
 namespace libraft::placement {
-namespace {
-
-struct Planned {
-  /// Each command passes through its encoding.
-  void apply(const Command& command) {
-    map.apply(decode_commands(encode_commands({&command, 1})).value().at(0), {++at});
-  }
-
-  void add_host(std::uint64_t id, std::string zone = {}) {
-    apply(AddHost{{id}, "host:" + std::to_string(id)});
-    apply(JoinHost{{id}, std::move(zone), 10'000});
-    hosts.up.insert({id});
-  }
-  void create(std::uint64_t groups) {
-    for (std::uint64_t id = 1; id <= groups; ++id) apply(WantGroup{{id}, 3});
-    settle();
-  }
-
-  /// Plans, and plays the leaders and the leavers, until nothing is left to do.
-  void settle() {
-    for (std::uint64_t before = 0; before != at;) {
-      before = at;
-      for (const Command& command : plan(map, hosts, {})) apply(command);
-      std::map<NodeId, std::size_t> incoming;
-      for (const auto& [id, group] : ClusterMap(map).groups) {
-        for (const NodeId host : group.leavers) apply(LeaveGroup{id, group.revision, host});
-        if (!group.target && group.state != GroupEntry::State::founding) continue;
-        std::vector<Peer> voters;
-        for (const NodeId host : group.future().voters) {
-          voters.push_back({host, map.find(host)->address});
-          if (!group.members.has(host)) REQUIRE(++incoming[host] <= kIncomingMovesMax);
-        }
-        REQUIRE(voters.size() == 3);
-        apply(ReportGroup{id, voters, {}, {7}, {at}, group.revision});
-      }
-    }
-    REQUIRE(decode_map(encode_map(map)).value() == map);
-  }
-
-  /// Returns the largest difference between two active hosts in their replicas or their leaders.
-  [[nodiscard]] std::size_t spread(bool of_leaders) const {
-    std::set<std::size_t> counts;
-    for (const auto& [id, host] : map.hosts) {
-      const auto counts_for = [of_leaders, host_id = id](const auto& each) {
-        return of_leaders ? each.second.leader == host_id : each.second.members.has(host_id);
-      };
-      const auto count = std::count_if(map.groups.begin(), map.groups.end(), counts_for);
-      if (map.is_active(id)) counts.insert(static_cast<std::size_t>(count));
-    }
-    return *counts.rbegin() - *counts.begin();
-  }
-
-  ClusterMap map;
-  Liveness hosts;
-  std::uint64_t at = 0;
-};
-
-}  // namespace
 
 TEST_CASE_METHOD(Planned, "a rebalance evens out replicas and leaders after hosts are added and drained") {
   const auto rebalance = [this] {
@@ -189,7 +131,7 @@ TEST_CASE_METHOD(Planned, "a group that grows keeps a draining host in its targe
   apply(PlaceGroup{{1}, {{1}}, {1}});
   apply(ReportGroup{{1}, {{{1}, "host:1"}}, {}, {7}, {5}, {}});
   apply(plan(map, hosts, {}).at(0));
-  apply(DrainHost{{3}});
+  map.hosts.at({3}).state = HostEntry::State::draining;  // as after a race in release 0.11.0
   CHECK(plan(map, hosts, {}).empty());
   hosts = {{{1}, {2}}, {{3}}};
   apply(plan(map, hosts, {}).at(0));
@@ -227,6 +169,8 @@ TEST_CASE_METHOD(Planned, "a removal is refused if the other hosts lack room, an
   CHECK(refusal.error == errc::overloaded);
   CHECK(refusal.reason == "without host 4, " + lack);
   apply(DrainHost{{4}});
+  CHECK(map.is_active({4}));
+  map.hosts.at({4}).state = HostEntry::State::draining;
   CHECK(advance(removal, map).waits_for ==
         "host 4 still has 9 groups. Without it, " + lack + ". To end the removal, add it again");
 }
@@ -251,7 +195,7 @@ TEST_CASE("the commands of the placement keep their encoding") {
   const Bytes bytes = encode_commands({&command, 1});
   CHECK(bytes.view() == std::string_view("\x01\x01\x09\xac\x02\x05\x02\x02\x01\x02\x00", 11));
   for (std::size_t size = 1; size < bytes.size(); ++size) CHECK(!decode_commands(bytes.slice(0, size)));
-  CHECK(decode_map(Bytes("\x03")).error() == errc::unsupported_version);
+  CHECK(decode_map(Bytes("\x04")).error() == errc::unsupported_version);
 }
 
 TEST_CASE("a list of groups has numbers and ranges") {

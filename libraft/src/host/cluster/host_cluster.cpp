@@ -4,6 +4,9 @@
 #include "base/overloaded.hpp"
 #include "host/cluster/survey.hpp"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -23,6 +26,7 @@ NodeOptions placement_options_of(const HostSetup& setup, bool is_on_lost_disk) {
   options.bootstrap.emplace().voters = setup.members;
   options.cluster_exists = is_on_lost_disk;
   options.founds_with_newest_versions = true;
+  options.state_machine_version = placement::kPlacementVersion;
   options.core.heartbeat_interval = std::chrono::milliseconds(250);
   options.core.election_timeout = std::chrono::seconds(2);
   options.core.snapshot_after_bytes = 1u << 20;
@@ -68,6 +72,7 @@ Outcome HostCluster::join(bool has_placement_data) {
       process.transport(), Identity{setup.cluster, routing::kPlacementGroup, setup.id, {}}, setup.members);
   host_.use(channel_);
   NodeOptions options = placement_options_of(setup, is_on_lost_disk_);
+  options.hold_versions = local_.holds_versions();
   process.adjust_placement(options);
   const Duration timeout = options.core.election_timeout;
   quarantine_serves_at_ = process.now() + kQuarantineTimeouts * timeout;
@@ -77,7 +82,8 @@ Outcome HostCluster::join(bool has_placement_data) {
                                {setup.id, setup.zone, setup.budget.groups_max},
                                has_placement_data,
                                !local_.table->groups().empty(),
-                               !local_.set_aside.items_of(routing::kPlacementGroup).empty()},
+                               !local_.set_aside.items_of(routing::kPlacementGroup).empty(),
+                               setup.replace_after},
       process.add_runtime(), *tasks_, host_, *channel_);
   routing::Replicas& serving = *this;
   for (std::size_t worker = 0; worker < process.workers(); ++worker) {
@@ -129,6 +135,27 @@ Task<Outcome> HostCluster::create(std::vector<GroupId> groups, PlacementOptions 
   Outcome failure = *verdict;
   placement::Operation creation = placement::Create{std::move(groups), options.replicas};
   if (!failure) failure = co_await run(std::move(creation), time_left(deadline, local_.process.now()));
+  co_return failure;
+}
+
+Task<Outcome> HostCluster::add(Peer host, Duration timeout) {
+  const TimePoint deadline = node::deadline_after(local_.process.now(), timeout);
+  const task::Future<Outcome> probed;
+  if (host.id == local_.setup.id) {
+    probed.set(Failure{errc::timeout, {}});
+  } else {
+    local_.process.probe(host, [probed](Outcome outcome) { probed.set(std::move(outcome)); });
+  }
+  const std::optional<Outcome> found = co_await probed.within(std::min(timeout / 2, placer_->timeout()));
+  const Outcome problem = found.value_or(Failure{errc::timeout, {}});
+  if (problem && problem->error == errc::identity_mismatch) {
+    co_return Failure{errc::invalid_argument,
+                      fmt::format("host {} is not at {}: {}", host.id.value, host.address, problem->reason)};
+  }
+  placement::Operation addition = placement::Add{std::move(host), !problem};
+  Outcome failure = co_await run(std::move(addition), time_left(deadline, local_.process.now()));
+  if (failure && failure->error == errc::timeout && problem && !problem->reason.empty())
+    failure->reason += ". The first connection to it has failed: " + problem->reason;
   co_return failure;
 }
 

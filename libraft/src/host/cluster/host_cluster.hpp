@@ -68,6 +68,8 @@ class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, pri
   [[nodiscard]] Task<Outcome> run(placement::Operation operation, Duration timeout);
   /// Runs placement::Create, unless the groups could not start here.
   [[nodiscard]] Task<Outcome> create(std::vector<GroupId> groups, PlacementOptions options);
+  /// Runs placement::Add, unless another host answers at that address.
+  [[nodiscard]] Task<Outcome> add(Peer host, Duration timeout);
   void describe(HostSummary& summary) const;
 
  private:

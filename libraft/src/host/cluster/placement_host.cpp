@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cstdint>
 #include <utility>
 
 namespace libraft::hosting {
@@ -34,9 +36,34 @@ bool PlacementHost::visit(GroupId group, const std::function<void(node::Node&)>&
   return node_ != nullptr;
 }
 
+/// New replicas go to the folders in turn, so the fullest one limits them all. The log after a snapshot counts twice,
+/// as it does for the reserve of a node.
+placement::Measurement PlacementHost::measure() {
+  constexpr std::uint64_t kUnlimitedBytes = std::uint64_t{1} << 50;
+  placement::Measurement measured;
+  std::uint64_t least_free = kUnlimitedBytes;
+  std::uint64_t used = 0;
+  const auto folders = local_.store.logs()->spaces();
+  for (const auto& [path, space] : folders) {
+    if (const Result<std::uint64_t> free = local_.store.files().free_bytes(path))
+      least_free = std::min(least_free, *free);
+    for (const auto& [group, usage] : space->usages()) {
+      if (usage.has_durable_state) continue;
+      const std::uint64_t bytes = usage.snapshot + usage.covered_log + usage.new_log;
+      used += bytes;
+      if (bytes != 0) measured.groups[group] = bytes + usage.new_log;
+    }
+  }
+  if (least_free != kUnlimitedBytes)
+    measured.capacity_bytes = std::max<std::uint64_t>(least_free * folders.size() + used, 1);
+  return measured;
+}
+
 Task<Outcome> PlacementHost::change_replicas(placement::Steps& steps) {
   for (const GroupId group : steps.admissions) visit(group, &node::Node::end_quarantine);
-  for (const auto& [group, leader] : steps.preferences) local_.prefer(group, leader);
+  for (const auto& [group, leader] : steps.preferences) local_.prefer(group, leader, steps.in_maintenance);
+  for (const std::pair<GroupId, LogIndex>& hold : steps.holds)
+    visit(hold.first, [&hold](node::Node& node) { node.hold_log(hold.second); });
   Outcome outcome = co_await local_.remove_placed(steps.removals);
   if (const auto error = local_.foreign.erase(steps.admissions))
     keep_first(outcome, failure_of(error, local_.setup.folder));

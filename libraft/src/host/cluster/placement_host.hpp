@@ -32,7 +32,8 @@ class LIBRAFT_EXPORT PlacementHost final : public placement::Host {
   bool visit(GroupId group, const std::function<void(node::Node&)>& use) override;
   [[nodiscard]] std::vector<GroupId> groups() override { return local_.table->groups(); }
   [[nodiscard]] bool is_foreign(GroupId group) override { return local_.foreign.contains(group); }
-  [[nodiscard]] bool is_declined(GroupId group) override { return local_.is_declined(group); }
+  [[nodiscard]] Result<bool> is_declined(GroupId group) override { return local_.is_declined(group); }
+  [[nodiscard]] placement::Measurement measure() override;
   [[nodiscard]] Task<Outcome> change_replicas(placement::Steps& steps) override;
   [[nodiscard]] Task<Outcome> open_placement(placement::Opening opening, NodeOptions options,
                                              std::unique_ptr<StateMachine> machine) override;

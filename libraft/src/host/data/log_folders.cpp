@@ -331,6 +331,13 @@ std::error_code LogFolders::remove(GroupId group, Incarnation replica) {
   return {};
 }
 
+std::map<std::string, std::shared_ptr<node::SharedSpace>> LogFolders::spaces() const {
+  const std::lock_guard lock(mutex_);
+  std::map<std::string, std::shared_ptr<node::SharedSpace>> all;
+  for (const Folder& folder : folders_) all[folder.path] = folder.space;
+  return all;
+}
+
 std::map<std::string, Duration> LogFolders::busy_times() const {
   const std::lock_guard lock(mutex_);
   std::map<std::string, Duration> times;

@@ -49,6 +49,8 @@ class LogFolders {
   [[nodiscard]] std::vector<GroupId> groups_in(const std::string& folder) const;
   /// Returns the reserve of the folder that storage() has chosen.
   [[nodiscard]] std::shared_ptr<node::SharedSpace> space_of(GroupId group) const;
+  /// Returns the reserve of each folder, by its path.
+  [[nodiscard]] std::map<std::string, std::shared_ptr<node::SharedSpace>> spaces() const;
   /// Returns the paths of the logs that could not be opened, now or earlier. Each counts as a lost disk.
   [[nodiscard]] const std::vector<std::string>& lost_logs() const { return lost_logs_; }
 

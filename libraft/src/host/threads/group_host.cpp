@@ -22,14 +22,14 @@ namespace libraft {
 namespace {
 
 /// Calls `begin` with a completion, and waits for that.
-template <class Begin>
-Result<Applied> wait_for_request(const Begin& begin) {
+template <class Value = Applied, class Begin>
+Result<Value> wait_for_request(const Begin& begin) {
   if (hosting::WorkerRuntime::is_any_needed_here()) return errc::would_deadlock;
-  std::promise<Result<Applied>> promise;
-  std::future<Result<Applied>> result = promise.get_future();
-  begin(detail::make_completion<std::error_code, Applied>(
-      [promise = std::move(promise)](std::error_code error, Applied applied) mutable {
-        promise.set_value(error ? Result<Applied>(error) : Result<Applied>(std::move(applied)));
+  std::promise<Result<Value>> promise;
+  std::future<Result<Value>> result = promise.get_future();
+  begin(detail::make_completion<std::error_code, Value>(
+      [promise = std::move(promise)](std::error_code error, Value value) mutable {
+        promise.set_value(error ? Result<Value>(error) : Result<Value>(std::move(value)));
       }));
   return result.get();
 }
@@ -160,6 +160,19 @@ Result<Applied> GroupHost::submit(GroupId group, Bytes command, SubmitOptions op
 
 Result<Applied> GroupHost::query(GroupId group, std::string request, ReadOptions options) const {
   return wait_for_request([&](Completion done) { begin_query(group, std::move(request), options, std::move(done)); });
+}
+
+Result<CommandBatch> GroupHost::read_commands(GroupId group, LogIndex from, FeedOptions options) const {
+  return wait_for_request<CommandBatch>(
+      [&](FeedCompletion done) { begin_read_commands(group, from, options, std::move(done)); });
+}
+
+void GroupHost::begin_read_commands(GroupId group, LogIndex from, FeedOptions options, FeedCompletion done) const {
+  impl_->cluster.router_of(group).read_commands(group, from, options, std::move(done));
+}
+
+void GroupHost::hold_log(GroupId group, LogIndex from) {
+  impl_->cluster.placer().hold_log(group, from);
 }
 
 void GroupHost::begin_submit(GroupId group, Bytes command, SubmitOptions options, Completion done) const {

@@ -62,7 +62,13 @@ Task<Outcome> deletion_task(HostCluster& cluster, std::vector<GroupId> groups, D
 
 Task<Outcome> addition_task(HostCluster& cluster, Peer host, Duration timeout) {
   Outcome failure = check_host(host);
-  return operation_task(cluster, placement::Add{std::move(host)}, timeout, std::move(failure));
+  if (!failure) failure = co_await cluster.add(std::move(host), timeout);
+  co_return failure;
+}
+
+Task<Outcome> resizing_task(HostCluster& cluster, placement::Resize resize, Duration timeout) {
+  Outcome failure = tidy_groups(resize.groups);
+  return operation_task(cluster, std::move(resize), timeout, std::move(failure));
 }
 
 Task<Outcome> restore_task(HostCluster& cluster, File& backup, PlacementOptions options) {
@@ -176,6 +182,35 @@ void Placement::begin_rebalance(PlacementOptions options, Completion done) {
              std::move(done));
 }
 
+std::error_code Placement::set_replicas(std::vector<GroupId> groups, std::size_t replicas, PlacementOptions options,
+                                        std::string* reason) {
+  return block_on(resizing_task(cluster_, {std::move(groups), replicas}, options.timeout), reason);
+}
+void Placement::begin_set_replicas(std::vector<GroupId> groups, std::size_t replicas, PlacementOptions options,
+                                   Completion done) {
+  spawn_call(process_of(cluster_).calls(), resizing_task(cluster_, {std::move(groups), replicas}, options.timeout),
+             std::move(done));
+}
+
+std::error_code Placement::cancel_moves(PlacementOptions options, std::string* reason) {
+  return block_on(operation_task(cluster_, placement::Cancel{}, options.timeout), reason);
+}
+void Placement::begin_cancel_moves(PlacementOptions options, Completion done) {
+  spawn_call(process_of(cluster_).calls(), operation_task(cluster_, placement::Cancel{}, options.timeout),
+             std::move(done));
+}
+
+std::error_code Placement::begin_maintenance(NodeId host, PlacementOptions options, std::string* reason) {
+  return block_on(operation_task(cluster_, placement::SetMaintenance{host, true}, options.timeout), reason);
+}
+std::error_code Placement::end_maintenance(NodeId host, PlacementOptions options, std::string* reason) {
+  return block_on(operation_task(cluster_, placement::SetMaintenance{host, false}, options.timeout), reason);
+}
+void Placement::begin_set_maintenance(NodeId host, bool is_on, PlacementOptions options, Completion done) {
+  spawn_call(process_of(cluster_).calls(),
+             operation_task(cluster_, placement::SetMaintenance{host, is_on}, options.timeout), std::move(done));
+}
+
 std::error_code Placement::restore(File& backup, PlacementOptions options, std::string* reason) {
   return block_on(restore_task(cluster_, backup, std::move(options)), reason);
 }
@@ -215,16 +250,19 @@ PlacementStatus Placement::status() const {
   using GroupState = placement::GroupEntry::State;
   const std::shared_ptr<const placement::ClusterMap> map = cluster_.placer().map().copy();
   PlacementStatus status{{}, {}, map->rebalance != LogIndex{}};
-  status.log_last = cluster_.placer().status_of(routing::kPlacementGroup).value_or(Status()).log_last;
+  const Status own = cluster_.placer().status_of(routing::kPlacementGroup).value_or(Status());
+  status.log_last = own.log_last;
+  status.is_upgraded = own.versions.state_machine >= placement::kPlacementVersion;
   for (const auto& [id, host] : map->hosts) {
     if (host.state == HostState::removed) continue;
-    status.hosts.push_back({id, host.address, host.zone, host.has_joined, host.state == HostState::draining});
+    status.hosts.push_back({id, host.address, host.zone, host.has_joined, host.state == HostState::draining,
+                            host.is_in_maintenance, host.is_dead, host.condition.problem});
   }
   for (const auto& [id, group] : map->groups) {
-    if (group.state == GroupState::deleted) continue;
+    if (group.is_gone()) continue;
     status.groups.push_back({id, group.state == GroupState::running, base::to_size(group.factor), group.members.voters,
                              group.members.learners, group.target ? group.target->voters : std::vector<NodeId>(),
-                             group.leader});
+                             group.leader, group.held_from});
   }
   return status;
 }

@@ -51,6 +51,9 @@ Outcome ThreadedProcess::listen() {
   options.tls = setup_.tls;
   options.allow_insecure = setup_.allow_insecure;
   if (setup_.adjust_tcp) setup_.adjust_tcp(options);
+  // The options of a group are unknown until it starts, so the port takes the largest commands that any may allow.
+  if (std::exchange(message_bytes_, options.message_bytes_max) == options.message_bytes_max)
+    options.message_bytes_max = TransportLimits().message_bytes_max;
   // Each worker with connections opens two to each peer. All hosts together use half of what a peer accepts,
   // even if its release counts all of them.
   const std::size_t peers = std::max<std::size_t>(setup_.members.size() - 1, 1);
@@ -60,6 +63,11 @@ Outcome ThreadedProcess::listen() {
   const std::error_code error = tcp_->start(setup_.cluster, setup_.id, setup_.logger);
   if (!error) return {};
   return failure_of(error, "the transport could not be started", tcp_->error_detail());
+}
+
+void ThreadedProcess::probe(const Peer& host, std::function<void(Outcome)> done) {
+  const std::lock_guard lock(mutex_);
+  tcp_ ? tcp_->probe(host, std::move(done)) : done(stop_failure());
 }
 
 std::unique_ptr<runtime::NodeRuntime> ThreadedProcess::runtime_on(
@@ -72,7 +80,9 @@ Result<Replica> ThreadedProcess::make_node(Parts parts, std::string& reason) {
   const bool is_of_user = !parts.components.transport;
   const std::size_t worker = is_of_user ? workers_.assign(group, parts.options.preferred_leader == setup_.id) : 0;
   const std::shared_ptr<DiskWorkers::Client> background = is_of_user ? disk_workers_->limited_client() : disk_;
-  if (is_of_user) parts.components.transport = tcp_->transport_on(worker);
+  if (is_of_user)
+    parts.components.transport =
+        tcp_->limited_transport_on(worker, std::max(message_bytes_, parts.options.core.command_bytes_max));
   const Duration stall_max = parts.options.disk_stall_max;
   auto node = detail::NodeFactory::create(
       std::move(parts.options), std::move(parts.components), [&] { return runtime_on(worker, background); },
@@ -112,7 +122,9 @@ std::vector<DiskSpace> ThreadedProcess::spaces() {
 
 void ThreadedProcess::close() {
   log_watch_.stop();
-  tcp_.reset();
+  std::unique_ptr<transport::ShardedTcp> ended;  // after the lock
+  const std::lock_guard lock(mutex_);
+  ended.swap(tcp_);
 }
 
 void ThreadedProcess::drain() {

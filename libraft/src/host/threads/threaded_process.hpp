@@ -46,6 +46,7 @@ class ThreadedProcess final : public Process {
   }
   [[nodiscard]] Outcome listen() override;
   [[nodiscard]] std::unique_ptr<Transport> transport() override { return tcp_->transport_on(0); }
+  void probe(const Peer& host, std::function<void(Outcome)> done) override;
   [[nodiscard]] Result<Replica> make_node(Parts parts, std::string& reason) override;
   void on_stopping(GroupId group) override;
   void on_stopped(GroupId group) override;
@@ -72,7 +73,8 @@ class ThreadedProcess final : public Process {
   const std::shared_ptr<DiskWorkers::Client> disk_ = disk_workers_->client();
   const std::shared_ptr<FileSystem> files_;
   LogWatch log_watch_;
-  std::unique_ptr<transport::ShardedTcp> tcp_;
+  std::unique_ptr<transport::ShardedTcp> tcp_;                   // close() takes it under mutex_
+  std::size_t message_bytes_ = TcpOptions().message_bytes_max;   // of a group whose commands are no larger
   std::vector<std::unique_ptr<runtime::NodeRuntime>> runtimes_;  // first those of the routers
   std::optional<task::TaskGroup> calls_;
   std::optional<task::TaskGroup> restores_;

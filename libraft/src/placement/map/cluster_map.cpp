@@ -1,6 +1,7 @@
 #include "placement/map/cluster_map.hpp"
 
 #include "base/index_bump.hpp"
+#include "placement/map/room.hpp"
 
 #include <utility>
 
@@ -18,10 +19,15 @@ void add_ancestor(std::vector<Incarnation>& ancestors, Incarnation founder) {
   ancestors.push_back(founder);
 }
 
-/// Applies one command.
+/// Applies the commands of one entry.
 class Change {
  public:
-  Change(ClusterMap& map, LogIndex at) : map_(map), at_(at) {}
+  Change(ClusterMap& map, LogIndex at, std::uint32_t version) : map_(map), at_(at), checks_room_(version >= 1) {}
+
+  void apply(const Command& command) {
+    if (!std::holds_alternative<WantGroup>(command) && !std::holds_alternative<SetFactor>(command)) demand_.reset();
+    std::visit(*this, command);
+  }
 
   void operator()(const AddHost& command) {
     HostEntry& host = map_.hosts.try_emplace(command.host, HostEntry{command.address}).first->second;
@@ -45,6 +51,7 @@ class Change {
   void operator()(const DrainHost& command) {
     const auto is_other = [&](const auto& each) { return each.first != command.host && map_.is_active(each.first); };
     if (!map_.is_active(command.host) || std::none_of(map_.hosts.begin(), map_.hosts.end(), is_other)) return;
+    if (checks_room_ && refusal_of_drain(map_, command.host)) return;
     map_.hosts.at(command.host).state = HostState::draining;
   }
   void operator()(const ForgetHost& command) {
@@ -57,6 +64,7 @@ class Change {
   }
 
   void operator()(const WantGroup& command) {
+    if (find(command.group) != nullptr || !take_room({1, command.factor, command.factor})) return;
     map_.groups.try_emplace(command.group, GroupEntry{.factor = command.factor, .revision = at_});
   }
   void operator()(const PlaceGroup& command) {
@@ -96,11 +104,8 @@ class Change {
     for (const NodeId host : command.target.all()) {
       if (!group->needs(host) && (!map_.is_active(host) || contains(group->leavers, host))) return;
     }
-    const std::vector<NodeId> before = group->future().all();
-    group->target = command.target;
     group->leader = command.leader;
-    group->revision = at_;
-    dismiss(*group, before);
+    set_target(*group, command.target);
   }
 
   void operator()(const ReportGroup& report) {
@@ -155,7 +160,78 @@ class Change {
     lineage.is_complete = lineage.is_complete || command.is_complete;
   }
 
+  void operator()(const ReportCondition& report) {
+    HostEntry* const host = find(report.host);
+    if (host == nullptr) return;
+    host->condition = report.condition;
+    host->condition.has_handed_over = report.condition.has_handed_over && host->is_in_maintenance;
+  }
+  void operator()(const NoteHealth& note) {
+    HostEntry* const host = find(note.host);
+    if (host == nullptr) return;
+    host->health = note.health;
+    if (std::exchange(host->is_dead, note.is_dead) && !note.is_dead) (*this)(BeginRebalance{});
+  }
+  void operator()(const SetMaintenance& command) {
+    HostEntry* const host = find(command.host);
+    if (host != nullptr && std::exchange(host->is_in_maintenance, command.is_on) != command.is_on)
+      host->condition.has_handed_over = false;
+  }
+  void operator()(const ReportSize& report) {
+    if (GroupEntry* const group = find(report.group)) group->bytes = report.bytes;
+  }
+  void operator()(const SetFactor& command) {
+    GroupEntry* const group = find(command.group);
+    if (group == nullptr || group->is_gone() || command.factor == 0) return;
+    if (command.factor > group->factor && !take_room({0, command.factor - group->factor, command.factor})) return;
+    if (command.factor < group->factor) demand_.reset();
+    group->factor = command.factor;
+    group->is_shrinking = std::max(group->members.voters.size(), group->future().voters.size()) > command.factor;
+  }
+  /// The user may have moved the group by hand before its new leader could report that. So a group without replicas
+  /// does not count as deleted: no host gives data up for that, and such a report brings the group back.
+  void operator()(const DeclineGroup& command) {
+    GroupEntry* const group = find(command.group);
+    if (group == nullptr || group->state != GroupState::running || !group->members.has(command.host)) return;
+    std::erase(group->decliners, command.host);
+    if (command.is_declined) group->decliners.push_back(command.host);
+    const std::vector<NodeId> members = group->members.all();
+    if (group->decliners.size() < members.size()) return;
+    set_members(*group, {});
+    std::erase_if(group->leavers, [&members](NodeId host) { return contains(members, host); });
+  }
+  void operator()(const HoldLog& command) {
+    if (GroupEntry* const group = find(command.group)) group->held_from = command.from;
+  }
+  void operator()(const KeepHold& command) {
+    GroupEntry* const group = find(command.group);
+    if (group != nullptr && group->revision == command.revision) group->hold_kept_at = command.revision;
+  }
+  /// A group may have reached its target unreported. So it goes back only to as many voters, on hosts that are well.
+  void operator()(const CancelMoves& command) {
+    if (map_.cancelled != command.after) return;
+    map_.cancelled = at_;
+    map_.rebalance = {};
+    for (auto& [id, host] : map_.hosts) {
+      if (host.state == HostState::draining) host.state = HostState::active;
+    }
+    for (auto& [id, group] : map_.groups) {
+      const auto can_stay = [this, &future = group.future()](NodeId host) {
+        return future.has(host) || (map_.is_active(host) && map_.find(host)->health == HostEntry::Health::well);
+      };
+      const std::vector<NodeId>& voters = group.members.voters;
+      if (group.future() == group.members || group.future().voters.size() != voters.size()) continue;
+      if (!group.decliners.empty() || !std::all_of(voters.begin(), voters.end(), can_stay)) continue;
+      if (!contains(voters, group.leader)) group.leader = voters.front();
+      set_target(group, group.members);
+    }
+  }
+
  private:
+  [[nodiscard]] HostEntry* find(NodeId id) {
+    const auto found = map_.hosts.find(id);
+    return found == map_.hosts.end() ? nullptr : &found->second;
+  }
   [[nodiscard]] GroupEntry* find(GroupId id) {
     const auto found = map_.groups.find(id);
     return found == map_.groups.end() ? nullptr : &found->second;
@@ -173,6 +249,22 @@ class Change {
     return report.commit > group.seen_at;
   }
 
+  /// Two operations may have passed their checks on the same map.
+  [[nodiscard]] bool take_room(const Demand& more) {
+    if (!checks_room_) return true;
+    Demand& demand = demand_ ? *demand_ : demand_.emplace(demand_of(map_));
+    if (refusal_of_growth(map_, demand, more)) return false;
+    demand += more;
+    return true;
+  }
+
+  void set_target(GroupEntry& group, ReplicaSet target) {
+    const std::vector<NodeId> before = group.future().all();
+    group.target = std::move(target);
+    group.revision = at_;
+    dismiss(group, before);
+  }
+
   void set_members(GroupEntry& group, ReplicaSet members) {
     std::vector<NodeId> before = group.members.all();
     for (const NodeId host : group.future().all()) before.push_back(host);
@@ -180,6 +272,8 @@ class Change {
     group.target.reset();
     group.revision = at_;
     if (!contains(group.members.voters, group.leader)) group.leader = {};
+    group.is_shrinking = group.is_shrinking && group.members.voters.size() > group.factor;
+    std::erase_if(group.decliners, [&group](NodeId host) { return !group.members.has(host); });
     dismiss(group, before);
   }
 
@@ -194,6 +288,8 @@ class Change {
 
   ClusterMap& map_;
   const LogIndex at_;
+  const bool checks_room_;
+  std::optional<Demand> demand_;  // of the map, so that a run of new groups counts the others once
 };
 
 }  // namespace
@@ -221,8 +317,9 @@ ReplicaSet replica_set_of(const std::vector<Peer>& voters, const std::vector<Pee
   return {ids_of(voters), ids_of(learners)};
 }
 
-void ClusterMap::apply(const Command& command, LogIndex at) {
-  std::visit(Change(*this, at), command);
+void ClusterMap::apply(std::span<const Command> commands, LogIndex at, std::uint32_t version) {
+  Change change(*this, at, version);
+  for (const Command& command : commands) change.apply(command);
 }
 
 const HostEntry* ClusterMap::find(NodeId host) const {

@@ -13,11 +13,15 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <variant>
 #include <vector>
 
 namespace libraft::placement {
+
+/// The state machine version of the placement group. Release 0.11.0 has version 0.
+inline constexpr std::uint32_t kPlacementVersion = 1;
 
 template <class Id>
 [[nodiscard]] bool contains(const std::vector<Id>& ids, Id id) {
@@ -38,8 +42,22 @@ struct LIBRAFT_EXPORT ReplicaSet {
 [[nodiscard]] LIBRAFT_EXPORT ReplicaSet replica_set_of(const std::vector<Peer>& voters,
                                                        const std::vector<Peer>& learners);
 
+/// What a host says about itself.
+struct HostCondition {
+  static constexpr std::size_t kProblemBytesMax = 1024;
+
+  /// Its free space plus the size of its replicas, so that a move does not change it. Zero if unknown.
+  std::uint64_t capacity_bytes = 0;
+  std::string problem = {};      ///< why it cannot make its replicas agree with the map; mostly empty
+  bool has_handed_over = false;  ///< it is in maintenance, and leads no group that another host may lead
+
+  friend bool operator==(const HostCondition&, const HostCondition&) = default;
+};
+
 struct HostEntry {
   enum class State : std::uint8_t { active, draining, removed };
+  /// As the leader of the placement group sees it.
+  enum class Health : std::uint8_t { well, impaired, silent };
 
   std::string address;
   State state = State::active;
@@ -48,6 +66,10 @@ struct HostEntry {
   bool has_joined = false;  ///< the host has reported its groups, and the next two fields
   std::string zone = {};
   std::uint64_t groups_max = 0;
+  HostCondition condition = {};
+  Health health = Health::well;
+  bool is_dead = false;  ///< it has been silent for HostSetup::replace_after, and has not been up for as long since
+  bool is_in_maintenance = false;
 
   friend bool operator==(const HostEntry&, const HostEntry&) = default;
 };
@@ -76,7 +98,21 @@ struct GroupEntry {
   /// The founders of the histories that this one has replaced, the oldest first. If there is any, only ReplaceGroup
   /// changes `founder`.
   std::vector<Incarnation> ancestors = {};
+  std::uint64_t bytes = 0;             ///< the space that a replica needs; zero if unknown
+  bool is_shrinking = false;           ///< the user has asked for fewer voters than it has
+  std::vector<NodeId> decliners = {};  ///< members on which the user has removed the replica
+  LogIndex held_from = {};             ///< see GroupHost::hold_log; zero if that was never called
+  LogIndex hold_kept_at = {};          ///< the last `revision` at which a member had the held entries
 
+  /// Returns true if it was deleted, or if the user has removed all of its replicas.
+  [[nodiscard]] bool is_gone() const {
+    return state == State::deleted || (state == State::running && members.voters.empty());
+  }
+  /// Returns true if only leavers may have entries that the reader of the feed holds.
+  [[nodiscard]] bool awaits_reader() const {
+    return !is_gone() && !leavers.empty() && held_from != LogIndex{} && held_from <= seen_at &&
+           hold_kept_at != revision;
+  }
   [[nodiscard]] const ReplicaSet& future() const { return target ? *target : members; }
   /// Returns true if `host` must have a replica.
   [[nodiscard]] bool needs(NodeId host) const { return members.has(host) || future().has(host); }
@@ -177,10 +213,57 @@ struct NoteRecovery {
   bool is_complete = false;
 };
 
+struct ReportCondition {
+  NodeId host;
+  HostCondition condition;
+};
+struct NoteHealth {
+  NodeId host;
+  HostEntry::Health health = HostEntry::Health::well;
+  bool is_dead = false;
+};
+struct SetMaintenance {
+  NodeId host;
+  bool is_on = false;
+};
+struct ReportSize {
+  GroupId group;
+  std::uint64_t bytes = 0;
+};
+struct SetFactor {
+  GroupId group;
+  std::uint64_t factor = 0;
+};
+/// The user has removed the replica of a member, or has created it again.
+struct DeclineGroup {
+  GroupId group;
+  NodeId host;
+  bool is_declined = false;
+};
+struct HoldLog {
+  GroupId group;
+  LogIndex from;
+};
+/// A member has the held entries.
+struct KeepHold {
+  GroupId group;
+  LogIndex revision;
+};
+/// Ends the rebalance and all drains, and takes the moves back that no group needs.
+struct CancelMoves {
+  LogIndex after;  ///< ClusterMap::cancelled as the sender saw it
+};
+
 /// The position of an alternative is its kind in the log. Release 0.11.0 cannot read those after EndRebalance.
-using Command =
-    std::variant<AddHost, ReportHost, JoinHost, DrainHost, ForgetHost, WantGroup, PlaceGroup, RestoreGroup, DeleteGroup,
-                 MoveGroup, ReportGroup, LeaveGroup, BeginRebalance, EndRebalance, ReplaceGroup, NoteRecovery>;
+using Command = std::variant<AddHost, ReportHost, JoinHost, DrainHost, ForgetHost, WantGroup, PlaceGroup, RestoreGroup,
+                             DeleteGroup, MoveGroup, ReportGroup, LeaveGroup, BeginRebalance, EndRebalance,
+                             ReplaceGroup, NoteRecovery, ReportCondition, NoteHealth, SetMaintenance, ReportSize,
+                             SetFactor, DeclineGroup, HoldLog, KeepHold, CancelMoves>;
+
+/// Returns true if the command must wait until the placement group has kPlacementVersion.
+[[nodiscard]] inline bool needs_upgrade(const Command& command) {
+  return command.index() > Command(NoteRecovery{}).index();
+}
 
 /// Invariant: the id of a removed host or a deleted group stays, so that nothing else gets it. No leaver of a group is
 /// needed by it.
@@ -191,14 +274,19 @@ struct LIBRAFT_EXPORT ClusterMap {
   LogIndex rebalanced;       ///< the same for the last one that has ended
   bool has_adopted = false;  ///< the cluster has groups that the placement has not created
   Lineage lineage;
+  LogIndex cancelled;  ///< the entry of the last CancelMoves
 
-  /// Applies a command of the log entry `at`.
-  void apply(const Command& command, LogIndex at);
+  /// Applies the commands of the log entry `at`, by the rules of that version.
+  void apply(std::span<const Command> commands, LogIndex at, std::uint32_t version);
+  void apply(const Command& command, LogIndex at) { apply({&command, 1}, at, kPlacementVersion); }
 
   /// These return null if there is none.
   [[nodiscard]] const HostEntry* find(NodeId host) const;
   [[nodiscard]] const GroupEntry* find(GroupId group) const;
   [[nodiscard]] bool is_active(NodeId host) const;
+  [[nodiscard]] bool is_in_maintenance(NodeId host) const {
+    return find(host) != nullptr && find(host)->is_in_maintenance;
+  }
 
   friend bool operator==(const ClusterMap&, const ClusterMap&) = default;
 };

@@ -15,6 +15,8 @@ using codec::MaybeConst;
 constexpr std::uint8_t kMapVersion = 1;
 /// Of a snapshot with ancestors. Others keep version 1, which release 0.11.0 reads.
 constexpr std::uint8_t kLineageVersion = 2;
+/// Of a snapshot with any effect of the commands of kPlacementVersion.
+constexpr std::uint8_t kConditionsVersion = 3;
 constexpr std::size_t kAnyCount = std::numeric_limits<std::size_t>::max();
 constexpr CodecLimits kMapLimits{.bytes_max = kAnyCount};
 
@@ -36,6 +38,12 @@ void map_fields(auto& io, MaybeConst<std::vector<Peer>> auto& peers) {
 void map_fields(auto& io, MaybeConst<ReplicaSet> auto& set) {
   map_fields(io, set.voters);
   map_fields(io, set.learners);
+}
+
+void map_fields(auto& io, MaybeConst<HostCondition> auto& condition) {
+  io.varint(condition.capacity_bytes);
+  io.text(condition.problem, HostCondition::kProblemBytesMax);
+  io.boolean(condition.has_handed_over);
 }
 
 // Commands.
@@ -97,6 +105,38 @@ void map_fields(auto& io, MaybeConst<NoteRecovery> auto& command) {
   io.fixed(command.founder.value, command.parent.value);
   io.boolean(command.is_complete);
 }
+void map_fields(auto& io, MaybeConst<ReportCondition> auto& command) {
+  io.varint(command.host.value);
+  map_fields(io, command.condition);
+}
+void map_fields(auto& io, MaybeConst<NoteHealth> auto& command) {
+  io.varint(command.host.value);
+  io.choice(command.health, HostEntry::Health::silent);
+  io.boolean(command.is_dead);
+}
+void map_fields(auto& io, MaybeConst<SetMaintenance> auto& command) {
+  io.varint(command.host.value);
+  io.boolean(command.is_on);
+}
+void map_fields(auto& io, MaybeConst<ReportSize> auto& command) {
+  io.varint(command.group.value, command.bytes);
+}
+void map_fields(auto& io, MaybeConst<SetFactor> auto& command) {
+  io.varint(command.group.value, command.factor);
+}
+void map_fields(auto& io, MaybeConst<DeclineGroup> auto& command) {
+  io.varint(command.group.value, command.host.value);
+  io.boolean(command.is_declined);
+}
+void map_fields(auto& io, MaybeConst<HoldLog> auto& command) {
+  io.varint(command.group.value, command.from.value);
+}
+void map_fields(auto& io, MaybeConst<KeepHold> auto& command) {
+  io.varint(command.group.value, command.revision.value);
+}
+void map_fields(auto& io, MaybeConst<CancelMoves> auto& command) {
+  io.varint(command.after.value);
+}
 
 template <std::size_t kPosition = 0>
 void read_command(codec::Decoder& io, std::size_t kind, Command& command) {
@@ -155,6 +195,20 @@ void lineage_fields(auto& io, MaybeConst<ClusterMap> auto& map) {
   for (auto& [id, group] : map.groups) map_fields(io, group.ancestors);
 }
 
+void condition_fields(auto& io, MaybeConst<ClusterMap> auto& map) {
+  io.varint(map.cancelled.value);
+  for (auto& [id, host] : map.hosts) {
+    map_fields(io, host.condition);
+    io.choice(host.health, HostEntry::Health::silent);
+    io.boolean(host.is_dead, host.is_in_maintenance);
+  }
+  for (auto& [id, group] : map.groups) {
+    io.varint(group.bytes, group.held_from.value, group.hold_kept_at.value);
+    io.boolean(group.is_shrinking);
+    map_fields(io, group.decliners);
+  }
+}
+
 bool has_lineage(const ClusterMap& map) {
   const auto has_ancestors = [](const auto& each) { return !each.second.ancestors.empty(); };
   return map.lineage != Lineage{} || std::any_of(map.groups.begin(), map.groups.end(), has_ancestors);
@@ -185,11 +239,17 @@ Result<std::vector<Command>> decode_commands(const Bytes& bytes) {
 }
 
 Bytes encode_map(const ClusterMap& map) {
+  std::string conditions;
+  codec::Encoder of_conditions{codec::Writer(conditions)};
+  condition_fields(of_conditions, map);
+  std::uint8_t version = has_lineage(map) ? kLineageVersion : kMapVersion;
+  if (conditions.find_first_not_of('\0') != std::string::npos) version = kConditionsVersion;  // each default is zero
   std::string bytes;
   codec::Encoder io{codec::Writer(bytes)};
-  io.out.byte(has_lineage(map) ? kLineageVersion : kMapVersion);
+  io.out.byte(version);
   map_fields(io, map);
-  if (has_lineage(map)) lineage_fields(io, map);
+  if (version >= kLineageVersion) lineage_fields(io, map);
+  if (version >= kConditionsVersion) bytes += conditions;
   return Bytes(std::move(bytes));
 }
 
@@ -197,10 +257,11 @@ Result<ClusterMap> decode_map(const Bytes& bytes) {
   codec::Reader in(bytes, kMapLimits, nullptr);
   codec::Decoder io{in};
   const std::uint8_t version = in.byte("the version");
-  if (version != kMapVersion && version != kLineageVersion) return errc::unsupported_version;
+  if (version < kMapVersion || version > kConditionsVersion) return errc::unsupported_version;
   ClusterMap map;
   map_fields(io, map);
-  if (version == kLineageVersion) lineage_fields(io, map);
+  if (version >= kLineageVersion) lineage_fields(io, map);
+  if (version >= kConditionsVersion) condition_fields(io, map);
   in.finish();
   if (in.failed()) return in.error();
   return map;

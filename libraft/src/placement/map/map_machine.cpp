@@ -19,9 +19,7 @@ class MapMachine final : public StateMachine {
     for (const AppliedCommand& entry : batch) {
       const Result<std::vector<Command>> commands = decode_commands(entry.bytes());
       if (!commands) throw std::system_error(commands.error(), "a command of the placement cannot be read");
-      map_->change([&](ClusterMap& map) {
-        for (const Command& command : *commands) map.apply(command, entry.id().index);
-      });
+      map_->change([&](ClusterMap& map) { map.apply(*commands, entry.id().index, batch.state_machine_version()); });
     }
   }
   std::unique_ptr<SnapshotTask> begin_snapshot() override { return snapshot_of(encode_map(*map_->copy())); }

@@ -2,15 +2,16 @@
 
 #include "base/peer_address.hpp"
 #include "base/printable.hpp"
-#include "base/to_size.hpp"
 #include "placement/group_list.hpp"
+#include "placement/map/room.hpp"
+#include "placement/operations/obstacles.hpp"
 
 #include <libraft/error.hpp>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace libraft::placement {
@@ -30,19 +31,13 @@ std::string groups_text(std::size_t count) {
   return base::counted(count, "group");
 }
 
-/// Counts replicas.
-struct Room {
-  std::uint64_t needed = 0;
-  std::uint64_t at_most = 0;   ///< if the hosts that have not joined have no limit
-  std::uint64_t expected = 0;  ///< if those of them that run have the smallest limit of the others
-  bool is_by_budget = false;   ///< some host could take more if its limit were higher
+Progress cancelled(std::string reason) {
+  return {.failure = Failure{errc::cancelled, std::move(reason)}};
+}
 
-  [[nodiscard]] bool is_short() const { return at_most < needed; }
-  [[nodiscard]] std::string text() const {
-    return fmt::format("the hosts have room for {}, and the groups need {}. {}", base::counted(at_most, "replica"),
-                       needed, is_by_budget ? "Raise `groups_max` of their budgets, or add hosts" : "Add hosts");
-  }
-};
+Progress unknown(GroupId group) {
+  return {.failure = Failure{errc::unknown_group, fmt::format("there is no group {}", group.value)}};
+}
 
 class Advance {
  public:
@@ -62,10 +57,14 @@ class Advance {
     for (const GroupId id : create.groups) {
       const GroupEntry* const group = map_.find(id);
       if (group == nullptr) progress.commands.emplace_back(WantGroup{id, factor});
-      if (group != nullptr && group->state == State::deleted) return refuse_deleted(id);
-      // The removal of a host and this operation may have passed their checks at the same time.
+      if (group != nullptr && group->is_gone()) return refuse_deleted(id);
+      if (group != nullptr && create.replicas != 0 && group->factor != create.replicas) {
+        return refuse("group {} exists with {}. To change that number, use set_replicas", id.value,
+                      base::counted(group->factor, "replica"));
+      }
+      // Before kPlacementVersion, a removal and this operation may have passed their checks at the same time.
       if (group != nullptr && group->state == State::wanted && group->factor > active_)
-        return check_room(1, base::to_size(group->factor));
+        return check_room(1, group->factor);
       if (group == nullptr || group->state != State::running) waiting.push_back(id);
       has_unplaced = has_unplaced || (group != nullptr && group->state == State::wanted);
     }
@@ -74,8 +73,9 @@ class Advance {
     if (waiting.empty()) return progress;
     progress.waits_for = fmt::format("waiting for a first leader of {}", groups_text(waiting.size()));
     if (silent_ != NodeId{}) progress.waits_for += ", and " + for_silent().waits_for;
-    progress.waits_for += obstacle_of(waiting);
-    if (const Room room = room_for(0, 0); has_unplaced && room.is_short()) progress.waits_for += ", but " + room.text();
+    progress.waits_for += obstacles_.of_groups(waiting);
+    if (const auto lack = lack_of_room(map_, demand_of(map_)); has_unplaced && lack)
+      progress.waits_for += ", but " + lack->reason;
     return progress;
   }
 
@@ -93,27 +93,32 @@ class Advance {
   Progress operator()(Move& move) const {
     const GroupEntry* const group = map_.find(move.group);
     if (group == nullptr && silent_ != NodeId{}) return for_silent();
-    if (group == nullptr || group->state == State::deleted)
-      return {.failure = Failure{errc::unknown_group, fmt::format("there is no group {}", move.group.value)}};
+    if (group == nullptr || group->is_gone()) return unknown(move.group);
     if (map_.find(move.from) == nullptr) return refuse("there is no host {}", move.from.value);
     if (move.from == move.to) return refuse("the replica would move from host {} to the same one", move.to.value);
     if (group->state != State::running || group->seen_at == LogIndex{}) {
-      return {fmt::format("waiting for a leader of group {}{}", move.group.value, obstacle_of({move.group}))};
+      return {fmt::format("waiting for a leader of group {}{}", move.group.value, obstacles_.of_groups({move.group}))};
     }
     const bool is_planned = group->future().has(move.to) && !group->future().has(move.from);
     if (is_planned && !group->target) return {};
     const std::string moving = fmt::format("moving group {} to host {}", move.group.value, move.to.value);
     if (is_planned) {
       move.has_begun = true;
-      return {moving + obstacle_of({move.group})};
+      return {moving + obstacles_.of_groups({move.group})};
     }
     if (move.has_begun) {
-      return {.failure = Failure{errc::cancelled, fmt::format("the cluster has given the move up, because host {} is "
-                                                              "down or is being removed",
-                                                              move.to.value)}};
+      return cancelled(
+          fmt::format("the move was cancelled or redirected, or the cluster has given it up because host {} "
+                      "is down, full or being removed",
+                      move.to.value));
     }
-    if (group->target || contains(group->leavers, move.to)) {
-      return {fmt::format("waiting for an earlier move of group {}{}", move.group.value, obstacle_of({move.group}))};
+    if (group->target && !redirects(move, *group))
+      return {fmt::format("waiting for an earlier move of group {}{}", move.group.value,
+                          obstacles_.of_groups({move.group}))};
+    if (contains(group->leavers, move.to)) {
+      const std::string kept = obstacles_.of_leaver(move.to);
+      return {fmt::format("waiting for host {} to delete its old replica{}", move.to.value,
+                          kept.empty() ? obstacles_.of_hosts(move.to) : kept)};
     }
     return begin(move, *group, moving);
   }
@@ -125,66 +130,119 @@ class Advance {
       return refuse("host {} was removed, and an id is never used again. Give the host a new id and an empty folder",
                     id.value);
     }
+    // If the new id answers there, the old host has left its address.
+    const bool owns_address = add.has_answered || (host != nullptr && host->address == address);
     for (const auto& [other, entry] : map_.hosts) {
-      if (other == id || entry.state == HostEntry::State::removed || !base::is_same_place(entry.address, address))
+      if (owns_address || other == id || entry.state == HostEntry::State::removed ||
+          !base::is_same_place(entry.address, address))
         continue;
       return refuse(
-          "host {} has the address {} already. Remove that host first, or use another address. If it has lost its "
-          "disk, start it with its old id and `cluster_exists`",
-          other.value, address);
+          "host {} has the address {} already. Start host {} there first, or use another address. A host that has "
+          "only lost its disk can start with its old id and `cluster_exists`",
+          other.value, address, id.value);
     }
     const std::string waiting = fmt::format("waiting for host {} to answer at {}", id.value, address);
     if (!map_.is_active(id) || host->address != address) return {waiting, {AddHost{id, address}}};
     return {host->has_joined && !host->is_moving ? "" : waiting};
   }
 
-  Progress operator()(const Remove& removal) const {
-    const HostEntry* const host = map_.find(removal.host);
-    if (host == nullptr) return refuse("there is no host {}", removal.host.value);
+  Progress operator()(Remove& removal) const {
+    const NodeId id = removal.host;
+    const HostEntry* const host = map_.find(id);
+    if (host == nullptr) return refuse("there is no host {}", id.value);
     if (host->state == HostEntry::State::removed) return {};
     std::vector<GroupId> left;
-    std::uint64_t needed = 1;
-    for (const auto& [id, group] : map_.groups) {
-      if (group.needs(removal.host)) left.push_back(id);
-      if (group.state != State::deleted) needed = std::max(needed, group.factor);
+    for (const auto& [group, entry] : map_.groups) {
+      if (entry.needs(id)) left.push_back(group);
     }
     Progress progress{
-        fmt::format("host {} still has {}{}", removal.host.value, groups_text(left.size()), obstacle_of(left))};
-    if (left.empty()) progress.waits_for = fmt::format("waiting for host {} to leave", removal.host.value);
-    const Room room = room_for(0, 0, removal.host);
+        fmt::format("host {} still has {}{}", id.value, groups_text(left.size()), obstacles_.of_groups(left))};
+    if (left.empty()) {
+      const std::string kept = obstacles_.of_leaver(id);
+      progress.waits_for =
+          fmt::format("waiting for host {} to leave{}", id.value, kept.empty() ? obstacles_.of_hosts(id) : kept);
+    }
     if (host->state == HostEntry::State::draining) {
-      // Another removal or a creation may have passed its checks at the same time.
-      if (!left.empty() && room.is_short())
-        progress.waits_for += fmt::format(". Without it, {}. To end the removal, add it again", room.text());
+      removal.has_begun = true;
+      // A host may have lowered its budget since.
+      if (const auto lack = lack_of_room(map_, demand_of(map_), id); lack && !left.empty())
+        progress.waits_for += fmt::format(". Without it, {}. To end the removal, add it again", lack->reason);
       return progress;
     }
-    if (active_ <= needed) {
-      return refuse("without host {}, too few would be left: the groups need {}. Add a host first", removal.host.value,
-                    needed);
-    }
-    if (!left.empty() && room.is_short())
-      return {.failure =
-                  Failure{errc::overloaded, fmt::format("without host {}, {}", removal.host.value, room.text())}};
-    progress.commands.emplace_back(DrainHost{removal.host});
+    if (removal.has_begun) return cancelled(fmt::format("the removal of host {} was cancelled", id.value));
+    progress.failure = refusal_of_drain(map_, id);
+    if (!progress.failure) progress.failure = lack_of_space(left);
+    progress.commands.emplace_back(DrainHost{id});
     return progress;
   }
 
   Progress operator()(Rebalance& rebalance) const {
     if (!rebalance.after) rebalance.after = map_.rebalanced;
     if (map_.rebalanced != *rebalance.after) return {};
+    if (map_.rebalance == LogIndex{} && rebalance.has_begun) return cancelled("the rebalance was cancelled");
+    rebalance.has_begun = map_.rebalance != LogIndex{};
     std::vector<GroupId> moving;
+    std::vector<GroupId> unsettled;
     for (const auto& [id, group] : map_.groups) {
       if (group.target) moving.push_back(id);
+      if (group.state == State::founding || !group.leavers.empty()) unsettled.push_back(id);
     }
     // The number stays the same while the moves follow each other, so only their groups show the progress.
     std::vector<GroupId> named = moving;
     named.resize(std::min(named.size(), kListedMovesMax));
-    Progress progress{moving.empty()
-                          ? "planning the next moves"
-                          : fmt::format("moving {}: {}{}{}", groups_text(moving.size()), group_list_text(named),
-                                        named == moving ? "" : " and others", obstacle_of(moving))};
-    if (map_.rebalance == LogIndex{}) progress.commands.emplace_back(BeginRebalance{});
+    Progress progress{moving.empty() ? "planning the next moves" + obstacles_.of_groups(unsettled)
+                                     : fmt::format("moving {}: {}{}{}{}", groups_text(moving.size()),
+                                                   group_list_text(named), named == moving ? "" : " and others",
+                                                   later_moves(), obstacles_.of_groups(moving))};
+    if (!rebalance.has_begun) progress.commands.emplace_back(BeginRebalance{});
     return progress;
+  }
+
+  Progress operator()(Resize& resize) const {
+    const std::uint64_t factor = resize.replicas;
+    if (factor == 0) return refuse("a group needs at least one replica");
+    Progress progress;
+    Demand more{0, 0, factor};
+    std::vector<GroupId> growing;
+    std::vector<GroupId> waiting;
+    for (const GroupId id : resize.groups) {
+      const GroupEntry* const group = map_.find(id);
+      if (group == nullptr && silent_ != NodeId{}) return for_silent();
+      if (group == nullptr || group->is_gone()) return unknown(id);
+      if (group->factor != factor && resize.has_begun)
+        return cancelled(
+            fmt::format("group {} was given {} meanwhile", id.value, base::counted(group->factor, "replica")));
+      const std::size_t voters = group->members.voters.size();
+      const bool is_recorded = group->factor == factor && (voters <= factor || group->is_shrinking);
+      if (!is_recorded) progress.commands.emplace_back(SetFactor{id, factor});
+      if (!is_recorded || voters != factor || group->future().voters.size() != factor) waiting.push_back(id);
+      if (group->factor >= factor) continue;
+      more.replicas += factor - group->factor;
+      growing.push_back(id);
+    }
+    resize.has_begun = progress.commands.empty();
+    if (!growing.empty()) progress.failure = refusal_of_growth(map_, demand_of(map_), more);
+    if (!progress.failure) progress.failure = lack_of_space(growing);
+    if (!waiting.empty())
+      progress.waits_for =
+          fmt::format("changing the voters of {}{}", groups_text(waiting.size()), obstacles_.of_groups(waiting));
+    return progress;
+  }
+
+  Progress operator()(const SetMaintenance& change) const {
+    const HostEntry* const host = map_.find(change.host);
+    if (host == nullptr || host->state == HostEntry::State::removed)
+      return refuse("there is no host {}", change.host.value);
+    if (host->is_in_maintenance != change.is_on) return {"recording the maintenance", {change}};
+    if (!change.is_on || host->condition.has_handed_over || host->health == HostEntry::Health::silent) return {};
+    return {fmt::format("waiting for host {} to hand its groups over{}", change.host.value,
+                        obstacles_.of_hosts(change.host))};
+  }
+
+  Progress operator()(Cancel& cancel) const {
+    if (!cancel.after) cancel.after = map_.cancelled;
+    if (map_.cancelled != *cancel.after) return {};
+    return {"cancelling the moves", {CancelMoves{map_.cancelled}}};
   }
 
   Progress operator()(const Reserve& reserve) const {
@@ -216,15 +274,16 @@ class Advance {
   }
 
   Progress operator()(const AwaitVoters& await) const {
-    const auto waiting = std::count_if(await.groups.begin(), await.groups.end(), [this](GroupId id) {
+    std::vector<GroupId> waiting;
+    std::copy_if(await.groups.begin(), await.groups.end(), std::back_inserter(waiting), [this](GroupId id) {
       const GroupEntry* const group = map_.find(id);
-      if (group == nullptr || group->state == State::deleted) return false;
+      if (group == nullptr || group->is_gone()) return false;
       // Hosts are down after a disaster, so a group that was restored in place may get its voters much later.
       if (group->state == State::running && !group->ancestors.empty()) return false;
       return group->state != State::running || group->target ||
              group->members.voters.size() < std::min<std::uint64_t>(group->factor, active_);
     });
-    return {waiting == 0 ? "" : "replicating " + groups_text(static_cast<std::size_t>(waiting))};
+    return {waiting.empty() ? "" : "replicating " + groups_text(waiting.size()) + obstacles_.of_groups(waiting)};
   }
 
   Progress operator()(const Refresh& /*refresh*/) const { return {}; }
@@ -244,7 +303,7 @@ class Advance {
       const HostEntry* const host = map_.find(command.host);
       if (host == nullptr || host->state == HostEntry::State::removed)
         return refuse("host {} is not in the placement. Add it first", command.host.value);
-      if (is_restore && command.factor > active_) return check_room(1, base::to_size(command.factor));
+      if (is_restore && command.factor > active_) return check_room(1, command.factor);
       progress.waits_for = fmt::format("replacing group {}", command.group.value);
       // The host deletes its replica of a deleted group first, so that its durable state is not in the way.
       if (group->state != State::deleted || !contains(group->leavers, command.host))
@@ -270,57 +329,74 @@ class Advance {
     return {fmt::format("waiting for host {}, which is down or has an older release", silent_.value)};
   }
 
-  [[nodiscard]] Progress check_room(std::size_t groups, std::size_t factor) const {
+  /// The map takes the groups one by one, so the first one must fit too.
+  [[nodiscard]] Progress check_room(std::uint64_t groups, std::uint64_t factor) const {
     if (groups == 0) return {};
-    if (factor > active_)
-      return refuse("the groups need {}, and the cluster has {}", base::counted(factor, "host"), active_);
-    const Room room = room_for(groups, factor);
-    if (!room.is_by_budget) return {};
-    if (room.is_short()) return {.failure = Failure{errc::overloaded, room.text()}};
-    return {room.expected < room.needed ? "waiting for all hosts to tell how many groups they can take" : ""};
+    Demand demand = demand_of(map_);
+    for (const std::uint64_t count : {groups, std::uint64_t{1}}) {
+      if (auto refusal = refusal_of_growth(map_, demand, {count, count * factor, factor}))
+        return {.failure = std::move(refusal)};
+    }
+    demand += {groups, groups * factor, factor};
+    return {may_lack_room(demand) ? "waiting for all hosts to tell how many groups they can take" : ""};
   }
 
-  /// Counts the present groups and the new ones. A host takes at most one replica of each.
-  [[nodiscard]] Room room_for(std::uint64_t groups, std::uint64_t factor, NodeId without = {}) const {
-    Room room{groups * factor};
-    for (const auto& [id, group] : map_.groups) {
-      if (group.state == State::deleted) continue;
-      ++groups;
-      room.needed += group.factor;
-    }
+  /// Assumes that the hosts that are about to join have the smallest budget of the others.
+  [[nodiscard]] bool may_lack_room(const Demand& demand) const {
     std::optional<std::uint64_t> smallest;
     std::uint64_t joining = 0;
+    std::uint64_t room = 0;
     for (const auto& [id, host] : map_.hosts) {
-      if (!map_.is_active(id) || id == without) continue;
-      const std::uint64_t takes = host.has_joined ? std::min(host.groups_max, groups) : groups;
-      room.at_most += takes;
+      if (!map_.is_active(id)) continue;
+      const std::uint64_t takes = host.has_joined ? std::min(host.groups_max, demand.groups) : demand.groups;
       if (host.has_joined) smallest = std::min(takes, smallest.value_or(takes));
-      if (!host.has_joined && !unreachable_.contains(id)) ++joining;
+      host.has_joined || unreachable_.contains(id) ? room += takes : ++joining;
     }
-    room.expected = room.at_most - joining * (groups - smallest.value_or(0));
-    room.is_by_budget = smallest.value_or(0) < groups;
-    return room;
+    return smallest.value_or(0) < demand.groups && room + joining * smallest.value_or(0) < demand.replicas;
   }
 
-  /// Returns a further sentence about the first group that waits for an unreachable host, or nothing.
-  [[nodiscard]] std::string obstacle_of(const std::vector<GroupId>& groups) const {
+  /// Refuses if the hosts certainly have no space for another replica of each of these groups.
+  [[nodiscard]] std::optional<Failure> lack_of_space(const std::vector<GroupId>& groups) const {
+    std::uint64_t needed = 0;
+    std::map<NodeId, std::uint64_t> offered;
     for (const GroupId id : groups) {
-      const GroupEntry* const group = map_.find(id);
-      if (group == nullptr) continue;
-      std::vector<std::uint64_t> missed;
-      for (const NodeId host : group->members.voters) {
-        if (unreachable_.contains(host)) missed.push_back(host.value);
-      }
-      if (!missed.empty() && 2 * missed.size() >= group->members.voters.size()) {
-        return fmt::format(". Group {} has no quorum without {} {}, which cannot be reached", id.value,
-                           missed.size() == 1 ? "host" : "the hosts", fmt::join(missed, ", "));
-      }
-      for (const NodeId host : group->future().all()) {
-        if (!group->members.has(host) && unreachable_.contains(host))
-          return fmt::format(". Group {} moves to host {}, which cannot be reached", id.value, host.value);
+      const GroupEntry& group = *map_.find(id);
+      if (group.target || !group.members.learners.empty() || group.members.voters.size() >= active_) continue;
+      needed += group.bytes;
+      for (const auto& [host, entry] : map_.hosts) {
+        if (map_.is_active(host) && !group.needs(host)) offered[host] += group.bytes;
       }
     }
-    return {};
+    const Occupancy occupancy(map_);
+    std::uint64_t spare = 0;
+    for (const auto& [host, bytes] : offered) spare += std::min(bytes, occupancy.spare_bytes(host));
+    if (spare >= needed) return std::nullopt;
+    return Failure{errc::overloaded,
+                   fmt::format("the new replicas need {} bytes, and the hosts that could take them can "
+                               "spare {}. Add hosts or space",
+                               needed, spare)};
+  }
+
+  /// Estimates how many moves a rebalance has yet to begin.
+  [[nodiscard]] std::string later_moves() const {
+    std::map<NodeId, std::size_t> replicas;
+    std::size_t all = 0;
+    for (const auto& [id, group] : map_.groups) {
+      for (const NodeId host : group.future().voters) ++replicas[host];
+      all += group.future().voters.size();
+    }
+    const std::size_t share = all / std::max<std::size_t>(active_, 1) + 1;
+    std::size_t surplus = 0;
+    for (const auto& [host, count] : replicas) surplus += count - std::min(count, share);
+    return surplus == 0 ? "" : fmt::format(", and then about {} more", surplus);
+  }
+
+  /// Returns true if the move under way takes only that replica elsewhere, so that this one can replace it.
+  [[nodiscard]] static bool redirects(const Move& move, const GroupEntry& group) {
+    const std::vector<NodeId> members = group.members.all();
+    const auto is_as_asked = [&](NodeId host) { return group.future().has(host) == (host != move.from); };
+    return group.members.has(move.from) && group.future().all().size() == members.size() &&
+           std::all_of(members.begin(), members.end(), is_as_asked);
   }
 
   [[nodiscard]] Progress begin(const Move& move, const GroupEntry& group, const std::string& moving) const {
@@ -329,30 +405,35 @@ class Advance {
     if (group.members.has(move.to))
       return refuse("host {} has a replica of group {} already", move.to.value, move.group.value);
     if (!map_.is_active(move.to)) return refuse("host {} is not an active host of the cluster", move.to.value);
-    const auto held = std::count_if(map_.groups.begin(), map_.groups.end(),
-                                    [&](const auto& each) { return each.second.needs(move.to); });
-    if (const HostEntry& host = *map_.find(move.to);
-        host.has_joined && static_cast<std::uint64_t>(held) >= host.groups_max) {
-      return {.failure =
-                  Failure{errc::overloaded, fmt::format("host {} has no room for another group", move.to.value)}};
+    if (const Occupancy::Lack lack = Occupancy(map_).lack_for(move.to, group); lack != Occupancy::Lack::none) {
+      const char* const what =
+          lack == Occupancy::Lack::space ? "too little space for this group" : "no room for another group";
+      return {.failure = Failure{errc::overloaded, fmt::format("host {} has {}", move.to.value, what)}};
     }
     ReplicaSet target = group.members;
     target.replace(move.from, move.to);
-    return {moving,
-            {MoveGroup{move.group, group.revision, target, group.leader == move.from ? move.to : group.leader}}};
+    const bool keeps_leader = group.leader == NodeId{} || contains(target.voters, group.leader);
+    return {moving, {MoveGroup{move.group, group.revision, target, keeps_leader ? group.leader : move.to}}};
   }
 
   const ClusterMap& map_;
   const std::set<NodeId>& unreachable_;
+  const Obstacles obstacles_{map_, unreachable_};
   std::size_t active_ = 0;
   NodeId silent_;  // an active host that has not joined
 };
 
 }  // namespace
 
-Progress advance(Operation& operation, const ClusterMap& map, const std::set<NodeId>& unreachable) {
+Progress advance(Operation& operation, const ClusterMap& map, const std::set<NodeId>& unreachable,
+                 std::uint32_t version) {
   if (map.hosts.empty()) return {"bootstrapping the placement group"};
-  return std::visit(Advance(map, unreachable), operation);
+  Progress progress = std::visit(Advance(map, unreachable), operation);
+  const std::vector<Command>& commands = progress.commands;
+  if (version >= kPlacementVersion || progress.failure || std::none_of(commands.begin(), commands.end(), needs_upgrade))
+    return progress;
+  return {"waiting until all hosts answer, with release 0.12.0 or later and without `hold_versions`" +
+          Obstacles(map, unreachable).of_hosts()};
 }
 
 }  // namespace libraft::placement

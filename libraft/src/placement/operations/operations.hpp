@@ -33,12 +33,23 @@ struct Move {
 };
 struct Add {
   Peer host;
+  bool has_answered = false;  ///< at its address, with its id
 };
 struct Remove {
   NodeId host;
+  bool has_begun = false;
 };
 struct Rebalance {
   std::optional<LogIndex> after = {};  ///< ClusterMap::rebalanced at the beginning
+  bool has_begun = false;
+};
+struct Resize {
+  std::vector<GroupId> groups;
+  std::size_t replicas = 0;
+  bool has_begun = false;
+};
+struct Cancel {
+  std::optional<LogIndex> after = {};  ///< ClusterMap::cancelled at the beginning
 };
 /// Reserves groups for a restore on `host`. It is done when each is reserved or runs.
 struct Reserve {
@@ -58,8 +69,8 @@ struct Replace {
   std::vector<ReplaceGroup> groups;
 };
 
-using Operation =
-    std::variant<Create, Delete, Move, Add, Remove, Rebalance, Reserve, AwaitVoters, Refresh, Replace, NoteRecovery>;
+using Operation = std::variant<Create, Delete, Move, Add, Remove, Rebalance, Resize, SetMaintenance, Cancel, Reserve,
+                               AwaitVoters, Refresh, Replace, NoteRecovery>;
 
 /// The operation is done if it neither waits nor has failed.
 struct Progress {
@@ -69,8 +80,9 @@ struct Progress {
 };
 
 /// `map` has all commands that were committed when the operation began. This host has no connection to the
-/// `unreachable` ones.
+/// `unreachable` ones. `version` is that of the placement group.
 [[nodiscard]] LIBRAFT_EXPORT Progress advance(Operation& operation, const ClusterMap& map,
-                                              const std::set<NodeId>& unreachable = {});
+                                              const std::set<NodeId>& unreachable = {},
+                                              std::uint32_t version = kPlacementVersion);
 
 }  // namespace libraft::placement

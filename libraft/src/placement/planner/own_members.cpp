@@ -50,16 +50,20 @@ std::vector<NodeId> own_voters(const ClusterMap& map, const Liveness& hosts, std
     return map.find(host)->has_joined && hosts.up.contains(host) && !hosts.impaired.contains(host);
   };
   std::vector<NodeId> candidates = present;
-  std::erase_if(candidates, [&map](NodeId host) { return !map.is_active(host); });
+  std::erase_if(candidates, [&](NodeId host) { return !map.is_active(host) || hosts.dead.contains(host); });
   std::size_t active = 0;
   for (const auto& [id, host] : map.hosts) {
     if (!map.is_active(id)) continue;
     ++active;
     if (is_fit(id) && !contains(present, id)) candidates.push_back(id);
   }
+  const auto comes_first = [&](NodeId host) { return contains(present, host) || !map.is_in_maintenance(host); };
+  std::stable_partition(candidates.begin(), candidates.end(), comes_first);
   std::vector<NodeId> voters = choose_by_zones(std::move(candidates), map);
   // A voter that leaves waits for its successor, unless it is down and enough others remain.
-  const auto is_of_use = [&](NodeId host) { return map.is_active(host) || !hosts.down.contains(host); };
+  const auto is_of_use = [&](NodeId host) {
+    return !hosts.dead.contains(host) && (map.is_active(host) || !hosts.down.contains(host));
+  };
   const auto of_use = static_cast<std::size_t>(std::count_if(present.begin(), present.end(), is_of_use));
   if (voters.empty() || voters.size() < std::min({active, present.size(), std::max(of_use, kOwnVotersMin)}))
     return present;

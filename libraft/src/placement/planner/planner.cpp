@@ -2,6 +2,7 @@
 
 #include "core/members.hpp"
 #include "placement/planner/leader_balance.hpp"
+#include "placement/planner/occupancy.hpp"
 
 #include <algorithm>
 #include <map>
@@ -26,14 +27,12 @@ std::uint64_t scatter(GroupId group, NodeId host) {
 
 class Planner {
  public:
-  Planner(const ClusterMap& map, const Liveness& hosts) : map_(map), hosts_(hosts) {
+  Planner(const ClusterMap& map, const Liveness& hosts) : map_(map), hosts_(hosts), occupancy_(map) {
     for (const auto& [id, group] : map.groups) {
       for (const NodeId host : group.future().all()) {
         ++loads_[host].replicas;
-        if (!group.members.has(host) && has_quorum(group)) ++loads_[host].incoming;
+        if (!group.members.has(host) && has_quorum(group)) loads_[host].receive(group);
       }
-      for (const NodeId host : group.members.all()) loads_[host].leaving += group.future().has(host) ? 0u : 1u;
-      for (const NodeId host : group.leavers) ++loads_[host].leaving;
       if (group.leader != NodeId{}) ++loads_[group.leader].leads;
     }
   }
@@ -43,7 +42,7 @@ class Planner {
     const bool may_place = knows_hosts();
     for (const auto& [id, group] : map_.groups) {
       if (group.state == State::wanted && may_place && commands_.size() < kPlacementsMax) place(id, group);
-      if (group.state == State::running && group.seen_at != LogIndex{}) repair(id, group);
+      if (group.state == State::running && group.seen_at != LogIndex{} && !group.is_gone()) repair(id, group);
     }
     if (map_.rebalance != LogIndex{} && commands_.empty()) rebalance();
     return std::move(commands_);
@@ -52,9 +51,15 @@ class Planner {
  private:
   struct Load {
     std::size_t replicas = 0;  ///< after the moves under way
-    std::size_t leaving = 0;   ///< further ones, which still take room
-    std::size_t incoming = 0;
     std::size_t leads = 0;
+    std::size_t incoming = 0;
+    std::uint64_t incoming_bytes = 0;
+
+    void receive(const GroupEntry& group) {
+      ++incoming;
+      incoming_bytes += group.bytes != 0 ? group.bytes : kUnknownReplicaBytes;
+    }
+    [[nodiscard]] bool is_busy() const { return incoming >= kIncomingMovesMax || incoming_bytes >= kIncomingBytesMax; }
   };
 
   [[nodiscard]] bool is_up(NodeId host) const { return hosts_.up.contains(host); }
@@ -66,7 +71,8 @@ class Planner {
   }
   [[nodiscard]] bool has_quorum(const GroupEntry& group) const {
     const std::vector<NodeId>& voters = group.members.voters;
-    const auto up = std::count_if(voters.begin(), voters.end(), [this](NodeId host) { return is_up(host); });
+    const auto up = std::count_if(voters.begin(), voters.end(),
+                                  [&](NodeId host) { return is_up(host) && !contains(group.decliners, host); });
     return 2 * static_cast<std::size_t>(up) > voters.size();
   }
 
@@ -107,21 +113,23 @@ class Planner {
   }
 
   /// Returns the best host for another replica beside `set`, or zero. Only a new group may get an unfit one.
+  /// `except` is the host that a rebalance relieves.
   [[nodiscard]] NodeId best_host(GroupId id, const GroupEntry& group, const ReplicaSet& set, NodeId except = {}) {
     NodeId best;
-    std::tuple<bool, bool, std::size_t, bool, std::size_t, std::uint64_t> best_rank;
+    std::tuple<bool, bool, std::size_t, bool, bool, std::size_t, std::uint64_t> best_rank;
     const auto is_absent = [this](NodeId host) { return !is_up(host) || is_unfit(host); };
     const auto absent = std::count_if(set.voters.begin(), set.voters.end(), is_absent);
     const bool decides_quorum = 2 * static_cast<std::uint64_t>(absent + 1) >= group.factor;
     for (const auto& [host, entry] : map_.hosts) {
-      const Load& load = loads_[host];
-      const bool has_room = !entry.has_joined || group.needs(host) || load.replicas + load.leaving < entry.groups_max;
-      const bool is_ready = group.state == State::wanted || (entry.has_joined && !is_unfit(host));
-      if (!map_.is_active(host) || !has_room || !is_ready) continue;
+      const Occupancy::Lack lack = occupancy_.lack_for(host, group);
+      const bool is_full = lack == Occupancy::Lack::space || hosts_.full.contains(host);
+      const bool is_ready = group.state == State::wanted || (entry.has_joined && !is_unfit(host) && !is_full);
+      if (!map_.is_active(host) || lack == Occupancy::Lack::groups_max || !is_ready) continue;
+      if (except != NodeId{} && entry.is_in_maintenance) continue;
       if (host == except || set.has(host) || contains(group.leavers, host)) continue;
       // A host that only restarts must not cost a group its third zone.
-      const std::tuple rank(is_down(host), decides_quorum && is_absent(host), zone_mates(host, set), is_unfit(host),
-                            load.replicas, scatter(id, host));
+      const std::tuple rank(is_down(host) || is_full, decides_quorum && is_absent(host), zone_mates(host, set),
+                            is_unfit(host), entry.is_in_maintenance, loads_[host].replicas, scatter(id, host));
       if (best != NodeId{} && rank >= best_rank) continue;
       best = host;
       best_rank = rank;
@@ -139,9 +147,10 @@ class Planner {
   }
 
   [[nodiscard]] NodeId least_leading(const std::vector<NodeId>& voters) {
-    return *std::min_element(voters.begin(), voters.end(), [this](NodeId a, NodeId b) {
-      return std::pair(is_unfit(a), loads_[a].leads) < std::pair(is_unfit(b), loads_[b].leads);
-    });
+    const auto rank = [this](NodeId host) {
+      return std::tuple(is_unfit(host), map_.is_in_maintenance(host), loads_[host].leads);
+    };
+    return *std::min_element(voters.begin(), voters.end(), [&rank](NodeId a, NodeId b) { return rank(a) < rank(b); });
   }
 
   // Groups.
@@ -151,17 +160,20 @@ class Planner {
     fill(id, group, set);
     if (set.voters.size() < group.factor || set.voters.empty()) return;
     const NodeId leader = least_leading(set.voters);
-    for (const NodeId host : set.voters) ++loads_[host].replicas;
+    for (const NodeId host : set.voters) {
+      ++loads_[host].replicas;
+      occupancy_.add(host, group);
+    }
     ++loads_[leader].leads;
     commands_.emplace_back(PlaceGroup{id, std::move(set.voters), leader});
   }
 
-  /// Gives up a move to a host that is lost, replaces the hosts that leave, and adds missing voters.
+  /// Gives up a move to a host that is lost or full, replaces the hosts that leave, and corrects the number of voters.
   void repair(GroupId id, const GroupEntry& group) {
     if (!group.target && !has_quorum(group)) return;
     const std::vector<NodeId> future = group.future().all();
     const bool is_hopeless = std::any_of(future.begin(), future.end(), [&](NodeId host) {
-      return !group.members.has(host) && (is_down(host) || !map_.is_active(host));
+      return !group.members.has(host) && (is_down(host) || !map_.is_active(host) || hosts_.full.contains(host));
     });
     ReplicaSet set = is_hopeless ? group.members : group.future();
     // One host restores all groups, and cannot keep them all.
@@ -170,32 +182,48 @@ class Planner {
       fill(id, group, spread);
       if (spread.voters.size() == group.factor) set = std::move(spread);
     }
+    if (group.is_shrinking) shrink(group, set);
     for (const NodeId host : set.all()) {
-      if (map_.is_active(host)) continue;
+      if (map_.is_active(host) && !(hosts_.dead.contains(host) && has_quorum(group))) continue;
       ReplicaSet others = set;
       std::erase(others.voters, host);
       const NodeId successor = best_host(id, group, others);
-      successor != NodeId{} ? set.replace(host, successor) : static_cast<void>(std::erase(set.learners, host));
+      if (successor != NodeId{}) set.replace(host, successor);
+      if (!map_.is_active(host)) std::erase(set.learners, host);
     }
     fill(id, group, set);
     // The group may have reached its target unreported. So the target loses a voter only if one of its hosts is down.
     const bool may_shrink = std::any_of(future.begin(), future.end(), [this](NodeId host) { return is_down(host); });
-    if (set.voters.size() < group.future().voters.size() && !may_shrink) return;
-    if (set != group.future()) begin_move(id, group, std::move(set));
+    if (set.voters.size() < std::min<std::uint64_t>(group.future().voters.size(), group.factor) && !may_shrink) return;
+    // For the same reason, it does not go back to a silent host: the new one could not take that place again.
+    const auto is_lost = [&](NodeId host) { return !is_up(host) && !group.future().has(host); };
+    if (set != group.future() && std::none_of(set.voters.begin(), set.voters.end(), is_lost))
+      begin_move(id, group, std::move(set));
+  }
+
+  /// Takes the least useful voters away.
+  void shrink(const GroupEntry& group, ReplicaSet& set) {
+    const auto rank = [&](NodeId host) {
+      return std::tuple(!group.members.has(host), is_unfit(host) || contains(group.decliners, host),
+                        !map_.is_active(host), zone_mates(host, set), map_.is_in_maintenance(host),
+                        loads_[host].replicas);
+    };
+    const auto is_better = [&rank](NodeId a, NodeId b) { return rank(a) < rank(b); };
+    while (set.voters.size() > group.factor)
+      set.voters.erase(std::max_element(set.voters.begin(), set.voters.end(), is_better));
   }
 
   /// Does nothing if a host of the target has enough to receive already.
   void begin_move(GroupId id, const GroupEntry& group, ReplicaSet target) {
     const std::vector<NodeId> hosts = target.all();
-    const auto is_busy = [&](NodeId host) { return !group.needs(host) && loads_[host].incoming >= kIncomingMovesMax; };
+    const auto is_busy = [&](NodeId host) { return !group.needs(host) && loads_[host].is_busy(); };
     if (std::any_of(hosts.begin(), hosts.end(), is_busy)) return;
-    for (const NodeId host : group.future().all()) {
-      --loads_[host].replicas;
-      if (!target.has(host)) ++loads_[host].leaving;
-    }
+    for (const NodeId host : group.future().all()) --loads_[host].replicas;
     for (const NodeId host : hosts) {
       ++loads_[host].replicas;
-      if (!group.needs(host)) ++loads_[host].incoming;
+      if (group.needs(host)) continue;
+      loads_[host].receive(group);
+      occupancy_.add(host, group);
     }
     const bool keeps_leader = contains(target.voters, group.leader);
     const NodeId leader = keeps_leader ? group.leader : least_leading(target.voters);
@@ -212,12 +240,14 @@ class Planner {
       const auto serves = [this](NodeId host) { return is_up(host) && map_.is_active(host); };
       const bool is_changing = group.target || group.state == State::founding ||
                                (group.state == State::running && group.seen_at == LogIndex{});
-      if ((is_changing && has_quorum(group)) || std::any_of(group.leavers.begin(), group.leavers.end(), serves)) {
-        is_settled = false;
-      }
+      const bool is_left =
+          !group.target && !group.awaits_reader() && std::any_of(group.leavers.begin(), group.leavers.end(), serves);
+      if ((is_changing && has_quorum(group)) || is_left) is_settled = false;
       const std::vector<NodeId>& voters = group.members.voters;
       if (is_changing || group.state != State::running || !std::all_of(voters.begin(), voters.end(), serves)) continue;
-      movable.push_back(id);
+      if (!has_quorum(group)) continue;
+      if (std::none_of(voters.begin(), voters.end(), [this](NodeId host) { return is_unfit(host); }))
+        movable.push_back(id);
       if (spread(id, group)) is_settled = false;
     }
     if (!is_settled) return;
@@ -254,6 +284,7 @@ class Planner {
 
   const ClusterMap& map_;
   const Liveness& hosts_;
+  Occupancy occupancy_;
   std::map<NodeId, Load> loads_;
   std::vector<Command> commands_;
 };

@@ -7,14 +7,20 @@
 #include <libraft/export.hpp>
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <set>
 #include <vector>
 
 namespace libraft::placement {
 
-/// The replicas that move to one host at the same time: as many as the default of HostBudget::transfers_max.
-inline constexpr std::size_t kIncomingMovesMax = 8;
+/// The replicas that move to one host at the same time. Each may need two handovers, and the writes of its group wait
+/// while those share the processor with all others.
+inline constexpr std::size_t kIncomingMovesMax = 128;
+/// No further move to a host begins while this many bytes are on their way to it.
+inline constexpr std::uint64_t kIncomingBytesMax = 256u << 20;
+/// A replica of unknown size counts as this large, so that as many move as the default of HostBudget::transfers_max.
+inline constexpr std::uint64_t kUnknownReplicaBytes = kIncomingBytesMax / 8;
 /// The voters of the placement group. All other hosts are its learners.
 inline constexpr std::size_t kPlacementVotersMax = 5;
 
@@ -23,10 +29,13 @@ struct Liveness {
   std::set<NodeId> up;
   std::set<NodeId> down;
   std::set<NodeId> impaired = {};  ///< or stopping; these may be up, and then count for a quorum
+  std::set<NodeId> full = {};      ///< those of `impaired` that have no space
+  std::set<NodeId> dead = {};      ///< those of `down` that the planner replaces
 };
 
-/// Returns the next commands: for new groups, for drains, for groups with too few voters, and for a rebalance. `own`
-/// has the members of the placement group. No move takes a voter away without adding one.
+/// Returns the next commands: for new groups, for drains and dead hosts, for groups with too few voters, and for a
+/// rebalance. `own` has the members of the placement group. No move takes a voter away without adding one, unless the
+/// user has asked for fewer.
 [[nodiscard]] LIBRAFT_EXPORT std::vector<Command> plan(const ClusterMap& map, const Liveness& hosts,
                                                        const Configuration& own);
 

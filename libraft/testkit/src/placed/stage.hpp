@@ -26,7 +26,18 @@ inline constexpr std::uint64_t kGroups = 6;
 inline constexpr std::size_t kFactor = 3;
 
 /// The purposes of random streams. Others are in simulation/.
-enum class Draws : std::uint64_t { machine = 100, trial, nemesis, event, operations, mistakes, clients, ending };
+enum class Draws : std::uint64_t {
+  machine = 100,
+  trial,
+  nemesis,
+  event,
+  operations,
+  mistakes,
+  clients,
+  ending,
+  readers,
+  drill
+};
 
 struct Stage {
   Service service;
@@ -35,6 +46,7 @@ struct Stage {
   Watcher* watcher = nullptr;                          ///< of group 1; the others have Watcher::of_group
   std::function<void(std::string_view)> on_line = {};  ///< gets the logs of the hosts, and the steps of the run
 
+  GroupId held_group = {};  ///< its reader holds the log; may be zero
   EventHeap heap = {};
   Verdicts verdicts = {};
   Waivers waivers = {};

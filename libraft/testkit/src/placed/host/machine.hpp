@@ -16,6 +16,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 
 namespace libraft::testkit::placed {
 
@@ -30,6 +31,7 @@ struct Site {
   WriteLedger ledger{stage};
   std::deque<GroupWatch> groups;
   AddressedTransport::Addresses addresses;
+  std::set<NodeId> listening;  ///< the hosts that have a process
   std::optional<SimulatedEndpoints> endpoints;
   std::uint32_t duplication_ppm = 0;
 };

@@ -67,10 +67,11 @@ SimulatedHost::SimulatedHost(Site& site, NodeId host) : machine(site, host), sta
   setup.logger = std::make_shared<HostLog>(machine);
   setup.make_state_machine = [this](GroupId group) { return make_machine(group); };
   setup.delete_state = [this](GroupId group) { machine.disk.delete_state(group); };
-  setup.adjust = [version = stage_.service.state_machine_version](NodeOptions& options) {
+  setup.adjust = [this](NodeOptions& options) {
     shorten_times(options);
     options.sleep_interval = 3s;
-    options.state_machine_version = version;
+    options.state_machine_version = stage_.service.state_machine_version;
+    if (options.group == stage_.held_group) options.core.held_bytes_max = 64u << 20;
   };
   setup.start_timeout = 500ms;
   setup.budget.groups_max = 16;
@@ -87,6 +88,7 @@ void SimulatedHost::start(bool is_old) {
   if (life_) return;
   stage_.trace(fmt::format("host {} starts", id().value));
   ++lives_;
+  machine.site.listening.insert(id());
   is_serving_ = has_ended_ = false;
   life_ = std::make_unique<Life>(*this, is_old);
   call(is_old ? start_alone(life_->local) : life_->cluster->start(),
@@ -120,6 +122,7 @@ void SimulatedHost::crash(Unsynced unsynced) {
   if (!life_) return;
   stage_.trace(fmt::format("host {} {}", id().value, has_ended_ ? "has ended" : "crashes"));
   ++stage_.crashes;
+  machine.site.listening.erase(id());
   machine.recoveries_until_power_cut = 0;
   machine.disk.power_off();
   for (Machine::Lanes& lanes : machine.lanes) lanes.runtime.end_life();

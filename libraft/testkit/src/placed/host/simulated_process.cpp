@@ -138,6 +138,13 @@ Result<hosting::Replica> SimulatedProcess::make_node(Parts parts, std::string& r
   return hosting::Replica{group, {watched, &watched->node.value()}};
 }
 
+void SimulatedProcess::probe(const Peer& host, std::function<void(hosting::Outcome)> done) {
+  for (const NodeId id : machine_.site.listening) {
+    if (machine_.site.addresses.at(id) != host.address) continue;
+    return done(id == host.id ? hosting::Outcome() : Failure{errc::identity_mismatch, "another node has this address"});
+  }
+}
+
 // The logs.
 
 SharedLogOptions SimulatedProcess::log_options() {

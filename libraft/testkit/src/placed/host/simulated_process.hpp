@@ -47,6 +47,7 @@ class SimulatedProcess final : public hosting::Process, private Job {
              std::shared_ptr<const hosting::LogFolders> /*logs*/) override {}
   [[nodiscard]] hosting::Outcome listen() override { return {}; }
   [[nodiscard]] std::unique_ptr<Transport> transport() override { return machine_.transport({}); }
+  void probe(const Peer& host, std::function<void(hosting::Outcome)> done) override;
   [[nodiscard]] Result<hosting::Replica> make_node(Parts parts, std::string& reason) override;
   void on_stopping(GroupId /*group*/) override {}
   void on_stopped(GroupId group) override { hooks_.on_stopped(group); }

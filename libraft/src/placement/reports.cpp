@@ -1,0 +1,56 @@
+#include "placement/reports.hpp"
+
+#include <algorithm>
+
+namespace libraft::placement {
+namespace {
+
+/// Zero stands for unknown. The planner leaves a fifth of each host free, which covers these errors.
+bool differs_much(std::uint64_t recorded, std::uint64_t measured) {
+  constexpr std::uint64_t kNoiseBytes = 64u << 10;
+  const auto [low, high] = std::minmax(recorded, measured);
+  return high - low > (low == 0 ? 0 : std::max(kNoiseBytes, low / 16));
+}
+
+}  // namespace
+
+void Reports::hold(GroupId group, LogIndex from) {
+  const std::lock_guard lock(mutex_);
+  holds_[group] = std::max(from, LogIndex{1});
+}
+
+void Reports::add_to(Steps& steps, const ClusterMap& map, const Measurement& measured, const std::string& problem,
+                     TimePoint now) {
+  const bool is_due = now >= due_at_;
+  const std::size_t before = steps.commands.size();
+  if (const HostEntry* const own = map.find(self_)) {
+    const HostCondition& recorded = own->condition;
+    HostCondition condition{recorded.capacity_bytes, problem.substr(0, HostCondition::kProblemBytesMax),
+                            own->is_in_maintenance && !steps.must_hand_over};
+    if (differs_much(recorded.capacity_bytes, measured.capacity_bytes))
+      condition.capacity_bytes = measured.capacity_bytes;
+    const bool is_awaited = !own->has_joined || condition.has_handed_over != recorded.has_handed_over;
+    // It comes before JoinHost, after which the planner may choose this host.
+    if (condition != recorded && (is_due || is_awaited))
+      steps.commands.emplace(steps.commands.begin(), ReportCondition{self_, std::move(condition)});
+  }
+  {
+    const std::lock_guard lock(mutex_);
+    std::erase_if(holds_, [&map](const auto& each) {
+      const GroupEntry* const group = map.find(each.first);
+      return group == nullptr || group->is_gone() || group->held_from == each.second;
+    });
+    for (const auto& [id, from] : holds_) {
+      if (is_due || map.find(id)->held_from == LogIndex{}) steps.commands.emplace_back(HoldLog{id, from});
+    }
+  }
+  for (const GroupId id : steps.led) {
+    const auto size = measured.groups.find(id);
+    const std::uint64_t recorded = map.find(id)->bytes;
+    if (size != measured.groups.end() && differs_much(recorded, size->second) && (is_due || recorded == 0))
+      steps.commands.emplace_back(ReportSize{id, size->second});
+  }
+  if (is_due && steps.commands.size() != before) due_at_ = now + interval_;
+}
+
+}  // namespace libraft::placement

@@ -1,0 +1,44 @@
+// Reports: tells the map what only this host knows: its space, its problems, the sizes of the groups that it leads, and
+// the positions of its readers of the feed.
+#pragma once
+
+#include "placement/agent.hpp"
+
+#include <libraft/export.hpp>
+
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <string>
+
+namespace libraft::placement {
+
+/// The volumes of a host.
+struct Measurement {
+  std::uint64_t capacity_bytes = 0;         ///< see HostCondition
+  std::map<GroupId, std::uint64_t> groups;  ///< see GroupEntry::bytes; without those of unknown size
+};
+
+/// Each command starts a round on all hosts. So a number is reported only if it has changed much, and only once in
+/// `interval` unless an operation may be waiting for it.
+///
+/// Any thread may call hold(). One round at a time calls the rest.
+class LIBRAFT_EXPORT Reports {
+ public:
+  Reports(NodeId self, Duration interval) : self_(self), interval_(interval) {}
+
+  /// See GroupHost::hold_log.
+  void hold(GroupId group, LogIndex from);
+  /// Adds commands to the steps of a round. `problem` says why those have failed.
+  void add_to(Steps& steps, const ClusterMap& map, const Measurement& measured, const std::string& problem,
+              TimePoint now);
+
+ private:
+  const NodeId self_;
+  const Duration interval_;
+  TimePoint due_at_ = TimePoint::min();
+  std::mutex mutex_;
+  std::map<GroupId, LogIndex> holds_;  // that the map may lack; by mutex_
+};
+
+}  // namespace libraft::placement

@@ -1,0 +1,193 @@
+// How the placement deals with the space, the silence and the maintenance of hosts, and with a change of mind.
+#include "placement/operations/operations.hpp"
+#include "placement/planner/host_watch.hpp"
+#include "planned_cluster.hpp"
+
+#include <array>
+#include <chrono>
+#include <string>
+
+namespace libraft::placement {
+namespace {
+
+/// Twelve groups live on the hosts 1 to 3. The hosts 4 to 6 are empty.
+struct SixHosts : Planned {
+  SixHosts() {
+    for (std::uint64_t id = 1; id <= 3; ++id) add_host(id);
+    create(12);
+    for (std::uint64_t id = 4; id <= 6; ++id) add_host(id);
+  }
+
+  [[nodiscard]] std::ptrdiff_t replicas_on(std::uint64_t host) const {
+    return std::count_if(map.groups.begin(), map.groups.end(),
+                         [host](const auto& each) { return each.second.needs({host}); });
+  }
+  void set_sizes(std::uint64_t bytes) {
+    for (const auto& [id, group] : map.groups) apply(ReportSize{id, bytes});
+  }
+  /// Applies the commands of the operation, and lets it look again.
+  Progress begin(Operation& operation) {
+    Progress progress = advance(operation, map);
+    if (progress.failure) return progress;
+    for (const Command& command : progress.commands) apply(command);
+    return advance(operation, map);
+  }
+  std::error_code error_of(Operation operation) { return begin(operation).failure.value_or(Failure()).error; }
+
+  /// Host 6 leads the placement group, and plans once a second.
+  void pass(int seconds, const std::set<std::uint64_t>& silent) {
+    leader.identity.node = {6};
+    leader.progress.resize(5);
+    for (; seconds > 0; --seconds) {
+      for (std::uint64_t id = 1; id <= 5; ++id) {
+        PeerProgress& each = leader.progress.at(id - 1);
+        each.id = {id};
+        each.versions.emplace();
+        each.is_active = !silent.contains(id);
+        each.availability = each.is_active ? Availability::available : Availability::silent;
+        each.silent_for = each.is_active ? Duration() : each.silent_for + std::chrono::seconds(1);
+      }
+      std::vector<Command> notes;
+      hosts = watch.look(map, leader, now += std::chrono::seconds(1), notes);
+      for (const Command& note : notes) apply(note);
+      settle();
+    }
+  }
+
+  HostWatch watch{{std::chrono::seconds(1), std::chrono::seconds(20), std::chrono::seconds(10)}};
+  Status leader;
+  TimePoint now;
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(SixHosts, "a dead host is replaced, and gets its share back only when it has stopped flapping") {
+  pass(9, {1});
+  CHECK(replicas_on(1) == 12);
+  pass(2, {1});
+  CHECK(replicas_on(1) == 0);
+  const auto replaced = map.groups;
+  for (int flap = 0; flap < 5; ++flap) {
+    pass(9, {});
+    pass(12, {1});
+  }
+  CHECK(map.groups == replaced);
+  pass(10, {});
+  CHECK(replicas_on(1) == 6);
+}
+
+TEST_CASE_METHOD(SixHosts,
+                 "no host is replaced while half are silent, in its maintenance, or in a group without a quorum") {
+  SECTION("half of the hosts") {
+    pass(60, {1, 4, 5});
+  }
+  SECTION("a maintenance") {
+    apply(SetMaintenance{{1}, true});
+    pass(60, {1});
+    apply(SetMaintenance{{1}, false});
+  }
+  SECTION("no quorum") {
+    pass(60, {1, 2});
+    leader.term = {2};
+  }
+  pass(9, {1});
+  CHECK(replicas_on(1) == 12);
+  pass(2, {1});
+  CHECK(replicas_on(1) == 0);
+}
+
+TEST_CASE_METHOD(SixHosts, "a drain fills no host beyond four fifths, and takes one in maintenance last") {
+  set_sizes(1'000'000);
+  apply(ReportCondition{{4}, {5'000'000}});
+  apply(ReportCondition{{5}, {10'000'000}});
+  apply(SetMaintenance{{6}, true});
+  REQUIRE(!error_of(Remove{{1}}));
+  settle();
+  CHECK(std::array{replicas_on(4), replicas_on(5), replicas_on(6)} == std::array<std::ptrdiff_t, 3>{3, 7, 2});
+}
+
+TEST_CASE_METHOD(SixHosts, "an operation is refused without space, and names the full hosts if it has begun") {
+  set_sizes(1'000'000);
+  for (const std::uint64_t id : {4u, 5u, 6u}) apply(ReportCondition{{id}, {1'000'000}});
+  CHECK(error_of(Remove{{1}}) == errc::overloaded);
+  CHECK(error_of(Move{{1}, {1}, {4}}) == errc::overloaded);
+  CHECK(error_of(Resize{{{1}, {2}, {3}}, 4}) == errc::overloaded);
+  apply(DrainHost{{1}});
+  apply(ReportCondition{{6}, {0, "a state is in the way"}});
+  Operation removal = Remove{{1}};
+  CHECK(advance(removal, map, {NodeId{5}}).waits_for ==
+        "host 1 still has 12 groups. No host can take a replica of group 1: host 4 lacks the space; host 5 cannot be "
+        "reached; host 6 is held up: a state is in the way");
+}
+
+TEST_CASE_METHOD(SixHosts, "the bytes on their way to a host bound its moves") {
+  hosts.up = {{1}, {2}, {3}, {4}};
+  apply(DrainHost{{1}});
+  CHECK(plan(map, hosts, {}).size() == 8);
+  set_sizes(1000);
+  CHECK(plan(map, hosts, {}).size() == 12);
+  set_sizes(2 * kIncomingBytesMax);
+  CHECK(plan(map, hosts, {}).size() == 1);
+}
+
+TEST_CASE_METHOD(SixHosts, "the map refuses the removal that would leave too few hosts, from its version 1 on") {
+  const std::array<Command, 5> crossed{DrainHost{{1}}, DrainHost{{2}}, DrainHost{{3}}, DrainHost{{4}},
+                                       WantGroup{{13}, 4}};
+  const std::uint32_t version = GENERATE(0u, 1u);
+  map.apply(crossed, {++at}, version);
+  CHECK(!map.is_active({3}));
+  CHECK(map.is_active({4}) == (version == 1));
+  CHECK(map.groups.size() == (version == 1 ? 12 : 13));
+  CHECK(encode_map(map).view().front() == 1);  // release 0.11.0 reads it
+  Operation maintenance = SetMaintenance{{5}, true};
+  CHECK(advance(maintenance, map, {}, version).commands.size() == version);
+}
+
+TEST_CASE_METHOD(SixHosts, "a group gets another number of voters only on request, and loses a silent one first") {
+  CHECK(error_of(Create{{{1}}, 5}) == errc::invalid_argument);
+  CHECK(error_of(Resize{{{1}}, 7}) == errc::invalid_argument);
+  CHECK(error_of(Resize{{{13}}, 5}) == errc::unknown_group);
+  REQUIRE(!error_of(Resize{{{1}}, 6}));
+  settle();
+  CHECK(!error_of(Create{{{1}}}));
+  hosts.up.erase({6});
+  REQUIRE(!error_of(Resize{{{1}}, 2}));
+  settle();
+  CHECK(map.find(GroupId{1})->members.voters == std::vector<NodeId>{{4}, {5}});
+}
+
+TEST_CASE_METHOD(SixHosts, "a cancellation ends the waiting calls, and takes back the moves from hosts that are well") {
+  std::array<Operation, 3> calls{Move{{1}, {2}, {4}}, Rebalance{}, Remove{{1}}};
+  for (Operation& call : calls) REQUIRE(!begin(call).failure);
+  for (const Command& command : plan(map, hosts, {})) apply(command);
+  REQUIRE(replicas_on(6) > 0);
+  const bool is_silent = GENERATE(false, true);
+  if (is_silent) apply(NoteHealth{{1}, HostEntry::Health::silent});
+  REQUIRE(!error_of(Cancel{}));
+  settle();
+  CHECK(replicas_on(1) == (is_silent ? 0 : 12));
+  for (const Operation& call : std::span(calls).subspan(is_silent ? 1 : 0)) CHECK(error_of(call) == errc::cancelled);
+}
+
+TEST_CASE_METHOD(SixHosts, "a second move of the same replica redirects the first") {
+  Operation first = Move{{1}, {1}, {4}};
+  REQUIRE(!begin(first).failure);
+  REQUIRE(!error_of(Move{{1}, {1}, {5}}));
+  CHECK(error_of(first) == errc::cancelled);
+  settle();
+  CHECK(map.find(GroupId{1})->members.voters == std::vector<NodeId>{{2}, {3}, {5}});
+}
+
+TEST_CASE_METHOD(SixHosts, "a group whose members were all removed by hand is gone until a leader reports it") {
+  const GroupEntry& group = *map.find(GroupId{1});
+  for (const std::uint64_t host : {1u, 2u}) apply(DeclineGroup{{1}, {host}, true});
+  Operation removal = Remove{{3}};
+  CHECK(begin(removal).waits_for.ends_with("Group 1 has no quorum without the hosts 1, 2, where `remove` was called"));
+  apply(DeclineGroup{{1}, {3}, true});
+  CHECK((group.is_gone() && group.leavers.empty()));
+  CHECK(error_of(Create{{{1}}}) == errc::invalid_argument);
+  apply(ReportGroup{{1}, {{{4}, "host:4"}}, {}, group.founder, next(group.seen_at), {}});
+  CHECK((!group.is_gone() && group.factor == 1));
+}
+
+}  // namespace libraft::placement
