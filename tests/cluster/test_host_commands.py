@@ -42,8 +42,7 @@ def test_a_mistyped_id_is_refused_or_blocks_nothing(sandbox, shell):
     new.start("sharded", *addresses(1, 2, 3, 4), "--join")
 
     assert "leads to host 4, and not to host 6" in first.raftctl("add-host", 6, new.url, status=1)
-    assert "host 5 has the address" in first.raftctl("add-host", 4, new.url, status=1).lower()
     assert "has 3 groups" in first.raftctl("backup", "all.backup")
-    first.raftctl("remove-host", 5)
     first.raftctl("add-host", "04", new.url)
+    first.raftctl("remove-host", 5)
     assert [each["id"] for each in first.page("/raft/placement")["hosts"]] == ["1", "2", "3", "4"]

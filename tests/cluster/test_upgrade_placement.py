@@ -54,7 +54,9 @@ def test_hosts_upgrade_under_load_and_in_the_middle_of_moves(shell, old_release,
         command = begin(third, "rebalance")
         upgrade(second, *everyone, crashes=True)
         finish(command)
+        assert not first.page("/raft/placement")["upgraded"]
         upgrade(third, *everyone)
+        first.raftctl("begin-maintenance", 3)
         load.wait_progress()
         third.wait_until_safe()
 

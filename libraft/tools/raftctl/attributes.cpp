@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace raftctl {
@@ -60,6 +61,18 @@ Report update_on_hosts(const Cluster& cluster, const std::vector<HostView>& host
   throw Failure(kUnknown, "Not all groups have confirmed the change in time. See 'raftctl groups', and repeat it.");
 }
 
+/// Priorities end with their members. Only a maintenance also keeps the leaders of new replicas away from the host.
+std::string follow_with_maintenance(const Cluster& cluster, const std::vector<HostView>& hosts,
+                                    const Arguments& given) try {
+  const auto has_maintenance = [&cluster](const HostView& host) {
+    return host.summary.find("placementLeader") != nullptr && is_set_in(placement_of(cluster, host.url), "upgraded");
+  };
+  if (!given.priority || std::none_of(hosts.begin(), hosts.end(), has_maintenance)) return {};
+  return (*given.priority == 0 ? begin_maintenance : end_maintenance)(cluster.renewed(), given).text;
+} catch (const Failure& failure) {
+  return fmt::format("The maintenance of the host has not followed yet. {}\n", failure.what());
+}
+
 }  // namespace
 
 Report set_member(const Cluster& cluster, const Arguments& given) {
@@ -67,7 +80,9 @@ Report set_member(const Cluster& cluster, const Arguments& given) {
   change.path = kAttributesPath;
   change.body = body_of_update(given);
   if (const std::vector<HostView> hosts = hosts_for_all_groups(cluster); !hosts.empty()) {
-    return update_on_hosts(cluster, hosts, given, change.body);
+    Report report = update_on_hosts(cluster, hosts, given, change.body);
+    report.text += follow_with_maintenance(cluster, hosts, given);
+    return report;
   }
   const Node contact = checked_survey(cluster).contact;
   require_member(contact.members, given.node);

@@ -85,6 +85,10 @@ struct Report {
 [[nodiscard]] Report add_host(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report remove_host(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report rebalance(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report set_replicas(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report cancel_moves(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report begin_maintenance(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report end_maintenance(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report restore(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report recover(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report show_set_aside(const Cluster& cluster, const Arguments& given);

@@ -93,6 +93,10 @@ const std::map<std::string, Action> kPlacementActions{
     {"add-host", raftctl::add_host},
     {"remove-host", raftctl::remove_host},
     {"rebalance", raftctl::rebalance},
+    {"set-replicas", raftctl::set_replicas},
+    {"cancel-moves", raftctl::cancel_moves},
+    {"begin-maintenance", raftctl::begin_maintenance},
+    {"end-maintenance", raftctl::end_maintenance},
     {"restore", raftctl::restore},
     {"recover", raftctl::recover},
     {"set-aside", raftctl::show_set_aside},
@@ -116,6 +120,13 @@ void declare_placement(CommandLine& line, Arguments& given) {
   line.command("remove-host", "Move all replicas off a host, and remove it for good")
       .argument("host", given.node, "the id of the host");
   (void)line.command("rebalance", "Spread the replicas and the leaders evenly over the hosts");
+  CommandLine resize = line.command("set-replicas", "Change the number of voters of groups");
+  resize.argument("groups", given.groups, "a list such as 1-64,70");
+  resize.whole_number("count", given.replicas, "the voters of each group", 1);
+  (void)line.command("cancel-moves", "End the rebalance and all removals of hosts, and take their moves back");
+  line.command("begin-maintenance", "Keep leaders and new replicas away from a host, and never replace it")
+      .argument("host", given.node, "the id of the host");
+  line.command("end-maintenance", "Let a host lead again").argument("host", given.node, "the id of the host");
   CommandLine restore = line.command("restore", "Restore the groups of a backup in a cluster of hosts");
   restore.argument("file", given.file, "the backup, on the machine of the first endpoint");
   restore.text("--groups", given.chosen_groups,

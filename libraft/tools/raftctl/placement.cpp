@@ -29,7 +29,8 @@ struct Operation {
   std::string name;  ///< the end of its path
   std::vector<std::pair<const char*, std::string>> texts = {};
   std::uint64_t replicas = 0;
-  bool is_long = false;  ///< it runs only during its request, which therefore has no timeout
+  bool is_long = false;        ///< it runs only during its request, which therefore has no timeout
+  bool needs_upgrade = false;  ///< release 0.11.0 lacks it
 
   [[nodiscard]] Answer send(const Cluster& cluster, const std::string& url) const {
     json::Writer out;
@@ -69,6 +70,8 @@ void carry_out(const Cluster& cluster, const Operation& operation, const std::ve
   do {
     const std::string& url = hosts[turn % hosts.size()].url;
     const Answer answer = operation.send(*attempt, url);
+    if (answer.status == 404 && operation.needs_upgrade)
+      throw Failure(kNotDone, fmt::format("The host at {} is too old for this command. Upgrade all hosts first.", url));
     const bool is_not_local = turn % hosts.size() != 0 && error_word_in(answer) == "not_local";
     if (is_worth_repeating(answer) || is_not_local) {
       may_have_begun = may_have_begun || (answer.was_sent && !is_not_local);
@@ -115,6 +118,12 @@ Report show_placement(const Cluster& cluster, const Arguments& /*given*/) {
   for (const json::Value& host : list_in(placement, "hosts")) {
     const std::string id = text_in(host, "id");
     std::string state = is_set_in(host, "draining") ? "draining" : is_set_in(host, "joined") ? "active" : "joining";
+    if (is_set_in(host, "maintenance")) state = state == "active" ? "maintenance" : state.append(", maintenance");
+    if (is_set_in(host, "dead"))
+      remarks += fmt::format(
+          "Host {} was silent for `replace_after`. It gets its share back when it has run for as long.\n", id);
+    if (!text_in(host, "problem").empty())
+      remarks += fmt::format("Host {} is held up: {}.\n", id, text_in(host, "problem"));
     const auto is_silent = [&id](const HostView& view) { return view.id == id && !view.answers(); };
     if (std::any_of(hosts.present.begin(), hosts.present.end(), is_silent)) {
       state = state == "active" ? "silent" : state.append(", silent");
@@ -175,6 +184,32 @@ Report remove_host(const Cluster& cluster, const Arguments& given) {
 Report rebalance(const Cluster& cluster, const Arguments& /*given*/) {
   carry_out(cluster, {"rebalance"}, hosts_of(cluster));
   return success("The replicas and the leaders are spread over the hosts that are up.");
+}
+
+Report set_replicas(const Cluster& cluster, const Arguments& given) {
+  const std::string groups = group_list_text(typed_groups(given.groups));
+  if (given.replicas == 0) throw Failure(kUsage, "Give the number of voters, as in 'raftctl set-replicas 1-64 5'.");
+  carry_out(cluster,
+            {.name = "set-replicas", .texts = {{"groups", groups}}, .replicas = given.replicas, .needs_upgrade = true},
+            hosts_of(cluster));
+  return success(fmt::format("Each of these groups has {}: {}.", counted(given.replicas, "voter"), groups));
+}
+
+Report cancel_moves(const Cluster& cluster, const Arguments& /*given*/) {
+  carry_out(cluster, {.name = "cancel-moves", .needs_upgrade = true}, hosts_of(cluster));
+  return success("No rebalance and no removal of a host is under way. 'raftctl placement' shows the last moves.");
+}
+
+Report begin_maintenance(const Cluster& cluster, const Arguments& given) {
+  carry_out(cluster, {.name = "begin-maintenance", .texts = {{"id", given.node}}, .needs_upgrade = true},
+            hosts_of(cluster));
+  return success(fmt::format("Host {} is in maintenance. Run 'raftctl wait' before you stop it.", given.node));
+}
+
+Report end_maintenance(const Cluster& cluster, const Arguments& given) {
+  carry_out(cluster, {.name = "end-maintenance", .texts = {{"id", given.node}}, .needs_upgrade = true},
+            hosts_of(cluster));
+  return success(fmt::format("Host {} is not in maintenance.", given.node));
 }
 
 Report restore(const Cluster& cluster, const Arguments& given) {

@@ -54,9 +54,12 @@ class HostPages::Impl {
     // A restart or a load balancer would hit all groups, so a single one decides nothing.
     const auto are_all = [&summary](std::size_t groups) { return groups == summary.groups && groups != 0; };
     if (path == "/readyz") {
+      const auto full = summary.impairments.find(Impairment::no_space);
+      const bool is_full = full != summary.impairments.end() && are_all(full->second);
       return admin::health_reply(
           "readyz",
           {{"log", summary.stalled_logs.empty() ? "" : "a write does not return"},
+           {"space", is_full ? "its volume has no room for more commands" : ""},
            {"groups", summary.lacks_groups ? "this host has yet to get its groups, or was removed" : ""},
            {"history", summary.is_contradicted ? "the replicas of this host may not be those of the cluster" : ""},
            {"leader", are_all(summary.without_leader) ? "no group knows one" : ""}},

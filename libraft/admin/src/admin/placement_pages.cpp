@@ -50,13 +50,17 @@ NodeId host_in(ChangeRequest& asked, std::string_view field) {
 
 }  // namespace
 
-const std::array<PlacementPages::Change, 10> PlacementPages::changes{{
+const std::array<PlacementPages::Change, 14> PlacementPages::changes{{
     {"/raft/placement/create-groups", &PlacementPages::create},
     {"/raft/placement/delete-groups", &PlacementPages::erase},
     {"/raft/placement/move", &PlacementPages::move},
     {"/raft/placement/add-host", &PlacementPages::add_host},
     {"/raft/placement/remove-host", &PlacementPages::remove_host},
     {"/raft/placement/rebalance", &PlacementPages::rebalance},
+    {"/raft/placement/set-replicas", &PlacementPages::set_replicas},
+    {"/raft/placement/cancel-moves", &PlacementPages::cancel},
+    {"/raft/placement/begin-maintenance", &PlacementPages::begin_maintenance},
+    {"/raft/placement/end-maintenance", &PlacementPages::end_maintenance},
     {"/raft/placement/restore", &PlacementPages::restore},
     {"/raft/placement/recover", &PlacementPages::recover},
     {"/raft/placement/plan-recovery", &PlacementPages::plan_recovery},
@@ -94,11 +98,13 @@ std::string PlacementPages::status_json() const {
   for (const PlacedHost& host : status.hosts) {
     out.begin_object().member("id", labels_.text(host.id)).bytes("raftUrl", options_.url_of({host.id, host.address}));
     out.bytes("zone", host.zone).member("replicas", replicas[host.id]).member("joined", host.has_joined);
-    out.member("draining", host.is_draining).end_object();
+    out.member("draining", host.is_draining).member("maintenance", host.is_in_maintenance);
+    out.member("dead", host.is_dead).bytes("problem", host.problem).end_object();
   }
   out.end_array().member("running", placement::group_list_text(running));
   out.member("waiting", placement::group_list_text(waiting)).member("moving", placement::group_list_text(moving));
   out.member("lastLogIndex", status.log_last.index.value).member("lastLogTerm", status.log_last.term.value);
+  out.member("upgraded", status.is_upgraded);
   return out.member("rebalancing", status.is_rebalancing).end_object().take().value_or("{}");
 }
 
@@ -168,6 +174,35 @@ std::error_code PlacementPages::rebalance(std::string_view body, Call& call) con
   call.asked.read_body(body, {});
   if (call.asked.refusal()) return {};
   return placement_.rebalance(call.options, &call.reason);
+}
+
+std::error_code PlacementPages::set_replicas(std::string_view body, Call& call) const {
+  call.asked.read_body(body, {"groups", "replicas"});
+  std::vector<GroupId> groups = some_groups_in(call.asked);
+  const std::size_t replicas = base::to_size(call.asked.number("replicas", "bad_replicas"));
+  if (replicas == 0) call.asked.refuse("bad_replicas", "The field replicas must be at least 1.");
+  if (call.asked.refusal()) return {};
+  return placement_.set_replicas(std::move(groups), replicas, call.options, &call.reason);
+}
+
+std::error_code PlacementPages::cancel(std::string_view body, Call& call) const {
+  call.asked.read_body(body, {});
+  if (call.asked.refusal()) return {};
+  return placement_.cancel_moves(call.options, &call.reason);
+}
+
+std::error_code PlacementPages::begin_maintenance(std::string_view body, Call& call) const {
+  call.asked.read_body(body, {"id"});
+  const NodeId host = host_in(call.asked, "id");
+  if (call.asked.refusal()) return {};
+  return placement_.begin_maintenance(host, call.options, &call.reason);
+}
+
+std::error_code PlacementPages::end_maintenance(std::string_view body, Call& call) const {
+  call.asked.read_body(body, {"id"});
+  const NodeId host = host_in(call.asked, "id");
+  if (call.asked.refusal()) return {};
+  return placement_.end_maintenance(host, call.options, &call.reason);
 }
 
 std::error_code PlacementPages::restore(std::string_view body, Call& call) const {

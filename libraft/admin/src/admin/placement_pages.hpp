@@ -31,7 +31,7 @@ class PlacementPages {
     /// Does nothing if it refuses the request.
     std::error_code (PlacementPages::*run)(std::string_view body, Call& call) const;
   };
-  static const std::array<Change, 10> changes;
+  static const std::array<Change, 14> changes;
 
   /// The arguments must outlive this object.
   PlacementPages(GroupHost& host, const Labels& labels, const AdminOptions& options)
@@ -50,6 +50,10 @@ class PlacementPages {
   std::error_code add_host(std::string_view body, Call& call) const;
   std::error_code remove_host(std::string_view body, Call& call) const;
   std::error_code rebalance(std::string_view body, Call& call) const;
+  std::error_code set_replicas(std::string_view body, Call& call) const;
+  std::error_code cancel(std::string_view body, Call& call) const;
+  std::error_code begin_maintenance(std::string_view body, Call& call) const;
+  std::error_code end_maintenance(std::string_view body, Call& call) const;
   std::error_code restore(std::string_view body, Call& call) const;
   std::error_code recover(std::string_view body, Call& call) const;
   std::error_code plan_recovery(std::string_view body, Call& call) const;
