@@ -1,5 +1,6 @@
 #include "placed/ending.hpp"
 
+#include "placed/operator/drill.hpp"
 #include "routing/replicas.hpp"
 
 #include <fmt/format.h>
@@ -24,7 +25,8 @@ constexpr int kRoundsMax = 6;
 }  // namespace
 
 Ending::Ending(const Incident::Actors& actors, Needs needs)
-    : fleet_(actors.fleet),
+    : actors_(actors),
+      fleet_(actors.fleet),
       stage_(fleet_.stage),
       faults_(actors.faults),
       calls_(actors.calls),
@@ -56,14 +58,24 @@ void Ending::run() {
   }
   if (may_lack_quorums || is_bootstrap_blocked()) recover_groups();
   complete_operations();
-  std::string open;
-  for (auto waited = 0s; !(open = problem()).empty(); ++waited) {
-    if (waited >= kHandoverPatience || stage_.verdicts.has_violation()) return stage_.fail("iM5", open);
-    fleet_.run_for(1s);
+  if (!await_soundness()) return;
+  if (needs_.drill) {
+    Drill(actors_, active_).run();
+    undo_tuning();
+    if (!await_soundness()) return;
   }
   check_service();
   fleet_.site.ledger.check_kept(fleet_.replicas());
   for (GroupWatch& watch : fleet_.site.groups) watch.finish();
+}
+
+bool Ending::await_soundness() {
+  std::string open;
+  for (auto waited = 0s; !stage_.verdicts.has_violation() && !(open = problem()).empty(); ++waited) {
+    if (waited >= kHandoverPatience) stage_.fail("iM5", open);
+    fleet_.run_for(1s);
+  }
+  return !stage_.verdicts.has_violation();
 }
 
 bool Ending::calls_open() const {
@@ -217,16 +229,36 @@ void Ending::clear_states() {
 
 // What the operator has asked for.
 
+void Ending::undo_tuning() {
+  calls_.complete(placement::Refresh{});
+  if (!fleet_.run_until([this] { return placement_leader() != nullptr; }, kPatience)) return;
+  const std::shared_ptr<const placement::ClusterMap> map = placement_leader()->cluster()->placer().map().copy();
+  for (const SimulatedHost& host : fleet_.hosts) {
+    if (host.is_member() && stage_.held_group != GroupId{})
+      host.cluster()->placer().hold_log(stage_.held_group, {~std::uint64_t{0}});
+  }
+  for (const auto& [id, host] : map->hosts) {
+    if (host.is_in_maintenance) calls_.complete(placement::SetMaintenance{id, false});
+  }
+  for (const auto& [id, group] : map->groups) {
+    if (calls_.wanted.contains(id) && std::max<std::uint64_t>(group.factor, group.future().voters.size()) > kFactor)
+      calls_.complete(placement::Resize{{id}, kFactor});
+  }
+}
+
 void Ending::complete_operations() {
+  calls_.complete(placement::Delete{{calls_.deleted.begin(), calls_.deleted.end()}});
+  undo_tuning();
   // After a recovery, the placement may list a host that has retired. Other hosts cannot leave before that one.
   for (const NodeId id : calls_.removed) {
     SimulatedHost* const leader = placement_leader();
     if (leader != nullptr && !fleet_.host(id).is_member()) calls_.ask(*leader, placement::Remove{id});
   }
   for (const NodeId id : calls_.removed) calls_.complete(placement::Remove{id});
-  calls_.complete(placement::Delete{{calls_.deleted.begin(), calls_.deleted.end()}});
   for (const GroupId group : calls_.wanted) {
-    if (!calls_.complete(placement::Create{{group}, calls_.factor_of(group)}))
+    // The operator may have kept the groups of a second founding, which have another number of voters.
+    if (!calls_.complete(placement::Create{{group}, calls_.factor_of(group)}) &&
+        !calls_.complete(placement::Create{{group}}))
       stage_.fail("iM5", fmt::format("group {} is refused", group.value));
   }
   calls_.complete(placement::Rebalance{});
@@ -245,12 +277,15 @@ std::string Ending::problem() {
   const SimulatedHost* const leader = placement_leader();
   if (leader == nullptr) return "the placement has no leader";
   const std::shared_ptr<const placement::ClusterMap> map = leader->cluster()->placer().map().copy();
+  if (map->rebalance != LogIndex{}) return "a rebalance does not end";
   active_.clear();
   for (const NodeId id : fleet_.started) {
     if (!map->is_active(id)) continue;
     active_.push_back(id);
     const SimulatedHost& host = fleet_.host(id);
     if (!host.is_member()) return fmt::format("host {} does not take part", id.value);
+    if (map->find(id)->is_dead || map->find(id)->health != placement::HostEntry::Health::well)
+      return fmt::format("the map does not take host {} for well", id.value);
     for (GroupId group{1}; group.value <= kGroups; ++group.value) {
       const bool is_listed =
           calls_.wanted.contains(group) && map->find(group) != nullptr && map->find(group)->members.has(id);
@@ -265,6 +300,7 @@ std::string Ending::problem() {
     const std::size_t factor = stage_.waivers.contains(Waiver::rival_evicted) ? 1 : calls_.factor_of(group);
     if (entry == nullptr || entry->members.voters.size() < factor)
       return fmt::format("group {} lacks voters", group.value);
+    if (entry->target) return fmt::format("the move of group {} does not end", group.value);
     for (const NodeId id : entry->members.voters) {
       const Status status = fleet_.host(id).status(group);
       if (status.leader && (entry->leader == NodeId{} || status.leader == entry->leader) &&

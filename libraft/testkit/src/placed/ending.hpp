@@ -22,6 +22,7 @@ class LIBRAFT_EXPORT Ending {
     NodeId moved_host = {};                    ///< has a new address
     bool recovery = false;                     ///< a group may have lost its quorum for good
     std::vector<GroupId> foreign_groups = {};  ///< a host has had groups with these ids in another cluster
+    bool drill = false;                        ///< follows when the cluster is sound
   };
 
   Ending(const Incident::Actors& actors, Needs needs);
@@ -46,11 +47,16 @@ class LIBRAFT_EXPORT Ending {
   /// Does what the messages about durable states ask for.
   void clear_states();
   void complete_operations();
+  /// Ends each maintenance and the hold of the feed, and gives the groups their usual number of voters.
+  void undo_tuning();
+  /// Returns false after a violation.
+  [[nodiscard]] bool await_soundness();
   [[nodiscard]] SimulatedHost* placement_leader();
   /// Says how the replicas differ from what the operator has asked for.
   [[nodiscard]] std::string problem();
   void check_service();
 
+  const Incident::Actors actors_;
   Fleet& fleet_;
   Stage& stage_;
   PassingFaults& faults_;

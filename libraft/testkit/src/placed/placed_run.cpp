@@ -2,6 +2,7 @@
 
 #include "placed/ending.hpp"
 #include "placed/operator/mistakes.hpp"
+#include "placed/routed_reader.hpp"
 #include "run/faults/stored_machine.hpp"
 
 #include <fmt/format.h>
@@ -10,6 +11,7 @@
 #include <array>
 #include <chrono>
 #include <exception>
+#include <optional>
 #include <utility>
 
 namespace libraft::testkit::placed {
@@ -20,9 +22,9 @@ using Kind = Incident::Kind;
 
 constexpr Duration kTick = 50ms;
 constexpr std::array kMarks{
-    "placed_group_recovered",           "placed_group_restored",      "placed_placement_recovered",
-    "placed_replica_discarded",         "placed_replica_saved",       "placed_replica_set_aside",
-    "placed_write_lost_with_its_disks", "placed_write_only_set_aside"};
+    "placed_obstacle_named",      "placed_group_recovered",           "placed_group_restored",
+    "placed_placement_recovered", "placed_replica_discarded",         "placed_replica_saved",
+    "placed_replica_set_aside",   "placed_write_lost_with_its_disks", "placed_write_only_set_aside"};
 
 /// What the seed decides about a run as a whole.
 struct Draw {
@@ -33,6 +35,8 @@ struct Draw {
     founders = 3 + random.below(2);
     has_mistakes = kind == Kind::none ? random.below(8) != 0 : kind != Kind::upgrade && random.below(8) == 0;
     is_durable = random.below(5) == 0;
+    read_group = {1 + random.below(3)};
+    holds_log = random.below(2) == 0;
     ticks = options.seconds ? static_cast<std::uint64_t>(*options.seconds * (1s / kTick)) : has_mistakes ? 320 : 240;
   }
 
@@ -41,6 +45,8 @@ struct Draw {
   std::uint64_t founders = 0;
   bool has_mistakes = false;
   bool is_durable = false;
+  GroupId read_group;  ///< has a reader of its feed
+  bool holds_log = false;
   std::uint64_t ticks = 0;
 };
 
@@ -56,7 +62,7 @@ class Run {
     begin();
     be_faulty();
     const NodeId moved_host = incident_.kind == Kind::new_address ? incident_.victim() : NodeId{};
-    Ending(actors_, {moved_host, incident_.needs_recovery(), incident_.foreign_groups()}).run();
+    Ending(actors_, {moved_host, incident_.needs_recovery(), incident_.foreign_groups(), true}).run();
     if (fleet_.stage.verdicts.has_violation()) fleet_.trace_situation();
   }
   [[nodiscard]] std::uint64_t requests() const { return clients_.completed(); }
@@ -64,7 +70,10 @@ class Run {
  private:
   void begin() {
     const bool has_zones = random_.below(3) == 0;
+    const std::optional<Duration> replace_after =
+        random_.below(3) == 0 ? std::optional(random_.between(500ms, 3s)) : std::nullopt;
     for (SimulatedHost& host : fleet_.hosts) {
+      host.setup.replace_after = replace_after;
       if (has_zones) host.setup.zone = std::to_string(host.id().value % 3);
     }
     faults_.draw_background();
@@ -98,7 +107,9 @@ class Run {
       if (random_.below(6) == 0) faults_.end_some();
       if (random_.below(8) == 0) calls_.change_something();
       if (random_.below(40) == 0) mistakes_.clean_up();
+      if (random_.below(32) == 0) calls_.tune_something();
       clients_.tend();
+      reader_.tend();
       for (int i = 0; i < 2; ++i) {
         SimulatedHost& host = fleet_.any_host(random_);
         clients_.send(host, {1 + random_.below(i == 0 ? kGroups : 3)});
@@ -115,6 +126,7 @@ class Run {
   Operator calls_{fleet_, faults_};
   Recoveries recoveries_{fleet_};
   RoutedClients clients_{fleet_};
+  RoutedReader reader_{fleet_, draw_.read_group};
   Mistakes mistakes_{fleet_, faults_, calls_, recoveries_};
   const Incident::Actors actors_{fleet_, faults_, calls_, recoveries_, clients_};
   Incident incident_{draw_.kind, actors_};
@@ -145,6 +157,7 @@ RunResult run_seed(const Service& service, const SimulateOptions& options, std::
   Stage stage{service, seed, options.specification, watcher, std::move(on_line)};
   const Draw draw(stage, options);
   if (draw.is_durable && service.handles_disk_errors) stage.service = with_stored_state(service, seed);
+  if (draw.holds_log) stage.held_group = draw.read_group;
   for (const char* const mark : kMarks) stage.marks[mark] = 0;
   stage.trace(fmt::format("{} first hosts, incident {}, {} mistakes, {} states", draw.founders, name_of(draw.kind),
                           draw.has_mistakes ? "with" : "without", stage.service.machine ? "volatile" : "durable"));

@@ -24,7 +24,8 @@ GroupWatch::GroupWatch(Stage& stage, GroupId group)
 /// See state_describer().
 DescribeState GroupWatch::describer() {
   const Service& service = stage_.service;
-  if (group_ == routing::kPlacementGroup || (!service.describe_state && !service.durable_machine)) return {};
+  const bool do_snapshots_differ = service.describe_state || service.durable_machine || group_ == stage_.held_group;
+  if (group_ == routing::kPlacementGroup || !do_snapshots_differ) return {};
   return [this, &service](NodeId host) -> std::optional<std::string> {
     const RecordedMachine& machine = *machines.at(host);
     if (service.describe_state) return service.describe_state(machine.inner());

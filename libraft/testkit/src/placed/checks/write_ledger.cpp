@@ -97,6 +97,21 @@ void WriteLedger::end(std::uint64_t number, std::error_code error, LogIndex inde
     group.newest = write.acknowledged;
 }
 
+std::optional<StateId> WriteLedger::state_after(std::optional<StateId> before, std::uint64_t number, LogId at) const {
+  for (const StateId state : writes_.at(number).states) {
+    if (states_[state].at == at && (!before || states_[state].parent == *before)) return state;
+  }
+  return std::nullopt;
+}
+
+LogIndex WriteLedger::acknowledged_before(GroupId group, TimePoint time) const {
+  LogIndex last;
+  for (const Write& write : writes_) {
+    if (write.group == group && write.ended_at < time) last = std::max(last, states_[write.acknowledged].at.index);
+  }
+  return last;
+}
+
 // Members.
 
 void WriteLedger::on_committed(GroupId group, LogIndex commit, const Configuration& members) {

@@ -58,6 +58,13 @@ class WriteLedger {
   /// A replica has been deleted or set aside.
   void on_replica_gone(GroupId group, NodeId host);
 
+  // For the readers of the feed.
+
+  /// Returns the state that the write has led to as this entry, directly after `before` if that is known.
+  [[nodiscard]] std::optional<StateId> state_after(std::optional<StateId> before, std::uint64_t number, LogId at) const;
+  /// Returns the highest index of the writes that were acknowledged before `time`.
+  [[nodiscard]] LogIndex acknowledged_before(GroupId group, TimePoint time) const;
+
   // From the operator and the faults.
 
   void expect_deletion(GroupId group) { groups_[group].may_be_deleted = true; }

@@ -23,8 +23,9 @@ using hosting::Outcome;
 constexpr Duration kCallTimeout = 3s;
 
 std::string_view name_of(const placement::Operation& operation) {
-  constexpr std::array<std::string_view, 6> kNames{"create_groups", "delete_groups", "move_replica",
-                                                   "add_host",      "remove_host",   "rebalance"};
+  constexpr std::array<std::string_view, 9> kNames{"create_groups", "delete_groups", "move_replica",
+                                                   "add_host",      "remove_host",   "rebalance",
+                                                   "set_replicas",  "maintenance",   "cancel"};
   return operation.index() < kNames.size() ? kNames.at(operation.index()) : "another call";
 }
 
@@ -120,6 +121,29 @@ void Operator::change_something() {
     ask(host, placement::Move{group, from, fleet_.any_host(random_).id()});
   } else {
     ask(host, placement::Rebalance{});
+  }
+}
+
+void Operator::tune_something() {
+  SimulatedHost& host = fleet_.any_host(random_);
+  const GroupId group{1 + random_.below(kGroups)};
+  const std::uint64_t kind = random_.below(16);
+  if (spared.contains(host.id())) return;
+  if (kind < 6) {
+    const NodeId other = fleet_.any_host(random_).id();
+    ask(host, placement::SetMaintenance{other, random_.below(2) == 0});
+  } else if (kind < 12 && factor_of(group) == kFactor) {
+    ask(host, placement::Resize{{group}, kind < 10 ? kFactor + 1 : kFactor});
+  } else if (kind == 12 && group.value > 3 && wanted.erase(group) != 0) {
+    fleet_.stage.strike("operator.remove_by_hand", host.id());
+    deleted.insert(group);
+    fleet_.site.ledger.expect_deletion(group);
+    fleet_.expect_histories(group);
+    for (SimulatedHost& each : fleet_.hosts) {
+      if (each.local() != nullptr) each.call(each.local()->remove({group}), [](const Outcome& /*failure*/) {});
+    }
+  } else {
+    ask(host, placement::Cancel{});
   }
 }
 

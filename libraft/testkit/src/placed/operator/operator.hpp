@@ -30,6 +30,8 @@ class LIBRAFT_EXPORT Operator {
   void create(SimulatedHost& host, GroupId group);
   /// Creates or deletes a group, adds or removes a host, moves a replica, or rebalances.
   void change_something();
+  /// Begins or ends a maintenance, changes a number of replicas, cancels, or removes all replicas of a group by hand.
+  void tune_something();
   /// Keeps the backup in `backups`.
   void back_up(SimulatedHost& host, GroupId group);
   /// Restores the group from `backups` into the cluster of this host.
