@@ -7,6 +7,7 @@ function(libraft_bench name)
   libraft_warnings(${name})
 endfunction()
 
+libraft_bench(rebalance_bench libraft::libraft)
 libraft_bench(routing_bench libraft::libraft)
 libraft_bench(shared_log_bench libraft::libraft)
 libraft_bench(snapshot_bench libraft::libraft)
