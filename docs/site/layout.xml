@@ -57,6 +57,7 @@
       <tab type="user" url="@ref repairs" title="Repairs and handshakes"/>
       <tab type="user" url="@ref disk_use" title="Use of the disk"/>
       <tab type="user" url="@ref permits" title="Permits of a host"/>
+      <tab type="user" url="@ref planner" title="The planner"/>
       <tab type="user" url="@ref costs" title="Costs of a host"/>
       <tab type="user" url="@ref writing_a_storage" title="Writing a storage"/>
       <tab type="user" url="@ref writing_a_transport" title="Writing a transport"/>
