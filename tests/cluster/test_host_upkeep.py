@@ -16,6 +16,7 @@ def test_a_host_in_maintenance_gets_no_leaders_with_new_replicas(shell):
     first, _, third, _ = start_hosts(shell, 4, "1-12")
     first.raftctl("begin-maintenance", 3)
     wait_until(lambda: "maintenance" in third.raftctl("placement") and leads(third) == 0, "host 3 hands over")
+    assert "maintenance" not in first.raftctl("set-member", 3, "--priority", 1)
     first.raftctl("end-maintenance", 3)
     assert "Host 3 is in maintenance" in first.raftctl("set-member", 3, "--priority", 0)
     for words in (["remove-host", 4], ["create-groups", "13-18"], ["rebalance"]):
@@ -61,13 +62,13 @@ def test_a_move_is_cancelled_and_a_group_gets_more_and_fewer_voters(shell):
     hosts[0].write("color", "blue")
     hosts[0].raftctl("set-replicas", 46, 4)
     assert "exists with 4 replicas" in hosts[0].raftctl("create-groups", 46, "--replicas", 3, status=1)
-    hosts[0].raftctl("set-replicas", 46, 1)
+    hosts[0].raftctl("set-replicas", "all", 1)
     wait_until(lambda: sum(46 in host.replicas() for host in hosts) == 1, "the old replicas leave")
     source, target = sorted(hosts, key=lambda host: 46 not in host.replicas())[:2]
     source.raftctl("rebalance")  # it waits until the map knows that they have left
     target.process.crash()
     move = shell.start("raftctl", "--endpoints", source.url, "--timeout", 60, "move", 46, source.number, target.number)
-    wait_until(lambda: source.page("/raft/placement")["moving"], "the move begins")
+    move.wait_printed(f"moves to host {target.number}, which cannot be reached")
     source.raftctl("cancel-moves")
     assert move.wait(60) == 1 and "cancelled" in move.output()
     wait_until(lambda: not source.page("/raft/placement")["moving"], "the move ends")

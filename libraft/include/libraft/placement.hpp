@@ -36,6 +36,9 @@ struct PlacementOptions {
   Duration timeout = std::chrono::minutes(10);
   /// The groups that Placement::restore takes from its file. Empty means all.
   std::vector<GroupId> groups = {};
+  /// Makes `move_replica`, `remove_host`, `rebalance` or `set_replicas` begin nothing, and only wait for an operation
+  /// that has begun. If that was cancelled meanwhile, the call returns `errc::cancelled`.
+  bool only_waits = false;
 };
 
 /// The options of Placement::plan_recovery.

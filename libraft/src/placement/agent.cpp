@@ -53,9 +53,13 @@ NodeId successor_of(const Status& leader, const GroupEntry& entry, const Cluster
 }
 
 /// A new member begins with a snapshot, so the entries before that may be only on the hosts that the group has left.
-bool is_held_for_reader(const Status& status, const GroupEntry& entry) {
-  return entry.awaits_reader() && status.state == NodeState::running && status.log_start.index < entry.held_from &&
-         entry.held_from <= status.applied;
+/// They have left in the order of `leavers`, and each may continue the log of an earlier one.
+bool is_held_for_reader(const Status& status, const GroupEntry& entry, const ClusterMap& map) {
+  if (!entry.awaits_reader() || status.state != NodeState::running || status.applied < entry.held_from) return false;
+  const auto self = std::find(entry.leavers.begin(), entry.leavers.end(), status.identity.node);
+  const auto lives = [&map](NodeId host) { return !map.find(host)->is_dead; };
+  return status.log_start.index < entry.held_from ||
+         (self != entry.leavers.end() && std::any_of(entry.leavers.begin(), self, lives));
 }
 
 ReportGroup report_of(const Status& status, LogIndex commit, LogIndex revision = {}) {
@@ -140,7 +144,8 @@ class Agent::Round {
     if (is_survivor && history_of(seen) != entry->founder) return steps_.recoveries.push_back({group, entry->founder});
     if (std::optional<Verdict> verdict = verdict_on(seen, entry)) {
       has_unreported_ = has_unreported_ || entry == nullptr;
-      if (verdict->fate == Removal::Fate::deleted && entry != nullptr && is_held_for_reader(status, *entry)) return;
+      if (verdict->fate == Removal::Fate::deleted && entry != nullptr && is_held_for_reader(status, *entry, map_))
+        return;
       if (verdict->needs_patience && !has_waited_in_vain(group)) return;
       const LogIndex revision = entry != nullptr && must_leave(*entry, self_) ? entry->revision : LogIndex{};
       return steps_.removals.push_back(
@@ -155,8 +160,8 @@ class Agent::Round {
     if (status.state != NodeState::running || !status.repair.empty()) return;
     tell(group, status, *entry);
     if (!entry->target && entry->members.has(self_) && status.applied >= entry->seen_at &&
-        is_held_for_reader(status, *entry))
-      steps_.commands.emplace_back(KeepHold{group, entry->revision});
+        is_held_for_reader(status, *entry, map_))
+      steps_.commands.emplace_back(ReleaseLeavers{group, entry->revision});
     if (entry->state != State::running || entry->target || must_leave(*entry, self_)) steps_.is_waiting = true;
     if (status.role == Role::leader) return lead(group, status, *entry);
     // A placement that was recovered from an older copy may lack the host of the leader, which then cannot read it.

@@ -228,6 +228,9 @@ void Placer::on_read(std::error_code error) {
 }
 
 void Placer::begin_work() {
+  for (const auto& [host, is_reachable] : hosts_) {
+    if (!is_reachable) round_->unreachable.insert(host);
+  }
   const auto on_done = [postbox = postbox_](Outcome failure) { postbox->put(Worked{std::move(failure)}); };
   base::with_retries([&] { tasks_.spawn(work(), on_done, [on_done] { on_done(node::failure_by_exception()); }); });
 }
@@ -273,7 +276,8 @@ task::Task<Outcome> Placer::reconcile() {
 }
 
 void Placer::lead(const ClusterMap& map, const Status& own, Steps& steps) {
-  const Liveness hosts = watch_.look(map, own, runtime_.now(), steps.commands);
+  Liveness hosts = watch_.look(map, own, runtime_.now(), steps.commands);
+  hosts.unreachable = round_->unreachable;
   for (const NodeId id : hosts.dead) {
     if (dead_.contains(id)) continue;
     host_.log(LogLevel::warning,
@@ -315,14 +319,10 @@ void Placer::on_worked(Outcome failure) {
 }
 
 void Placer::advance_operations(std::vector<Command>& commands) {
-  std::set<NodeId> unreachable;
-  for (const auto& [host, is_reachable] : hosts_) {
-    if (!is_reachable) unreachable.insert(host);
-  }
   for (auto asked = asked_.begin(); asked != asked_.end();) {
     Progress progress{"waiting for the placement group"};
     if (asked->is_in_round && asked->operation)
-      progress = advance(*asked->operation, *round_->map, unreachable, round_->version);
+      progress = advance(*asked->operation, *round_->map, round_->unreachable, round_->version);
     if (!progress.failure && !progress.waits_for.empty()) {
       std::move(progress.commands.begin(), progress.commands.end(), std::back_inserter(commands));
       if (progress.waits_for.find(last_problem_) == std::string::npos)

@@ -133,6 +133,7 @@ class LIBRAFT_EXPORT Placer {
     NodeOptions options = {};  ///< for the opening
     std::shared_ptr<const ClusterMap> map = {};
     std::uint32_t version = 0;  ///< see kPlacementVersion
+    std::set<NodeId> unreachable = {};
     Steps steps = {};
     std::optional<Failure> failure = {};
     std::size_t steps_open = 0;

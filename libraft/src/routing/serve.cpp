@@ -80,7 +80,10 @@ std::optional<host_rpc::Answer> serve(Replicas& replicas, NodeId self, const hos
     answer.leader = node.leader().value_or(NodeId{});
     if (answer.leader == NodeId{} && !work.call.accepts_stale_state()) return;
     if (answer.kind == Kind::feed) {
-      if (!serves_feed(node.status(), work.call.since)) return;
+      const Status status = node.status();
+      const bool serves = serves_feed(status, work.call.since);
+      answer.is_absent = !serves && status.is_removed;  // it will never have that entry
+      if (!serves) return;
     } else if (answer.kind == Kind::locate || work.call.accepts_stale_state()) {
       const Status status = node.status();
       if (!has_data(status)) return;

@@ -32,6 +32,18 @@ std::string outcome_of_update(const Arguments& given, std::string_view where) {
                      given.metadata ? "the new metadata" : "", where);
 }
 
+/// Priorities end with their members. Only a maintenance also keeps the leaders of new replicas away from the host.
+std::string follow_with_maintenance(const Cluster& cluster, const std::vector<HostView>& hosts,
+                                    const Arguments& given) try {
+  const auto has_maintenance = [&cluster](const HostView& host) {
+    return host.summary.find("placementLeader") != nullptr && is_set_in(placement_of(cluster, host.url), "upgraded");
+  };
+  if (std::none_of(hosts.begin(), hosts.end(), has_maintenance)) return {};
+  return (given.priority == 0u ? begin_maintenance : end_maintenance)(cluster.renewed(), given).text;
+} catch (const Failure& failure) {
+  return fmt::format("The maintenance of the host has not followed yet. {}\n", failure.what());
+}
+
 /// Each host updates the groups that it leads. Leaders move meanwhile, so it asks until no host lacks the values.
 Report update_on_hosts(const Cluster& cluster, const std::vector<HostView>& hosts, const Arguments& given,
                        const std::string& body) {
@@ -41,6 +53,7 @@ Report update_on_hosts(const Cluster& cluster, const std::vector<HostView>& host
       silent +=
           fmt::format("Host {} does not answer. Groups without a replica on another host are unchanged.\n", host.id);
   }
+  bool concerns_maintenance = given.priority == 0u;
   do {
     std::uint64_t replicas = 0;
     bool is_complete = true;
@@ -52,25 +65,16 @@ Report update_on_hosts(const Cluster& cluster, const std::vector<HostView>& host
         throw Failure(kUnknown, fmt::format("Some groups lack cluster version {}, so they are unchanged.",
                                             libraft::kAttributesClusterVersion));
       }
+      concerns_maintenance = concerns_maintenance || is_set_in(counts, "raisedFromZero");
       replicas += number_in(counts, "groups");
       is_complete = is_complete && !counts.is_null() && number_in(counts, "remaining") == 0;
     }
     if (is_complete && replicas == 0) throw Failure(kNotDone, fmt::format("{} is a member of no group.", given.node));
-    if (is_complete) return {outcome_of_update(given, " in all of its groups") + silent, R"({"ok":true})"};
+    if (!is_complete) continue;
+    const std::string maintenance = concerns_maintenance ? follow_with_maintenance(cluster, hosts, given) : "";
+    return {outcome_of_update(given, " in all of its groups").append(silent).append(maintenance), R"({"ok":true})"};
   } while (cluster.pause());
   throw Failure(kUnknown, "Not all groups have confirmed the change in time. See 'raftctl groups', and repeat it.");
-}
-
-/// Priorities end with their members. Only a maintenance also keeps the leaders of new replicas away from the host.
-std::string follow_with_maintenance(const Cluster& cluster, const std::vector<HostView>& hosts,
-                                    const Arguments& given) try {
-  const auto has_maintenance = [&cluster](const HostView& host) {
-    return host.summary.find("placementLeader") != nullptr && is_set_in(placement_of(cluster, host.url), "upgraded");
-  };
-  if (!given.priority || std::none_of(hosts.begin(), hosts.end(), has_maintenance)) return {};
-  return (*given.priority == 0 ? begin_maintenance : end_maintenance)(cluster.renewed(), given).text;
-} catch (const Failure& failure) {
-  return fmt::format("The maintenance of the host has not followed yet. {}\n", failure.what());
 }
 
 }  // namespace
@@ -80,9 +84,7 @@ Report set_member(const Cluster& cluster, const Arguments& given) {
   change.path = kAttributesPath;
   change.body = body_of_update(given);
   if (const std::vector<HostView> hosts = hosts_for_all_groups(cluster); !hosts.empty()) {
-    Report report = update_on_hosts(cluster, hosts, given, change.body);
-    report.text += follow_with_maintenance(cluster, hosts, given);
-    return report;
+    return update_on_hosts(cluster, hosts, given, change.body);
   }
   const Node contact = checked_survey(cluster).contact;
   require_member(contact.members, given.node);

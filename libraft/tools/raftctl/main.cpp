@@ -121,7 +121,7 @@ void declare_placement(CommandLine& line, Arguments& given) {
       .argument("host", given.node, "the id of the host");
   (void)line.command("rebalance", "Spread the replicas and the leaders evenly over the hosts");
   CommandLine resize = line.command("set-replicas", "Change the number of voters of groups");
-  resize.argument("groups", given.groups, "a list such as 1-64,70");
+  resize.argument("groups", given.groups, "a list such as 1-64,70, or 'all'");
   resize.whole_number("count", given.replicas, "the voters of each group", 1);
   (void)line.command("cancel-moves", "End the rebalance and all removals of hosts, and take their moves back");
   line.command("begin-maintenance", "Keep leaders and new replicas away from a host, and never replace it")

@@ -32,7 +32,7 @@ struct Operation {
   bool is_long = false;        ///< it runs only during its request, which therefore has no timeout
   bool needs_upgrade = false;  ///< release 0.11.0 lacks it
 
-  [[nodiscard]] Answer send(const Cluster& cluster, const std::string& url) const {
+  [[nodiscard]] Answer send(const Cluster& cluster, const std::string& url, bool has_begun) const {
     json::Writer out;
     out.begin_object();
     for (const auto& [field, text] : texts) out.member(field, text);
@@ -42,7 +42,8 @@ struct Operation {
     const std::string path = "/raft/placement/" + name;
     if (is_long) return cluster.without_timeout().send(url, "POST", path, *body);
     // The host must name what it waits for before the time is up here.
-    return cluster.send(url, "POST", fmt::format("{}?waitMs={}", path, cluster.timeout().count() / 2), *body);
+    return cluster.send(url, "POST",
+                        fmt::format("{}?waitMs={}&begun={}", path, cluster.timeout().count() / 2, has_begun), *body);
   }
 };
 
@@ -66,10 +67,11 @@ void carry_out(const Cluster& cluster, const Operation& operation, const std::ve
   std::set<std::string> seen;
   std::string state = "No host has answered.";
   bool may_have_begun = false;
+  bool has_begun = false;  // then a repeat must not undo a cancellation between two requests
   std::size_t turn = 0;
   do {
     const std::string& url = hosts[turn % hosts.size()].url;
-    const Answer answer = operation.send(*attempt, url);
+    const Answer answer = operation.send(*attempt, url, has_begun);
     if (answer.status == 404 && operation.needs_upgrade)
       throw Failure(kNotDone, fmt::format("The host at {} is too old for this command. Upgrade all hosts first.", url));
     const bool is_not_local = turn % hosts.size() != 0 && error_word_in(answer) == "not_local";
@@ -78,7 +80,9 @@ void carry_out(const Cluster& cluster, const Operation& operation, const std::ve
       ++turn;
       continue;
     }
-    state = text_in(content_of(answer, url), "waiting");
+    const json::Value content = content_of(answer, url);
+    state = text_in(content, "waiting");
+    has_begun = has_begun || is_set_in(content, "begun");
     if (answer.status == 200) return;
     may_have_begun = true;
     if (!seen.insert(state).second && operation.name != "restore") continue;
@@ -187,11 +191,14 @@ Report rebalance(const Cluster& cluster, const Arguments& /*given*/) {
 }
 
 Report set_replicas(const Cluster& cluster, const Arguments& given) {
-  const std::string groups = group_list_text(typed_groups(given.groups));
+  std::string groups = means_all(given.groups) ? "" : group_list_text(typed_groups(given.groups));
   if (given.replicas == 0) throw Failure(kUsage, "Give the number of voters, as in 'raftctl set-replicas 1-64 5'.");
+  const std::vector<HostView> hosts = hosts_of(cluster);
+  if (groups.empty()) groups = text_in(placement_of(cluster, hosts.front().url), "running");
+  if (groups.empty()) throw Failure(kNotDone, fmt::format("Host {} knows no group that runs.", hosts.front().id));
   carry_out(cluster,
             {.name = "set-replicas", .texts = {{"groups", groups}}, .replicas = given.replicas, .needs_upgrade = true},
-            hosts_of(cluster));
+            hosts);
   return success(fmt::format("Each of these groups has {}: {}.", counted(given.replicas, "voter"), groups));
 }
 

@@ -61,6 +61,21 @@ TEST_CASE_METHOD(OneReplica, "a leader confirms its term for each target before 
   CHECK(confirms_first());
 }
 
+TEST_CASE_METHOD(OneReplica, "an old replica stays if it has the held entry, or may continue an earlier one") {
+  for (const std::uint64_t id : {1u, 5u}) map.hosts[{id}] = {};
+  entry.members = {{{2}, {3}, {4}}};
+  entry.leavers = {{1}, {5}};
+  entry.held_from = {2};
+  replica.applied = {5};
+  CHECK(round().removals.empty());
+  replica.log_start = {{3}, {2}};
+  CHECK(round().removals.size() == 1);
+  entry.leavers = {{5}, {1}};
+  CHECK(round().removals.empty());
+  entry.held_from = {6};
+  CHECK(round().removals.size() == 1);
+}
+
 TEST_CASE_METHOD(OneReplica, "a leader tries once to hand over before it moves its own replica") {
   replica.role = Role::leader;
   entry.target = {{{2}, {3}, {4}}};

@@ -178,6 +178,49 @@ TEST_CASE_METHOD(SixHosts, "a second move of the same replica redirects the firs
   CHECK(map.find(GroupId{1})->members.voters == std::vector<NodeId>{{2}, {3}, {5}});
 }
 
+TEST_CASE_METHOD(SixHosts, "a move that returns to its first target is taken back first") {
+  for (const std::uint64_t to : {4u, 5u, 4u}) REQUIRE(!error_of(Move{{1}, {1}, {to}}));
+  settle();
+  REQUIRE(!error_of(Move{{1}, {1}, {4}}));
+  CHECK(map.find(GroupId{1})->future().voters == std::vector<NodeId>{{2}, {3}, {4}});
+}
+
+TEST_CASE_METHOD(SixHosts, "a call that only waits does not begin a cancelled operation again") {
+  CHECK(!error_of(Rebalance{.has_begun = true}));
+  REQUIRE(!error_of(Cancel{}));
+  const ClusterMap before = map;
+  CHECK(error_of(Rebalance{.has_begun = true}) == errc::cancelled);
+  CHECK(error_of(Remove{{1}, true}) == errc::cancelled);
+  CHECK(map == before);
+}
+
+TEST_CASE_METHOD(SixHosts, "a group that shrinks chooses anew if a voter that stays has crashed") {
+  REQUIRE(!error_of(Resize{{{1}}, 2}));
+  apply(plan(map, hosts, {}).at(0));
+  const NodeId crashed = map.find(GroupId{1})->future().voters.at(0);
+  hosts.unreachable = {crashed};
+  settle();
+  CHECK(!map.find(GroupId{1})->needs(crashed));
+}
+
+TEST_CASE_METHOD(SixHosts, "an old replica stays for a reader only until its host must replace a dead voter") {
+  GroupEntry& group = map.groups.at({1});
+  group.leavers = {{4}, {5}, {6}};
+  apply(HoldLog{{1}, {1}});
+  CHECK((plan(map, hosts, {}).empty() && group.awaits_reader()));
+  hosts.up.erase({1});
+  hosts.down = hosts.dead = {{1}};
+  for (const Command& command : plan(map, hosts, {})) apply(command);
+  CHECK(!group.awaits_reader());
+}
+
+TEST_CASE_METHOD(SixHosts, "a rebalance leaves hosts in maintenance alone") {
+  for (const std::uint64_t id : {1u, 6u}) apply(SetMaintenance{{id}, true});
+  apply(BeginRebalance{});
+  settle();
+  CHECK(std::array{replicas_on(1), replicas_on(2), replicas_on(6)} == std::array<std::ptrdiff_t, 3>{12, 6, 0});
+}
+
 TEST_CASE_METHOD(SixHosts, "a group whose members were all removed by hand is gone until a leader reports it") {
   const GroupEntry& group = *map.find(GroupId{1});
   for (const std::uint64_t host : {1u, 2u}) apply(DeclineGroup{{1}, {host}, true});

@@ -80,6 +80,7 @@ readable::HttpReply update_member(GroupHost& host, const Labels& labels, const A
   if (asked.refusal()) return *asked.refusal();
   std::uint64_t groups = 0;
   std::uint64_t remaining = 0;
+  bool had_priority_zero = false;
   std::vector<std::pair<std::shared_ptr<RaftNode>, std::future<std::error_code>>> calls;
   for (const GroupId group : host.groups()) {
     std::shared_ptr<RaftNode> node = host.group(group);
@@ -90,6 +91,7 @@ readable::HttpReply update_member(GroupHost& host, const Labels& labels, const A
     if (status.state != NodeState::running || status.is_removed || !lists_member(status.configuration, update.id))
       continue;
     ++groups;
+    had_priority_zero = had_priority_zero || attributes_of(status.configuration, update.id).priority == 0;
     if (has_committed(status, update)) continue;
     ++remaining;
     if (status.role != Role::leader) continue;
@@ -105,6 +107,7 @@ readable::HttpReply update_member(GroupHost& host, const Labels& labels, const A
   }
   readable::json::Writer out;
   out.begin_object().member("ok", true).member("groups", groups).member("remaining", remaining);
+  if (had_priority_zero && update.priority > 0u) out.member("raisedFromZero", true);
   if (is_too_old) out.member("clusterTooOld", true);
   return readable::json_reply(200, out.end_object().take().value_or("{}"));
 }

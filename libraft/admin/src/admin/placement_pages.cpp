@@ -116,6 +116,7 @@ HttpReply PlacementPages::carry_out(const Change& change, const HttpRequest& req
   if (!wait_ms) return error_reply(400, "bad_query", "The parameter waitMs must be a whole number.");
   const std::chrono::milliseconds wait(static_cast<std::int64_t>(std::min(*wait_ms, kWaitMaxMs)));
   Call call{{labels_, hosts}, {.timeout = std::min(options_.timeout, wait)}};
+  call.options.only_waits = request.parameter("begun") == "true";
   const std::error_code error = (this->*change.run)(request.body.empty() ? "{}" : request.body, call);
   if (call.asked.refusal()) return *call.asked.refusal();
   if (call.reply) return *std::move(call.reply);
@@ -123,7 +124,9 @@ HttpReply PlacementPages::carry_out(const Change& change, const HttpRequest& req
   const std::string message = sentence_of(call.reason.empty() ? error.message() : call.reason);
   if (error == errc::timeout) {
     readable::json::Writer out;
-    out.begin_object().member("ok", true).member("waiting", message).end_object();
+    out.begin_object().member("ok", true).member("waiting", message);
+    if (call.has_begun) out.member("begun", true);
+    out.end_object();
     return readable::json_reply(202, out.take().value_or("{}"));
   }
   if (error == errc::stopped || error == errc::interrupted) return error_reply(503, "unavailable", message);
@@ -153,7 +156,12 @@ std::error_code PlacementPages::move(std::string_view body, Call& call) const {
   const NodeId from = host_in(call.asked, "from");
   const NodeId to = host_in(call.asked, "to");
   if (call.asked.refusal()) return {};
-  return placement_.move_replica({groups.front(), from, to}, call.options, &call.reason);
+  const std::error_code error = placement_.move_replica({groups.front(), from, to}, call.options, &call.reason);
+  for (const PlacedGroup& each : placement_.status().groups) {
+    const auto gets = [&each](NodeId host) { return std::binary_search(each.target.begin(), each.target.end(), host); };
+    if (each.id == groups.front()) call.has_begun = gets(to) && !gets(from);
+  }
+  return error;
 }
 
 std::error_code PlacementPages::add_host(std::string_view body, Call& call) const {
@@ -167,13 +175,19 @@ std::error_code PlacementPages::remove_host(std::string_view body, Call& call) c
   call.asked.read_body(body, {"id"});
   const NodeId host = host_in(call.asked, "id");
   if (call.asked.refusal()) return {};
-  return placement_.remove_host(host, call.options, &call.reason);
+  const std::error_code error = placement_.remove_host(host, call.options, &call.reason);
+  for (const PlacedHost& each : placement_.status().hosts) {
+    if (each.id == host) call.has_begun = each.is_draining;
+  }
+  return error;
 }
 
 std::error_code PlacementPages::rebalance(std::string_view body, Call& call) const {
   call.asked.read_body(body, {});
   if (call.asked.refusal()) return {};
-  return placement_.rebalance(call.options, &call.reason);
+  const std::error_code error = placement_.rebalance(call.options, &call.reason);
+  call.has_begun = placement_.status().is_rebalancing;
+  return error;
 }
 
 std::error_code PlacementPages::set_replicas(std::string_view body, Call& call) const {
@@ -182,7 +196,13 @@ std::error_code PlacementPages::set_replicas(std::string_view body, Call& call) 
   const std::size_t replicas = base::to_size(call.asked.number("replicas", "bad_replicas"));
   if (replicas == 0) call.asked.refuse("bad_replicas", "The field replicas must be at least 1.");
   if (call.asked.refusal()) return {};
-  return placement_.set_replicas(std::move(groups), replicas, call.options, &call.reason);
+  const std::error_code error = placement_.set_replicas(groups, replicas, call.options, &call.reason);
+  const std::vector<PlacedGroup> all = placement_.status().groups;
+  const auto is_set = [&](const PlacedGroup& each) {
+    return each.replicas == replicas && std::binary_search(groups.begin(), groups.end(), each.id);
+  };
+  call.has_begun = std::count_if(all.begin(), all.end(), is_set) == std::ssize(groups);
+  return error;
 }
 
 std::error_code PlacementPages::cancel(std::string_view body, Call& call) const {

@@ -25,6 +25,7 @@ class PlacementPages {
     PlacementOptions options;
     std::string reason = {};
     std::optional<readable::HttpReply> reply = {};  ///< replaces the usual one
+    bool has_begun = false;                         ///< the placement shows the operation, so a repeat only has to wait
   };
   struct Change {
     std::string_view path;

@@ -151,12 +151,15 @@ void Placement::begin_delete_groups(std::vector<GroupId> groups, PlacementOption
 }
 
 std::error_code Placement::move_replica(ReplicaMove move, PlacementOptions options, std::string* reason) {
-  return block_on(operation_task(cluster_, placement::Move{move.group, move.from, move.to}, options.timeout), reason);
+  return block_on(
+      operation_task(cluster_, placement::Move{move.group, move.from, move.to, options.only_waits}, options.timeout),
+      reason);
 }
 void Placement::begin_move_replica(ReplicaMove move, PlacementOptions options, Completion done) {
-  spawn_call(process_of(cluster_).calls(),
-             operation_task(cluster_, placement::Move{move.group, move.from, move.to}, options.timeout),
-             std::move(done));
+  spawn_call(
+      process_of(cluster_).calls(),
+      operation_task(cluster_, placement::Move{move.group, move.from, move.to, options.only_waits}, options.timeout),
+      std::move(done));
 }
 
 std::error_code Placement::add_host(Peer host, PlacementOptions options, std::string* reason) {
@@ -167,28 +170,31 @@ void Placement::begin_add_host(Peer host, PlacementOptions options, Completion d
 }
 
 std::error_code Placement::remove_host(NodeId host, PlacementOptions options, std::string* reason) {
-  return block_on(operation_task(cluster_, placement::Remove{host}, options.timeout), reason);
+  return block_on(operation_task(cluster_, placement::Remove{host, options.only_waits}, options.timeout), reason);
 }
 void Placement::begin_remove_host(NodeId host, PlacementOptions options, Completion done) {
-  spawn_call(process_of(cluster_).calls(), operation_task(cluster_, placement::Remove{host}, options.timeout),
-             std::move(done));
+  spawn_call(process_of(cluster_).calls(),
+             operation_task(cluster_, placement::Remove{host, options.only_waits}, options.timeout), std::move(done));
 }
 
 std::error_code Placement::rebalance(PlacementOptions options, std::string* reason) {
-  return block_on(operation_task(cluster_, placement::Rebalance{}, options.timeout), reason);
+  return block_on(operation_task(cluster_, placement::Rebalance{.has_begun = options.only_waits}, options.timeout),
+                  reason);
 }
 void Placement::begin_rebalance(PlacementOptions options, Completion done) {
-  spawn_call(process_of(cluster_).calls(), operation_task(cluster_, placement::Rebalance{}, options.timeout),
+  spawn_call(process_of(cluster_).calls(),
+             operation_task(cluster_, placement::Rebalance{.has_begun = options.only_waits}, options.timeout),
              std::move(done));
 }
 
 std::error_code Placement::set_replicas(std::vector<GroupId> groups, std::size_t replicas, PlacementOptions options,
                                         std::string* reason) {
-  return block_on(resizing_task(cluster_, {std::move(groups), replicas}, options.timeout), reason);
+  return block_on(resizing_task(cluster_, {std::move(groups), replicas, options.only_waits}, options.timeout), reason);
 }
 void Placement::begin_set_replicas(std::vector<GroupId> groups, std::size_t replicas, PlacementOptions options,
                                    Completion done) {
-  spawn_call(process_of(cluster_).calls(), resizing_task(cluster_, {std::move(groups), replicas}, options.timeout),
+  spawn_call(process_of(cluster_).calls(),
+             resizing_task(cluster_, {std::move(groups), replicas, options.only_waits}, options.timeout),
              std::move(done));
 }
 

@@ -203,9 +203,9 @@ class Change {
   void operator()(const HoldLog& command) {
     if (GroupEntry* const group = find(command.group)) group->held_from = command.from;
   }
-  void operator()(const KeepHold& command) {
+  void operator()(const ReleaseLeavers& command) {
     GroupEntry* const group = find(command.group);
-    if (group != nullptr && group->revision == command.revision) group->hold_kept_at = command.revision;
+    if (group != nullptr && group->revision == command.revision) group->released_at = command.revision;
   }
   /// A group may have reached its target unreported. So it goes back only to as many voters, on hosts that are well.
   void operator()(const CancelMoves& command) {

@@ -102,7 +102,7 @@ struct GroupEntry {
   bool is_shrinking = false;           ///< the user has asked for fewer voters than it has
   std::vector<NodeId> decliners = {};  ///< members on which the user has removed the replica
   LogIndex held_from = {};             ///< see GroupHost::hold_log; zero if that was never called
-  LogIndex hold_kept_at = {};          ///< the last `revision` at which a member had the held entries
+  LogIndex released_at = {};           ///< the `revision` of the last ReleaseLeavers
 
   /// Returns true if it was deleted, or if the user has removed all of its replicas.
   [[nodiscard]] bool is_gone() const {
@@ -110,8 +110,7 @@ struct GroupEntry {
   }
   /// Returns true if only leavers may have entries that the reader of the feed holds.
   [[nodiscard]] bool awaits_reader() const {
-    return !is_gone() && !leavers.empty() && held_from != LogIndex{} && held_from <= seen_at &&
-           hold_kept_at != revision;
+    return !is_gone() && !leavers.empty() && held_from != LogIndex{} && held_from <= seen_at && released_at != revision;
   }
   [[nodiscard]] const ReplicaSet& future() const { return target ? *target : members; }
   /// Returns true if `host` must have a replica.
@@ -244,8 +243,8 @@ struct HoldLog {
   GroupId group;
   LogIndex from;
 };
-/// A member has the held entries.
-struct KeepHold {
+/// The leavers need not wait for the reader: a member has the held entries, or the group needs one of their hosts.
+struct ReleaseLeavers {
   GroupId group;
   LogIndex revision;
 };
@@ -258,7 +257,7 @@ struct CancelMoves {
 using Command = std::variant<AddHost, ReportHost, JoinHost, DrainHost, ForgetHost, WantGroup, PlaceGroup, RestoreGroup,
                              DeleteGroup, MoveGroup, ReportGroup, LeaveGroup, BeginRebalance, EndRebalance,
                              ReplaceGroup, NoteRecovery, ReportCondition, NoteHealth, SetMaintenance, ReportSize,
-                             SetFactor, DeclineGroup, HoldLog, KeepHold, CancelMoves>;
+                             SetFactor, DeclineGroup, HoldLog, ReleaseLeavers, CancelMoves>;
 
 /// Returns true if the command must wait until the placement group has kPlacementVersion.
 [[nodiscard]] inline bool needs_upgrade(const Command& command) {

@@ -131,7 +131,7 @@ void map_fields(auto& io, MaybeConst<DeclineGroup> auto& command) {
 void map_fields(auto& io, MaybeConst<HoldLog> auto& command) {
   io.varint(command.group.value, command.from.value);
 }
-void map_fields(auto& io, MaybeConst<KeepHold> auto& command) {
+void map_fields(auto& io, MaybeConst<ReleaseLeavers> auto& command) {
   io.varint(command.group.value, command.revision.value);
 }
 void map_fields(auto& io, MaybeConst<CancelMoves> auto& command) {
@@ -203,7 +203,7 @@ void condition_fields(auto& io, MaybeConst<ClusterMap> auto& map) {
     io.boolean(host.is_dead, host.is_in_maintenance);
   }
   for (auto& [id, group] : map.groups) {
-    io.varint(group.bytes, group.held_from.value, group.hold_kept_at.value);
+    io.varint(group.bytes, group.held_from.value, group.released_at.value);
     io.boolean(group.is_shrinking);
     map_fields(io, group.decliners);
   }

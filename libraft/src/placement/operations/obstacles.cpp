@@ -74,7 +74,8 @@ std::string Obstacles::of_quorum(GroupId id, const GroupEntry& group) const {
     }
     if (set->voters.empty() || 2 * (missed.size() + declined.size()) < set->voters.size()) continue;
     const std::vector<std::uint64_t>& named = missed.empty() ? declined : missed;
-    return fmt::format(". Group {} has no quorum without {} {}, {}", id.value, named.size() == 1 ? "host" : "the hosts",
+    return fmt::format(". Group {} {} no quorum without {} {}, {}", id.value,
+                       set == &group.members ? "has" : "would have", named.size() == 1 ? "host" : "the hosts",
                        fmt::join(named, ", "),
                        missed.empty() ? "where `remove` was called" : "which cannot be reached");
   }

@@ -10,7 +10,7 @@
 
 namespace libraft::placement {
 
-/// Each public function returns further sentences that begin with ". ", or nothing if it sees no obstacle.
+/// A description is further sentences that begin with ". ". It is empty without an obstacle.
 class Obstacles {
  public:
   /// This host has no connection to the `unreachable` ones.
@@ -22,9 +22,9 @@ class Obstacles {
   [[nodiscard]] std::string of_hosts(NodeId first = {}) const;
   /// Describes a replica that `host` has yet to delete.
   [[nodiscard]] std::string of_leaver(NodeId host) const;
+  [[nodiscard]] bool is_missing(NodeId host) const;
 
  private:
-  [[nodiscard]] bool is_missing(NodeId host) const;
   /// Continues "Host 4 ...". Empty if the host is well.
   [[nodiscard]] std::string trouble_of(NodeId host) const;
   [[nodiscard]] std::string of_quorum(GroupId id, const GroupEntry& group) const;

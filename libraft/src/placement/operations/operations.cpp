@@ -59,8 +59,8 @@ class Advance {
       if (group == nullptr) progress.commands.emplace_back(WantGroup{id, factor});
       if (group != nullptr && group->is_gone()) return refuse_deleted(id);
       if (group != nullptr && create.replicas != 0 && group->factor != create.replicas) {
-        return refuse("group {} exists with {}. To change that number, use set_replicas", id.value,
-                      base::counted(group->factor, "replica"));
+        return refuse("group {} exists with {}. To change that number, use `set_replicas` or `raftctl set-replicas`",
+                      id.value, base::counted(group->factor, "replica"));
       }
       // Before kPlacementVersion, a removal and this operation may have passed their checks at the same time.
       if (group != nullptr && group->state == State::wanted && group->factor > active_)
@@ -112,7 +112,14 @@ class Advance {
                       "is down, full or being removed",
                       move.to.value));
     }
-    if (group->target && !redirects(move, *group))
+    // A former target deletes its replica only after the move. So that goes back first, unless its source is gone.
+    const bool is_former_target = group->target && contains(group->leavers, move.to);
+    if (is_former_target && redirects(move, *group) && map_.is_active(move.from) && !obstacles_.is_missing(move.from)) {
+      const NodeId leader =
+          contains(group->members.voters, group->leader) ? group->leader : group->members.voters.front();
+      return {moving, {MoveGroup{move.group, group->revision, group->members, leader}}};
+    }
+    if (is_former_target || (group->target && !redirects(move, *group)))
       return {fmt::format("waiting for an earlier move of group {}{}", move.group.value,
                           obstacles_.of_groups({move.group}))};
     if (contains(group->leavers, move.to)) {
@@ -179,7 +186,8 @@ class Advance {
   Progress operator()(Rebalance& rebalance) const {
     if (!rebalance.after) rebalance.after = map_.rebalanced;
     if (map_.rebalanced != *rebalance.after) return {};
-    if (map_.rebalance == LogIndex{} && rebalance.has_begun) return cancelled("the rebalance was cancelled");
+    if (map_.rebalance == LogIndex{} && rebalance.has_begun)
+      return map_.cancelled > map_.rebalanced ? cancelled("the rebalance was cancelled") : Progress{};
     rebalance.has_begun = map_.rebalance != LogIndex{};
     std::vector<GroupId> moving;
     std::vector<GroupId> unsettled;

@@ -189,6 +189,7 @@ class Planner {
       std::erase(others.voters, host);
       const NodeId successor = best_host(id, group, others);
       if (successor != NodeId{}) set.replace(host, successor);
+      if (successor == NodeId{} && is_down(host) && contains(set.voters, host)) release_leavers(id, group);
       if (!map_.is_active(host)) std::erase(set.learners, host);
     }
     fill(id, group, set);
@@ -201,12 +202,29 @@ class Planner {
       begin_move(id, group, std::move(set));
   }
 
-  /// Takes the least useful voters away.
+  /// A missing voter weighs more than the hold of a reader, which may be gone for good.
+  void release_leavers(GroupId id, const GroupEntry& group) {
+    const auto could_succeed = [this](NodeId host) { return map_.is_active(host) && !is_unfit(host); };
+    if (group.awaits_reader() && !group.target &&
+        std::any_of(group.leavers.begin(), group.leavers.end(), could_succeed))
+      commands_.emplace_back(ReleaseLeavers{id, group.revision});
+  }
+
+  /// Takes the least useful voters away. It chooses anew if one that stays has become useless.
   void shrink(const GroupEntry& group, ReplicaSet& set) {
+    const auto is_useless = [&](NodeId host) {
+      return is_unfit(host) || hosts_.unreachable.contains(host) || contains(group.decliners, host);
+    };
+    const auto is_wasted = [&](NodeId host) { return !set.has(host) && !is_useless(host) && map_.is_active(host); };
+    const auto is_kept_in_vain = [&](NodeId host) { return set.has(host) && is_useless(host); };
+    const std::vector<NodeId>& voters = group.members.voters;
+    if (voters.size() > group.factor && std::any_of(voters.begin(), voters.end(), is_wasted) &&
+        std::any_of(voters.begin(), voters.end(), is_kept_in_vain)) {
+      set.voters = voters;
+    }
     const auto rank = [&](NodeId host) {
-      return std::tuple(!group.members.has(host), is_unfit(host) || contains(group.decliners, host),
-                        !map_.is_active(host), zone_mates(host, set), map_.is_in_maintenance(host),
-                        loads_[host].replicas);
+      return std::tuple(!group.members.has(host), is_useless(host), !map_.is_active(host), zone_mates(host, set),
+                        map_.is_in_maintenance(host), loads_[host].replicas);
     };
     const auto is_better = [&rank](NodeId a, NodeId b) { return rank(a) < rank(b); };
     while (set.voters.size() > group.factor)
@@ -269,7 +287,7 @@ class Planner {
       ReplicaSet set = group.members;
       std::erase(set.voters, from);
       const NodeId to = best_host(id, group, set, from);
-      if (to == NodeId{}) continue;
+      if (to == NodeId{} || map_.is_in_maintenance(from)) continue;
       if (std::pair(zone_mates(to, set), loads_[to].replicas + 1) >=
           std::pair(zone_mates(from, set), loads_[from].replicas)) {
         continue;

@@ -28,9 +28,10 @@ inline constexpr std::size_t kPlacementVotersMax = 5;
 struct Liveness {
   std::set<NodeId> up;
   std::set<NodeId> down;
-  std::set<NodeId> impaired = {};  ///< or stopping; these may be up, and then count for a quorum
-  std::set<NodeId> full = {};      ///< those of `impaired` that have no space
-  std::set<NodeId> dead = {};      ///< those of `down` that the planner replaces
+  std::set<NodeId> impaired = {};     ///< or stopping; these may be up, and then count for a quorum
+  std::set<NodeId> full = {};         ///< those of `impaired` that have no space
+  std::set<NodeId> dead = {};         ///< those of `down` that the planner replaces
+  std::set<NodeId> unreachable = {};  ///< a crash shows here at once, but so does a single broken link
 };
 
 /// Returns the next commands: for new groups, for drains and dead hosts, for groups with too few voters, and for a

@@ -116,12 +116,14 @@ void Drill::move_held_group() {
   reader.skip();
   reader.hold(witness_);
   fleet_.run_for(2s);
-  for (int i = 0; i < 20; ++i) clients_.write(witness_, group);
-  const std::vector<NodeId> first = map()->find(group)->members.voters;
-  for (const NodeId from : first) {
-    const auto is_free = [&](NodeId host) { return !map()->find(group)->needs(host); };
-    const NodeId to = *std::find_if(active_.begin(), active_.end(), is_free);
-    static_cast<void>(outcome_of(witness_.cluster()->run(placement::Move{group, from, to}, 5s)));
+  // The oldest replica moves, until the new ones have moved on too. A host that keeps an old one takes no other.
+  std::vector<NodeId> queue = active_;
+  const std::size_t voters = map()->find(group)->members.voters.size();
+  std::stable_partition(queue.begin(), queue.end(), [&](NodeId host) { return map()->find(group)->needs(host); });
+  for (std::size_t move = 0; move < 2 * voters; ++move) {
+    for (int i = 0; i < 16; ++i) clients_.write(witness_, group);
+    const placement::Move next{group, queue.at(move % queue.size()), queue.at((move + voters) % queue.size())};
+    if (outcome_of(witness_.cluster()->run(next, 3s))) break;
   }
   fleet_.run_for(1s);
   if (const std::error_code error = reader.catch_up(fleet_.host(victim_)))
