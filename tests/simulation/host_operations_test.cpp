@@ -109,6 +109,24 @@ TEST_CASE("the replica of a leader has stopped leading when its move begins, and
   CHECK(outcome_of(scene, from, move) == "done");
 }
 
+TEST_CASE("a call that times out just after its cancellation reports the cancellation") {
+  Scene scene(4);
+  SimulatedHost& caller = scene.victim();
+  for (const NodeId id : scene.fleet.started) {
+    if (!placement::contains(scene.voters, id)) scene.faults.hold_down(id, kLongOutage);
+  }
+  std::error_code ended;
+  placement::Placer& placer = caller.cluster()->placer();
+  placer.run(placement::Remove{scene.voters.at(1)}, 10s,
+             [&ended](const hosting::Outcome& failure) { ended = failure.value_or(Failure()).error; });
+  scene.fleet.run_for(2s);
+  scene.calls.ask(scene.fleet.host(scene.voters.at(2)), placement::Cancel{});
+  REQUIRE(scene.fleet.run_until([&placer] { return placer.map().copy()->cancelled != LogIndex{}; }, 2s));
+  caller.machine.runtime.pause_until(scene.stage.now() + 10s);
+  scene.fleet.run_for(12s);
+  CHECK(ended == errc::cancelled);
+}
+
 TEST_CASE("a creation names the option that keeps its group from starting") {
   Scene scene(3);
   for (const NodeId id : scene.fleet.started) {

@@ -152,10 +152,7 @@ void Placer::handle(Input& input) {
 void Placer::on_timer() noexcept {
   const TimePoint now = runtime_.now();
   base::with_retries([&] {
-    end_operations([now](const Asked& asked) -> std::optional<Failure> {
-      if (now < asked.deadline) return std::nullopt;
-      return Failure{errc::timeout, asked.waits_for.empty() ? "waiting for the placement group" : asked.waits_for};
-    });
+    end_operations([&](const Asked& asked) { return now < asked.deadline ? Outcome() : failure_at_deadline(asked); });
     if (!round_ && !is_closed_ && now >= std::max(round_at_, rest_until_)) begin_round();
   });
   arm();
@@ -328,6 +325,7 @@ void Placer::advance_operations(std::vector<Command>& commands) {
       if (progress.waits_for.find(last_problem_) == std::string::npos)
         progress.waits_for += fmt::format(". Host {} is held up: {}", setup_.self.host.value, last_problem_);
       if (asked->is_in_round) asked->waits_for = std::move(progress.waits_for);
+      asked->cancelled = round_->map->cancelled;
       ++asked;
       continue;
     }
@@ -336,6 +334,17 @@ void Placer::advance_operations(std::vector<Command>& commands) {
     --operations_open_;
     done(std::move(progress.failure));
   }
+}
+
+/// A caller repeats a call that has timed out. That must not undo a cancellation which no round has seen yet.
+Failure Placer::failure_at_deadline(const Asked& asked) const {
+  const std::shared_ptr<const ClusterMap> map = map_->copy();
+  if (std::optional<Operation> operation = asked.operation;
+      operation && asked.cancelled && map->cancelled > asked.cancelled) {
+    const Outcome failure = advance(*operation, *map).failure;
+    if (failure && failure->error == errc::cancelled) return *failure;
+  }
+  return {errc::timeout, asked.waits_for.empty() ? "waiting for the placement group" : asked.waits_for};
 }
 
 void Placer::carry_out(Steps& steps) {

@@ -99,7 +99,8 @@ class LIBRAFT_EXPORT Placer {
     Done done;
     Incarnation founder = {};  ///< for recover()
     std::string waits_for = {};
-    bool is_in_round = false;  ///< it was there before the read of the present round
+    bool is_in_round = false;                ///< it was there before the read of the present round
+    std::optional<LogIndex> cancelled = {};  ///< of the map that it has seen last
   };
   struct Greeted {
     Routing route;
@@ -156,6 +157,7 @@ class LIBRAFT_EXPORT Placer {
   void on_worked(Outcome failure);
   void carry_out(Steps& steps);
   void advance_operations(std::vector<Command>& commands);
+  [[nodiscard]] Failure failure_at_deadline(const Asked& asked) const;
   void end_round();
   void end_operations(const std::function<std::optional<Failure>(const Asked&)>& failure_of);
 
