@@ -90,14 +90,21 @@ void Drill::maintain_host() {
 
 void Drill::obstruct_operation() {
   stage_.strike("drill.obstacle", victim_);
-  const bool is_full = random_.below(3) == 0;
+  bool is_full = random_.below(3) == 0;
   std::set<NodeId> troubled{victim_, any_active()};
   troubled.erase(witness_.id());
   for (const NodeId id : troubled)
     is_full&& id == victim_ ? fleet_.host(id).machine.disk.disk.fill(32u << 10) : faults_.hold_down(id, kLasting);
-  fleet_.run_for(3s);
+  // The victim may free space by itself, as when its log deletes a file. Each of its folders counts as a volume.
+  SimulatedHost& victim = fleet_.host(victim_);
+  const auto watch_space = [&] {
+    const std::uint64_t ample = (96u << 10) / (1 + victim.setup.more_folders.size());
+    is_full = is_full && victim.machine.disk.disk.files().free_bytes(victim.setup.folder).value() < ample;
+    return false;
+  };
+  fleet_.run_until(watch_space, 3s);
   const std::set<GroupId> before = groups_of_victim();
-  const Outcome failure = outcome_of(witness_.cluster()->run(draw_operation(), 12s));
+  const Outcome failure = outcome_of(witness_.cluster()->run(draw_operation(), 12s), watch_space);
   if (failure && failure->error == errc::timeout) check_obstacle(failure->reason, troubled);
   for (const GroupId group : is_full ? groups_of_victim() : before) {
     if (!before.contains(group) && map()->find(group)->members.has(victim_))
@@ -188,10 +195,14 @@ void Drill::check_obstacle(const std::string& reason, const std::set<NodeId>& tr
     stage_.fail("iM12", "an operation waits, and names no obstacle that exists: " + reason);
 }
 
-Outcome Drill::outcome_of(task::Task<Outcome> call) {
+Outcome Drill::outcome_of(task::Task<Outcome> call, const std::function<void()>& after_event) {
   const auto result = std::make_shared<std::optional<Outcome>>();
   witness_.call(std::move(call), [result](const Outcome& outcome) { *result = outcome; });
-  fleet_.run_until([&result] { return result->has_value(); }, 2 * kPatience);
+  const auto has_ended = [&] {
+    if (after_event) after_event();
+    return result->has_value();
+  };
+  fleet_.run_until(has_ended, 2 * kPatience);
   Outcome outcome = result->value_or(Failure{errc::timeout, "the call does not return"});
   stage_.trace(fmt::format("the call on host {}: {}", witness_.id().value, outcome ? outcome->reason : "done"));
   return outcome;
