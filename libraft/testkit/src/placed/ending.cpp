@@ -246,8 +246,25 @@ void Ending::undo_tuning() {
   }
 }
 
+/// The deletion of an unknown group waits for each host that has not joined. After a recovery, that may be one which
+/// has retired.
+void Ending::complete_deletions() {
+  const std::vector<GroupId> groups(calls_.deleted.begin(), calls_.deleted.end());
+  if (const SimulatedHost* const leader = placement_leader()) {
+    const std::shared_ptr<const placement::ClusterMap> map = leader->cluster()->placer().map().copy();
+    const bool has_unknown =
+        std::any_of(groups.begin(), groups.end(), [&map](GroupId id) { return map->find(id) == nullptr; });
+    for (const NodeId id : calls_.removed) {
+      const bool has_retired = fleet_.host(id).cluster() != nullptr && !fleet_.host(id).is_member();
+      if (has_unknown && has_retired && map->is_active(id) && !map->find(id)->has_joined)
+        calls_.complete(placement::Remove{id});
+    }
+  }
+  calls_.complete(placement::Delete{groups});
+}
+
 void Ending::complete_operations() {
-  calls_.complete(placement::Delete{{calls_.deleted.begin(), calls_.deleted.end()}});
+  complete_deletions();
   undo_tuning();
   // After a recovery, the placement may list a host that has retired. Other hosts cannot leave before that one.
   for (const NodeId id : calls_.removed) {
@@ -256,9 +273,12 @@ void Ending::complete_operations() {
   }
   for (const NodeId id : calls_.removed) calls_.complete(placement::Remove{id});
   for (const GroupId group : calls_.wanted) {
-    // The operator may have kept the groups of a second founding, which have another number of voters.
-    if (!calls_.complete(placement::Create{{group}, calls_.factor_of(group)}) &&
-        !calls_.complete(placement::Create{{group}}))
+    if (calls_.complete(placement::Create{{group}, calls_.factor_of(group)})) continue;
+    // The groups of a second founding have one voter. The operator may have kept them, or that call may have reached
+    // the real cluster.
+    const bool resizes = calls_.factor_of(group) == kFactor && !stage_.waivers.contains(Waiver::rival_evicted) &&
+                         placement::contains(needs_.foreign_groups, group);
+    if (!(resizes ? calls_.complete(placement::Resize{{group}, kFactor}) : calls_.complete(placement::Create{{group}})))
       stage_.fail("iM5", fmt::format("group {} is refused", group.value));
   }
   calls_.complete(placement::Rebalance{});

@@ -47,6 +47,7 @@ class LIBRAFT_EXPORT Ending {
   /// Does what the messages about durable states ask for.
   void clear_states();
   void complete_operations();
+  void complete_deletions();
   /// Ends each maintenance and the hold of the feed, and gives the groups their usual number of voters.
   void undo_tuning();
   /// Returns false after a violation.
