@@ -74,12 +74,14 @@ Measurement measure_busy_groups(const Settings& settings) {
     sum.cpu_us_per_op += report.cpu_us;
     sum.fdatasync_per_op += report.syncs;
     sum.allocations_per_op += report.allocations;
+    sum.messages_per_op += static_cast<double>(report.messages);
     sum.snapshots += report.snapshots;
   }
   if (operations < 1) throw std::runtime_error("no operation was complete in time");
   sum.cpu_us_per_op /= operations;
   sum.fdatasync_per_op /= operations;
   sum.allocations_per_op /= operations;
+  sum.messages_per_op /= operations;
   sum.bytes_per_s = sum.ops_per_s * static_cast<double>((100 - settings.reads_percent) * settings.command_bytes) / 100;
   sum.rss_mib = hosts.resources().peak_rss_mib;
   return sum;

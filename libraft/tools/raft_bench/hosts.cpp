@@ -19,6 +19,7 @@
 #include <ctime>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <iterator>
 #include <new>
 #include <stdexcept>
@@ -61,30 +62,50 @@ double cpu_seconds_of(pid_t process) {
 #endif
 }
 
-/// Each group gets its share of the window, and its leader keeps that many operations in flight.
-HostReport measure_load(const GroupHost& host, const Settings& settings, const std::atomic<std::uint64_t>& syncs) {
+/// Each group gets its share of `count`. Returns those of the groups that the host leads.
+std::vector<RaftNode*> slots_of(const GroupHost& host, const Settings& settings, std::uint64_t count) {
   std::vector<RaftNode*> slots;
-  for (std::uint64_t slot = 0; slot < settings.window; ++slot) {
+  for (std::uint64_t slot = 0; slot < count; ++slot) {
     RaftNode* const node = host.group({slot % settings.groups + 1}).get();
     const bool is_stuck = settings.has_stuck_group && slot % settings.groups == 0;
     if (node->leader() == host.id() && !is_stuck) slots.push_back(node);
   }
+  return slots;
+}
+
+/// Routed commands are divided equally among the hosts. Other operations begin on the leader of their group.
+Latencies run_share(GroupHost& host, const Settings& settings, const std::function<void()>& mark) {
+  Settings own = settings;
+  if (settings.call == "route") {
+    if (own.rate) *own.rate /= static_cast<double>(settings.nodes);
+    if (!own.rate) own.window = (settings.window + host.id().value - 1) / settings.nodes;
+    return Load(host, own).measure(mark);
+  }
+  const std::vector<RaftNode*> slots = slots_of(host, settings, settings.rate ? settings.groups : settings.window);
+  own.window = slots.size();
+  if (slots.empty()) own.rate.reset();
+  if (own.rate) *own.rate *= static_cast<double>(slots.size()) / static_cast<double>(settings.groups);
+  return Load(slots, own).measure(mark);
+}
+
+HostReport measure_load(GroupHost& host, const Settings& settings, const std::atomic<std::uint64_t>& syncs) {
   std::vector<HostReport> marks;
   const auto mark = [&] {
     // The state machines get stuck when the measurement begins.
     if (settings.has_stuck_group && marks.empty()) {
       host.group({1})->async_propose(Bytes("x"), [](std::error_code, const Applied&) {});
     }
+    const Metrics metrics = host.summary().metrics;
     marks.push_back({.latencies = {},
                      .cpu_us = cpu_seconds_of(::getpid()) * 1e6,
                      .syncs = static_cast<double>(syncs),
                      .allocations = static_cast<double>(allocations()),
-                     .snapshots = host.summary().metrics.snapshots_taken});
+                     .snapshots = metrics.snapshots_taken,
+                     .messages = metrics.messages_sent});
   };
-  Settings own = settings;
-  own.window = slots.size();
   HostReport report;
-  report.latencies = Load(slots, own).measure(mark);
+  report.latencies = run_share(host, settings, mark);
+  report.messages = marks[1].messages - marks[0].messages;
   report.cpu_us = marks[1].cpu_us - marks[0].cpu_us;
   report.syncs = marks[1].syncs - marks[0].syncs;
   report.allocations = marks[1].allocations - marks[0].allocations;

@@ -18,7 +18,7 @@ namespace libraft::bench {
 
 enum class Order : char {
   report,  ///< only answer
-  load,    ///< measure operations on the groups that the host leads
+  load,    ///< measure the share of the host in the operations
 };
 
 /// The answer of a host to an order.
@@ -30,6 +30,7 @@ struct HostReport {
   double syncs = 0;
   double allocations = 0;
   std::uint64_t snapshots = 0;
+  std::uint64_t messages = 0;
 };
 
 /// What a process uses.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <random>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -16,6 +17,11 @@ namespace {
 constexpr std::chrono::milliseconds kWarmUp{300};
 constexpr double kWarmUpRoundTrips = 5;
 
+std::uint64_t draw() {
+  thread_local std::minstd_rand random(std::random_device{}());
+  return random();
+}
+
 }  // namespace
 
 Load::Load(std::vector<RaftNode*> nodes, const Settings& settings)
@@ -23,6 +29,14 @@ Load::Load(std::vector<RaftNode*> nodes, const Settings& settings)
       settings_(settings),
       command_(std::string(settings.command_bytes, 'x')),
       submits_(settings.call == "submit") {}
+
+Load::Load(GroupHost& host, const Settings& settings) : Load(std::vector<RaftNode*>{}, settings) {
+  host_ = &host;
+}
+
+RaftNode* Load::node_at(std::uint64_t number) const {
+  return nodes_.empty() ? nullptr : nodes_[number % nodes_.size()];
+}
 
 Latencies Load::measure(const std::function<void()>& mark) {
   start();
@@ -70,21 +84,23 @@ void Load::start() {
   if (settings_.rate) {
     pacer_ = std::thread([this] { pace(*settings_.rate); });
   } else {
-    for (std::uint64_t i = 0; i < settings_.window; ++i) begin(*nodes_[i % nodes_.size()], Clock::now());
+    for (std::uint64_t i = 0; i < settings_.window; ++i) begin(node_at(i), Clock::now());
   }
 }
 
 void Load::pace(double rate) {
   const Clock::time_point start = Clock::now();
   for (std::uint64_t i = 0; !is_stopping_; ++i) {
-    const std::chrono::duration<double> offset(static_cast<double>(i) / rate);
+    // Hosts that begin their operations at the same moments would share their syncs and packets.
+    const double shift = settings_.groups == 0 ? 0 : static_cast<double>(draw() % 1000) / 1000;
+    const std::chrono::duration<double> offset((static_cast<double>(i) + shift) / rate);
     const Clock::time_point due = start + std::chrono::duration_cast<Clock::duration>(offset);
     std::this_thread::sleep_until(due);
     {
       const std::lock_guard lock(mutex_);
       ++in_flight_;
     }
-    begin(*nodes_[i % nodes_.size()], due);
+    begin(node_at(draw()), due);
   }
 }
 
@@ -115,31 +131,32 @@ void Load::read_feed(RaftNode& node, LogIndex from) {
   });
 }
 
-void Load::begin(RaftNode& node, Clock::time_point due) {
+void Load::begin(RaftNode* node, Clock::time_point due) {
   // Spreads the reads evenly.
   const bool is_read = begun_++ * settings_.reads_percent % 100 + settings_.reads_percent >= 100;
-  if (is_read) {
+  if (is_read && node != nullptr) {
     ReadOptions options;
     options.max_age =
         std::chrono::duration_cast<Duration>(std::chrono::duration<double, std::milli>(settings_.max_age_ms));
-    node.async_read_index(options, [this, &node, due](std::error_code error, LogIndex) { complete(node, due, error); });
+    node->async_read_index(options, [this, node, due](std::error_code error, LogIndex) { complete(node, due, error); });
   } else {
     propose(node, due);
   }
 }
 
 /// The leader applies back-pressure if its own disk falls behind those of the followers. A closed loop then retries.
-void Load::propose(RaftNode& node, Clock::time_point due) {
-  const auto done = [this, &node, due](std::error_code error, const Applied&) {
+void Load::propose(RaftNode* node, Clock::time_point due) {
+  const auto done = [this, node, due](std::error_code error, const Applied&) {
     if (error != errc::overloaded || settings_.rate) return complete(node, due, error);
     ++refusals_;
     if (is_stopping_) return complete(node, due, {});  // its latency so far counts
     propose(node, due);
   };
-  submits_ ? node.async_submit(command_, done) : node.async_propose(command_, done);
+  if (node == nullptr) return host_->async_submit({draw() % settings_.groups + 1}, command_, {}, done);
+  submits_ ? node->async_submit(command_, done) : node->async_propose(command_, done);
 }
 
-void Load::complete(RaftNode& node, Clock::time_point due, std::error_code error) {
+void Load::complete(RaftNode* node, Clock::time_point due, std::error_code error) {
   const Clock::time_point now = Clock::now();
   bool goes_on = false;
   {
@@ -169,7 +186,7 @@ void Load::stop() {
 }
 
 Latencies Load::result(double seconds) {
-  if (nodes_.empty()) return {.seconds = seconds};  // a host that leads no group
+  if (settings_.window == 0) return {.seconds = seconds};  // a host without a share of the operations
   if (completed_ == 0 || latencies_us_.empty()) throw std::runtime_error("no operation was complete in time");
   std::sort(latencies_us_.begin(), latencies_us_.end());
   const auto at = [this](double part) -> double {

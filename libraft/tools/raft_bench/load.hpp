@@ -3,6 +3,7 @@
 
 #include "settings.hpp"
 
+#include <libraft/group_host.hpp>
 #include <libraft/raft_node.hpp>
 
 #include <atomic>
@@ -32,6 +33,8 @@ class Load {
   Load(RaftNode& node, const Settings& settings) : Load(std::vector{&node}, settings) {}
   /// Divides the operations among `nodes`.
   Load(std::vector<RaftNode*> nodes, const Settings& settings);
+  /// Lets `host` route each command to a random group.
+  Load(GroupHost& host, const Settings& settings);
 
   /// Measures for the time in the settings, after a warm-up. Calls `mark` at the beginning and at the end of that time.
   /// Throws std::system_error if an operation fails.
@@ -43,9 +46,11 @@ class Load {
   using Clock = std::chrono::steady_clock;
 
   void start();
-  void begin(RaftNode& node, Clock::time_point due);
-  void propose(RaftNode& node, Clock::time_point due);
-  void complete(RaftNode& node, Clock::time_point due, std::error_code error);
+  /// Returns null if the host routes the operations.
+  [[nodiscard]] RaftNode* node_at(std::uint64_t number) const;
+  void begin(RaftNode* node, Clock::time_point due);
+  void propose(RaftNode* node, Clock::time_point due);
+  void complete(RaftNode* node, Clock::time_point due, std::error_code error);
   void pace(double rate);
   void follow_feed(RaftNode& node);
   void read_feed(RaftNode& node, LogIndex from);
@@ -53,6 +58,7 @@ class Load {
   [[nodiscard]] Latencies result(double seconds);
 
   const std::vector<RaftNode*> nodes_;
+  GroupHost* host_ = nullptr;
   const Settings& settings_;
   const Bytes command_;
   const bool submits_;

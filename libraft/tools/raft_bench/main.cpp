@@ -79,7 +79,7 @@ std::string load_problem(const Settings& settings, const std::string& limit) {
     return "--feed works with neither --groups nor --transfer";
   if (settings.readers > 0 && settings.transfer) return "--readers does not work with --transfer";
   if (settings.rate && *settings.rate <= 0) return "--rate must be above 0";
-  const std::size_t overhead = settings.call == "submit" ? libraft::SubmitOptions::kOverheadBytes : 0;
+  const std::size_t overhead = settings.call != "propose" ? libraft::SubmitOptions::kOverheadBytes : 0;
   const std::size_t bytes_max = libraft::CoreOptions().command_bytes_max - overhead;
   if (settings.command_bytes > bytes_max) {
     return fmt::format("--bytes takes at most {} with --call {}", bytes_max, settings.call);
@@ -92,7 +92,10 @@ std::string load_problem(const Settings& settings, const std::string& limit) {
 
 /// Returns what is wrong with the options for many groups, or nothing.
 std::string groups_problem(const Settings& settings, const std::string& limit) {
+  if (settings.call == "route" && (settings.reads_percent > 0 || settings.readers > 0 || settings.has_stuck_group))
+    return "--call route only writes, to all groups. Leave out --reads, --readers and --stuck";
   if (settings.groups == 0) {
+    if (settings.call == "route") return "--call route needs --groups";
     if (settings.idle || settings.baseline) return "--idle and --baseline need --groups";
     const bool is_for_hosts =
         settings.workers != 0 || settings.logs != 1 || settings.counts_allocations || settings.has_stuck_group;
@@ -104,14 +107,16 @@ std::string groups_problem(const Settings& settings, const std::string& limit) {
   if (settings.groups > kGroupsMax) return fmt::format("--groups takes 1 to {}", kGroupsMax);
   const bool is_plain = settings.storage == "wal" && settings.transport == "tcp" && !settings.in_process &&
                         settings.node == "leader" && settings.round_trip_ms <= 0 && !settings.link_mbit;
-  if (!is_plain || (!limit.empty() && limit != "all") || settings.rate || settings.transfer ||
-      !settings.has_default_snapshots()) {
-    return "--groups works only with --window, --bytes, --reads, --seconds, --call, --nodes, --tls, --state-mib, "
+  if (!is_plain || (!limit.empty() && limit != "all") || settings.transfer || !settings.has_default_snapshots()) {
+    return "--groups works only with --window, --rate, --bytes, --reads, --seconds, --call, --nodes, --tls, "
+           "--state-mib, "
            "--folder, --idle, --baseline, --limits, --workers, --logs, --allocations, --readers and --stuck";
   }
   if (!limit.empty() && (settings.idle || settings.reads_percent > 0 || settings.tls)) {
     return "the bare loop of --limits only writes, without TLS. Leave out --idle, --reads and --tls";
   }
+  if (settings.rate && (!limit.empty() || settings.idle || settings.baseline))
+    return "with --groups, --rate works with none of --limits, --idle and --baseline";
   if (settings.idle && settings.baseline) return "--baseline compares operations, so leave out --idle";
   if (settings.idle && settings.nodes < 3) return "--idle kills a node, so it needs at least three";
   return {};
@@ -184,7 +189,9 @@ void report_busy_groups(const Settings& settings, bool measures_limit) {
   fmt::print("{} groups, {}, {} bytes each: {:.0f} operations/s, p50 {:.0f} us, p99 {:.0f} us, {} snapshots\n",
              settings.groups, describe(settings), settings.command_bytes, it.ops_per_s, it.p50_us, it.p99_us,
              it.snapshots);
-  std::string more;
+  fmt::print("an operation takes {:.1f} messages between replicas, and {:.0f} us of processor time on all hosts\n",
+             it.messages_per_op, it.cpu_us_per_op);
+  std::string more = fmt::format(R"(,"messages_per_command":{:.2f})", it.messages_per_op);
   if (settings.counts_allocations) {
     fmt::print("{:.1f} allocations for each operation, on all hosts together\n", it.allocations_per_op);
     more += fmt::format(R"(,"allocations_per_op":{:.1f})", it.allocations_per_op);
@@ -201,6 +208,7 @@ void report_busy_groups(const Settings& settings, bool measures_limit) {
   if (settings.baseline) {
     std::fflush(stdout);
     Settings plain = settings;
+    if (plain.call == "route") plain.call = "submit";
     plain.window = std::min(kBaselineWindow, kInFlightMibMax * kMebibyte / settings.command_bytes);
     const double ops_per_s = libraft::bench::measure_operations(plain).ops_per_s;
     fmt::print("one group without a host, {}: {:.0f} operations/s; the groups reach {:.2f} of that\n", describe(plain),
@@ -264,7 +272,9 @@ void declare_options(libraft::tools::CommandLine& command_line, Settings& settin
   command_line.whole_number("--readers", settings.readers,
                             "let this many asynchronous readers follow the feed, without a hold (default: 0)");
   command_line.whole_number("--seconds", settings.seconds, "length of the measurement (default: 5)", 1);
-  command_line.choice("--call", settings.call, {"propose", "submit"}, "how commands are written (default: propose)");
+  command_line.choice(
+      "--call", settings.call, {"propose", "submit", "route"},
+      "how commands are written; route is GroupHost::submit on any host, to a random group (default: propose)");
   command_line.choice(
       "--node", settings.node, {"leader", "follower"},
       "the node that takes the operations; a follower writes with --call submit only (default: leader)");

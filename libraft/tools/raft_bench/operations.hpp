@@ -18,6 +18,7 @@ struct Measurement {
   double allocations_per_op = 0;  ///< of all hosts, with Settings::counts_allocations
   double rss_mib = 0;             ///< memory of the largest follower, or of the only process
   std::uint64_t snapshots = 0;    ///< that all nodes together have completed in the measured time
+  double messages_per_op = 0;     ///< between the replicas of the groups; only for hosts
 };
 
 /// Starts a cluster in `settings.folder`, measures, and stops it. Throws if a node or an operation fails.
