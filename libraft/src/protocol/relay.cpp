@@ -17,6 +17,8 @@ constexpr std::uint8_t kProbeDoublingsMax = 3;
 constexpr std::uint8_t kQuietProbes = 2;
 /// As many as a leader has messages in flight by default. Beyond it, the oldest carrier gets no reply.
 constexpr std::size_t kCarriersMax = 64;
+/// The Routing::exchange of a message that this node passes on, until it leaves.
+constexpr std::uint64_t kPassedOnExchange = kRelayedExchange - 1;
 
 /// Returns a request to `to` from the sender of `route`.
 Message message_with(rpc::Body body, NodeId to, const Routing& route, Incarnation founder) {
@@ -53,7 +55,9 @@ void Relay::on_sending(const Context& context, std::vector<Message>& messages,
   for (Message& message : messages) {
     Link* const link = find(message.route.to);
     const bool is_reply_to_detour = message.route.exchange == kRelayedExchange;
-    if (is_reply_to_detour) message.route.exchange = 0;
+    const bool is_passed_on = message.route.exchange == kPassedOnExchange;
+    if (is_reply_to_detour || is_passed_on) message.route.exchange = 0;
+    if (is_passed_on && link != nullptr && link->is_relayed) continue;  // the link may have healed unnoticed
     if ((is_reply_to_detour && answer_carrier(context, message)) || link == nullptr) continue;
     const bool asks = is_request(message.body);
     if (asks) link->unanswered_since = std::min(link->unanswered_since, context.now);
@@ -135,8 +139,9 @@ void Relay::on_rpc(const Context& context, const rpc::Rpc& rpc, const IsAddressC
   if (is_valid && is_for_this_disk && has_passed_another) return take_own(context, rpc, is_address_certain);
   if (rpc.is_request) context.reply(rpc.route, rpc::Declined{});
   if (!is_valid || !knows_relay(context, rpc.route.from)) return;
-  const Link* const onward = find(route.to);
-  if (route.from == rpc.route.from && onward != nullptr && !onward->is_relayed) context.request(route.to, *relayed);
+  if (route.from != rpc.route.from || find(route.to) == nullptr) return;
+  context.request(route.to, *relayed);
+  context.out.messages.back().message.route.exchange = kPassedOnExchange;
 }
 
 /// A node that is empty or far behind may have no address for the relay. So its answer returns as the reply.

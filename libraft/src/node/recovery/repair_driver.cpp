@@ -36,6 +36,7 @@ void RepairDriver::step(Function function, const Arguments&... arguments) {
   if (stop_.requested()) return;
   std::vector<Repair::Action> actions;
   (repair_.*function)({options_, parts_.runtime.now(), actions}, arguments...);
+  follow_sources();
   for (Repair::Action& action : actions) carry_out(action);
   sender_.flush();
   if (!actions.empty()) parts_.host.on_repair_step();
@@ -56,10 +57,16 @@ RepairDriver::RepairDriver(const NodeOptions& options, const Identity& identity,
            [this](const Routing& request, const rpc::Body& reply) { step(&Repair::on_supplied, request, reply); },
            [](const char*) {}, parts.budget}) {}
 
-void RepairDriver::start() {
-  const Configuration& members = repair_.peers(options_);
-  addresses_.update(members, members.addresses);
+/// Fetched entries and snapshots can name further members.
+void RepairDriver::follow_sources() {
+  Configuration sources = repair_.sources(options_);
+  if (sources == sources_) return;
+  addresses_.update(sources, sources.addresses);
   sender_.set_peers(addresses_.in_use());
+  sources_ = std::move(sources);
+}
+
+void RepairDriver::start() {
   const auto lacks_state = [this] {
     const auto snapshot = parts_.salvage.snapshot();
     const Result<bool> is_empty = snapshot ? is_placeholder(**snapshot) : snapshot.error();

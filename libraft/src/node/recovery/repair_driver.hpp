@@ -71,6 +71,7 @@ class RepairDriver {
   /// Calls a function of the repair with a context and `arguments`, and carries out its actions.
   template <class Function, class... Arguments>
   void step(Function function, const Arguments&... arguments);
+  void follow_sources();
   void carry_out(Repair::Action& action);
   void save_state();
   void store(const Repair::StorePart& action);
@@ -81,6 +82,7 @@ class RepairDriver {
   const Parts parts_;
   Repair repair_;
   protocol::Addresses addresses_;
+  std::optional<Configuration> sources_;  // that the transport has
   Sender sender_;
   Errands errands_;
   Supplier supplier_;

@@ -77,7 +77,7 @@ void Repair::on_rpc(const Context& context, const rpc::Rpc& rpc) {
     return reply(context, route, rpc::ProbeReply{plan_.stored().hard_state.term});
   }
   if (const auto* handshake = std::get_if<rpc::Handshake>(&rpc.body)) {
-    if (core::is_member(plan_.members().value, route.from)) starts_[route.from] = handshake->starts;
+    if (core::is_member(sources(context.options), route.from)) starts_[route.from] = handshake->starts;
     if (!rpc.is_request) return;
     // A request for a vote gets no reply, so the handshake travels by itself.
     return rpc.is_attached ? request(context, route.from, handshake_for(route.from))
@@ -167,6 +167,15 @@ const Configuration& Repair::peers(const NodeOptions& options) const {
   return members.voters.empty() && options.bootstrap ? *options.bootstrap : members;
 }
 
+/// The entry that removes a voter may lie behind the damage, and be uncommitted too (§4.1).
+Configuration Repair::sources(const NodeOptions& options) const {
+  Configuration all = peers(options);
+  for (const Peer& voter : plan_.voters_of_damage()) {
+    if (!core::is_member(all, voter.id)) all.learners.push_back(voter);
+  }
+  return all;
+}
+
 LogAnnouncer Repair::announcer(const NodeOptions& options) const {
   return {plan_.stored().identity.node, self_.metadata.founder, plan_.stored().last,
           has_rpcs(options) ? core::members(peers(options)) : std::vector<NodeId>{}};
@@ -180,7 +189,7 @@ void Repair::ask(const Context& context) {
   if (!can_ask(context.options)) return;
   rpc::EntriesWanted wanted = *plan_.missing();
   wanted.round = ++round_;
-  for (const NodeId peer : core::members(peers(context.options))) {
+  for (const NodeId peer : core::members(sources(context.options))) {
     if (peer == plan_.stored().identity.node) continue;
     request(context, peer, handshake_for(peer));
     request(context, peer, wanted);
@@ -194,7 +203,7 @@ void Repair::take(const Context& context, const Routing& route, const rpc::Entri
   if (transfer_ || !is_of_this_repair) return;
   if (self_.metadata.founder != Incarnation{} && route.founder != self_.metadata.founder) {
     // The sender has nothing of this cluster, and its ids may mean other entries.
-    if (is_current && core::is_member(plan_.members().value, route.from))
+    if (is_current && core::is_member(sources(context.options), route.from))
       answers_[route.from] = {route.from_incarnation, rpc::Holding::lacks, {}};
     return;
   }
@@ -202,7 +211,7 @@ void Repair::take(const Context& context, const Routing& route, const rpc::Entri
     context.actions.emplace_back(Mark::repair_fetched_entries);
     return advance(context);
   }
-  if (!is_current || !core::is_member(peers(context.options), route.from)) return;
+  if (!is_current || !core::is_member(sources(context.options), route.from)) return;
   answers_[route.from] = {route.from_incarnation, offer.holding, offer.leads_in};
   const bool helps = offer.snapshot && offer.snapshot->last.index >= plan_.missing()->range.first;
   if (helps && (!offered_ || offer.snapshot->last > offered_->second.last))

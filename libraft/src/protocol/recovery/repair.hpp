@@ -79,6 +79,8 @@ class Repair {
   [[nodiscard]] const RepairPlan& plan() const { return plan_; }
   /// The members that the repair asks.
   [[nodiscard]] const Configuration& peers(const NodeOptions& options) const;
+  /// Returns those peers, and as further learners the former voters whose answers the plan may need.
+  [[nodiscard]] Configuration sources(const NodeOptions& options) const;
   [[nodiscard]] LogAnnouncer announcer(const NodeOptions& options) const;
   /// A sentence for Status::repair.
   [[nodiscard]] std::string situation(const NodeOptions& options) const;

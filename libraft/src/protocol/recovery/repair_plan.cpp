@@ -108,6 +108,20 @@ bool RepairPlan::was_on_minority(const Answers& answers) const {
   return !before.voters.empty() && 2 * static_cast<std::size_t>(holders) <= before.voters.size();
 }
 
+std::vector<Peer> RepairPlan::voters_of_damage() const {
+  std::vector<Peer> voters;
+  for (const IndexRange& hole : holes_) {
+    if (hole.last <= std::max({covered().index, stored_.start.index, applied_})) continue;  // it is committed
+    const auto end = configurations_.lower_bound(hole.last);
+    for (auto each = std::prev(configurations_.lower_bound(hole.first)); each != end; ++each) {
+      const Configuration& members = each->second.value;
+      voters.insert(voters.end(), members.voters.begin(), members.voters.end());
+      voters.insert(voters.end(), members.outgoing_voters.begin(), members.outgoing_voters.end());
+    }
+  }
+  return voters;
+}
+
 LogId RepairPlan::start() const {
   if (is_log_replaced() || covered().index <= stored_.start.index) return covered();
   // Entries below the snapshot stay for slow followers, as far as no damage follows them.

@@ -53,6 +53,8 @@ class RepairPlan {
 
   /// The members as far as they are known.
   [[nodiscard]] const ConfigurationAt& members() const { return configurations_.rbegin()->second; }
+  /// Returns the voters of each configuration under which a damaged entry may have been appended.
+  [[nodiscard]] std::vector<Peer> voters_of_damage() const;
   /// The repaired log starts after this entry.
   [[nodiscard]] LogId start() const;
   /// It ends with this entry, which is the one before missing() unless the repair is complete.
