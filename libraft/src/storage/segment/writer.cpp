@@ -9,7 +9,8 @@ namespace libraft::storage {
 namespace {
 
 constexpr std::size_t kBufferBytesKept = 8u << 20;
-constexpr std::uint64_t kPreparedBytes = 1u << 20;
+/// A small write prepares the space for this many of its size, so that it takes at most about twice as long.
+constexpr std::uint64_t kPreparedWrites = 16;
 /// Writes of at least this many pages take less time without preparation.
 constexpr std::uint64_t kLargeWritePages = 8;
 constexpr std::uint64_t kShortFileBytesMin = 4u << 10;
@@ -182,12 +183,13 @@ void SegmentWriter::advance(const Place& end, const WriteEncoder& written) {
 /// may have been used before.
 ///
 /// A sync takes longer if the file system must note that reserved space is in use now. So a small write that reaches
-/// such space fills the next part of the file as well. To fill a whole file at once would stop all writes for too long.
+/// such space fills the next part of the file as well. A megabyte at once would stop all writes for milliseconds.
 void SegmentWriter::end_write(std::uint64_t write_at) {
   std::uint64_t end = write_at + buffer_.size() + unused_bytes_min(layout_, page_bytes_);
   if (end <= filled_) return;
   if (end > prepared_) {
-    if (end - write_at < kLargeWritePages * page_bytes_) end = std::min(end + kPreparedBytes, file_size_);
+    const std::uint64_t ahead = kPreparedWrites * std::max<std::uint64_t>(buffer_.size(), page_bytes_);
+    if (end - write_at < kLargeWritePages * page_bytes_) end = std::min(end + ahead, file_size_);
     prepared_ = end;
   }
   if (layout_ == Layout::aligned) filled_ = end;
