@@ -98,6 +98,20 @@ TEST_CASE("an empty node catches up through a relay, with or without a list of m
   CHECK(cluster.view_of(3).availability == Availability::relayed);
 }
 
+TEST_CASE("a follower relays over a link that has healed since it last used a detour around it") {
+  LedByFirst cluster;
+  cluster.cut_link_to(3);
+  cluster.world.pass(5s);
+  REQUIRE(cluster.view_of(3).relayed_by == NodeId{2});
+  cluster.set_priority(2, 3);
+  REQUIRE(cluster.comes_to_lead(2, 10s));
+  cluster.world.pass(5s);
+  cluster.world.network.drop_if(
+      [](const Message& message) { return message.route.from.value + message.route.to.value == 5; });
+  cluster.world.pass(5s);
+  CHECK(cluster.view_of(3).relayed_by == NodeId{1});
+}
+
 TEST_CASE("a follower that catches up through a relay has only two small messages in flight") {
   LedByFirst cluster;
   NodeWorld& world = cluster.world;

@@ -1,5 +1,7 @@
 // The metadata of a node, the plan of a repair, and the decisions that rest on them.
+#include "codec/rpc_codec.hpp"
 #include "protocol/metadata.hpp"
+#include "protocol/recovery/repair.hpp"
 #include "protocol/recovery/repair_plan.hpp"
 #include "support/catch.hpp"
 
@@ -99,6 +101,37 @@ TEST_CASE("a repair drops an entry only if it cannot be committed") {
   answers.at({2}).leads_in = {3};
   CHECK(plan.is_refuted_by_leader(answers));
   CHECK_FALSE(RepairPlan(damage_of_node_1(), {5}).is_refuted_by_leader(answers));
+}
+
+TEST_CASE("a repair asks a voter whose removal lies behind the damage, and counts its answer") {
+  Damage damage = damage_of_node_1();
+  std::vector<ConfigurationAt>& configurations = damage.state.configurations;
+  configurations.front().value.versions.cluster = kNewestClusterVersion;
+  ConfigurationAt removal{{{7}, {2}}, configurations.front().value};
+  removal.value.voters.pop_back();
+  configurations.push_back(removal);
+  const NodeOptions options;
+  Repair::Self self;
+  self.versions.newest.cluster = kNewestClusterVersion;
+  Repair repair(options, self, damage, {});
+  std::vector<Repair::Action> actions;
+  repair.start({options, {}, actions}, false);
+  for (int round = 0; round < 2; ++round) {
+    const Repair::Context context{options, repair.next_deadline(), actions};
+    for (const Repair::Action& action : std::exchange(actions, {})) {
+      const auto* const request = std::get_if<Message>(&action);
+      if (request == nullptr) continue;
+      const rpc::Body body = codec::unpack(*request, true).rpcs.at(0).body;
+      const auto* const wanted = std::get_if<rpc::EntriesWanted>(&body);
+      if (wanted == nullptr) continue;
+      Message reply = codec::pack(rpc::reply_to({}, {}, rpc::EntriesOffer{wanted->round, Holding::lacks, {}, {}, {}}));
+      reply.route.from = request->route.to;
+      reply.route.from_incarnation = {10 + request->route.to.value};
+      repair.on_message(context, reply);
+    }
+    repair.on_time(context);
+  }
+  CHECK(std::holds_alternative<Repair::RebuildStorage>(actions.back()));
 }
 
 }  // namespace libraft::protocol
