@@ -222,6 +222,9 @@ def test_raft_bench_measures_busy_and_idle_groups(shell):
     assert busy["groups"] == 2 and min(busy["ops_per_s"], busy["cpu_us_per_op"], busy["fdatasync_per_op"]) > 0
     spread = bench(shell, "--groups 8 --workers 3 --logs 2 --stuck --allocations --limits")
     assert min(spread["ops_per_s"], spread["bare_per_s"], spread["bare_ratio"]) > 0 and "allocations_per_op" in spread
+    for load in ("--call route --window 512", "--call route --rate 50", "--rate 50"):
+        routed = bench(shell, f"--groups 64 {load}")
+        assert min(routed["ops_per_s"], routed["cpu_us_per_op"], routed["messages_per_command"]) > 0
     idle = bench(shell, "--groups 30 --idle")
     assert idle["asleep"] == 30 and 0 < idle["descriptors"] <= 64 and idle["threads"] > 0
     assert min(idle["start_seconds"], idle["failover_seconds"], idle["restart_seconds"], idle["rss_mib"]) > 0
@@ -231,6 +234,7 @@ def test_raft_bench_refuses_wrong_usage_with_status_2(shell):
     shell.need("raft_bench")
     for options, complaint in {
         "--transport local": "needs --in-process",
+        "--call route": "needs --groups",
         "--nodes 0": "--nodes",
         "--nodes 10": "--nodes takes 1 to 9",
         "--nodes 1 --node follower --reads 100": "at least two nodes",
@@ -245,7 +249,8 @@ def test_raft_bench_refuses_wrong_usage_with_status_2(shell):
         "--workers 2": "need --groups",
         "--groups 2 --idle --limits": "the bare loop",
         "--groups 100001": "--groups takes 1 to 100000",
-        "--groups 2 --rate 5": "--groups works only with",
+        "--groups 2 --link-mbit 5": "--groups works only with",
+        "--groups 2 --rate 5 --idle": "--rate works with none of",
         "--groups 2 --idle --nodes 2": "at least three",
     }.items():
         assert complaint in shell.run("raft_bench", *options.split(), status=2), options

@@ -224,6 +224,7 @@ std::vector<Bound> recovery_bounds() {
   const Shape free = with_metadata(false), patient = with_patience();
   constexpr Coverage kSurvived = kCommittedEntryLost | kVoteWithheld | kLeaderElected;
   constexpr Coverage kRested = kLeaderQuiescent | kFollowerWoken;
+  constexpr Coverage kRestedAtOnce = kRested | kReplyOmitted | kQuiescentWithoutReplies;
   const Limits no_election = within({2, 1, 0, 0}), election = within({3, 1, 0, 0});
   const Script both_damaged = restarted_after_torn_write() + is_damaged(1, 1) + is_damaged(2, 3);
   return {
@@ -260,8 +261,9 @@ std::vector<Bound> recovery_bounds() {
          with_fault(Happening::connection_lost, within({2, 1, 1, 0})), kElectionHurried | kLeaderElected}}},
       {"quiescence",
        "the timers of an idle group stop",
-       {{"an idle group, 1 proposal, 1 read", with_quiescence(), idle(), with_reads(within({1, 1, 1, 0})), kRested},
-        {"an idle group, 1 proposal, 1 crash", with_quiescence(), idle(), within({1, 1, 1, 1}), kRested},
+       {{"an idle group, 1 proposal, 1 read", with_quiescence(), idle(), with_reads(within({1, 1, 1, 0})),
+         kRestedAtOnce},
+        {"an idle group, 1 proposal, 1 crash", with_quiescence(), idle(), within({1, 1, 1, 1}), kRestedAtOnce},
         {"an idle group, 1 crash, 2 terms", with_quiescence(), idle(), within({2, 1, 0, 1}), kRested | kLeaderElected},
         {"an idle group, 1 lost connection", with_quiescence(), idle(),
          with_fault(Happening::connection_lost, within({2, 1, 0, 0})), kRested | kElectionHurried}}},

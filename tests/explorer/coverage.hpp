@@ -22,9 +22,11 @@ inline constexpr Coverage kElectionHurried = 1U << 8;
 inline constexpr Coverage kLeaderElected = 1U << 9;
 inline constexpr Coverage kLeaderQuiescent = 1U << 10;
 inline constexpr Coverage kFollowerWoken = 1U << 11;
+inline constexpr Coverage kReplyOmitted = 1U << 12;
+inline constexpr Coverage kQuiescentWithoutReplies = 1U << 13;
 
 /// In the order of the bits.
-inline constexpr std::array<std::string_view, 12> kCoverageNames = {
+inline constexpr std::array<std::string_view, 14> kCoverageNames = {
     "a disk loses a committed entry",
     "a vote is withheld for lost entries",
     "the patience ends",
@@ -37,6 +39,8 @@ inline constexpr std::array<std::string_view, 12> kCoverageNames = {
     "a leader is elected during the search",
     "a leader becomes quiescent",
     "a quiescent follower wakes",
+    "a follower omits a reply",
+    "a leader becomes quiescent with the announcement of a commit",
 };
 
 }  // namespace libraft::testkit::explore

@@ -64,6 +64,22 @@ void NodeModel::check_core(Outcome& outcome) const {
   report(outcome, status.leader && status.applied == status.log_last.index && writes_.empty(),
          "iZ1: a quiescent node has a leader, and has applied and stored its log");
   report(outcome, core().next_deadline() != kNever, "iZ1: a quiescent node wakes by itself");
+  if (!core::awaits_no_replies(core())) return;
+  outcome.coverage |= kQuiescentWithoutReplies;
+  for (const PeerProgress& follower : core().progress()) {
+    report(outcome, follower.match == status.log_last.index,
+           "iZ3: a leader needs no replies only if each follower has acknowledged its log");
+  }
+}
+
+void NodeModel::check_omitted_reply(const Message& heartbeat, Outcome& outcome) const {
+  outcome.coverage |= kReplyOmitted;
+  report(outcome, core().status().commit == core().status().log_last.index && writes_.empty(),
+         "iZ3: a follower omits a reply only if its log is stored and committed");
+  Core copy = core();
+  Effects effects;
+  copy.step(now_, MessageReceived{heartbeat}, effects);
+  report(outcome, !effects.messages.empty(), "iZ3: a follower answers the next heartbeat");
 }
 
 }  // namespace libraft::testkit::explore

@@ -63,12 +63,16 @@ void add_quiescence(Hash& hash, const Core& core, TimePoint now, const Renaming&
   }
   if (const auto* leader = std::get_if<core::Leader>(&state.role)) {
     const auto& heartbeat = state.quiescence.heartbeat;
+    hash.add(state.quiescence.has_just_woken);
     for (const auto& [id, progress] : leader->followers) {
       const bool has_answered = heartbeat && progress.heard_at() >= heartbeat->at;
       // Each time of quiescence counts as a quarter of an election timeout.
       const auto quarters = std::min<Duration::rep>((state.timers.now - progress.heard_at()) / (timeout / 4), 5);
       peers += Hash().add(renamed(id, names)).add(has_answered).add(static_cast<std::uint64_t>(quarters)).value();
     }
+  }
+  if (const auto* follower = std::get_if<core::Follower>(&state.role)) {
+    hash.add(follower->acknowledged_round.has_value()).add(follower->acknowledged_round.value_or(0));
   }
   hash.add(peers).add(state.quiescence.wake_at - state.quiescence.since <= timeout);
 }

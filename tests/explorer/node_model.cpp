@@ -177,7 +177,11 @@ void NodeModel::step(protocol::Input input, Outcome& outcome) {
     Effects effects;
     protocol::Output out;
     const core::Marks marks = core::state_of(core()).marks;
-    protocol_->step(now_, next, effects, out);
+    const auto* const received = std::get_if<MessageReceived>(protocol_->step(now_, next, effects, out));
+    if (shape_.quiesces && received != nullptr && effects.messages.empty() &&
+        std::holds_alternative<AppendEntries>(received->message.body)) {
+      check_omitted_reply(received->message, outcome);
+    }
     outcome.coverage |= coverage_between(marks, core::state_of(core()).marks);
     carry_out(effects, outcome, jobs);
     carry_out(out, outcome, jobs);

@@ -158,6 +158,8 @@ class NodeModel {
   void check_promise(const Message& message, Outcome& outcome);
   void check_disk(const HardState& before, Outcome& outcome);
   void check_core(Outcome& outcome) const;
+  /// The core has accepted `heartbeat` without a reply.
+  void check_omitted_reply(const Message& heartbeat, Outcome& outcome) const;
 
   Shape shape_;
   NodeId id_;

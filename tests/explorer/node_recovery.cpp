@@ -73,7 +73,7 @@ void NodeModel::restart(const Restart& why, Outcome& outcome) {
     metadata = protocol::record_start(start.recovered, metadata, why.is_rolled_back, random);
     disk_.metadata = protocol::encode_metadata(metadata);
   }
-  protocol_.emplace(options, start, protocol::Protocol::Setup{metadata});
+  protocol_.emplace(options, start, protocol::Protocol::Setup{.metadata = metadata, .omits_replies = true});
 
   if (disk_.unreadable != 0) {
     const LogIndex index{disk_.unreadable};

@@ -1,6 +1,8 @@
 // Deadlines: a heap of deadlines whose owners usually finish before they are due.
 #pragma once
 
+#include "base/memory/spares.hpp"
+
 #include <libraft/types.hpp>
 
 #include <algorithm>
@@ -18,7 +20,7 @@ class Deadlines {
  public:
   void add(TimePoint at, Key key) {
     if (at == kNever) return;
-    heap_.push_back({at, key});
+    borrow(heap_).push_back({at, key});
     std::push_heap(heap_.begin(), heap_.end(), std::greater<>());
   }
 
@@ -47,6 +49,9 @@ class Deadlines {
     std::erase_if(heap_, [&](const Item& item) { return !is_alive(item.key, item.at); });
     std::make_heap(heap_.begin(), heap_.end(), std::greater<>());
   }
+
+  /// Call it when no key is alive, so that no timer wakes an idle owner.
+  void clear() { recycle(heap_); }
 
   [[nodiscard]] std::size_t size() const { return heap_.size(); }
 

@@ -1,6 +1,9 @@
 // Mailbox: many threads add items, and one takes all of them at once. It limits their number and size.
 #pragma once
 
+#include "base/memory/spares.hpp"
+
+#include <atomic>
 #include <cstddef>
 #include <mutex>
 #include <utility>
@@ -23,8 +26,9 @@ class Mailbox {
   [[nodiscard]] bool put(T& item, std::size_t bytes) {
     const std::lock_guard lock(mutex_);
     if (!has_room(bytes)) return false;
-    items_.push_back(std::move(item));
+    borrow(items_).push_back(std::move(item));
     bytes_ += bytes;
+    has_items_.store(true, std::memory_order_relaxed);
     return true;
   }
 
@@ -32,19 +36,16 @@ class Mailbox {
   void put_always(T&& item) {
     const std::lock_guard lock(mutex_);
     items_.push_back(std::move(item));
+    has_items_.store(true, std::memory_order_relaxed);
   }
 
   /// Moves all items to `into`, which must be empty. The mailbox reuses its memory. Returns the size of the items.
   std::size_t take_all(std::vector<T>& into) {
+    if (!has_items_.load(std::memory_order_relaxed)) return 0;
     const std::lock_guard lock(mutex_);
+    has_items_.store(false, std::memory_order_relaxed);
     items_.swap(into);
     return std::exchange(bytes_, 0);
-  }
-
-  /// Frees the memory for items, if there are none.
-  void shrink() {
-    const std::lock_guard lock(mutex_);
-    if (items_.empty()) items_ = std::vector<T>();
   }
 
  private:
@@ -55,6 +56,7 @@ class Mailbox {
   }
 
   const MailboxLimits limits_;
+  std::atomic<bool> has_items_ = false;  // changes under the lock
   std::mutex mutex_;
   std::vector<T> items_;   // by mutex_
   std::size_t bytes_ = 0;  // by mutex_

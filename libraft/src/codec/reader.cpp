@@ -1,5 +1,7 @@
 #include "codec/reader.hpp"
 
+#include "base/little_endian.hpp"
+
 namespace libraft::codec {
 
 void Reader::fail(errc error, std::string_view what, std::size_t at) {
@@ -46,14 +48,13 @@ bool Reader::boolean(std::string_view what) {
 
 std::uint64_t Reader::fixed(std::string_view what) {
   if (!need(8, what)) return 0;
-  std::uint64_t value = 0;
-  for (int shift = 0; shift < 64; shift += 8) {
-    value |= std::uint64_t{static_cast<std::uint8_t>(bytes_.view()[at_++])} << shift;
-  }
-  return value;
+  at_ += 8;
+  return base::get_number(bytes_.view(), at_ - 8);
 }
 
 std::uint64_t Reader::varint(std::string_view what) {
+  const bool is_one_byte = left() > 0 && !failed() && static_cast<std::uint8_t>(bytes_.view()[at_]) < 0x80;
+  if (is_one_byte) return static_cast<std::uint8_t>(bytes_.view()[at_++]);
   const std::size_t start = at_;
   std::uint64_t value = 0;
   for (int shift = 0; shift < 64; shift += 7) {

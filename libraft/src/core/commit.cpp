@@ -42,6 +42,7 @@ void commit_up_to(Context& context, LogIndex index) {
 
 void advance_commit(Context& context) {
   State& state = context.state;
+  if (state.applying.commit == state.log.last().index) return;
   const LogIndex reached =
       context.leader()->followers.quorum(state.configuration(), state.disk(), state.log.durable(),
                                          [](const Progress& progress) { return progress.match(); });

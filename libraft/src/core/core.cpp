@@ -165,7 +165,7 @@ void on_time_advanced(Context& context) {
     context.mark(Mark::leader_without_quorum);
     return become_follower(context, context.state.term, std::nullopt);
   }
-  if (timers.heartbeat <= context.now && context.leader() != nullptr) {
+  if ((timers.heartbeat <= context.now || is_last_heartbeat_due(context)) && context.leader() != nullptr) {
     judge_leadership(context);
     if (context.leader() != nullptr) {
       send_heartbeats(context);
@@ -276,11 +276,14 @@ void on_event(Context& context, const Event& event) {
   state.timers.now = context.now;
   const Milestones before(state);
   const TimePoint heartbeat_due = state.timers.heartbeat;
+  const bool is_last = is_last_heartbeat_due(context);
   handle(context, event);
   settle(context);
   if (before.was_leader && state.term == before.term) {
     if (context.leader() == nullptr) wake_followers(context);
-    if (context.leader() != nullptr && state.timers.heartbeat != heartbeat_due) on_heartbeats_sent(context);
+    if (context.leader() != nullptr && state.timers.heartbeat != heartbeat_due) on_heartbeats_sent(context, !is_last);
+    if (context.effects.proposal && context.effects.persist && context.leader() != nullptr)
+      on_commands_appended(context);
   }
   check_step(before, state);
   check_state(state);

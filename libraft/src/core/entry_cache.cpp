@@ -35,7 +35,7 @@ std::size_t fitting(const Entries& entries, std::size_t bytes_max) {
 /// Searches from the end in growing steps, because usually one of the newest blocks is wanted.
 base::Queue<EntryCache::Block>::const_iterator EntryCache::block_of(LogIndex index) const {
   RAFT_ASSERT(index > start_ && index <= last(), "the entry is in the cache");
-  const auto is_before = [](LogIndex wanted, const Block& block) { return wanted < block.entries.front().id.index; };
+  const auto is_before = [](LogIndex wanted, const Block& block) { return wanted < block.first; };
   auto from = std::prev(blocks_.end());
   auto to = blocks_.end();
   while (is_before(index, *from)) {
@@ -55,7 +55,7 @@ void EntryCache::append(Entries entries) {
   if (entries.empty()) return;
   RAFT_ASSERT(entries.front().id.index == next(last()), "entries are contiguous");
   const std::size_t bytes = charged_bytes(entries);
-  blocks_.push_back({std::move(entries), bytes});
+  blocks_.push_back({std::move(entries), bytes, next(last())});
   bytes_ += bytes;
 }
 
@@ -65,20 +65,21 @@ void EntryCache::truncate_from(LogIndex index) {
     const Block cut = std::move(blocks_.back());
     blocks_.pop_back();
     bytes_ -= cut.bytes;
-    if (cut.entries.front().id.index < index) append(cut.entries.slice(0, position(cut.entries, index)));
+    if (cut.first < index) append(cut.entries.slice(0, position(cut.entries, index)));
   }
   start_ = std::min(start_, previous(index));
 }
 
 void EntryCache::drop_until(LogIndex index) {
-  while (!blocks_.empty() && blocks_.front().entries.front().id.index <= index) {
+  while (!blocks_.empty() && blocks_.front().first <= index) {
     Block& front = blocks_.front();
     bytes_ -= front.bytes;
-    if (front.entries.back().id.index <= index) {
+    if (front.last() <= index) {
       blocks_.pop_front();
       continue;
     }
     front.entries = front.entries.slice(position(front.entries, next(index)), front.entries.size());
+    front.first = next(index);
     front.bytes = charged_bytes(front.entries);
     bytes_ += front.bytes;
   }
@@ -87,9 +88,8 @@ void EntryCache::drop_until(LogIndex index) {
 }
 
 void EntryCache::shrink(std::size_t bytes_max, LogIndex durable) {
-  while (bytes_ + blocks_.size() * kBlockBytes > bytes_max && !blocks_.empty() &&
-         blocks_.front().entries.back().id.index <= durable) {
-    drop_until(blocks_.front().entries.back().id.index);
+  while (bytes_ + blocks_.size() * kBlockBytes > bytes_max && !blocks_.empty() && blocks_.front().last() <= durable) {
+    drop_until(blocks_.front().last());
   }
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/memory/queue.hpp"
+#include "platform/compiler.hpp"
 
 #include <libraft/entry.hpp>
 #include <libraft/export.hpp>
@@ -21,7 +22,7 @@ class EntryCache {
 
   /// Entries after this one are here.
   [[nodiscard]] LogIndex start() const { return start_; }
-  [[nodiscard]] LogIndex last() const { return blocks_.empty() ? start_ : blocks_.back().entries.back().id.index; }
+  [[nodiscard]] LogIndex last() const { return blocks_.empty() ? start_ : blocks_.back().last(); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   /// Returns an entry, which is valid until the next change, or null if it is not here.
   [[nodiscard]] LIBRAFT_EXPORT const Entry* find(LogIndex index) const;
@@ -41,11 +42,17 @@ class EntryCache {
 
   /// Compares the entries, not the blocks.
   friend bool operator==(const EntryCache& a, const EntryCache& b);
+  void prefetch() const {
+    if (!blocks_.empty()) platform::prefetch_whole(blocks_.back());
+  }
 
  private:
   struct Block {
     Entries entries;
     std::size_t bytes = 0;
+    LogIndex first;  ///< spares a look at the entries, which may have left the cache of the processor
+
+    [[nodiscard]] LogIndex last() const { return {first.value + entries.size() - 1}; }
   };
 
   [[nodiscard]] base::Queue<Block>::const_iterator block_of(LogIndex index) const;

@@ -3,6 +3,7 @@
 #include "base/assert.hpp"
 #include "core/commit.hpp"
 #include "core/lost_entries.hpp"
+#include "core/quiescence.hpp"
 
 #include <libraft/codec.hpp>
 
@@ -106,6 +107,7 @@ void on_append_entries(Context& context, const Routing& route, const AppendEntri
   // Entries after the last one of the request may differ from those of the leader (§3.6.2).
   commit_up_to(context, std::min(request.commit, proven));
 
+  if (is_reply_needless(context, request)) return;
   AppendEntriesReply answer{state.term, true, proven, {}, {}, request.read_sequence};
   Rests rests = state.snapshots.is_installing() ? Rests::on_newest_write : Rests::on_term_write;
   if (!request.entries.empty() && proven > state.log.durable()) {

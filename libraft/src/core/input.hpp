@@ -23,6 +23,7 @@ struct Policy {
   /// Announces the timers and the lag of the state machine, and takes over only without such a lag. It needs each
   /// EntriesApplied in time.
   bool reports_readiness = false;
+  bool omits_replies = false;  ///< the transport waits for none; see is_reply_needless()
   friend bool operator==(const Policy&, const Policy&) = default;
 };
 

@@ -68,6 +68,7 @@ class Log {
   void shrink_cache(std::size_t bytes_max, LogIndex upto) { cache_.shrink(bytes_max, std::min(upto, durable_)); }
 
   friend bool operator==(const Log&, const Log&) = default;
+  void prefetch() const { cache_.prefetch(); }
 
  private:
   struct Write {

@@ -4,6 +4,7 @@
 #include "core/availability.hpp"
 #include "core/impairments.hpp"
 #include "core/quiescence.hpp"
+#include "platform/compiler.hpp"
 
 namespace libraft::core {
 
@@ -78,6 +79,26 @@ bool commits_without_snapshots(const Core& core) {
     return is_active(state, progress) && progress.snapshot() == nullptr ? 1 : 0;
   };
   return leader != nullptr && leader->followers.quorum(state.configuration(), state.disk(), 1, takes_entries) != 0;
+}
+
+bool awaits_no_replies(const Core& core) {
+  const auto& heartbeat = state_of(core).quiescence.heartbeat;
+  return heartbeat && heartbeat->at == TimePoint::min();
+}
+
+void prefetch(const Core& core) {
+  const State& state = state_of(core);
+  platform::prefetch_between(&state, &state.marks);
+}
+
+void prefetch_members(const Core& core) {
+  const State& state = state_of(core);
+  platform::prefetch_whole(state.configurations.newest());
+  state.log.prefetch();
+  const auto* const leader = std::get_if<Leader>(&state.role);
+  if (leader == nullptr) return;
+  for (const auto& each : leader->followers) platform::prefetch_whole(each);
+  platform::prefetch_all(state.configuration().voters);
 }
 
 bool is_near_quiescence(const Core& core) {

@@ -4,6 +4,9 @@
 #include "core/preferred_leader.hpp"
 #include "core/timers.hpp"
 
+#include <bit>
+#include <utility>
+
 namespace libraft::core {
 namespace {
 
@@ -20,6 +23,7 @@ void wake(Context& context) {
   const Duration counted = context.state.options.election_timeout / 4;
   quiescence.lag += std::max(context.real_now - quiescence.since - counted, Duration::zero());
   quiescence.since = quiescence.wake_at = kNever;
+  quiescence.has_just_woken = context.leader() != nullptr;
   context.now = std::max(context.now, protocol_time(context.state, context.real_now));
 }
 
@@ -144,9 +148,48 @@ void probe_silent_leader(Context& context) {
   context.output.probes.push_back(*std::get<Follower>(state.role).leader);
 }
 
-void on_heartbeats_sent(Context& context) {
+void on_heartbeats_sent(Context& context, bool needs_replies) {
   State& state = context.state;
-  if (state.may_quiesce()) state.quiescence.heartbeat = {context.now, state.applying.commit};
+  if (!state.may_quiesce()) return;
+  state.quiescence.heartbeat = {needs_replies ? context.now : TimePoint::min(), state.applying.commit};
+  state.quiescence.has_just_woken = false;
+}
+
+void on_commands_appended(Context& context) {
+  if (std::exchange(context.state.quiescence.has_just_woken, false)) arm_heartbeat(context);
+}
+
+/// The groups of a host share the clock of the driver. On a common grid, their announcements share packets too.
+TimePoint announcement_time(const Context& context, Duration delay) {
+  if (!context.state.may_quiesce()) return context.now + delay;
+  const std::uint64_t grid = std::bit_floor(static_cast<std::uint64_t>(delay.count() / 4 * 3) | 1);
+  const auto latest = static_cast<std::uint64_t>((context.real_now + delay).time_since_epoch().count());
+  return context.now + delay - Duration(latest % grid);
+}
+
+bool is_last_heartbeat_due(const Context& context) {
+  const State& state = context.state;
+  const auto* const leader = std::get_if<Leader>(&state.role);
+  if (!state.may_quiesce() || leader == nullptr || context.now < state.timers.news) return false;
+  const LogIndex last = state.log.last().index;
+  const auto is_done = [&](const auto& each) {
+    const Progress& progress = each.second;
+    return progress.match() == last && context.now - progress.heard_at() < state.options.heartbeat_interval;
+  };
+  return state.applying.commit == last && std::all_of(leader->followers.begin(), leader->followers.end(), is_done);
+}
+
+/// A heartbeat names as committed only what this node has acknowledged. So the leader has the last reply, which has
+/// confirmed the same round of reads (§6.4). Each further heartbeat is answered.
+bool is_reply_needless(Context& context, const AppendEntries& request) {
+  State& state = context.state;
+  if (!state.policy.omits_replies || !state.may_quiesce()) return false;
+  std::optional<std::uint64_t>& round = std::get<Follower>(state.role).acknowledged_round;
+  const bool is_round_confirmed = round == request.read_sequence;
+  round = request.entries.empty() ? std::nullopt : std::optional(request.read_sequence);
+  const bool has_news =
+      state.health.impairment != Impairment::none || state.health.is_stopping || state.applying.is_behind(context.now);
+  return request.entries.empty() && is_round_confirmed && request.commit == state.log.last().index && !has_news;
 }
 
 void wake_followers(Context& context) {

@@ -4,6 +4,8 @@
 // and no message says so:
 // - A follower that has everything is quiescent after each heartbeat.
 // - A leader is quiescent when its followers have answered a heartbeat that carried the last commit.
+// - If all followers have just acknowledged the whole log, the announcement of its commit is that heartbeat, and needs
+//   no answer. The entries that wake a group count as a heartbeat too (§3.4). So a lone command takes six messages.
 // - A follower that is awake and misses a heartbeat sends a probe, which wakes its leader.
 //
 // All functions do nothing without Policy::quiescence_interval.
@@ -30,7 +32,15 @@ void on_rpc_received(Context& context, const RpcReceived& rpc);
 /// On a follower: probes a leader whose heartbeat is late.
 void probe_silent_leader(Context& context);
 /// On a leader, with each periodic heartbeat.
-void on_heartbeats_sent(Context& context);
+void on_heartbeats_sent(Context& context, bool needs_replies);
+/// On a leader that has appended commands. If they have woken it, they replace the heartbeat that is due.
+void on_commands_appended(Context& context);
+/// Returns when a leader should announce a commit that nobody waits for, at the latest after `delay`.
+[[nodiscard]] TimePoint announcement_time(const Context& context, Duration delay);
+/// Returns true if such an announcement is due, and can be the last message before the group is quiescent.
+[[nodiscard]] bool is_last_heartbeat_due(const Context& context);
+/// On a follower, for each append that it accepts. Returns true if the reply would tell the leader nothing.
+[[nodiscard]] bool is_reply_needless(Context& context, const AppendEntries& request);
 /// The node has stepped down or is closing, and no candidate will wake its followers.
 void wake_followers(Context& context);
 void on_round_ended(Context& context, const RoundEnded& round);

@@ -6,6 +6,7 @@
 #include "core/cluster_version.hpp"
 #include "core/followers.hpp"
 #include "core/impairments.hpp"
+#include "core/quiescence.hpp"
 #include "core/snapshotting.hpp"
 #include "core/timers.hpp"
 
@@ -302,7 +303,7 @@ void announce_commit(Context& context) {
   if (!is_waiting) {
     state.timers.news = kNever;
   } else if (state.timers.news == kNever) {
-    state.timers.news = context.now + state.options.heartbeat_interval / 10;
+    state.timers.news = announcement_time(context, state.options.heartbeat_interval / 10);
   }
 }
 

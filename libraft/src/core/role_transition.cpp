@@ -64,6 +64,7 @@ void become_follower(Context& context, Term term, std::optional<NodeId> leader) 
   auto* follower = std::get_if<Follower>(&state.role);
   const bool is_known = follower != nullptr && leader && follower->leader == leader && term == state.term;
   ForwardedReads reads = is_known ? std::exchange(follower->reads, {}) : ForwardedReads{};
+  const std::optional<std::uint64_t> round = is_known ? follower->acknowledged_round : std::nullopt;
   end_following(context);
   end_leadership(context, term > state.term);
   const bool was_leader = context.leader() != nullptr;
@@ -75,7 +76,7 @@ void become_follower(Context& context, Term term, std::optional<NodeId> leader) 
     state.timers.has_heard_leader = false;
     write_hard_state(context);
   }
-  state.role = Follower{leader, std::move(reads)};
+  state.role = Follower{.leader = leader, .reads = std::move(reads), .acknowledged_round = round};
   state.timers.heartbeat = state.timers.quorum = state.timers.news = kNever;
   const bool is_alive = leader && !is_last_word(context);
   if (is_alive) leader_heard(context);

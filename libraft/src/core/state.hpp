@@ -68,10 +68,11 @@ struct ForwardedReads {
 /// Follows the leader of the term, if it is known.
 struct Follower {
   std::optional<NodeId> leader;
-  ForwardedReads reads;                 ///< empty unless the leader is known
-  Incarnation leader_incarnation = {};  ///< zero if unknown
-  Incarnation leader_founder = {};      ///< the founder that the leader names; zero if unknown
-  bool is_needed_as_candidate = false;  ///< a learner that has refused a candidate; see note_refusal()
+  ForwardedReads reads;                                  ///< empty unless the leader is known
+  Incarnation leader_incarnation = {};                   ///< zero if unknown
+  Incarnation leader_founder = {};                       ///< the founder that the leader names; zero if unknown
+  bool is_needed_as_candidate = false;                   ///< a learner that has refused a candidate; see note_refusal()
+  std::optional<std::uint64_t> acknowledged_round = {};  ///< of the last append, if it had entries; see quiescence.hpp
   friend bool operator==(const Follower&, const Follower&) = default;
 };
 
@@ -267,11 +268,12 @@ struct Suspicion {
 /// See quiescence.hpp. Invariant: the node is quiescent only while it has a `heartbeat`.
 struct Quiescence {
   struct Heartbeat {
-    TimePoint at;
+    TimePoint at;  ///< TimePoint::min() if the leader needs no replies to it
     LogIndex commit;
     friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
   };
   std::optional<Heartbeat> heartbeat;  ///< the last one that was sent or received, unless something has happened since
+  bool has_just_woken = false;         ///< a leader that has sent neither heartbeats nor entries since
   TimePoint probed_at = TimePoint::min();
   Duration lag{};  ///< of the time of the protocol behind the clock of the driver
 

@@ -65,6 +65,8 @@ struct Process {
   /// Both runtimes live as long as the process.
   [[nodiscard]] virtual Runtime& router_runtime(std::size_t worker) = 0;
   [[nodiscard]] virtual Runtime& add_runtime() = 0;
+  /// See Router::Setup::linger. Call it on the lane of that router.
+  [[nodiscard]] virtual Duration linger(std::size_t worker, std::size_t groups) const = 0;
 
   /// Lets go of the port and the logs. No group of the user runs any more.
   virtual void close() = 0;

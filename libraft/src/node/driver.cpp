@@ -17,7 +17,7 @@ Driver::Driver(const Environment& environment, Host& host, const CoreStart& star
       listener_(listener),
       protocol_(environment.options, start,
                 {std::move(metadata), environment.origin, environment.transport.limits().message_bytes_max,
-                 environment.budget != nullptr, environment.judges_clusters}),
+                 environment.budget != nullptr, environment.judges_clusters, environment.budget != nullptr}),
       sender_(environment.transport, protocol_.self(), environment.reporter.metrics(),
               [this, is_quarantined = environment.is_quarantined](std::vector<Message>& messages) {
                 if (is_quarantined != nullptr && *is_quarantined) messages.clear();
@@ -74,6 +74,9 @@ void Driver::on_options_changed(const LiveOptions& change) {
 
 void Driver::on_time(TimePoint now) {
   if (is_closed_) return;
+  // Watches without a deadline of their own need a look now and then.
+  if (now < next_deadline() && now - services_.options.core.heartbeat_interval / 2 < ticked_at_) return;
+  ticked_at_ = now;
   begin_round();
   subsystems_.each([&](auto& subsystem) { subsystem.on_time(now); });
   post(protocol::Tick{});
@@ -174,6 +177,8 @@ void Driver::step(protocol::Input& input) {
     const CoreStatus& before = protocol_.status_before();
     if (listener_ != nullptr) listener_->on_core_step({*event, effects, before, status()});
     services_.reporter.on_step(*event, effects, before, status());
+    const bool is_local = std::holds_alternative<Persisted>(*event) || std::holds_alternative<EntriesApplied>(*event);
+    if (!is_local || !effects.messages.empty() || effects.persist || before.role != status().role) ++progress_revision_;
     Step step{*event, effects, before, now_};
     subsystems_.each([&](auto& subsystem) { subsystem.on_step(step); });
     // The sender holds the messages that rest on a write.
@@ -214,11 +219,28 @@ void Driver::carry_out(protocol::Action& action) {
 // What the driver shows.
 
 void Driver::describe(RoundStatus& status) const {
-  core().read_progress(status.followers);
-  status.moved = protocol_.addresses().given_in_use();
-  status.divergences = protocol_.comparison().divergences();
+  const bool is_revised = status.revision != protocol_.revision();
+  if (is_revised) {
+    status.moved = protocol_.addresses().given_in_use();
+    status.divergences = protocol_.comparison().divergences();
+  }
+  if (is_revised || status.progress_revision != progress_revision_) {
+    core().read_progress(status.followers);
+    subsystems_.get<HealthSubsystem>().describe_peers(status);
+  }
+  status.revision = protocol_.revision();
+  status.progress_revision = progress_revision_;
   status.is_quiescent = core::is_quiescent(core());
   subsystems_.each([&](const auto& subsystem) { subsystem.describe(status); });
+}
+
+void Driver::prefetch() const {
+  platform::prefetch(this);
+  protocol_.prefetch();
+  platform::prefetch_between(&sender_, this + 1);
+  protocol_.prefetch_members();
+  subsystems_.get<HealthSubsystem>().prefetch();
+  core::prefetch_members(core());
 }
 
 Activity Driver::activity() const {

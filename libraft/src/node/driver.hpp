@@ -67,7 +67,10 @@ class Driver final : private EventSink {
   [[nodiscard]] const Core& core() const { return protocol_.core(); }
   [[nodiscard]] const CoreStatus& status() const { return protocol_.status(); }
   [[nodiscard]] std::size_t requests_waiting() const { return subsystems_.get<ClientSubsystem>().size(); }
+  /// Updates the parts of `status` that may have changed since its revisions.
   void describe(RoundStatus& status) const;
+  /// See Node::prefetch().
+  void prefetch() const;
   /// Fills in all gauges except those of the inbox.
   void inspect(Gauges& gauges) const;
   [[nodiscard]] PermitsHeld permits_held() const;
@@ -126,8 +129,10 @@ class Driver final : private EventSink {
 
   std::vector<Notice> notices_;
   std::vector<protocol::Input> inputs_;
-  TimePoint now_;               // inputs that wait together share one reading of the clock
-  Results* results_ = nullptr;  // during a round
+  TimePoint now_;  // inputs that wait together share one reading of the clock
+  TimePoint ticked_at_ = TimePoint::min();
+  std::uint64_t progress_revision_ = 0;  // counts the steps that may have changed what the node knows of its peers
+  Results* results_ = nullptr;           // during a round
   bool is_transport_started_ = false;
   bool is_running_ = false;
   bool is_gathering_ = false;

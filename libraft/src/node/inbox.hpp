@@ -61,7 +61,9 @@ class Inbox final : public MessageSink {
   /// Posts the drain job, unless it is posted.
   void wake();
   /// Call it when the drain job begins to run, before taking anything. Items that arrive later post the job again.
-  void begin_drain() { is_posted_.store(false, std::memory_order_seq_cst); }
+  /// It reads the flag too, and so sees the items of each thread that has found the job posted.
+  void begin_drain() { is_posted_.exchange(false, std::memory_order_seq_cst); }
+  [[nodiscard]] bool is_drain_posted() const { return is_posted_; }
   // Both return how much was taken. Requests beyond the bound are counted, but not their bytes.
   Fill take_deliveries(std::vector<Delivery>& into) {
     const std::size_t bytes = deliveries_.take_all(into);
@@ -70,11 +72,6 @@ class Inbox final : public MessageSink {
   Fill take_requests(std::vector<IncomingRequest>& into) {
     const std::size_t bytes = requests_.take_all(into);
     return {into.size(), bytes};
-  }
-
-  void shrink() {
-    deliveries_.shrink();
-    requests_.shrink();
   }
 
   /// The number of messages that were dropped because the inbox was full.

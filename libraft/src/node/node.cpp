@@ -25,6 +25,12 @@ CoreOptions within(const TransportLimits& limits, CoreOptions core) {
   return core;
 }
 
+/// Nodes that may sleep come in thousands, and share their memory. Any other one keeps it for the next batch.
+template <class Item>
+void release_batch(const NodeOptions& options, std::vector<Item>& batch) {
+  options.sleep_interval == Duration::zero() ? batch.clear() : base::recycle(batch);
+}
+
 Consistency consistency_of(const ReadOptions& options) {
   return options.max_age == Duration::zero() ? options.consistency : Consistency::linearizable;
 }
@@ -225,6 +231,19 @@ void Node::on_backlog(Duration waited) {
   if (budget_) driver_->on_backlog(waited);
 }
 
+void Node::prefetch() const {
+  platform::prefetch(&driver_);
+  platform::prefetch_between(&stopping_, this + 1);
+  platform::prefetch_whole(options_.core);
+  platform::prefetch_between(&budget_, &space_retry_);
+  runtime_.prefetch();
+  board_.prefetch();
+  platform::prefetch(components_.transport.get());
+  platform::prefetch(components_.storage.get());
+  platform::prefetch(components_.state_machine.get());
+  if (driver_) driver_->prefetch();
+}
+
 void Node::on_inbox() noexcept {
   inbox_.begin_drain();
   take_inbox();
@@ -233,7 +252,7 @@ void Node::on_inbox() noexcept {
 void Node::on_timer() noexcept {
   // The inbox comes first: if a message from the leader waits there, the leader is not late, this node is. The inbox
   // job may still be posted, and must not be posted twice, so this is not a drain.
-  take_inbox();
+  if (inbox_.is_drain_posted()) take_inbox();
   try {
     if (driver_) driver_->on_time(runtime_.now());
     if (repair_) repair_->on_time(runtime_.now());
@@ -247,6 +266,7 @@ void Node::on_timer() noexcept {
   armed_ = kNever;
   if (runtime_.now() >= overdue_at_) end_overdue_stop();
   arm();
+  shrink_if_asleep();
 }
 
 void Node::on_permits_changed() noexcept try {
@@ -272,11 +292,7 @@ void Node::take_inbox() noexcept {
 
 /// A process may have thousands of nodes, of which few are awake.
 void Node::shrink_if_asleep() {
-  if (!driver_ || !core::is_quiescent(driver_->core())) return;
-  inbox_.shrink();
-  deliveries_ = std::vector<Delivery>();
-  requests_ = std::vector<IncomingRequest>();
-  if (!is_recovering_) recovery_.reset();
+  if (recovery_ && !is_recovering_ && driver_ && core::is_quiescent(driver_->core())) recovery_.reset();
 }
 
 void Node::take_deliveries() {
@@ -285,6 +301,7 @@ void Node::take_deliveries() {
   for (Delivery& delivery : deliveries_) {
     std::visit([this](auto& alternative) { take(std::move(alternative)); }, delivery);
   }
+  release_batch(options_, deliveries_);
 }
 
 void Node::take(Message&& message) {
@@ -320,7 +337,7 @@ void Node::take_requests() {
       end_with(request.request, errc::node_failed);  // NOLINT(bugprone-use-after-move): unless it was taken
     }
   }
-  requests_.clear();  // now, because refused requests still hold their commands
+  release_batch(options_, requests_);  // now, because refused requests still hold their commands
 }
 
 void Node::take(IncomingRequest&& incoming) {

@@ -142,6 +142,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
 
   /// On the protocol lane, which has `waited` behind many others. The proposals of a node in a host gather longer.
   void on_backlog(Duration waited);
+  /// On the protocol lane. Begins to load what a round reads into the cache, from which other nodes have displaced it.
+  void prefetch() const;
 
   // After stop() has timed out, and the protocol lane has ended for good.
 

@@ -14,6 +14,7 @@ void StatusBoard::note_life(Life life, const Driver* driver, const Metrics& metr
   metrics_ = metrics;
   if (driver == nullptr) return;
   members_ = driver->core().configuration();  // the id of their entry does not tell those of two cores apart
+  round_.revision = 0;
   note(*driver);
 }
 
@@ -29,6 +30,7 @@ void StatusBoard::note_repair(std::string repair, const protocol::RepairPlan* pl
   repair_ = std::move(repair);
   core_.role = Role::follower;
   core_.leader.reset();
+  round_.revision = 0;
   round_.followers.clear();
   round_.silent.clear();
   round_.impairment = Impairment::none;
@@ -55,7 +57,8 @@ void StatusBoard::note(const Driver& driver) {
   const ConfigurationAt& members = driver.core().configuration();
   if (members_.at != members.at || !repair_.empty()) members_ = members;
   repair_.clear();
-  versions_ = driver.core().committed_configuration().value.versions;
+  const bool is_committed = members.at.index <= core_.commit;
+  versions_ = (is_committed ? members : driver.core().committed_configuration()).value.versions;
   driver.describe(round_);
 }
 

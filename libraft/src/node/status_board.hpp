@@ -40,6 +40,9 @@ class StatusBoard {
   /// The node has no core, and needs space before it can get one.
   void note_space_wait(bool is_waiting);
 
+  /// On the protocol lane.
+  void prefetch() const { platform::prefetch_all(round_.followers); }
+
   [[nodiscard]] Status status() const;
   [[nodiscard]] Metrics metrics() const;
   [[nodiscard]] std::optional<NodeId> leader() const;

@@ -67,6 +67,8 @@ struct Step {
 
 /// The part of Status that can change in each round, besides CoreStatus.
 struct RoundStatus {
+  std::uint64_t revision = 0;  ///< see Protocol::revision(); zero has everything read again
+  std::uint64_t progress_revision = 0;
   std::vector<PeerProgress> followers;
   std::vector<Peer> moved;
   std::vector<NodeId> silent;

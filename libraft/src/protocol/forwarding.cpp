@@ -269,7 +269,7 @@ void Forwarding::forget(std::uint64_t ticket) {
   Call& call = calls_[base::to_size(ticket - first_)];
   call.is_open = false;
   call.submission.command = {};
-  --open_;
+  if (--open_ == 0) deadlines_.clear();
   for (; !calls_.empty() && !calls_.front().is_open; ++first_) calls_.pop_front();
   for (; !unnamed_.empty() && find(unnamed_.front()) == nullptr; ++first_unnamed_) unnamed_.pop_front();
 }

@@ -144,6 +144,7 @@ rpc::Handshake Handshake::handshake_for(const Context& context, NodeId peer) con
 void Handshake::on_time(const Context& context) {
   const CoreOptions& options = context.options.core;
   if (context.now >= next_round_at_) {
+    has_new_members_ = false;
     next_round_at_ = ask_round(context) ? context.now + pause_ : kNever;
     // The answers to probes must arrive before the first election.
     if (!could_bootstrap(context.status))
@@ -202,6 +203,7 @@ void Handshake::on_step(const Context& context, const Event& event, const CoreSt
   const LogId members_at = context.core.configuration().at;
   const auto* const peer = std::get_if<PeerChanged>(&event);
   if (members_at == members_at_ && (peer == nullptr || peer->event != PeerEvent::reachable)) return;
+  if (members_at != members_at_) has_new_members_ = has_rpcs(context);
   members_at_ = members_at;
   pause_ = context.options.core.heartbeat_interval;
   next_round_at_ = std::min(next_round_at_, context.now + pause_);

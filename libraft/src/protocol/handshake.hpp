@@ -34,6 +34,8 @@ class Handshake {
   void on_step(const Context& context, const Event& event, const CoreStatus& before);
   void on_time(const Context& context);
   [[nodiscard]] TimePoint next_deadline() const { return next_round_at_; }
+  /// A quiescent node asks nobody. So it stays awake until it has asked new members once.
+  [[nodiscard]] bool is_idle() const { return !has_new_members_; }
   /// Adds a handshake to a vote or a request for one, so that the receiver has it before it votes or counts.
   void attach(const Context& context, Message& message) const;
 
@@ -63,6 +65,7 @@ class Handshake {
   bool judges_clusters_;
   std::optional<LogIndex> caught_up_at_;  // the end of the log when the core stopped suspecting a loss
   bool supports_rpcs_;
+  bool has_new_members_ = false;
   LogId members_at_;
   std::set<NodeId> probed_;   // have answered a probe
   std::set<NodeId> replied_;  // have answered another RPC

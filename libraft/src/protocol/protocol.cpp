@@ -13,8 +13,8 @@ namespace {
 
 static_assert(std::is_copy_constructible_v<Protocol> && std::is_copy_assignable_v<Protocol>);
 
-template <class... Kinds>
-bool is_one_of(const rpc::Body& body) {
+template <class... Kinds, class Variant>
+bool is_one_of(const Variant& body) {
   return (std::holds_alternative<Kinds>(body) || ...);
 }
 
@@ -42,16 +42,17 @@ Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup set
     : options_(&options),
       self_(start.recovered.identity),
       reads_rpcs_(start.versions.newest.cluster >= kNotesClusterVersion),
-      core_(core::make_core(options.core, start,
-                            {options.sleep_interval, options.preferred_leader, setup.gates_campaigns, true})),
+      core_(core::make_core(
+          options.core, start,
+          {options.sleep_interval, options.preferred_leader, setup.gates_campaigns, true, setup.omits_replies})),
       status_(core_.status()),
       awaits_voters_(core::awaits_voters(core_)),
-      handshake_(options.core, start, std::move(setup.metadata), setup.judges_clusters),
+      relay_(start.versions),
       forwarding_(setup.origin),
+      handshake_(options.core, start, std::move(setup.metadata), setup.judges_clusters),
       joining_(options, status_),
       addresses_(self_.node, options.bootstrap.value_or(Configuration{})),
-      comparison_(setup.origin, setup.rpc_bytes_max, start.now),
-      relay_(start.versions) {
+      comparison_(setup.origin, setup.rpc_bytes_max, start.now) {
   follow_members();
 }
 
@@ -76,6 +77,7 @@ const Event* Protocol::step(TimePoint now, Input& input, Effects& effects, Outpu
                  [&](Supplied& data) { RepairSource::on_supplied(context, data.route, std::move(data.reply)); },
              },
              input);
+  if (!is_one_of<core::Input, Flush, Submitted, BatchAppended, CommandsSettled>(input)) revise();
   for (core::Notice& notice : out.notices) pass_on(core::step(core_, now, std::move(notice), effects), out);
   out.notices.clear();
   awaits_voters_ = awaits_voters_ && core::awaits_voters(core_);
@@ -142,6 +144,7 @@ void Protocol::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   if (rpc.route.exchange != kRelayedExchange || !is_one_of<rpc::ProbeReply>(rpc.body)) addresses_.on_rpc(context, rpc);
   comparison_.on_rpc(context, rpc);
   relay_.on_rpc(context, rpc, [this](NodeId peer) { return addresses_.is_certain(peer); });
+  revise();
 }
 
 void Protocol::on_tick(const Context& context) {
@@ -163,19 +166,34 @@ void Protocol::on_flush(const Context& context) {
 TimePoint Protocol::next_deadline() const {
   // A peer that is down does not wake a quiescent node. It sends a handshake itself when it starts.
   const TimePoint of_handshake = core::is_quiescent(core_) ? kNever : handshake_.next_deadline();
-  return std::min({core_.next_deadline(), of_handshake, forwarding_.next_deadline(), joining_.next_deadline(),
-                   addresses_.next_deadline(), comparison_.next_deadline()});
+  return std::min({core_.next_deadline(), of_handshake, forwarding_.next_deadline(), side_deadline_});
+}
+
+void Protocol::revise() {
+  ++revision_;
+  side_deadline_ = std::min({joining_.next_deadline(), addresses_.next_deadline(), comparison_.next_deadline()});
+}
+
+void Protocol::prefetch() const {
+  platform::prefetch_between(this, &repair_source_);
+}
+
+void Protocol::prefetch_members() const {
+  core::prefetch(core_);
+  relay_.prefetch();
 }
 
 /// Returns true if no machine waits for a peer or for the timers of the core.
 bool Protocol::is_idle() const {
-  return forwarding_.is_idle() && joining_.is_idle() && addresses_.is_idle() && comparison_.is_idle();
+  return forwarding_.is_idle() && handshake_.is_idle() && joining_.is_idle() && addresses_.is_idle() &&
+         comparison_.is_idle();
 }
 
 void Protocol::follow_members() {
   members_at_ = core_.configuration().at;
   addresses_.update(core_.configuration().value, core_.address_history());
   relay_.follow(core_.configuration().value, self_.node);
+  revise();
 }
 
 Configuration Protocol::peers() const {

@@ -31,6 +31,7 @@ class LIBRAFT_EXPORT Protocol {
     std::size_t rpc_bytes_max = 0;  ///< of the transport
     bool gates_campaigns = false;   ///< see core::Policy
     bool judges_clusters = true;    ///< false if the host decides which of two clusters yields
+    bool omits_replies = false;     ///< see core::Policy
   };
 
   /// `options` outlive the protocol and its copies.
@@ -57,6 +58,12 @@ class LIBRAFT_EXPORT Protocol {
   [[nodiscard]] const Comparison& comparison() const { return comparison_; }
   [[nodiscard]] const Forwarding& forwarding() const { return forwarding_; }
   [[nodiscard]] const Handshake& handshake() const { return handshake_; }
+  /// Changes with each step that may change the addresses, the comparison or the joining. Most steps do not.
+  [[nodiscard]] std::uint64_t revision() const { return revision_; }
+
+  /// Begins to load what each step reads into the cache of the processor, and then what that points to.
+  void prefetch() const;
+  void prefetch_members() const;
 
  private:
   const Event* step_core(const Context& context, core::Input& input, Effects& effects);
@@ -66,6 +73,7 @@ class LIBRAFT_EXPORT Protocol {
   void on_tick(const Context& context);
   void on_flush(const Context& context);
   void follow_members();
+  void revise();
   [[nodiscard]] bool is_idle() const;
 
   const NodeOptions* options_;
@@ -76,14 +84,16 @@ class LIBRAFT_EXPORT Protocol {
   CoreStatus status_before_;
   bool awaits_voters_;  // see core::awaits_voters()
   LogId members_at_;    // of the configuration that `addresses_` has
+  std::uint64_t revision_ = 0;
+  TimePoint side_deadline_ = kNever;  // of the machines that `revision_` covers
 
+  Relay relay_;
+  Forwarding forwarding_;
   Handshake handshake_;
   RepairSource repair_source_;
-  Forwarding forwarding_;
   Joining joining_;
   Addresses addresses_;
   Comparison comparison_;
-  Relay relay_;
 };
 
 }  // namespace libraft::protocol

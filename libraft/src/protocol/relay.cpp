@@ -51,6 +51,7 @@ void Relay::follow(const Configuration& members, NodeId self) {
 void Relay::on_sending(const Context& context, std::vector<Message>& messages,
                        const IsAddressCertain& is_address_certain) {
   const TimePoint overdue = context.now - context.options.core.election_timeout;
+  const bool awaits_replies = !core::awaits_no_replies(context.core);
   std::vector<Message> probes;
   for (Message& message : messages) {
     Link* const link = find(message.route.to);
@@ -60,7 +61,7 @@ void Relay::on_sending(const Context& context, std::vector<Message>& messages,
     if (is_passed_on && link != nullptr && link->is_relayed) continue;  // the link may have healed unnoticed
     if ((is_reply_to_detour && answer_carrier(context, message)) || link == nullptr) continue;
     const bool asks = is_request(message.body);
-    if (asks) link->unanswered_since = std::min(link->unanswered_since, context.now);
+    if (asks && awaits_replies) link->unanswered_since = std::min(link->unanswered_since, context.now);
     const bool is_silent = link->unanswered_since <= overdue;
     if (is_silent || link->is_relayed) {
       const bool may_relay = is_address_certain(link->peer);

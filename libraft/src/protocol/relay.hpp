@@ -5,6 +5,7 @@
 // Tolerance Technique for Partial Network Partitioning", OSDI 2020.
 #pragma once
 
+#include "platform/compiler.hpp"
 #include "protocol/context.hpp"
 
 #include <cstdint>
@@ -39,6 +40,7 @@ class Relay {
   [[nodiscard]] bool on_peer_changed(const PeerChanged& change);
   /// Call it when the members have changed.
   void follow(const Configuration& members, NodeId self);
+  void prefetch() const { platform::prefetch_all(links_); }
 
  private:
   struct Link {

@@ -21,6 +21,8 @@ constexpr unsigned kPauseDoublingsMax = 5;
 constexpr int kSinceAgeMax = 10;
 /// A read of the feed goes on for this many times the patience after its wait: four election timeouts of a group.
 constexpr int kFeedPatiences = 16;
+/// The commands that leave together share syncs and packets.
+constexpr int kLooksInLinger = 4;
 
 /// Returns true if another replica, or a later attempt, may do better.
 bool is_about_replica(std::error_code error) {
@@ -41,7 +43,8 @@ Router::Router(Setup setup, Runtime& runtime, Replicas& replicas, Channel& chann
       replicas_(replicas),
       channel_(channel),
       postbox_(std::make_shared<Postbox<Input>>(runtime, posted_job_)),
-      last_id_(setup_.origin >> 1),
+      served_(std::make_shared<Postbox<Served>>(runtime, served_job_)),
+      requests_(setup_.origin),
       outbox_(channel, setup_.number) {}
 
 // Any thread.
@@ -89,7 +92,7 @@ void Router::read_commands(GroupId group, LogIndex from, FeedOptions options, no
          detail::make_completion<std::error_code, Applied>(std::move(decode))});
 }
 
-void Router::admit(Request request) {
+void Router::admit(Request&& request) {
   if (request.call.group == kPlacementGroup) return request.done(errc::invalid_argument, {});
   if (request.call.data.size() > channel_.message_bytes_max()) return request.done(errc::command_too_large, {});
   channel_.connect();
@@ -116,6 +119,7 @@ void Router::take(const Hosts& hosts) {
 }
 
 void Router::close() {
+  served_->close();
   postbox_->put(Closed{});
   postbox_->close();
 }
@@ -136,61 +140,72 @@ void Router::on_posted() noexcept {
   end_turn();
 }
 
+void Router::on_served() noexcept {
+  served_->take(answers_);
+  now_ = runtime_.now();
+  for (auto& [caller, answer] : answers_) {
+    try {
+      caller.host == setup_.self ? on_answer(setup_.self, answer) : outbox_.add(caller, std::move(answer));
+    } catch (const std::bad_alloc&) {
+      continue;  // likewise
+    }
+  }
+  answers_.clear();
+  end_turn();
+}
+
 void Router::handle(Input& input) {
-  std::visit(base::Overloaded{
-                 [&](Request& request) { begin(std::move(request)); },
-                 [&](Served& served) {
-                   if (served.caller.host == setup_.self) return on_answer(setup_.self, served.answer);
-                   outbox_.add(served.caller, std::move(served.answer));
-                 },
-                 [&](Called& called) {
-                   for (const host_rpc::Call& call : called.calls) on_call(called.caller, call);
-                 },
-                 [&](Answered& answered) {
-                   for (host_rpc::Answer& answer : answered.answers) on_answer(answered.host, answer);
-                 },
-                 [&](Hosts& hosts) { on_hosts(std::move(hosts)); },
-                 [&](Closed&) {
-                   is_closed_ = true;
-                   while (!requests_.empty()) {
-                     Request& request = requests_.begin()->second;
-                     end(request, request.copies > 0 ? errc::interrupted : errc::stopped);
-                   }
-                 },
-             },
-             input);
+  std::visit(
+      base::Overloaded{
+          [&](Request& request) { begin(std::move(request)); },
+          [&](Called& called) {
+            for (host_rpc::Call& call : called.calls) on_call({called.caller, std::move(call)});
+          },
+          [&](Answered& answered) {
+            for (host_rpc::Answer& answer : answered.answers) on_answer(answered.host, answer);
+          },
+          [&](Hosts& hosts) { on_hosts(std::move(hosts)); },
+          [&](Closed&) {
+            is_closed_ = true;
+            requests_.each([&](Request& open) { end(open, open.copies > 0 ? errc::interrupted : errc::stopped); });
+          },
+      },
+      input);
 }
 
 void Router::on_timer() noexcept {
   now_ = runtime_.now();
   armed_ = kNever;
-  const auto is_alive = [this](std::uint64_t id, TimePoint at) {
-    const auto found = requests_.find(id);
-    return found != requests_.end() && found->second.due_at == at;
-  };
+  const auto is_alive = [this](std::uint64_t id, TimePoint at) { return is_due_at(id, at); };
   for (std::uint64_t id = 0; timers_.take_due(now_, is_alive, id);) {
-    Request& request = requests_.at(id);
+    Request& request = *requests_.find(id);
     if (request.asked != NodeId{}) request.is_absent_so_far = false;
     base::with_retries([&] { advance(request); });
   }
   end_turn();
 }
 
+bool Router::is_due_at(std::uint64_t id, TimePoint at) {
+  const Request* const request = requests_.find(id);
+  return request != nullptr && request->due_at == at;
+}
+
 void Router::end_turn() {
+  pass_commands_on();
+  if (requests_.size() == 0) timers_.clear();
+  requests_.shrink();
   base::with_retries([this] { outbox_.flush(); });
-  timers_.tidy(requests_.size(), [this](std::uint64_t id, TimePoint at) {
-    const auto found = requests_.find(id);
-    return found != requests_.end() && found->second.due_at == at;
-  });
-  if (timers_.next() < armed_) runtime_.arm(armed_ = timers_.next(), timer_job_);
+  timers_.tidy(requests_.size(), [this](std::uint64_t id, TimePoint at) { return is_due_at(id, at); });
+  const TimePoint due = std::min(timers_.next(), commands_due_);
+  if (due < armed_) runtime_.arm(armed_ = due, timer_job_);
 }
 
 /// The calls for a host that is lost, and their answers, are lost too.
 void Router::on_hosts(Hosts hosts) {
   hosts_ = std::move(hosts);
-  for (auto& [id, request] : requests_) {
+  requests_.each([this](Request& request) {
     if (request.asked != NodeId{} && !is_reachable(request.asked)) wait(request, Duration::zero());
-  }
+  });
 }
 
 bool Router::is_reachable(NodeId host) const {
@@ -200,10 +215,11 @@ bool Router::is_reachable(NodeId host) const {
 
 // The side of the caller.
 
-void Router::begin(Request request) {
-  const std::uint64_t id = request.call.id = ++last_id_;
+void Router::begin(Request&& request) {
   request.wait_until = node::deadline_after(now_, request.call.wait);
-  Request& open = base::with_retries([&] { return requests_.try_emplace(id, std::move(request)); }).first->second;
+  const std::uint64_t id = base::with_retries([&] { return requests_.add(std::move(request)); });
+  Request& open = *requests_.find(id);
+  open.call.id = id;
   if (is_closed_) return end(open, errc::stopped);
   base::with_retries([&] { advance(open); });
 }
@@ -272,7 +288,7 @@ void Router::ask(Request& request, NodeId host, bool may_relay) {
     call.data = {};
   }
   if (call.kind == Kind::submit) ++request.copies;
-  host == setup_.self ? on_call({setup_.self}, call) : outbox_.add(host, std::move(call));
+  host == setup_.self ? on_call({{setup_.self}, std::move(call)}) : outbox_.add(host, std::move(call));
 }
 
 /// The group may have expired an idle session. It then needs an index from after that, and from before the first
@@ -298,9 +314,9 @@ void Router::wait(Request& request, Duration time) {
 }
 
 void Router::on_answer(NodeId host, host_rpc::Answer& answer) {
-  const auto found = requests_.find(answer.id);
-  if (found == requests_.end()) return;
-  Request& request = found->second;
+  Request* const found = requests_.find(answer.id);
+  if (found == nullptr) return;
+  Request& request = *found;
   if (answer.error) return on_refusal(request, answer);
   if (answer.kind == Kind::feed) return on_batch(request, answer);
   Route& route = routes_[request.call.group];
@@ -361,19 +377,51 @@ void Router::end(Request& request, std::error_code error, Applied result) {
 
 // The side of the replica.
 
-void Router::on_call(const Caller& caller, const host_rpc::Call& call) {
-  if (is_closed_ || call.group == kPlacementGroup) return;
-  std::optional<host_rpc::Answer> answer =
-      serve(replicas_, setup_.self, call, [postbox = postbox_, caller](host_rpc::Answer&& late) {
-        postbox->put(Served{caller, std::move(late)});
-      });
-  if (!answer) return;
-  if (answer->error && call.may_relay) return relay(caller, call);
-  postbox_->put(Served{caller, *std::move(answer)});
+void Router::on_call(IncomingCall&& incoming) {
+  if (incoming.call.group == kPlacementGroup) return;
+  const bool may_linger = incoming.call.kind == Kind::submit && incoming.call.timeout >= setup_.patience;
+  may_linger ? commands_.add(std::move(incoming), now_) : serve_all({&incoming, 1});
+}
+
+void Router::pass_commands_on() {
+  if (commands_due_ != kNever && now_ < commands_due_ && !commands_.is_full()) return;
+  const Duration linger = std::min(setup_.linger(commands_.groups()), setup_.patience / 4);
+  while (commands_.groups() != 0 && (now_ - commands_.since() >= linger || commands_.is_full())) {
+    try {
+      std::vector<IncomingCall> calls = commands_.take();
+      serve_all(calls);
+      base::recycle(calls);
+    } catch (const std::bad_alloc&) {
+      continue;  // as if a message was lost
+    }
+  }
+  commands_due_ = commands_.groups() == 0 ? kNever : now_ + linger / kLooksInLinger + Duration(1);
+}
+
+void Router::serve_all(std::span<IncomingCall> calls) {
+  if (is_closed_ || calls.empty()) return;
+  std::vector<std::pair<const IncomingCall*, host_rpc::Answer>> known;
+  const auto serve_on = [&](node::Node& node) {
+    const NodeId leader = node.leader().value_or(NodeId{});
+    for (IncomingCall& each : calls) {
+      if (auto answer = serve(node, setup_.self, leader, each, served_)) known.emplace_back(&each, *std::move(answer));
+    }
+  };
+  if (!replicas_.visit(calls.front().call.group, std::ref(serve_on))) {
+    for (const IncomingCall& each : calls)
+      known.push_back({&each, {each.call.id, each.call.attempt, each.call.kind, true, false, {}, errc::no_leader, {}}});
+  }
+  for (auto& [incoming, answer] : known) {
+    if (answer.error && incoming->call.may_relay) {
+      relay(incoming->caller, incoming->call);
+    } else {
+      served_->put({incoming->caller, std::move(answer)});
+    }
+  }
 }
 
 void Router::relay(const Caller& caller, const host_rpc::Call& call) {
-  auto done = [postbox = postbox_, caller,
+  auto done = [postbox = served_, caller,
                answer = host_rpc::Answer{call.id, call.attempt, call.kind, false, true, {}, {}, {}}](
                   std::error_code error, Applied result) mutable {
     answer.error = error;

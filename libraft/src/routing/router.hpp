@@ -7,11 +7,13 @@
 
 #include "base/deadlines.hpp"
 #include "routing/channel.hpp"
+#include "routing/command_queue.hpp"
 #include "routing/host_rpc.hpp"
 #include "routing/outbox.hpp"
 #include "routing/postbox.hpp"
 #include "routing/replicas.hpp"
 #include "routing/sessions.hpp"
+#include "routing/slot_map.hpp"
 
 #include <libraft/export.hpp>
 #include <libraft/options.hpp>
@@ -21,9 +23,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <unordered_map>
 #include <variant>
@@ -49,11 +51,16 @@ class LIBRAFT_EXPORT Router {
     Duration patience{};        ///< how long the first host may take before the next one is asked too
     std::size_t bytes_max = 0;  ///< of the open requests
     std::function<Whereabouts(GroupId)> whereabouts;
+    /// Returns how long a command waits for others of its group, while that many groups have some.
+    std::function<Duration(std::size_t)> linger;
   };
 
   Router(Setup setup, Runtime& runtime, Replicas& replicas, Channel& channel);
   /// Call close() first, and let the runtime run dry. Otherwise, the open requests never end.
-  ~Router() { postbox_->close(); }
+  ~Router() {
+    postbox_->close();
+    served_->close();
+  }
   Router(const Router&) = delete;
   Router& operator=(const Router&) = delete;
 
@@ -100,10 +107,6 @@ class LIBRAFT_EXPORT Router {
     TimePoint since_at = TimePoint::min();
     Sessions sessions;
   };
-  struct Served {
-    Caller caller;
-    host_rpc::Answer answer;
-  };
   struct Called {
     Caller caller;
     std::vector<host_rpc::Call> calls;
@@ -113,17 +116,19 @@ class LIBRAFT_EXPORT Router {
     std::vector<host_rpc::Answer> answers;
   };
   struct Closed {};
-  using Input = std::variant<Request, Served, Called, Answered, Hosts, Closed>;
+  using Input = std::variant<Request, Called, Answered, Hosts, Closed>;
 
-  void admit(Request request);
+  void admit(Request&& request);
   void on_posted() noexcept;
+  void on_served() noexcept;
   void on_timer() noexcept;
+  [[nodiscard]] bool is_due_at(std::uint64_t id, TimePoint at);
   void end_turn();
   void handle(Input& input);
   void on_hosts(Hosts hosts);
 
   // The side of the caller.
-  void begin(Request request);
+  void begin(Request&& request);
   void advance(Request& request);
   /// Returns the next host of this pass, or zero at its end.
   [[nodiscard]] NodeId next_host(Request& request, bool& may_relay);
@@ -138,7 +143,10 @@ class LIBRAFT_EXPORT Router {
   [[nodiscard]] bool is_reachable(NodeId host) const;
 
   // The side of the replica.
-  void on_call(const Caller& caller, const host_rpc::Call& call);
+  void on_call(IncomingCall&& incoming);
+  void pass_commands_on();
+  /// All calls are for one group.
+  void serve_all(std::span<IncomingCall> calls);
   void relay(const Caller& caller, const host_rpc::Call& call);
 
   const Setup setup_;
@@ -147,18 +155,22 @@ class LIBRAFT_EXPORT Router {
   Channel& channel_;
   MemberJob<Router, &Router::on_posted> posted_job_{*this};
   MemberJob<Router, &Router::on_timer> timer_job_{*this};
+  MemberJob<Router, &Router::on_served> served_job_{*this};
   const std::shared_ptr<Postbox<Input>> postbox_;
+  const std::shared_ptr<Postbox<Served>> served_;
   std::atomic<std::size_t> bytes_ = 0;
 
   base::Retrying<std::vector, Input> taken_;
+  base::Retrying<std::vector, Served> answers_;
   TimePoint now_;
   TimePoint armed_ = kNever;
-  std::uint64_t last_id_;
-  std::map<std::uint64_t, Request> requests_;  // by id
+  SlotMap<Request> requests_;
   base::Deadlines<std::uint64_t> timers_;
   std::unordered_map<GroupId, Route> routes_;
   Hosts hosts_;
   Outbox outbox_;
+  CommandQueue commands_;
+  TimePoint commands_due_ = kNever;  // the next look at those that linger
   bool is_closed_ = false;
 };
 

@@ -46,15 +46,15 @@ void begin_feed(node::Node& node, const host_rpc::Call& call, node::Completion<A
   node.read_entries(call.since, options, detail::make_completion<std::error_code, CommandBatch>(std::move(encode)));
 }
 
-void begin(node::Node& node, const host_rpc::Call& call, node::Completion<Applied> done) {
+void begin(node::Node& node, host_rpc::Call& call, node::Completion<Applied> done) {
   if (call.kind == Kind::feed) return begin_feed(node, call, std::move(done));
   if (call.kind == Kind::submit) {
     SubmitOptions options;
     options.timeout = call.timeout;
-    options.client = call.client;
+    options.client = std::move(call.client);
     options.sequence = call.sequence;
     options.since = call.since;
-    return node.submit(call.data, std::move(options), std::move(done));
+    return node.submit(std::move(call.data), std::move(options), std::move(done));
   }
   ReadOptions options;
   options.timeout = call.timeout;
@@ -65,44 +65,31 @@ void begin(node::Node& node, const host_rpc::Call& call, node::Completion<Applie
 
 }  // namespace
 
-std::optional<host_rpc::Answer> serve(Replicas& replicas, NodeId self, const host_rpc::Call& call,
-                                      std::function<void(host_rpc::Answer&&)> on_answer) {
-  struct Work {
-    const host_rpc::Call& call;
-    std::function<void(host_rpc::Answer&&)>& on_answer;
-    NodeId self;
-    std::optional<host_rpc::Answer> answer;
-  } work{call, on_answer, self,
-         host_rpc::Answer{call.id, call.attempt, call.kind, false, false, {}, errc::no_leader, {}}};
-  // One capture keeps the function from allocating.
-  const bool is_here = replicas.visit(call.group, [&work](node::Node& node) {
-    host_rpc::Answer& answer = *work.answer;
-    answer.leader = node.leader().value_or(NodeId{});
-    if (answer.leader == NodeId{} && !work.call.accepts_stale_state()) return;
-    if (answer.kind == Kind::feed) {
-      const Status status = node.status();
-      const bool serves = serves_feed(status, work.call.since);
-      answer.is_absent = !serves && status.is_removed;  // it will never have that entry
-      if (!serves) return;
-    } else if (answer.kind == Kind::locate || work.call.accepts_stale_state()) {
-      const Status status = node.status();
-      if (!has_data(status)) return;
-      answer.result.index = status.commit;
-    } else if (answer.leader != work.self && !stays(node.status())) {
-      return;
-    }
-    answer.error = {};
-    if (answer.kind == Kind::locate) return;
-    auto done = [answer, pass_on = std::move(work.on_answer)](std::error_code error, Applied result) mutable {
-      answer.error = error;
-      answer.result = std::move(result);
-      pass_on(std::move(answer));
-    };
-    begin(node, work.call, detail::make_completion<std::error_code, Applied>(std::move(done)));
-    work.answer.reset();
-  });
-  if (!is_here) work.answer->is_absent = true;
-  return std::move(work.answer);
+std::optional<host_rpc::Answer> serve(node::Node& node, NodeId self, NodeId leader, IncomingCall& incoming,
+                                      const std::shared_ptr<Postbox<Served>>& answers) {
+  host_rpc::Call& call = incoming.call;
+  host_rpc::Answer answer{call.id, call.attempt, call.kind, false, false, leader, errc::no_leader, {}};
+  if (leader == NodeId{} && !call.accepts_stale_state()) return answer;
+  if (call.kind == Kind::feed) {
+    const Status status = node.status();
+    const bool serves = serves_feed(status, call.since);
+    answer.is_absent = !serves && status.is_removed;  // it will never have that entry
+    if (!serves) return answer;
+  } else if (call.kind == Kind::locate || call.accepts_stale_state()) {
+    const Status status = node.status();
+    if (!has_data(status)) return answer;
+    answer.result.index = status.commit;
+  } else if (leader != self && !stays(node.status())) {
+    return answer;
+  }
+  answer.error = {};
+  if (call.kind == Kind::locate) return answer;
+  auto done = [answers, caller = incoming.caller, id = call.id, leader, attempt = call.attempt, kind = call.kind](
+                  std::error_code error, Applied result) {
+    answers->put({caller, {id, attempt, kind, false, false, leader, error, std::move(result)}});
+  };
+  begin(node, call, detail::make_completion<std::error_code, Applied>(std::move(done)));
+  return std::nullopt;
 }
 
 }  // namespace libraft::routing

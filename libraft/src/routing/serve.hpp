@@ -1,16 +1,29 @@
-// Makes the call of a router on a replica of this host.
+// Makes the calls of routers on a replica of this host.
 #pragma once
 
 #include "routing/host_rpc.hpp"
+#include "routing/outbox.hpp"
+#include "routing/postbox.hpp"
 #include "routing/replicas.hpp"
 
-#include <functional>
+#include <memory>
 #include <optional>
 
 namespace libraft::routing {
 
-/// Returns the answer if it is known at once. Otherwise, `on_answer` gets it later, on the lane of the replica.
-[[nodiscard]] std::optional<host_rpc::Answer> serve(Replicas& replicas, NodeId self, const host_rpc::Call& call,
-                                                    std::function<void(host_rpc::Answer&&)> on_answer);
+struct IncomingCall {
+  Caller caller;
+  host_rpc::Call call;
+};
+struct Served {
+  Caller caller;
+  host_rpc::Answer answer;
+};
+
+/// `leader` is the one that `node` knows, or zero. Returns the answer if it is known at once. Otherwise, the node takes
+/// the data of the call, and `answers` gets the answer later.
+[[nodiscard]] std::optional<host_rpc::Answer> serve(node::Node& node, NodeId self, NodeId leader,
+                                                    IncomingCall& incoming,
+                                                    const std::shared_ptr<Postbox<Served>>& answers);
 
 }  // namespace libraft::routing

@@ -1,5 +1,7 @@
 #include "threads/worker.hpp"
 
+#include "platform/compiler.hpp"
+
 #include <asio/post.hpp>
 
 #include <algorithm>
@@ -15,6 +17,8 @@ thread_local const Worker* in_turn = nullptr;
 constexpr std::size_t kVisitsOfTurn = 16;
 /// Enough to take the result of a job, answer its requests, and take the next ones. Then the others have their turn.
 constexpr int kBatchesOfVisit = 4;
+/// Enough for a request to pass from its router to its group and on to the connections.
+constexpr std::size_t kFollowUps = 2;
 /// With more actors in the queue, the processor is the limit.
 constexpr std::size_t kBacklogActors = 8;
 
@@ -82,21 +86,37 @@ void Worker::turn() {
   in_turn = this;
   knows_of_turn_ = true;
   now_ = Clock::now();
+  track_wait();
   take_arrivals();
   for (const Call& call : resumed_) visit(*call.actor);
   resumed_.clear();
   const bool has_backlog = ready_.size() > kBacklogActors;
   if (has_backlog && backlog_) backlog_->note(ready_.front().since, now_);
-  // An actor that becomes ready in this turn waits for the next one, so that the jobs of this turn come first.
-  for (std::size_t left = std::min(ready_.size(), kVisitsOfTurn); left > 0; --left) {
+  // If this turn has jobs, they come before the actors that become ready in it.
+  const std::size_t waiting = ready_.size();
+  for (std::size_t visits = 0; visits < kVisitsOfTurn && !ready_.empty(); ++visits) {
+    if (visits >= waiting && (!new_jobs_.empty() || visits >= waiting + kFollowUps)) break;
     const auto [actor, since] = ready_.front();
     ready_.pop_front();
+    if (!ready_.empty()) platform::prefetch_whole(*ready_.front().actor);
     actor->is_ready_ = false;
+    if (actor->first_ != kNone) actor->prefetch();
     if (has_backlog && actor->first_ != kNone) actor->on_backlog(now_ - since);
     visit(*actor);
   }
   in_turn = nullptr;
   end_turn();
+}
+
+/// A moving average over time. One long sample, as after a suspension of the process, counts little.
+void Worker::track_wait() {
+  using std::chrono::milliseconds;
+  constexpr Clock::duration kMemory = milliseconds(100);
+  constexpr Clock::duration kSampleMax = milliseconds(10);
+  const bool has_backlog = ready_.size() > kBacklogActors;
+  const Clock::duration wait = has_backlog ? std::min(now_ - ready_.front().since, kSampleMax) : Clock::duration();
+  const Clock::duration passed = std::min(now_ - std::exchange(last_turn_, now_), kMemory);
+  mean_wait_ += (wait * std::min(passed, wait).count() - mean_wait_ * passed.count()) / kMemory.count();
 }
 
 void Worker::take_arrivals() {
@@ -105,6 +125,7 @@ void Worker::take_arrivals() {
     taken_.swap(arrivals_);
     resumed_.swap(finished_);
   }
+  for (const Call& call : taken_) platform::prefetch(call.actor);
   for (const Call& call : taken_) {
     append(call);
     make_ready(*call.actor);

@@ -8,6 +8,7 @@
 #include "base/memory/retry.hpp"
 #include "threads/backlog.hpp"
 #include "threads/thread_pool.hpp"
+#include "threads/timer_queue.hpp"
 
 #include <libraft/export.hpp>
 
@@ -34,6 +35,8 @@ class LIBRAFT_EXPORT Worker {
   /// Its calls run on the strand, in their order. Those that wait together share one visit.
   class Actor {
    public:
+    /// The visit begins, and the data of the actor may have left the cache.
+    virtual void prefetch() const {}
     /// The visit begins, and has `waited` behind many others.
     virtual void on_backlog(Clock::duration /*waited*/) {}
 
@@ -81,6 +84,9 @@ class LIBRAFT_EXPORT Worker {
 
   // On the strand.
 
+  [[nodiscard]] TimerQueue& timers() { return *timers_; }
+  /// Returns how long actors have lately waited behind many others. It is near zero unless the processor is the limit.
+  [[nodiscard]] Clock::duration mean_wait() const { return mean_wait_; }
   /// Runs a job that is expected to be short after this turn.
   void run_short(const Job& job);
   /// Runs a job that is expected to be long beside the loop.
@@ -112,6 +118,7 @@ class LIBRAFT_EXPORT Worker {
   };
 
   void turn();
+  void track_wait();
   void take_arrivals();
   void append(const Call& call);
   void make_ready(Actor& actor);
@@ -126,6 +133,7 @@ class LIBRAFT_EXPORT Worker {
   const std::shared_ptr<Backlog> backlog_;
   const asio::strand<ThreadPool::Executor> strand_;
   const asio::any_io_executor executor_;
+  const std::shared_ptr<TimerQueue> timers_ = std::make_shared<TimerQueue>(executor_);
 
   // On the strand.
   base::Retrying<std::vector, Link> links_;
@@ -136,6 +144,8 @@ class LIBRAFT_EXPORT Worker {
   base::Retrying<std::vector, Job> new_jobs_;
   Actor* visited_ = nullptr;
   Clock::time_point now_;
+  Clock::time_point last_turn_;
+  Clock::duration mean_wait_{};
   bool knows_of_turn_ = false;  // spares the lock; implies `has_turn_`
 
   std::mutex mutex_;

@@ -11,14 +11,20 @@ namespace {
 
 /// Three nodes that have elected a leader and have fallen asleep.
 struct Sleepers {
-  explicit Sleepers(std::uint64_t voters = 3)
+  explicit Sleepers(std::uint64_t voters = 3, bool are_hosted = false, Duration compare_interval = 1s)
       : world(voters,
-              [](NodeOptions& options) {
+              [compare_interval](NodeOptions& options) {
+                options.compare_interval = compare_interval;
                 options.sleep_interval = 60s;
                 options.founds_with_newest_versions = true;
               }),
         size(voters) {
-    world.create_and_start_all();
+    for (std::uint64_t id = 1; id <= size; ++id) {
+      world.create_and_start(world[id]);
+      if (!are_hosted) continue;
+      world[id].node->share_budget(
+          std::make_shared<node::SharedBudget>(node::SharedBudget::Limits{1, 1u << 20, 1, 1, 1}));
+    }
     leader = &world.elect();
     REQUIRE(fall_asleep());
     world.pass(3s);  // the maintenance after the election wakes the group for its first comparison
@@ -119,6 +125,51 @@ TEST_CASE("an idle group exchanges one heartbeat in each sleep interval, and kee
   CHECK(group.leader->status().term == group.term);
   CHECK(group.leader->status().silent.empty());
   CHECK(group.leader->logger->count("has not answered") == 0);
+}
+
+TEST_CASE("a lone command takes six messages on hosts, and eight where a transport may wait for replies") {
+  const bool are_hosted = GENERATE(false, true);
+  Sleepers group(3, are_hosted, Duration::max());
+  for (int round = 0; round < 30; ++round) {
+    const std::uint64_t before = group.messages();
+    const auto write = group.leader->submit("a");
+    group.world.run();
+    group.world.pass(20ms);
+    REQUIRE(write->is_done());
+    CHECK(group.follower().status().applied == write->value.index);
+    CHECK(group.are_asleep());
+    group.world.pass(10s);
+    CHECK(group.messages() - before == (are_hosted ? 6 : 8));
+  }
+  CHECK(group.leader->status().term == group.term);
+  CHECK(may_fail(group.leader->status()) == 1);
+}
+
+TEST_CASE("a follower that misses the announcement of a commit wakes its leader") {
+  Sleepers group(3, true, Duration::max());
+  group.world.network.drop_if([](const Message& message) {
+    const auto* const append = std::get_if<AppendEntries>(&message.body);
+    return append != nullptr && append->entries.empty();
+  });
+  const auto write = group.leader->propose("a");
+  group.world.run();
+  group.world.pass(20ms);
+  REQUIRE(group.leader->status().is_asleep);
+  REQUIRE(group.follower().status().applied < write->value.index);
+  group.world.network.drop_if([](const Message&) { return false; });
+  group.world.pass(200ms);
+  CHECK(group.follower().status().applied == write->value.index);
+  CHECK(group.fall_asleep());
+}
+
+TEST_CASE("a read just after a lone command waits for no heartbeat") {
+  Sleepers group(3, true, Duration::max());
+  const auto write = group.leader->propose("a");
+  group.world.run();
+  REQUIRE(write->is_done());
+  const auto read = (GENERATE(false, true) ? group.follower() : *group.leader).query("all");
+  group.world.run();
+  CHECK(read->is_done());
 }
 
 TEST_CASE("a single node sleeps too") {

@@ -43,6 +43,34 @@ struct OneWorker {
   Worker worker{std::make_shared<ThreadPool>(ThreadPool::Options())};
 };
 
+TEST_CASE_METHOD(OneWorker, "the timers of a worker end in the order of their last deadlines") {
+  struct Alarm final : Job {
+    void run() noexcept override { ring(); }
+    std::function<void()> ring;
+    TimerQueue::Timer timer;
+  };
+  std::vector<Alarm> alarms(4);
+  std::string order;
+  std::latch rung(2);
+  Doer doer(worker);
+  doer.post([&] {
+    const TimePoint now(worker.now().time_since_epoch());
+    for (std::size_t i = 0; i < alarms.size(); ++i) {
+      alarms[i].ring = [&, i] {
+        order += std::to_string(i);
+        rung.count_down();
+      };
+      worker.timers().arm(alarms[i].timer, now + std::chrono::milliseconds(i), alarms[i]);
+    }
+    worker.timers().arm(alarms[0].timer, now + std::chrono::milliseconds(5), alarms[0]);
+    worker.timers().arm(alarms[1].timer, kNever, alarms[1]);
+    worker.timers().cancel(alarms[2].timer);
+  });
+  rung.wait();
+  doer.finish();
+  CHECK(order == "30");
+}
+
 TEST_CASE_METHOD(OneWorker, "the calls of an actor share a visit, and a busy actor lets the others have theirs") {
   std::string order;
   Doer first(worker);

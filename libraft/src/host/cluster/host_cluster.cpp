@@ -91,7 +91,8 @@ Outcome HostCluster::join(bool has_placement_data) {
     routers_.push_back(std::make_unique<routing::Router>(
         routing::Router::Setup{setup.id, static_cast<std::uint32_t>(worker), process.draw(), timeout / 2,
                                setup.budget.request_bytes / process.workers(),
-                               [this](GroupId group) { return placer_->whereabouts(group); }},
+                               [this](GroupId group) { return placer_->whereabouts(group); },
+                               [&process, worker](std::size_t groups) { return process.linger(worker, groups); }},
         process.router_runtime(worker), serving, *channel_));
   }
   if (const std::error_code error = channel_->start(*this))

@@ -53,6 +53,7 @@ class ThreadedProcess final : public Process {
   [[nodiscard]] std::size_t workers() const override { return workers_.all().size(); }
   [[nodiscard]] runtime::NodeRuntime& router_runtime(std::size_t worker) override { return *runtimes_[worker]; }
   [[nodiscard]] Runtime& add_runtime() override { return *runtimes_.emplace_back(runtime_on(0, disk_)); }
+  [[nodiscard]] Duration linger(std::size_t worker, std::size_t groups) const override;
   void close() override;
   void drain() override;
 

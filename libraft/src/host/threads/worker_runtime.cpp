@@ -27,10 +27,7 @@ constexpr int kSlownessMax = 4;
 
 WorkerRuntime::WorkerRuntime(std::shared_ptr<Worker> worker, std::shared_ptr<DiskWorkers::Client> disk,
                              std::shared_ptr<DiskWorkers::Client> background)
-    : worker_(std::move(worker)),
-      timer_(std::make_shared<runtime::LaneTimer>(worker_->executor())),
-      disk_(std::move(disk)),
-      background_(std::move(background)) {}
+    : worker_(std::move(worker)), disk_(std::move(disk)), background_(std::move(background)) {}
 
 /// After abandon(), the worker may still have to drop the results of the last jobs.
 WorkerRuntime::~WorkerRuntime() {
@@ -65,7 +62,17 @@ void WorkerRuntime::arm(TimePoint deadline, Job& job) {
     const Duration grid(std::bit_floor(static_cast<std::uint64_t>(slack.count())));
     deadline += grid - Duration(1) - (deadline.time_since_epoch() - Duration(1)) % grid;
   }
-  timer_->arm(deadline, job);
+  if (may_arm_) worker_->timers().arm(timer_, deadline, job);
+}
+
+void WorkerRuntime::close_timer() {
+  may_arm_ = false;
+  worker_->timers().cancel(timer_);
+}
+
+void WorkerRuntime::prefetch() const {
+  platform::prefetch_whole(*this);
+  if (node_ != nullptr) node_->prefetch();
 }
 
 void WorkerRuntime::on_backlog(Worker::Clock::duration waited) {
@@ -126,7 +133,7 @@ bool WorkerRuntime::is_any_needed_here() {
 void WorkerRuntime::shut_down() {
   const ThreadPool::Blocking blocking;
   if (!std::exchange(is_timer_closed_, true)) {
-    worker_->post({this, [](Actor& self, void*) { static_cast<WorkerRuntime&>(self).timer_->close(); }});
+    worker_->post({this, [](Actor& self, void*) { static_cast<WorkerRuntime&>(self).close_timer(); }});
   }
   while (!worker_->wait_for_calls(*this)) wait_for_lanes();
 }
@@ -136,7 +143,7 @@ void WorkerRuntime::abandon() {
   is_timer_closed_ = true;
   worker_->post({this, [](Actor& actor, void*) {
                    auto& self = static_cast<WorkerRuntime&>(actor);
-                   self.timer_->close();
+                   self.close_timer();
                    self.node_ = nullptr;
                    Worker::end(self);
                  }});

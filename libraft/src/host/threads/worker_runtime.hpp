@@ -3,7 +3,6 @@
 
 #include "base/memory/retry.hpp"
 #include "host/threads/disk_workers.hpp"
-#include "runtime/lane_timer.hpp"
 #include "runtime/node_runtime.hpp"
 #include "threads/worker.hpp"
 
@@ -54,8 +53,10 @@ class WorkerRuntime final : private threads::Worker::Actor, public runtime::Node
     Job* job;
   };
 
+  void prefetch() const override;
   void on_backlog(threads::Worker::Clock::duration waited) override;
 
+  void close_timer();
   void start(Lane lane, Job& job);
   void run(Job& job) noexcept;
   void run_apply(Job& job) noexcept;
@@ -69,7 +70,8 @@ class WorkerRuntime final : private threads::Worker::Actor, public runtime::Node
   std::array<Job*, kLaneCount> running_{};  // in the order of Lane
   base::Retrying<std::vector, Queued> queued_;
   int slowness_ = 0;  // of the last jobs of the apply lane; used by that lane while it has one
-  const std::shared_ptr<runtime::LaneTimer> timer_;
+  threads::TimerQueue::Timer timer_;
+  bool may_arm_ = true;  // used by the protocol lane
   const std::shared_ptr<DiskWorkers::Client> disk_;
   const std::shared_ptr<DiskWorkers::Client> background_;
   bool is_timer_closed_ = false;

@@ -201,6 +201,7 @@ void PendingRequests::on_applied(LogIndex applied) {
     by_index_.erase(by_index_.begin());
     on_index_reached(id, applied);
   }
+  if (size() == 0) deadlines_.clear();
 }
 
 void PendingRequests::on_leader_known(NodeId leader, NodeId self) {

@@ -19,6 +19,7 @@ Maintenance::Maintenance(const NodeOptions& options, Storage& storage, Runtime& 
       writes_(runtime, Lane::storage, parts_.events),
       reads_(runtime, Lane::reads, parts_.events),
       reclaims_(runtime, Lane::background, parts_.events),
+      last_at_(runtime.now()),
       next_at_(runtime.now() + interval()),
       scrub_at_(deadline_after(runtime.now(), options.scrub_pause)) {}  // a whole start has verified it
 
@@ -30,6 +31,7 @@ void Maintenance::store(Bytes metadata) {
 
 void Maintenance::on_time(TimePoint now) {
   if (now < next_at_) return;
+  last_at_ = now;
   next_at_ = now + interval();
   const bool may_tend = writes_.size() == 0;  // first, because metadata without space is written again each time
   write_metadata();
@@ -43,11 +45,17 @@ void Maintenance::on_time(TimePoint now) {
   if (now >= scrub_at_ && reads_.size() == 0 && options_.scrub_bytes_per_second != 0) scrub();
 }
 
+void Maintenance::postpone(TimePoint now) {
+  const bool scrubs = options_.scrub_bytes_per_second != 0 && (is_in_pass_ || now >= scrub_at_);
+  if (tends_due_ > 0 || !is_metadata_stored_ || scrubs) return;
+  next_at_ = std::max(next_at_, std::min(now + interval(), deadline_after(last_at_, options_.sleep_interval)));
+}
+
 /// A leader wakes earlier, and needs no timer for this.
 TimePoint Maintenance::next_deadline_in_sleep() const {
   const bool is_verifying = is_unverified_ && options_.scrub_bytes_per_second != 0;
   if (tends_due_ > 0 || !is_metadata_stored_ || is_verifying) return next_at_;
-  return deadline_after(deadline_after(next_at_, options_.sleep_interval), options_.sleep_interval);
+  return deadline_after(deadline_after(last_at_ + interval(), options_.sleep_interval), options_.sleep_interval);
 }
 
 void Maintenance::close() {

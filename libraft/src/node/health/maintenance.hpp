@@ -51,6 +51,9 @@ class Maintenance {
     may_have_retired_ = true;
   }
 
+  /// Moves the next pass away from a write, unless it has work of its own. One in each sleep interval remains.
+  void postpone(TimePoint now);
+
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline() const { return next_at_; }
   [[nodiscard]] TimePoint next_deadline_in_sleep() const;
@@ -88,6 +91,7 @@ class Maintenance {
   bool may_have_retired_ = true;  // the storage may have files to free
   bool is_unverified_ = false;    // until the pass of scrub_at_once() is complete
   bool is_in_pass_ = false;       // so `scrub_at_` follows from the speed
+  TimePoint last_at_;
   TimePoint next_at_;
   TimePoint scrub_at_;
 };

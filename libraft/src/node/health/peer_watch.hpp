@@ -2,6 +2,7 @@
 #pragma once
 
 #include "node/reporter.hpp"
+#include "platform/compiler.hpp"
 
 #include <libraft/configuration.hpp>
 #include <libraft/status.hpp>
@@ -33,6 +34,7 @@ class PeerWatch {
   [[nodiscard]] std::vector<NodeId> silent() const;
   /// Returns the members that cannot be reached or do not answer, each at most once in `silence_max`.
   [[nodiscard]] std::vector<NodeId> take_lost(TimePoint now);
+  void prefetch() const { platform::prefetch_all(heard_); }
 
  private:
   struct Heard {

@@ -11,6 +11,12 @@ constexpr std::chrono::seconds kPatience{1};
 
 }  // namespace
 
+std::size_t RoundTrips::position_of(NodeId id) const {
+  std::size_t at = 0;
+  while (at < followers_.size() && followers_[at].id != id) ++at;
+  return at;
+}
+
 void RoundTrips::on_sent(const Message& message, TimePoint now) {
   const auto* const append = std::get_if<AppendEntries>(&message.body);
   if (append == nullptr || append->entries.empty()) return;
@@ -18,7 +24,9 @@ void RoundTrips::on_sent(const Message& message, TimePoint now) {
     term_ = append->term;
     followers_.clear();
   }
-  Follower& follower = followers_[message.route.to];
+  const std::size_t at = position_of(message.route.to);
+  if (at == followers_.size()) followers_.emplace_back().id = message.route.to;
+  Follower& follower = followers_[at];
   const LogIndex last = append->entries.back().id.index;
   if (last <= follower.sent) return;  // the follower gets these entries again
   follower.sent = last;
@@ -30,17 +38,17 @@ void RoundTrips::on_sent(const Message& message, TimePoint now) {
 void RoundTrips::on_received(const Message& message, TimePoint now) {
   const auto* const reply = std::get_if<AppendEntriesReply>(&message.body);
   if (reply == nullptr || reply->term != term_ || !reply->accepted) return;
-  const auto found = followers_.find(message.route.from);
-  if (found == followers_.end()) return;
-  Follower& follower = found->second;
+  const std::size_t at = position_of(message.route.from);
+  if (at == followers_.size()) return;
+  Follower& follower = followers_[at];
   if (!follower.waits_since || reply->match < follower.awaited) return;
   follower.last = now - *follower.waits_since;
   follower.waits_since.reset();
 }
 
 Duration RoundTrips::of(NodeId follower) const {
-  const auto found = followers_.find(follower);
-  return found == followers_.end() ? Duration{} : found->second.last;
+  const std::size_t at = position_of(follower);
+  return at == followers_.size() ? Duration{} : followers_[at].last;
 }
 
 }  // namespace libraft::node

@@ -78,10 +78,13 @@ TimePoint HealthSubsystem::next_deadline() const {
   return core::is_quiescent(node_.core) ? maintenance_.next_deadline_in_sleep() : maintenance_.next_deadline();
 }
 
-void HealthSubsystem::describe(RoundStatus& status) const {
+void HealthSubsystem::describe_peers(RoundStatus& status) const {
   for (PeerProgress& follower : status.followers) follower.round_trip = round_trips_.of(follower.id);
   status.silent = peers_.silent();
   if (status.founding_risk != founding_risk_) status.founding_risk = founding_risk_;
+}
+
+void HealthSubsystem::describe(RoundStatus& status) const {
   const Impairment own = health_.reported();
   const bool is_stalled = own == Impairment::none && node_.status.is_replication_stalled;
   status.impairment = is_stalled ? Impairment::stalled_replication : own;
@@ -101,11 +104,18 @@ bool HealthSubsystem::on_appended(std::uint64_t bytes) {
   return bytes != 0 && share_->on_appended(bytes, health_.space());
 }
 
+/// A shared log is tended once for all groups. So after an append, it is enough that one of them wakes for that.
+bool HealthSubsystem::leaves_upkeep_to_others(const PersistBatch& batch, TimePoint now) {
+  const bool is_append = !batch.hard_state && !batch.truncate_from && !batch.new_start && !batch.publish;
+  if (!share_ || node_.options.sleep_interval == Duration::zero() || !is_append) return false;
+  return !health_.health().trailing_bytes_max && !share_->claim_upkeep(now, Maintenance::kInterval);
+}
+
 void HealthSubsystem::watch_space(const Step& step) {
   const SpaceWatch& space = health_.space();
   if (const auto& batch = step.effects.persist) {
     if (on_appended(charged_bytes(batch->entries))) maintenance_.measure();
-    maintenance_.on_written();
+    leaves_upkeep_to_others(*batch, step.now) ? maintenance_.postpone(step.now) : maintenance_.on_written();
     if (space.is_exhausted()) update_health();
   }
   const auto* const persisted = std::get_if<Persisted>(&step.event);

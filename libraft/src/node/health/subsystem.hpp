@@ -30,9 +30,17 @@ class HealthSubsystem : public Subsystem {
 
   [[nodiscard]] TimePoint next_deadline() const;
   void describe(RoundStatus& status) const;
+  /// Fills in what changes only with messages, members or the time.
+  void describe_peers(RoundStatus& status) const;
+  void prefetch() const {
+    peers_.prefetch();
+    round_trips_.prefetch();
+    if (share_) platform::prefetch_whole(*share_);
+  }
   void close();
 
  private:
+  [[nodiscard]] bool leaves_upkeep_to_others(const PersistBatch& batch, TimePoint now);
   void watch_space(const Step& step);
   void watch_peers(const Step& step);
   void report_lost_peers(TimePoint now);

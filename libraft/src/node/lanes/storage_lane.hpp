@@ -1,6 +1,8 @@
 // StorageLane: keeps the calls of the storage in order, although some of them end without a thread that waits.
 #pragma once
 
+#include "platform/compiler.hpp"
+
 #include <libraft/runtime.hpp>
 #include <libraft/storage.hpp>
 
@@ -41,6 +43,10 @@ class StorageLane final : public Runtime, private WriteListener, private Job {
   void write(WriteJob& job) { add(job, &job); }
   /// Blocks until the storage has ended its write. For a node whose protocol lane has ended for good.
   void wait_for_write();
+  void prefetch() const {
+    if (!started_.empty()) platform::prefetch_whole(started_.front());
+    if (!unused_.empty()) platform::prefetch_whole(unused_.front());
+  }
 
  private:
   /// The place of a job in the lane.

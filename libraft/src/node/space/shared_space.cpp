@@ -46,6 +46,11 @@ void SharedSpace::Share::follow(SpaceWatch& own) const {
   own.follow(space_.volume_, space_.shares_.size());
 }
 
+bool SharedSpace::Share::claim_upkeep(TimePoint now, Duration interval) {
+  TimePoint due = space_.next_upkeep_;
+  return now >= due && space_.next_upkeep_.compare_exchange_strong(due, now + interval);
+}
+
 std::optional<DiskSpace> SharedSpace::space() {
   const std::lock_guard lock(mutex_);
   return shares_.empty() ? std::nullopt : volume_.space();

@@ -6,6 +6,7 @@
 
 #include "node/space/space_watch.hpp"
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -33,6 +34,8 @@ class SharedSpace {
     /// Returns true on one node if it is time for another measurement.
     [[nodiscard]] bool on_appended(std::uint64_t bytes, SpaceWatch& own);
     void follow(SpaceWatch& own) const;
+    /// Returns true for one node in each `interval`. That one tends the log after its write.
+    [[nodiscard]] bool claim_upkeep(TimePoint now, Duration interval);
 
    private:
     friend SharedSpace;
@@ -60,6 +63,7 @@ class SharedSpace {
   void announce(bool has_log_grown);
 
   const std::size_t snapshots_max_;
+  std::atomic<TimePoint> next_upkeep_{TimePoint::min()};
   std::mutex mutex_;
   // By mutex_:
   std::vector<Share*> shares_;  // in an order that a simulation repeats

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/exception_text.hpp"
+#include "platform/compiler.hpp"
 #include "storage/batch_rules.hpp"
 
 namespace libraft::storage::shared {
@@ -26,6 +27,16 @@ std::uint64_t weight_of(const Request& request) {
   return bytes;
 }
 
+/// In a short loop, the processor waits for the memory of many groups at once.
+void prefetch_for(const Request& request, const GroupIndex& index) {
+  const Group* const group = index.find(request.group);
+  if (group == nullptr || request.batch.entries.empty()) return;
+  platform::prefetch_whole(*group);
+  platform::prefetch(request.batch.entries.front().data.view().data());
+  platform::prefetch(group->state.term_runs.data());
+  if (!group->extents.empty()) platform::prefetch_whole(group->extents.back());
+}
+
 /// The writer has no caller to whom it could pass an exception of the file system or of a callback.
 template <class Work>
 Fault without_exception(Work work) {
@@ -39,6 +50,7 @@ Fault without_exception(Work work) {
 }  // namespace
 
 void GroupCommit::turn(std::vector<Request*>& waiting, std::vector<Request*>& done) noexcept {
+  for (const Request* const request : waiting) platform::prefetch_whole(*request);
   const std::uint64_t bytes = select(waiting, done);
   Fault fault = faults_.of_log();
   if (!fault) fault = without_exception([&] { return carry_out(done, bytes); });
@@ -77,6 +89,7 @@ Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_
   if (std::any_of(requests.begin(), requests.end(), is_tend)) {
     if (Fault fault = tend()) return fault;
   }
+  for (const Request* const request : requests) prefetch_for(*request, journal_.index());
   draft_.clear();
   // The cleaner must be faster than the groups, or the log would grow without a bound.
   const std::uint64_t copied_bytes = std::clamp(2 * bytes, kCopiedPagesMin * journal_.page_bytes(), 8 * kTurnBytes);

@@ -127,6 +127,7 @@ class Specification {
     std::optional<Routing> chunk_route;     ///< the route of the chunk that was stored in this step
     LogId chunk_last;                       ///< the last entry of its snapshot
     const ReadIndexReply* index = nullptr;  ///< the answer of the leader that came in this step, if it confirms a read
+    bool is_reply_needless = false;         ///< a group may fall asleep without it
     bool is_ignorable = false;              ///< the message may stay without a reply
     bool is_foreign = false;                ///< the message came from another cluster
     bool is_stored = false;                 ///< the part is being stored, so its reply comes later
@@ -317,6 +318,7 @@ class Specification {
   std::optional<NodeDisk> voted_for_;  ///< in this term and since the start, if it was another node
   std::optional<NodeId> leader_;
   Routing leader_route_;  ///< of the last message of the leader, if this node follows one
+  std::optional<std::pair<Term, std::uint64_t>> acknowledged_round_;  ///< of the last append, if it had entries
   SpecifiedLog log_;
   SpecifiedMembers members_;
   SpecifiedLoss loss_;

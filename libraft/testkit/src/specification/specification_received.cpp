@@ -138,6 +138,11 @@ void Specification::receive(const CoreStep&, const Routing& route, const AppendE
   merge(append);
   const LogIndex end{append.previous.index.value + append.entries.size()};
   commit_ = std::max(commit_, std::min(append.commit, end));
+  // The leader has the acknowledgement of the append before this one, so a reply would tell it nothing.
+  const std::pair round(append.term, append.read_sequence);
+  turn_.is_reply_needless =
+      append.entries.empty() && acknowledged_round_ == round && append.commit == log_.last().index;
+  acknowledged_round_ = append.entries.empty() ? std::nullopt : std::optional(round);
 }
 
 /// Entries that agree stay. The log is truncated at the first conflict, and the other entries are appended (§3.5).

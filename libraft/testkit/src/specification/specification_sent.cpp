@@ -19,8 +19,8 @@ void Specification::judge_messages(const Effects& effects) {
   }
   const bool is_due = (turn_.request != nullptr && !turn_.is_stored) || turn_.chunk_route;
   must(!effects.snapshot_store || turn_.is_stored, "a chunk is stored that did not come now (figure 5.3)");
-  must(replies == (is_due ? 1 : 0) || (turn_.is_ignorable && replies == 0), "{} replies leave, and must be {}", replies,
-       is_due ? 1 : 0);
+  must(replies == (is_due ? 1 : 0) || ((turn_.is_ignorable || turn_.is_reply_needless) && replies == 0),
+       "{} replies leave, and must be {}", replies, is_due ? 1 : 0);
   for (const SendSnapshotChunk& chunk : effects.snapshot_sends) {
     must(has_led() && chunk.term == term_, "a snapshot is sent by a node that does not lead (figure 5.3)");
     // A state machine that is durable itself is captured for the transfer; see Core::send_snapshot.

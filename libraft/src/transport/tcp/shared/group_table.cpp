@@ -23,6 +23,10 @@ GroupTable::Group* GroupTable::find(GroupId id) {
 }
 
 void GroupTable::receive(std::span<Message> messages) {
+  // In a short loop, the processor waits for the memory of many groups at once.
+  for (const Message& message : messages) {
+    if (const Group* const group = find(message.route.group)) group->gate->prefetch();
+  }
   while (!messages.empty()) {
     const GroupId id = messages.front().route.group;
     std::size_t count = 1;

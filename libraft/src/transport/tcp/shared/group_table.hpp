@@ -1,6 +1,8 @@
 // GroupTable: the groups that run on a shared endpoint, and the way to their sinks.
 #pragma once
 
+#include "platform/compiler.hpp"
+
 #include <libraft/logger.hpp>
 #include <libraft/transport.hpp>
 
@@ -22,12 +24,17 @@ class Destination;
 /// Invariant: after close(), no call reaches the sink. So a group stops without waiting for the strand.
 class GroupGate {
  public:
-  GroupGate(GroupId group, MessageSink& sink, std::size_t shard) : group_(group), shard_(shard), sink_(&sink) {}
+  GroupGate(GroupId group, MessageSink& sink, std::size_t shard)
+      : group_(group), shard_(shard), sink_address_(&sink), sink_(&sink) {}
 
   [[nodiscard]] GroupId group() const { return group_; }
   /// Returns the number of the shard that knows the peers of the group.
   [[nodiscard]] std::size_t shard() const { return shard_; }
   void receive(std::span<Message> messages);
+  void prefetch() const {
+    platform::prefetch(&sink_);
+    platform::prefetch(sink_address_);
+  }
   void report(NodeId peer, PeerEvent event);
   /// Waits for a call of the sink that has begun.
   void close();
@@ -35,6 +42,7 @@ class GroupGate {
  private:
   const GroupId group_;
   const std::size_t shard_;
+  const void* const sink_address_;
   std::mutex mutex_;
   MessageSink* sink_;  // by mutex_
 };

@@ -55,6 +55,10 @@ class SimulatedProcess final : public hosting::Process, private Job {
   [[nodiscard]] std::size_t workers() const override { return routers_.size(); }
   [[nodiscard]] Runtime& router_runtime(std::size_t worker) override { return *routers_.at(worker); }
   [[nodiscard]] Runtime& add_runtime() override { return machine_.take_lanes().runtime; }
+  /// The last worker counts as busy.
+  [[nodiscard]] Duration linger(std::size_t worker, std::size_t /*groups*/) const override {
+    return std::chrono::milliseconds(worker + 1 == workers() ? 2 : 0);
+  }
   void close() override {}
   void drain() override {}
 

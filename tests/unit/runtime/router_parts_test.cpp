@@ -1,0 +1,44 @@
+// How a router keeps its requests and the commands of other hosts.
+#include "routing/command_queue.hpp"
+#include "routing/slot_map.hpp"
+
+#include "support/catch.hpp"
+
+#include <string>
+
+namespace libraft::routing {
+
+TEST_CASE("the id of a request that has ended finds no later one") {
+  SlotMap<std::string> requests(77);
+  const std::uint64_t first = requests.add("first");
+  requests.erase(first);
+  const std::uint64_t second = requests.add("second");
+  CHECK(requests.find(first) == nullptr);
+  CHECK(*requests.find(second) == "second");
+  CHECK(requests.size() == 1);
+
+  SlotMap<std::string> restarted(78);
+  CHECK(restarted.add("third") != first);
+  CHECK(restarted.find(first) == nullptr);
+}
+
+TEST_CASE("routed commands leave by group, beginning with the oldest one") {
+  CommandQueue queue;
+  IncomingCall incoming;
+  incoming.call.data = Bytes(std::string(2u << 20, 'x'));
+  for (const std::uint64_t group : {9u, 3u, 9u}) {
+    incoming.call.group = {group};
+    ++incoming.call.id;
+    queue.add(IncomingCall(incoming), TimePoint(Duration(incoming.call.id)));
+  }
+  CHECK(queue.is_full());
+  const std::vector<IncomingCall> calls = queue.take();
+  REQUIRE(calls.size() == 2);
+  CHECK(calls[0].call.id == 1);
+  CHECK(calls[1].call.id == 3);
+  CHECK(queue.groups() == 1);
+  CHECK(queue.since() == TimePoint(Duration(2)));
+  CHECK_FALSE(queue.is_full());
+}
+
+}  // namespace libraft::routing
