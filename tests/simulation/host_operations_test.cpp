@@ -101,11 +101,13 @@ TEST_CASE("the replica of a leader has stopped leading when its move begins, and
   CHECK(from.status(kCutGroup).role == Role::follower);
   REQUIRE(
       scene.fleet.run_until([&] { return !from.status(kCutGroup).configuration.outgoing_voters.empty(); }, kPatience));
-  host_rpc::Call call;
-  call.group = kCutGroup;
-  call.kind = host_rpc::Call::Kind::query;
-  const auto answer = routing::serve(from.cluster()->nodes(), from.id(), call, [](host_rpc::Answer&&) {});
-  CHECK(answer.value_or(host_rpc::Answer()).error == errc::no_leader);
+  routing::IncomingCall incoming;
+  incoming.call.kind = host_rpc::Call::Kind::query;
+  std::optional<host_rpc::Answer> answer;
+  from.cluster()->nodes().visit(kCutGroup, [&](node::Node& node) {
+    answer = routing::serve(node, from.id(), node.leader().value(), incoming, nullptr);
+  });
+  REQUIRE(answer.value_or(host_rpc::Answer()).error == errc::no_leader);
   CHECK(outcome_of(scene, from, move) == "done");
 }
 
