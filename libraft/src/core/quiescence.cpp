@@ -189,6 +189,7 @@ bool is_reply_needless(Context& context, const AppendEntries& request) {
   round = request.entries.empty() ? std::nullopt : std::optional(request.read_sequence);
   const bool has_news =
       state.health.impairment != Impairment::none || state.health.is_stopping || state.applying.is_behind(context.now);
+  if (has_news) round.reset();  // the next reply may have to report its end
   return request.entries.empty() && is_round_confirmed && request.commit == state.log.last().index && !has_news;
 }
 

@@ -167,6 +167,7 @@ void Router::handle(Input& input) {
           [&](Hosts& hosts) { on_hosts(std::move(hosts)); },
           [&](Closed&) {
             is_closed_ = true;
+            on_served();  // the results that have arrived
             requests_.each([&](Request& open) { end(open, open.copies > 0 ? errc::interrupted : errc::stopped); });
           },
       },

@@ -1,5 +1,6 @@
 // Idle groups that sleep, and all the ways in which they must wake.
 #include "node_world.hpp"
+#include "storage/forwarding_storage.hpp"
 #include "support/catch.hpp"
 
 #include <algorithm>
@@ -170,6 +171,33 @@ TEST_CASE("a read just after a lone command waits for no heartbeat") {
   const auto read = (GENERATE(false, true) ? group.follower() : *group.leader).query("all");
   group.world.run();
   CHECK(read->is_done());
+}
+
+TEST_CASE("all nodes that sleep on a shared log fail when one of them finds it broken") {
+  struct Breaking final : storage::ForwardingStorage {
+    Breaking(std::unique_ptr<Storage> inner, const std::error_code& result)
+        : ForwardingStorage(std::move(inner)), error(result) {}
+    std::error_code tend() override { return error; }
+    const std::error_code& error;
+  };
+  std::error_code error;
+  NodeWorld world(3, [](NodeOptions& options) { options.sleep_interval = 60s; });
+  const auto budget = std::make_shared<node::SharedBudget>(node::SharedBudget::Limits{3, 1u << 20, 3, 3, 3});
+  const auto space = std::make_shared<node::SharedSpace>(1);
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    world[id].options.bootstrap->voters = {{{id}, "alone"}};
+    world[id].wrap_storage = [&error](std::unique_ptr<Storage> inner) {
+      return std::make_unique<Breaking>(std::move(inner), error);
+    };
+    world.create_and_start(world[id]);
+    world[id].node->share_budget(budget, space);
+  }
+  world.pass(10s);
+  REQUIRE(world[3].status().is_asleep);
+  error = errc::io_error;
+  world[1].propose("a");
+  world.pass(2s);
+  for (std::uint64_t id = 1; id <= 3; ++id) CHECK(world[id].status().state == NodeState::failed);
 }
 
 TEST_CASE("a single node sleeps too") {

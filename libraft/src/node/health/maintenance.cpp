@@ -45,6 +45,11 @@ void Maintenance::on_time(TimePoint now) {
   if (now >= scrub_at_ && reads_.size() == 0 && options_.scrub_bytes_per_second != 0) scrub();
 }
 
+void Maintenance::tend_at_once() {
+  tends_due_ = std::max(tends_due_, 1u);
+  next_at_ = std::min(next_at_, runtime_.now());
+}
+
 void Maintenance::postpone(TimePoint now) {
   const bool scrubs = options_.scrub_bytes_per_second != 0 && (is_in_pass_ || now >= scrub_at_);
   if (tends_due_ > 0 || !is_metadata_stored_ || scrubs) return;
@@ -118,6 +123,7 @@ void Maintenance::tend() {
       [this](const Attempt& result) {
         if (parts_.on_measured) parts_.on_measured(result.free_bytes);
         if (!result.error || result.error == errc::no_space) return;
+        if (parts_.on_tend_failed) parts_.on_tend_failed();
         parts_.events.fail(result.error, "the storage cannot be used any more: " + result.detail);
       });
 }

@@ -28,6 +28,7 @@ class Maintenance {
     /// Gets the free bytes, in order with the results of writes; nullopt if the storage does not know them.
     std::function<void(std::optional<std::uint64_t>)> on_measured = {};
     StorageLane* lane = nullptr;  ///< without it, each write blocks
+    std::function<void()> on_tend_failed = {};
   };
 
   /// A folder that is gone must be noticed within a second.
@@ -53,6 +54,7 @@ class Maintenance {
 
   /// Moves the next pass away from a write, unless it has work of its own. One in each sleep interval remains.
   void postpone(TimePoint now);
+  void tend_at_once();
 
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline() const { return next_at_; }

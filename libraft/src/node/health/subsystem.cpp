@@ -20,7 +20,10 @@ HealthSubsystem::HealthSubsystem(const Services& node)
       health_(node.options, node.reporter),
       maintenance_(
           node.options, node.storage, node.runtime,
-          {node.events, node.reporter, [this](std::optional<std::uint64_t> free) { on_measured(free); }, node.lane}),
+          {node.events, node.reporter, [this](std::optional<std::uint64_t> free) { on_measured(free); }, node.lane,
+           [this] {
+             if (share_) share_->alert_all(node_.runtime.now());
+           }}),
       peers_(node.protocol.self().node, kSilentElectionTimeouts * node.options.core.election_timeout, node.reporter),
       versions_(node.versions.announced, node.reporter),
       timers_(node.reporter) {}
@@ -46,6 +49,7 @@ void HealthSubsystem::on_step(Step& step) {
 
 void HealthSubsystem::on_notice(Notice& notice) {
   if (share_ && std::holds_alternative<PermitsChanged>(notice)) {
+    if (share_->take_alert()) maintenance_.tend_at_once();
     share_->follow(health_.space());
     follow_room(usage());
   }

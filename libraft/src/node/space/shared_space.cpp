@@ -1,6 +1,7 @@
 #include "node/space/shared_space.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace libraft::node {
@@ -49,6 +50,16 @@ void SharedSpace::Share::follow(SpaceWatch& own) const {
 bool SharedSpace::Share::claim_upkeep(TimePoint now, Duration interval) {
   TimePoint due = space_.next_upkeep_;
   return now >= due && space_.next_upkeep_.compare_exchange_strong(due, now + interval);
+}
+
+void SharedSpace::Share::alert_all(TimePoint now) {
+  const std::lock_guard lock(space_.mutex_);
+  if (now < space_.next_alert_) return;
+  space_.next_alert_ = now + std::chrono::seconds(1);
+  for (Share* const share : space_.shares_) {
+    share->is_alerted_ = true;
+    share->wake_();
+  }
 }
 
 std::optional<DiskSpace> SharedSpace::space() {

@@ -36,6 +36,9 @@ class SharedSpace {
     void follow(SpaceWatch& own) const;
     /// Returns true for one node in each `interval`. That one tends the log after its write.
     [[nodiscard]] bool claim_upkeep(TimePoint now, Duration interval);
+    /// The log may be broken, so all nodes should tend it. Those that then fail too wake nobody again.
+    void alert_all(TimePoint now);
+    [[nodiscard]] bool take_alert() { return is_alerted_.exchange(false); }
 
    private:
     friend SharedSpace;
@@ -44,6 +47,7 @@ class SharedSpace {
     const GroupId group_;
     const std::function<void()>& wake_;
     SpaceUsage usage_;
+    std::atomic<bool> is_alerted_ = false;
   };
 
   /// See HostBudget::snapshots_max.
@@ -70,6 +74,7 @@ class SharedSpace {
   SpaceUsage sum_;
   std::multiset<std::uint64_t, std::greater<>> snapshots_;  // their sizes, without zeros
   SpaceWatch volume_{Duration::zero()};
+  TimePoint next_alert_ = TimePoint::min();
   Level level_ = Level::ample;
 };
 
