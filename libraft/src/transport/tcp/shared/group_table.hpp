@@ -32,7 +32,7 @@ class GroupGate {
   [[nodiscard]] std::size_t shard() const { return shard_; }
   void receive(std::span<Message> messages);
   void prefetch() const {
-    platform::prefetch(&sink_);
+    platform::prefetch(&mutex_);
     platform::prefetch(sink_address_);
   }
   void report(NodeId peer, PeerEvent event);
