@@ -26,7 +26,8 @@ Entry version_entry(std::uint64_t index, std::uint32_t version) {
 
 /// One of the two storages. Its second segment is aligned, and has the entries 2 to 4, each in a page of its own.
 struct Log {
-  explicit Log(bool shared, std::uint64_t block_bytes = kPage) : is_shared(shared) {
+  explicit Log(bool shared, std::uint64_t block_bytes = kPage, std::uint64_t file_bytes = kPage)
+      : is_shared(shared), segment_bytes(file_bytes) {
     disk.set_block_bytes(block_bytes);
     reopen();
     run(Do().format());
@@ -41,10 +42,10 @@ struct Log {
     storage.reset();
     log.reset();
     if (!is_shared) {
-      storage = wal_storage("data", {.files = &disk, .segment_bytes = 4096});
+      storage = wal_storage("data", {.files = &disk, .segment_bytes = segment_bytes});
       return storage->open();
     }
-    log = shared_log("data", {.files = &disk, .segment_bytes = 4096, .has_thread = false});
+    log = shared_log("data", {.files = &disk, .segment_bytes = segment_bytes, .has_thread = false});
     if (const auto error = log->open()) return error;
     storage = log->storage(GroupId{1});
     return storage->open();
@@ -77,6 +78,7 @@ struct Log {
   }
 
   const bool is_shared;
+  const std::uint64_t segment_bytes;
   const std::string path = segment_path(2);
   testkit::FaultFileSystem disk;
   std::unique_ptr<SharedLog> log;
@@ -84,6 +86,32 @@ struct Log {
 };
 
 }  // namespace
+
+TEST_CASE(
+    "after many small writes, tend prepares the space of the next ones, and a power failure in it loses nothing") {
+  Log bench(GENERATE(false, true), kPage, 1u << 20);
+  std::uint64_t last = 4;
+  while (last < 40) bench.run(Do().entry(command(++last)));
+  SECTION("a later write touches only its own page") {
+    REQUIRE_FALSE(bench.storage->tend());
+    const std::uint64_t end = last + GENERATE(range(20u, 40u));
+    while (last < end) bench.run(Do().entry(command(++last)));
+    bench.interrupt(Do().entry(command(last + 1)));
+    CHECK(bench.disk.pending().size() <= kPage / 512);
+  }
+  SECTION("the prepared pages are garbled") {
+    bench.disk.power_off_after(testkit::FileCall::write_at, 1);
+    REQUIRE(bench.storage->tend());
+    bench.stop();
+    const std::vector<testkit::PendingChange> pending = bench.disk.pending();
+    REQUIRE(pending.size() > kPage / 512);
+    bench.disk.crash(1);
+    for (const testkit::PendingChange& change : pending) bench.disk.overwrite(change.path, change.offset, "garbled");
+    const RecoveredState state = bench.reopen();
+    CHECK(state.last.index == LogIndex{last});
+    CHECK_FALSE(state.loss.is_suspected);
+  }
+}
 
 TEST_CASE("the durable storage pads its writes from the entry on that raises the cluster version to 7") {
   WalBench bench;

@@ -183,17 +183,40 @@ void SegmentWriter::advance(const Place& end, const WriteEncoder& written) {
 /// may have been used before.
 ///
 /// A sync takes longer if the file system must note that reserved space is in use now. So a small write that reaches
-/// such space fills the next part of the file as well. A megabyte at once would stop all writes for milliseconds.
+/// such space fills the next part of the file as well. To fill a whole file at once would stop all writes for too long.
 void SegmentWriter::end_write(std::uint64_t write_at) {
   std::uint64_t end = write_at + buffer_.size() + unused_bytes_min(layout_, page_bytes_);
+  const bool is_small = end - write_at < kLargeWritePages * page_bytes_;
+  small_writes_ = is_small ? small_writes_ + 1 : 0;
   if (end <= filled_) return;
   if (end > prepared_) {
     const std::uint64_t ahead = kPreparedWrites * std::max<std::uint64_t>(buffer_.size(), page_bytes_);
-    if (end - write_at < kLargeWritePages * page_bytes_) end = std::min(end + ahead, file_size_);
+    if (is_small) end = std::min(end + ahead, file_size_);
     prepared_ = end;
   }
   if (layout_ == Layout::aligned) filled_ = end;
   fill_unused(buffer_, {end_.segment, write_at}, end - write_at, layout_);
+}
+
+/// It begins behind the end markers of the last write, so a torn page looks like the remains of an older segment.
+Fault SegmentWriter::prepare_ahead() {
+  constexpr std::uint64_t kAheadBytesMax = 4u << 20;
+  if (layout_ != Layout::aligned || small_writes_ < 2 * kPreparedWrites || filled_ != prepared_) return {};
+  const std::uint64_t ahead = std::min(4 * small_writes_ * page_bytes_, kAheadBytesMax);
+  if (filled_ <= end_.offset || filled_ >= std::min(end_.offset + ahead / 2, file_size_)) return {};
+  const std::uint64_t end = std::min(filled_ + ahead, file_size_);
+  // Linux caches a large write in a large folio, and walks through all of it for each page that is written later.
+  for (std::uint64_t at = filled_; at < end; at += buffer_.size()) {
+    buffer_.clear();
+    fill_unused(buffer_, {end_.segment, at}, std::min(kPreparedWrites * page_bytes_, end - at), layout_);
+    if (const auto error = file_->write_at(at, buffer_)) {
+      small_writes_ = 0;
+      return unless_full(fault(error));
+    }
+  }
+  if (const auto error = file_->sync()) return fault(final_error(error));
+  filled_ = prepared_ = end;
+  return {};
 }
 
 /// Opens a new file, or one that can be used again, and sets `path` to its name.

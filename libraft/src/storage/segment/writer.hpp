@@ -45,6 +45,8 @@ class SegmentWriter {
                              const AddRecords& add_records);
   /// Returns errc::corrupt_data if the last segment was deleted.
   [[nodiscard]] Fault check_file() { return file_->is_removed() ? fault(errc::corrupt_data) : Fault{}; }
+  /// After many small writes to a new file, prepares the space for the next ones, so that none of them has to.
+  [[nodiscard]] Fault prepare_ahead();
 
   [[nodiscard]] const Place& end() const { return end_; }
   [[nodiscard]] Layout layout() const { return layout_; }                   ///< of the last segment
@@ -89,9 +91,10 @@ class SegmentWriter {
   Layout layout_ = Layout::packed;
   std::uint64_t page_bytes_ = kPageBytesMin;
   std::uint64_t file_size_ = 0;
-  std::uint64_t prepared_ = 0;  // up to here, the file needs no new space on the disk
-  std::uint64_t filled_ = 0;    // up to here, the unused sectors have end markers
-  bool was_surprised_ = false;  // the last file has found less space than the system had reported
+  std::uint64_t prepared_ = 0;      // up to here, the file needs no new space on the disk
+  std::uint64_t filled_ = 0;        // up to here, the unused sectors have end markers
+  std::uint64_t small_writes_ = 0;  // in a row
+  bool was_surprised_ = false;      // the last file has found less space than the system had reported
   std::string buffer_;
 };
 

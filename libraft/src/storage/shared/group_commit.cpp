@@ -206,7 +206,8 @@ Fault GroupCommit::tend() {
   const bool is_idle = std::exchange(tended_, end) == end;
   wants_superblock_ = (is_idle && journal_.superblock_is_behind()) || journal_.superblock_needs_repair();
   wants_superblock_ |= std::exchange(has_new_state_, false) && journal_.superblock_is_behind();
-  return journal_.check_files();
+  if (Fault fault = journal_.check_files()) return fault;
+  return journal_.prepare_ahead();
 }
 
 bool GroupCommit::has_chores() const {

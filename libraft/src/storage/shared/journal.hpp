@@ -98,6 +98,7 @@ class Journal {
   }
   /// Returns an error if the directory or the last segment was deleted.
   [[nodiscard]] Fault check_files();
+  [[nodiscard]] Fault prepare_ahead() { return writer_.prepare_ahead(); }
 
   /// Calls `visit` with the index, which no write changes meanwhile, and returns its result.
   template <class Visit>

@@ -288,6 +288,7 @@ std::error_code WalStorage::tend() {
   if (const auto lost = end_write(lock_.check())) return lost;
   if (const auto deleted = end_write(after_log(log_->writer().check_file()))) return deleted;
   const auto guard = ending_on_throw();
+  if (const auto error = end_write(after_log(log_->writer().prepare_ahead()))) return error;
   const bool is_idle = std::exchange(tended_, log_->writer().end()) == log_->writer().end();
   if (superblock_pause_left_ > 0) {
     --superblock_pause_left_;
