@@ -22,7 +22,7 @@ constexpr int kSinceAgeMax = 10;
 /// A read of the feed goes on for this many times the patience after its wait: four election timeouts of a group.
 constexpr int kFeedPatiences = 16;
 /// The commands that leave together share syncs and packets.
-constexpr int kLooksInLinger = 4;
+constexpr int kLooksInLinger = 8;
 
 /// Returns true if another replica, or a later attempt, may do better.
 bool is_about_replica(std::error_code error) {

@@ -108,7 +108,13 @@ TEST_CASE("a follower relays over a link that has healed since it last used a de
   cluster.world.pass(5s);
   cluster.world.network.drop_if(
       [](const Message& message) { return message.route.from.value + message.route.to.value == 5; });
-  cluster.world.pass(5s);
+  Member& empty = cluster.world[3];
+  empty.crash();
+  empty.lose_disk();
+  empty.options.bootstrap.reset();
+  cluster.world.create_and_start(empty);
+  cluster.world.pass(15s);
+  CHECK(empty.status().applied == cluster.world[2].status().applied);
   CHECK(cluster.view_of(3).relayed_by == NodeId{1});
 }
 

@@ -10,12 +10,18 @@
 namespace libraft::test::sleeping {
 namespace {
 
+/// As on hosts, sleep counts as less than two heartbeat intervals, after which a follower would be silent.
+void keep_quiet(NodeOptions& options) {
+  options.compare_interval = Duration::max();
+  options.core.heartbeat_interval = 150ms;
+}
+
 /// Three nodes that have elected a leader and have fallen asleep.
 struct Sleepers {
-  explicit Sleepers(std::uint64_t voters = 3, bool are_hosted = false, Duration compare_interval = 1s)
+  explicit Sleepers(std::uint64_t voters = 3, bool are_hosted = false, void (*adjust)(NodeOptions&) = nullptr)
       : world(voters,
-              [compare_interval](NodeOptions& options) {
-                options.compare_interval = compare_interval;
+              [adjust](NodeOptions& options) {
+                if (adjust != nullptr) adjust(options);
                 options.sleep_interval = 60s;
                 options.founds_with_newest_versions = true;
               }),
@@ -130,10 +136,15 @@ TEST_CASE("an idle group exchanges one heartbeat in each sleep interval, and kee
 
 TEST_CASE("a lone command takes six messages on hosts, and eight where a transport may wait for replies") {
   const bool are_hosted = GENERATE(false, true);
-  Sleepers group(3, are_hosted, Duration::max());
+  Sleepers group(3, are_hosted, keep_quiet);
   for (int round = 0; round < 30; ++round) {
     const std::uint64_t before = group.messages();
+    group.follower().runtime->block(Lane::storage);
     const auto write = group.leader->submit("a");
+    group.world.run();
+    group.leader->runtime->advance_to(group.leader->runtime->now());  // timers that are due at once
+    group.world.run();
+    group.follower().runtime->block(Lane::storage, false);
     group.world.run();
     group.world.pass(20ms);
     REQUIRE(write->is_done());
@@ -147,7 +158,7 @@ TEST_CASE("a lone command takes six messages on hosts, and eight where a transpo
 }
 
 TEST_CASE("a follower that misses the announcement of a commit wakes its leader") {
-  Sleepers group(3, true, Duration::max());
+  Sleepers group(3, true, keep_quiet);
   group.world.network.drop_if([](const Message& message) {
     const auto* const append = std::get_if<AppendEntries>(&message.body);
     return append != nullptr && append->entries.empty();
@@ -158,13 +169,13 @@ TEST_CASE("a follower that misses the announcement of a commit wakes its leader"
   REQUIRE(group.leader->status().is_asleep);
   REQUIRE(group.follower().status().applied < write->value.index);
   group.world.network.drop_if([](const Message&) { return false; });
-  group.world.pass(200ms);
+  group.world.pass(300ms);
   CHECK(group.follower().status().applied == write->value.index);
   CHECK(group.fall_asleep());
 }
 
 TEST_CASE("a read just after a lone command waits for no heartbeat") {
-  Sleepers group(3, true, Duration::max());
+  Sleepers group(3, true, keep_quiet);
   const auto write = group.leader->propose("a");
   group.world.run();
   REQUIRE(write->is_done());

@@ -123,7 +123,7 @@ std::vector<DiskSpace> ThreadedProcess::spaces() {
 /// The batches grow until the queue of the worker is short. A few groups gain nothing, because others cause that queue.
 Duration ThreadedProcess::linger(std::size_t worker, std::size_t groups) const {
   constexpr std::size_t kGroupsMin = 8;
-  constexpr int kWaits = 24;  // about three times as long as a commit then takes
+  constexpr int kWaits = 16;  // about twice as long as a commit then takes
   return groups <= kGroupsMin ? Duration::zero() : kWaits * workers_.all()[worker]->mean_wait();
 }
 
