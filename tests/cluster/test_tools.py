@@ -222,7 +222,7 @@ def test_raft_bench_measures_busy_and_idle_groups(shell):
     assert busy["groups"] == 2 and min(busy["ops_per_s"], busy["cpu_us_per_op"], busy["fdatasync_per_op"]) > 0
     spread = bench(shell, "--groups 8 --workers 3 --logs 2 --stuck --allocations --limits")
     assert min(spread["ops_per_s"], spread["bare_per_s"], spread["bare_ratio"]) > 0 and "allocations_per_op" in spread
-    for load in ("--call route --window 512", "--call route --rate 50", "--rate 50"):
+    for load in ("--call route", "--call route --rate 50", "--rate 50"):
         routed = bench(shell, f"--groups 64 {load}")
         assert min(routed["ops_per_s"], routed["cpu_us_per_op"], routed["messages_per_command"]) > 0
     idle = bench(shell, "--groups 30 --idle")

@@ -63,12 +63,23 @@ void add_quiescence(Hash& hash, const Core& core, TimePoint now, const Renaming&
   }
   if (const auto* leader = std::get_if<core::Leader>(&state.role)) {
     const auto& heartbeat = state.quiescence.heartbeat;
-    hash.add(state.quiescence.has_just_woken);
+    const auto in_interval = [&state](Duration time) {
+      return static_cast<std::uint64_t>(std::clamp(time, Duration::zero(), state.options.heartbeat_interval).count());
+    };
+    const core::Timers& timers = state.timers;
+    hash.add(state.quiescence.has_just_woken).add(heartbeat && heartbeat->at == TimePoint::min());
+    hash.add(in_interval(timers.news - timers.now)).add(in_interval(timers.heartbeat - timers.now));
     for (const auto& [id, progress] : leader->followers) {
       const bool has_answered = heartbeat && progress.heard_at() >= heartbeat->at;
       // Each time of quiescence counts as a quarter of an election timeout.
       const auto quarters = std::min<Duration::rep>((state.timers.now - progress.heard_at()) / (timeout / 4), 5);
-      peers += Hash().add(renamed(id, names)).add(has_answered).add(static_cast<std::uint64_t>(quarters)).value();
+      const std::uint64_t silence = in_interval(timers.now - progress.heard_at());
+      peers += Hash()
+                   .add(renamed(id, names))
+                   .add(silence)
+                   .add(has_answered)
+                   .add(static_cast<std::uint64_t>(quarters))
+                   .value();
     }
   }
   if (const auto* follower = std::get_if<core::Follower>(&state.role)) {

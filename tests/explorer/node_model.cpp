@@ -17,6 +17,8 @@ namespace {
 // Far apart, so that heartbeats alone never bring a leader to its quorum check.
 constexpr Duration kElectionTimeout = std::chrono::seconds(1000);
 constexpr Duration kHeartbeatInterval = std::chrono::milliseconds(1);
+/// So short that the announcement of a commit has no grid, which would make the time of day a part of the state.
+constexpr Duration kQuiescentHeartbeatInterval{20};
 
 constexpr Duration kTick = 2 * kElectionTimeout;
 
@@ -56,7 +58,7 @@ const NodeOptions& options_of(const Shape& shape) {
     for (std::size_t i = 0; i < each.size(); ++i) {
       CoreOptions& options = each.at(i).core;
       options.election_timeout = kElectionTimeout;
-      options.heartbeat_interval = kHeartbeatInterval;
+      options.heartbeat_interval = (i & 4) != 0 ? kQuiescentHeartbeatInterval : kHeartbeatInterval;
       options.snapshot_after_bytes = 0;
       options.pre_vote = (i & 1) != 0;
       options.torn_write_patience = (i & 2) != 0 ? kPatienceTicks * kTick : Duration::max();

@@ -57,11 +57,11 @@ struct SnapshotReceiver {
 /// Returns false if a RoundEnded would change nothing.
 [[nodiscard]] LIBRAFT_EXPORT bool is_near_quiescence(const Core& core);
 /// Returns true if the last messages of a leader were heartbeats that need no replies.
-[[nodiscard]] bool awaits_no_replies(const Core& core);
+[[nodiscard]] LIBRAFT_EXPORT bool awaits_no_replies(const Core& core);
 
 /// Begins to load the state into the cache of the processor.
-void prefetch(const Core& core);
+LIBRAFT_EXPORT void prefetch(const Core& core);
 /// Does the same for what the state points to.
-void prefetch_members(const Core& core);
+LIBRAFT_EXPORT void prefetch_members(const Core& core);
 
 }  // namespace libraft::core

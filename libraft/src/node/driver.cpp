@@ -175,7 +175,7 @@ void Driver::step(protocol::Input& input) {
   protocol::Output& output = results_->output;
   if (const Event* const event = protocol_.step(now_, input, effects, output)) {
     const CoreStatus& before = protocol_.status_before();
-    if (listener_ != nullptr) listener_->on_core_step({*event, effects, before, status()});
+    if (listener_ != nullptr) listener_->on_core_step({*event, effects, before, status(), services_.budget != nullptr});
     services_.reporter.on_step(*event, effects, before, status());
     const bool is_local = std::holds_alternative<Persisted>(*event) || std::holds_alternative<EntriesApplied>(*event);
     if (!is_local || !effects.messages.empty() || effects.persist || before.role != status().role) ++progress_revision_;

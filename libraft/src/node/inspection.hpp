@@ -63,6 +63,7 @@ struct CoreStep {
   const Effects& effects;
   const CoreStatus& before;
   const CoreStatus& after;
+  bool omits_replies = false;  ///< see core::Policy
 };
 
 /// Observes each step of a core, on the protocol lane. Must not throw.

@@ -3,6 +3,7 @@
 // A deadline that moves into the future wakes no thread at its old time, and timers that end together share a wake-up.
 #pragma once
 
+#include <libraft/export.hpp>
 #include <libraft/runtime.hpp>
 
 #include <asio/any_io_executor.hpp>
@@ -15,10 +16,10 @@
 namespace libraft::threads {
 
 /// Use it on its strand only. Invariant: a wait runs while a timer is armed, and ends no later than the first one.
-class TimerQueue : public std::enable_shared_from_this<TimerQueue> {
+class LIBRAFT_EXPORT TimerQueue : public std::enable_shared_from_this<TimerQueue> {
  public:
   /// It must not be armed when it is destroyed.
-  class Timer {
+  class LIBRAFT_EXPORT Timer {
    public:
     /// Allocates all memory that it will need.
     Timer();

@@ -130,7 +130,7 @@ bool Specification::follow(NodeId leader) {
 }
 
 /// An append is accepted if the logs agree at `previous` (§3.5). Compacted entries are committed, so they agree.
-void Specification::receive(const CoreStep&, const Routing& route, const AppendEntries& append) {
+void Specification::receive(const CoreStep& step, const Routing& route, const AppendEntries& append) {
   if (append.term < term_ || !follow(route.from)) return;
   loss_.hear(append);
   if (append.previous.index >= log_.start().index && !log_.has(append.previous)) return;
@@ -140,8 +140,8 @@ void Specification::receive(const CoreStep&, const Routing& route, const AppendE
   commit_ = std::max(commit_, std::min(append.commit, end));
   // The leader has the acknowledgement of the append before this one, so a reply would tell it nothing.
   const std::pair round(append.term, append.read_sequence);
-  turn_.is_reply_needless =
-      append.entries.empty() && acknowledged_round_ == round && append.commit == log_.last().index;
+  turn_.is_reply_needless = step.omits_replies && append.entries.empty() && acknowledged_round_ == round &&
+                            append.commit == log_.last().index;
   acknowledged_round_ = append.entries.empty() ? std::nullopt : std::optional(round);
 }
 
