@@ -49,6 +49,7 @@ void BoundsCheck::on_core_ended(NodeId node) {
 }
 
 void BoundsCheck::on_stepped(NodeId node, const Core& core) {
+  stepped_at_[node] = core::state_of(core).timers.now;
   count();
   const core::State& state = core::state_of(core);
   note_options(node, state);
@@ -273,11 +274,12 @@ bool BoundsCheck::judge_snapshots_taken(bool is_late) {
 /// cause more than that.
 void BoundsCheck::judge_pre_vote(NodeId node, Term term, const CoreOptions& options) {
   constexpr std::size_t kRoundsMax = 14;
+  const TimePoint now = stepped_at_[node];
   Asked& asked = pre_votes_[node];
   if (asked.term != term) asked = {term, {}};
-  if (!asked.at.empty() && asked.at.back() == now_) return;  // the same round goes to each voter
-  while (!asked.at.empty() && now_ - asked.at.front() >= options.election_timeout) asked.at.pop_front();
-  asked.at.push_back(now_);
+  if (!asked.at.empty() && asked.at.back() == now) return;  // the same round goes to each voter
+  while (!asked.at.empty() && now - asked.at.front() >= options.election_timeout) asked.at.pop_front();
+  asked.at.push_back(now);
   if (asked.at.size() != kRoundsMax + 1) return;
   report("iB6", node,
          fmt::format("it asks for pre-votes more than {} times in an election timeout, for the same term", kRoundsMax));

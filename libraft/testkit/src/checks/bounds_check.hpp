@@ -66,6 +66,7 @@ class BoundsCheck final : public Watcher {
     std::deque<TimePoint> at;
   };
   std::map<NodeId, Asked> pre_votes_;
+  std::map<NodeId, TimePoint> stepped_at_;  // on the clock of that node, which may drift
   std::int64_t second_ = 0;
   std::uint64_t events_ = 0;  // in this second
   std::map<NodeId, CoreOptions> options_;
