@@ -10,6 +10,21 @@
 #include <utility>
 
 namespace libraft::node {
+namespace {
+
+/// Returns true if the step has only moved an index, and leaves nothing to send or to write.
+bool is_bookkeeping(const Event& event, const Effects& effects) {
+  const auto* const received = std::get_if<MessageReceived>(&event);
+  const bool is_reply = received != nullptr && std::holds_alternative<AppendEntriesReply>(received->message.body);
+  return (is_reply || std::holds_alternative<EntriesApplied>(event)) && effects.messages.empty() && !effects.persist &&
+         effects.apply.empty() && effects.log_reads.empty() && effects.snapshot_sends.empty() && !effects.take_snapshot;
+}
+
+bool is_end_of_round(const protocol::Input& input) {
+  return std::get_if<core::RoundEnded>(std::get_if<core::Notice>(std::get_if<core::Input>(&input))) != nullptr;
+}
+
+}  // namespace
 
 Driver::Driver(const Environment& environment, Host& host, const CoreStart& start, protocol::Metadata metadata,
                CoreListener* listener)
@@ -43,13 +58,13 @@ void Driver::on_transport_started() {
 void Driver::end_round() {
   is_gathering_ = false;
   clients().begin_turn();
-  wake();
+  wake_for_notices();
 }
 
 void Driver::deliver(protocol::Input&& input) {
   if (is_closed_) return;
   base::borrow(inputs_).push_back(std::move(input));
-  wake();
+  wake_for_notices();
 }
 
 void Driver::post(Notice&& notice) {
@@ -93,16 +108,29 @@ TimePoint Driver::next_deadline() const {
 // Rounds.
 
 void Driver::wake() {
+  is_round_full_ = true;
+  wake_for_notices();
+}
+
+void Driver::wake_for_notices() {
   if (is_busy()) return;
+  is_round_full_ = is_round_full_ || !has_queued() || has_waiters();
   is_running_ = true;
   do run_round();
   while (has_queued() || (!is_closed_ && clients().has_input()));
   is_running_ = false;
-  host_.on_settled();
+  const TimePoint deadline = protocol_.next_deadline();
+  const bool has_moved = std::exchange(protocol_deadline_, deadline) != deadline;
+  if (std::exchange(is_round_full_, false) || has_moved || is_closed_) host_.on_settled();
 }
 
 void Driver::settle() {
-  if (!is_busy()) host_.on_settled();
+  if (!is_busy()) return host_.on_settled();
+  is_round_full_ = true;
+}
+
+bool Driver::has_waiters() const {
+  return is_stopping_ || requests_waiting() != 0 || subsystems_.get<FeedSubsystem>().has_had_readers();
 }
 
 void Driver::run_round() noexcept {
@@ -110,8 +138,8 @@ void Driver::run_round() noexcept {
     const base::Lease<Results> results;
     results_ = &*results;
     take_inputs();
-    if (!is_closed_) sender_.flush();
-    subsystems_.each([](auto& subsystem) { subsystem.flush(); });
+    if (is_round_full_ && !is_closed_) sender_.flush();
+    if (is_round_full_) subsystems_.each([](auto& subsystem) { subsystem.flush(); });
     host_.on_round();
     subsystems_.each([](auto& subsystem) { subsystem.end_round(); });
     if (clients().needs_turn()) host_.on_turn_needed();
@@ -166,6 +194,7 @@ void Driver::take_notices() {
 
 void Driver::dispatch(Notice& notice) {
   if (auto* input = std::get_if<protocol::Input>(&notice)) return step(*input);
+  is_round_full_ = is_round_full_ || !std::holds_alternative<StateAdvanced>(notice);
   subsystems_.each([&](auto& subsystem) { subsystem.on_notice(notice); });
 }
 
@@ -179,12 +208,16 @@ void Driver::step(protocol::Input& input) {
     services_.reporter.on_step(*event, effects, before, status());
     const bool is_local = std::holds_alternative<Persisted>(*event) || std::holds_alternative<EntriesApplied>(*event);
     if (!is_local || !effects.messages.empty() || effects.persist || before.role != status().role) ++progress_revision_;
+    is_round_full_ = is_round_full_ || !is_bookkeeping(*event, effects);
     Step step{*event, effects, before, now_};
     subsystems_.each([&](auto& subsystem) { subsystem.on_step(step); });
     // The sender holds the messages that rest on a write.
     for (Outgoing& outgoing : effects.messages) sender_.submit(std::move(outgoing));
+  } else if (!is_end_of_round(input)) {
+    is_round_full_ = true;
   }
   if (output.is_empty()) return;
+  is_round_full_ = true;
   for (Outgoing& outgoing : output.messages) sender_.submit(std::move(outgoing));
   for (Event& event : output.events) deliver(std::move(event));
   for (protocol::Action& action : output.actions) {

@@ -24,8 +24,9 @@ namespace libraft::node {
 
 /// Protocol lane only.
 ///
-/// A round takes all notices and inputs, one after the other, then sends messages and answers requests.
-/// Invariants: rounds never nest; the subsystems get the results of a step before the next step.
+/// A round takes all notices and inputs, one after the other, then sends messages and answers requests. If it only
+/// takes note of an applied entry or a late acknowledgement, it is short: it flushes nothing and leaves the timer
+/// alone. Invariants: rounds never nest; the subsystems get the results of a step before the next step.
 class Driver final : private EventSink {
  public:
   struct Host {
@@ -60,7 +61,10 @@ class Driver final : private EventSink {
   void on_permits_changed();
   /// Call it when Environment::options have taken this change.
   void on_options_changed(const LiveOptions& change);
-  void on_stop_begun() { notify(StopBegun{}); }
+  void on_stop_begun() {
+    is_stopping_ = true;
+    notify(StopBegun{});
+  }
   void on_time(TimePoint now);
   [[nodiscard]] TimePoint next_deadline() const;
 
@@ -101,6 +105,7 @@ class Driver final : private EventSink {
 
   void post(Notice&& notice) override;
   void wake() override;
+  void wake_for_notices() override;
   void settle() override;
   void fail(std::error_code error, std::string reason) override;
   [[nodiscard]] Activity activity() const override;
@@ -108,6 +113,8 @@ class Driver final : private EventSink {
   [[nodiscard]] ClientSubsystem& clients() { return subsystems_.get<ClientSubsystem>(); }
   [[nodiscard]] bool is_busy() const { return is_running_ || is_gathering_; }
   [[nodiscard]] bool has_queued() const { return !is_closed_ && (!notices_.empty() || !inputs_.empty()); }
+  /// Returns true if any progress may end a wait or move its deadline.
+  [[nodiscard]] bool has_waiters() const;
   void run_round() noexcept;
   void take_inputs();
   void take_queued();
@@ -131,11 +138,14 @@ class Driver final : private EventSink {
   std::vector<protocol::Input> inputs_;
   TimePoint now_;  // inputs that wait together share one reading of the clock
   TimePoint ticked_at_ = TimePoint::min();
-  std::uint64_t progress_revision_ = 0;  // counts the steps that may have changed what the node knows of its peers
-  Results* results_ = nullptr;           // during a round
+  TimePoint protocol_deadline_ = kNever;  // after the last round
+  std::uint64_t progress_revision_ = 0;   // counts the steps that may have changed what the node knows of its peers
+  Results* results_ = nullptr;            // during a round
   bool is_transport_started_ = false;
   bool is_running_ = false;
   bool is_gathering_ = false;
+  bool is_round_full_ = true;
+  bool is_stopping_ = false;
   bool is_closed_ = false;
   bool is_step_broken_ = false;             // the protocol may have stopped in the middle of a step
   std::optional<Failure> machine_failure_;  // waits until the held replies have left, or until `fail_at_`

@@ -48,6 +48,8 @@ struct EventSink {
   virtual void post(Notice&& notice) = 0;
   /// Starts a round. Does nothing if one is in progress.
   virtual void wake() = 0;
+  /// Like wake(), for a caller that has only posted notices, and has no new deadline. The round may then be short.
+  virtual void wake_for_notices() { wake(); }
   /// Looks at the deadlines again, without a round.
   virtual void settle() = 0;
   /// Fails the node. `reason` is a sentence for its operator.

@@ -322,7 +322,7 @@ void Applier::done() noexcept try {
     std::visit([this](auto& alternative) { report(alternative); }, tasks[at]);
   }
   base::recycle(tasks);
-  parts_.events.wake();
+  retry_.is_waiting() ? parts_.events.wake() : parts_.events.wake_for_notices();
   if (error) parts_.events.fail(error, std::move(detail_));
 } catch (...) {
   parts_.events.fail_by_exception();

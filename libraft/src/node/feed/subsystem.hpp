@@ -21,6 +21,7 @@ class FeedSubsystem : public Subsystem {
     if (!feed_) feed_ = std::make_unique<Feed>(node_);
     feed_->take(std::move(request));
   }
+  [[nodiscard]] bool has_had_readers() const { return feed_ != nullptr; }
   /// See Feed::end_all().
   void end_all(std::error_code error) {
     if (feed_) feed_->end_all(error);
