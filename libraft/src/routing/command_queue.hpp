@@ -6,12 +6,39 @@
 #include "base/memory/queue.hpp"
 #include "routing/serve.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
 namespace libraft::routing {
+
+/// Stops the lingering for a while if hardly any commands meet, as with few clients on many groups.
+class LingerTrial {
+ public:
+  /// That many commands of one group leave.
+  void note(std::size_t commands, bool have_lingered) {
+    pause_ -= std::min(pause_, commands);
+    if (!have_lingered) return;
+    joined_ += commands - 1;
+    if (++batches_ < kBatches) return;
+    doublings_ = joined_ < kJoinedMin ? std::min(doublings_ + 1, kDoublingsMax) : 0;
+    if (doublings_ != 0) pause_ = kBatches << doublings_;
+    batches_ = joined_ = 0;
+  }
+  [[nodiscard]] bool is_paused() const { return pause_ != 0; }
+
+ private:
+  static constexpr std::size_t kBatches = 128;
+  static constexpr std::size_t kJoinedMin = kBatches / 8;
+  static constexpr unsigned kDoublingsMax = 6;
+
+  std::size_t batches_ = 0;
+  std::size_t joined_ = 0;
+  std::size_t pause_ = 0;  // in commands
+  unsigned doublings_ = 0;
+};
 
 /// Invariant: `order_` has each group of `calls_`, in the order of their oldest calls.
 class CommandQueue {

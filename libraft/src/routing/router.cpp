@@ -386,10 +386,13 @@ void Router::on_call(IncomingCall&& incoming) {
 
 void Router::pass_commands_on() {
   if (commands_due_ != kNever && now_ < commands_due_ && !commands_.is_full()) return;
-  const Duration linger = std::min(setup_.linger(commands_.groups()), setup_.patience / 4);
+  const bool have_lingered = commands_due_ != kNever;
+  const Duration linger =
+      trial_.is_paused() ? Duration::zero() : std::min(setup_.linger(commands_.groups()), setup_.patience / 4);
   while (commands_.groups() != 0 && (now_ - commands_.since() >= linger || commands_.is_full())) {
     try {
       std::vector<IncomingCall> calls = commands_.take();
+      trial_.note(calls.size(), have_lingered && !calls.empty());
       serve_all(calls);
       base::recycle(calls);
     } catch (const std::bad_alloc&) {

@@ -170,6 +170,7 @@ class LIBRAFT_EXPORT Router {
   Hosts hosts_;
   Outbox outbox_;
   CommandQueue commands_;
+  LingerTrial trial_;
   TimePoint commands_due_ = kNever;  // the next look at those that linger
   bool is_closed_ = false;
 };

@@ -41,4 +41,14 @@ TEST_CASE("routed commands leave by group, beginning with the oldest one") {
   CHECK_FALSE(queue.is_full());
 }
 
+TEST_CASE("commands stop lingering for a while if none of them meet") {
+  LingerTrial trial;
+  for (int i = 0; i < 1024; ++i) trial.note(i % 4 == 0 ? 2 : 1, true);
+  CHECK_FALSE(trial.is_paused());
+  for (int i = 0; i < 128; ++i) trial.note(1, true);
+  CHECK(trial.is_paused());
+  for (int i = 0; i < 256; ++i) trial.note(1, false);
+  CHECK_FALSE(trial.is_paused());
+}
+
 }  // namespace libraft::routing
