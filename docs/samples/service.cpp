@@ -1,5 +1,7 @@
-// A service of one node: exactly-once writes, a digest, and work that only the leader does.
+// A service of one node: exactly-once and ordered writes, a digest, the time of commands, and work that only the leader does.
 #include <libraft/libraft.hpp>
+
+#include <asio/use_future.hpp>
 
 #include <cstdlib>
 #include <filesystem>
@@ -36,6 +38,21 @@ struct Accounts : libraft::StateMachine {
 };
 // end of sample
 
+// sample: lease
+struct Lease : libraft::StateMachine {
+  void apply(libraft::ApplyBatch& batch) override {
+    for (auto& command : batch) {  // each command is the name of a client that wants the lease
+      if (command.time() >= until) holder = command.command();
+      if (holder == command.command()) until = command.time() + 30s;
+      command.reply(holder);
+    }
+  }
+
+  std::string holder;  // both belong into the snapshot
+  libraft::WallTime until;
+};
+// end of sample
+
 int serve(const std::string& folder) {
   const libraft::NodeId id{1};
   const std::vector<libraft::Peer> members{{id, "127.0.0.1:0"}};
@@ -50,6 +67,13 @@ int serve(const std::string& folder) {
   const auto again = node->submit(libraft::Bytes("add"), options).value();  // on any node, after any restart
   // end of sample
 
+  // sample: ordered
+  const libraft::OrderedClient client = node->ordered_client();  // or host->ordered_client(group)
+  auto added = client.async_submit(libraft::Bytes("add"), asio::use_future);
+  auto shown = client.async_submit(libraft::Bytes("show"), asio::use_future);  // runs after "add"
+  // end of sample
+  if (added.get().reply != shown.get().reply) return EXIT_FAILURE;
+
   // sample: leader
   const libraft::LeaderJob job = node->while_leading([&node](const libraft::Leadership& leadership) {
     libraft::ProposeOptions fenced;
@@ -57,7 +81,7 @@ int serve(const std::string& folder) {
     while (leadership.wait(100ms)) static_cast<void>(node->propose(libraft::Bytes("tick"), fenced));
   });
   // end of sample
-  const bool has_ticked = static_cast<bool>(node->wait_applied({again.index.value + 2}, 10s));
+  const bool has_ticked = static_cast<bool>(node->wait_applied({again.index.value + 4}, 10s));
   return has_ticked && first.reply == again.reply ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 

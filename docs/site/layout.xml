@@ -17,6 +17,8 @@
       <tab type="user" url="@ref compatibility" title="Compatibility"/>
       <tab type="user" url="@ref errors" title="Errors"/>
       <tab type="user" url="@ref sessions" title="Exactly-once writes"/>
+      <tab type="user" url="@ref ordering" title="Commands in order"/>
+      <tab type="user" url="@ref time" title="The time of a command"/>
       <tab type="user" url="@ref membership" title="Changing the members"/>
       <tab type="user" url="@ref leadership" title="Leadership"/>
       <tab type="user" url="@ref feed" title="The feed of commands"/>

@@ -30,7 +30,7 @@ def test_the_version_rises_when_the_last_hold_ends(cluster, kvserver, storage, t
     holder.stop()
     del holder.env["KV_HOLD_VERSION"]
     holder.start()
-    wait_until(lambda: all(node.status().get("clusterVersion") == 7 for node in nodes), "the version rises")
+    wait_until(lambda: all(node.status().get("clusterVersion") == 8 for node in nodes), "the version rises")
 
     # An empty node learns the version from a snapshot, and keeps it over a restart.
     for number in range(20):
@@ -44,7 +44,7 @@ def test_the_version_rises_when_the_last_hold_ends(cluster, kvserver, storage, t
     for node in nodes:
         node.kill()
     follower.start()
-    assert follower.status()["clusterVersion"] == 7
+    assert follower.status()["clusterVersion"] == 8
 
 
 def test_a_follower_fails_at_a_command_of_a_later_release(cluster):

@@ -58,6 +58,8 @@ struct CoreStart {
   std::uint32_t founding_version_max = kBaseClusterVersion;
   /// The members get these attributes if this node raises the cluster to kAttributesClusterVersion.
   std::vector<MemberAttributes> first_attributes = {};
+  /// A first member that does not answer at the founding is presumed to support this cluster version.
+  std::uint32_t presumed_version = kComparisonsClusterVersion;
 };
 
 /// Returns the recovered state for a log that is kept in memory, for programs that drive a Core without a Storage.

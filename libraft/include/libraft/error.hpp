@@ -36,12 +36,14 @@ enum class errc {
   sequence_reused = 18,     ///< another command was executed with this client and sequence number
   invalid_since = 19,       ///< the cluster has not committed `SubmitOptions::since` yet; nothing was appended
   unknown_group = 30,       ///< the hosts have no such group; the error also equals `invalid_argument`
+  earlier_command_failed = 31,  ///< this OrderedClient has ended; nothing was done
   // The outcome is unknown.
   timeout = 20,          ///< the request did not complete in time; a proposed command may still be executed
   leadership_lost = 21,  ///< the command was appended, but this node lost its leadership before it was committed
   interrupted = 22,      ///< the command was appended, but the node stopped or failed before it was committed
   session_expired = 23,  ///< the cluster has forgotten whether it executed this request, so it refused it this time
   reply_expired = 24,    ///< a command with this sequence number was executed, but this node no longer has its reply
+  out_of_order = 25,     ///< a command has overtaken an earlier one; OrderedClient repeats it and does not report this
   // Storage.
   no_space = 40,             ///< the device is full; nothing of the write or the command was kept, so retry later
   io_error = 41,             ///< the device failed; the storage instance cannot be used any more

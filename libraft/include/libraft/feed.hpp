@@ -19,6 +19,7 @@ struct CommittedCommand {
   LogId id;                                 ///< its entry in the log, the same on all members
   Bytes command;                            ///< the command, without the head of its session
   std::uint32_t state_machine_version = 0;  ///< see ApplyBatch::state_machine_version()
+  WallTime time = {};                       ///< see AppliedCommand::time()
 
   friend bool operator==(const CommittedCommand&, const CommittedCommand&) = default;
 };

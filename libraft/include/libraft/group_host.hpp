@@ -273,6 +273,10 @@ class LIBRAFT_EXPORT GroupHost {
   /// Submits `command` and waits for the result. See async_submit().
   [[nodiscard]] Result<Applied> submit(GroupId group, Bytes command, SubmitOptions options = SubmitOptions()) const;
 
+  /// Returns a new client of `group` whose commands run in the order of its calls. It works on every host, as
+  /// async_submit() does. Each of its calls ends within `timeout`.
+  [[nodiscard]] OrderedClient ordered_client(GroupId group, Duration timeout = SubmitOptions().timeout) const;
+
   /// Passes `request` to StateMachine::query() of a replica of `group`, on any host, as async_submit() does. The read
   /// is linearizable unless `options` says otherwise.
   ///

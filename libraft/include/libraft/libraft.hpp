@@ -13,6 +13,7 @@
 #include <libraft/logger.hpp>
 #include <libraft/observer.hpp>
 #include <libraft/options.hpp>
+#include <libraft/ordered_client.hpp>
 #include <libraft/raft_node.hpp>
 #include <libraft/result.hpp>
 #include <libraft/snapshot_scanner.hpp>

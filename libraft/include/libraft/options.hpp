@@ -256,6 +256,12 @@ struct NodeOptions {
   ///
   /// Another leader hands over to it, also after RaftNode::transfer_leadership. See docs/using/leadership.md.
   std::optional<NodeId> preferred_leader;
+
+  /// The leader stamps each command with its wall clock, for AppliedCommand::time(). Use the same value on all members.
+  ///
+  /// Before kCommandTimeClusterVersion, commands then end with `errc::cluster_too_old`. A new cluster begins with that
+  /// version. See docs/using/time.md.
+  bool stamps_commands = false;
 };
 
 /// The options that can change while a node runs. Each field has the meaning of the option with the same name.

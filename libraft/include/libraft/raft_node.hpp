@@ -10,6 +10,7 @@
 #include <libraft/feed.hpp>
 #include <libraft/leader_job.hpp>
 #include <libraft/options.hpp>
+#include <libraft/ordered_client.hpp>
 #include <libraft/result.hpp>
 #include <libraft/status.hpp>
 #include <libraft/types.hpp>
@@ -189,6 +190,9 @@ class LIBRAFT_EXPORT RaftNode {
   }
   /// Submits `command` and waits until it is applied on this node. See async_submit().
   [[nodiscard]] Result<Applied> submit(Bytes command, SubmitOptions options = SubmitOptions());
+
+  /// Returns a new client whose commands run in the order of its calls. Each of its calls ends within `timeout`.
+  [[nodiscard]] OrderedClient ordered_client(Duration timeout = SubmitOptions().timeout);
 
   /// Replicates `command` and completes when it is applied on this node.
   ///
@@ -446,7 +450,8 @@ class LIBRAFT_EXPORT RaftNode {
   /// Takes a snapshot and completes when it is durable. The result is the last entry that the snapshot covers.
   ///
   /// The snapshot covers at least everything that is applied at the time of the call. Returns `errc::no_snapshot` if
-  /// nothing is applied yet. Returns `errc::timeout` after `timeout`; the snapshot may still be taken later.
+  /// nothing is applied yet, or if the state machine has no snapshots. Returns `errc::timeout` after `timeout`; the
+  /// snapshot may still be taken later.
   ///
   /// Handler: `void(std::error_code, LogId)`
   template <class Token>

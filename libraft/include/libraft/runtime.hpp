@@ -4,6 +4,7 @@
 
 #include <libraft/types.hpp>
 
+#include <chrono>
 #include <cstddef>
 
 namespace libraft {
@@ -49,6 +50,10 @@ struct Runtime {
   /// Returns a monotonic time that, unlike now(), also passes while the machine is suspended. ReadOptions::max_age
   /// depends on it. Only the protocol lane may call this function.
   [[nodiscard]] virtual TimePoint boot_time() const noexcept { return now(); }
+  /// Returns the time for NodeOptions::stamps_commands. It may go back. Only the protocol lane may call this function.
+  [[nodiscard]] virtual WallTime wall_time() const noexcept {
+    return std::chrono::floor<WallTime::duration>(std::chrono::system_clock::now());
+  }
 };
 
 }  // namespace libraft

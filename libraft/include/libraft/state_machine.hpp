@@ -29,7 +29,7 @@ namespace libraft {
 class AppliedCommand {
  public:
   /// Creates the command of the log entry `id`.
-  AppliedCommand(LogId id, Bytes command) : id_(id), command_(std::move(command)) {}
+  AppliedCommand(LogId id, Bytes command, WallTime time = {}) : id_(id), time_(time), command_(std::move(command)) {}
 
   /// Returns the position of the command in the log, which is the same on every node.
   [[nodiscard]] LogId id() const { return id_; }
@@ -37,6 +37,9 @@ class AppliedCommand {
   [[nodiscard]] std::string_view command() const { return command_.view(); }
   /// Returns the command as shared memory. Use it to keep parts of the command without copying them.
   [[nodiscard]] const Bytes& bytes() const { return command_; }
+  /// Returns when the leader appended the command, if NodeOptions::stamps_commands is set. The time is the same on
+  /// every node and in every replay, and never goes back. It is zero before the first stamp. See docs/using/time.md.
+  [[nodiscard]] WallTime time() const { return time_; }
 
   /// Sets the reply to the client. The node that took the request returns it; see also docs/using/sessions.md.
   void reply(Bytes answer) { reply_ = std::move(answer); }
@@ -48,6 +51,7 @@ class AppliedCommand {
 
  private:
   LogId id_;
+  WallTime time_;
   Bytes command_;
   Bytes reply_;
 };
@@ -132,7 +136,7 @@ struct DurableState;
 ///
 /// All nodes apply the same commands in the same order (Ongaro's thesis, §3.1). The state must therefore depend on the
 /// commands alone. In `apply`, do not use a clock, random numbers or the values of pointers, and do not rely on the
-/// order of an unordered container.
+/// order of an unordered container. If you need the time, use AppliedCommand::time().
 ///
 /// ```cpp
 /// struct Counter : libraft::StateMachine {
@@ -176,6 +180,9 @@ struct StateMachine {
   /// Captures the current state for a snapshot.
   ///
   /// Keep this fast, because no command is applied until it returns. The returned task writes the state later.
+  ///
+  /// If your service has no snapshots, always return null. The node then keeps its whole log, and calls that need a
+  /// snapshot return `errc::no_snapshot`. See docs/using/large_states.md.
   [[nodiscard]] virtual std::unique_ptr<SnapshotTask> begin_snapshot() = 0;
 
   /// Replaces the whole state with the contents of `snapshot`.

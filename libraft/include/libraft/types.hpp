@@ -80,6 +80,9 @@ struct Clock {
 using TimePoint = Clock::time_point;  ///< a point in time; only differences are meaningful
 using Duration = Clock::duration;     ///< a time span in nanoseconds
 
+/// A reading of a wall clock, such as AppliedCommand::time(). It converts to `std::chrono::system_clock::time_point`.
+using WallTime = std::chrono::time_point<std::chrono::system_clock, std::chrono::microseconds>;
+
 /// A deadline that is never reached.
 inline constexpr TimePoint kNever = TimePoint::max();
 

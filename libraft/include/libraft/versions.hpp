@@ -25,8 +25,12 @@ inline constexpr std::uint32_t kAlignedWritesClusterVersion = 7;
 inline constexpr std::uint32_t kJoinersClusterVersion = 7;
 /// The cluster version from which on members have a priority and metadata; see MemberAttributes.
 inline constexpr std::uint32_t kAttributesClusterVersion = 7;
+/// The cluster version from which on OrderedClient works.
+inline constexpr std::uint32_t kOrderClusterVersion = 8;
+/// The cluster version from which on commands can have a time; see NodeOptions::stamps_commands.
+inline constexpr std::uint32_t kCommandTimeClusterVersion = 8;
 /// The newest cluster version that this release supports.
-inline constexpr std::uint32_t kNewestClusterVersion = 7;
+inline constexpr std::uint32_t kNewestClusterVersion = 8;
 
 /// The two versions of a cluster. Neither ever falls.
 ///

@@ -29,7 +29,8 @@ Versions first_versions(const State& state, const std::vector<MemberVersions>& f
     common.state_machine = std::min(common.state_machine, founder.newest.state_machine);
   }
   if (common.cluster == kBaseClusterVersion) return {};
-  if (is_any_silent || std::any_of(founders.begin(), founders.end(), holds)) {
+  if (is_any_silent) common.cluster = std::min(common.cluster, state.presumed_version);
+  if (std::any_of(founders.begin(), founders.end(), holds)) {
     common.cluster = std::min(common.cluster, kPresumedClusterVersion);
   }
   if (std::any_of(founders.begin(), founders.end(), begins_with_own_version)) return common;

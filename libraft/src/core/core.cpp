@@ -314,6 +314,7 @@ State::State(const CoreOptions& core_options, const CoreStart& start)
       incarnation(start.recovered.identity.incarnation),
       versions(start.versions),
       founding_version_max(std::min(start.founding_version_max, start.versions.newest.cluster)),
+      presumed_version(start.presumed_version),
       first_attributes(start.first_attributes),
       configurations(start.recovered.configurations),
       founder(start.founder),

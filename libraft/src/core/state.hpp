@@ -326,6 +326,7 @@ struct State {
   Incarnation incarnation;
   MemberVersions versions;                         ///< of this node
   std::uint32_t founding_version_max;              ///< see CoreStart
+  std::uint32_t presumed_version;                  ///< see CoreStart
   std::vector<MemberAttributes> first_attributes;  ///< likewise
   ConfigurationHistory configurations;
   bool is_removed = false;         ///< another node said that the cluster has removed this one

@@ -116,7 +116,8 @@ void Node::begin_to_run(const Recovered& recovered) {
   start.seed = has_transport_ ? draw() : randomness_.seed;
   start.now = runtime_.now();
   start.versions = versions_.announced;
-  if (options_.founds_with_newest_versions) start.founding_version_max = versions_.of_parts;
+  if (options_.founds_with_newest_versions || options_.stamps_commands) start.founding_version_max = versions_.of_parts;
+  if (options_.stamps_commands) start.presumed_version = kCommandTimeClusterVersion;
   start.cluster_exists = options_.cluster_exists;
   if (options_.bootstrap) start.first_attributes = options_.bootstrap->attributes;
   start.founder = recovered.metadata.founder;

@@ -4,6 +4,7 @@
 #include "base/api/live_options.hpp"
 #include "base/memory/retry.hpp"
 #include "core/queries.hpp"
+#include "node/client/sequencer.hpp"
 
 #include <libraft/error.hpp>
 
@@ -87,11 +88,28 @@ void Node::end_quarantine() {
 }
 
 void Node::submit(Bytes command, SubmitOptions options, Completion<Applied> done) {
+  submit_in_order(std::move(command), std::move(options), 0, std::move(done));
+}
+
+void Node::submit_in_order(Bytes command, SubmitOptions options, std::uint32_t window, Completion<Applied> done) {
   const TimePoint now = runtime_.now();
   inbox_.put(SubmitRequest{{std::move(command), std::move(options.client), options.sequence, options.since,
-                            deadline_after(now, options.timeout)},
+                            deadline_after(now, options.timeout), false, window},
                            std::move(done),
                            now});
+}
+
+std::shared_ptr<Sequencer> Node::sequencer(std::string id, Duration timeout) {
+  const auto read_commit = [this](Duration patience, Completion<Applied> done) {
+    auto on_leader = [this, pass_on = std::move(done)](std::error_code error, NodeId) mutable {
+      if (error) return end_with(pass_on, error == errc::timeout ? errc::no_leader : error);
+      pass_on({}, {driver_->status().commit, {}, {}});
+    };
+    wait_leader(patience, detail::make_completion<std::error_code, NodeId>(std::move(on_leader)));
+  };
+  return std::make_shared<Sequencer>(Sequencer::Target{runtime_, std::bind_front(&Node::submit_in_order, this),
+                                                       std::bind_front(&Node::query, this), read_commit},
+                                     std::move(id), timeout);
 }
 
 void Node::forget_expired_clients(Duration timeout, Completion<Applied> done) {

@@ -49,6 +49,8 @@
 
 namespace libraft::node {
 
+class Sequencer;
+
 /// Random numbers that the caller draws, so that the node itself is deterministic.
 struct Randomness {
   std::uint64_t seed = 0;   ///< for the timeouts of the core
@@ -91,6 +93,10 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void end_quarantine();
 
   void submit(Bytes command, SubmitOptions options, Completion<Applied> done);
+  /// `window` is protocol::Stamp::window.
+  void submit_in_order(Bytes command, SubmitOptions options, std::uint32_t window, Completion<Applied> done);
+  /// See Sequencer, which must get no call after the end of this node.
+  [[nodiscard]] std::shared_ptr<Sequencer> sequencer(std::string id, Duration timeout);
   void forget_expired_clients(Duration timeout, Completion<Applied> done);
   void propose(Bytes command, ProposeOptions options, Completion<Applied> done);
   void read_index(ReadOptions options, Completion<LogIndex> done);

@@ -28,7 +28,7 @@ class HeadWriter {
   [[nodiscard]] std::string_view view() const { return {head_.data(), size_}; }
 
  private:
-  // The magic number, the origin and six varints take less than 128 bytes.
+  // The magic number, the origin and seven varints take less than 128 bytes.
   std::array<char, SubmitOptions::kClientBytesMax + 128> head_;
   std::size_t size_ = 0;
 };
@@ -61,13 +61,17 @@ struct HeadReader {
 
 bool read_stamp(HeadReader& in, Envelope& envelope) {
   const std::string_view key = envelope.session;
-  const bool has_client = envelope.has_client();
+  const bool has_client = envelope.is_named();
   if (!has_client && (key.size() != kOriginKeyBytes || key.front() != kOriginSession)) return false;
   Stamp& stamp = envelope.stamp;
   const std::string_view origin = has_client ? in.bytes(sizeof stamp.origin) : key.substr(1);
   if (in.has_failed) return false;
   stamp.origin = base::get_number(origin, 0);
   if (has_client) stamp.sequence = in.varint();
+  if (envelope.is_ordered()) {
+    stamp.window = in.varint();
+    if (stamp.window == 0 || stamp.window > stamp.sequence) return false;
+  }
   stamp.ticket = in.varint();
   if (!has_client) stamp.sequence = stamp.ticket;
   const std::uint64_t open = in.varint();
@@ -85,10 +89,11 @@ void append_envelope(const Stamp& stamp, std::string_view client, std::string_vi
   head.bytes(kEnvelopeMagic);
   if (stamp.forgets_clients) head.bytes(kForgetMark);
   head.varint(client.empty() ? kOriginKeyBytes : 1 + client.size());
-  head.byte(client.empty() ? kOriginSession : kClientSession);
+  head.byte(client.empty() ? kOriginSession : stamp.window != 0 ? kOrderedSession : kClientSession);
   head.bytes(client);
   head.fixed(stamp.origin);
   if (!client.empty()) head.varint(stamp.sequence);
+  if (stamp.window != 0) head.varint(stamp.window);
   head.varint(stamp.ticket);
   head.varint(stamp.ticket - stamp.oldest_open);
   head.varint(stamp.since.value);
@@ -103,11 +108,43 @@ Bytes escaped(const Bytes& command) {
   return Bytes(std::move(entry));
 }
 
+/// All entries share one block of memory.
+void add_time(WallTime time, std::span<Bytes> entries) {
+  HeadWriter head;
+  head.bytes(kEnvelopeMagic);
+  head.bytes(kTimeMark);
+  head.fixed(static_cast<std::uint64_t>(time.time_since_epoch().count()));
+  const auto size_of = [](const Bytes& entry) {
+    return entry.size() + kTimeBytes + (has_envelope(entry.view()) ? 0 : kEscapeBytes);
+  };
+  std::size_t bytes = 0;
+  for (const Bytes& entry : entries) bytes += size_of(entry);
+  std::string text;
+  text.reserve(bytes);
+  for (const Bytes& entry : entries) {
+    const bool is_wrapped = has_envelope(entry.view());
+    text.append(head.view()).append(is_wrapped ? 0 : 1, '\0');
+    text.append(entry.view().substr(is_wrapped ? kEnvelopeMagic.size() : 0));
+  }
+  const Bytes block(std::move(text));
+  std::size_t begin = 0;
+  for (Bytes& entry : entries) {
+    entry = block.slice(begin, size_of(entry));
+    begin += entry.size();
+  }
+}
+
 std::optional<Envelope> open_envelope(const Bytes& entry) {
   std::optional<Envelope> envelope;  // the only result, so that it is built in place
   if (!has_envelope(entry.view())) return envelope;
   HeadReader in{entry.view().substr(kEnvelopeMagic.size())};
-  const bool forgets = envelope.emplace().stamp.forgets_clients = in.rest.starts_with(kForgetMark);
+  envelope.emplace();
+  if (in.rest.size() >= kTimeBytes && in.rest.starts_with(kTimeMark)) {
+    const auto count = static_cast<WallTime::rep>(base::get_number(in.bytes(kTimeBytes), kTimeMark.size()));
+    envelope->time = WallTime(WallTime::duration(count));
+    in.has_failed = count <= 0;
+  }
+  const bool forgets = envelope->stamp.forgets_clients = in.rest.starts_with(kForgetMark);
   if (forgets) in.bytes(kForgetMark.size());
   const std::string_view key = envelope->session = in.bytes(in.varint());
   const bool is_valid = key.empty() || (key.size() <= 1 + SubmitOptions::kClientBytesMax && read_stamp(in, *envelope));

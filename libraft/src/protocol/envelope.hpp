@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <cstring>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -24,8 +25,14 @@ inline constexpr std::uint32_t kSessionMaintenanceClusterVersion = 7;
 // The first byte of the key of a session.
 inline constexpr char kOriginSession = 1;
 inline constexpr char kClientSession = 2;
+inline constexpr char kOrderedSession = 5;
 /// Precedes the key if the envelope has Stamp::forgets_clients.
 inline constexpr std::string_view kForgetMark = "\1\3";
+/// Follows the magic number if the envelope has a time, and precedes that.
+inline constexpr std::string_view kTimeMark = "\1\4";
+/// What the time adds to an envelope, and what an envelope without a session adds to a command.
+inline constexpr std::size_t kTimeBytes = kTimeMark.size() + sizeof(std::uint64_t);
+inline constexpr std::size_t kEscapeBytes = kEnvelopeMagic.size() + 1;
 
 /// Identifies one call of submit(), and says how the session table treats it.
 struct Stamp {
@@ -36,17 +43,23 @@ struct Stamp {
   std::uint64_t sessions_max = 0;  ///< see NodeOptions::sessions_max
   std::uint64_t sequence = 0;      ///< the number of the request in its session; without a client, the ticket
   bool forgets_clients = false;    ///< the request clears the filter of expired clients, and has no command
+  /// Zero unless the client is ordered. It then has the results of its commands up to `sequence` - `window`.
+  std::uint64_t window = 0;
 };
 
 struct Envelope {
-  /// The key of the session: its kind, and the client or the origin. Empty if the envelope only protects a proposed
-  /// command that begins with the magic number. It refers to the entry.
+  /// The key of the session: its kind, and the client or the origin. Empty if the envelope only gives a proposed
+  /// command its time, or protects one that begins with the magic number. It refers to the entry.
   std::string_view session;
   Stamp stamp;
   Bytes command;
+  WallTime time = {};  ///< of the leader; zero if it stamps no commands
 
   /// True if the caller has named the client, so that any node may repeat the request.
   [[nodiscard]] bool has_client() const { return session.starts_with(kClientSession); }
+  [[nodiscard]] bool is_ordered() const { return session.starts_with(kOrderedSession); }
+  /// True if the sequence number is that of the caller, and not the ticket.
+  [[nodiscard]] bool is_named() const { return has_client() || is_ordered(); }
 };
 
 /// True if the commands that follow this configuration can have envelopes.
@@ -63,6 +76,9 @@ struct Envelope {
 void append_envelope(const Stamp& stamp, std::string_view client, std::string_view command, std::string& out);
 /// Returns the entry of a proposed command that begins with the magic number.
 [[nodiscard]] Bytes escaped(const Bytes& command);
+/// Gives each entry an envelope with `time`, which is not zero. Those that begin with the magic number have one
+/// without.
+void add_time(WallTime time, std::span<Bytes> entries);
 /// Returns nullopt if the entry is malformed. Exported for the checks of the testkit.
 [[nodiscard]] LIBRAFT_EXPORT std::optional<Envelope> open_envelope(const Bytes& entry);
 

@@ -17,6 +17,15 @@ constexpr std::size_t kForwardedBatchesMax = 4;
 /// The wait for an answer begins at a quarter of the election timeout, and doubles this often for slow links.
 constexpr unsigned kTimeoutDoublingsMax = 4;
 
+/// Each later leader has a committed rise of the version. An older one would drop the entry, or give it no time.
+bool awaits_version(const Context& context, const Submission& call) {
+  const auto lacks = [&context](std::uint32_t version) {
+    return context.core.committed_configuration().value.versions.cluster < version;
+  };
+  return (call.window != 0 && lacks(kOrderClusterVersion)) ||
+         (context.options.stamps_commands && lacks(kCommandTimeClusterVersion));
+}
+
 /// Has the commands of another node appended.
 void serve(const Context& context, const Routing& route, const rpc::Forwarded& forwarded) {
   const ConfigurationAt& members = context.core.configuration();
@@ -27,8 +36,10 @@ void serve(const Context& context, const Routing& route, const rpc::Forwarded& f
   // An entry that the core refuses would hold up the others, and one that no node can apply would fail them all.
   std::vector<Bytes> entries;
   entries.reserve(forwarded.entries.size());
+  const std::size_t time_bytes = context.options.stamps_commands ? kTimeBytes : 0;
   for (const Bytes& entry : forwarded.entries) {
-    if (entry.size() <= context.options.core.command_bytes_max && open_envelope(entry)) entries.push_back(entry);
+    if (entry.size() + time_bytes > context.options.core.command_bytes_max) continue;
+    if (const auto envelope = open_envelope(entry); envelope && envelope->time == WallTime{}) entries.push_back(entry);
   }
   if (entries.empty()) return context.reply(route, rpc::ForwardResult{forwarded.batch, true});
   context.out.mark(Mark::commands_forwarded);
@@ -44,9 +55,10 @@ void Forwarding::take(const Context& context, Submitted&& submitted) {
     const std::uint64_t number = has_client ? end_ticket() : first_unnamed_ + unnamed_.size();
     if (!has_client) unnamed_.push_back(end_ticket());
     const bool is_held = submission.forgets_clients || (has_client && submission.since > context.status.commit);
-    if (is_held) held_.push_back(end_ticket());
+    const bool waits = is_held || awaits_version(context, submission);
+    if (waits) held_.push_back(end_ticket());
     const std::size_t bytes = submission.bytes();
-    calls_.push_back({std::move(submission), bytes, number, is_held});
+    calls_.push_back({std::move(submission), bytes, number, waits});
     ++open_;
   }
   deadlines_.tidy(open_, [this](std::uint64_t ticket, TimePoint) { return find(ticket) != nullptr; });
@@ -79,6 +91,8 @@ void Forwarding::review_held(const Context& context) {
       needs_read = needs_read || !forgets;
     } else if (forgets && members.value.versions.cluster < kSessionMaintenanceClusterVersion) {
       end(context, ticket, errc::cluster_too_old);
+    } else if (awaits_version(context, call->submission)) {
+      held_.push_back(ticket);
     } else {
       call->is_held = false;
       next_ = std::min(next_, ticket);
@@ -172,7 +186,8 @@ void Forwarding::wrap(const Context& context, const std::vector<std::uint64_t>& 
                       since,
                       context.options.sessions_max,
                       request.sequence,
-                      request.forgets_clients};
+                      request.forgets_clients,
+                      request.window};
     append_envelope(stamp, request.client, request.command.view(), text);
     ends.emplace_back(&call, text.size());
   }
@@ -280,6 +295,11 @@ void Forwarding::on_time(const Context& context) {
   for (std::uint64_t ticket = 0; deadlines_.take_due(now, is_open, ticket);) {
     const Call& call = *find(ticket);
     const bool lags = call.is_held && context.status.leader;
+    if (lags && awaits_version(context, call.submission) && context.core.configuration().at != LogId{} &&
+        context.core.configuration().at.index <= context.status.commit) {
+      end(context, ticket, errc::cluster_too_old);
+      continue;
+    }
     end(context, ticket, call.copies > 0 ? errc::timeout : lags ? errc::not_caught_up : reason_of_delay(context));
   }
   if (read_again_at_ && now >= *read_again_at_) read_again_at_.reset();

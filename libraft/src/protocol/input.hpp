@@ -33,6 +33,7 @@ struct Submission {
   LogIndex since;
   TimePoint deadline;
   bool forgets_clients = false;  ///< see Stamp::forgets_clients
+  std::uint32_t window = 0;      ///< see Stamp::window
 
   /// With the envelope, at most.
   [[nodiscard]] std::size_t bytes() const { return command.size() + client.size() + SubmitOptions::kOverheadBytes; }

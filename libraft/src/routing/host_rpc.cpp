@@ -53,13 +53,14 @@ void body_fields(auto& io, MaybeConst<Calls> auto& batch) {
   for (auto& call : io.count(batch.calls, kBatchItemsMax, sizeof(Call::id))) {
     io.fixed(call.id);
     io.varint(call.attempt, call.group.value);
-    io.choice(call.kind, Call::Kind::feed);
+    io.choice(call.kind, Call::Kind::ordered);
     io.boolean(call.may_relay);
     timeout_fields(io, call.timeout);
     io.text(call.client, kClientBytesMax);
     io.varint(call.sequence, call.since.value);
     io.text(call.data);
     if (call.kind == Call::Kind::bounded_query) timeout_fields(io, call.max_age);
+    if (call.kind == Call::Kind::ordered) io.varint(call.window);
     if (call.kind != Call::Kind::feed) continue;
     timeout_fields(io, call.wait);
     io.varint(call.bytes_max);
@@ -76,7 +77,7 @@ void body_fields(auto& io, MaybeConst<Answers> auto& batch) {
   for (auto& answer : io.count(batch.answers, kBatchItemsMax, sizeof(Answer::id))) {
     io.fixed(answer.id);
     io.varint(answer.attempt);
-    io.choice(answer.kind, Call::Kind::feed);
+    io.choice(answer.kind, Call::Kind::ordered);
     io.boolean(answer.is_absent, answer.is_relayed);
     io.varint(answer.leader.value);
     error_fields(io, answer.error);
@@ -175,7 +176,14 @@ Result<Body> unpack(const Message& carrier) {
 Bytes encode_feed(const std::vector<CommittedCommand>& commands) {
   std::string bytes;
   codec::Encoder io{codec::Writer(bytes)};
-  for (const CommittedCommand& each : commands) command_fields(io, each);
+  WallTime time;
+  for (const CommittedCommand& each : commands) {
+    if (std::exchange(time, each.time) != each.time) {
+      io.out.byte(0);  // no index is zero
+      io.out.varint(static_cast<std::uint64_t>(time.time_since_epoch().count()));
+    }
+    command_fields(io, each);
+  }
   return Bytes(std::move(bytes));
 }
 
@@ -183,7 +191,15 @@ Result<std::vector<CommittedCommand>> decode_feed(const Bytes& reply) {
   codec::Reader in(reply, kHostLimits, nullptr);
   codec::Decoder io{in};
   std::vector<CommittedCommand> commands;
-  while (!in.failed() && in.at() < reply.size()) command_fields(io, commands.emplace_back());
+  WallTime time;
+  while (!in.failed() && in.at() < reply.size()) {
+    if (reply.view()[in.at()] == 0) {
+      static_cast<void>(in.byte("the mark of a time"));
+      time = WallTime(WallTime::duration(static_cast<WallTime::rep>(in.varint("the time of commands"))));
+    }
+    command_fields(io, commands.emplace_back());
+    commands.back().time = time;
+  }
   if (in.failed()) return in.error();
   return commands;
 }

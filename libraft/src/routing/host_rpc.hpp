@@ -28,6 +28,7 @@ struct Call {
     /// Reads the feed from `since` on. The result has the next index, and the commands as its reply. If that index is
     /// zero, the reader is up to date. Release 0.11.0 drops all Calls that contain this kind.
     feed,
+    ordered,  ///< a command of an OrderedClient; likewise dropped
   };
 
   std::uint64_t id = 0;       ///< the answer repeats it
@@ -43,12 +44,17 @@ struct Call {
   Duration max_age = {};  ///< of a bounded query
   Duration wait = {};     ///< these two are those of FeedOptions
   std::size_t bytes_max = 0;
+  std::uint32_t window = 0;  ///< of an ordered command; see protocol::Stamp
 
   /// Returns true if a replica without a leader may be able to answer.
   [[nodiscard]] bool accepts_stale_state() const {
     return kind == Kind::local_query || kind == Kind::bounded_query || kind == Kind::feed;
   }
 };
+
+[[nodiscard]] inline bool is_command(Call::Kind kind) {
+  return kind == Call::Kind::submit || kind == Call::Kind::ordered;
+}
 
 struct Answer {
   std::uint64_t id = 0;

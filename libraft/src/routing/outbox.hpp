@@ -30,7 +30,7 @@ class Outbox {
 
   void add(NodeId to, host_rpc::Call call) {
     const std::size_t bytes = call.data.size() + call.client.size() + kItemBytesMax;
-    Batch<host_rpc::Call>& batch = (call.kind == host_rpc::Call::Kind::feed ? reads_of_feed_ : calls_)[to];
+    Batch<host_rpc::Call>& batch = (call.kind >= host_rpc::Call::Kind::feed ? newer_calls_ : calls_)[to];
     if (batch.bytes + bytes > bytes_max_) send(to, batch);
     batch.items.push_back(std::move(call));
     batch.bytes += bytes;
@@ -39,7 +39,7 @@ class Outbox {
     // The largest command must fit with its id.
     const std::size_t excess = answer.kind == host_rpc::Call::Kind::feed ? kItemBytesMax : 0;
     if (answer.result.reply.size() > channel_.message_bytes_max() + excess) {
-      answer.error = answer.kind == host_rpc::Call::Kind::submit ? errc::reply_expired : errc::message_too_large;
+      answer.error = is_command(answer.kind) ? errc::reply_expired : errc::message_too_large;
       answer.result = {};
     }
     const std::size_t bytes = answer.result.reply.size() + kItemBytesMax;
@@ -51,7 +51,7 @@ class Outbox {
   void flush() {
     for (auto& [to, batch] : std::exchange(answers_, {})) send(to, batch);
     for (auto& [to, batch] : std::exchange(calls_, {})) send(to, batch);
-    for (auto& [to, batch] : std::exchange(reads_of_feed_, {})) send(to, batch);
+    for (auto& [to, batch] : std::exchange(newer_calls_, {})) send(to, batch);
   }
 
  private:
@@ -80,7 +80,7 @@ class Outbox {
   const std::uint32_t router_;
   const std::size_t bytes_max_;
   std::map<NodeId, Batch<host_rpc::Call>> calls_;
-  std::map<NodeId, Batch<host_rpc::Call>> reads_of_feed_;  // apart, because an older release drops their message
+  std::map<NodeId, Batch<host_rpc::Call>> newer_calls_;  // apart, because an older release drops their message
   std::map<Caller, Batch<host_rpc::Answer>> answers_;
 };
 

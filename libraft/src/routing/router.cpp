@@ -2,6 +2,7 @@
 
 #include "base/overloaded.hpp"
 #include "codec/writer.hpp"
+#include "node/client/sequencer.hpp"
 #include "routing/serve.hpp"
 
 #include <algorithm>
@@ -53,18 +54,33 @@ void Router::submit(GroupId group, Bytes command, SubmitOptions options, node::C
   if (options.client.empty() != (options.sequence == 0) || options.client.size() > SubmitOptions::kClientBytesMax) {
     return done(errc::invalid_argument, {});
   }
-  admit({{0,
-          0,
-          group,
-          Kind::submit,
-          false,
-          {},
-          std::move(options.client),
-          options.sequence,
-          options.since,
-          std::move(command)},
-         node::deadline_after(runtime_.now(), options.timeout),
-         std::move(done)});
+  submit_in_order(group, std::move(command), std::move(options), 0, std::move(done));
+}
+
+void Router::submit_in_order(GroupId group, Bytes command, SubmitOptions options, std::uint32_t window,
+                             node::Completion<Applied> done) {
+  Request request{{}, node::deadline_after(runtime_.now(), options.timeout), std::move(done)};
+  host_rpc::Call& call = request.call;
+  call.group = group;
+  call.kind = window == 0 ? Kind::submit : Kind::ordered;
+  call.client = std::move(options.client);
+  call.sequence = options.sequence;
+  call.since = options.since;
+  call.data = std::move(command);
+  call.window = window;
+  admit(std::move(request));
+}
+
+std::shared_ptr<node::Sequencer> Router::sequencer(GroupId group, std::string id, Duration timeout) {
+  const auto locate = [this, group](Duration patience, node::Completion<Applied> done) {
+    Request request{{}, node::deadline_after(runtime_.now(), patience), std::move(done)};
+    request.call.group = group;
+    admit(std::move(request));
+  };
+  return std::make_shared<node::Sequencer>(
+      node::Sequencer::Target{runtime_, std::bind_front(&Router::submit_in_order, this, group),
+                              std::bind_front(&Router::query, this, group), locate},
+      std::move(id), timeout);
 }
 
 void Router::query(GroupId group, std::string request, ReadOptions options, node::Completion<Applied> done) {
@@ -288,7 +304,7 @@ void Router::ask(Request& request, NodeId host, bool may_relay) {
     call.kind = Kind::locate;
     call.data = {};
   }
-  if (call.kind == Kind::submit) ++request.copies;
+  if (is_command(call.kind)) ++request.copies;
   host == setup_.self ? on_call({{setup_.self}, std::move(call)}) : outbox_.add(host, std::move(call));
 }
 
@@ -352,10 +368,10 @@ void Router::on_batch(Request& request, host_rpc::Answer& answer) {
 void Router::on_refusal(Request& request, const host_rpc::Answer& answer) {
   const std::error_code error = answer.error;
   // TCP delivers each call once, so its refusal is certain.
-  if (answer.kind == Kind::submit && error != condition::outcome_unknown && request.copies > 0) --request.copies;
+  if (is_command(answer.kind) && error != condition::outcome_unknown && request.copies > 0) --request.copies;
   const bool is_certain = request.copies == 0 || error == condition::outcome_unknown || is_about_command(error);
   // A replica from before a recovery has not reached the index that the router has named.
-  const bool is_outdated = error == errc::invalid_since && request.name;
+  const bool is_outdated = error == errc::invalid_since && (request.name || answer.kind == Kind::ordered);
   const bool lacks_entry = error == errc::compacted && answer.kind == Kind::feed;
   if (!is_about_replica(error) && !is_outdated && !lacks_entry && is_certain) return end(request, error);
   if (answer.attempt != request.call.attempt || request.asked == NodeId{}) return;
@@ -380,7 +396,7 @@ void Router::end(Request& request, std::error_code error, Applied result) {
 
 void Router::on_call(IncomingCall&& incoming) {
   if (incoming.call.group == kPlacementGroup) return;
-  const bool may_linger = incoming.call.kind == Kind::submit && incoming.call.timeout >= setup_.patience;
+  const bool may_linger = is_command(incoming.call.kind) && incoming.call.timeout >= setup_.patience;
   may_linger ? commands_.add(std::move(incoming), now_) : serve_all({&incoming, 1});
 }
 

@@ -68,6 +68,8 @@ class LIBRAFT_EXPORT Router {
   void submit(GroupId group, Bytes command, SubmitOptions options, node::Completion<Applied> done);
   void query(GroupId group, std::string request, ReadOptions options, node::Completion<Applied> done);
   void read_commands(GroupId group, LogIndex from, FeedOptions options, node::Completion<CommandBatch> done);
+  /// See node::Sequencer, which must get no call after the end of this router.
+  [[nodiscard]] std::shared_ptr<node::Sequencer> sequencer(GroupId group, std::string id, Duration timeout);
 
   // From the channel.
   void take(const Routing& route, host_rpc::Calls&& calls);
@@ -118,6 +120,8 @@ class LIBRAFT_EXPORT Router {
   struct Closed {};
   using Input = std::variant<Request, Called, Answered, Hosts, Closed>;
 
+  void submit_in_order(GroupId group, Bytes command, SubmitOptions options, std::uint32_t window,
+                       node::Completion<Applied> done);
   void admit(Request&& request);
   void on_posted() noexcept;
   void on_served() noexcept;

@@ -48,13 +48,13 @@ void begin_feed(node::Node& node, const host_rpc::Call& call, node::Completion<A
 
 void begin(node::Node& node, host_rpc::Call& call, node::Completion<Applied> done) {
   if (call.kind == Kind::feed) return begin_feed(node, call, std::move(done));
-  if (call.kind == Kind::submit) {
+  if (is_command(call.kind)) {
     SubmitOptions options;
     options.timeout = call.timeout;
     options.client = std::move(call.client);
     options.sequence = call.sequence;
     options.since = call.since;
-    return node.submit(std::move(call.data), std::move(options), std::move(done));
+    return node.submit_in_order(std::move(call.data), std::move(options), call.window, std::move(done));
   }
   ReadOptions options;
   options.timeout = call.timeout;

@@ -205,6 +205,10 @@ Result<Applied> RaftNode::submit(Bytes command, SubmitOptions options) {
   return impl_->wait_for<Applied>(&node::Node::submit, std::move(command), std::move(options));
 }
 
+OrderedClient RaftNode::ordered_client(Duration timeout) {
+  return {impl_->node.sequencer(OrderedClient::draw_id(), timeout), handler_queue()};
+}
+
 Result<Applied> RaftNode::forget_expired_clients(Duration timeout) {
   return impl_->wait_for<Applied>(&node::Node::forget_expired_clients, timeout);
 }

@@ -28,7 +28,9 @@ Load::Load(std::vector<RaftNode*> nodes, const Settings& settings)
     : nodes_(std::move(nodes)),
       settings_(settings),
       command_(std::string(settings.command_bytes, 'x')),
-      submits_(settings.call == "submit") {}
+      submits_(settings.call == "submit") {
+  if (settings.call == "ordered") ordered_ = nodes_.front()->ordered_client();
+}
 
 Load::Load(GroupHost& host, const Settings& settings) : Load(std::vector<RaftNode*>{}, settings) {
   host_ = &host;
@@ -147,12 +149,13 @@ void Load::begin(RaftNode* node, Clock::time_point due) {
 /// The leader applies back-pressure if its own disk falls behind those of the followers. A closed loop then retries.
 void Load::propose(RaftNode* node, Clock::time_point due) {
   const auto done = [this, node, due](std::error_code error, const Applied&) {
-    if (error != errc::overloaded || settings_.rate) return complete(node, due, error);
+    if (error != errc::overloaded || settings_.rate || ordered_) return complete(node, due, error);
     ++refusals_;
     if (is_stopping_) return complete(node, due, {});  // its latency so far counts
     propose(node, due);
   };
   if (node == nullptr) return host_->async_submit({draw() % settings_.groups + 1}, command_, {}, done);
+  if (ordered_) return ordered_->async_submit(command_, done);
   submits_ ? node->async_submit(command_, done) : node->async_propose(command_, done);
 }
 

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <functional>
 #include <mutex>
+#include <optional>
 #include <system_error>
 #include <thread>
 #include <vector>
@@ -62,6 +63,7 @@ class Load {
   const Settings& settings_;
   const Bytes command_;
   const bool submits_;
+  std::optional<OrderedClient> ordered_;
   std::thread pacer_;  // with a rate
   std::thread feed_reader_;
   std::atomic<std::uint64_t> begun_ = 0;

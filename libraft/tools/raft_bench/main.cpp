@@ -69,7 +69,7 @@ std::string load_problem(const Settings& settings, const std::string& limit) {
            "--node, --snapshot-entries and --snapshot-seconds";
   }
   if (settings.node == "follower" && settings.nodes == 1) return "--node follower needs at least two nodes";
-  if (settings.node == "follower" && settings.call != "submit" && settings.reads_percent < 100) {
+  if (settings.node == "follower" && settings.call == "propose" && settings.reads_percent < 100) {
     return "--node follower needs --call submit or --reads 100";
   }
   if (settings.reads_percent > 100) return "--reads takes at most 100";
@@ -101,6 +101,7 @@ std::string groups_problem(const Settings& settings, const std::string& limit) {
         settings.workers != 0 || settings.logs != 1 || settings.counts_allocations || settings.has_stuck_group;
     return is_for_hosts ? "--workers, --logs, --allocations and --stuck need --groups" : "";
   }
+  if (settings.call == "ordered") return "--call ordered works on one group. Leave out --groups";
   if (settings.logs > kLogsMax) return fmt::format("--logs takes 1 to {}", kLogsMax);
   if (settings.has_stuck_group && (settings.groups < 2 || settings.window < 2))
     return "--stuck needs another group with operations";
@@ -272,12 +273,12 @@ void declare_options(libraft::tools::CommandLine& command_line, Settings& settin
   command_line.whole_number("--readers", settings.readers,
                             "let this many asynchronous readers follow the feed, without a hold (default: 0)");
   command_line.whole_number("--seconds", settings.seconds, "length of the measurement (default: 5)", 1);
-  command_line.choice(
-      "--call", settings.call, {"propose", "submit", "route"},
-      "how commands are written; route is GroupHost::submit on any host, to a random group (default: propose)");
+  command_line.choice("--call", settings.call, {"propose", "submit", "ordered", "route"},
+                      "how commands are written; ordered is one OrderedClient, and route is GroupHost::submit on any "
+                      "host, to a random group (default: propose)");
   command_line.choice(
       "--node", settings.node, {"leader", "follower"},
-      "the node that takes the operations; a follower writes with --call submit only (default: leader)");
+      "the node that takes the operations; a follower writes with --call submit or ordered (default: leader)");
   command_line.whole_number("--nodes", settings.nodes, "the number of voters (default: 3)", 1);
   command_line.flag("--tls", settings.tls, "encrypt the connections, with a certificate made for this run");
   command_line.number("--round-trip-ms", settings.round_trip_ms,

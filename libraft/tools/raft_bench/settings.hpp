@@ -23,7 +23,7 @@ struct Settings {
   std::uint64_t reads_percent = 0;
   std::uint64_t seconds = 5;
   std::string folder;                             ///< where the nodes keep their data
-  std::string call = "propose";                   ///< or submit, or route
+  std::string call = "propose";                   ///< or submit, ordered, or route
   std::string node = "leader";                    ///< or follower: where the operations begin
   double round_trip_ms = 0;                       ///< added between the nodes
   std::optional<double> link_mbit;                ///< the speed from each node to each other one

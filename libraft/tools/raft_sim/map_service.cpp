@@ -107,6 +107,7 @@ libraft::testkit::Service map_service() {
   service.state_machine_version = 2;  // the map does not need versions, but the checks do
   service.uses_submit = true;
   service.handles_disk_errors = true;
+  service.stamps_commands = libraft::testkit::Stamps::sometimes;
   service.bounds_waivers = true;
   return service;
 }

@@ -13,7 +13,12 @@ inline constexpr std::array<Lane, kLaneCount> kLanes{Lane::storage, Lane::reads,
 
 class FakeRuntime final : public Runtime {
  public:
+  WallTime wall_start{std::chrono::hours(1000)};  ///< what the wall clock has shown when now() was zero
+
   [[nodiscard]] TimePoint now() const noexcept override { return now_; }
+  [[nodiscard]] WallTime wall_time() const noexcept override {
+    return wall_start + std::chrono::floor<WallTime::duration>(now_.time_since_epoch());
+  }
   void post(Job& job) override {
     note(job);
     protocol_.push_back({&job, false});

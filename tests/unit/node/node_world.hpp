@@ -71,6 +71,7 @@ struct ListMachine final : StateMachine {
     std::map<std::uint32_t, LogIndex> versions;  ///< the end of the first batch of each state machine version
     std::string misread;                         ///< a command that gets another reply on this node
     std::optional<std::uint64_t> digest_offset;  ///< without it, there is no digest
+    std::map<std::string, WallTime> times;       ///< of the commands that were applied with one
   };
   explicit ListMachine(std::shared_ptr<State> shared) : state(std::move(shared)) {}
 
@@ -84,6 +85,7 @@ struct ListMachine final : StateMachine {
     state->versions.emplace(batch.state_machine_version(), batch.last().index);
     for (auto& command : batch) {
       state->commands.emplace_back(command.command());
+      if (command.time() != WallTime{}) state->times[state->commands.back()] = command.time();
       command.reply(std::to_string(state->commands.size()) +
                     (!state->misread.empty() && command.command() == state->misread ? "!" : ""));
     }

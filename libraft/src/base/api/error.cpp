@@ -48,6 +48,10 @@ const char* text_of(errc code) {
       return "the cluster has not committed the index that the request gives as since";
     case errc::unknown_group:
       return "there is no such group";
+    case errc::earlier_command_failed:
+      return "an earlier command of this ordered client has failed";
+    case errc::out_of_order:
+      return "the command has overtaken an earlier one of its client";
     case errc::session_expired:
       return "the session has expired; an earlier attempt may have been executed";
     case errc::reply_expired:
@@ -119,6 +123,7 @@ bool is_retry_safe(errc code) {
     case errc::no_majority:
     case errc::no_leader:
     case errc::cluster_too_old:
+    case errc::earlier_command_failed:
     case errc::no_space:
       return true;
     default:
@@ -128,7 +133,7 @@ bool is_retry_safe(errc code) {
 
 bool is_unknown_outcome(errc code) {
   return code == errc::timeout || code == errc::leadership_lost || code == errc::interrupted ||
-         code == errc::session_expired || code == errc::reply_expired;
+         code == errc::session_expired || code == errc::reply_expired || code == errc::out_of_order;
 }
 
 class RaftCategory final : public std::error_category {

@@ -158,6 +158,10 @@ Result<Applied> GroupHost::submit(GroupId group, Bytes command, SubmitOptions op
       [&](Completion done) { begin_submit(group, std::move(command), std::move(options), std::move(done)); });
 }
 
+OrderedClient GroupHost::ordered_client(GroupId group, Duration timeout) const {
+  return {impl_->cluster.router_of(group).sequencer(group, OrderedClient::draw_id(), timeout), handler_queue(group)};
+}
+
 Result<Applied> GroupHost::query(GroupId group, std::string request, ReadOptions options) const {
   return wait_for_request([&](Completion done) { begin_query(group, std::move(request), options, std::move(done)); });
 }

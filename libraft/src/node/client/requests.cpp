@@ -29,6 +29,7 @@ Requests::Requests(const NodeOptions& options, NodeId self, const Parts& parts)
       pending_(parts.pending),
       reporter_(parts.reporter),
       status_(parts.status),
+      clock_(options.stamps_commands ? parts.clock : nullptr),
       seen_snapshot_(parts.status.snapshot) {}
 
 // From the caller to the core.
@@ -45,12 +46,13 @@ bool Requests::is_full() const {
 }
 
 void Requests::take(ProposeRequest&& request) {
-  const std::size_t escape = protocol::has_envelope(request.command.view()) ? protocol::kEnvelopeMagic.size() + 1 : 0;
-  if (request.command.size() + escape > options_.core.command_bytes_max) {
+  const std::size_t escape = protocol::has_envelope(request.command.view()) ? protocol::kEscapeBytes : 0;
+  const std::size_t head = clock_ ? protocol::kEscapeBytes + protocol::kTimeBytes : escape;
+  if (request.command.size() + head > options_.core.command_bytes_max) {
     ++reporter_.metrics().proposals_refused;
     return end_with(request.done, errc::command_too_large);
   }
-  const std::size_t bytes = request.command.size() + kEntryOverheadBytes;
+  const std::size_t bytes = request.command.size() + head + kEntryOverheadBytes;
   if (paused_until_) {
     if (is_crowded()) {
       ++reporter_.metrics().proposals_refused;
@@ -68,7 +70,7 @@ void Requests::take(ProposeRequest&& request) {
 
 void Requests::take(SubmittedBatch batch) {
   if (paused_until_ && is_crowded()) return batch.on_appended(errc::overloaded);
-  std::size_t bytes = 0;
+  std::size_t bytes = clock_ ? batch.entries.size() * protocol::kTimeBytes : 0;
   for (const Bytes& entry : batch.entries) bytes += entry.size() + kEntryOverheadBytes;
   // In a later term, the rise of the version may have been overwritten.
   group_for(status_.term, bytes).batches.push_back(std::move(batch));
@@ -185,7 +187,14 @@ bool Requests::has_event() const {
 }
 
 std::optional<Event> Requests::next_event() {
-  if (can_propose()) return propose();
+  while (can_propose()) {
+    Event event = propose();
+    // The core refuses the proposals of a node that does not lead, or has not founded its cluster yet.
+    if (!clock_ || allows_time_ || !is_leader() || status_.log_last == LogId{}) return event;
+    ProposalOutcome refusal;
+    refusal.error = errc::cluster_too_old;
+    on_proposal_outcome(refusal);
+  }
   if (read_group_) return ReadIndexRequested{*std::exchange(read_group_, std::nullopt)};
   if (!transfers_.empty()) {
     const TransferRequested event = transfers_.front();
@@ -214,12 +223,20 @@ Event Requests::propose() {
   for (SubmittedBatch& batch : group.batches) {
     std::move(batch.entries.begin(), batch.entries.end(), std::back_inserter(event.commands));
   }
+  if (clock_) stamp(event.commands);
   submitted_ = std::move(group.batches);
   proposed_ = std::move(group.requests);
   gathered_size_ -= proposed_.size();
   gathered_.pop_front();
   if (gathered_.empty()) is_holding_ = false;
   return event;
+}
+
+/// The CommandClock corrects a stamp that goes back. But each correction takes memory, so a leader avoids them.
+void Requests::stamp(std::span<Bytes> entries) {
+  if (!is_leader()) return;
+  stamp_ = std::max(stamp_, clock_());
+  protocol::add_time(stamp_, entries);
 }
 
 // From the core to the caller.
@@ -250,6 +267,7 @@ void Requests::on_step(const Event& event, const Effects& effects, const CoreSta
   if (before.role == Role::leader && (!is_leader() || status_.term != before.term)) {
     if (pending_.has_proposals()) reporter_.marks().hit(Mark::proposals_lost_with_leadership);
     pending_.on_leadership_lost(before.commit);
+    stamp_ = kFirstStamp;  // a wrong one may never be committed
   }
   if (status_.leader) pending_.on_leader_known(*status_.leader, self_);
 }
@@ -280,6 +298,7 @@ void Requests::on_proposal_outcome(const ProposalOutcome& outcome) {
 
 void Requests::on_members(const ConfigurationAt& newest, const ConfigurationAt& committed) {
   has_envelopes_ = protocol::allows_envelopes(newest);
+  allows_time_ = has_envelopes_ && newest.value.versions.cluster >= kCommandTimeClusterVersion;
   pending_.on_members(newest, committed);
 }
 

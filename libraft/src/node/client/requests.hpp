@@ -17,6 +17,7 @@
 #include <functional>
 #include <list>
 #include <optional>
+#include <span>
 #include <system_error>
 #include <vector>
 
@@ -43,7 +44,8 @@ class Requests {
   struct Parts {
     PendingRequests& pending;
     Reporter& reporter;
-    const CoreStatus& status;  ///< after the last step
+    const CoreStatus& status;              ///< after the last step
+    std::function<WallTime()> clock = {};  ///< for NodeOptions::stamps_commands
   };
 
   /// Whether a read of bounded age asks for the next read index early, so that later ones need not wait for it.
@@ -85,6 +87,9 @@ class Requests {
   void end_all(std::error_code harmless);
 
  private:
+  /// Zero would mean none.
+  static constexpr WallTime kFirstStamp{WallTime::duration(1)};
+
   /// Proposals that become one event.
   struct ProposalGroup {
     std::optional<Term> only_in_term;
@@ -115,6 +120,7 @@ class Requests {
   [[nodiscard]] bool can_propose() const { return !gathered_.empty() && !paused_until_ && !is_holding(); }
   [[nodiscard]] RequestId read_group();
   [[nodiscard]] Event propose();
+  void stamp(std::span<Bytes> entries);
   void on_proposal_outcome(const ProposalOutcome& outcome);
   [[nodiscard]] bool is_leader() const { return status_.role == Role::leader; }
 
@@ -123,6 +129,8 @@ class Requests {
   PendingRequests& pending_;
   Reporter& reporter_;
   const CoreStatus& status_;
+  const std::function<WallTime()> clock_;  // empty unless this node stamps commands
+  WallTime stamp_ = kFirstStamp;           // the last one of this term
 
   base::Queue<ProposalGroup> gathered_;
   std::size_t gathered_size_ = 0;               // proposals in gathered_
@@ -133,6 +141,7 @@ class Requests {
   std::vector<ProposeRequest> proposed_;   // given to the core, which answers in the same step
   std::vector<SubmittedBatch> submitted_;  // likewise
   bool has_envelopes_ = false;             // the next entry may have one
+  bool allows_time_ = false;               // with a time
   std::optional<RequestId> read_group_;
   Freshness freshness_;
   std::list<TransferRequested> transfers_;

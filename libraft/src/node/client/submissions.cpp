@@ -8,7 +8,8 @@ namespace libraft::node {
 
 void Submissions::take(SubmitRequest&& request, std::size_t others) {
   const protocol::Submission& call = request.call;
-  if (call.client.empty() != (call.sequence == 0) || call.client.size() > SubmitOptions::kClientBytesMax) {
+  if (call.client.empty() != (call.sequence == 0) || call.client.size() > SubmitOptions::kClientBytesMax ||
+      call.window > call.sequence) {
     return end_with(request.done, errc::invalid_argument);
   }
   const std::size_t bytes = call.bytes();

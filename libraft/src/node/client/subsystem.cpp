@@ -22,7 +22,9 @@ ClientSubsystem::ClientSubsystem(const Services& node)
       pending_([&node](RequestId id, std::string query) {
         node.events.post(RunQuery{id, std::move(query)});
       }),
-      requests_(node.options, node.protocol.self().node, {pending_, node.reporter, node.status}),
+      requests_(node.options, node.protocol.self().node,
+                {pending_, node.reporter, node.status,
+                 [&node] { return std::max(node.runtime.wall_time(), node.machine.time()); }}),
       submissions_(node.options) {}
 
 // From the users to the protocol.

@@ -40,6 +40,7 @@ void HealthSubsystem::begin() {
 void HealthSubsystem::on_step(Step& step) {
   watch_space(step);
   watch_peers(step);
+  if (step.effects.persist && node_.options.stamps_commands) watch_clocks(step);
   watch_members();
   const auto* const saved = std::get_if<SnapshotSaved>(&step.event);
   if (saved != nullptr && !saved->error && node_.verified_plain && node_.machine.are_snapshots_plain()) {
@@ -171,6 +172,17 @@ void HealthSubsystem::watch_peers(const Step& step) {
     if (is_lost || changed->event == PeerEvent::reachable) peers_.on_reachable(changed->peer, !is_lost);
     if (is_lost) report_lost_peers(step.now);
   }
+}
+
+/// An entry that is committed already, or of an earlier term, may have any age.
+void HealthSubsystem::watch_clocks(const Step& step) {
+  if (!step.effects.persist || step.effects.persist->entries.empty() || !node_.status.leader) return;
+  const Entry& entry = step.effects.persist->entries.back();
+  if (entry.kind != EntryKind::command || entry.id.term != node_.status.term || entry.id.index <= node_.status.commit)
+    return;
+  const std::optional<protocol::Envelope> envelope = protocol::open_envelope(entry.data);
+  if (!envelope || envelope->time == WallTime{}) return;
+  clocks_.on_stamp(step.now, envelope->time - node_.runtime.wall_time(), *node_.status.leader, node_.reporter);
 }
 
 void HealthSubsystem::report_lost_peers(TimePoint now) {

@@ -1,6 +1,7 @@
 // HealthSubsystem: watches the lanes, the volume, the peers and the members, and maintains the storage.
 #pragma once
 
+#include "node/health/clock_watch.hpp"
 #include "node/health/health_watch.hpp"
 #include "node/health/maintenance.hpp"
 #include "node/health/peer_watch.hpp"
@@ -45,6 +46,7 @@ class HealthSubsystem : public Subsystem {
   void watch_peers(const Step& step);
   void report_lost_peers(TimePoint now);
   void watch_members();
+  void watch_clocks(const Step& step);
   void on_measured(std::optional<std::uint64_t> free_bytes);
   [[nodiscard]] bool on_appended(std::uint64_t bytes);
   [[nodiscard]] SpaceUsage usage() const;
@@ -60,6 +62,7 @@ class HealthSubsystem : public Subsystem {
   RoundTrips round_trips_;
   VersionWatch versions_;
   TimerWatch timers_;
+  ClockWatch clocks_;
   std::optional<LogId> members_at_;  // the entry with the members that were reported last
   std::string founding_risk_;
   bool is_replacing_ = false;  // see is_replacing()

@@ -35,6 +35,7 @@ class StorageLane final : public Runtime, private WriteListener, private Job {
 
   [[nodiscard]] TimePoint now() const noexcept override { return runtime_.now(); }
   [[nodiscard]] TimePoint boot_time() const noexcept override { return runtime_.boot_time(); }
+  [[nodiscard]] WallTime wall_time() const noexcept override { return runtime_.wall_time(); }
   void post(Job& job) override { runtime_.post(job); }
   void submit(Lane lane, Job& job) override;
   void arm(TimePoint deadline, Job& job) override { runtime_.arm(deadline, job); }

@@ -1,5 +1,6 @@
 #include "node/state/apply_history.hpp"
 
+#include "node/state/command_clock.hpp"
 #include "protocol/envelope.hpp"
 
 #include <algorithm>
@@ -19,6 +20,7 @@ void ApplyHistory::begin_after(LogIndex last, const ConfigurationAt& members) {
   rules_ = {rules_of(members)};
   rules_.front().after = {};
   skipped_.clear();
+  floors_.clear();
 }
 
 void ApplyHistory::on_members(const ConfigurationAt& members) {
@@ -39,6 +41,11 @@ void ApplyHistory::on_skipped(LogIndex index) {
   }
 }
 
+void ApplyHistory::on_time_corrected(LogIndex index, WallTime time) {
+  const std::lock_guard lock(mutex_);
+  if (floors_.empty() || floors_.back().time != time) floors_.push_back({index, time});
+}
+
 void ApplyHistory::write(codec::Writer& out) const {
   const std::lock_guard lock(mutex_);
   out.varint(start_.value);
@@ -54,6 +61,11 @@ void ApplyHistory::write(codec::Writer& out) const {
     out.varint(run.first.value - before.value);
     out.varint(run.last.value - run.first.value);
     before = run.last;
+  }
+  if (!floors_.empty()) out.varint(floors_.size());
+  for (const Floor& floor : floors_) {
+    out.varint(floor.first.value);
+    write_time(out, floor.time);
   }
 }
 
@@ -82,11 +94,19 @@ void ApplyHistory::read(codec::Reader& in, LogIndex last) {
   skipped_ = std::move(skipped);
 }
 
+void ApplyHistory::read_times(codec::Reader& in) {
+  std::vector<Floor> floors(in.count("the number of corrected times", std::numeric_limits<std::size_t>::max(), 2));
+  for (Floor& floor : floors) floor = {{in.varint("the entry of a corrected time")}, read_time(in)};
+  const std::lock_guard lock(mutex_);
+  floors_ = std::move(floors);
+}
+
 /// The rules stay, because they change only a few times in the life of a cluster.
 void ApplyHistory::forget_upto(LogIndex start) {
   const std::lock_guard lock(mutex_);
   start_ = std::max(start_, start);
   std::erase_if(skipped_, [start](const Skipped& run) { return run.last <= start; });
+  while (floors_.size() > 1 && floors_[1].first <= start) floors_.erase(floors_.begin());
 }
 
 bool ApplyHistory::covers(LogIndex index) const {
@@ -103,15 +123,19 @@ bool ApplyHistory::append_commands(std::span<const Entry> entries, std::vector<C
       std::partition_point(skipped_.begin(), skipped_.end(), [first](const Skipped& run) { return run.last < first; });
   auto later_rules = rules_.begin();
   Rules rules;
+  auto later_floor = floors_.begin();
+  WallTime floor;
   for (const Entry& entry : entries) {
     const LogIndex index = entry.id.index;
+    while (later_floor != floors_.end() && later_floor->first <= index) floor = (later_floor++)->time;
     while (later_rules != rules_.end() && later_rules->after < index) rules = *later_rules++;
     if (skipped != skipped_.end() && skipped->last < index) ++skipped;
     if (entry.kind != EntryKind::command || (skipped != skipped_.end() && skipped->first <= index)) continue;
     if (!rules.has_envelopes || !protocol::has_envelope(entry.data.view())) {
-      commands.push_back({entry.id, entry.data, rules.state_machine_version});
+      commands.push_back({entry.id, entry.data, rules.state_machine_version, floor});
     } else if (auto envelope = protocol::open_envelope(entry.data); envelope && !envelope->stamp.forgets_clients) {
-      commands.push_back({entry.id, std::move(envelope->command), rules.state_machine_version});
+      commands.push_back(
+          {entry.id, std::move(envelope->command), rules.state_machine_version, std::max(floor, envelope->time)});
     }
   }
   return true;

@@ -33,11 +33,15 @@ class ApplyHistory {
   void on_members(const ConfigurationAt& members);
   /// The command of this entry was not executed.
   void on_skipped(LogIndex index);
+  /// The command of this entry got `time` in place of a lower stamp.
+  void on_time_corrected(LogIndex index, WallTime time);
   void on_applied(LogIndex last) { last_ = last; }
 
   void write(codec::Writer& out) const;
   /// Replaces the history by that of a snapshot which ends with `last`. Errors are in `in`.
   void read(codec::Reader& in, LogIndex last);
+  /// Call it after read(), if bytes remain.
+  void read_times(codec::Reader& in);
 
   // On any lane.
 
@@ -58,6 +62,11 @@ class ApplyHistory {
     LogIndex first;
     LogIndex last;
   };
+  /// No command from `first` on has an earlier time.
+  struct Floor {
+    LogIndex first;
+    WallTime time;
+  };
 
   [[nodiscard]] static Rules rules_of(const ConfigurationAt& members);
 
@@ -68,6 +77,7 @@ class ApplyHistory {
   LogIndex start_;
   std::vector<Rules> rules_;      // ascending; the default ones hold before the first
   std::vector<Skipped> skipped_;  // ascending
+  std::vector<Floor> floors_;     // ascending
 };
 
 }  // namespace libraft::node

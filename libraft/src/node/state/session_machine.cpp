@@ -42,7 +42,7 @@ void SessionMachine::apply(ApplyBatch& batch) {
     return is_enveloped(entry.id().index, entry.command());
   };
   apply_history_.on_applied(batch.last().index);
-  if (std::none_of(batch.begin(), batch.end(), is_wrapped)) return execute(batch);
+  if (!clock_.has_begun() && std::none_of(batch.begin(), batch.end(), is_wrapped)) return execute(batch);
 
   struct Judged {
     protocol::Envelope envelope;
@@ -58,10 +58,12 @@ void SessionMachine::apply(ApplyBatch& batch) {
     const LogIndex index = entry.id().index;
     protocol::Envelope envelope =
         is_wrapped(entry) ? envelope_at(index, entry.bytes()) : protocol::Envelope{{}, {}, entry.bytes()};
+    pass_time(index, envelope.time);
     const Verdict verdict = envelope.session.empty() ? Verdict::execute : table_.admit(envelope, index);
     if (verdict == Verdict::execute && !envelope.stamp.forgets_clients) {
       // The reply of a client needs the digest of its command.
-      commands.emplace_back(entry.id(), envelope.has_client() ? envelope.command : std::move(envelope.command));
+      commands.emplace_back(entry.id(), envelope.has_client() ? envelope.command : std::move(envelope.command),
+                            clock_.time());
     }
     if (verdict != Verdict::execute) apply_history_.on_skipped(index);
     judged.push_back({std::move(envelope), verdict});
@@ -82,11 +84,15 @@ void SessionMachine::apply(ApplyBatch& batch) {
       replies_.add(envelope, result, digests_after_ && result.index > *digests_after_);
       if (envelope.stamp.origin == origin_) {
         if (settled_.empty()) settled_.reserve(judged.size());
-        settled_.push_back({envelope.has_client(), envelope.stamp.ticket, {}, std::move(result)});
+        settled_.push_back({envelope.is_named(), envelope.stamp.ticket, {}, std::move(result)});
       }
     }
     ++entry;
   }
+}
+
+void SessionMachine::pass_time(LogIndex at, WallTime stamp) {
+  if (clock_.take(at, stamp)) apply_history_.on_time_corrected(at, clock_.time());
 }
 
 void SessionMachine::execute(ApplyBatch& batch) {
@@ -111,12 +117,13 @@ std::vector<std::uint64_t> SessionMachine::reply_sums() const {
 /// A reply can outlast its session, and then still settles the request.
 void SessionMachine::settle(const protocol::Envelope& envelope, Verdict verdict) {
   if (envelope.stamp.origin != origin_) return;
+  if (verdict == Verdict::early) return settled_.push_back({true, envelope.stamp.ticket, errc::out_of_order, {}});
   if (replies_.is_reused(envelope)) {
-    return settled_.push_back({envelope.has_client(), envelope.stamp.ticket, errc::sequence_reused, {}});
+    return settled_.push_back({envelope.is_named(), envelope.stamp.ticket, errc::sequence_reused, {}});
   }
   if (const Applied* const first = replies_.find(envelope))
-    return settled_.push_back({envelope.has_client(), envelope.stamp.ticket, {}, *first});
-  settled_.push_back({envelope.has_client(),
+    return settled_.push_back({envelope.is_named(), envelope.stamp.ticket, {}, *first});
+  settled_.push_back({envelope.is_named(),
                       envelope.stamp.ticket,
                       verdict == Verdict::repeat ? errc::reply_expired : errc::session_expired,
                       {}});
@@ -144,6 +151,7 @@ std::string SessionMachine::encoded_sessions() const {
   std::string trailer;
   if (has_trailer()) {
     codec::Writer out(trailer);
+    if (clock_.has_begun()) clock_.write(out);
     table_.write(out);
     replies_.write(out);
     if (digests_after_) replies_.write_digests(out);
@@ -172,6 +180,7 @@ void SessionMachine::clear_sessions() {
   envelopes_after_.reset();
   digests_after_.reset();
   has_loaded_placeholder_ = false;
+  clock_.clear();
   table_ = {};
   replies_ = ReplyCache(replies_bytes_max_);
 }
@@ -187,9 +196,11 @@ Result<std::uint64_t> SessionMachine::load(SnapshotReader& snapshot) {
   if (trailer->data.empty()) return trailer->state_size;
   const CodecLimits limits;
   codec::Reader in(trailer->data, limits, nullptr);
+  if (trailer->data.view().starts_with(CommandClock::kMark)) clock_.read(in);
   table_.read(in);
   replies_.read(in, trailer->data.size());
   if (in.at() < trailer->data.size()) apply_history_.read(in, snapshot.meta().last.index);
+  if (in.at() < trailer->data.size()) apply_history_.read_times(in);
   in.finish();
   if (in.failed()) return in.error();
   return trailer->state_size;
@@ -201,13 +212,17 @@ void SessionMachine::replay(const Entry& entry) {
     if (auto members = decode_configuration(entry.data)) on_members({entry.id, *std::move(members)});
   } else if (entry.kind == EntryKind::command && is_enveloped(entry.id.index, entry.data.view())) {
     const protocol::Envelope envelope = envelope_at(entry.id.index, entry.data);
+    pass_time(entry.id.index, envelope.time);
     if (envelope.session.empty()) return;
     const bool was_executed = table_.admit(envelope, entry.id.index) == Verdict::execute;
     was_executed ? replies_.erase(envelope) : apply_history_.on_skipped(entry.id.index);
+  } else if (entry.kind == EntryKind::command) {
+    pass_time(entry.id.index, {});
   }
 }
 
 bool SessionMachine::can_redo(const Entry& entry) const {
+  if (entry.kind == EntryKind::command && !clock_.has_kept_stamp(entry.id.index)) return false;
   if (entry.kind != EntryKind::command || !is_enveloped(entry.id.index, entry.data.view())) return true;
   const std::optional<protocol::Envelope> envelope = protocol::open_envelope(entry.data);
   if (!envelope || envelope->session.empty() || envelope->stamp.forgets_clients) return envelope.has_value();
@@ -226,7 +241,8 @@ void SessionMachine::redo(std::span<const Entry> entries, std::uint32_t state_ma
                                                                          : protocol::Envelope{{}, {}, entry.data};
     if (envelope.stamp.forgets_clients) continue;
     const Applied* const first = envelope.session.empty() ? nullptr : replies_.find(envelope);
-    if (first == nullptr || first->index == index) commands.emplace_back(entry.id, std::move(envelope.command));
+    if (first == nullptr || first->index == index)
+      commands.emplace_back(entry.id, std::move(envelope.command), envelope.time);
   }
   ApplyBatch batch(std::move(commands), entries.back().id, state_machine_version);
   machine_.apply(batch);

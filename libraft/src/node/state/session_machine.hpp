@@ -2,6 +2,7 @@
 #pragma once
 
 #include "node/state/apply_history.hpp"
+#include "node/state/command_clock.hpp"
 #include "node/state/reply_cache.hpp"
 #include "node/state/session_table.hpp"
 #include "node/state/transfer_area.hpp"
@@ -59,6 +60,8 @@ class SessionMachine final : public StateMachine {
   /// See ReplyHistory::sums(). It covers only executions, because the replies to repeats may differ between nodes.
   [[nodiscard]] std::vector<std::uint64_t> reply_sums() const;
 
+  /// Any lane. Returns the time of the last command.
+  [[nodiscard]] WallTime time() const { return clock_.time(); }
   /// Any lane may use it, as far as the class allows.
   [[nodiscard]] ApplyHistory& apply_history() { return apply_history_; }
   /// Puts that history into the snapshots, so that the feed reaches behind them after a restart. Call it first.
@@ -77,7 +80,7 @@ class SessionMachine final : public StateMachine {
 
   // It can also be behind its snapshot. After load(), these bring it to the sessions.
 
-  /// Returns true if the replies show whether the entry was executed.
+  /// Returns true if the replies show whether the entry was executed, and its time is known.
   [[nodiscard]] bool can_redo(const Entry& entry) const;
   /// Applies entries that the sessions cover already.
   void redo(std::span<const Entry> entries, std::uint32_t state_machine_version);
@@ -98,9 +101,12 @@ class SessionMachine final : public StateMachine {
     return protocol::has_envelope(entry) && envelopes_after_ && index > *envelopes_after_;
   }
   void clear_sessions();
-  [[nodiscard]] bool has_trailer() const { return !table_.empty() || (stores_apply_history_ && digests_after_); }
+  [[nodiscard]] bool has_trailer() const {
+    return !table_.empty() || clock_.has_begun() || (stores_apply_history_ && digests_after_);
+  }
   [[nodiscard]] std::string encoded_sessions() const;
   [[nodiscard]] std::unique_ptr<SnapshotTask> with_sessions(std::unique_ptr<SnapshotTask> state) const;
+  void pass_time(LogIndex at, WallTime stamp);
   void execute(ApplyBatch& batch);
   void settle(const protocol::Envelope& envelope, Verdict verdict);
 
@@ -110,6 +116,7 @@ class SessionMachine final : public StateMachine {
   std::optional<LogIndex> digests_after_;    // likewise, to protocol::kSessionMaintenanceClusterVersion
   SessionTable table_;
   ReplyCache replies_;
+  CommandClock clock_;
   std::optional<protocol::ReplyHistory> history_;
   ApplyHistory apply_history_;
   bool stores_apply_history_ = false;

@@ -38,7 +38,7 @@ Verdict SessionTable::admit(const protocol::Envelope& envelope, LogIndex at) {
   }
   Session& session = *found;
   session.used_at = at;
-  if (!session.has_client) session.floor = std::max(session.floor, stamp.oldest_open - 1);
+  if (!envelope.is_named()) session.floor = std::max(session.floor, stamp.oldest_open - 1);
   const Verdict verdict = session.judge(stamp);
   if (verdict == Verdict::execute && stamp.forgets_clients) {
     filter_ = std::vector<std::uint64_t>();
@@ -54,6 +54,8 @@ Verdict SessionTable::Session::judge(const protocol::Stamp& stamp) {
   auto run = std::partition_point(runs.begin(), runs.end(), [number](const Run& r) { return r.last < number - 1; });
   if (run != runs.end() && run->first <= number && number <= run->last) return Verdict::repeat;
   if (stamp.since < forgotten) return Verdict::unknown;
+  // With a window of one, the client has seen the result of the predecessor, which an expired session may have had.
+  if (stamp.window > 1 && (run == runs.end() || run->last != number - 1)) return Verdict::early;
 
   if (run == runs.end() || run->first - 1 > number) {
     runs.insert(run, {number, number});

@@ -17,6 +17,7 @@ enum class Verdict : std::uint8_t {
   execute,  ///< the request is certainly new
   repeat,   ///< it was executed
   unknown,  ///< it may have been executed, so it is refused
+  early,    ///< it is new, but its client is ordered, and its predecessor was not executed
 };
 
 /// Invariant: the table depends on the log alone, and neither on options nor on replies. So all nodes decide alike.
@@ -25,6 +26,7 @@ enum class Verdict : std::uint8_t {
 /// Ours do not, so a request without a session is executed only if one of two things proves that it is new: a Bloom
 /// filter of all expired clients lacks its client, or it began after the last use of each expired session.
 /// An operator can clear the filter, and so gives up the first proof for the clients that have expired until then.
+/// Ordered clients always have the second proof, so they do not fill the filter.
 class SessionTable {
  public:
   /// Judges the command of the entry `at`, and notes its execution.

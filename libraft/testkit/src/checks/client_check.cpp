@@ -161,7 +161,7 @@ void ClientCheck::on_stepped(NodeId node, const Core& core) {
   while (counted_ < history.committed()) {
     counted_ = next(counted_);
     const LogHistory::Made* made = history.find({counted_, history.committed_at(counted_).term});
-    if (made == nullptr || made->kind != EntryKind::command || made->forgets_clients) continue;
+    if (made == nullptr || made->kind != EntryKind::command || made->forgets_clients || made->is_ordered) continue;
     if (made->request != 0 && !submitted_.insert(made->request).second) continue;
     Uses& uses = uses_[made->command];
     ++uses.committed;
@@ -190,7 +190,14 @@ TimePoint ClientCheck::oldest_open() const {
 
 // The model. It applies commands late, because a read in flight may need an older state.
 
-void ClientCheck::on_batch(NodeId, const ApplyBatch& batch) {
+void ClientCheck::on_batch(NodeId node, const ApplyBatch& batch) {
+  // A refused command of an ordered client may be in the log, so only its execution counts.
+  for (const AppliedCommand& command : batch) {
+    const LogHistory::Made* const made = ledger_.history.find(command.id());
+    if (made == nullptr || !made->is_ordered || !submitted_.insert(made->request).second) continue;
+    ++uses_[made->command].committed;
+    judge_uses(uses_[made->command], node);
+  }
   if (model_ == nullptr || batch.state_machine_version() <= queued_version_) return;
   if (batch.last().index > ledger_.history.committed()) return;  // SafetyCheck reports it
   queued_version_ = batch.state_machine_version();
@@ -251,6 +258,7 @@ void ClientCheck::feed_model(LogIndex upto) {
         model_->use_version(command.rises_to, command.id);
         continue;
       }
+      if (const LogHistory::Made* const made = ledger_.history.find(command.id)) model_->use_time(made->time);
       const Bytes reply = model_->apply(command.id, command.bytes);
       const LogHistory::AppliedAt* at = ledger_.history.find_applied(command.id.index);
       if (at != nullptr && at->reply != content_hash(reply.view())) {

@@ -9,14 +9,14 @@
 
 namespace libraft::testkit {
 
-void FeaturePairs::set_feed(bool has_readers) {
-  set({}, Features().set(kFeed, has_readers));
+void FeaturePairs::set_workloads(bool has_readers, bool has_order, bool has_time) {
+  set({}, Features().set(kFeed, has_readers).set(kOrder, has_order).set(kTime, has_time));
 }
 
 PairCounts FeaturePairs::counts() const {
   constexpr std::array<std::string_view, kFeatures> kNames{
-      "relay",    "priorities", "change of members", "live options", "feed", "quiescence", "repair",
-      "transfer", "replay",     "stopping",          "full volume"};
+      "relay",    "priorities", "change of members", "live options", "feed",  "quiescence", "repair",
+      "transfer", "replay",     "stopping",          "full volume",  "order", "time"};
   PairCounts counts;
   for (std::size_t a = 0; a < kFeatures; ++a) {
     for (std::size_t b = a + 1; b < kFeatures; ++b)

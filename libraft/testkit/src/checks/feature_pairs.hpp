@@ -26,8 +26,8 @@ inline constexpr std::uint64_t kPairRunsMin = 2000;
 
 class FeaturePairs final : public Watcher {
  public:
-  /// Says whether readers follow the feeds of the nodes.
-  void set_feed(bool has_readers);
+  /// Says whether readers follow the feeds, an ordered client is at work, and leaders stamp commands.
+  void set_workloads(bool has_readers, bool has_order, bool has_time);
   [[nodiscard]] PairCounts counts() const;
 
   void on_core_started(NodeId node, const CoreOptions& options, const CoreStart&, const CoreStatus&) override;
@@ -51,6 +51,8 @@ class FeaturePairs final : public Watcher {
     kReplay,
     kStopping,
     kFullVolume,
+    kOrder,
+    kTime,
     kFeatures
   };
   using Features = std::bitset<kFeatures>;

@@ -33,6 +33,7 @@ bool LogHistory::add(LogId before, const Entry& entry, bool& is_new) {
     if (last == nullptr) return false;
     chain = last->chain;
     made.configuration = last->configuration;
+    made.time = last->time;
   }
   made.term = entry.id.term;
   made.kind = entry.kind;
@@ -52,6 +53,10 @@ bool LogHistory::add(LogId before, const Entry& entry, bool& is_new) {
     if (const auto envelope = protocol::open_envelope(entry.data)) {
       made.command = content_hash(envelope->command.view());
       if (!envelope->session.empty()) made.request = base::digest64(envelope->session, envelope->stamp.sequence) | 1;
+      made.is_ordered = envelope->is_ordered();
+      if (made.is_ordered && envelope->stamp.sequence > 1)
+        made.predecessor = base::digest64(envelope->session, envelope->stamp.sequence - 1) | 1;
+      made.time = std::max(made.time, envelope->time);
       made.has_false_since = envelope->stamp.since >= entry.id.index;
       made.forgets_clients = envelope->stamp.forgets_clients;
       static const std::size_t sessions_max = NodeOptions().sessions_max;

@@ -38,6 +38,9 @@ class LogHistory {
     bool has_false_since = false;     ///< its SubmitOptions::since is not below its own index
     bool forgets_clients = false;     ///< it clears the filter of expired clients
     bool may_expire = false;          ///< it is of a client, and the table of sessions is smaller than by default
+    bool is_ordered = false;          ///< it is of an ordered client
+    std::uint64_t predecessor = 0;    ///< the `request` before it of that client, or zero
+    WallTime time = {};               ///< the highest stamp up to this entry
   };
   struct Committed {
     Term term;                   ///< of the entry

@@ -7,7 +7,7 @@ namespace libraft::testkit {
 
 Bytes ReplayModel::apply(LogId id, const Bytes& command) {
   std::vector<AppliedCommand> commands;
-  commands.emplace_back(id, command);
+  commands.emplace_back(id, command, time_);
   ApplyBatch batch(std::move(commands), id, version_);
   machine_->apply(batch);
   applied_ = id.index;

@@ -26,6 +26,8 @@ struct Model {
   [[nodiscard]] virtual Bytes apply(LogId id, const Bytes& command) = 0;
   /// The following commands are applied in this state machine version, which entry `since` has introduced.
   virtual void use_version([[maybe_unused]] std::uint32_t version, [[maybe_unused]] LogId since) {}
+  /// The following commands have this time.
+  virtual void use_time(WallTime /*time*/) {}
   /// Returns the right answer to a query in the state after entry `index`. nullopt: the model no longer has this state.
   /// An index beyond the last command means the newest state.
   [[nodiscard]] virtual std::optional<Result<Bytes>> query(LogIndex index, std::string_view request) = 0;
@@ -39,10 +41,12 @@ class ReplayModel final : public Model {
   [[nodiscard]] Bytes apply(LogId id, const Bytes& command) override;
   [[nodiscard]] std::optional<Result<Bytes>> query(LogIndex index, std::string_view request) override;
   void use_version(std::uint32_t version, LogId since) override;
+  void use_time(WallTime time) override { time_ = time; }
 
  private:
   std::unique_ptr<StateMachine> machine_;
   LogIndex applied_;
+  WallTime time_;
   std::uint32_t version_ = 0;
 };
 

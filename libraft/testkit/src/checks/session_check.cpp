@@ -9,6 +9,7 @@ namespace libraft::testkit {
 void SessionCheck::on_batch(NodeId node, const ApplyBatch& batch) {
   const LogHistory& history = ledger_.history;
   if (batch.last().index > history.committed()) return;  // iS7 reports it
+  judge_times(node, batch);
   auto command = batch.begin();
   LogIndex& held = held_[node];
   while (held < batch.last().index) {
@@ -21,6 +22,23 @@ void SessionCheck::on_batch(NodeId node, const ApplyBatch& batch) {
   judged_ = std::max(judged_, held);
 }
 
+void SessionCheck::judge_times(NodeId node, const ApplyBatch& batch) {
+  for (const AppliedCommand& command : batch) {
+    const LogHistory::Made* const made = ledger_.history.find(command.id());
+    if (made == nullptr || made->time == command.time()) continue;
+    ledger_.verdicts.report("iU6", node,
+                            fmt::format("the time of entry {} is off by {} microseconds", command.id().index.value,
+                                        (command.time() - made->time).count()));
+  }
+}
+
+void SessionCheck::judge_order(NodeId node, LogIndex index, const LogHistory::Made& made, bool is_executed) {
+  const auto before = executions_.find(made.predecessor);
+  if (before != executions_.end() && before->second < index) return;
+  if (!is_executed) return ledger_.marks.hit(CheckMark::early_command_skipped);
+  ledger_.verdicts.report("iU8", node, fmt::format("entry {} is executed before its predecessor", index.value));
+}
+
 void SessionCheck::judge(NodeId node, LogIndex index, const LogHistory::Made& made, bool is_executed) {
   if (made.has_false_since) {
     ledger_.verdicts.report("iU4", node, fmt::format("entry {} has a since that cannot be true", index.value));
@@ -29,6 +47,7 @@ void SessionCheck::judge(NodeId node, LogIndex index, const LogHistory::Made& ma
     forgetting_.insert(index);
     return ledger_.marks.hit(CheckMark::clients_forgotten);
   }
+  if (made.predecessor != 0) judge_order(node, index, made, is_executed);
   const std::uint64_t request = made.request;
   const auto first = executions_.find(request);
   const bool is_known = first != executions_.end();

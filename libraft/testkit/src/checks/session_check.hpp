@@ -5,6 +5,8 @@
 //   iU2  all nodes execute the same entries
 //   iU3  when a request succeeds, its own node has executed it, or has restored a snapshot that covers it
 //   iU4  the `since` of each entry is below its index
+//   iU6  each command has the highest stamp of the log up to its entry, on each node and in each replay
+//   iU8  a command of an ordered client is executed only after its predecessor
 //
 // SessionMisuse checks the results that requests get: the rest of iU4, and iU5.
 #pragma once
@@ -32,6 +34,8 @@ class SessionCheck final : public Watcher {
   void on_ended(const Operation& operation, const Outcome& outcome) override;
 
  private:
+  void judge_times(NodeId node, const ApplyBatch& batch);
+  void judge_order(NodeId node, LogIndex index, const LogHistory::Made& made, bool is_executed);
   void judge(NodeId node, LogIndex index, const LogHistory::Made& made, bool is_executed);
 
   Ledger& ledger_;

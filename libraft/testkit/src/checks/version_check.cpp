@@ -33,6 +33,7 @@ void VersionCheck::on_core_started(NodeId node, const CoreStart& start) {
   const ConfigurationAt newest = configurations.empty() ? ConfigurationAt{} : configurations.back();
   nodes_[node] = {start.versions, newest.value, newest.at, {}};
   founding_version_max_[node] = std::min(start.founding_version_max, start.versions.newest.cluster);
+  presumed_version_[node] = start.presumed_version;
   take_version(node, newest.value);
 }
 
@@ -115,12 +116,11 @@ void VersionCheck::judge_founding(NodeId leader, Term term, const Configuration&
     }
   }
   const bool suits_unknown_release =
-      now.cluster <= kComparisonsClusterVersion && (now.state_machine == 0 || has_earlier_release);
+      now.cluster <= presumed_version_[leader] && (now.state_machine == 0 || has_earlier_release);
   const auto agrees = [&](const MemberVersions& release) {
     if (release.allowed != kBaseClusterVersion || now == Versions{}) return allows(release, now);
-    const bool can_go_back =
-        now.cluster <= kComparisonsClusterVersion && now.state_machine < release.newest.state_machine;
-    return release.supports(now) && (suits_unknown_release || can_go_back);
+    const bool can_go_back = now.state_machine < release.newest.state_machine;
+    return release.supports(now) && now.cluster <= kComparisonsClusterVersion && (suits_unknown_release || can_go_back);
   };
   for (const auto& [member, releases] : founders) {
     const bool is_silent = member != leader && !heard_.contains({term, member});

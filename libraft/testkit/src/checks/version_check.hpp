@@ -54,6 +54,7 @@ class VersionCheck {
   std::map<NodeId, NodeView> nodes_;
   std::map<std::pair<Term, NodeId>, std::vector<MemberVersions>> answered_as_;  // the releases that answered in a term
   std::map<NodeId, std::uint32_t> founding_version_max_;
+  std::map<NodeId, std::uint32_t> presumed_version_;
   std::set<std::pair<Term, NodeId>> heard_;      // a leader with an empty log has received an answer of the member
   std::set<NodeId> may_send_notes_;              // their logs have had a configuration that allows it
   std::set<std::pair<NodeId, NodeId>> noted_;    // the second node has received a note of the first one

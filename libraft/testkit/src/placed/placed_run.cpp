@@ -32,6 +32,10 @@ struct Draw {
     // A third of the runs have no incident, so that the operator's mistakes meet a sound cluster.
     kind = random.below(3) == 0 ? Kind::none : static_cast<Kind>(1 + random.below(Incident::kKinds - 1));
     if (kind == Kind::wiped_founder && random.below(2) == 0) kind = Kind::old_image;
+    const Stamps stamps = stage.service.stamps_commands;
+    if (kind == Kind::upgrade && stamps == Stamps::always) kind = Kind::none;  // the old release has no stamps
+    const bool draws_stamps = kind != Kind::upgrade && stage.stream(Draws::order, 1).below(3) == 0;
+    stamps_commands = stamps == Stamps::always || (stamps == Stamps::sometimes && draws_stamps);
     founders = 3 + random.below(2);
     has_mistakes = kind == Kind::none ? random.below(8) != 0 : kind != Kind::upgrade && random.below(8) == 0;
     is_durable = random.below(5) == 0;
@@ -47,6 +51,7 @@ struct Draw {
   bool is_durable = false;
   GroupId read_group;  ///< has a reader of its feed
   bool holds_log = false;
+  bool stamps_commands = false;
   std::uint64_t ticks = 0;
 };
 
@@ -109,6 +114,7 @@ class Run {
       if (random_.below(40) == 0) mistakes_.clean_up();
       if (random_.below(32) == 0) calls_.tune_something();
       clients_.tend();
+      clients_.send_in_order();
       reader_.tend();
       for (int i = 0; i < 2; ++i) {
         SimulatedHost& host = fleet_.any_host(random_);
@@ -158,6 +164,7 @@ RunResult run_seed(const Service& service, const SimulateOptions& options, std::
   const Draw draw(stage, options);
   if (draw.is_durable && service.handles_disk_errors) stage.service = with_stored_state(service, seed);
   if (draw.holds_log) stage.held_group = draw.read_group;
+  stage.stamps_commands = draw.stamps_commands;
   for (const char* const mark : kMarks) stage.marks[mark] = 0;
   stage.trace(fmt::format("{} first hosts, incident {}, {} mistakes, {} states", draw.founders, name_of(draw.kind),
                           draw.has_mistakes ? "with" : "without", stage.service.machine ? "volatile" : "durable"));

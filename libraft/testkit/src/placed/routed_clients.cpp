@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <chrono>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,7 +23,9 @@ constexpr Duration kResultPatience = std::chrono::seconds(60);
 RoutedClients::RoutedClients(Fleet& fleet)
     : fleet_(fleet),
       service_(fleet.stage.service),
-      random_(fleet.stage.seed, static_cast<std::uint64_t>(Draws::clients)) {
+      random_(fleet.stage.seed, static_cast<std::uint64_t>(Draws::clients)),
+      order_random_(fleet.stage.seed, static_cast<std::uint64_t>(Draws::order)),
+      ordered_group_{!service_.client && order_random_.below(3) == 0 ? order_random_.between(1, 3) : 0} {
   for (GroupId group{1}; group.value <= kGroups; ++group.value) {
     for (std::uint64_t id = 1; id <= kClientsOfGroup; ++id)
       clients_.emplace(group, Client{service_.client ? service_.client(id) : nullptr});
@@ -39,6 +42,25 @@ RoutedClients::Client* RoutedClients::idle_client(GroupId group) {
 void RoutedClients::send(SimulatedHost& through, GroupId group) {
   Client* const client = idle_client(group);
   if (client != nullptr && through.cluster() != nullptr) begin(through, group, *client, true);
+}
+
+void RoutedClients::send_in_order() {
+  if (ordered_group_ == GroupId{} || order_random_.below(4) != 0) return;
+  std::optional<CheckedSequencer>& client = ordered_.ordered;
+  if (!client || client->has_failed() || ordered_at_->cluster() == nullptr || ordered_at_->lives() != ordered_life_) {
+    client.reset();
+    ordered_at_ = &fleet_.host({order_random_.between(1, kHosts)});
+    ordered_life_ = ordered_at_->lives();
+    if (ordered_at_->cluster() == nullptr) return;
+    routing::Router& router = ordered_at_->cluster()->router_of(ordered_group_);
+    client.emplace(router.sequencer(ordered_group_, std::to_string(operations_), std::chrono::seconds(3)),
+                   [this](std::string sentence) {
+                     // A client cannot know that its group has gone back.
+                     if (fleet_.site.watch(ordered_group_).is_checked()) fleet_.stage.fail("iU9", std::move(sentence));
+                   });
+  }
+  for (std::uint64_t left = order_random_.between(1, 4); left > 0 && client && client->open() < 16; --left)
+    begin(*ordered_at_, ordered_group_, ordered_, true);
 }
 
 std::optional<std::uint64_t> RoutedClients::write(SimulatedHost& through, GroupId group) {
@@ -63,7 +85,7 @@ std::uint64_t RoutedClients::begin(SimulatedHost& through, GroupId group, Client
     query = client.own ? client.own->query(random_) : service_.query(random_);
   if (query) {
     operation.kind = Operation::Kind::read;
-    operation.is_linearizable = true;
+    operation.is_linearizable = !client.ordered || !service_.key_value || order_random_.below(2) == 0;
     request.given = Bytes(operation.query = *query);
   } else {
     request.write = fleet_.site.ledger.begin(group);
@@ -71,6 +93,10 @@ std::uint64_t RoutedClients::begin(SimulatedHost& through, GroupId group, Client
     operation.command = tagged_command(request.write, request.given);
   }
   if (Checks* const checks = fleet_.site.watch(group).checks()) checks->on_invoked(operation);
+  if (client.ordered) {
+    client.ordered->send(operation, std::bind_front(&RoutedClients::end, this, id));
+    return id;
+  }
   auto done = detail::make_completion<std::error_code, Applied>(
       [this, id](std::error_code error, const Applied& applied) { end(id, error, applied); });
   routing::Router& router = through.cluster()->router_of(group);

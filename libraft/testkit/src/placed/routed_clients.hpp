@@ -1,6 +1,7 @@
 // RoutedClients: send the commands and queries of a service to the routers of the hosts.
 #pragma once
 
+#include "checks/checked_sequencer.hpp"
 #include "placed/fleet.hpp"
 
 #include <libraft/export.hpp>
@@ -21,6 +22,8 @@ class LIBRAFT_EXPORT RoutedClients {
   void send(SimulatedHost& through, GroupId group);
   /// Writes, and waits for the result. Returns the number of the write, or nullopt if it is not acknowledged.
   std::optional<std::uint64_t> write(SimulatedHost& through, GroupId group);
+  /// In some runs, sometimes begins a few requests of an ordered client.
+  void send_in_order();
   /// Ends the requests of hosts that have crashed.
   void tend();
 
@@ -30,6 +33,7 @@ class LIBRAFT_EXPORT RoutedClients {
   struct Client {
     std::unique_ptr<ServiceClient> own;  ///< null: the functions of the Service draw the requests
     bool waits = false;
+    std::optional<CheckedSequencer> ordered = {};
   };
   struct Request {
     GroupId group;
@@ -48,6 +52,11 @@ class LIBRAFT_EXPORT RoutedClients {
   Fleet& fleet_;
   const Service& service_;
   Random random_;
+  Random order_random_;
+  const GroupId ordered_group_;  // zero: this run has no ordered client
+  Client ordered_;
+  SimulatedHost* ordered_at_ = nullptr;
+  std::uint64_t ordered_life_ = 0;  // of that host
   std::multimap<GroupId, Client> clients_;
   std::map<std::uint64_t, Request> requests_;  // by operation
   std::uint64_t operations_ = 0;

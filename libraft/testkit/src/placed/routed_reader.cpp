@@ -66,6 +66,10 @@ void RoutedReader::take(const Read& read) {
   next_ = read.batch.next;
   for (const CommittedCommand& each : read.batch.commands) {
     if (!has_one_history) state_.reset();
+    Checks* const checks = fleet_.site.watch(group_).checks();
+    const LogHistory::Made* const made = checks != nullptr ? checks->ledger().history.find(each.id) : nullptr;
+    if (made != nullptr && made->time != each.time)
+      fleet_.stage.fail("iU6", fmt::format("the feed of group {} has a wrong time", group_.value));
     state_ = ledger.state_after(state_, write_in(each.command.view()).value_or(0), each.id);
     if (state_) continue;
     return fleet_.stage.fail(

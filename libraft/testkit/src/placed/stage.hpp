@@ -36,7 +36,8 @@ enum class Draws : std::uint64_t {
   clients,
   ending,
   readers,
-  drill
+  drill,
+  order
 };
 
 struct Stage {
@@ -47,6 +48,7 @@ struct Stage {
   std::function<void(std::string_view)> on_line = {};  ///< gets the logs of the hosts, and the steps of the run
 
   GroupId held_group = {};  ///< its reader holds the log; may be zero
+  bool stamps_commands = false;
   EventHeap heap = {};
   Verdicts verdicts = {};
   Waivers waivers = {};

@@ -68,6 +68,24 @@ void Clients::invoke(std::size_t index) {
   send(operation);
 }
 
+Operation Clients::add_ordered(NodeId at, Random& random) {
+  Operation operation;
+  operation.id = ++operations_;
+  operation.client = settings_.count + 1;
+  operation.at = at;
+  if (service_.query && random.chance(150000)) {
+    operation.kind = Operation::Kind::read;
+    operation.query = service_.query(random);
+    operation.is_linearizable = !random.chance(settings_.local_ppm);
+  } else {
+    operation.command = service_.command(random, operation.id);
+    operation.is_submitted = true;
+  }
+  requests_[operation.id] = {0, operation, agenda_.now()};  // no client waits for it
+  for (Watcher* watcher : watchers_) watcher->on_invoked(operation);
+  return operation;
+}
+
 Operation Clients::draw(Client& client) {
   Operation operation = client.unsettled ? *client.to_repeat : Operation{};
   operation.id = ++operations_;

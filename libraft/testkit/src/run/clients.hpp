@@ -31,6 +31,8 @@ class Clients {
   void begin();
   /// Starts no more operations. Those in flight complete.
   void stop() { is_stopped_ = true; }
+  /// Draws an operation of an ordered client, which needs Service::command. Send it, and call on_answer().
+  [[nodiscard]] Operation add_ordered(NodeId at, Random& random);
   /// Handles the result of an operation.
   void on_answer(std::uint64_t operation, std::error_code error, Applied applied);
   /// Ends the operations at a crashed node with an unknown outcome.

@@ -104,6 +104,8 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
     {"request.bounded_reads", "clients read with a maximum age", 120000, false},
     {"operator.maintenance", "at the end, an operator stops or removes a node, or hands over, as the nodes advise",
      300000, false},
+    {"request.order", "ordered clients have many commands and queries in flight", 200000, false},
+    {"clock.wall", "wall clocks are set forward and back, while leaders may stamp commands", 200000, false},
 }};
 
 constexpr const KindOfFault& kind_of(Fault fault) {

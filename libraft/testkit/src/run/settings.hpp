@@ -95,8 +95,10 @@ enum class Fault : std::uint8_t {
   feed,
   bounded_reads,
   maintenance,  // no workload, but a phase when all else is healed
+  order,
+  wall_clock,
 };
-inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::maintenance) + 1;
+inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::wall_clock) + 1;
 inline constexpr std::size_t kFaultsOfTheWholeRun = static_cast<std::size_t>(Fault::partition);
 [[nodiscard]] constexpr bool needs_hosts(Fault fault) {
   return fault >= Fault::group_restart && fault <= Fault::group_turnover;
@@ -148,7 +150,9 @@ enum class Purpose : std::uint64_t {
   live_options,
   feed,
   bounded_reads,
-  planned_work
+  planned_work,
+  order = 9700,
+  wall_clock
 };
 [[nodiscard]] inline Random stream(std::uint64_t seed, Purpose purpose, std::uint64_t part = 0) {
   return Random(seed, static_cast<std::uint64_t>(purpose) + part);
@@ -195,6 +199,7 @@ struct Settings {
   bool waits_for_space = true;       ///< NodeOptions::no_space_max has its default
   bool is_patient = false;           ///< CoreOptions::torn_write_patience outlasts the faults
   bool specification = true;         ///< compare each step of a core with the specification
+  bool stamps_commands = false;      ///< see with_stamps()
   Duration guest_sleep{};            ///< NodeOptions::sleep_interval of a further group on hosts
   std::optional<HostOptions> hosts;  ///< nullopt: each machine runs one node
 };

@@ -5,7 +5,9 @@
 #include "run/workloads/bounded_read_workload.hpp"
 #include "run/workloads/feed_workload.hpp"
 #include "run/workloads/options_workload.hpp"
+#include "run/workloads/order_workload.hpp"
 #include "run/workloads/priority_workload.hpp"
+#include "run/workloads/time_workload.hpp"
 
 #include <libraft/error.hpp>
 #include <libraft/status.hpp>
@@ -19,7 +21,7 @@ namespace libraft::testkit {
 
 Trial::Trial(const Service& service, Settings settings, Plan plan, Watcher* watcher)
     : service_(service),
-      settings_(std::move(settings)),
+      settings_(with_stamps(std::move(settings), service)),
       plan_(std::move(plan)),
       model_(make_model(service, model_files_)),
       disks_(
@@ -91,6 +93,11 @@ void Trial::add_workloads() {
   if (is_on(Fault::live_options)) workloads_.push_back(std::make_unique<OptionsWorkload>(parts));
   if (is_on(Fault::feed)) workloads_.push_back(std::make_unique<FeedWorkload>(parts));
   if (is_on(Fault::bounded_reads)) workloads_.push_back(std::make_unique<BoundedReadWorkload>(parts));
+  const bool has_order = is_on(Fault::order) && service_.uses_submit && service_.command && !service_.client;
+  if (has_order) workloads_.push_back(std::make_unique<OrderWorkload>(parts, clients_));
+  if (is_on(Fault::wall_clock) && settings_.stamps_commands)
+    workloads_.push_back(std::make_unique<TimeWorkload>(parts));
+  pairs_.set_workloads(is_on(Fault::feed), has_order, settings_.stamps_commands);
   for (const auto& workload : workloads_) watch(cluster_.simulation(), *workload);
   cluster_.adjust_last = [this](NodeOptions& options) {
     for (const auto& workload : workloads_) workload->adjust(options);

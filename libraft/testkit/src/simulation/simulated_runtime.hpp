@@ -65,10 +65,16 @@ class SimulatedRuntime final : public Runtime, private EventTarget {
   void set_timer_delay(Duration max) { timer_delay_max_ = max; }
   void set_drift(std::int32_t ppm);
   void jump(Duration by);
+  /// The wall clock also has the drift and the jumps of the other clocks.
+  void set_wall_offset(Duration offset) { machine_->wall_offset_ = offset; }
 
   // Runtime
   [[nodiscard]] TimePoint now() const noexcept override { return machine_->clock_.local(heap_.now()); }
   [[nodiscard]] TimePoint boot_time() const noexcept override { return machine_->boot_clock_.local(heap_.now()); }
+  [[nodiscard]] WallTime wall_time() const noexcept override {
+    constexpr WallTime kStart{std::chrono::seconds(1'800'000'000)};
+    return kStart + std::chrono::floor<WallTime::duration>(boot_time().time_since_epoch() + machine_->wall_offset_);
+  }
   void post(Job& job) override;
   void submit(Lane lane, Job& job) override;
   void arm(TimePoint deadline, Job& job) override;
@@ -111,6 +117,7 @@ class SimulatedRuntime final : public Runtime, private EventTarget {
 
   SimulatedClock clock_;
   SimulatedClock boot_clock_;  // never stands still
+  Duration wall_offset_{};
   TimePoint suspended_until_{};
   TimePoint stalled_until_{};
   TimePoint hung_until_{};

@@ -95,6 +95,14 @@ node::Node& node_of(Simulation& simulation, NodeId id) {
   return *SimulationAccess::world(simulation).member(id).node;
 }
 
+void set_wall_offset(Simulation& simulation, NodeId id, Duration offset) {
+  SimulationAccess::world(simulation).member(id).runtime->set_wall_offset(offset);
+}
+
+WallTime wall_time_of(Simulation& simulation, NodeId id) {
+  return SimulationAccess::world(simulation).member(id).runtime->wall_time();
+}
+
 void suspend_clock(Simulation& simulation, NodeId id) {
   SimulationAccess::world(simulation).member(id).runtime->suspend();
 }

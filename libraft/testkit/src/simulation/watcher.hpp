@@ -34,7 +34,7 @@ class Simulation;
 struct Operation {
   enum class Kind { write, read, read_index };
   std::uint64_t id = 0;      ///< unique in the run, counting up
-  std::uint64_t client = 0;  ///< a client has one operation at a time
+  std::uint64_t client = 0;  ///< a client has one operation at a time, unless it is ordered
   NodeId at;                 ///< the node that receives it
   Kind kind = Kind::write;
   Bytes command;                 ///< for a write

@@ -112,6 +112,13 @@ struct ServiceClient {
   [[nodiscard]] virtual std::string on_result(const ClientResult& result) = 0;
 };
 
+/// In which runs the nodes have NodeOptions::stamps_commands.
+enum class Stamps {
+  never,      ///< in none
+  sometimes,  ///< in those with the fault "clock.wall"
+  always,     ///< in all
+};
+
 /// Describes the service that simulate() tests. You must set `machine` or `durable_machine`, and `command` or `client`.
 ///
 /// Several threads call these functions, so they must not share state.
@@ -144,6 +151,7 @@ struct Service {
   /// lower ones.
   std::uint32_t state_machine_version = 0;
   /// In half of the runs, clients also use RaftNode::submit on any node, and repeat their requests on other nodes.
+  /// Unless you set `client`, some runs also have an OrderedClient.
   bool uses_submit = false;
   /// Creates the clients of a run, whose ids start at 1. Set it instead of `command` and `query` to see the replies.
   std::function<std::unique_ptr<ServiceClient>(std::uint64_t id)> client = {};
@@ -164,6 +172,8 @@ struct Service {
   /// Fails a large search in which a waiver exceeds its share of the runs (rule iT3). docs/internals/checks.md has the
   /// shares and the conditions. They fit the service of `raft_sim`; yours may need more waivers without having a bug.
   bool bounds_waivers = false;
+  /// Set it to `always` if your state machine uses AppliedCommand::time(). The simulator has the wall clocks.
+  Stamps stamps_commands = Stamps::never;
 };
 
 /// The options of simulate().

@@ -61,6 +61,7 @@ struct UntaggingModel final : Model {
   explicit UntaggingModel(std::unique_ptr<Model> given) : model(std::move(given)) {}
   Bytes apply(LogId id, const Bytes& command) override { return model->apply(id, untagged(command.view())); }
   void use_version(std::uint32_t version, LogId since) override { model->use_version(version, since); }
+  void use_time(WallTime time) override { model->use_time(time); }
   std::optional<Result<Bytes>> query(LogIndex index, std::string_view request) override {
     return model->query(index, request);
   }
@@ -103,7 +104,7 @@ void RecordedMachine::enter(StateId state, LogIndex at) {
 void RecordedMachine::apply(ApplyBatch& batch) {
   std::vector<AppliedCommand> commands;
   for (const AppliedCommand& command : batch) {
-    commands.emplace_back(command.id(), untagged(command.command()));
+    commands.emplace_back(command.id(), untagged(command.command()), command.time());
     enter(advance_(state_, write_in(command.command()).value_or(0), command.id()), command.id().index);
   }
   enter(state_, batch.last().index);

@@ -71,6 +71,7 @@ SimulatedHost::SimulatedHost(Site& site, NodeId host) : machine(site, host), sta
     shorten_times(options);
     options.sleep_interval = 3s;
     options.state_machine_version = stage_.service.state_machine_version;
+    options.stamps_commands = stage_.stamps_commands;
     if (options.group == stage_.held_group) options.core.held_bytes_max = 64u << 20;
   };
   setup.start_timeout = 500ms;

@@ -15,7 +15,10 @@ void draw_founding(Settings& settings) {
 }
 
 Releases::Releases(Cluster& cluster, const Settings& settings, std::uint32_t state_machine_version)
-    : cluster_(cluster), newest_{false, state_machine_version, false}, is_on_hosts_(settings.hosts.has_value()) {
+    : cluster_(cluster),
+      newest_{false, state_machine_version, false},
+      is_on_hosts_(settings.hosts.has_value()),
+      stamps_commands_(settings.stamps_commands) {
   for (const NodeId id : cluster_.ids()) {
     if (settings.faults.contains(Fault::upgrade)) {
       install_any(id, stream(settings.seed, Purpose::release, id.value).draw());
@@ -39,6 +42,8 @@ void Releases::install_any(NodeId id, std::uint64_t draw) {
   if (kind == 3 || kind == 5 || (kind < 2 && is_on_hosts_)) {
     release.state_machine_version = static_cast<std::uint32_t>(random.between(0, newest_.state_machine_version));
   }
+  // Such a service needs the newest cluster version, so only its own version can be older.
+  if (stamps_commands_) release = {false, release.state_machine_version, false};
   install(id, release);
 }
 

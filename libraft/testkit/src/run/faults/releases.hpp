@@ -40,6 +40,7 @@ class Releases {
   Cluster& cluster_;
   const Release newest_;
   const bool is_on_hosts_;
+  const bool stamps_commands_;
   std::map<NodeId, Release> installed_;
   std::set<NodeId> was_old_;
 };

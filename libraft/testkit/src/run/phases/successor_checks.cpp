@@ -78,9 +78,12 @@ void Successor::judge_states(const std::set<NodeId>& nodes) {
   FaultFileSystem files;
   const std::unique_ptr<StateMachine> machine = service_.machine ? service_.machine() : service_.durable_machine(files);
   auto unmatched = acknowledged_;
+  WallTime time;
   for (const auto& [index, execution] : executions_) {
+    if (execution.command && std::exchange(time, execution.time) > execution.time)
+      report("iU6", {}, fmt::format("the time goes back at entry {}", index.value));
     std::vector<AppliedCommand> commands;
-    if (execution.command) commands.emplace_back(execution.id, *execution.command);
+    if (execution.command) commands.emplace_back(execution.id, *execution.command, execution.time);
     ApplyBatch batch(std::move(commands), execution.id, execution.version);
     machine->apply(batch);
     const auto write = unmatched.find(index);

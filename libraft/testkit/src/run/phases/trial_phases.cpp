@@ -53,7 +53,6 @@ void Trial::begin() {
   caretaker_.begin();
   backups_.begin(plan_);
   for (const auto& workload : workloads_) workload->begin();
-  pairs_.set_feed(settings_.faults.contains(Fault::feed));
   Plan faults = plan_;
   std::erase_if(faults, [](const FaultEvent& event) { return event.fault == Fault::backup; });
   nemesis_.begin(faults);
@@ -66,7 +65,7 @@ void Trial::be_faulty() {
   }
   run_to(TimePoint(settings_.under_faults));
   for (const auto& workload : workloads_) workload->stop();
-  pairs_.set_feed(false);
+  pairs_.set_workloads(false, false, settings_.stamps_commands);
 }
 
 std::set<NodeId> Trial::draw_core() {

@@ -16,12 +16,14 @@ struct Execution {
   LogId id;
   std::uint32_t version = 0;          ///< of the state machine
   std::optional<Bytes> command = {};  ///< nullopt: a batch ended here, with an entry that is not executed
+  WallTime time = {};
 };
 using Executions = std::map<LogIndex, Execution>;
 
 [[nodiscard]] inline std::vector<Execution> executions_of(const ApplyBatch& batch) {
   std::vector<Execution> all;
-  for (const AppliedCommand& each : batch) all.push_back({each.id(), batch.state_machine_version(), each.bytes()});
+  for (const AppliedCommand& each : batch)
+    all.push_back({each.id(), batch.state_machine_version(), each.bytes(), each.time()});
   if (all.empty() || all.back().id != batch.last()) all.push_back({batch.last(), batch.state_machine_version()});
   return all;
 }

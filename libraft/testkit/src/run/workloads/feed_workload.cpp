@@ -29,7 +29,8 @@ void FeedWorkload::begin() {
 
 void FeedWorkload::on_batch(NodeId, const ApplyBatch& batch) {
   for (const AppliedCommand& each : batch) {
-    applied_.try_emplace(each.id().index, CommittedCommand{each.id(), each.bytes(), batch.state_machine_version()});
+    applied_.try_emplace(each.id().index,
+                         CommittedCommand{each.id(), each.bytes(), batch.state_machine_version(), each.time()});
   }
   if (batch.last().index > last_applied_) applied_since_[run_.agenda.now()] = last_applied_ = batch.last().index;
 }
@@ -95,8 +96,9 @@ void FeedWorkload::on_read(NodeId id, std::error_code error, const CommandBatch&
     reader.next = std::max(reader.next, next(status.applied));
   }
   if (error || batch.next == reader.next) return;
-  // Only the snapshots of cluster version 7 have the history.
-  const bool is_stored = status.versions.cluster >= kNewestClusterVersion && status.configuration_at.index < batch.next;
+  // Only the snapshots from cluster version 7 on have the history.
+  const bool is_stored = status.versions.cluster >= protocol::kSessionMaintenanceClusterVersion &&
+                         status.configuration_at.index < batch.next;
   // A batch from before an excuse proves nothing, and neither does one from entries whose removal has begun.
   const bool is_excused = batch.next <= reader.excused_upto;
   reader.is_held = reader.is_held || (held_bytes_ != 0 && is_stored && !is_excused);

@@ -1,0 +1,187 @@
+#include "node/client/sequencer.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <exception>
+#include <new>
+#include <utility>
+
+namespace libraft::node {
+namespace {
+
+/// After a longer pause, the session may have expired. A newer `since` then proves that a command is new.
+constexpr Duration kCommitAgeMax = std::chrono::seconds(10);
+
+}  // namespace
+
+/// Unlike a plain completion, it also has a result if an exception destroys its request.
+class Sequencer::Attempt final : public detail::CompletionOperation<std::error_code, Applied> {
+ public:
+  Attempt(std::shared_ptr<Sequencer> owner, std::uint64_t number) : owner_(std::move(owner)), number_(number) {}
+
+  void complete(std::error_code error, Applied result) override {
+    const std::unique_ptr<Attempt> self(this);
+    owner_->on_result(number_, error, std::move(result));
+  }
+  void destroy() noexcept override {
+    const std::unique_ptr<Attempt> self(this);
+    if (std::uncaught_exceptions() != 0) owner_->on_result(number_, errc::interrupted, {});
+  }
+
+ private:
+  const std::shared_ptr<Sequencer> owner_;
+  const std::uint64_t number_;
+};
+
+void Sequencer::submit(Bytes command, Completion<Applied> done) {
+  add({std::move(command), std::nullopt, std::move(done)});
+}
+
+void Sequencer::query(std::string request, ReadOptions options, Completion<Applied> done) {
+  add({Bytes(std::move(request)), options, std::move(done)});
+}
+
+void Sequencer::add(Call call) {
+  Lock lock(mutex_);
+  const bool is_full = !calls_.empty() && (calls_.size() >= kCallsMax || bytes_ + call.data.size() > kBytesMax);
+  if (is_full) call.data = {};
+  ++(call.read ? queries_ : commands_);
+  call.sequence = commands_;
+  call.queries = queries_;
+  call.deadline = deadline_after(target_.clock.now(), timeout_);
+  bytes_ += call.data.size();
+  calls_.push_back(std::move(call));
+  if (is_full) end(first_ + calls_.size() - 1, errc::overloaded);
+  advance(lock);
+}
+
+// Results.
+
+void Sequencer::on_result(std::uint64_t number, std::error_code error, Applied result) {
+  Lock lock(mutex_);
+  if (number < first_) return;
+  Call& call = at(number);
+  in_flight_bytes_ -= call.data.size();
+  if (!error && !call.read) {
+    commit_ = result.index;
+    commit_at_ = target_.clock.now();
+  }
+  const bool is_weak = call.read && (call.read->consistency == Consistency::local || call.read->max_age != Duration{});
+  if (!error && call.state == Call::State::reading_commit) {
+    call.state = Call::State::waiting;
+  } else if (!error && is_weak && (!written_ || result.index < *written_)) {
+    call.read->consistency = Consistency::linearizable;
+    call.read->max_age = {};
+    repeat(number);
+  } else if (error == errc::out_of_order && !call.read) {
+    call.may_run = true;
+    repeat(number);
+  } else {
+    end(number, error, std::move(result));
+  }
+  advance(lock);
+}
+
+/// The later commands in flight have probably overtaken this one too, so all of them go again in order (go-back-N).
+void Sequencer::repeat(std::uint64_t number) {
+  at(number).state = Call::State::waiting;
+  if (number < next_) overtaker_ = next_ = number;
+}
+
+void Sequencer::end(std::uint64_t number, std::error_code error, Applied result) {
+  Call& call = at(number);
+  call.state = Call::State::ended;
+  // The refusal of one attempt says nothing about an earlier one.
+  call.error = error && call.may_run && error != condition::outcome_unknown ? errc::interrupted : error;
+  call.result = std::move(result);
+  // A node that has stopped may be gone before it takes another request.
+  const bool is_final = call.read ? error == errc::stopped : error && error != errc::reply_expired;
+  if (is_final) failed_at_ = std::min(number, failed_at_.value_or(number));
+}
+
+// Turns.
+
+void Sequencer::advance(Lock& lock) {
+  if (std::exchange(is_advancing_, true)) return;
+  while (complete_oldest(lock) || send_next(lock)) continue;
+  is_advancing_ = false;
+}
+
+bool Sequencer::complete_oldest(Lock& lock) {
+  if (calls_.empty() || (!is_rest_refused_ && calls_.front().state != Call::State::ended)) return false;
+  Call call = std::move(calls_.front());
+  calls_.pop_front();
+  next_ = std::max(next_, ++first_);
+  bytes_ -= call.data.size();
+  if (is_rest_refused_) call.error = errc::earlier_command_failed;
+  if (!call.read) {
+    written_ = call.error ? std::nullopt : std::optional(call.result.index);
+    is_rest_refused_ = call.error && call.error != condition::outcome_unknown;
+  }
+  lock.unlock();
+  call.done(call.error, std::move(call.result));
+  lock.lock();
+  return true;
+}
+
+bool Sequencer::send_next(Lock& lock) {
+  if (next_ == first_ + calls_.size()) return false;
+  Call& call = at(next_);
+  if (call.state == Call::State::ended) {
+    ++next_;
+    return true;
+  }
+  if (call.state != Call::State::waiting || !is_turn_of(call)) return false;
+  const TimePoint now = target_.clock.now();
+  if (failed_at_ && *failed_at_ < next_) {
+    end(next_, errc::earlier_command_failed);
+  } else if (now >= call.deadline) {
+    end(next_, call.read ? errc::not_caught_up : call.may_run ? errc::timeout : errc::overloaded);
+  } else {
+    if (!call.since && commit_at_ >= now - kCommitAgeMax) call.since = commit_;
+    send(lock, call, call.deadline == kNever ? Duration::max() : call.deadline - now);
+  }
+  return true;
+}
+
+/// Queries are not in the log, so they and the commands wait for each other.
+bool Sequencer::is_turn_of(const Call& call) const {
+  if (next_ == first_) return true;
+  const bool has_room = next_ - first_ < kInFlightMax && in_flight_bytes_ + call.data.size() <= kInFlightBytesMax;
+  const Call& oldest = calls_.front();
+  const bool are_all_alike =
+      call.read ? oldest.read && oldest.sequence == call.sequence : !oldest.read && oldest.queries == call.queries;
+  return has_room && are_all_alike && next_ != overtaker_;
+}
+
+void Sequencer::send(Lock& lock, Call& call, Duration timeout) {
+  Completion<Applied> done(base::with_retries([this] { return new Attempt(shared_from_this(), next_); }));
+  const bool is_ready = call.read || call.since;
+  const auto window = static_cast<std::uint32_t>(next_ - first_ + 1);
+  call.state = is_ready ? Call::State::in_flight : Call::State::reading_commit;
+  in_flight_bytes_ += call.data.size();
+  if (is_ready) ++next_;
+  lock.unlock();  // `call` stays in its place, and only its result changes it
+  try {
+    Completion<Applied> owned = std::move(done);
+    if (call.read) {
+      ReadOptions options = *call.read;
+      options.timeout = std::min(options.timeout, timeout);
+      target_.query(std::string(call.data.view()), options, std::move(owned));
+    } else if (call.since) {
+      SubmitOptions options;
+      options.timeout = timeout;
+      options.client = id_;
+      options.sequence = call.sequence;
+      options.since = *call.since;
+      target_.submit(call.data, std::move(options), window, std::move(owned));
+    } else {
+      target_.read_commit(timeout, std::move(owned));
+    }
+  } catch (const std::bad_alloc&) {
+    return lock.lock();  // the exception has ended the attempt
+  }
+  lock.lock();
+}
+
+}  // namespace libraft::node

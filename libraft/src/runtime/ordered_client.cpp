@@ -1,0 +1,30 @@
+#include <libraft/ordered_client.hpp>
+
+#include "codec/writer.hpp"
+#include "node/client/sequencer.hpp"
+
+#include <cstdint>
+#include <mutex>
+#include <random>
+
+namespace libraft {
+
+std::string OrderedClient::draw_id() {
+  static std::mutex mutex;
+  static std::random_device source;  // making one takes 60 µs on a virtual machine
+  const std::lock_guard lock(mutex);
+  std::string id;
+  codec::Writer out(id);
+  for (int half = 0; half < 2; ++half) out.fixed(std::uniform_int_distribution<std::uint64_t>()(source));
+  return id;
+}
+
+void OrderedClient::begin_submit(Bytes command, Completion done) const {
+  sequencer_->submit(std::move(command), std::move(done));
+}
+
+void OrderedClient::begin_query(std::string request, ReadOptions options, Completion done) const {
+  sequencer_->query(std::move(request), options, std::move(done));
+}
+
+}  // namespace libraft

@@ -1,0 +1,32 @@
+// OrderWorkload: an ordered client sends bursts of commands and queries to one node. After a failure, a new one begins.
+#pragma once
+
+#include "checks/checked_sequencer.hpp"
+#include "run/clients.hpp"
+#include "run/workloads/workload.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+namespace libraft::testkit {
+
+class OrderWorkload final : public Workload {
+ public:
+  OrderWorkload(Parts parts, Clients& clients) : Workload(std::move(parts), Purpose::order), clients_(clients) {}
+
+  void begin() override;
+
+ private:
+  /// Returns false if there is no client now.
+  [[nodiscard]] bool renew_client();
+  void send(std::uint64_t count);
+
+  Clients& clients_;
+  std::optional<CheckedSequencer> client_;
+  NodeId node_;
+  std::uint64_t life_ = 0;  // of that node
+  std::uint64_t clients_made_ = 0;
+};
+
+}  // namespace libraft::testkit
