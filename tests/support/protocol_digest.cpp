@@ -228,6 +228,7 @@ void add_snapshots(Hasher& hasher, const Named& named, const Snapshots& snapshot
   hasher.add(snapshots.incoming ? snapshots.incoming->storing.size() : 0);
   hasher.add(snapshots.is_taking ? 1 : 0);
   hasher.add(snapshots.is_wanted ? 1 : 0);
+  if (snapshots.is_declined) hasher.add(1);
   if (snapshots.cost != 0) hasher.add(snapshots.cost);
   if (snapshots.held_from != LogIndex{}) hasher.add(snapshots.held_from.value);
 }

@@ -55,7 +55,7 @@ enum class errc {
   compacted = 47,            ///< the requested entries were removed because a snapshot covers them
   unavailable = 48,          ///< the requested entries are beyond the end of the log
   snapshot_stale = 49,       ///< the newest snapshot already covers the same entries or more
-  no_snapshot = 50,          ///< there is no snapshot
+  no_snapshot = 50,          ///< there is no snapshot yet, or the state machine takes none
   unsupported_version = 51,  ///< the data or the cluster has a version that this node does not support
   // State machine.
   state_machine_failed = 60,  ///< the state machine returned an error or threw an exception

@@ -85,6 +85,9 @@ struct TransferRequested {
 struct SnapshotRequested {};
 
 /// A snapshot was written, or could not be written. Answers TakeSnapshot.
+///
+/// `errc::no_snapshot` says that the state machine has no snapshots. The core then keeps its log, and the size of the
+/// log causes no further TakeSnapshot. A SnapshotRequested still does.
 struct SnapshotSaved {
   std::error_code error;  ///< zero if the snapshot is durable; it is not the newest one until it is published
   SnapshotMeta meta;      ///< the snapshot, with its size and digest

@@ -53,7 +53,7 @@ std::optional<Entries> cached_entries(const Core& core, LogIndex first, LogIndex
 SnapshotStatus snapshot_status(const Core& core) {
   const Snapshots& snapshots = state_of(core).snapshots;
   return {snapshots.newest, snapshots.incoming ? snapshots.incoming->stored : 0, snapshots.is_wanted,
-          snapshots.is_taking || snapshots.publishing};
+          snapshots.is_taking || snapshots.publishing, snapshots.is_declined};
 }
 
 std::vector<SnapshotReceiver> snapshot_receivers(const Core& core) {

@@ -40,6 +40,7 @@ struct SnapshotStatus {
   std::uint64_t incoming_bytes = 0;           ///< the stored part of a snapshot from the leader
   bool is_wanted = false;                     ///< a SnapshotRequested waits
   bool is_saving = false;                     ///< a snapshot is being taken or published
+  bool is_declined = false;                   ///< the state machine has no snapshots, so the log stays
 };
 [[nodiscard]] LIBRAFT_EXPORT SnapshotStatus snapshot_status(const Core& core);
 

@@ -41,6 +41,7 @@ bool is_due(const State& state) {
   const std::uint64_t entries = state.applying.handed_out.value - newest_index(snapshots).value;
   if (entries == 0) return false;
   if (snapshots.is_wanted) return true;
+  if (snapshots.is_declined) return false;
   const bool has_entries = options.snapshot_after_entries != 0 && entries >= options.snapshot_after_entries;
   const bool may_have_bytes =
       options.snapshot_after_bytes != 0 && state.log.sizes().total() >= options.snapshot_after_bytes;
@@ -216,6 +217,8 @@ void on_snapshot_requested(Context& context) {
 void on_snapshot_saved(Context& context, const SnapshotSaved& saved) {
   State& state = context.state;
   state.snapshots.is_taking = false;
+  state.snapshots.is_declined = saved.error == errc::no_snapshot;
+  if (state.snapshots.is_declined) return;  // without a pause, so that the next request gets its answer at once
   if (saved.error) {
     context.mark(Mark::snapshot_not_saved);
     state.timers.snapshot_retry = context.real_now + kRetryAfterTimeouts * state.options.election_timeout;

@@ -204,10 +204,11 @@ struct Snapshots {
   std::optional<SnapshotMeta> newest;  ///< durable
   base::Boxed<PendingPublish> publishing;
   base::Boxed<IncomingSnapshot> incoming;
-  bool is_taking = false;  ///< a TakeSnapshot is in progress
-  bool is_wanted = false;  ///< asked for by the user
-  std::uint64_t cost = 0;  ///< see Core::set_snapshot_cost
-  LogIndex held_from;      ///< see LogHeld
+  bool is_taking = false;    ///< a TakeSnapshot is in progress
+  bool is_wanted = false;    ///< asked for by the user
+  bool is_declined = false;  ///< the state machine had no snapshot for the last TakeSnapshot
+  std::uint64_t cost = 0;    ///< see Core::set_snapshot_cost
+  LogIndex held_from;        ///< see LogHeld
 
   /// A snapshot from the leader waits for its write. The state machine gets no entries until it has the snapshot.
   [[nodiscard]] bool is_installing() const { return publishing && publishing->is_install; }

@@ -65,6 +65,7 @@ Task<Result<Backup>> backup_of(node::Node& node, std::string& reason) {
   }
   const std::optional<Failure> failure = node.status().failure;
   if (error) reason = "its entries could not be applied: " + (failure ? failure->reason : error.message());
+  if (error == errc::no_snapshot) reason = "a backup is a snapshot, but the state machine has no snapshots";
   const task::Future<std::error_code> stopped;
   node.stop(stop_at_once(), task::completion_of(stopped));
   co_await stopped.get();

@@ -51,7 +51,7 @@ struct StateAdvanced {
 /// The state machine has begun the snapshot that the core wants.
 struct SnapshotBegun {
   TakeSnapshot what;
-  std::unique_ptr<SnapshotTask> task;
+  std::unique_ptr<SnapshotTask> task;  ///< null if the state machine has no snapshots
 };
 /// Captures a DurableState, after the entries that wait.
 struct BeginCapture {};

@@ -83,7 +83,7 @@ void Reporter::on_step(const Event& event, const Effects& effects, const CoreSta
     if (saved->error == make_error_code(errc::cancelled)) {
       marks_.hit(Mark::save_cancelled_by_chunk);
       log(LogLevel::info, "cancelled a snapshot, because the leader sends a newer one");
-    } else {
+    } else if (saved->error != errc::no_snapshot) {
       log(LogLevel::warning, "could not save a snapshot: {}", saved->error.message());
     }
   }

@@ -84,7 +84,7 @@ class Explanation {
   void describe_impairment() {
     describe_impairment(self(), status_.impairment);
     if (status_.impairment != Impairment::no_space || !status_.space) return;
-    say("{} bytes are free, and the next snapshot may need {}.", status_.space->free_bytes,
+    say("{} bytes are free, and the node needs a reserve of {}.", status_.space->free_bytes,
         status_.space->reserve_bytes);
   }
 

@@ -83,7 +83,7 @@ const char* text_of(errc code) {
     case errc::snapshot_stale:
       return "the snapshot is not newer than the newest one";
     case errc::no_snapshot:
-      return "there is no snapshot";
+      return "there is no snapshot yet, or the state machine takes none";
     case errc::unsupported_version:
       return "the data has a format version that this release cannot read";
     case errc::state_machine_failed:

@@ -101,6 +101,7 @@ class Recovery {
     }
     Outcome failure;
     if (!replace.groups.empty()) failure = co_await cluster_.run(std::move(replace), left());
+    if (failure && failure->error == errc::timeout) explain_timeout(*failure);
     for (const std::pair<const NodeId, std::vector<host_rpc::RecoveryWanted::Group>>& share : shares) {
       for (std::span<const host_rpc::RecoveryWanted::Group> rest = share.second; !failure && !rest.empty();) {
         const auto part = rest.first(std::min(rest.size(), kGroupsOfRequest));
@@ -109,6 +110,17 @@ class Recovery {
       }
     }
     co_return failure;
+  }
+
+  /// The map does not learn why a survivor cannot start, so only the replicas of this host can tell.
+  void explain_timeout(Failure& timeout) const {
+    for (const GroupRecovery& each : done_.groups) {
+      const Replica replica = cluster_.local().table->find(each.group);
+      const Outcome failure = replica.node ? replica.node->status().failure : Outcome();
+      if (!failure || failure->error != errc::no_snapshot) continue;
+      timeout = {failure->error, fmt::format("{} could not start: {}", name_of(each.group), failure->reason)};
+      return;
+    }
   }
 
   /// Repeats the request, because it or its answer may get lost.

@@ -275,9 +275,6 @@ bool Applier::use_versions(const Versions& versions) {
 void Applier::carry_out(SnapshotBegun& task) {
   RAFT_ASSERT(task.what.last == lane_applied_, "a snapshot is captured exactly where its meta says");
   task.task = machine_.begin_snapshot();
-  if (task.task) return;
-  error_ = errc::state_machine_failed;
-  detail_ = "the state machine returned no task from begin_snapshot()";
 }
 
 void Applier::carry_out(CaptureBegun& task) {

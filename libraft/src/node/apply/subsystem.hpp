@@ -1,6 +1,7 @@
 // ApplySubsystem: runs the state machine.
 #pragma once
 
+#include "core/log_terms.hpp"
 #include "core/queries.hpp"
 #include "node/apply/applier.hpp"
 #include "node/subsystem.hpp"
@@ -51,9 +52,24 @@ class ApplySubsystem : public Subsystem {
   void close() { applier_.close(); }
   /// See the functions of Driver with these names.
   void cancel_restore() { applier_.cancel_restore(); }
-  [[nodiscard]] std::optional<HeldState> hold_state() const { return applier_.hold_state(); }
+  [[nodiscard]] std::optional<HeldState> hold_state() const {
+    std::optional<HeldState> held = applier_.hold_state();
+    if (held && !held->task && held->meta.last != LogId{}) held->tail = tail_up_to(held->meta.last);
+    return held;
+  }
 
  private:
+  /// The core keeps each entry in memory until it is durable. It takes no step any more, so any lane may read it.
+  [[nodiscard]] AppliedTail tail_up_to(LogId applied) const {
+    const LogIndex durable = node_.status.durable;
+    if (durable >= applied.index) return {applied, {}};
+    const core::LogTerms terms{node_.status.log_start, core::term_runs(node_.core)};
+    AppliedTail tail{{durable, terms.at(durable).value()}, {}};
+    for (LogIndex index = next(durable); index <= applied.index; index = next(index))
+      tail.entries.push_back(core::cached_entries(node_.core, index, index, 0).value().front());
+    return tail;
+  }
+
   Applier applier_;
 };
 

@@ -81,10 +81,11 @@ void HealthWatch::report(const Health& before, Impairment was_reported) {
                            in_seconds(options_.apply_stall_max / 2));
     case Impairment::no_space:
       if (const auto& space = space_.space(); space_.is_exhausted()) {
-        return reporter_.log(LogLevel::error,
-                             "the volume has no room for more commands: {} bytes are free, and the next snapshot may "
-                             "need {}. Enlarge the volume or remove other files from it. The node resumes by itself",
-                             space->free_bytes, space->reserve_bytes);
+        return reporter_.log(
+            LogLevel::error,
+            "the volume has no room for more commands: {} bytes are free, and the node needs a "
+            "reserve of {}. Enlarge the volume or remove other files from it. The node resumes by itself",
+            space->free_bytes, space->reserve_bytes);
       }
       return;  // the write or the restore that found no space is logged
     case Impairment::none:
@@ -105,6 +106,10 @@ SpaceUsage usage_of(const Core& core) {
   usage.new_log = core::log_bytes(core, usage.snapshot_index, status.log_last.index);
   usage.incoming = snapshots.incoming_bytes;
   usage.is_saving = snapshots.is_saving;
+  if (snapshots.is_declined) {
+    usage.covered_log += usage.snapshot + usage.new_log;
+    usage.snapshot = usage.new_log = 0;
+  }
   return usage;
 }
 

@@ -127,7 +127,9 @@ void HealthSubsystem::watch_space(const Step& step) {
   if (persisted != nullptr && on_appended(persisted->padding_bytes)) maintenance_.measure();
   const CoreStatus& status = node_.status;
   const bool has_compacted = status.log_start != step.before.log_start || status.snapshot != step.before.snapshot;
-  if (has_compacted && health_.health().trailing_bytes_max) maintenance_.measure();
+  const auto* const saved = std::get_if<SnapshotSaved>(&step.event);
+  const bool needs_no_reserve = saved != nullptr && saved->error == errc::no_snapshot;
+  if ((has_compacted || needs_no_reserve) && health_.health().trailing_bytes_max) maintenance_.measure();
 }
 
 void HealthSubsystem::on_measured(std::optional<std::uint64_t> free_bytes) {

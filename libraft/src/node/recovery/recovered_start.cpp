@@ -60,6 +60,12 @@ std::error_code apply_rest(LogIndex applied, const RecoveredState& state, Storag
   return {};
 }
 
+Failure refusal_of_bump() {
+  return {errc::no_snapshot,
+          "a recovered cluster begins with a snapshot, but the state machine has no snapshots. The log still has all "
+          "entries. Implement begin_snapshot() and restore(), and start again with the same data"};
+}
+
 void adopt(SnapshotMeta meta, RecoveredState& state) {
   state.start = state.last = meta.last;
   state.term_runs.clear();
@@ -83,6 +89,8 @@ std::optional<Failure> bump_log(LogId start, LogIndex applied, RecoveredState& s
   WriteBatch batch;
   batch.new_start = start;
   if (applied < start.index) {
+    // A durable state at `start` would no longer fit the old data, so it is refused before it changes.
+    if (machine.durable_index() && machine.area() == nullptr && !machine.begin_snapshot()) return refusal_of_bump();
     if (const auto error = apply_rest(applied, state, storage, machine, stop))
       return failure(error == errc::no_space ? errc::io_error : error, "read the log");
     machine.skip_to(start, meta.configuration.value.versions.state_machine);
@@ -94,7 +102,7 @@ std::optional<Failure> bump_log(LogId start, LogIndex applied, RecoveredState& s
   }
 
   const std::unique_ptr<SnapshotTask> task = machine.begin_snapshot();
-  if (!task) return Failure{errc::state_machine_failed, "the state machine returned no task from begin_snapshot()"};
+  if (!task) return refusal_of_bump();
   auto writer = storage.create_snapshot(meta);
   const SaveErrors errors = writer ? save_state(*task, stop, **writer, meta) : SaveErrors{writer.error(), {}};
   std::error_code error = errors.storage ? errors.storage : errors.machine;

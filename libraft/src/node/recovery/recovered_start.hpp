@@ -19,7 +19,7 @@ namespace libraft::node {
 ///
 /// The log stays until the snapshot is published, so the next start repeats this after a crash. A durable state machine
 /// may then be at `start` already, which equals the end of the log. After errc::no_space, call it again with `start` as
-/// `applied`.
+/// `applied`. If the state machine has no snapshots, it returns errc::no_snapshot and changes no stored data.
 [[nodiscard]] std::optional<Failure> bump_log(LogId start, LogIndex applied, RecoveredState& state, Storage& storage,
                                               SessionMachine& machine, const StopFlag& stop);
 

@@ -131,6 +131,7 @@ class Recovery final : private WriteJob {
   void check_versions();
   void find_snapshot();
   void save_held_state();
+  void save_applied_tail(const AppliedTail& tail);
   void leave_second_cluster(const protocol::Revelation& revelation);
   [[nodiscard]] Result<bool> has_commands();
   void refuse_second_cluster();

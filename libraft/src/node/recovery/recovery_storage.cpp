@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <span>
 
 namespace libraft::node {
 
@@ -39,6 +40,7 @@ void Recovery::open_storage() {
   if (!failure_) check_versions();
   if (!failure_) save_held_state();
   if (!failure_) find_snapshot();
+  if (!failure_ && plan_.held != nullptr && plan_.held->tail) save_applied_tail(*plan_.held->tail);
   if (!failure_ && is_revealed(Kind::split_brain)) leave_second_cluster(*plan_.revelation);
   if (!failure_) note_start();
   if (failure_) return;
@@ -111,6 +113,24 @@ void Recovery::save_held_state() {
   if (!error) error = storage_.publish(*std::move(writer), {});
   if (error) return fail(error, "the state that is ahead of the log could not be saved");
   state.snapshot = held->meta;
+}
+
+/// Without snapshots, only the entries themselves can bring the storage up to the state machine.
+void Recovery::save_applied_tail(const AppliedTail& tail) {
+  RecoveredState& state = recovered_.state;
+  const auto is_stored = [&state](LogId id) {
+    return id.index <= state.start.index || core::terms_of(state).contains(id);
+  };
+  if (!is_stored(tail.after)) {
+    return fail(errc::corrupt_data,
+                "the log has lost entries that the state machine has applied, and the state machine has no snapshots "
+                "to replace them. Restart the node");
+  }
+  std::span<const Entry> missing = tail.entries;
+  while (!missing.empty() && is_stored(missing.front().id)) missing = missing.subspan(1);
+  if (missing.empty()) return;
+  if (const auto error = storage_.write(protocol::append_committed(state, missing)))
+    fail(error, "the applied entries that are ahead of the log could not be saved");
 }
 
 /// Without a command, the second cluster has promised nothing, and its log can go.

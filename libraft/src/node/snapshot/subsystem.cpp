@@ -1,5 +1,7 @@
 #include "node/snapshot/subsystem.hpp"
 
+#include "core/queries.hpp"
+
 #include <libraft/error.hpp>
 
 #include <algorithm>
@@ -68,7 +70,7 @@ void SnapshotSubsystem::on_action(protocol::Action& action) {
 }
 
 void SnapshotSubsystem::on_notice(Notice& notice) {
-  if (auto* begun = std::get_if<SnapshotBegun>(&notice)) snapshots_.save(begun->what, std::move(begun->task));
+  if (auto* begun = std::get_if<SnapshotBegun>(&notice)) save(*begun);
   if (auto* begun = std::get_if<CaptureBegun>(&notice)) captures_->on_begun(std::move(*begun));
   if (const auto* awaited = std::get_if<SnapshotAwaited>(&notice)) {
     // Pauses may use a quarter of the timeout.
@@ -77,6 +79,13 @@ void SnapshotSubsystem::on_notice(Notice& notice) {
   }
   if (const auto* backup = std::get_if<OpenBackup>(&notice)) open_backup(backup->id);
   if (std::holds_alternative<PermitsChanged>(notice)) supplier_.resume();
+}
+
+void SnapshotSubsystem::save(SnapshotBegun& begun) {
+  if (begun.task) return snapshots_.save(begun.what, std::move(begun.task));
+  if (!core::snapshot_status(node_.core).is_declined)
+    node_.reporter.log(LogLevel::info, "the state machine has no snapshots, so this node keeps its whole log");
+  node_.events.deliver(SnapshotSaved{errc::no_snapshot, {}});
 }
 
 void SnapshotSubsystem::open_backup(RequestId id) {

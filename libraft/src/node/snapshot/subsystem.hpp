@@ -40,6 +40,7 @@ class SnapshotSubsystem : public Subsystem {
 
  private:
   void pace(const Step& step);
+  void save(SnapshotBegun& begun);
   void open_backup(RequestId id);
 
   Snapshots snapshots_;

@@ -19,6 +19,8 @@
 namespace libraft::node {
 
 /// The bytes that a storage holds, as its core estimates them.
+///
+/// If the state machine has no snapshots, all bytes count as `covered_log`, which needs no reserve.
 struct SpaceUsage {
   LogIndex snapshot_index;
   std::uint64_t snapshot = 0;

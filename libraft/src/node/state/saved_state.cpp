@@ -93,7 +93,7 @@ std::error_code rewind_to_start(SessionMachine& machine, const StopFlag& stop) {
   }
   StateInMemory state;
   std::unique_ptr<SnapshotTask> task = machine.begin_snapshot();
-  if (!task) return errc::state_machine_failed;
+  if (!task) return errc::no_snapshot;
   if (const std::error_code error = task->save(state, stop)) return error;
   task.reset();  // it may pin the state that the restore replaces
   state.finish();

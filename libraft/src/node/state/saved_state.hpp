@@ -8,8 +8,10 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <system_error>
+#include <vector>
 
 namespace libraft::node {
 
@@ -32,10 +34,17 @@ class SessionMachine;
 /// zero. The machine must have applied no command. Its state passes through memory.
 [[nodiscard]] std::error_code rewind_to_start(SessionMachine& machine, const StopFlag& stop);
 
+/// The entries that a node has applied before its own disk had them.
+struct AppliedTail {
+  LogId after;                 ///< the last applied entry that was durable
+  std::vector<Entry> entries;  ///< contiguous; mostly none
+};
+
 /// What the state machine holds while its node has no core. The state may be the only intact copy on this node.
 struct HeldState {
-  SnapshotMeta meta;                   ///< only `last` and `configuration`
-  std::unique_ptr<SnapshotTask> task;  ///< null if the state cannot be saved, or was saved already
+  SnapshotMeta meta;                     ///< only `last` and `configuration`
+  std::unique_ptr<SnapshotTask> task;    ///< null if the state cannot be saved, or was saved already
+  std::optional<AppliedTail> tail = {};  ///< in place of the task, if the state machine has no snapshots
 };
 
 }  // namespace libraft::node

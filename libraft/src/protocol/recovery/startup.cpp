@@ -2,6 +2,11 @@
 
 #include "core/log_terms.hpp"
 
+#include <libraft/codec.hpp>
+
+#include <utility>
+#include <vector>
+
 namespace libraft::protocol {
 
 Result<Metadata> adopt_metadata(RecoveredState& state, bool is_suspicion_refuted) {
@@ -31,6 +36,32 @@ std::optional<WriteBatch> follow_snapshot(RecoveredState& state) {
   batch.new_start = state.start = state.last = covered;
   state.term_runs.clear();
   state.configurations = {state.snapshot->configuration};
+  return batch;
+}
+
+WriteBatch append_committed(RecoveredState& state, std::span<const Entry> entries) {
+  WriteBatch batch;
+  batch.entries = entries;
+  const LogIndex kept = previous(entries.front().id.index);
+  if (kept < state.last.index) {
+    batch.truncate_from = next(kept);
+    const Term term = core::terms_of(state).at(kept).value();
+    std::erase_if(state.term_runs, [kept](LogId last) { return last.index >= kept; });
+    if (kept > state.start.index) state.term_runs.push_back({kept, term});
+    std::erase_if(state.configurations, [kept](const ConfigurationAt& each) { return each.at.index > kept; });
+  }
+  for (const Entry& entry : entries) {
+    if (!state.term_runs.empty() && state.term_runs.back().term == entry.id.term) state.term_runs.pop_back();
+    state.term_runs.push_back(entry.id);
+    state.log_bytes += charged_bytes(entry);
+    if (entry.kind != EntryKind::configuration) continue;
+    if (auto members = decode_configuration(entry.data))
+      state.configurations.push_back({entry.id, *std::move(members)});
+  }
+  state.last = entries.back().id;
+  if (state.last >= state.loss.last) state.loss.last = {};
+  // A vote in that term has not been stored, so it has not been sent.
+  if (state.last.term > state.hard_state.term) batch.hard_state = state.hard_state = {state.last.term, std::nullopt};
   return batch;
 }
 

@@ -8,6 +8,7 @@
 #include <libraft/storage.hpp>
 
 #include <optional>
+#include <span>
 
 namespace libraft::protocol {
 
@@ -16,6 +17,10 @@ namespace libraft::protocol {
 
 /// Makes the log, the term and the members agree with the snapshot.
 [[nodiscard]] std::optional<WriteBatch> follow_snapshot(RecoveredState& state);
+
+/// Ends the log with these committed entries. The log must have the entry before them, and lack the first one. The
+/// write refers to `entries`.
+[[nodiscard]] WriteBatch append_committed(RecoveredState& state, std::span<const Entry> entries);
 
 /// Joins the older side of a split brain. The log must have no command: the node has then promised nothing.
 [[nodiscard]] WriteBatch join_older_cluster(RecoveredState& state, Metadata& metadata, const Revelation& revelation);
