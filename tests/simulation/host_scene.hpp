@@ -9,6 +9,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace libraft::testkit::placed {
@@ -27,7 +28,8 @@ inline Service counted_service() {
 
 /// Group 1 has a snapshot and some entries on three hosts. The victim is one of them.
 struct Scene {
-  explicit Scene(std::uint64_t founders) : fleet(stage, founders) {
+  explicit Scene(std::uint64_t founders, Service service = counted_service())
+      : stage{std::move(service), 1}, fleet(stage, founders) {
     for (NodeId id{1}; id.value <= founders; ++id.value) faults.start(id);
     calls.wanted = {kCutGroup};
     calls.complete(placement::Create{{kCutGroup}, kFactor});
@@ -69,7 +71,7 @@ struct Scene {
     has_ended = false;
   }
 
-  Stage stage{counted_service(), 1};
+  Stage stage;
   Fleet fleet;
   PassingFaults faults{fleet};
   Operator calls{fleet, faults};

@@ -155,7 +155,8 @@ std::string replay_of(const SimulateOptions& options, std::uint64_t seed) {
 
 bool has_placement(const Service& service, const SimulateOptions& options, std::uint64_t seed) {
   const bool is_open = !options.faults && !options.nodes && !options.seconds && !options.only_events;
-  return options.hosts && options.placement.value_or(service.uses_submit && is_open && seed % 2 == 1);
+  return options.hosts &&
+         options.placement.value_or(service.uses_submit && is_open && seed % 2 == 1 && has_snapshots(service));
 }
 
 RunResult run_seed(const Service& service, const SimulateOptions& options, std::uint64_t seed, Watcher* watcher,

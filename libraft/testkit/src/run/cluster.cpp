@@ -36,7 +36,7 @@ bool is_salvageable(const DiskStorage& storage) {
 
 Result<std::string> state_of(StateMachine& machine) {
   const std::unique_ptr<SnapshotTask> task = machine.begin_snapshot();
-  if (!task) return errc::state_machine_failed;
+  if (!task) return errc::no_snapshot;
   TextSink sink;
   if (const std::error_code failed = task->save(sink, StopFlag())) return failed;
   return std::move(sink.text);

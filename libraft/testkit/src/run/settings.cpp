@@ -416,10 +416,20 @@ std::string validate(const Service& service, const SimulateOptions& options) {
     if (options.hosts && !can_strike_hosts(*fault_named(name))) return "Hosts do not have the fault " + name + ".";
   }
   if (options.placement == true && !options.hosts) return "A placement needs hosts.";
+  if (options.placement == true && !has_snapshots(service)) return "A run with a placement needs snapshots.";
   if (options.placement == true && (options.faults || options.only_events || options.nodes))
     return "A run with a placement draws its own faults and hosts.";
   if (options.hosts && options.fixed_profile) return "The fixed profile has no hosts.";
   return {};
+}
+
+bool has_snapshots(const Service& service) try {
+  if (!service.describe_state) return true;
+  FaultFileSystem files;
+  const auto machine = service.durable_machine ? service.durable_machine(files) : service.machine();
+  return !machine || machine->durable_state() != nullptr || machine->begin_snapshot() != nullptr;
+} catch (...) {
+  return true;  // the run reports the exception
 }
 
 Settings settings_of(std::uint64_t seed, const SimulateOptions& options) {

@@ -195,6 +195,7 @@ struct Settings {
   std::uint64_t scrub_bytes_per_second = NodeOptions{}.scrub_bytes_per_second;
   Duration scrub_pause = NodeOptions{}.scrub_pause;
   bool starts_lazily = false;  ///< each state machine has a durable index
+  bool has_snapshots = true;   ///< see has_snapshots()
   Duration apply_stall_max = NodeOptions{}.apply_stall_max;
   bool waits_for_space = true;       ///< NodeOptions::no_space_max has its default
   bool is_patient = false;           ///< CoreOptions::torn_write_patience outlasts the faults
@@ -207,6 +208,9 @@ struct Settings {
 /// The longest time that a write needs if no message is lost.
 [[nodiscard]] Duration latency_of(const Settings& settings);
 
+/// Returns false if the state machine has neither snapshots nor a DurableState. Such a service needs
+/// Service::describe_state, so no other one is examined.
+[[nodiscard]] bool has_snapshots(const Service& service);
 /// Draws the settings from the seed and applies the options.
 [[nodiscard]] Settings settings_of(std::uint64_t seed, const SimulateOptions& options);
 /// Describes the settings in a few lines.

@@ -274,11 +274,31 @@ Finding thrown(const std::exception_ptr& exception, TimePoint at) {
   }
 }
 
+namespace {
+
+/// Leaves out the faults that need a snapshot, or that only a snapshot heals.
+void do_without_snapshots(const Service& service, Settings& settings, Plan& plan) {
+  const auto needs_snapshots = [&service](Fault fault) {
+    if (strikes_state_disk(fault)) return !service.durable_machine;            // see with_stored_state()
+    if (fault == Fault::wiped_founders) return bool(service.durable_machine);  // see node::rewind_to_start()
+    return fault == Fault::restore || fault == Fault::recover || fault == Fault::small_volume;
+  };
+  settings.has_snapshots = false;
+  settings.starts_lazily = false;
+  std::erase_if(settings.faults, needs_snapshots);
+  std::erase_if(plan, [&](const FaultEvent& event) { return needs_snapshots(event.fault); });
+}
+
+}  // namespace
+
 TrialResult run_trial(const Service& service, const Settings& settings, const Plan& plan, Watcher* watcher) {
   try {
-    const Service drawn = with_stored_state(service, settings);
-    if (settings.hosts) return Trial(hosted(drawn, kFirstGroup), settings, plan, watcher).run();
-    return Trial(drawn, settings, plan, watcher).run();
+    Settings fitted = settings;
+    Plan events = plan;
+    if (!has_snapshots(service)) do_without_snapshots(service, fitted, events);
+    const Service drawn = with_stored_state(service, fitted);
+    if (settings.hosts) return Trial(hosted(drawn, kFirstGroup), std::move(fitted), std::move(events), watcher).run();
+    return Trial(drawn, std::move(fitted), std::move(events), watcher).run();
   } catch (...) {  // thrown by the constructor
     TrialResult result;
     result.finding = thrown(std::current_exception(), TimePoint{});

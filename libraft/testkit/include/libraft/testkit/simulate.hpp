@@ -164,6 +164,7 @@ struct Service {
   ///
   /// Set it if equal states can have different snapshot bytes, for example in the order of an unordered container.
   /// simulate() then compares these texts instead of the snapshots. It passes the state machines that you created.
+  /// A state machine without snapshots needs it too.
   std::function<std::string(StateMachine& machine)> describe_state = {};
   /// Lets the disk of the state machine fill up, and its calls fail. The state machine must then throw an exception or
   /// return the error, unless it can go on without harm. With `machine`, simulate() keeps the state on that disk itself

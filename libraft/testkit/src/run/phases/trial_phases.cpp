@@ -231,7 +231,7 @@ void Trial::heal_all() {
   await_even(all, {});
   // A node retries a failed snapshot after ten election timeouts.
   const TimePoint late = agenda_.now() + 20 * timeout_max();
-  await([&] { return checks_.bounds().judge_snapshots_taken(agenda_.now() >= late); });
+  await([&] { return !settings_.has_snapshots || checks_.bounds().judge_snapshots_taken(agenda_.now() >= late); });
   checks_.sleep().begin(all, timeout_max());
   // All requests must complete, even if the clocks of the nodes are 20 % too slow.
   run_to(std::max(agenda_.now() + settings_.clients.timeout * 5 / 4, caretaker_.due()) + timeout_max());
@@ -382,6 +382,7 @@ void Trial::audit() {
 }
 
 void Trial::back_up() {
+  if (!settings_.has_snapshots) return;
   const bool restores = disaster_.due() && settings_.faults.contains(Fault::restore);
   if (!restores && !settings_.faults.contains(Fault::backup)) return;
   Random random = stream(settings_.seed, Purpose::backups);

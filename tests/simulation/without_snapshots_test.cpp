@@ -1,0 +1,52 @@
+// Simulated clusters and hosts whose state machine has no snapshots.
+#include "host_scene.hpp"
+#include "support/catch.hpp"
+#include "support/unsaved_counter.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+
+namespace libraft::testkit::placed {
+namespace {
+
+Service unsaved_service() {
+  Service service = counted_service();
+  service.machine = [] { return std::make_unique<test::UnsavedCounter>(); };
+  service.describe_state = [](StateMachine& machine) { return std::string(machine.query("").value().view()); };
+  service.uses_submit = true;
+  service.handles_disk_errors = true;
+  return service;
+}
+
+}  // namespace
+
+TEST_CASE("a service without snapshots passes the simulation") {
+  SimulateOptions options;
+  options.hosts = GENERATE(false, true);
+  options.seeds = 3;
+  options.jobs = 1;
+  options.seconds = 5;
+  options.shrink = false;
+  const SimulateReport report = simulate(unsaved_service(), options);
+  INFO(to_text(report));
+  CHECK(report.violations.empty());
+  CHECK(report.requests > 0);
+
+  options.hosts = true;
+  options.placement = true;
+  CHECK(validate(unsaved_service(), options) == "A run with a placement needs snapshots.");
+}
+
+TEST_CASE("a group without snapshots moves to another host") {
+  Scene scene(4, unsaved_service());
+  const LogIndex applied = scene.victim().status(kCutGroup).applied;
+  const NodeId to = *std::find_if(scene.fleet.started.begin(), scene.fleet.started.end(),
+                                  [&scene](NodeId id) { return !placement::contains(scene.voters, id); });
+  REQUIRE(scene.calls.complete(placement::Move{kCutGroup, scene.victim().id(), to}));
+  CHECK(scene.fleet.host(to).status(kCutGroup).applied > applied);
+  CHECK_FALSE(scene.stage.verdicts.has_violation());
+}
+
+}  // namespace libraft::testkit::placed
