@@ -37,7 +37,7 @@ BEGIN {
   allow("src:platform", "data interface src:platform fmt asio httplib system")
   allow("src:threads", "data interface src:threads src:platform src:base asio")
   allow("src:runtime", "data interface protocol completion detail node asio src:runtime src:threads src:node src:platform src:base fmt")
-  allow("src:setup", "data interface node storage transport src:setup src:platform src:base fmt")
+  allow("src:setup", "data interface node storage transport src:setup src:node src:storage src:platform src:base fmt")
   # The simulator runs all of a host but its threads.
   allow("src:host", "data interface codec node host storage src:host src:storage src:placement src:task src:routing src:node src:core src:codec src:base fmt")
   allow("src:host_threads", "data interface node host storage transport src:host_threads src:host src:storage src:transport src:placement src:task src:routing src:runtime src:node src:threads src:platform src:base fmt asio")

@@ -1,5 +1,5 @@
 // The file of a backup. docs/internals/formats.md has its grammar.
-#include <libraft/backup.hpp>
+#include "storage/backup.hpp"
 
 #include "base/descent.hpp"
 #include "base/digest.hpp"
@@ -45,19 +45,6 @@ constexpr std::size_t kBlockBytes = 1u << 20;
 void append_number(std::string& bytes, std::uint64_t number) {
   bytes.resize(bytes.size() + kNumberBytes);
   base::put_number(bytes.data() + bytes.size() - kNumberBytes, number);
-}
-
-std::string head_of(const Identity& source, const SnapshotMeta& snapshot) {
-  std::string meta;
-  encode(snapshot, meta);
-  std::string head(kMagic);
-  for (const std::uint64_t number : {kFormat, source.cluster.value, source.group.value, source.node.value,
-                                     source.incarnation.value, std::uint64_t{meta.size()}}) {
-    append_number(head, number);
-  }
-  head += meta;
-  append_number(head, base::digest64(head));
-  return head;
 }
 
 /// `begin` has the first bytes of the file.
@@ -221,6 +208,19 @@ std::error_code write_cluster(BackupFile& file, const BackupInfo& info, Storage&
 
 }  // namespace
 
+std::string storage::head_of_backup(const Identity& source, const SnapshotMeta& snapshot) {
+  std::string meta;
+  encode(snapshot, meta);
+  std::string head(kMagic);
+  for (const std::uint64_t number : {kFormat, source.cluster.value, source.group.value, source.node.value,
+                                     source.incarnation.value, std::uint64_t{meta.size()}}) {
+    append_number(head, number);
+  }
+  head += meta;
+  append_number(head, base::digest64(head));
+  return head;
+}
+
 struct Backup::State {
   BackupInfo info;
   std::string head;
@@ -234,7 +234,7 @@ struct Backup::State {
 Backup::Backup() : state_(base::with_retries([] { return std::make_unique<State>(); })) {}
 
 Backup::Backup(const Identity& source, std::shared_ptr<SnapshotReader> snapshot) : Backup() {
-  state_->head = head_of(source, snapshot->meta());
+  state_->head = storage::head_of_backup(source, snapshot->meta());
   state_->info.source = source;
   state_->info.snapshot = snapshot->meta();
   state_->info.size = state_->head.size() + snapshot->meta().size;
