@@ -15,11 +15,14 @@ constexpr int kLagTimeoutsMax = 5;
 /// The pause is at least this many times as long as a digest takes, so a slow one costs 1 % of the apply lane.
 constexpr int kPausesPerDigest = 100;
 
+bool is_comparable(const PeerProgress& follower) {
+  return follower.is_active && follower.versions && follower.versions->newest.cluster >= kComparisonsClusterVersion;
+}
+
 std::vector<NodeId> comparable_followers(const Context& context) {
   std::vector<NodeId> ids;
   for (const PeerProgress& follower : context.core.progress()) {
-    const bool understands = follower.versions && follower.versions->newest.cluster >= kComparisonsClusterVersion;
-    if (follower.is_active && understands) ids.push_back(follower.id);
+    if (is_comparable(follower)) ids.push_back(follower.id);
   }
   return ids;
 }
@@ -65,7 +68,14 @@ void Comparison::on_time(const Context& context) {
   if (poll_) refuse(context, poll_->requests, context.now, errc::timeout);
   if (round_.term != context.status.term) compared_at_.clear();
   const bool is_requested = !waiting_.empty() && (!poll_ || poll_->requests.empty());
-  if (is_requested || (!poll_ && is_due(context))) begin_poll(context, context.status.log_last.index);
+  if (is_requested || (!poll_ && is_due(context))) {
+    begin_poll(context, context.status.log_last.index);
+  } else if (!poll_ && is_due_early(context)) {
+    // Only a checkpoint shows whether there is a digest. Without one, the start of many groups must cost no message.
+    const bool has_digest = offer_.checkpoint.has_value();
+    begin_poll(context, context.status.log_last.index);
+    if (!has_digest) poll_->ask_at = kNever;
+  }
   advance_poll(context);
 }
 
@@ -84,7 +94,18 @@ bool Comparison::is_due(const Context& context) const {
   const std::vector<NodeId> followers = comparable_followers(context);
   return std::any_of(followers.begin(), followers.end(), [&](NodeId id) {
     const auto compared = compared_at_.find(id);
-    return compared == compared_at_.end() || compared->second != context.status.log_last.index;
+    return compared == compared_at_.end() || compared->second.at != context.status.log_last.index;
+  });
+}
+
+bool Comparison::is_due_early(const Context& context) const {
+  if (!context.leads() || lacks_digest() || context.options.compare_interval == Duration::max()) return false;
+  if (context.now - paused_since_ < kPausesPerDigest * digest_time_) return false;
+  if (context.members().versions.cluster < kComparisonsClusterVersion) return false;
+  const std::vector<PeerProgress> followers = context.core.progress();
+  return std::any_of(followers.begin(), followers.end(), [this](const PeerProgress& follower) {
+    const auto compared = compared_at_.find(follower.id);
+    return is_comparable(follower) && (compared == compared_at_.end() || compared->second.disk != follower.disk);
   });
 }
 
@@ -115,7 +136,7 @@ void Comparison::on_offer(const Context& context, const Routing& route, rpc::Che
   if (offer.checkpoint) {
     offer.checkpoint->disk = route.from_incarnation;
     poll_->checkpoints[from] = *std::move(offer.checkpoint);
-    compared_at_[from] = poll_->at;
+    compared_at_[from] = {poll_->at, route.from_incarnation};
   } else if (poll_->at != LogIndex{}) {
     context.out.mark(Mark::checkpoint_missed);
   }
@@ -182,6 +203,10 @@ void Comparison::take(const Context& context, CheckpointTaken&& taken) {
     digest_time_ = taken.took;
   }
   offer_ = {round_, false, std::move(taken.checkpoint)};
+  if (poll_ && poll_->ask_at == kNever) {
+    if (lacks_digest()) return poll_.reset();
+    poll_->ask_at = context.now;
+  }
   if (poll_) on_time(context);
 }
 

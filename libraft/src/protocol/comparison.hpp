@@ -34,6 +34,8 @@ class Comparison {
   /// Rounds begin and poll with the heartbeats, so only requests have a deadline.
   [[nodiscard]] TimePoint next_deadline() const;
   [[nodiscard]] bool is_idle() const { return !poll_; }
+  /// Returns true if this leader has yet to compare the digest of a follower, which may have begun with another state.
+  [[nodiscard]] bool is_due_early(const Context& context) const;
 
   [[nodiscard]] std::vector<Divergence> divergences() const { return findings_.divergences(); }
 
@@ -44,11 +46,17 @@ class Comparison {
     std::vector<VerifyWanted> requests;
     std::map<NodeId, Checkpoint> checkpoints = {};
     std::set<NodeId> ended = {};  // they have offered a checkpoint, or never will
-    TimePoint ask_at = {};
+    TimePoint ask_at = {};        // kNever until an early round knows that there is a digest
     TimePoint give_up_at = kNever;
+  };
+  /// The last checkpoint of a follower.
+  struct Compared {
+    LogIndex at;
+    Incarnation disk;
   };
 
   [[nodiscard]] bool is_due(const Context& context) const;
+  [[nodiscard]] bool lacks_digest() const { return offer_.checkpoint && !offer_.checkpoint->digest; }
   void begin_poll(const Context& context, LogIndex at);
   void advance_poll(const Context& context);
   void on_offer(const Context& context, const Routing& route, rpc::CheckpointOffer offer);
@@ -68,7 +76,7 @@ class Comparison {
 
   std::optional<Poll> poll_;
   std::vector<VerifyWanted> waiting_;       // for a round that begins after them
-  std::map<NodeId, LogIndex> compared_at_;  // in this term
+  std::map<NodeId, Compared> compared_at_;  // in this term
   Duration digest_time_{};
   TimePoint paused_since_;
 };

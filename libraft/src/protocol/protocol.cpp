@@ -102,6 +102,10 @@ const Event* Protocol::step_core(const Context& context, core::Input& input, Eff
   }
   const core::Output wanted = core::step(core_, context.now, input, effects);
   pass_on(wanted, context.out);
+  // Comparisons begin with a heartbeat, and a new follower can catch up after the last one.
+  if (event == nullptr && core::is_quiescent(core_) && comparison_.is_due_early(context)) {
+    context.out.notices.emplace_back(core::RoundEnded{.is_busy = true});
+  }
   if (event == nullptr || wanted.is_dropped) return nullptr;
   status_before_ = status_;
   status_ = core_.status();
