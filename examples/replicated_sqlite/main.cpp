@@ -4,8 +4,11 @@
 #include <libraft/admin/admin_pages.hpp>
 #include <libraft/http/http_server.hpp>
 #include <libraft/libraft.hpp>
+#include <libraft/storage/make_backup.hpp>
+#include <libraft/storage/open_backup.hpp>
 #include <libraft/storage/posix_file_system.hpp>
 #include <libraft/storage/snapshot_file.hpp>
+#include <libraft/storage/wal_storage.hpp>
 
 #include <sqlite3.h>
 #include <unistd.h>
@@ -16,6 +19,7 @@
 #include <ctime>
 #include <filesystem>
 #include <iostream>
+#include <random>
 #include <set>
 #include <string>
 
@@ -50,10 +54,12 @@ std::string run(const Database& database, const std::string& sql) {
   throw std::runtime_error(sqlite3_errmsg(database.get()));
 }
 
-Database open(const std::string& file, const char* vfs = nullptr) {
+Database open(const std::string& file, const char* vfs = nullptr,
+              int mode = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE) {
   sqlite3* opened = nullptr;
-  sqlite3_open_v2(file.c_str(), &opened, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, vfs);
+  sqlite3_open_v2(file.c_str(), &opened, mode, vfs);
   const Database database(opened, sqlite3_close);
+  if (sqlite3_errcode(opened) != SQLITE_OK) throw std::runtime_error(file + ": " + sqlite3_errmsg(opened));
   run(database, "PRAGMA busy_timeout = 10000; PRAGMA synchronous = NORMAL");
   return database;
 }
@@ -129,6 +135,8 @@ class ReplicatedDatabase final : public libraft::StateMachine, private libraft::
     if (const auto error = libraft::read_to_file(snapshot, received)) return error;
     const std::error_code error = copy(open(received), database_);
     std::filesystem::remove(received);
+    // A cluster that starts from a backup begins at another index than the one in the data.
+    if (!error) run(database_, "UPDATE raft SET applied = " + std::to_string(snapshot.meta().last.index.value));
     return error;
   }
 
@@ -149,10 +157,35 @@ HttpReply query(const std::string& file, const std::string& sql) try {
   return error_reply(500, "internal", "The database cannot be read.");
 }
 
-void serve(std::uint64_t number) {
+// Makes node 1 the only member of a new cluster that has the contents of an ordinary database.
+void import_database(const std::string& file) {
+  if (std::filesystem::exists("sqlite-1") || std::filesystem::exists("sqlite-1.db")) {
+    throw std::runtime_error("node 1 has data already. Move sqlite-1* away first");
+  }
+  const Database original = open(file, nullptr, SQLITE_OPEN_READONLY);
+  if (run(original, "PRAGMA encoding; PRAGMA table_info(raft)") != "UTF-8\n") {
+    throw std::runtime_error(file + " must be in UTF-8, and have no table with the name raft");
+  }
+  std::filesystem::remove_all("sqlite-1.tmp");  // an earlier attempt may have left it
+  std::filesystem::create_directory("sqlite-1.tmp");
+  // A node can restore only a database with the default page size.
+  run(original, "PRAGMA page_size = " + run(open(":memory:"), "PRAGMA page_size") + "; VACUUM INTO 'sqlite-1.tmp/db'");
+
+  ReplicatedDatabase filled("sqlite-1.tmp/db");
+  std::string reason;
+  if (!libraft::make_backup(filled, "sqlite-1.tmp/backup", {}, &reason)) throw std::runtime_error(reason);
+  const auto backup = libraft::open_backup("sqlite-1.tmp/backup").value();
+  const libraft::RestoredNode first{{{}, {}, {1}, {std::random_device()() | 1u}}, "127.0.0.1:7021"};
+  const auto restored = libraft::restore_backup(*backup, *libraft::wal_storage("sqlite-1"), first, &reason);
+  std::filesystem::remove_all("sqlite-1.tmp");
+  if (!restored) throw std::runtime_error(reason);
+}
+
+void serve(std::uint64_t number, bool joins) {
   const std::string name = "sqlite-" + std::to_string(number);
   const std::vector<libraft::Peer> members{{{1}, "127.0.0.1:7021"}, {{2}, "127.0.0.1:7022"}, {{3}, "127.0.0.1:7023"}};
-  libraft::NodeSetup setup{.id = {number}, .folder = name, .members = members};
+  libraft::NodeSetup setup{.id = {number}, .folder = name, .members = members, .cluster_exists = joins};
+  if (joins && number != 1) setup.join = members.front();
   setup.adjust = [](libraft::NodeOptions& options) {
     options.core.snapshot_after_entries = 1000;  // the data is in the database, so the log can be short
     options.core.trailing_entries = 100;
@@ -183,10 +216,17 @@ void serve(std::uint64_t number) {
 }
 
 int main(int argc, char** argv) try {
-  const std::string number = argc == 2 ? argv[1] : "";
-  if (number != "1" && number != "2" && number != "3") throw std::runtime_error("Usage: replicated_sqlite 1|2|3");
+  if (argc == 3 && std::string(argv[1]) == "--import") {
+    import_database(argv[2]);
+    return 0;
+  }
+  const bool joins = argc == 3 && std::string(argv[2]) == "--join";
+  const std::string number = argc == 2 || joins ? argv[1] : "";
+  if (number != "1" && number != "2" && number != "3") {
+    throw std::runtime_error("Usage: replicated_sqlite 1|2|3 [--join]\n       replicated_sqlite --import FILE");
+  }
   ::setenv("TZ", "UTC", 1);  // the time zone of a node must not matter either
-  serve(std::stoull(number));
+  serve(std::stoull(number), joins);
 } catch (const std::exception& error) {
   std::cerr << error.what() << '\n';
   return 1;

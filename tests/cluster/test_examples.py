@@ -5,7 +5,9 @@ import os
 import re
 import shutil
 import socket
+import sqlite3
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 import pytest
 
@@ -19,13 +21,14 @@ NUMBERS = (1, 2, 3)
 class Service:
     """Three processes of an example, whose pages are at `port` + 1 to `port` + 3."""
 
-    def __init__(self, shell, program, port):
+    def __init__(self, shell, program, port, *options):
         shell.need(program)
         self.shell, self.program, self.port, self.running = shell, program, port, {}
+        self.options = options
         self.start(*NUMBERS)
 
     def start(self, *numbers):
-        self.running |= {number: self.shell.start(self.program, number) for number in numbers}
+        self.running |= {number: self.shell.start(self.program, number, *self.options) for number in numbers}
 
     def kill(self, *numbers):
         for number in numbers:
@@ -146,6 +149,37 @@ def test_the_database_refuses_unsafe_statements_and_survives_kills(shell):
     service.kill(*NUMBERS)
     service.start(*NUMBERS)
     wait_until(lambda: has_all(killed), "the node has all rows after a restart")
+
+
+def test_the_database_starts_from_an_ordinary_file_and_leaves_it_unchanged(shell):
+    def run_import(name, status=1):
+        return shell.run("replicated_sqlite", "--import", name, status=status)
+
+    def contents():
+        return [(shell.cwd / name).read_bytes() for name in ("old.db", "old.db-wal")]
+
+    def all_have(rows):
+        return all(service.post(number, "query", "SELECT rowid, x FROM t").text == rows for number in NUMBERS)
+
+    shell.need("replicated_sqlite")
+    with closing(sqlite3.connect(shell.cwd / "live.db")) as live:
+        live.executescript("PRAGMA page_size = 1024; PRAGMA journal_mode = WAL; CREATE TABLE t (x);"
+                           "INSERT INTO t (rowid, x) VALUES (7, 'old')")
+        for suffix in ("", "-wal"):  # as after a crash, the row is only in the second file
+            shutil.copy(shell.cwd / f"live.db{suffix}", shell.cwd / f"old.db{suffix}")
+        live.executescript("CREATE TABLE Raft (x)")
+    before = contents()
+    assert "no table with the name raft" in run_import("live.db")
+    assert "missing.db: unable to open" in run_import("missing.db")
+    assert "not a database" in run_import("old.db-wal")
+    run_import("old.db", status=0)
+    assert "has data already" in run_import("old.db")
+    assert contents() == before
+
+    service = Service(shell, "replicated_sqlite", 8020, "--join")
+    wait_until(lambda: service.status(1).get("mayFail") == 1, "the other nodes are voters")
+    assert service.post(3, "execute", "INSERT INTO t VALUES ('new')").status == 200
+    wait_until(lambda: all_have("7|old\n8|new\n"), "all nodes have both rows")
 
 
 def test_the_sharded_store_spreads_its_keys_and_leaders_and_survives_kills(shell):
