@@ -116,6 +116,7 @@ Subject database() {
 Subject subject_named(const std::string& name) {
   if (name == "coroutine::Count") return subject_with<coroutine::Count>(any_command);
   if (name == "embedding::AddressBook") return subject_with<embedding::AddressBook>(address_command);
+  if (name == "existing_data::Ledger") return subject_with<existing_data::Ledger>(any_command);
   if (name == "feed::Journal") return subject_with<feed::Journal>(any_command);
   if (name == "groups::Shard") return subject_with<groups::Shard>(any_command);
   if (name == "local_cluster::Counter") return subject_with<local_cluster::Counter>(counter_command);
