@@ -15,8 +15,8 @@
 #include <asio/bind_executor.hpp>
 #include <asio/thread_pool.hpp>
 
+#include <chrono>
 #include <cstdlib>
-#include <ctime>
 #include <filesystem>
 #include <iostream>
 #include <random>
@@ -26,7 +26,7 @@
 using namespace libraft::readable;
 using Database = std::shared_ptr<sqlite3>;  // a connection
 
-// Gives SQLite the time that is part of the command, because the clocks of the nodes differ.
+// Gives SQLite the time of the command, because the clocks of the nodes differ.
 struct CommandClock : sqlite3_vfs {
   CommandClock() : sqlite3_vfs(*sqlite3_vfs_find(nullptr)) {
     zName = "command clock";
@@ -105,12 +105,17 @@ class ReplicatedDatabase final : public libraft::StateMachine, private libraft::
     static CommandClock clock;
     const std::string set_applied = "UPDATE raft SET applied = ";
     for (auto& command : batch) {
-      const std::string text(command.command());  // the time, up to the year 9999, and the statements
-      clock.unix_time = std::strtoll(text.c_str(), nullptr, 10) % 253'402'300'800;
+      std::string sql(command.command());
+      clock.unix_time = command.time().time_since_epoch() / std::chrono::seconds(1);
+      if (command.time() ==
+          libraft::WallTime{}) {  // in the log of an earlier release, the time precedes the statements
+        clock.unix_time = std::strtoll(sql.c_str(), nullptr, 10) % 253'402'300'800;  // up to the year 9999
+        sql.erase(0, sql.find(' ') + 1);
+      }
       // In a new connection, nothing depends on earlier commands, which a restarted node does not execute again.
       const Database database = open(file_, clock.zName);
       run(database, "BEGIN; " + set_applied + std::to_string(command.id().index.value));
-      command.reply(execute(database, text.substr(text.find(' ') + 1)));
+      command.reply(execute(database, sql));
     }
     run(database_, set_applied + std::to_string(batch.last().index.value));
   }
@@ -189,6 +194,7 @@ void serve(std::uint64_t number, bool joins) {
   setup.adjust = [](libraft::NodeOptions& options) {
     options.core.snapshot_after_entries = 1000;  // the data is in the database, so the log can be short
     options.core.trailing_entries = 100;
+    options.stamps_commands = true;
   };
   asio::thread_pool readers(4);  // for queries; a client that waits for the cluster needs no thread
   const auto node = libraft::start_node(setup, std::make_unique<ReplicatedDatabase>(name + ".db")).value();
@@ -198,8 +204,7 @@ void serve(std::uint64_t number, bool joins) {
   HttpServer server({.port = static_cast<std::uint16_t>(8020 + number), .body_bytes_max = 1'000'000});
   pages.install(server);
   server.route("POST", "/execute", [&](const HttpRequest& request, const HttpAnswer& answer) {
-    const libraft::Bytes command(std::to_string(std::time(nullptr)) + ' ' + std::string(request.body));
-    node->async_submit(command, [answer](std::error_code error, const libraft::Applied& executed) {
+    node->async_submit(libraft::Bytes(request.body), [answer](std::error_code error, const libraft::Applied& executed) {
       answer(error ? error_reply(error) : reply_of(std::string(executed.reply.view())));
     });
   });

@@ -128,7 +128,7 @@ class BackupMaker {
     BackupInfo info = describe();
     auto state = capture();
     if (!state) return state.error();
-    if (!*state) return fail(errc::state_machine_failed, "the state machine has no snapshot to make a backup from");
+    if (!*state) return fail(errc::no_snapshot, "the state machine has no snapshot to make a backup from");
     // A state that ends like a trailer gets an empty one.
     const std::unique_ptr<SnapshotTask> task = node::with_trailer(*std::move(state), {});
     NewBackupWriter writer(**file, info);
