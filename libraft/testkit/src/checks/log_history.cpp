@@ -17,6 +17,11 @@ std::uint64_t mix(std::uint64_t hash, std::uint64_t value) {
   return hash ^ (hash >> 29);
 }
 
+/// As a seed alone, a small number would cancel the difference between two short keys.
+std::uint64_t request_hash(std::string_view session, std::uint64_t sequence) {
+  return base::digest64(session, base::digest64(session) + sequence) | 1;
+}
+
 }  // namespace
 
 std::uint64_t content_hash(std::string_view bytes) {
@@ -52,10 +57,10 @@ bool LogHistory::add(LogId before, const Entry& entry, bool& is_new) {
   if (made.kind == EntryKind::command && may_have_envelope && protocol::has_envelope(entry.data.view())) {
     if (const auto envelope = protocol::open_envelope(entry.data)) {
       made.command = content_hash(envelope->command.view());
-      if (!envelope->session.empty()) made.request = base::digest64(envelope->session, envelope->stamp.sequence) | 1;
+      if (!envelope->session.empty()) made.request = request_hash(envelope->session, envelope->stamp.sequence);
       made.is_ordered = envelope->is_ordered();
       if (made.is_ordered && envelope->stamp.sequence > 1)
-        made.predecessor = base::digest64(envelope->session, envelope->stamp.sequence - 1) | 1;
+        made.predecessor = request_hash(envelope->session, envelope->stamp.sequence - 1);
       made.time = std::max(made.time, envelope->time);
       made.has_false_since = envelope->stamp.since >= entry.id.index;
       made.forgets_clients = envelope->stamp.forgets_clients;
