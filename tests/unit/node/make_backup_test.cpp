@@ -130,7 +130,7 @@ TEST_CASE_METHOD(Import, "make_backup leaves a whole backup or none, wherever th
 
 TEST_CASE_METHOD(Import, "make_backup reports each failure of the state machine, and leaves no file") {
   filled.make_task = [] { return nullptr; };
-  CHECK(make(filled).error() == errc::state_machine_failed);
+  CHECK(make(filled).error() == errc::no_snapshot);
   CHECK(reason == "the state machine has no snapshot to make a backup from");
   filled.make_task = [] { return std::make_unique<ListMachine::FailingTask>(errc::malformed); };
   CHECK(make(filled).error() == errc::malformed);

@@ -36,8 +36,8 @@ struct MakeBackupOptions {
 /// In the result, BackupInfo::source names only the group, and the members have no meaning.
 ///
 /// Returns `std::errc::file_exists` if `path` exists, `errc::state_machine_failed` if the state machine throws an
-/// exception or has no snapshot, and other errors of the state machine or the disk unchanged. If you pass a `reason`,
-/// it then says what happened.
+/// exception, `errc::no_snapshot` if it has no snapshots, and other errors of the state machine or the disk unchanged.
+/// If you pass a `reason`, it then says what happened.
 [[nodiscard]] LIBRAFT_EXPORT Result<BackupInfo> make_backup(StateMachine& filled, const std::string& path,
                                                             const MakeBackupOptions& options = {},
                                                             std::string* reason = nullptr);
