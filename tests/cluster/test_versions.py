@@ -24,7 +24,7 @@ def test_the_version_rises_when_the_last_hold_ends(cluster, kvserver, storage, t
     status = json.loads(raftctl(kvserver, holder, "status", "-o", "json"))
     assert status["clusterVersion"] == 2
     assert {node["id"]: (node["newestClusterVersion"], node["holdsVersions"]) for node in status["nodes"]} == {
-        "n1": (7, True), "n2": (7, False), "n3": (7, False)}
+        "n1": (8, True), "n2": (8, False), "n3": (8, False)}
     assert "The cluster stays at version 2: n1 holds it back" in raftctl(kvserver, holder, "status")
 
     holder.stop()

@@ -36,6 +36,22 @@ Consistency consistency_of(const ReadOptions& options) {
   return options.max_age == Duration::zero() ? options.consistency : Consistency::linearizable;
 }
 
+/// After a restart, the own commit index can be far behind. It has to do if the leader changes during the read.
+void read_recent_commit(Node& node, const Runtime& clock, Duration timeout, Completion<Applied> done) {
+  auto on_read = [&node, pass_on = std::move(done)](std::error_code error, LogIndex index) mutable {
+    if (error == condition::redirect) return pass_on({}, {node.status().commit, {}, {}});
+    pass_on(error == errc::timeout ? errc::no_leader : error, {index, {}, {}});
+  };
+  auto on_leader = [&node, &clock, deadline = deadline_after(clock.now(), timeout),
+                    read = detail::make_completion<std::error_code, LogIndex>(std::move(on_read))](
+                       std::error_code error, NodeId) mutable {
+    ReadOptions options;
+    options.timeout = deadline - clock.now();
+    error ? end_with(read, error) : node.read_index(options, std::move(read));
+  };
+  node.wait_leader(timeout, detail::make_completion<std::error_code, NodeId>(std::move(on_leader)));
+}
+
 }  // namespace
 
 Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomness randomness)
@@ -100,16 +116,10 @@ void Node::submit_in_order(Bytes command, SubmitOptions options, std::uint32_t w
 }
 
 std::shared_ptr<Sequencer> Node::sequencer(std::string id, Duration timeout) {
-  const auto read_commit = [this](Duration patience, Completion<Applied> done) {
-    auto on_leader = [this, pass_on = std::move(done)](std::error_code error, NodeId) mutable {
-      if (error) return end_with(pass_on, error == errc::timeout ? errc::no_leader : error);
-      pass_on({}, {driver_->status().commit, {}, {}});
-    };
-    wait_leader(patience, detail::make_completion<std::error_code, NodeId>(std::move(on_leader)));
-  };
-  return std::make_shared<Sequencer>(Sequencer::Target{runtime_, std::bind_front(&Node::submit_in_order, this),
-                                                       std::bind_front(&Node::query, this), read_commit},
-                                     std::move(id), timeout);
+  return std::make_shared<Sequencer>(
+      Sequencer::Target{runtime_, std::bind_front(&Node::submit_in_order, this), std::bind_front(&Node::query, this),
+                        std::bind_front(read_recent_commit, std::ref(*this), std::cref(runtime_))},
+      std::move(id), timeout);
 }
 
 void Node::forget_expired_clients(Duration timeout, Completion<Applied> done) {

@@ -40,7 +40,7 @@ struct OrderWorld : NodeWorld {
   void submit(const Texts& commands) {
     for (const std::string& command : commands) {
       client->submit(Bytes(command), note());
-      home->runtime->run_all();
+      std::exchange(has_begun, true) ? static_cast<void>(home->runtime->run_all()) : run();
     }
   }
   Texts results() {
@@ -49,7 +49,8 @@ struct OrderWorld : NodeWorld {
     return std::exchange(ended, {});
   }
 
-  int losses = 0;  ///< of the next messages with commands for the leader
+  bool has_begun = false;  ///< the first command needs a read index
+  int losses = 0;          ///< of the next messages with commands for the leader
   Member* home = nullptr;
   std::shared_ptr<node::Sequencer> client;
   std::size_t calls = 0;
@@ -118,6 +119,20 @@ TEST_CASE("an idle ordered client goes on after its session has expired, and lea
   world.submit({"b", "c"});
   CHECK(world.results() == Texts{"5", "6"});
   CHECK(world.home->node->metrics().session_filter_fill_ppm == 0);
+}
+
+TEST_CASE("a new ordered client works on a node that has missed the expiry of sessions") {
+  OrderWorld world([](NodeOptions& options) { options.sessions_max = 1; });
+  world.home->crash();
+  for (const char* const id : {"x", "y", "z"}) {
+    world.elect().node->sequencer(id, 10s)->submit(Bytes(id), world.note());
+    CHECK(world.results().size() == 1);
+  }
+  world.create_and_start(*world.home);
+  world.home->runtime->run_all();
+  world.client = world.home->node->sequencer("new", 10s);
+  world.submit({"a", "b"});
+  CHECK(world.results() == Texts{"4", "5"});
 }
 
 TEST_CASE("an ordered client writes nothing that an older release could not read") {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <exception>
-#include <new>
 #include <utility>
 
 namespace libraft::node {
@@ -178,7 +177,7 @@ void Sequencer::send(Lock& lock, Call& call, Duration timeout) {
     } else {
       target_.read_commit(timeout, std::move(owned));
     }
-  } catch (const std::bad_alloc&) {
+  } catch (...) {
     return lock.lock();  // the exception has ended the attempt
   }
   lock.lock();
