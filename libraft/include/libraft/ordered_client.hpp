@@ -17,12 +17,6 @@
 
 namespace libraft {
 
-/// @cond
-namespace node {
-class Sequencer;
-}  // namespace node
-/// @endcond
-
 /// @addtogroup run_a_node
 /// @{
 
@@ -85,7 +79,7 @@ class LIBRAFT_EXPORT OrderedClient {
 
   using Completion = detail::Completion<std::error_code, Applied>;
 
-  OrderedClient(std::shared_ptr<node::Sequencer> sequencer, detail::HandlerQueue& queue)
+  OrderedClient(std::shared_ptr<void> sequencer, detail::HandlerQueue& queue)
       : sequencer_(std::move(sequencer)), queue_(&queue) {}
 
   template <class Begin, class Token>
@@ -106,7 +100,8 @@ class LIBRAFT_EXPORT OrderedClient {
   void begin_submit(Bytes command, Completion done) const;
   void begin_query(std::string request, ReadOptions options, Completion done) const;
 
-  std::shared_ptr<node::Sequencer> sequencer_;
+  // A node::Sequencer. To declare its namespace here would make `node` ambiguous after `using namespace libraft`.
+  std::shared_ptr<void> sequencer_;
   detail::HandlerQueue* queue_;
 };
 

@@ -20,11 +20,11 @@ std::string OrderedClient::draw_id() {
 }
 
 void OrderedClient::begin_submit(Bytes command, Completion done) const {
-  sequencer_->submit(std::move(command), std::move(done));
+  static_cast<node::Sequencer*>(sequencer_.get())->submit(std::move(command), std::move(done));
 }
 
 void OrderedClient::begin_query(std::string request, ReadOptions options, Completion done) const {
-  sequencer_->query(std::move(request), options, std::move(done));
+  static_cast<node::Sequencer*>(sequencer_.get())->query(std::move(request), options, std::move(done));
 }
 
 }  // namespace libraft
