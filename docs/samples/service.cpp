@@ -1,4 +1,5 @@
-// A service of one node: exactly-once and ordered writes, a digest, the time of commands, and work that only the leader does.
+// A service of one node: exactly-once and ordered writes, a digest, the time of commands, and work that only the leader
+// does.
 #include <libraft/libraft.hpp>
 
 #include <asio/use_future.hpp>

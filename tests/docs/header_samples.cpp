@@ -130,6 +130,16 @@ void save_backup(libraft::RaftNode& node, BackupFile& file) {
   // end of sample
 }
 
+void pipeline(libraft::RaftNode& node) {
+  const auto on_result = [](std::error_code, const libraft::Applied&) {};
+  // sample: ordered_client.hpp
+  libraft::OrderedClient client = node.ordered_client();
+  client.async_submit(libraft::Bytes("open alice"), on_result);
+  client.async_submit(libraft::Bytes("pay alice 5"), on_result);
+  client.async_query("alice", on_result);
+  // end of sample
+}
+
 void expire_leases(libraft::RaftNode& node, libraft::Term term);
 void lead(libraft::RaftNode& node) {
   // sample: raft_node.hpp 2

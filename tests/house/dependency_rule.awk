@@ -63,6 +63,7 @@ BEGIN {
   for (i in names) group_of_header[names[i]] = "protocol"
   group_of_header["codec"] = "codec"
   group_of_header["raft_node"] = group_of_header["start_node"] = group_of_header["libraft"] = "node"
+  group_of_header["ordered_client"] = "node"
   group_of_header["group_host"] = group_of_header["placement"] = "host"
   group_of_header["detail/completion"] = "completion"
   group_of_header["detail/throw_exception"] = "data"

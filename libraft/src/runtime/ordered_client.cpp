@@ -1,8 +1,9 @@
 #include <libraft/ordered_client.hpp>
 
-#include "codec/writer.hpp"
+#include "base/little_endian.hpp"
 #include "node/client/sequencer.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <mutex>
 #include <random>
@@ -13,9 +14,9 @@ std::string OrderedClient::draw_id() {
   static std::mutex mutex;
   static std::random_device source;  // making one takes 60 µs on a virtual machine
   const std::lock_guard lock(mutex);
-  std::string id;
-  codec::Writer out(id);
-  for (int half = 0; half < 2; ++half) out.fixed(std::uniform_int_distribution<std::uint64_t>()(source));
+  std::string id(2 * sizeof(std::uint64_t), '\0');
+  for (std::size_t at = 0; at < id.size(); at += sizeof(std::uint64_t))
+    base::put_number(id.data() + at, std::uniform_int_distribution<std::uint64_t>()(source));
   return id;
 }
 

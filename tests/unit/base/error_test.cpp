@@ -15,12 +15,13 @@ using namespace libraft;
 
 namespace {
 
-const std::vector<errc> kNotDone{
-    errc::not_leader,           errc::overloaded, errc::proposal_dropped, errc::stopped,         errc::node_failed,
-    errc::transfer_in_progress, errc::cancelled,  errc::wrong_term,       errc::transfer_failed, errc::not_caught_up,
-    errc::no_majority,          errc::no_space,   errc::no_leader,        errc::cluster_too_old, errc::earlier_command_failed};
-const std::vector<errc> kUnknown{errc::timeout, errc::leadership_lost, errc::interrupted, errc::session_expired,
-                                 errc::reply_expired, errc::out_of_order};
+const std::vector<errc> kNotDone{errc::not_leader,    errc::overloaded,      errc::proposal_dropped,
+                                 errc::stopped,       errc::node_failed,     errc::transfer_in_progress,
+                                 errc::cancelled,     errc::wrong_term,      errc::transfer_failed,
+                                 errc::not_caught_up, errc::no_majority,     errc::no_space,
+                                 errc::no_leader,     errc::cluster_too_old, errc::earlier_command_failed};
+const std::vector<errc> kUnknown{errc::timeout,         errc::leadership_lost, errc::interrupted,
+                                 errc::session_expired, errc::reply_expired,   errc::out_of_order};
 
 /// All values that have a text.
 std::vector<errc> all_errors() {
