@@ -6,11 +6,13 @@ target_link_libraries(storage_crash PRIVATE libraft_testkit)
 set_target_properties(storage_crash PROPERTIES CXX_EXTENSIONS OFF)
 libraft_warnings(storage_crash)
 
-add_executable(scrubbing_node scrubbing_node.cpp)
-target_link_libraries(scrubbing_node PRIVATE libraft::libraft)
-set_target_properties(scrubbing_node PROPERTIES CXX_EXTENSIONS OFF)
-libraft_warnings(scrubbing_node)
-target_compile_options(scrubbing_node PRIVATE -O0)  # it mostly waits
+foreach(program ordered_node scrubbing_node)
+  add_executable(${program} ${program}.cpp)
+  target_link_libraries(${program} PRIVATE libraft::libraft)
+  set_target_properties(${program} PROPERTIES CXX_EXTENSIONS OFF)
+  libraft_warnings(${program})
+  target_compile_options(${program} PRIVATE -O0)  # the library does the work
+endforeach()
 
 if(TARGET kvserver)
   set(kvserver $<TARGET_FILE:kvserver>)

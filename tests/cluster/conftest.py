@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from harness import PROJECT_ROOT, Cluster, Sandbox, Shell
+from harness.addresses import AddressBlock
 from harness.releases import CLUSTER_VERSIONS, OldRelease
 from harness.sandbox import SandboxUnavailable
 
@@ -33,6 +34,14 @@ def cluster(request: pytest.FixtureRequest, kvserver: Path, scratch: Path) -> It
     if problems and not request.node.stash.get(HAS_FAILED, False):
         request.node.stash[HAS_FAILED] = True
         pytest.fail("\n".join([*problems, description]), pytrace=False)
+
+
+@pytest.fixture
+def addresses() -> Iterator[AddressBlock]:
+    """Loopback addresses for programs other than the kvserver."""
+    block = AddressBlock()
+    yield block
+    block.release()
 
 
 @pytest.fixture

@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 from harness import wait_until
-from harness.addresses import AddressBlock
 from harness.loop_volume import loop_volume
 from harness.matrix import matrix
 
@@ -16,13 +15,6 @@ VOLUMES = {"ext4": ("ext4", "defaults"), "xfs": ("xfs", "defaults"), "btrfs": ("
 # Large writes get large folios, which the kernel keeps if it is asked to drop only a part of one.
 COMMANDS = ["a" * 450_000 + f"<command {number}>" + "a" * 450_000 for number in range(3)]
 STORED_BYTES = sum(map(len, COMMANDS))
-
-
-@pytest.fixture
-def addresses():
-    block = AddressBlock()
-    yield block
-    block.release()
 
 
 class ScrubbingNode:
