@@ -107,8 +107,8 @@ class ReplicatedDatabase final : public libraft::StateMachine, private libraft::
     for (auto& command : batch) {
       std::string sql(command.command());
       clock.unix_time = command.time().time_since_epoch() / std::chrono::seconds(1);
-      if (command.time() ==
-          libraft::WallTime{}) {  // in the log of an earlier release, the time precedes the statements
+      // In the log of an earlier release, the time precedes the statements.
+      if (command.time() == libraft::WallTime{}) {
         clock.unix_time = std::strtoll(sql.c_str(), nullptr, 10) % 253'402'300'800;  // up to the year 9999
         sql.erase(0, sql.find(' ') + 1);
       }
