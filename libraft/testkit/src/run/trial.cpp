@@ -218,6 +218,8 @@ void Trial::on_failed(NodeId id, const Failure& failure) {
   // A durable state machine keeps the entries that its log has lost.
   const bool has_lost = (is_known && disk->second.has_forgotten()) || nemesis_.strikes().contains(Fault::lost_entries);
   if (failure.error == errc::state_machine_ahead && (is_harmed || has_lost)) return;
+  if (failure.error == errc::corrupt_data && has_lost && !settings_.has_snapshots)
+    return cluster_.waive(Waiver::applied_entries_lost);
   if (failure.error == errc::unsupported_version && releases_.was_old(id)) return;
   take_verdict();
   if (finding_) return agenda_.interrupt();

@@ -183,6 +183,8 @@ void GuestGroup::on_failed(NodeId host, const Failure& failure) {
     const bool is_stopping = replica.stopped == cluster_.lives(host) || !hosts_.is_serving(host);
     if (failure.error == errc::corrupt_data && is_stopping && is_harmed) return;
     if (replica.is_state_ahead && (is_harmed || disk->second.has_forgotten())) return;
+    if (failure.error == errc::corrupt_data && disk->second.has_forgotten() && !settings_.has_snapshots)
+      return cluster_.waive(Waiver::applied_entries_lost);
   }
   checks_.verdicts().report(
       "iD7", host,
