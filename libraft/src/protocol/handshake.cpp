@@ -32,13 +32,15 @@ bool could_bootstrap(const CoreStatus& status) {
 /// Both clusters may list members of the other. The older one has recorded incarnations that are gone.
 bool shows_split_brain(const Context& context, const Metadata& metadata, const Routing& route,
                        const rpc::Handshake& handshake) {
-  if (!is_of_other_cluster(route, context.status.founder) || !handshake.is_member) return false;
+  if (!handshake.is_member) return false;
   // An empty replica has only been told by its host which history to follow.
   if (context.status.log_last == LogId{} && context.status.awaits_cluster) return false;
   // A second founding begins at index 1. A restored copy of this cluster is younger than it, whatever it has recorded.
   if (base::is_bumped(context.status.commit)) return false;
-  if (base::is_child(route.founder, context.status.founder, base::Descent::restore)) return false;
-  const Configuration& members = context.core.committed_configuration().value;
+  const bool is_founded = context.status.founder != Incarnation{};
+  const Configuration& members = is_founded ? context.core.committed_configuration().value : context.members();
+  const Incarnation founder = is_founded ? context.status.founder : members.founder;
+  if (base::is_child(route.founder, founder, base::Descent::restore)) return false;
   const Peer* const sender = core::find(members, route.from);
   if (sender != nullptr && !core::is_same(*sender, {route.from, route.from_incarnation})) return false;
   if (handshake.recorded != Incarnation{}) return handshake.recorded != context.self.incarnation;
@@ -88,7 +90,9 @@ bool Handshake::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   const auto* const handshake = std::get_if<rpc::Handshake>(&rpc.body);
   if (handshake == nullptr) return true;
   if (base::supersedes(context.status.founder, route.founder) && tell_of_recovery(context, rpc)) return true;
-  const bool is_split = shows_split_brain(context, metadata_, route, *handshake);
+  const bool is_of_cluster = !is_of_other_cluster(route, context.status.founder) && !was_refused(context, route);
+  if (route.founder == refused_founder_) refused_founder_ = {};
+  const bool is_split = !is_of_cluster && shows_split_brain(context, metadata_, route, *handshake);
   const auto shows_rollback = [&](const rpc::SeenStart& seen) {
     return seen.incarnation == context.self.incarnation && is_rolled_back(metadata_.starts, seen.start);
   };
@@ -104,7 +108,6 @@ bool Handshake::on_rpc(const Context& context, const rpc::Rpc& rpc) {
       std::any_of(handshake->seen.begin(), handshake->seen.end(), is_this_start)) {
     witnesses_.insert(route.from);
   }
-  const bool is_of_cluster = !is_of_other_cluster(route, context.status.founder);
   if (is_of_cluster && metadata_.see(route.from, route.from_incarnation, handshake->starts)) store(context);
   if (rpc.is_request && !rpc.is_attached) context.reply(route, handshake_for(context, route.from));
   return true;
@@ -115,8 +118,9 @@ bool Handshake::on_message(const Context& context, const Message& message) {
   if (std::holds_alternative<PreVoteReply>(message.body) && core::is_member(context.members(), peer)) {
     probed_.insert(peer);
   }
-  const bool is_of_leader =
-      std::holds_alternative<AppendEntries>(message.body) || std::holds_alternative<InstallSnapshot>(message.body);
+  const auto* const append = std::get_if<AppendEntries>(&message.body);
+  if (append != nullptr && append->term == refused_term_ && was_refused(context, message.route)) return false;
+  const bool is_of_leader = append != nullptr || std::holds_alternative<InstallSnapshot>(message.body);
   if (!is_of_leader || metadata_.starts.size() < 2 || witnesses_.contains(peer)) return true;
   // A rolled-back disk has forgotten the terms that deposed this leader (§3.3), and must not help it to commit. Only a
   // committed version proves that the leader answers a handshake.
@@ -124,6 +128,20 @@ bool Handshake::on_message(const Context& context, const Message& message) {
   const std::uint32_t version = std::max(metadata_.members.value.versions.cluster, committed.versions.cluster);
   return version < kNotesClusterVersion || !has_rpcs(context) || !core::is_member(context.members(), peer) ||
          is_of_other_cluster(message.route, context.status.founder);
+}
+
+/// Without a committed founder, the core refuses only the appends that name one of its entries, because equal ids would
+/// mean equal logs (§3.5). Its answers to the others would keep the leader from sending a handshake.
+void Handshake::on_refused(const Context& context, const Message& message) {
+  if (!judges_clusters_ || context.status.founder != Incarnation{}) return;
+  if (!std::holds_alternative<AppendEntries>(message.body)) return;
+  refused_founder_ = message.route.founder;
+  refused_term_ = term_of(message.body);
+}
+
+bool Handshake::was_refused(const Context& context, const Routing& route) const {
+  return route.founder == refused_founder_ && context.status.founder == Incarnation{} &&
+         is_of_other_cluster(route, context.members().founder);
 }
 
 void Handshake::attach(const Context& context, Message& message) const {

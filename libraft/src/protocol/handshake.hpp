@@ -3,6 +3,7 @@
 // Raft assumes that no node forgets what it has stored (§3.8). These exchanges find the nodes that have:
 // - A node that could bootstrap a cluster probes its peers first. The answer of an established one is a veto.
 // - Nodes exchange handshakes when they start and with each vote. A leader also sends one to silent members.
+// - A node whose founding is not committed falls silent toward a leader of another cluster, to get that handshake.
 // - A recovered cluster answers the handshake of a replica of its parent, which stops that one.
 // - After a restart, a node follows a leader only once that one has seen this start.
 #pragma once
@@ -31,6 +32,8 @@ class Handshake {
   [[nodiscard]] bool on_rpc(const Context& context, const rpc::Rpc& rpc);
   /// Returns false if the message must count as lost.
   [[nodiscard]] bool on_message(const Context& context, const Message& message);
+  /// Takes a message that the core has found to be from another cluster.
+  void on_refused(const Context& context, const Message& message);
   void on_step(const Context& context, const Event& event, const CoreStatus& before);
   void on_time(const Context& context);
   [[nodiscard]] TimePoint next_deadline() const { return next_round_at_; }
@@ -52,6 +55,8 @@ class Handshake {
   friend bool operator==(const Handshake&, const Handshake&) = default;
 
  private:
+  /// Returns true if only a refusal of the core has shown that the sender belongs to another cluster.
+  [[nodiscard]] bool was_refused(const Context& context, const Routing& route) const;
   [[nodiscard]] bool has_rpcs(const Context& context) const;
   [[nodiscard]] bool has_answered(NodeId peer) const { return probed_.contains(peer) || replied_.contains(peer); }
   [[nodiscard]] rpc::Handshake handshake_for(const Context& context, NodeId peer) const;
@@ -67,8 +72,10 @@ class Handshake {
   bool supports_rpcs_;
   bool has_new_members_ = false;
   LogId members_at_;
-  std::set<NodeId> probed_;   // have answered a probe
-  std::set<NodeId> replied_;  // have answered another RPC
+  Incarnation refused_founder_;  // of a leader whose handshake this node waits for, or zero
+  Term refused_term_;            // of that leader
+  std::set<NodeId> probed_;      // have answered a probe
+  std::set<NodeId> replied_;     // have answered another RPC
   std::set<NodeId> witnesses_;
   std::set<NodeId> latecomers_;  // each is asked once, so that two nodes do not ask each other for ever
   TimePoint next_round_at_;

@@ -115,6 +115,9 @@ const Event* Protocol::step_core(const Context& context, core::Input& input, Eff
   }
   for (Outgoing& outgoing : effects.messages) handshake_.attach(context, outgoing.message);
   handshake_.on_step(context, *event, status_before_);
+  if (effects.refused && effects.refused->reason == PeerRefused::Reason::another_cluster) {
+    handshake_.on_refused(context, std::get<MessageReceived>(*event).message);
+  }
   if (effects.restore) comparison_.on_restore();
   return event;
 }

@@ -72,6 +72,35 @@ TEST_CASE("a second cluster that has acknowledged nothing dissolves into the old
   CHECK(world[1].status().configuration == world[2].status().configuration);
 }
 
+TEST_CASE("a second cluster dissolves if its uncommitted first entry has the same id as that of the older one") {
+  NodeWorld world(2);
+  world.create_and_start_all();
+  Member& founder = world.elect();
+  const LogId first{{1}, founder.status().term};
+  founder.propose("old");
+  for (std::uint64_t id = 3; id <= 5; ++id) world.start_newcomer(id);
+  const auto changed = founder.change({1, 2, 3, 4, 5});
+  REQUIRE(world.run_until([&] { return changed->is_done(); }));
+  world.pass(1s);
+  for (std::uint64_t id = 1; id <= 2; ++id) {
+    world[id].crash();
+    world[id].lose_disk();
+  }
+  world.pass(5s);
+
+  const auto is_inside = [](const Message& message) {
+    return (message.route.from.value <= 2) == (message.route.to.value <= 2);
+  };
+  world.network.drop_if([&](const Message& message) {
+    return !is_inside(message) ||
+           (message.route.from.value <= 2 && std::holds_alternative<AppendEntriesReply>(message.body));
+  });
+  for (std::uint64_t id = 1; id <= 2; ++id) world.create_and_start(world[id]);
+  REQUIRE(world.run_until([&] { return world[1].status().log_last == first && world[2].status().log_last == first; }));
+  world.network.drop_if([&](const Message& message) { return is_inside(message) && message.route.from.value <= 2; });
+  CHECK(world.run_until([&] { return has_old_data(world[1]) && has_old_data(world[2]); }));
+}
+
 TEST_CASE("a second cluster that has acknowledged a write fails and keeps its data") {
   NodeWorld world(1);
   grow_from_one(world);
