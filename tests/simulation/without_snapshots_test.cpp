@@ -1,12 +1,14 @@
 // Simulated clusters and hosts whose state machine has no snapshots.
 #include "host_scene.hpp"
 #include "support/catch.hpp"
+#include "support/slow_build.hpp"
 #include "support/unsaved_counter.hpp"
 
 #include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace libraft::testkit::placed {
 namespace {
@@ -25,7 +27,7 @@ Service unsaved_service() {
 TEST_CASE("a service without snapshots passes the simulation") {
   SimulateOptions options;
   options.hosts = GENERATE(false, true);
-  options.seeds = 3;
+  options.seeds = test::is_full_run() && !test::kIsSlowBuild ? 200 : 3;
   options.jobs = 1;
   options.seconds = 5;
   options.shrink = false;
@@ -33,10 +35,28 @@ TEST_CASE("a service without snapshots passes the simulation") {
   INFO(to_text(report));
   CHECK(report.violations.empty());
   CHECK(report.requests > 0);
+  CHECK_FALSE(report.marks.contains("snapshot_restored"));  // or a long search would miss it
 
   options.hosts = true;
   options.placement = true;
   CHECK(validate(unsaved_service(), options) == "A run with a placement needs snapshots.");
+}
+
+TEST_CASE("a node without snapshots fails on a damaged log only if its peers are too old to repair it") {
+  const bool has_old_peers = GENERATE(false, true);
+  SimulateOptions options;
+  options.faults = std::vector<std::string>{"disk.rot"};
+  if (has_old_peers) options.faults->emplace_back("process.upgrade");
+  options.first_seed = 8;
+  options.seeds = 3;
+  options.jobs = 1;
+  options.seconds = 8;
+  options.shrink = false;
+  const SimulateReport report = simulate(unsaved_service(), options);
+  INFO(to_text(report));
+  CHECK(report.violations.empty());
+  CHECK(report.marks.at("repair_begun") > 0);
+  CHECK(report.waivers.contains("applied_entries_lost") == has_old_peers);
 }
 
 TEST_CASE("a group without snapshots moves to another host") {

@@ -133,6 +133,16 @@ void drop_impossible_marks(SimulateReport& report, const Service& service) {
   }
 }
 
+/// A node without snapshots installs none, and never compacts its log.
+void drop_marks_of_snapshots(SimulateReport& report) {
+  for (const char* part :
+       {"snapshot", "install", "chunk", "compaction", "host_restore", "host_transfer", "append_before_own_start",
+        "crash_between_publish_and_cut", "log_read_failed", "log_trimmed_for_space"}) {
+    std::erase_if(report.marks,
+                  [part](const auto& mark) { return mark.second == 0 && mark.first.find(part) != std::string::npos; });
+  }
+}
+
 /// A run of hosts is short and lacks some faults, so only the situations of hosts must occur.
 void drop_marks_of_one_group(SimulateReport& report) {
   std::erase_if(report.marks, [](const auto& mark) {
@@ -146,6 +156,7 @@ SimulateReport simulate(const Service& service, const SimulateOptions& options) 
   if (const std::string reason = validate(service, options); !reason.empty()) throw std::invalid_argument(reason);
   SimulateReport report = Sweep(service, options).run();
   drop_impossible_marks(report, service);
+  if (!has_snapshots(service)) drop_marks_of_snapshots(report);
   if (options.hosts) drop_marks_of_one_group(report);
   for (FailedRun& violation : judge_waivers(service, options, report))
     report.violations.push_back(std::move(violation));
