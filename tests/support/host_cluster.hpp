@@ -46,8 +46,8 @@ inline std::vector<GroupId> range(std::uint64_t first, std::uint64_t last) {
 
 /// Waits for a state that no call announces. Returns false if it does not come.
 template <class Condition>
-bool comes_true(const Condition& condition) {
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+bool comes_true(const Condition& condition, std::chrono::seconds limit = std::chrono::seconds(60)) {
+  const auto deadline = std::chrono::steady_clock::now() + limit;
   while (!condition()) {
     if (std::chrono::steady_clock::now() > deadline) return false;
     std::this_thread::sleep_for(std::chrono::milliseconds(5));

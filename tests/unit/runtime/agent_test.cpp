@@ -115,9 +115,12 @@ TEST_CASE_METHOD(OneReplica, "a host sets a replica from an older disk aside whe
 TEST_CASE_METHOD(OneReplica, "a host removes a replica that waits for a repair only if it has left its group") {
   replica.repair = "waits for a peer";
   replica.configuration = {};
+  if (GENERATE(false, true)) replica.configuration.founder = entry.founder;  // the damage may hide the history
   CHECK(round().removals.empty());
   CHECK(round(kAgentPatience).removals.empty());
   entry.members = {{{2}, {3}, {4}}};
+  CHECK(round().removals.empty());
+  CHECK(round(kAgentPatience).removals.empty());
   entry.leavers = {{1}};
   CHECK(round().removals.empty());
   CHECK(round(kAgentPatience).removals.size() == 1);

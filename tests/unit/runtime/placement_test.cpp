@@ -294,7 +294,8 @@ TEST_CASE_METHOD(HostCluster, "the old majority of a recovered group stops when 
 
   for (const std::size_t id : {2u, 3u}) start(setup_of(id));
   for (const std::size_t id : {2u, 3u}) {
-    CHECK(comes_true([&] { return running[id]->group({1})->status().state == NodeState::failed; }));
+    const auto has_failed = [&] { return running[id]->group({1})->status().state == NodeState::failed; };
+    CHECK(comes_true(has_failed, std::chrono::seconds(40)));  // a mutant must fail within a minute
     CHECK(running[id]->placement().recover_groups({{1}}) == errc::invalid_argument);
   }
   CHECK(routed_count(*running[2], 1) == "3");
