@@ -33,6 +33,8 @@ END {
     } else if (rule ~ / \(.*, [^ ]*\.(cpp|hpp):[0-9]+\)$/) {
       kind = "rule"
       sub(/ \([^§].*, [^ ]*\.(cpp|hpp):[0-9]+\)$/, "", rule)
+    } else if (rule ~ /^[a-z_0-9]+\.txt:[0-9]+: .*expected /) { # an expectation of a scenario
+      kind = "failed"
     } else {
       kind = "crashed"
     }
