@@ -25,6 +25,19 @@ std::string outcome_of(Scene& scene, SimulatedHost& host, const placement::Opera
 
 }  // namespace
 
+TEST_CASE("a host reports its full volume, and gets no replica") {
+  Scene scene(4);
+  const NodeId spare = *std::find_if(scene.fleet.started.begin(), scene.fleet.started.end(),
+                                     [&scene](NodeId id) { return !placement::contains(scene.voters, id); });
+  scene.fleet.host(spare).machine.disk.disk.fill(32u << 10);
+  scene.fleet.run_for(3s);
+  const placement::Move move{kCutGroup, scene.victim().id(), spare};
+  const std::string reason = outcome_of(scene, scene.victim(), move);
+  CAPTURE(reason);
+  CHECK(reason.find("space") != std::string::npos);
+  CHECK(scene.fleet.host(spare).status(kCutGroup).log_last == LogId{});
+}
+
 TEST_CASE("a removed host that only others reach does not block the recovery of the placement") {
   Scene scene(5);
   scene.faults.hold_down({2}, kLongOutage);
