@@ -72,9 +72,13 @@ std::vector<Peer> Fleet::members_for(NodeId id) const {
 }
 
 bool Fleet::placement_needs(NodeId id) const {
-  return std::any_of(hosts.begin(), hosts.end(), [id](const SimulatedHost& each) {
-    const std::vector<Peer> voters = each.status({}).configuration.voters;
+  const auto need_it = [id](const std::vector<Peer>& voters) {
     return voters.size() < kFactor && core::find(voters, id) != nullptr;
+  };
+  return std::any_of(hosts.begin(), hosts.end(), [&need_it](const SimulatedHost& each) {
+    const Configuration members = each.status({}).configuration;
+    // A leader may go on to its goal before it misses the host.
+    return need_it(members.voters) || (members.goal && need_it(members.goal->voters));
   });
 }
 
