@@ -2,6 +2,7 @@
 
 #include "core/impairments.hpp"
 #include "core/leadership_transfer.hpp"
+#include "core/preferred_leader.hpp"
 #include "core/role_transition.hpp"
 
 namespace libraft::core {
@@ -45,7 +46,10 @@ void judge_leadership(Context& context) {
   if ((!cannot_commit && !is_stuck(state)) || !can_others_lead(state, leader)) return;
   // This node may have the longest log, so it would win the next election. It cannot find out whether its entries
   // come through again, except as a leader. So it campaigns again if no other node has won by then.
-  if (cannot_commit) state.timers.rest_until = context.now + patience;
+  if (cannot_commit) {
+    state.timers.rest_until = context.now + patience;
+    distrust(context, state.self);
+  }
   context.mark(Mark::leader_without_progress);
   become_follower(context, state.term, std::nullopt);
 }

@@ -49,8 +49,8 @@ void shorten_waits(Context& context, Duration timeout_before) {
   Timers& timers = state.timers;
   shorten(state.gate.until, context.now);
   for (TimePoint* end : {&timers.snapshot_retry, &timers.install_retry}) shorten(*end, context.real_now);
-  for (TimePoint* end : {&state.preference.forgiven_at, &state.preference.distrusted_until})
-    shorten(*end, context.real_now);
+  shorten(state.preference.forgiven_at, context.real_now);
+  for (auto& [id, end] : state.preference.distrusted_until) shorten(end, context.real_now);
   if (timers.rest_until - context.now > commit_patience(state.options))
     timers.rest_until = context.now + commit_patience(state.options);
   Leader* const leader = context.leader();

@@ -54,9 +54,7 @@ std::optional<Successor> fit_successor(const Context& context) {
     if (rank_of(state, voter.id) <= own) continue;
     const Progress* const progress = leader->followers.find(voter.id);
     if (progress == nullptr || availability_of(state, voter.id, *progress) != Availability::available) continue;
-    const Preference& preference = state.preference;
-    const Successor next{voter.id, progress,
-                         preference.distrusted == voter.id ? preference.distrusted_until : TimePoint::min()};
+    const Successor next{voter.id, progress, trusted_at(state, voter.id)};
     if (!best || order(next) > order(*best)) best = next;
   }
   return best;
@@ -96,17 +94,25 @@ void watch_preferred_leader(Context& context) {
   // A node whose large messages are lost is a fit follower. Without this rule, each other voter would try it in turn.
   const bool follows = leader && leader != state.self && rank_of(state, *leader) > rank_of(state, state.self);
   const bool has_entry = state.log.last().term == state.term;
-  if (follows && has_entry && leader == preference.distrusted) preference.distrusted_until = TimePoint::min();
+  if (follows && has_entry) preference.distrusted_until.erase(*leader);
   if (!follows || has_entry) {
     preference.without_entry_since = kNever;
     return;
   }
   const TimePoint now = context.real_now;
-  const Duration timeout = state.options.election_timeout;
   preference.without_entry_since = std::min(preference.without_entry_since, now);
-  if (now - preference.without_entry_since < timeout) return;
-  preference.distrusted = *leader;
-  preference.distrusted_until = now + kHandoverTimeoutsMax * timeout;
+  if (now - preference.without_entry_since >= state.options.election_timeout) distrust(context, *leader);
+}
+
+void distrust(Context& context, NodeId leader) {
+  auto& distrusted_until = context.state.preference.distrusted_until;
+  std::erase_if(distrusted_until, [&](const auto& each) { return each.second <= context.real_now; });
+  distrusted_until[leader] = context.real_now + kHandoverTimeoutsMax * context.state.options.election_timeout;
+}
+
+TimePoint trusted_at(const State& state, NodeId id) {
+  const auto found = state.preference.distrusted_until.find(id);
+  return found == state.preference.distrusted_until.end() ? TimePoint::min() : found->second;
 }
 
 void reset_preference(Context& context) {

@@ -312,9 +312,8 @@ struct Preference {
   int wait_timeouts = 0;                     ///< before the next transfer
   TimePoint forgiven_at = TimePoint::min();  ///< when the earlier transfers no longer count
   TimePoint without_entry_since = kNever;    ///< a node of a higher rank leads, but no entry of its term has arrived
-  NodeId distrusted;                         ///< the last one that has led like that
-  TimePoint distrusted_until = TimePoint::min();  ///< it gets no leadership before
-  Term taken_over_in;                             ///< the last term that this node has begun because its leader asked
+  Term taken_over_in;                        ///< the last term that this node has begun because its leader asked
+  std::map<NodeId, TimePoint> distrusted_until;  ///< of former leaders whose entries did not arrive, also this node
   friend bool operator==(const Preference&, const Preference&) = default;
 };
 

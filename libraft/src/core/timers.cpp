@@ -3,6 +3,7 @@
 #include "core/attributes.hpp"
 #include "core/grace_period.hpp"
 #include "core/impairments.hpp"
+#include "core/preferred_leader.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -22,7 +23,8 @@ namespace {
 
 /// If the leader ends unnoticed, the voters time out in the order of their priorities. Each has a part of the usual
 /// range, so none waits longer than without priorities. Later attempts use the whole range (§3.4).
-Duration in_share_of_range(const State& state, Duration drawn) {
+Duration in_share_of_range(const Context& context, Duration drawn) {
+  const State& state = context.state;
   const auto* const follower = std::get_if<Follower>(&state.role);
   if (follower == nullptr || !follower->leader) return drawn;
   const Configuration& configuration = state.configuration();
@@ -36,6 +38,11 @@ Duration in_share_of_range(const State& state, Duration drawn) {
     higher += priority > own ? 1 : 0;
     equal += priority == own ? 1 : 0;
     ++all;
+  }
+  // Otherwise, two voters of a high priority whose entries do not arrive would replace each other forever.
+  if (context.real_now < trusted_at(state, state.self)) {
+    higher = all - 1;
+    equal = 1;
   }
   return (higher * state.options.election_timeout + equal * drawn) / all;
 }
@@ -53,7 +60,7 @@ void arm_election(Context& context) {
   if (state.is_removed) return;  // until a leader proves the opposite
   const Duration least = state.options.election_timeout;
   Duration extra(static_cast<Duration::rep>(draw(state.random) % static_cast<std::uint64_t>(least.count())));
-  if (!state.configuration().attributes.empty()) extra = in_share_of_range(state, extra);
+  if (!state.configuration().attributes.empty()) extra = in_share_of_range(context, extra);
   state.timers.election = context.now + least + extra;
 }
 

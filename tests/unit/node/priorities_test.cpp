@@ -43,6 +43,28 @@ TEST_CASE("the voter with the highest priority leads, and the next one wins the 
   CHECK(world[4].status().term.value == term.value + 1);
 }
 
+TEST_CASE("two voters of high priority whose entries do not arrive leave leadership to the others") {
+  NodeWorld world(5, with_priorities({3, GENERATE(2U, 3U), 1, 1, 1}));
+  world.create_and_start_all();
+  world.pass(10s);
+  REQUIRE(world.elect().id <= NodeId{2});
+  world.network.drop_if([](const Message& message) {
+    const auto* const append = std::get_if<AppendEntries>(&message.body);
+    return message.route.from <= NodeId{2} && append != nullptr && !append->entries.empty();
+  });
+  world.elect().propose("lost");
+  world.pass(60s);
+  Member& leader = world.elect();
+  REQUIRE(leader.id > NodeId{2});
+  CHECK_FALSE(world.run_until([&] { return !leader.leads(); }, 100s));
+  const auto write = leader.propose("kept");
+  REQUIRE(world.run_until([&] { return write->is_done(); }));
+  CHECK(leader.machine->commands == std::vector<std::string>{"kept"});
+
+  world.network.drop_if([](const Message&) { return false; });
+  CHECK(world.run_until([&] { return world[1].leads() || world[2].leads(); }, 100s));
+}
+
 TEST_CASE("the attributes are part of the configuration, and survive snapshots, restarts and changes of members") {
   NodeWorld world(3, with_priorities({}));
   world.create_and_start_all();
