@@ -186,6 +186,9 @@ stage_simulate() {
   echo "addresses that change"
   "$sim" --faults members.address,request.membership,process.crash --seconds 5 --seeds $((count / 4)) --first "$first" \
     --jobs "$jobs" || failed=1
+  echo "voters with priorities whose entries do not arrive"
+  "$sim" --faults network.large_loss,request.priorities --nodes 7 --seconds 2 --seeds $((count / 10)) --first "$first" \
+    --jobs "$jobs" || failed=1
   echo "hosts of several groups, half of them with a placement"
   # These failed once.
   for seed in 1709 2731 7907 8348 9461 803008401 851004523 851005315 871006547 891000475 891003176 896003703 \
