@@ -215,7 +215,8 @@ stage_explore() {
   use_huge_pages
   # shellcheck disable=SC2016  # the inner shell expands these
   printf '%s\n' "${bounds[@]}" | xargs -P "$at_once" -n 1 \
-    bash -c 'build/release/bin/raft_explore --bound "$1" --minutes 20 >"$0/explore-$1.log" 2>&1' "$logs" || failed=1
+    bash -c 'build/release/bin/raft_explore --bound "$1" --minutes 45 --memory 14000 >"$0/explore-$1.log" 2>&1' \
+    "$logs" || failed=1
   for bound in "${bounds[@]}"; do
     cat "$logs/explore-$bound.log"
     [ "$(tail -n 1 "$logs/explore-$bound.log" | jq -r .complete)" = true ] || {
