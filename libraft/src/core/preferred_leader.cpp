@@ -110,11 +110,6 @@ void distrust(Context& context, NodeId leader) {
   distrusted_until[leader] = context.real_now + kHandoverTimeoutsMax * context.state.options.election_timeout;
 }
 
-TimePoint trusted_at(const State& state, NodeId id) {
-  const auto found = state.preference.distrusted_until.find(id);
-  return found == state.preference.distrusted_until.end() ? TimePoint::min() : found->second;
-}
-
 void reset_preference(Context& context) {
   context.state.preference = {};
   if (context.leader() != nullptr) context.leader()->handover_at = kNever;

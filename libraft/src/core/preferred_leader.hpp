@@ -16,8 +16,6 @@ void on_voters_answered(Context& context);
 void watch_preferred_leader(Context& context);
 /// The entries of this leader do not arrive. For a while, its rank gets it neither a transfer nor an early election.
 void distrust(Context& context, NodeId leader);
-/// Returns when that ends for the node.
-[[nodiscard]] TimePoint trusted_at(const State& state, NodeId id);
 /// The ranks have changed, so earlier transfers no longer count.
 void reset_preference(Context& context);
 /// This node campaigns because its leader has asked. It does not undo that at once, unless it has the priority zero.

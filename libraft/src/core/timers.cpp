@@ -3,7 +3,6 @@
 #include "core/attributes.hpp"
 #include "core/grace_period.hpp"
 #include "core/impairments.hpp"
-#include "core/preferred_leader.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -127,6 +126,11 @@ bool is_last_word(const Context& context) {
 bool is_leader_recent(const Context& context) {
   const Timers& timers = context.state.timers;
   return timers.has_heard_leader && context.now - timers.leader_heard < context.state.options.election_timeout;
+}
+
+TimePoint trusted_at(const State& state, NodeId id) {
+  const auto found = state.preference.distrusted_until.find(id);
+  return found == state.preference.distrusted_until.end() ? TimePoint::min() : found->second;
 }
 
 TimePoint next_deadline(const State& state) {

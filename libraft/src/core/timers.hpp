@@ -31,4 +31,7 @@ void leader_heard(Context& context);
 
 [[nodiscard]] TimePoint next_deadline(const State& state);
 
+/// Returns when the rank of this node counts again. See distrust() in preferred_leader.hpp.
+[[nodiscard]] TimePoint trusted_at(const State& state, NodeId id);
+
 }  // namespace libraft::core
