@@ -457,7 +457,8 @@ Duration Trial::transfer_time(const std::set<NodeId>& nodes) const {
     const Status status = simulation.status(id);
     last = std::max(last, status.log_last.index.value);
     least = std::min(least, status.log_last.index.value);
-    unapplied = std::max(unapplied, status.log_last.index.value - status.applied.value);
+    if (status.applied < status.log_last.index)  // a salvaged log can end before the state
+      unapplied = std::max(unapplied, status.log_last.index.value - status.applied.value);
   }
   // At worst, the leader sends one message at a time.
   const CoreOptions& core = settings_.simulation.core;
