@@ -150,11 +150,13 @@ std::set<std::uint64_t> WriteLedger::writes_in(Replicas replicas, TimePoint time
   for (std::uint64_t number = 1; number < writes_.size(); ++number) {
     Write& write = writes_[number];
     if (write.acknowledged == 0 || write.ended_at >= time) continue;
+    const Incarnation founder = states_[write.acknowledged].origin.founder;
     for (const StoredReplica& replica : replicas) {
       if (replica.is_forked || !has(replica, number)) continue;
+      // This is only an earlier attempt of the write, in a history that was replaced before it could answer.
+      if (base::supersedes(founder, replica.founder)) continue;
       // No recovery begins with another recovery that the placement has refused.
-      const bool is_refused = !replica.set_aside_as.empty() &&
-                              base::supersedes(replica.founder, states_[write.acknowledged].origin.founder);
+      const bool is_refused = !replica.set_aside_as.empty() && base::supersedes(replica.founder, founder);
       write.is_in_refused_recovery = write.is_in_refused_recovery || is_refused;
       if (!is_refused) numbers.insert(number);
     }
