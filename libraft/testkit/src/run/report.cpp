@@ -55,7 +55,7 @@ std::string to_text(const FailedRun& violation) {
       fmt::format("VIOLATION of {} by seed {}\n  {}\n", violation.invariant, violation.seed, violation.sentence);
   const std::size_t left = violation.plan.size();
   if (left == violation.plan_before) {
-    text += fmt::format("  {} struck in this run:\n", base::counted(left, "fault"));
+    text += fmt::format("  The run has {}:\n", base::counted(left, "fault"));
   } else if (left != 0) {
     text += fmt::format("  {} of {} faults {} enough to cause it:\n", left, violation.plan_before,
                         left == 1 ? "is" : "are");
