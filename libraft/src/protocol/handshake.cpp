@@ -29,9 +29,17 @@ bool could_bootstrap(const CoreStatus& status) {
   return status.log_last == LogId{} && !status.awaits_cluster && !status.leader;
 }
 
+/// Returns false for a cluster that has shrunk to this node, or may have: the history names the first members and the
+/// removed ones, but a snapshot of cluster version 2 lacks it.
+bool has_begun_alone(const Context& context) {
+  const AddressHistory history = context.core.address_history();
+  std::vector<NodeId> named = history.unmoved;
+  named.insert(named.end(), history.moved.begin(), history.moved.end());
+  return named == std::vector{context.self.node};
+}
+
 /// Both clusters may list members of the other. The older one has recorded incarnations that are gone.
-bool shows_split_brain(const Context& context, const Metadata& metadata, const Routing& route,
-                       const rpc::Handshake& handshake) {
+bool shows_split_brain(const Context& context, const Routing& route, const rpc::Handshake& handshake) {
   if (!handshake.is_member) return false;
   // An empty replica has only been told by its host which history to follow.
   if (context.status.log_last == LogId{} && context.status.awaits_cluster) return false;
@@ -44,13 +52,9 @@ bool shows_split_brain(const Context& context, const Metadata& metadata, const R
   const Peer* const sender = core::find(members, route.from);
   if (sender != nullptr && !core::is_same(*sender, {route.from, route.from_incarnation})) return false;
   if (handshake.recorded != Incarnation{}) return handshake.recorded != context.self.incarnation;
-  // A cluster that has shrunk to its founder has not begun alone. It has known an earlier disk of the sender.
-  const auto is_earlier_disk = [&route](const rpc::SeenStart& seen) {
-    return seen.node == route.from && seen.incarnation != route.from_incarnation;
-  };
-  if (std::any_of(metadata.seen.begin(), metadata.seen.end(), is_earlier_disk)) return false;
   // The other cluster waits for this node to join, and the node has begun alone instead.
-  return context.status.founder == context.self.incarnation && members.voters.size() == 1 && members.learners.empty();
+  return context.status.founder == context.self.incarnation && members.voters.size() == 1 && members.learners.empty() &&
+         has_begun_alone(context);
 }
 
 /// A recovery replaces only the history that it was made from.
@@ -92,7 +96,7 @@ bool Handshake::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   if (base::supersedes(context.status.founder, route.founder) && tell_of_recovery(context, rpc)) return true;
   const bool is_of_cluster = !is_of_other_cluster(route, context.status.founder) && !was_refused(context, route);
   if (route.founder == refused_founder_) refused_founder_ = {};
-  const bool is_split = !is_of_cluster && shows_split_brain(context, metadata_, route, *handshake);
+  const bool is_split = !is_of_cluster && shows_split_brain(context, route, *handshake);
   const auto shows_rollback = [&](const rpc::SeenStart& seen) {
     return seen.incarnation == context.self.incarnation && is_rolled_back(metadata_.starts, seen.start);
   };

@@ -24,6 +24,16 @@ void wipe_and_isolate_first(NodeWorld& world) {
   world.pass(5s);
 }
 
+void restart_sole_voter(NodeWorld& world, Member& member, bool from_snapshot) {
+  if (from_snapshot) {
+    const auto taken = member.snapshot();
+    REQUIRE(world.run_until([&] { return taken->is_done(); }));
+  }
+  member.crash();
+  world.create_and_start(member);
+  REQUIRE(world.run_until([&] { return member.leads(); }));
+}
+
 bool has_old_data(const Member& member) {
   return member.machine->commands == std::vector<std::string>{"old"} && member.status().abstention.empty();
 }
@@ -124,14 +134,19 @@ TEST_CASE("a second cluster that has acknowledged a write fails and keeps its da
 }
 
 TEST_CASE("a cluster that has shrunk to its founder does not give way to the wiped nodes that have left it") {
-  // Otherwise, the second cluster would have no handshakes until all of its members have answered.
-  NodeWorld world(3, [](NodeOptions& options) { options.founds_with_newest_versions = true; });
+  const bool has_handshakes = GENERATE(true, false);
+  const bool has_snapshot = GENERATE(false, true);
+  CAPTURE(has_handshakes, has_snapshot);
+  NodeWorld world(3, [&](NodeOptions& options) { options.hold_versions = !has_handshakes; });
   world.create_and_start_all();
   Member& founder = world.elect();
   founder.propose("old");
   world.pass(1s);
   const auto changed = founder.change({founder.id.value});
   REQUIRE(world.run_until([&] { return changed->is_done(); }));
+  REQUIRE((founder.status().versions.cluster >= kNotesClusterVersion) == has_handshakes);
+  founder.options.hold_versions = false;
+  restart_sole_voter(world, founder, has_snapshot);
   world.network.disconnect(founder.id);
   Member* wiped = nullptr;
   for (std::uint64_t id = 1; id <= 3; ++id) {
@@ -139,6 +154,8 @@ TEST_CASE("a cluster that has shrunk to its founder does not give way to the wip
     wiped = &world[id];
     wiped->crash();
     wiped->lose_disk();
+    // Otherwise, the second cluster would have no handshakes until all of its members have answered.
+    wiped->options.founds_with_newest_versions = true;
   }
   for (std::uint64_t id = 1; id <= 3; ++id) {
     if (id != founder.id.value) world.create_and_start(world[id]);
@@ -148,6 +165,26 @@ TEST_CASE("a cluster that has shrunk to its founder does not give way to the wip
   world.pass(15s);
   CHECK(founder.status().role == Role::leader);
   CHECK(has_old_data(founder));
+}
+
+TEST_CASE("a new node that has begun alone stops serving when the cluster that waits for it reaches it") {
+  NodeWorld world(3);
+  world.create_and_start_all();
+  Member& leader = world.elect();
+  NodeOptions options = leader.options;
+  options.bootstrap = Configuration{{{NodeId{4}, {}}}, {}, {}};
+  options.founds_with_newest_versions = GENERATE(false, true);
+  Member& alone = world.add(NodeId{4}, options);
+  world.create_and_start(alone);
+  REQUIRE(world.run_until([&] { return alone.leads(); }));
+  const auto proposed = alone.propose("own");
+  REQUIRE(world.run_until([&] { return proposed->is_done(); }));
+  restart_sole_voter(world, alone, GENERATE(false, true));
+
+  leader.change({1, 2, 3, 4});
+  REQUIRE(world.run_until([&] { return alone.status().failure.has_value(); }));
+  CHECK(alone.status().failure->error == errc::identity_mismatch);
+  CHECK(leader.leads());
 }
 
 TEST_CASE("a reachable member vetoes a founding, even if it sends nothing by itself") {
