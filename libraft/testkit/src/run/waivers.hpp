@@ -35,6 +35,7 @@
   ROW(lost_write_skipped, 1, "A history goes on without an acknowledged write, because its only disk was damaged.") \
   ROW(manifest_without_room, 1, "The run ends early, because a damaged log had no room for its manifest.") \
   ROW(mark_restored, 1, "The damage of a mark is taken back, because a crash has torn the other copy.") \
+  ROW(old_copy_prevailed, 1, "A recovered placement chooses an old copy of an only voter over the real one.") \
   ROW(outsider_stopped, 1, "A broken node is stopped, because a repair waits for its newer log.") \
   ROW(placement_lost, 1, "An earlier placement may prevail, because the only disk with the recovered one was struck.") \
   ROW(read_unchecked, 1, "The answer to a read is not checked, because the model has left that state.") \

@@ -84,7 +84,7 @@ void WriteLedger::end(std::uint64_t number, std::error_code error, LogIndex inde
   const bool may_have_returned =
       group.may_be_deleted && std::any_of(replacements_.begin(), replacements_.end(),
                                           [](const Replacement& each) { return each.survivors.contains(GroupId{}); });
-  if (is_same_history && group.before_forks.empty() && !descends(write.acknowledged, write.floor)) {
+  if (is_same_history && group.forks.empty() && !descends(write.acknowledged, write.floor)) {
     if (std::any_of(writes_.begin(), writes_.end(), is_lost_floor)) {
       stage_.waivers.insert(Waiver::lost_write_skipped);
     } else if (may_have_returned) {
@@ -138,9 +138,13 @@ void WriteLedger::on_replica_gone(GroupId group, NodeId host) {
   }
 }
 
-void WriteLedger::expect_fork(GroupId group) {
+void WriteLedger::expect_fork(GroupId group, NodeId host) {
   expect_histories(group);
-  groups_[group].before_forks.push_back(groups_[group].newest);
+  Group& known = groups_[group];
+  const bool votes = std::any_of(known.histories.begin(), known.histories.end(), [&](const auto& each) {
+    return each.first != Incarnation{} && is_voter(group, each.first, host);
+  });
+  known.forks.push_back({known.newest, votes ? NodeId{} : host});
 }
 
 // The disks.
@@ -199,15 +203,31 @@ void WriteLedger::check_kept(Replicas replicas) {
 
 // The last state.
 
+bool WriteLedger::is_of_old_copy(StateId state, const Group& group) const {
+  return std::any_of(group.forks.begin(), group.forks.end(), [&](const Fork& fork) {
+    if (descends(fork.newest, state)) return false;
+    if (!descends(state, fork.newest)) return true;
+    // The copy had all writes, so only the host tells the two branches apart.
+    StateId first = state;
+    while (states_[first].parent != fork.newest) first = states_[first].parent;
+    return states_[first].origin.host == fork.outsider;
+  });
+}
+
+bool WriteLedger::has_old_copy_prevailed(std::uint64_t number, StateId last) const {
+  const auto lacked_it = [number](const Replacement& each) {
+    return each.survivors.contains(GroupId{}) && !each.kept.contains(number);
+  };
+  return is_of_old_copy(last, groups_.at(writes_[number].group)) &&
+         std::any_of(replacements_.begin(), replacements_.end(), lacked_it);
+}
+
 bool WriteLedger::is_given_up(std::uint64_t number, const Origin& last) {
   const Write& write = writes_[number];
   const Origin& origin = states_[write.acknowledged].origin;
   Group& group = groups_[write.group];
-  const auto is_forked_from = [&](StateId state) {
-    return !descends(write.acknowledged, state) && !descends(state, write.acknowledged);
-  };
   if (write.is_lost || group.may_be_deleted || number < given_up_until_) return true;
-  if (std::any_of(group.before_forks.begin(), group.before_forks.end(), is_forked_from)) return true;
+  if (is_of_old_copy(write.acknowledged, group)) return true;
   if (origin.founder == last.founder) return false;
   const History& history = group.histories[origin.founder];
   if (origin.is_foreign || other_clusters_.contains(history.placement)) return true;
@@ -225,7 +245,10 @@ void WriteLedger::check_last(std::uint64_t last) {
   for (std::uint64_t number = 1; number < writes_.size(); ++number) {
     const Write& write = writes_[number];
     if (write.group != writes_[last].group || write.acknowledged == 0 || has(state, write)) continue;
-    if (!is_given_up(number, states_[state].origin)) {
+    const bool is_due = !is_given_up(number, states_[state].origin);
+    if (is_due && has_old_copy_prevailed(number, state)) {
+      stage_.waivers.insert(Waiver::old_copy_prevailed);
+    } else if (is_due) {
       const State& lost = states_[write.acknowledged];
       return stage_.fail("iM3", fmt::format("group {} has lost write {}, which host {} executed as entry {}",
                                             write.group.value, number, lost.origin.host.value, lost.at.index.value));

@@ -71,7 +71,7 @@ class WriteLedger {
   /// The group may have more than one history from now on.
   void expect_histories(GroupId group) { groups_[group].has_histories = true; }
   /// An old copy of a disk may go on from an earlier state. Its writes must be kept, but not in the group.
-  void expect_fork(GroupId group);
+  void expect_fork(GroupId group, NodeId host);
   /// So must those of a cluster beside the real one.
   void expect_other_cluster(Incarnation placement) { other_clusters_.insert(placement); }
   [[nodiscard]] bool is_other_cluster(Incarnation placement) const { return other_clusters_.contains(placement); }
@@ -114,10 +114,14 @@ class WriteLedger {
     LogIndex commit;
     Configuration members;  ///< at `commit`
   };
+  struct Fork {
+    StateId newest = 0;  ///< when the disk was rolled back
+    NodeId outsider;     ///< its host, or zero if that was still a voter
+  };
   struct Group {
     std::map<Incarnation, History> histories;
     StateId newest = 0;
-    std::vector<StateId> before_forks;
+    std::vector<Fork> forks;
     bool may_be_deleted = false;
     bool has_histories = false;
   };
@@ -126,6 +130,9 @@ class WriteLedger {
   [[nodiscard]] bool has(StateId state, const Write& write) const;
   [[nodiscard]] bool has(const StoredReplica& replica, std::uint64_t number) const;
   [[nodiscard]] bool is_voter(GroupId group, Incarnation founder, NodeId host);
+  [[nodiscard]] bool is_of_old_copy(StateId state, const Group& group) const;
+  /// Returns true if a placement was recovered without the write, and has chosen the old copy that leads to `last`.
+  [[nodiscard]] bool has_old_copy_prevailed(std::uint64_t number, StateId last) const;
   [[nodiscard]] bool is_given_up(std::uint64_t number, const Origin& last);
   void note_history(GroupId group, const Origin& origin);
 

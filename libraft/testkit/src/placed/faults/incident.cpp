@@ -237,7 +237,7 @@ bool Incident::roll_back() {
   fleet_.run_for(random_.between(0ms, 500ms));
   take_disk();
   fleet_.expect_histories_everywhere();
-  for (const GroupId group : calls_.single_voters) fleet_.site.ledger.expect_fork(group);
+  for (const GroupId group : calls_.single_voters) fleet_.site.ledger.expect_fork(group, victim_);
   fleet_.destroy_data([this] { host().machine.disk.restore(image_.value_or(HostImage())); });
   if (random_.below(2) == 0) faults_.split({victim_}, random_.between(1s, 4s));
   faults_.start(victim_);
