@@ -19,6 +19,8 @@ def run(rounds: int, event: str, has_priorities: bool) -> None:
         if has_priorities:
             set_priorities(cluster)
         for number in range(1, rounds + 1):
+            if has_priorities:
+                give_leadership_to_highest(cluster)
             old = cluster.leader()
             old_term = old.status()["term"]
             # Closed connections begin at most one election in a quarter of an election timeout (decision 18).
@@ -52,6 +54,14 @@ def set_priorities(cluster: Cluster) -> None:
         body = {"id": f"n{priority}", "priority": priority}
         wait_until(lambda: cluster.leader().admin("POST", "/raft/attributes", body).status == 200,
                    "the leader accepts a priority", cluster.timeout_s)
+    cluster.wait_converged()
+
+
+def give_leadership_to_highest(cluster: Cluster) -> None:
+    """Any other leader would hand over by itself, after a wait that grows, and so in the middle of a round."""
+    leader = cluster.leader()
+    if leader.name != "n3":
+        leader.admin("POST", "/raft/transfer", {"to": "n3"})  # may be refused, if it has just begun to hand over
     wait_until(lambda: cluster.leader().name == "n3", "n3 leads, which has the highest priority", cluster.timeout_s)
     cluster.wait_converged()
 
