@@ -184,6 +184,9 @@ stage_simulate() {
   echo "disks that lose entries"
   "$sim" --faults disk.lost_entries --seeds 50 --first "$first" --jobs "$jobs" || failed=1
   echo "addresses that change"
+  for seed in 962000411 962000644; do # these failed once
+    "$sim" --faults members.address,request.membership,process.crash --seconds 5 --seed "$seed" || failed=1
+  done
   "$sim" --faults members.address,request.membership,process.crash --seconds 5 --seeds $((count / 4)) --first "$first" \
     --jobs "$jobs" || failed=1
   echo "voters with priorities whose entries do not arrive"

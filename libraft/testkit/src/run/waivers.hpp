@@ -32,6 +32,7 @@
   ROW(history_unchecked, 40, "Only the rules iM apply to a group from now on, because it may get a second history.") \
   ROW(last_copy_skipped, 1, "No write is reduced to its last copy, because a node is still impaired.") \
   ROW(last_copy_spared, 1, "No write is reduced to its last copy, because a bare majority did not store it.") \
+  ROW(leader_unreachable, 1, "The clients turn to the leader itself, because its stored address is wrong.") \
   ROW(lost_write_skipped, 1, "A history goes on without an acknowledged write, because its only disk was damaged.") \
   ROW(manifest_without_room, 1, "The run ends early, because a damaged log had no room for its manifest.") \
   ROW(mark_restored, 1, "The damage of a mark is taken back, because a crash has torn the other copy.") \

@@ -180,8 +180,17 @@ bool Relocation::await_progress(std::string_view invariant, NodeId unreachable) 
   if (committed().voters.size() > 1) std::erase(serving, unreachable);
   clients_.prefer(serving);
   clients_.forget_progress();
-  return host_.await(invariant, "a client makes no progress after a change of an address",
-                     [this] { return clients_.have_all_progressed(); });
+  constexpr std::string_view kComplaint = "a client makes no progress after a change of an address";
+  const auto have_progressed = [this] { return clients_.have_all_progressed(); };
+  // A leader cannot try its own address. If that is wrong, no member may be able to forward a request to it.
+  const auto is_leader_unreachable = [&, late = simulation_.now() + host_.limit() * 9 / 10] {
+    return simulation_.now() >= late && unreachable != NodeId{} && simulation_.leader() == unreachable;
+  };
+  if (!host_.await(invariant, kComplaint, [&] { return have_progressed() || is_leader_unreachable(); })) return false;
+  if (have_progressed()) return true;
+  cluster_.waive(Waiver::leader_unreachable);
+  clients_.prefer({unreachable});
+  return host_.await(invariant, kComplaint, have_progressed);
 }
 
 bool Relocation::await_addresses() {

@@ -30,7 +30,8 @@ namespace libraft::testkit {
 class Relocation {
  public:
   struct Host {
-    /// Runs until the condition holds. If that takes too long, it reports the complaint as a violation.
+    std::function<Duration()> limit;
+    /// Runs until the condition holds. After `limit`, it reports the complaint as a violation.
     std::function<bool(std::string_view invariant, std::string_view complaint, const std::function<bool()>& condition)>
         await;
     std::function<void(std::string invariant, std::string sentence)> find;

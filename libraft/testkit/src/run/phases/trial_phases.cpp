@@ -333,9 +333,11 @@ void Trial::relocate() {
   if (!settings_.faults.contains(Fault::address) || members.versions.cluster < kNotesClusterVersion) return;
   const std::set<NodeId> all(cluster_.ids().begin(), cluster_.ids().end());
   const Duration patience = std::max(settings_.clients.patience, settings_.clients.timeout);
+  const auto limit = [&] { return 40 * timeout_max() + 2 * patience + 2 * transfer_time(all); };
   Relocation::Host host;
+  host.limit = limit;
   host.await = [&](std::string_view invariant, std::string_view complaint, const std::function<bool()>& condition) {
-    return await_within(40 * timeout_max() + 2 * patience + 2 * transfer_time(all), invariant, complaint, condition);
+    return await_within(limit(), invariant, complaint, condition);
   };
   host.find = [this](std::string invariant, std::string sentence) { find(std::move(invariant), std::move(sentence)); };
   host.on_strike = [this](const FaultNote& note) {
