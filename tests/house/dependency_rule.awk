@@ -39,7 +39,7 @@ BEGIN {
   allow("src:runtime", "data interface protocol completion detail node asio src:runtime src:threads src:node src:platform src:base fmt")
   allow("src:setup", "data interface node storage transport src:setup src:node src:storage src:platform src:base fmt")
   # The simulator runs all of a host but its threads.
-  allow("src:host", "data interface codec node host storage src:host src:storage src:placement src:task src:routing src:node src:core src:codec src:base fmt")
+  allow("src:host", "data interface codec node host storage src:host src:storage src:placement src:task src:routing src:node src:protocol src:core src:codec src:base fmt")
   allow("src:host_threads", "data interface node host storage transport src:host_threads src:host src:storage src:transport src:placement src:task src:routing src:runtime src:node src:threads src:platform src:base fmt asio")
   allow("src:storage", "data interface codec storage src:storage src:platform src:base fmt")
   allow("src:transport", "data interface codec transport src:transport src:base fmt")
@@ -70,7 +70,7 @@ BEGIN {
   group_of_header["storage/json_storage"] = group_of_header["transport/http_transport"] = "readable"
 
   # In the core, a file includes files of its own or a lower level, without circles.
-  split("members quorum term_runs log_sizes entry_cache inflight_window snapshot_window marks announcement input", names, " ")
+  split("members quorum term_runs log_sizes entry_cache inflight_window snapshot_window marks announcement tombstone input", names, " ")
   for (i in names) core_level[names[i]] = 1
   split("log progress vote_tally address_history attributes", names, " ")
   for (i in names) core_level[names[i]] = 2

@@ -333,10 +333,11 @@ State::State(const CoreOptions& core_options, const CoreStart& start)
   timers.leader_lost = start.now - options.election_timeout;
 }
 
-Core make_core(const CoreOptions& options, const CoreStart& start, const Policy& policy) {
+Core make_core(const CoreOptions& options, const CoreStart& start, const Policy& policy, const Tombstone& tombstone) {
   Core core(options, start);
   State& state = writable_state(core);
   state.policy = policy;
+  state.tombstone = tombstone;
   if (policy.reports_readiness) state.applying.round.last = state.log.last().index;
   begin_preference(state);
   return core;

@@ -56,7 +56,8 @@ bool lacks_lost_entries(const Context& context, LogId candidate_last, LogId floo
   if (!is_up_to_date(context, candidate_last) || candidate_last >= floor || floor == context.state.log.last()) {
     return false;
   }
-  context.mark(candidate_last < context.state.lost_last ? Mark::vote_denied_by_loss : Mark::vote_denied_by_suspicion);
+  const bool is_loss_known = candidate_last < pre_vote_floor(context.state);
+  context.mark(is_loss_known ? Mark::vote_denied_by_loss : Mark::vote_denied_by_suspicion);
   return true;
 }
 

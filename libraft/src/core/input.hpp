@@ -1,6 +1,8 @@
 // The interface between a node and its core. Unlike the public Event and Effects, these types may grow.
 #pragma once
 
+#include "core/tombstone.hpp"
+
 #include <libraft/core.hpp>
 #include <libraft/export.hpp>
 
@@ -115,7 +117,9 @@ struct Output {
   bool is_dropped = false;      ///< the core has treated the message as lost
 };
 
-[[nodiscard]] LIBRAFT_EXPORT Core make_core(const CoreOptions& options, const CoreStart& start, const Policy& policy);
+/// If `tombstone` binds the node, `start` has at least its term.
+[[nodiscard]] LIBRAFT_EXPORT Core make_core(const CoreOptions& options, const CoreStart& start, const Policy& policy,
+                                            const Tombstone& tombstone = {});
 
 /// Handles one input. An event replaces the contents of `effects`, and a notice leaves them as they are. `now` and
 /// Core::next_deadline() are on the clock of the driver, also across quiescence.

@@ -66,7 +66,8 @@ LogId vote_floor(const State& state) {
 }
 
 LogId pre_vote_floor(const State& state) {
-  return std::max(state.log.last(), state.lost_last);
+  const bool is_bound = state.tombstone.binds(state.disk(), state.configuration());
+  return std::max({state.log.last(), state.lost_last, is_bound ? state.tombstone.last : LogId{}});
 }
 
 void on_log_shown(Context& context, const Disk& voter, Term term, LogId last) {

@@ -83,7 +83,7 @@ Outcome LocalGroups::open() {
   std::string remarks;
   if (Outcome failure = store.open(options, remarks)) return failure;
   if (!remarks.empty()) log(LogLevel::warning, remarks);
-  founded_.emplace(store.files(), setup.folder + "/founded");
+  founded_.emplace(store.files(), store.founded_folder());
   declined_.emplace(store.files(), setup.folder + "/declined");
   if (const auto error = foreign.open(store.files(), setup.folder + "/foreign")) return failure_of(error, setup.folder);
   if (Outcome failure = set_aside.open()) return failure;
@@ -280,12 +280,15 @@ Task<Outcome> LocalGroups::start(GroupId group, Batch batch, const placement::Ne
   const Duration leader_patience = parts.options.core.election_timeout / 2;
   const NodeId first_leader = parts.options.preferred_leader.value_or(NodeId{});
   if (parts.options.hold_versions) holds_versions_ = true;
+  node::Provenance provenance{placed != nullptr ? placed->founder : Incarnation{}, is_opening_ && is_placed_};
+  // An operator who has deleted the file of the group in `founded` wants to bootstrap it anew.
+  if (parts.options.cluster_exists) provenance.tombstone = store.tombstone_of(group).within(provenance.founder);
   std::string reason;
   Result<Replica> replica = process.make_node(std::move(parts), reason);
   if (!replica) co_return refusal_of(group, replica.error(), reason);
   replica->has_own_preference = has_own_preference;
   if (has_own_preference || placed == nullptr || placed->leader == NodeId{}) replica->own_leader = first_leader;
-  replica->node->set_provenance({placed != nullptr ? placed->founder : Incarnation{}, is_opening_ && is_placed_});
+  replica->node->set_provenance(provenance);
   if (is_placed_) replica->node->follow_placement({});
   table->add(*replica);
   options_lock.unlock();

@@ -166,14 +166,18 @@ Task<Outcome> LocalGroups::end_replicas(Groups groups, StopOptions options) {
 /// Skips groups that have a node, or that the host could still found. Several removals share a sync, and the jobs of
 /// the other groups wait only for one wave of them.
 Task<Outcome> LocalGroups::delete_data(Groups groups) {
-  Outcome outcome;
+  std::vector<GroupId> ended(groups.begin(), groups.end());
+  std::erase_if(ended, [this](GroupId group) {
+    const Result<bool> is_noted = founded_->contains(group);
+    return table->find(group).node || !is_noted || !*is_noted;
+  });
+  groups = ended;
+  Outcome outcome = store.write_tombstones(groups);
   while (!groups.empty() && !outcome) {
     const Groups wave = groups.first(std::min(groups.size(), setup.budget.starts_max));
     groups = groups.subspan(wave.size());
     std::vector<task::Future<Outcome>> ends;
     for (const GroupId group : wave) {
-      const Result<bool> is_noted = founded_->contains(group);
-      if (table->find(group).node || !is_noted || !*is_noted) continue;
       process.call_log([this, group, end = ends.emplace_back()] {
         base::with_retries([&] {
           Outcome failure = set_aside.settle(group);
@@ -275,6 +279,9 @@ Task<Outcome> LocalGroups::discard(std::string id) {
   // A replica that a full volume keeps in its place can go without a copy.
   item = set_aside.find(id);
   if (item && item->record.step == SetAsideRecord::Step::stopped && group != GroupId{}) {
+    // Without room for a tombstone, the replica counts as a lost disk.
+    const Outcome unwritten = store.write_tombstones(claim->groups(), item->record.is_forked);
+    if (unwritten && unwritten->error != errc::no_space) co_return unwritten;
     if (Outcome failure = store.remove(group, item->record.occupant)) co_return failure;
   } else if (Outcome failure = set_aside.settle(group)) {
     co_return failure;

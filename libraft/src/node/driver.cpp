@@ -32,7 +32,8 @@ Driver::Driver(const Environment& environment, Host& host, const CoreStart& star
       listener_(listener),
       protocol_(environment.options, start,
                 {std::move(metadata), environment.origin, environment.transport.limits().message_bytes_max,
-                 environment.budget != nullptr, environment.judges_clusters, environment.budget != nullptr}),
+                 environment.budget != nullptr, environment.judges_clusters, environment.budget != nullptr,
+                 environment.tombstone}),
       sender_(environment.transport, protocol_.self(), environment.reporter.metrics(),
               [this, is_quarantined = environment.is_quarantined](std::vector<Message>& messages) {
                 if (is_quarantined != nullptr && *is_quarantined) messages.clear();
@@ -204,7 +205,8 @@ void Driver::step(protocol::Input& input) {
   protocol::Output& output = results_->output;
   if (const Event* const event = protocol_.step(now_, input, effects, output)) {
     const CoreStatus& before = protocol_.status_before();
-    if (listener_ != nullptr) listener_->on_core_step({*event, effects, before, status(), services_.budget != nullptr});
+    if (listener_ != nullptr)
+      listener_->on_core_step({*event, effects, before, status(), services_.budget != nullptr, services_.tombstone});
     services_.reporter.on_step(*event, effects, before, status());
     const bool is_local = std::holds_alternative<Persisted>(*event) || std::holds_alternative<EntriesApplied>(*event);
     if (!is_local || !effects.messages.empty() || effects.persist || before.role != status().role) ++progress_revision_;

@@ -1,6 +1,7 @@
 // Inspection: shows a running node to the checks of the testkit, by coverage marks, gauges and the steps of its core.
 #pragma once
 
+#include "core/tombstone.hpp"
 #include "protocol/marks.hpp"
 
 #include <libraft/core.hpp>
@@ -64,6 +65,7 @@ struct CoreStep {
   const CoreStatus& before;
   const CoreStatus& after;
   bool omits_replies = false;  ///< see core::Policy
+  core::Tombstone tombstone = {};
 };
 
 /// Observes each step of a core, on the protocol lane. Must not throw.

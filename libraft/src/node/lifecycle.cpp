@@ -64,6 +64,7 @@ std::unique_ptr<Recovery> Node::make_recovery() {
   plan.is_damaged = damage_.has_value();
   plan.follows_repair = repair_ != nullptr;
   plan.revelation = revelation_;
+  plan.tombstone = provenance_.tombstone;
   plan.is_suspicion_refuted = repair_ && repair_->is_suspicion_refuted();
   plan.may_salvage = repairs_in_a_row_ < kRepairsInARowMax;
   plan.has_scrub = options_.scrub_bytes_per_second != 0;
@@ -143,7 +144,8 @@ void Node::begin_to_run(const Recovered& recovered) {
                                 recovered.is_state_stored,
                                 recovered.is_unverified ? std::optional(recovered.verified_plain) : std::nullopt,
                                 provenance_.is_unverified ? &is_quarantined_ : nullptr,
-                                provenance_.judges_clusters};
+                                provenance_.judges_clusters,
+                                provenance_.tombstone.within(start.founder)};
   driver_ = std::make_unique<Driver>(environment, *this, start, recovered.metadata, core_listener_);
   if (!recovered.repair.empty()) reporter_.log(LogLevel::warning, "{}", recovered.repair);
   reporter_.on_recovered(driver_->status(), identity_);

@@ -63,7 +63,8 @@ struct Provenance {
   /// The replica may be from an old copy of the disk. If it is the only voter, it would fork its history and impose
   /// that on its learners. So such a replica exchanges no messages until Node::end_quarantine().
   bool is_unverified = false;
-  bool judges_clusters = true;  ///< see Protocol::Setup
+  bool judges_clusters = true;     ///< see Protocol::Setup
+  core::Tombstone tombstone = {};  ///< of the replica that the host had before
 };
 
 // Exported for the testkit, which runs nodes in virtual time.

@@ -45,6 +45,7 @@ struct Environment {
 
   const std::atomic<bool>* is_quarantined = nullptr;  ///< see Provenance
   bool judges_clusters = true;                        ///< see Protocol::Setup
+  core::Tombstone tombstone = {};                     ///< see Provenance
 };
 
 /// All that a subsystem may use.

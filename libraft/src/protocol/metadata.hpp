@@ -45,7 +45,7 @@ struct Metadata {
   friend bool operator==(const Metadata&, const Metadata&) = default;
 };
 
-[[nodiscard]] std::string encode_metadata(const Metadata& metadata);
+[[nodiscard]] LIBRAFT_EXPORT std::string encode_metadata(const Metadata& metadata);
 /// No bytes give empty metadata.
 [[nodiscard]] LIBRAFT_EXPORT Result<Metadata> decode_metadata(std::string_view bytes);
 

@@ -44,7 +44,8 @@ Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup set
       reads_rpcs_(start.versions.newest.cluster >= kNotesClusterVersion),
       core_(core::make_core(
           options.core, start,
-          {options.sleep_interval, options.preferred_leader, setup.gates_campaigns, true, setup.omits_replies})),
+          {options.sleep_interval, options.preferred_leader, setup.gates_campaigns, true, setup.omits_replies},
+          setup.tombstone)),
       status_(core_.status()),
       awaits_voters_(core::awaits_voters(core_)),
       relay_(start.versions),

@@ -32,6 +32,7 @@ class LIBRAFT_EXPORT Protocol {
     bool gates_campaigns = false;   ///< see core::Policy
     bool judges_clusters = true;    ///< false if the host decides which of two clusters yields
     bool omits_replies = false;     ///< see core::Policy
+    core::Tombstone tombstone = {};
   };
 
   /// `options` outlive the protocol and its copies.

@@ -301,6 +301,11 @@ std::unique_ptr<Storage> LogFolders::storage(GroupId group, Incarnation replica)
   return folder != nullptr ? folder->log->storage(group) : nullptr;
 }
 
+storage::shared::GroupSummary LogFolders::summary_of(GroupId group, Incarnation replica) const {
+  const Folder* const folder = folder_of(group, replica);
+  return folder != nullptr ? folder->log->summary_of(group) : storage::shared::GroupSummary();
+}
+
 std::vector<std::string> LogFolders::snapshot_files(GroupId group, Incarnation replica) const {
   const Folder* const folder = folder_of(group, replica);
   const std::string snapshots = folder != nullptr ? folder->path + "/log/snapshots" : "";

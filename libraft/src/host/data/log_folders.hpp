@@ -39,6 +39,8 @@ class LogFolders {
   [[nodiscard]] std::vector<Incarnation> replicas_of(GroupId group) const;
   /// Returns null if there is no such replica.
   [[nodiscard]] std::unique_ptr<Storage> storage(GroupId group, Incarnation replica);
+  /// Returns the default if there is no such replica.
+  [[nodiscard]] storage::shared::GroupSummary summary_of(GroupId group, Incarnation replica) const;
   /// Returns the paths of the snapshot files of a replica.
   [[nodiscard]] std::vector<std::string> snapshot_files(GroupId group, Incarnation replica) const;
   /// Succeeds if there is no such replica.

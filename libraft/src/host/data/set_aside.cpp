@@ -181,6 +181,7 @@ Outcome SetAside::copy(Item& item) {
   SetAsideRecord& record = item.record;
   // Its folder is missing. If that returns, the replica is judged again.
   if (!placement::contains(store_.replicas_of(record.group), record.occupant)) return write(item, Step::discarded);
+  if (Outcome failure = store_.write_tombstones({&record.group, 1}, record.is_forked)) return failure;
   if (Outcome failure = write(item, Step::stopped)) return failure;
   if (const auto error = remove_folder(store_.files(), folder_of(item))) return failure_of(error, folder_of(item));
   if (Outcome failure = copy_replica(store_, folder_of(item), record)) {

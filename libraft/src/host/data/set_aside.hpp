@@ -35,7 +35,7 @@ class LIBRAFT_EXPORT SetAside {
     std::string lost_log = {};  ///< the path of a whole log, which has no record on the disk
   };
 
-  SetAside(const HostSetup& setup, Process& process, const ReplicaStore& store)
+  SetAside(const HostSetup& setup, Process& process, ReplicaStore& store)
       : setup_(setup), process_(process), store_(store), folder_(setup.folder + "/set_aside") {}
 
   /// Reads the records, and sets the outdated replicas of LogFolders::repeated() aside.
@@ -84,7 +84,7 @@ class LIBRAFT_EXPORT SetAside {
 
   const HostSetup& setup_;
   Process& process_;
-  const ReplicaStore& store_;
+  ReplicaStore& store_;
   const std::string folder_;
   mutable std::mutex mutex_;
   // By mutex_:

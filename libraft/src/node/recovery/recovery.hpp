@@ -9,6 +9,7 @@
 // A step that finds no space is repeated after a pause. The storage is then opened anew, as after a restart.
 #pragma once
 
+#include "core/tombstone.hpp"
 #include "node/budget/shared_budget.hpp"
 #include "node/inspection.hpp"
 #include "node/lanes/storage_lane.hpp"
@@ -67,6 +68,7 @@ class Recovery final : private WriteJob {
     Configuration genesis;  ///< the first members of the cluster; written to an empty storage
     OwnVersions versions = {};
     std::uint64_t random = 0;  ///< not zero; for the nonce of this start, or a new incarnation
+    core::Tombstone tombstone = {};
     // If the node has had a core before:
     HeldState* held = nullptr;  ///< null if the state machine has no command
     bool is_damaged = false;    ///< the storage has reported damage
@@ -135,6 +137,7 @@ class Recovery final : private WriteJob {
   void leave_second_cluster(const protocol::Revelation& revelation);
   [[nodiscard]] Result<bool> has_commands();
   void refuse_second_cluster();
+  void take_term_of_tombstone();
   void note_start();
 
   // recovery_state_machine.cpp

@@ -42,6 +42,7 @@ void Recovery::open_storage() {
   if (!failure_) find_snapshot();
   if (!failure_ && plan_.held != nullptr && plan_.held->tail) save_applied_tail(*plan_.held->tail);
   if (!failure_ && is_revealed(Kind::split_brain)) leave_second_cluster(*plan_.revelation);
+  if (!failure_) take_term_of_tombstone();
   if (!failure_) note_start();
   if (failure_) return;
   if (const auto free = storage_.free_bytes()) recovered_.free_bytes = *free;
@@ -173,6 +174,13 @@ void Recovery::refuse_second_cluster() {
                   "and start the node with an empty storage and the setting that the cluster exists "
                   "(NodeOptions::cluster_exists){}",
                   recovered_.metadata.rival.value, recovered_.state.last.index.value, on_hosts)};
+}
+
+void Recovery::take_term_of_tombstone() {
+  const std::optional<WriteBatch> batch =
+      protocol::follow_tombstone(recovered_.state, plan_.tombstone.within(recovered_.metadata.founder));
+  if (const auto error = batch ? storage_.write(*batch) : std::error_code{})
+    fail(error, "the term of the removed replica could not be stored");
 }
 
 void Recovery::note_start() {

@@ -78,6 +78,15 @@ WriteBatch join_older_cluster(RecoveredState& state, Metadata& metadata, const R
   return batch;
 }
 
+std::optional<WriteBatch> follow_tombstone(RecoveredState& state, const core::Tombstone& tombstone) {
+  if (state.hard_state.term >= tombstone.term) return std::nullopt;
+  const core::Disk self{state.identity.node, state.identity.incarnation};
+  if (!state.configurations.empty() && !tombstone.binds(self, state.configurations.back().value)) return std::nullopt;
+  WriteBatch batch;
+  batch.hard_state = state.hard_state = {tombstone.term, self.id};  // so that no candidate gets it
+  return batch;
+}
+
 Metadata record_start(RecoveredState& state, Metadata& stored, bool is_rolled_back, std::uint64_t random) {
   Metadata metadata = stored;
   // The disk may have forgotten any vote and any entry (§3.8). That is what a new incarnation tells the cluster.

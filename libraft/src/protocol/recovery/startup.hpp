@@ -2,6 +2,7 @@
 // order of a start. Each changes `state` to what the core begins with, once the write that it returns is durable.
 #pragma once
 
+#include "core/tombstone.hpp"
 #include "protocol/metadata.hpp"
 #include "protocol/recovery/actions.hpp"
 
@@ -24,6 +25,9 @@ namespace libraft::protocol {
 
 /// Joins the older side of a split brain. The log must have no command: the node has then promised nothing.
 [[nodiscard]] WriteBatch join_older_cluster(RecoveredState& state, Metadata& metadata, const Revelation& revelation);
+
+/// Takes the term of the replica that the host had before, with the vote given.
+[[nodiscard]] std::optional<WriteBatch> follow_tombstone(RecoveredState& state, const core::Tombstone& tombstone);
 
 /// Returns the metadata with this start. The node goes on with `stored` if it cannot write them, because a peer must
 /// not see a start that the disk lacks. After a rollback it must not go on then. `random` is not zero.

@@ -108,6 +108,17 @@ class SharedLogOnFiles final : public DrivenLog {
     }
     return found;
   }
+  [[nodiscard]] GroupSummary summary_of(GroupId group) const override {
+    const auto log = opened();
+    if (!log) return {};
+    return log->journal().inspect([group](const GroupIndex& index) {
+      const Group* const found = index.find(group);
+      if (found == nullptr) return GroupSummary();
+      const GroupState& state = found->state;
+      return GroupSummary{state.hard_state.term, std::max(state.last(), state.loss.last), state.loss.is_suspected,
+                          state.memo};
+    });
+  }
   [[nodiscard]] Duration busy_for() const override {
     const auto log = opened();
     return log ? log->queue().busy_for() : Duration::zero();

@@ -12,11 +12,21 @@
 
 namespace libraft::storage::shared {
 
+/// What the index knows about a group, also if its entries or its snapshot are damaged.
+struct GroupSummary {
+  Term term;
+  LogId last;  ///< includes entries that the log has lost
+  bool suspects_loss = false;
+  std::string memo;
+};
+
 /// Thread-safe.
 struct HostedLog : SharedLog {
   /// Returns the identity that is stored for each group, in any order.
   [[nodiscard]] virtual std::vector<Identity> identities() const = 0;
   [[nodiscard]] virtual std::optional<Identity> identity_of(GroupId group) const = 0;
+  /// Returns the default if there is no such group.
+  [[nodiscard]] virtual GroupSummary summary_of(GroupId group) const = 0;
   /// Returns how long the present turn of the writer has taken; zero between turns. It never waits for the disk.
   [[nodiscard]] virtual Duration busy_for() const = 0;
 };

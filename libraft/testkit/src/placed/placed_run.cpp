@@ -2,6 +2,7 @@
 
 #include "placed/ending.hpp"
 #include "placed/operator/mistakes.hpp"
+#include "placed/operator/move_back.hpp"
 #include "placed/routed_reader.hpp"
 #include "run/faults/stored_machine.hpp"
 
@@ -21,10 +22,11 @@ using namespace std::chrono_literals;
 using Kind = Incident::Kind;
 
 constexpr Duration kTick = 50ms;
-constexpr std::array kMarks{
-    "placed_obstacle_named",      "placed_group_recovered",           "placed_group_restored",
-    "placed_placement_recovered", "placed_replica_discarded",         "placed_replica_saved",
-    "placed_replica_set_aside",   "placed_write_lost_with_its_disks", "placed_write_only_set_aside"};
+constexpr std::array kMarks{"placed_obstacle_named",       "placed_group_recovered",
+                            "placed_group_restored",       "placed_placement_recovered",
+                            "placed_replica_discarded",    "placed_replica_saved",
+                            "placed_replica_set_aside",    "placed_write_lost_with_its_disks",
+                            "placed_write_only_set_aside", "placed_replica_moved_back"};
 
 /// What the seed decides about a run as a whole.
 struct Draw {
@@ -38,6 +40,7 @@ struct Draw {
     stamps_commands = stamps == Stamps::always || (stamps == Stamps::sometimes && draws_stamps);
     founders = 3 + random.below(2);
     has_mistakes = kind == Kind::none ? random.below(8) != 0 : kind != Kind::upgrade && random.below(8) == 0;
+    moves_back = kind == Kind::none && founders == 4 && stage.stream(Draws::trial, 1).below(4) == 0;
     is_durable = random.below(5) == 0;
     read_group = {1 + random.below(3)};
     holds_log = random.below(2) == 0;
@@ -48,6 +51,7 @@ struct Draw {
   Kind kind = Kind::none;
   std::uint64_t founders = 0;
   bool has_mistakes = false;
+  bool moves_back = false;
   bool is_durable = false;
   GroupId read_group;  ///< has a reader of its feed
   bool holds_log = false;
@@ -92,6 +96,7 @@ class Run {
         host.call(host.local()->create(groups, {}), [](const hosting::Outcome&) {});
     }
     if (is_old) fleet_.run_for(2s);
+    if (draw_.moves_back) move_away_and_back(actors_, groups.front(), random_);
   }
 
   void be_faulty() {

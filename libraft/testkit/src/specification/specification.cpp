@@ -119,7 +119,9 @@ void Specification::conclude_election(const CoreStep& step) {
   if (awaits_cluster() && role_ == Role::leader) leader_.reset();
   if (awaits_cluster()) role_ = Role::follower;
   if (role_ != Role::candidate) return;
-  const bool is_whole = step.after.role == Role::leader ? loss_.may_trust(log_.last()) : loss_.must_trust(log_.last());
+  const bool is_whole =
+      !is_behind_tombstone(step, log_.last()) &&
+      (step.after.role == Role::leader ? loss_.may_trust(log_.last()) : loss_.must_trust(log_.last()));
   const bool has_own = disk_.of_term() != PersistId{} && disk_.is_done(disk_.of_term()) && vote_ == self_.node &&
                        turn_.hard_state == HardState{term_, vote_};
   const auto& votes = step.after.role == Role::leader ? candidacy_.votes.given : candidacy_.votes.counted;

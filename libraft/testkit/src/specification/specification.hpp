@@ -189,6 +189,7 @@ class Specification {
   [[nodiscard]] bool follows_founding(LogId) const;
   [[nodiscard]] bool is_misdirected(const Message&) const;
   void learn_of_cluster(const Message&);
+  [[nodiscard]] bool is_behind_tombstone(const CoreStep&, LogId last) const;
   [[nodiscard]] bool is_vote_of_cluster(const Routing&) const;
   [[nodiscard]] bool would_found_again() const;
   void judge_identity(const CoreStatus& after);

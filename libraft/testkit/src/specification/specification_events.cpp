@@ -39,7 +39,7 @@ void Specification::take(const CoreStep& step, const TimeAdvanced&) {
   if (!asks && after.role != Role::pre_candidate && after.term == term_) return;
   if (role_ != Role::pre_candidate) candidacy_.pre_votes = {};
   if (asks || role_ != Role::pre_candidate) candidacy_.pre_votes.counted = candidacy_.pre_votes.refused = {};
-  candidacy_.pre_votes.add(self(), log_.last() >= loss_.loss().last);
+  candidacy_.pre_votes.add(self(), log_.last() >= loss_.loss().last && !is_behind_tombstone(step, log_.last()));
   role_ = Role::pre_candidate;
   conclude_pre_vote(step);
 }

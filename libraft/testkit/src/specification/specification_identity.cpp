@@ -17,6 +17,15 @@ bool is_order(const MessageBody& body) {
 
 }  // namespace
 
+/// Others may count this node for the replica that its host has removed, so it helps to elect no older log (§3.6.1).
+/// That ends in another history, and with an entry that names its own disk.
+bool Specification::is_behind_tombstone(const CoreStep& step, LogId last) const {
+  if (last >= step.tombstone.last || are_different(step.tombstone.founder, members().founder)) return false;
+  return std::none_of(members().voters.begin(), members().voters.end(), [this](const Peer& voter) {
+    return voter.id == self_.node && voter.incarnation == self_.incarnation;
+  });
+}
+
 /// The driver sends snapshots, which name the founder themselves.
 Incarnation Specification::founder_named(const Message& message) {
   const auto* const install = std::get_if<InstallSnapshot>(&message.body);

@@ -62,12 +62,12 @@ void Specification::take(const CoreStep& step, const MessageReceived& received) 
 
 /// A node grants a pre-vote if it would vote and has not heard from a leader recently (§9.6). It does not matter who is
 /// a member in its own configuration (§4.1).
-void Specification::receive(const CoreStep&, const Routing& route, const PreVote& asked) {
+void Specification::receive(const CoreStep& step, const Routing& route, const PreVote& asked) {
   if (asked.term == Term{}) return;  // a probe, which only asks for the founder
   loss_.show(members(), {route.from, route.from_incarnation}, Term{asked.term.value - 1}, asked.last);
   turn_.removed = removal_of({route.from, route.from_incarnation}, asked.term, asked.last);
   const bool could_vote = asked.term > term_ || (asked.term == term_ && (!vote_ || vote_ == route.from));
-  if (!could_vote || asked.last < log_.last() || role_ == Role::leader) return;
+  if (!could_vote || asked.last < log_.last() || role_ == Role::leader || is_behind_tombstone(step, asked.last)) return;
   if (asked.last < loss_.loss().last || (awaits_cluster() && asked.last == LogId{})) return;
   const bool is_free = asked.term == term_ || leader_;
   turn_.grant = is_free ? Verdict::free : Verdict::yes;
@@ -98,7 +98,7 @@ void Specification::receive(const CoreStep& step, const Routing& route, const Re
   update_term(asked.term);
   // The vote is for one incarnation. The disk does not tell for which.
   if ((vote_ && voted_for_ != candidate) || route.from == self_.node) return;
-  if (asked.last < log_.last() || !loss_.may_trust(asked.last)) return;
+  if (asked.last < log_.last() || !loss_.may_trust(asked.last) || is_behind_tombstone(step, asked.last)) return;
   const bool is_free = (is_disruptive && is_same_term) || !loss_.must_trust(asked.last);
   turn_.grant = is_free ? Verdict::free : Verdict::yes;
   if (is_free && step.after.vote != route.from) return;
