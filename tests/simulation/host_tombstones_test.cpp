@@ -15,6 +15,7 @@ TEST_CASE("a new replica begins in the term of the removed one and has no vote i
   const bool is_set_aside = GENERATE(false, true);
   Scene scene(3);
   SimulatedHost& host = scene.victim();
+  scene.fleet.site.ledger.expect_deletion(kCutGroup);  // of a voter, by hand
   scene.faults.split({host.id()}, kLongOutage);
   scene.fleet.run_for(1s);
   const Status before = host.status(kCutGroup);
