@@ -168,6 +168,24 @@ TEST_CASE("a salvaged shared log keeps its roster on a full disk, and refuses a 
   CHECK(groups.examine().unreadable.size() == 1);
 }
 
+TEST_CASE("a vote waits for space if a superblock of a shared log was cut or deleted") {
+  Survivors groups;
+  groups.options.segment_bytes = 64u << 10;
+  groups.open();
+  groups.run(1, Do().format());
+  groups.append(1, 1);
+  const bool is_cut = GENERATE(false, true);
+  for (const std::string& path : groups.disk.paths()) {
+    if (!path.ends_with("/mark.1")) continue;
+    REQUIRE(!(is_cut ? groups.disk.open(path, OpenMode::write).value()->truncate(1) : groups.disk.remove(path)));
+  }
+  groups.disk.set_full();
+  CHECK(perform(groups[1], Do().hard_state(4, NodeId{3})) == errc::no_space);
+  groups.disk.set_bytes_max(testkit::FaultFileSystem::kUnlimited);
+  groups.run(1, Do().hard_state(4, NodeId{3}));
+  groups.verify_after_crash();
+}
+
 TEST_CASE("the roster of a shared log on a full disk takes the room of its old files") {
   Survivors groups;
   groups.options.segment_bytes = 64u << 10;

@@ -4,7 +4,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <utility>
 
 namespace libraft::storage {
@@ -91,6 +90,24 @@ std::uint64_t SuperblockFiles::verify() {
   return verified;
 }
 
+Fault SuperblockFiles::check_files() {
+  const std::lock_guard lock(mutex_);
+  for (Copy& copy : copies_) {
+    if (!copy.file) continue;
+    const Result<std::uint64_t> size = copy.file->size();
+    if (!size) return fault(size.error());
+    if (*size >= copy.size && !copy.file->is_removed()) continue;
+    copy.bytes.clear();
+    copy.file.reset();
+  }
+  return {};
+}
+
+bool SuperblockFiles::has_files() const {
+  const std::lock_guard lock(mutex_);
+  return copies_[0].file && copies_[1].file;
+}
+
 bool SuperblockFiles::needs_repair() const {
   const std::lock_guard lock(mutex_);
   return copies_[0].bytes.empty() || copies_[0].bytes != copies_[1].bytes;
@@ -141,11 +158,11 @@ Fault SuperblockFiles::write(std::optional<Superblock> current, std::optional<Su
 }
 
 Fault SuperblockFiles::reserve(Superblock current, std::uint64_t more_bytes) {
+  if (Fault unknown = check_files()) return unknown;
   const std::lock_guard lock(mutex_);
   SuperblockFile contents{0, std::move(current), std::nullopt};
   const std::uint64_t bytes = encode_superblock_file(contents).size() + more_bytes;
-  const auto has_file = [](const Copy& copy) { return copy.file && !copy.file->is_removed(); };
-  if (!std::all_of(copies_.begin(), copies_.end(), has_file)) {
+  if (!copies_[0].file || !copies_[1].file) {
     if (const auto error = update(std::move(contents))) return fault(error);
   }
   for (Copy& copy : copies_) {

@@ -41,6 +41,10 @@ class SuperblockFiles {
   [[nodiscard]] Fault write(std::optional<Superblock> current, std::optional<Superblock> rebuilt = std::nullopt);
   /// Reserves the space for a superblock that has `more_bytes` more than `current`.
   [[nodiscard]] Fault reserve(Superblock current, std::uint64_t more_bytes);
+  /// Gives up each copy whose file was deleted or cut, because it has lost its reserved space. write() restores it.
+  [[nodiscard]] Fault check_files();
+  /// Returns true if both copies have a file.
+  [[nodiscard]] bool has_files() const;
   /// Returns true if a copy is missing, damaged or old. write() restores it.
   [[nodiscard]] bool needs_repair() const;
   /// Compares the copies on the device with what was written. Returns the number of bytes read.

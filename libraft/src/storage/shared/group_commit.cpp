@@ -101,7 +101,7 @@ Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_
   const auto needs_alignment = [](const Request* request) { return request->needs_alignment && !request->result; };
   const Layout layout =
       std::any_of(requests.begin(), requests.end(), needs_alignment) ? Layout::aligned : journal_.layout();
-  Fault fault = needs_superblock_ ? journal_.reserve_manifest(draft_) : Fault{};
+  Fault fault = needs_superblock_ ? journal_.reserve_superblock(draft_) : Fault{};
   if (!fault && (cleaner_.needs_new_segment() || layout != journal_.layout())) {
     fault = journal_.begin_segment(draft_, layout);
   } else if (!fault && !draft_.records().empty()) {
@@ -133,7 +133,8 @@ Fault GroupCommit::write_what_fits(const std::vector<Request*>& requests, const 
     add(*request);
     const bool has_layout = !request->needs_alignment || journal_.layout() == Layout::aligned;
     if (draft_.records().size() == records) continue;
-    if (has_layout && journal_.fits(draft_.bytes()) && (!needs_superblock_ || journal_.fits_manifest(draft_))) continue;
+    if (has_layout && journal_.fits(draft_.bytes()) && (!needs_superblock_ || journal_.fits_superblock(draft_)))
+      continue;
     draft_.keep_first(records);
     needs_superblock_ = needs_superblock;
     request->result = no_space;

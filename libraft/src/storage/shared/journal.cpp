@@ -86,12 +86,17 @@ Fault Journal::take_over(const Replayed& log) {
 
 // --- Writing -------------------------------------------------------------------------------------------------------
 
-Fault Journal::reserve_manifest(const Draft& draft) {
-  return fits_manifest(draft) ? Fault{} : fault_in(directory_.path("roster.*"), groups_.reserve(index_, draft.bytes()));
+Fault Journal::reserve_superblock(const Draft& draft) {
+  if (Fault fault = superblock_.check_files()) return fault;
+  if (Fault fault = superblock_.has_files() ? Fault{} : write_superblock()) return fault;
+  if (!superblock_.has_files()) return fault_in(directory_.path("mark.*"), errc::no_space);
+  return fits_superblock(draft) ? Fault{}
+                                : fault_in(directory_.path("roster.*"), groups_.reserve(index_, draft.bytes()));
 }
 
 /// No record adds more than its own size to the state of its group.
-bool Journal::fits_manifest(const Draft& draft) {
+bool Journal::fits_superblock(const Draft& draft) {
+  if (!superblock_.has_files()) return false;
   if (!needs_salvage(bounds_)) return true;
   for (const Draft::Record& record : draft.records()) groups_.note(record.owner.group);
   return groups_.has_room(index_, draft.bytes());

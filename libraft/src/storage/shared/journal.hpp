@@ -77,10 +77,10 @@ class Journal {
   [[nodiscard]] std::uint64_t take_generation() { return next_generation_++; }
   /// Returns true if the last segment has room for this many bytes of records.
   [[nodiscard]] bool fits(std::uint64_t bytes) const { return writer_.fits(bytes); }
-  /// A salvaged log opens only with a manifest. So it must have room for one before it writes records that need a
-  /// superblock. The first function makes that room, and the second only looks. Any other log always has enough.
-  [[nodiscard]] Fault reserve_manifest(const Draft& draft);
-  [[nodiscard]] bool fits_manifest(const Draft& draft);
+  /// Before the log writes records that need a superblock, both files of that must exist. A salvaged log opens only
+  /// with a manifest, so it also needs room for one. The first function makes that room, and the second only looks.
+  [[nodiscard]] Fault reserve_superblock(const Draft& draft);
+  [[nodiscard]] bool fits_superblock(const Draft& draft);
   /// Makes the records durable in the last segment, or in a new one if they do not fit.
   [[nodiscard]] Fault append(const Draft& draft);
   /// Makes the records durable in a new segment.
