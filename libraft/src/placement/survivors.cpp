@@ -122,7 +122,13 @@ class Chooser {
     choice_.parent = best.replica->founder;
     if (entry_ != nullptr && entry_->state == GroupEntry::State::recovering) {
       const NodeId host = entry_->members.voters.front();
-      if (find([host](const Shown& each) { return each.host == host; }) != nullptr)
+      // A new history has no peer that could repair it, and it can be made only from its parent.
+      const auto can_end_it = [&](const Shown& each) {
+        const Incarnation founder = each.replica->founder;
+        return each.host == host &&
+               (founder == entry_->founder ? !each.is(Condition::damaged) : base::supersedes(entry_->founder, founder));
+      };
+      if (find(can_end_it) != nullptr)
         return end(Choice::Kind::under_way, "An earlier recovery is under way there", host);
     }
     const auto is_whole = [](const Shown& each) { return !each.is(Condition::damaged) && !each.is(Condition::forked); };

@@ -124,6 +124,22 @@ TEST_CASE_METHOD(MappedGroup,
   }
 }
 
+TEST_CASE_METHOD(MappedGroup, "a recovery is under way only while its host can end it") {
+  const Incarnation first = recovery_of(kFirstHistory, 1);
+  map.apply(ReplaceGroup{{1}, kFirstHistory, first, {1}}, {20});
+  Shown& shown = show(1, 5);
+  CHECK(choices().at(0).kind == Choice::Kind::under_way);
+  SECTION("not if the new history is damaged") {
+    shown.founder = first;
+    CHECK(choices().at(0).kind == Choice::Kind::under_way);
+    shown.condition = Shown::Condition::damaged;
+  }
+  SECTION("not if the host lacks the parent") {
+    map.apply(ReplaceGroup{{1}, first, recovery_of(first, 2), {1}}, {21});
+  }
+  CHECK(choices().at(0).kind == Choice::Kind::survivor);
+}
+
 TEST_CASE("of two placements, at most one gives way, and never to a restored copy or an interrupted recovery") {
   const auto side_of = [](Incarnation founder, unsigned bits) {
     const auto bit = [bits](unsigned place) { return (bits >> place & 1) != 0; };
