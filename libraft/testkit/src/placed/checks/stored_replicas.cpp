@@ -46,7 +46,9 @@ class DiskReader {
     options.segment_bytes = kLogSegmentBytes;
     const std::unique_ptr<storage::shared::DrivenLog> log = storage::shared::driven_log(folder, options);
     if (log->open()) return;
-    for (const GroupId group : log->groups()) read(*log->storage(group), {host_, group});
+    for (const GroupId group : log->groups())
+      read(*log->storage(group),
+           {.host = host_, .group = group, .is_in_second_folder = folder.starts_with(kSecondFolder)});
   }
 
   void read(Storage& storage, StoredReplica replica) {

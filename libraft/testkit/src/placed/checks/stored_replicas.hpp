@@ -22,6 +22,7 @@ struct StoredReplica {
   Incarnation incarnation = {};
   StateId snapshot = 0;
   std::map<LogId, std::uint64_t> writes = {};  ///< in its log
+  bool is_in_second_folder = false;
 };
 
 /// Leaves the placement group out.

@@ -15,6 +15,14 @@ namespace {
 using hosting::Planned;
 using routing::kPlacementGroup;
 
+/// Leaves out those in a folder that is not mounted.
+std::vector<StoredReplica> readable_replicas(Fleet& fleet, NodeId host) {
+  std::vector<StoredReplica> replicas = fleet.replicas(host);
+  if (!fleet.host(host).machine.disk.is_second_folder_mounted)
+    std::erase_if(replicas, [](const StoredReplica& each) { return each.is_in_second_folder; });
+  return replicas;
+}
+
 }  // namespace
 
 /// The execution of a plan. A crash of its host ends it too.
@@ -52,7 +60,7 @@ class Recoveries::Attempt {
   [[nodiscard]] std::set<std::uint64_t> writes_of_sources() const {
     std::set<std::uint64_t> writes;
     for (const NodeId host : sources_)
-      writes.merge(owner_.fleet_.site.ledger.writes_in(owner_.fleet_.replicas(host), replacement_.begun_at));
+      writes.merge(owner_.fleet_.site.ledger.writes_in(readable_replicas(owner_.fleet_, host), replacement_.begun_at));
     return writes;
   }
 
@@ -148,7 +156,7 @@ void Recoveries::judge_survivor(const RecoveryPlan& plan, const GroupRecovery& c
     const SimulatedHost& host = fleet_.host(had.host);
     if (!placement::contains(plan.answering, had.host) || !host.is_member()) continue;
     if (host.status(had.group).failure || host.local()->foreign.contains(had.group)) continue;
-    for (const StoredReplica& has : fleet_.replicas(had.host)) {
+    for (const StoredReplica& has : readable_replicas(fleet_, had.host)) {
       if (has.group != had.group || !has.set_aside_as.empty() || has.writes != had.writes) continue;
       fleet_.stage.fail("iM8", fmt::format("a plan recovers group {} from host {}, although host {} has a newer log",
                                            had.group.value, choice.survivor.value, had.host.value));
