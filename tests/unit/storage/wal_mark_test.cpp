@@ -232,6 +232,21 @@ TEST_CASE("a full disk refuses a memo or a vote that needs a larger mark, and ke
   CHECK_THAT(wal.difference({}, std::string(3400, 'a')), Equals(""));
 }
 
+TEST_CASE("a vote waits for space if a superblock of a WAL was cut or deleted") {
+  WalBench wal;
+  wal.run(Do().entries(1, 3, 1));
+  const bool is_cut = GENERATE(false, true);
+  for (const std::string& path : wal.disk.paths()) {
+    if (!path.ends_with("/mark.1")) continue;
+    REQUIRE(!(is_cut ? wal.disk.open(path, OpenMode::write).value()->truncate(1) : wal.disk.remove(path)));
+  }
+  wal.disk.set_full();
+  CHECK(testkit::perform(*wal.storage, Do().hard_state(4, NodeId{3})) == errc::no_space);
+  wal.disk.set_bytes_max(testkit::FaultFileSystem::kUnlimited);
+  wal.run(Do().hard_state(4, NodeId{3}));
+  CHECK_THAT(wal.difference(), Equals(""));
+}
+
 TEST_CASE("tend() retries a mark that it cannot write, with growing pauses") {
   WalBench wal;
   wal.run(Do().entries(1, 3, 1));
