@@ -156,6 +156,30 @@ TEST_CASE_METHOD(SixHosts, "a group gets another number of voters only on reques
   CHECK(map.find(GroupId{1})->members.voters == std::vector<NodeId>{{4}, {5}});
 }
 
+TEST_CASE_METHOD(SixHosts, "a new number of voters holds if it overtakes a plan for the old number") {
+  GroupId id{1};
+  SECTION("a plan to grow") {
+    apply(SetFactor{id, 4});
+  }
+  SECTION("a plan to shrink") {
+    apply(SetFactor{id, 2});
+  }
+  SECTION("a plan to create the group") {
+    id = {13};
+    apply(WantGroup{id, 4});
+  }
+  const std::vector<Command> overtaken = plan(map, hosts, {});
+  apply(SetFactor{id, 3});
+  for (const Command& command : overtaken) apply(command);
+  const GroupEntry& group = *map.find(id);
+  std::vector<Peer> voters;
+  for (const NodeId host : group.future().voters) voters.push_back({host, map.find(host)->address});
+  REQUIRE(voters.size() != 3);
+  apply(ReportGroup{id, voters, {}, {7}, {at}, group.revision});
+  settle();
+  CHECK(group.members.voters.size() == 3);
+}
+
 TEST_CASE_METHOD(SixHosts, "a cancellation ends the waiting calls, and takes back the moves from hosts that are well") {
   std::array<Operation, 3> calls{Move{{1}, {2}, {4}}, Rebalance{}, Remove{{1}}};
   for (Operation& call : calls) REQUIRE(!begin(call).failure);

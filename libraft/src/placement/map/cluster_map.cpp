@@ -74,6 +74,7 @@ class Change {
     if (!std::all_of(command.voters.begin(), command.voters.end(), is_active)) return;
     group->state = GroupState::founding;
     group->leader = command.leader;
+    note_excess(*group, command.voters.size());
     set_members(*group, {command.voters});
   }
   /// Another host may take a restore over from one that is leaving.
@@ -105,6 +106,7 @@ class Change {
       if (!group->needs(host) && (!map_.is_active(host) || contains(group->leavers, host))) return;
     }
     group->leader = command.leader;
+    note_excess(*group, command.target.voters.size());
     set_target(*group, command.target);
   }
 
@@ -256,6 +258,12 @@ class Change {
     if (refusal_of_growth(map_, demand, more)) return false;
     demand += more;
     return true;
+  }
+
+  /// A SetFactor may have overtaken the plan. The group then shrinks as if the two had come in order. This needs no
+  /// version, because no other field of the map depends on the flag.
+  static void note_excess(GroupEntry& group, std::size_t planned_voters) {
+    if (planned_voters > group.factor && planned_voters > group.members.voters.size()) group.is_shrinking = true;
   }
 
   void set_target(GroupEntry& group, ReplicaSet target) {
