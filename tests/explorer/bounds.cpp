@@ -209,6 +209,13 @@ Script leader_deposed() {
          Script{loses_all(), times_out(3), settle_late(1, 3), loses_all()};
 }
 
+/// Node 3 asks for a vote in term 2. That request is late: node 1 restarts, elects node 2, and is rolled back first.
+Script late_request_for_vote() {
+  const ScriptLine sees_start{Action::settle_handshakes, Happening::deliver, 1, 3};
+  return Script{happens(Happening::back_up, 1), times_out(3), happens(Happening::crash, 1), sees_start, settle(1, 2)} +
+         Script{times_out(2), settle_votes(1, 2), happens(Happening::roll_back, 1), settle_votes(1, 3)};
+}
+
 /// All nodes are quiescent, if the shape allows it.
 Script idle() {
   return elected() + Script{sends_heartbeats(1), settle(1, 2), settle(1, 3)};
@@ -254,7 +261,9 @@ std::vector<Bound> recovery_bounds() {
        {{"an entry on two disks, 1 rollback", free, copied() + on_two_disks(),
          with_fault(Happening::roll_back, election), kCommittedEntryLost | kRollbackDetected | kLeaderElected},
         {"a deposed leader, 1 proposal, 1 rollback", free, leader_deposed(),
-         with_fault(Happening::roll_back, within({3, 1, 1, 0})), kCommittedEntryLost | kRollbackDetected}}},
+         with_fault(Happening::roll_back, within({3, 1, 1, 0})), kCommittedEntryLost | kRollbackDetected},
+        {"a request for a vote is older than the forgotten start", free, late_request_for_vote(), within({2, 1, 0, 0}),
+         kRollbackDetected}}},
       {"connections",
        "a leader or its follower loses the connection",
        {{"a leader, 1 proposal, 1 lost connection", three(true), elected(),
@@ -349,6 +358,7 @@ class ScriptRun {
       case Action::settle_late:
       case Action::settle_votes:
       case Action::settle_in_memory:
+      case Action::settle_handshakes:
         return settle(line.node, line.other, line.action);
       case Action::lose_all:
         return under_way_.clear();
@@ -382,6 +392,7 @@ class ScriptRun {
     const auto goes = [&](MessageKey key, std::uint8_t from, std::uint8_t to) {
       const KnownMessage& message = cluster_.catalogue().message(key);
       if (action == Action::settle_votes && std::holds_alternative<AppendEntries>(message.message.body)) return false;
+      if (action == Action::settle_handshakes && message.asks_for_vote) return false;
       return message.from == from &&
              (message.to == to || (message.reaches_twin && cluster_.catalogue().shape().is_twin(to)));
     };

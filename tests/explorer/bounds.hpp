@@ -14,9 +14,9 @@ namespace libraft::testkit::explore {
 
 /// A move of a script. Messages are delivered in the order in which they were sent. With `settle_late`, a long time
 /// passes at `node` before it gets the first one. `settle_votes` is the same, but appends wait. With
-/// `settle_in_memory`, the writes of `other` do not complete.
+/// `settle_in_memory`, the writes of `other` do not complete. With `settle_handshakes`, requests for votes wait.
 struct ScriptLine {
-  enum class Action { happen, settle, settle_late, settle_votes, settle_in_memory, lose_all };
+  enum class Action { happen, settle, settle_late, settle_votes, settle_in_memory, settle_handshakes, lose_all };
   Action action = Action::happen;
   Happening what = Happening::election_timeout;
   std::uint8_t node = 0;

@@ -134,6 +134,20 @@ bool Handshake::on_message(const Context& context, const Message& message) {
          is_of_other_cluster(message.route, context.status.founder);
 }
 
+/// A late handshake may be older than the start that a rolled-back disk has forgotten. The disk could then vote or win
+/// twice in one term (§3.4). The reply shows this start to the candidate, so that its next request counts.
+bool Handshake::on_vote(const Context& context, const Message& message) const {
+  const Routing& route = message.route;
+  const bool is_asked = std::holds_alternative<RequestVote>(message.body);
+  const auto* const vote = std::get_if<RequestVoteReply>(&message.body);
+  if (!is_asked && (vote == nullptr || !vote->granted)) return true;
+  if (metadata_.starts.size() < 2 || witnesses_.contains(route.from) || !has_rpcs(context)) return true;
+  if (!core::is_member(context.members(), route.from) || is_of_other_cluster(route, context.members().founder))
+    return true;
+  if (is_asked) context.reply(route, handshake_for(context, route.from));
+  return false;
+}
+
 /// Without a committed founder, the core refuses only the appends that name one of its entries, because equal ids would
 /// mean equal logs (§3.5). Its answers to the others would keep the leader from sending a handshake.
 void Handshake::on_refused(const Context& context, const Message& message) {

@@ -5,7 +5,7 @@
 // - Nodes exchange handshakes when they start and with each vote. A leader also sends one to silent members.
 // - A node whose founding is not committed falls silent toward a leader of another cluster, to get that handshake.
 // - A recovered cluster answers the handshake of a replica of its parent, which stops that one.
-// - After a restart, a node follows a leader only once that one has seen this start.
+// - After a restart, a node follows a member, or exchanges a vote with it, only once that one has seen this start.
 #pragma once
 
 #include "protocol/context.hpp"
@@ -32,6 +32,8 @@ class Handshake {
   [[nodiscard]] bool on_rpc(const Context& context, const rpc::Rpc& rpc);
   /// Returns false if the message must count as lost.
   [[nodiscard]] bool on_message(const Context& context, const Message& message);
+  /// Takes a message after on_rpc() has taken its attached handshake. Returns false if it must count as lost.
+  [[nodiscard]] bool on_vote(const Context& context, const Message& message) const;
   /// Takes a message that the core has found to be from another cluster.
   void on_refused(const Context& context, const Message& message);
   void on_step(const Context& context, const Event& event, const CoreStatus& before);

@@ -133,6 +133,7 @@ bool Protocol::on_message(const Context& context, const Message& message) {
   if (!handshake_.on_message(context, message)) return false;
   for (const rpc::Rpc& rpc : unpacked.rpcs) {
     if (!handshake_.on_rpc(context, rpc)) return false;
+    if (rpc.is_attached && !handshake_.on_vote(context, message)) return false;
     // Only a handshake is attached, and the core answers a probe.
     if (!rpc.is_attached && !is_one_of<rpc::Probe>(rpc.body)) on_rpc(context, rpc);
   }

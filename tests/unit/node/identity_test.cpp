@@ -253,6 +253,49 @@ TEST_CASE("after a restart, a node takes no entries from a leader that has not s
   CHECK(world.all_reach({"first"}));
 }
 
+TEST_CASE("an old copy neither votes nor wins by a message that is older than the start that it lacks") {
+  const bool copy_campaigns = GENERATE(false, true);
+  WalWorld world(3, [](NodeOptions& options) { options.core.pre_vote = false; });
+  std::map<NodeId, Transport*> transports;
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    world[id].wrap_transport = [&transports, id](std::unique_ptr<Transport> transport) {
+      transports[{id}] = transport.get();
+      return transport;
+    };
+  }
+  Member& leader = world.start();
+  Member& copied = world[leader.id.value % 3 + 1];
+  Member& peer = world[copied.id.value % 3 + 1];
+  const testkit::DiskImage copy = world.disk(copied).image();
+  const Term copied_term = copied.status().term;
+  std::vector<Message> late;
+  world.network.drop_if([&](const Message& message) {
+    const bool is_of_election =
+        std::holds_alternative<RequestVote>(message.body) || std::holds_alternative<RequestVoteReply>(message.body);
+    if (is_of_election && message.route.from == peer.id && message.route.to == copied.id) late.push_back(message);
+    return false;
+  });
+  leader.transfer(copy_campaigns ? copied.id : peer.id, 1s);
+  world.pass(1s);
+  world.network.drop_if({});
+  REQUIRE(late.size() == 1);
+  world.restart(copied);
+  world.pass(1s);
+
+  copied.crash();
+  world.disk(copied).restore(copy);
+  world.network.disconnect(copied.id);
+  world.create_and_start(copied);
+  world.run();
+  if (copy_campaigns) REQUIRE(world.run_until([&] { return copied.status().term > copied_term; }));
+  world.network.reconnect(copied.id);
+  transports.at(peer.id)->send(late);
+  world.network.disconnect(copied.id);
+  world.run();
+  CHECK(!copied.leads());
+  CHECK(copied.status().term.value == copied_term.value + (copy_campaigns ? 1 : 0));
+}
+
 TEST_CASE("a node that repairs its data still vetoes a founding") {
   WalWorld world(3);
   Member& survivor = world.start();
