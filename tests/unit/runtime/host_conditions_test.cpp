@@ -180,6 +180,15 @@ TEST_CASE_METHOD(SixHosts, "a new number of voters holds if it overtakes a plan 
   CHECK(group.members.voters.size() == 3);
 }
 
+TEST_CASE_METHOD(SixHosts, "after a recovery of the placement, a creation that waits tells of forgotten groups") {
+  Operation creation = Create{{{13}}};
+  REQUIRE(!begin(creation).failure);
+  for (const Command& command : plan(map, hosts, {})) apply(command);
+  CHECK(advance(creation, map).waits_for == "waiting for a first leader of 1 group");
+  apply(NoteRecovery{{8}, {7}, true});
+  CHECK(advance(creation, map).waits_for.find("If group 13 existed before the recovery") != std::string::npos);
+}
+
 TEST_CASE_METHOD(SixHosts, "a cancellation ends the waiting calls, and takes back the moves from hosts that are well") {
   std::array<Operation, 3> calls{Move{{1}, {2}, {4}}, Rebalance{}, Remove{{1}}};
   for (Operation& call : calls) REQUIRE(!begin(call).failure);

@@ -24,6 +24,15 @@ std::string Obstacles::of_groups(const std::vector<GroupId>& groups) const {
     if (found.empty()) found = of_replicas(id, *group);
     if (!found.empty()) return found;
   }
+  for (const GroupId id : groups) {
+    const GroupEntry* const group = map_.find(id);
+    if (group == nullptr || group->state != GroupEntry::State::founding || map_.lineage == Lineage{}) continue;
+    return fmt::format(
+        ". If group {} existed before the recovery of the placement, its hosts do not bootstrap it again. In that "
+        "case, "
+        "recover or restore it",
+        id.value);
+  }
   return {};
 }
 

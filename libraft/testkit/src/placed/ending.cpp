@@ -56,7 +56,7 @@ void Ending::run() {
     if (!calls_.removed.contains(id) && !calls_.complete(calls_.addition_of(id)))
       stage_.fail("iM5", fmt::format("host {} is refused", id.value));
   }
-  if (may_lack_quorums || is_bootstrap_blocked()) recover_groups();
+  if (may_lack_quorums || is_bootstrap_blocked(needs_.foreign_groups)) recover_groups();
   complete_operations();
   if (!await_soundness()) return;
   if (needs_.drill) {
@@ -155,14 +155,13 @@ void Ending::evict_rivals(Incarnation placement) {
 
 // Groups without a quorum.
 
-bool Ending::is_bootstrap_blocked() {
+bool Ending::is_bootstrap_blocked(const std::vector<GroupId>& groups) {
   const auto is_founding = [this](GroupId group) {
     const SimulatedHost* const leader = placement_leader();
     return leader != nullptr && leader->cluster()->placer().map().read([group](const placement::ClusterMap& map) {
       return map.find(group) != nullptr && map.find(group)->state == GroupEntry::State::founding;
     });
   };
-  const std::vector<GroupId>& groups = needs_.foreign_groups;
   if (fleet_.run_until([&] { return std::none_of(groups.begin(), groups.end(), is_founding); }, 10s)) return false;
   stage_.waivers.insert(Waiver::bootstrap_blocked);
   return true;
@@ -263,6 +262,24 @@ void Ending::complete_deletions() {
   calls_.complete(placement::Delete{groups});
 }
 
+void Ending::create_forgotten_groups() {
+  SimulatedHost* const leader = placement_leader();
+  if (leader == nullptr || !recoveries_.have_begun()) return;
+  const std::shared_ptr<const placement::ClusterMap> map = leader->cluster()->placer().map().copy();
+  std::vector<GroupId> forgotten;
+  for (const GroupId group : calls_.wanted) {
+    const auto has_had_it = [group](const SimulatedHost& each) {
+      return each.local() != nullptr && each.local()->store.tombstone_of(group) != core::Tombstone();
+    };
+    if (map->find(group) != nullptr || std::none_of(fleet_.hosts.begin(), fleet_.hosts.end(), has_had_it)) continue;
+    forgotten.push_back(group);
+    calls_.ask(*leader, placement::Create{{group}, calls_.factor_of(group)});
+  }
+  if (forgotten.empty()) return;
+  fleet_.run_for(2s);
+  if (is_bootstrap_blocked(forgotten)) recover_groups();
+}
+
 void Ending::complete_operations() {
   complete_deletions();
   undo_tuning();
@@ -272,6 +289,7 @@ void Ending::complete_operations() {
     if (leader != nullptr && !fleet_.host(id).is_member()) calls_.ask(*leader, placement::Remove{id});
   }
   for (const NodeId id : calls_.removed) calls_.complete(placement::Remove{id});
+  create_forgotten_groups();
   for (const GroupId group : calls_.wanted) {
     if (calls_.complete(placement::Create{{group}, calls_.factor_of(group)})) continue;
     // The groups of a second founding have one voter. The operator may have kept them, or that call may have reached

@@ -40,7 +40,7 @@ class LIBRAFT_EXPORT Ending {
   void evict_rivals(Incarnation placement);
   /// Returns true if the voters of a new group wait for a history that they have met on a host of another cluster. They
   /// cannot tell it from a history of their own group, so only the operator may give it up.
-  [[nodiscard]] bool is_bootstrap_blocked();
+  [[nodiscard]] bool is_bootstrap_blocked(const std::vector<GroupId>& groups);
   void recover_groups();
   [[nodiscard]] hosting::Planned recover_on(SimulatedHost& host);
   void replace_lost_group(SimulatedHost& host, GroupId group);
@@ -48,6 +48,8 @@ class LIBRAFT_EXPORT Ending {
   void clear_states();
   void complete_operations();
   void complete_deletions();
+  /// Creates the groups that a recovered placement lacks although a host has had them, and recovers those that wait.
+  void create_forgotten_groups();
   /// Ends each maintenance and the hold of the feed, and gives the groups their usual number of voters.
   void undo_tuning();
   /// Returns false after a violation.

@@ -20,7 +20,7 @@
   ROW(all_healed, 30, "The recovery of a part heals all nodes, because a repair may wait for each.") \
   ROW(applied_entries_lost, 3, "A node without snapshots may fail, because its log has lost applied entries.") \
   ROW(backup_unread, 2, "A backup may fail to be read, because the disk of its node had a fault.") \
-  ROW(bootstrap_blocked, 1, "A new group is recovered, because its voters have met another cluster's copy.") \
+  ROW(bootstrap_blocked, 1, "A new group is recovered, because its voters know of another history of it.") \
   ROW(clients_stopped, 1, "The clients stop, because a change of members needs snapshot after snapshot.") \
   ROW(damage_undone, 1, "A flipped bit is restored, because no node has repaired it.") \
   ROW(deleted_group_returned, 1, "A deleted group lacks writes, because an older placement has brought it back.") \
