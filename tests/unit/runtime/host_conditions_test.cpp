@@ -152,6 +152,9 @@ TEST_CASE_METHOD(SixHosts, "a group gets another number of voters only on reques
   CHECK(!error_of(Create{{{1}}}));
   hosts.up.erase({6});
   REQUIRE(!error_of(Resize{{{1}}, 2}));
+  Operation repeated = Resize{{{1}}, 2};
+  CHECK(advance(repeated, map).commands.size() == 1);
+  CHECK(advance(repeated, map).commands.empty());
   settle();
   CHECK(map.find(GroupId{1})->members.voters == std::vector<NodeId>{{4}, {5}});
 }

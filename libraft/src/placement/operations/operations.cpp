@@ -221,13 +221,15 @@ class Advance {
         return cancelled(
             fmt::format("group {} was given {} meanwhile", id.value, base::counted(group->factor, "replica")));
       const std::size_t voters = group->members.voters.size();
-      const bool is_recorded = group->factor == factor && (voters <= factor || group->is_shrinking);
+      const bool is_recorded =
+          group->factor == factor && (voters <= factor || (group->is_shrinking && resize.has_asked));
       if (!is_recorded) progress.commands.emplace_back(SetFactor{id, factor});
       if (!is_recorded || voters != factor || group->future().voters.size() != factor) waiting.push_back(id);
       if (group->factor >= factor) continue;
       more.replicas += factor - group->factor;
       growing.push_back(id);
     }
+    resize.has_asked = true;
     resize.has_begun = progress.commands.empty();
     if (!growing.empty()) progress.failure = refusal_of_growth(map_, demand_of(map_), more);
     if (!progress.failure) progress.failure = lack_of_space(growing);

@@ -47,6 +47,7 @@ struct Resize {
   std::vector<GroupId> groups;
   std::size_t replicas = 0;
   bool has_begun = false;
+  bool has_asked = false;  ///< each call asks once, because the map of an older host may lack `is_shrinking`
 };
 struct Cancel {
   std::optional<LogIndex> after = {};  ///< ClusterMap::cancelled at the beginning
