@@ -142,9 +142,13 @@ bool Handshake::on_vote(const Context& context, const Message& message) const {
   const auto* const vote = std::get_if<RequestVoteReply>(&message.body);
   if (!is_asked && (vote == nullptr || !vote->granted)) return true;
   if (metadata_.starts.size() < 2 || witnesses_.contains(route.from) || !has_rpcs(context)) return true;
-  if (!core::is_member(context.members(), route.from) || is_of_other_cluster(route, context.members().founder))
+  if (!core::is_member(context.members(), route.from) || is_of_other_cluster(route, context.status.founder))
     return true;
-  if (is_asked) context.reply(route, handshake_for(context, route.from));
+  if (!is_asked) return false;
+  // A transport may expect the kind of reply that belongs to the request. Term 0 promises nothing.
+  Message refusal = codec::pack(rpc::reply_to(route, context.status.founder, handshake_for(context, route.from)));
+  refusal.body = RequestVoteReply{};
+  context.out.messages.push_back({std::move(refusal), {}});
   return false;
 }
 

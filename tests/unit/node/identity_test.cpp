@@ -296,6 +296,20 @@ TEST_CASE("an old copy neither votes nor wins by a message that is older than th
   CHECK(copied.status().term.value == copied_term.value + (copy_campaigns ? 1 : 0));
 }
 
+TEST_CASE("a restarted voter that can only answer requests for votes still elects a leader") {
+  WalWorld world(3, [](NodeOptions& options) { options.core.pre_vote = false; });
+  Member& leader = world.start();
+  Member& voter = world[leader.id.value % 3 + 1];
+  Member& candidate = world[voter.id.value % 3 + 1];
+  world.network.drop_if([&](const Message& message) {
+    return message.route.from == voter.id && !std::holds_alternative<RequestVoteReply>(message.body);
+  });
+  leader.crash();
+  voter.options.core.pre_vote = true;  // so that its term stays behind
+  world.restart(voter);
+  CHECK(world.run_until([&] { return candidate.leads(); }));
+}
+
 TEST_CASE("a node that repairs its data still vetoes a founding") {
   WalWorld world(3);
   Member& survivor = world.start();
