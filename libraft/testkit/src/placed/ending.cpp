@@ -112,6 +112,8 @@ void Ending::unite_placements() {
   const Incarnation decided = recoveries_.decided_placement();
   if (decided != Incarnation{} && chosen_placement() != decided)
     return stage_.fail("iM10", "the last recovery of the placement has ended, and an earlier one has replaced it");
+  // A host at a new address, or with an old map, does not reach all others. Its error says to ask another one.
+  std::map<NodeId, int> refusals;
   for (int round = 0; round < kRoundsMax && !stage_.verdicts.has_violation(); ++round) {
     const Incarnation chosen = chosen_placement();
     const auto is_other = [chosen](const SimulatedHost& each) {
@@ -120,17 +122,19 @@ void Ending::unite_placements() {
     SimulatedHost* best = nullptr;
     for (SimulatedHost& host : fleet_.hosts) {
       if (!host.is_member() || host.placement() != chosen) continue;
-      // No answer reaches a host at a new address, and its error says to ask another one.
-      const bool is_unreachable = round > 0 && best != nullptr && best->id() == needs_.moved_host &&
-                                  best->status(kPlacementGroup).role != Role::leader;
-      if (best == nullptr || is_unreachable || host.status(kPlacementGroup).role == Role::leader) best = &host;
+      const bool is_next = best != nullptr && refusals[host.id()] < refusals[best->id()] &&
+                           best->status(kPlacementGroup).role != Role::leader;
+      if (best == nullptr || is_next || host.status(kPlacementGroup).role == Role::leader) best = &host;
     }
     if (best == nullptr) return;
     const bool leads = best->status(kPlacementGroup).role == Role::leader;
     const bool is_alone = std::none_of(fleet_.hosts.begin(), fleet_.hosts.end(), is_other);
     if (leads && is_alone && round > 0) return;
     if (chosen == Incarnation{} && !recoveries_.have_begun()) return;
-    if (!leads && (needs_.recovery || recoveries_.have_begun())) static_cast<void>(recover_on(*best));
+    if (!leads && (needs_.recovery || recoveries_.have_begun())) {
+      const hosting::Outcome failure = recover_on(*best).failure;
+      if (failure && failure->error == errc::no_majority) ++refusals[best->id()];
+    }
     for (const NodeId id : fleet_.started) {
       if (leads && !calls_.removed.contains(id)) calls_.ask(*best, calls_.addition_of(id));
     }
