@@ -82,7 +82,10 @@ judge_tests() {
 # judge_run STATUS: interprets the output of raft_explore or raft_sim.
 judge_run() {
   case "$1" in
-    0 | 3) outcome=passed ;; # 3: no violation, but some code never ran
+    0 | 3) # 3: no violation, but some code never ran
+      outcome=passed
+      ! grep -q '"complete":false' "$work/killer.out" || evidence='the search ran out of time or memory'
+      ;;
     1)
       # raft_sim: "VIOLATION of iS6 by seed 7" and a sentence below it; raft_explore: "violation: iS6: ...".
       named=$(sed -n '/^VIOLATION of /{s/^VIOLATION of //; s/ by seed .*//; N; s/\n */: /; p; q}' "$work/killer.out")
