@@ -27,7 +27,6 @@ class SpaceCheck final : public Watcher {
 
   void on_written(NodeId node, const WriteBatch& batch, std::error_code error) override;
   void on_measured(NodeId node) override { measuring_.insert(node); }
-  void on_host_usage(NodeId node, std::uint64_t mean_bytes) override { mean_bytes_[node] = mean_bytes; }
   void on_stepped(NodeId node, const Core& core) override;
   void on_core_started(NodeId node, const CoreOptions&, const CoreStart&, const CoreStatus&) override {
     shortages_.erase(node);
@@ -42,7 +41,6 @@ class SpaceCheck final : public Watcher {
 
   Ledger& ledger_;
   std::map<NodeId, Shortage> shortages_;
-  std::map<NodeId, std::uint64_t> mean_bytes_;
   std::set<NodeId> measuring_;  // their storages report free space; any other one only waits
 };
 
