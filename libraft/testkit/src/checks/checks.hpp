@@ -64,6 +64,7 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   [[nodiscard]] BoundsCheck& bounds() { return bounds_; }
   [[nodiscard]] SleepCheck& sleep() { return sleep_; }
   [[nodiscard]] ClientCheck& clients() { return clients_; }
+  [[nodiscard]] const SpaceCheck& space() const { return space_; }
   [[nodiscard]] PromiseCheck& promises() { return promises_; }
   [[nodiscard]] const Ledger& ledger() const { return ledger_; }
 
@@ -94,6 +95,7 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   void on_published(NodeId node, const SnapshotMeta& meta, const WriteBatch& batch, std::error_code error) override;
   void on_entries_lost(NodeId node, LogIndex first) override;
   void on_measured(NodeId node) override { space_.on_measured(node); }
+  void on_host_usage(NodeId node, std::uint64_t mean_bytes) override { space_.on_host_usage(node, mean_bytes); }
   void on_sealed(NodeId node) override { repairs_.on_sealed(node); }
   void on_damaged(NodeId node) override { repairs_.on_damaged(node); }
   void on_garbled(NodeId node) override { repairs_.on_garbled(node); }

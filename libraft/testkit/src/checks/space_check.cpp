@@ -4,6 +4,7 @@
 
 #include <libraft/error.hpp>
 
+#include <algorithm>
 #include <chrono>
 
 namespace libraft::testkit {
@@ -13,13 +14,14 @@ namespace {
 constexpr std::chrono::milliseconds kRetryGapMax{1100};
 
 /// Returns true if the entries behind the snapshot take a large part of the space, and nothing holds a compaction up.
-bool can_compact(const core::State& state) {
+/// The space is that of the node's own data, and at least `bytes_min`.
+bool can_compact(const core::State& state, std::uint64_t bytes_min = 0) {
   const core::Snapshots& snapshots = state.snapshots;
   if (!snapshots.newest || snapshots.is_taking || snapshots.incoming || snapshots.is_installing()) return false;
   const LogIndex covered = snapshots.newest->last.index;
   if (state.applying.applied < covered || (snapshots.publishing && !snapshots.publishing->compact_to)) return false;
   const std::uint64_t used = state.log.sizes().total() + snapshots.newest->size;
-  return state.log.sizes().between(state.log.start().index, covered) > used / 8;
+  return state.log.sizes().between(state.log.start().index, covered) > std::max(used, bytes_min) / 8;
 }
 
 }  // namespace
@@ -52,7 +54,10 @@ void SpaceCheck::on_stepped(NodeId node, const Core& core) {
   if (shortage == shortages_.end() || shortage->second.has_tried || !measuring_.contains(node)) return;
   const core::State& state = core::state_of(core);
   if (!can_compact(state)) shortage->second.wasted = {};
-  if (shortage->second.wasted > 2 * kRetryGapMax + 3 * state.options.election_timeout) {
+  if (shortage->second.wasted <= 2 * kRetryGapMax + 3 * state.options.election_timeout) return;
+  if (!can_compact(state, mean_bytes_[node])) {
+    has_excused_ = true;
+  } else {
     ledger_.verdicts.report("iL15", node, "the node waits for space, but keeps the entries that its snapshot covers");
   }
 }

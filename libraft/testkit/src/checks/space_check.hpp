@@ -27,10 +27,14 @@ class SpaceCheck final : public Watcher {
 
   void on_written(NodeId node, const WriteBatch& batch, std::error_code error) override;
   void on_measured(NodeId node) override { measuring_.insert(node); }
+  void on_host_usage(NodeId node, std::uint64_t mean_bytes) override { mean_bytes_[node] = mean_bytes; }
   void on_stepped(NodeId node, const Core& core) override;
   void on_core_started(NodeId node, const CoreOptions&, const CoreStart&, const CoreStatus&) override {
     shortages_.erase(node);
   }
+
+  /// Returns whether iL15 was waived for a small group. The groups of a host may keep equal amounts of covered entries.
+  [[nodiscard]] bool has_excused() const { return has_excused_; }
 
  private:
   struct Shortage {
@@ -41,7 +45,9 @@ class SpaceCheck final : public Watcher {
 
   Ledger& ledger_;
   std::map<NodeId, Shortage> shortages_;
+  std::map<NodeId, std::uint64_t> mean_bytes_;
   std::set<NodeId> measuring_;  // their storages report free space; any other one only waits
+  bool has_excused_ = false;
 };
 
 }  // namespace libraft::testkit

@@ -133,6 +133,7 @@ TrialResult Trial::run() {
   for (const auto& [mark, count] : checks_.marks()) result.marks[std::string(mark)] += count;
   if (guests_) guests_->count(result.requests, result.marks);
   if (checks_.clients().reads_not_judged() != 0) cluster_.waive(Waiver::read_unchecked);
+  if (checks_.space().has_excused()) cluster_.waive(Waiver::small_log_kept);
   result.waivers = cluster_.waivers();
   result.pairs = pairs_.counts();
   return result;

@@ -49,6 +49,7 @@
   ROW(restarted_to_find_damage, 7, "A node without a scrub is restarted, so that it finds its damage.") \
   ROW(rival_evicted, 3, "The operator chooses one of two placements, and takes the disks of the other out.") \
   ROW(slow_leader_stopped, 1, "A leader with a slow disk is stopped, because the clients make no progress.") \
+  ROW(small_log_kept, 1, "A group on a full volume keeps covered entries, because they are few for its host.") \
   ROW(state_deleted, 4, "A durable state is deleted, because it is ahead of its damaged log.") \
   ROW(state_unchecked, 15, "A state is not compared at a snapshot, because its disk has a fault.") \
   ROW(superblocks_lost, 1, "The run ends early, because a repair needs a voter without superblocks.") \

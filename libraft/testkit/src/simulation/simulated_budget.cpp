@@ -1,5 +1,6 @@
 #include "simulation/simulated_budget.hpp"
 
+#include "core/state.hpp"
 #include "simulation/simulated_events.hpp"
 
 #include <fmt/format.h>
@@ -42,10 +43,23 @@ SimulatedBudget::SimulatedBudget(std::uint64_t seed, NodeId host)
 void SimulatedBudget::forget_nodes() {
   constexpr std::size_t kSnapshotsMax = 8;  // the simulation does not limit them
   used_.clear();
+  bytes_.clear();
   space_ = std::make_shared<node::SharedSpace>(kSnapshotsMax);
 }
 
-void SimulatedBudget::note(GroupId group, const node::PermitsHeld& used) {
+std::uint64_t SimulatedBudget::mean_bytes() const {
+  std::uint64_t sum = 0;
+  for (const auto& [group, bytes] : bytes_) sum += bytes;
+  return bytes_.empty() ? 0 : sum / bytes_.size();
+}
+
+void SimulatedBudget::note(GroupId group, const node::PermitsHeld& used, const Core* core) {
+  if (core == nullptr) {
+    bytes_.erase(group);
+  } else {
+    const core::State& state = core::state_of(*core);
+    bytes_[group] = state.log.sizes().total() + (state.snapshots.newest ? state.snapshots.newest->size : 0);
+  }
   used_[group] = used;
   for (const KindOfPermit& kind : kKindsOfPermits) {
     if (used.*kind.used == 0 || !excess_.empty()) continue;

@@ -25,7 +25,10 @@ class SimulatedBudget {
   [[nodiscard]] const std::shared_ptr<node::SharedSpace>& space() const { return space_; }
 
   /// Notes what the node of `group` does after a job. The nodes report that apart from their tickets.
-  void note(GroupId group, const node::PermitsHeld& used);
+  /// `core` is null if the node has none.
+  void note(GroupId group, const node::PermitsHeld& used, const Core* core);
+  /// Returns the size of the log and the snapshot of an average group. It does not rely on space().
+  [[nodiscard]] std::uint64_t mean_bytes() const;
   /// A new process begins.
   void forget_nodes();
   /// Describes the first time that the nodes did more than a limit allows. Empty if they never did.
@@ -37,6 +40,7 @@ class SimulatedBudget {
   const std::shared_ptr<node::SharedBudget> shared_;
   std::shared_ptr<node::SharedSpace> space_;  // of the present process
   std::map<GroupId, node::PermitsHeld> used_;
+  std::map<GroupId, std::uint64_t> bytes_;
   std::string excess_;
 };
 

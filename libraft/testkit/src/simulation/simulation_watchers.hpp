@@ -70,6 +70,9 @@ class Watchers {
   void on_measured(NodeId node) const {
     for (Watcher* watcher : list_) watcher->on_measured(node);
   }
+  void on_host_usage(NodeId node, std::uint64_t mean_bytes) const {
+    for (Watcher* watcher : list_) watcher->on_host_usage(node, mean_bytes);
+  }
   void on_sealed(NodeId node) const {
     for (Watcher* watcher : list_) watcher->on_sealed(node);
   }

@@ -394,7 +394,11 @@ FaultFileSystem& Simulation::World::state_machine_disk(Member& member) const {
 
 void Simulation::World::on_protocol_ran(NodeId id) {
   Member& member = this->member(id);
-  if (is_on_hosts()) first_.member(id).budget->note(group_, member.node->permits_held());
+  if (is_on_hosts()) {
+    SimulatedBudget& budget = *first_.member(id).budget;
+    budget.note(group_, member.node->permits_held(), member.node->core());
+    watchers_.on_host_usage(id, budget.mean_bytes());
+  }
   if (!watchers_.empty()) {
     if (const Core* core = member.node->core()) {
       if (!member.has_failed) watchers_.on_stepped(id, *core);

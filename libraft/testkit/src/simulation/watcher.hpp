@@ -102,6 +102,8 @@ struct Watcher {
   virtual void on_published(NodeId, const SnapshotMeta&, const WriteBatch&, std::error_code) {}
   virtual void on_memo_written(NodeId, [[maybe_unused]] std::string_view memo) {}
   virtual void on_measured(NodeId) {}  ///< the storage has reported its free space
+  /// On a host, this precedes on_stepped(). `mean_bytes` is the size of the log and the snapshot of an average group.
+  virtual void on_host_usage(NodeId, [[maybe_unused]] std::uint64_t mean_bytes) {}
   /// The storage was idle or was closed without a fault, so it has had the time to record where its log ends.
   virtual void on_sealed(NodeId) {}
   /// Storage::salvage succeeded.

@@ -56,6 +56,7 @@ void GroupWatch::finish() {
   checks_.clients().finish();
   report();
   if (checks_.clients().reads_not_judged() != 0) stage_.waivers.insert(Waiver::read_unchecked);
+  if (checks_.space().has_excused()) stage_.waivers.insert(Waiver::small_log_kept);
   for (const auto& [mark, times] : checks_.marks()) {
     if (times != 0) stage_.marks[std::string(mark)] += times;
   }

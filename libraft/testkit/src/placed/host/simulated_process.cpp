@@ -58,7 +58,7 @@ class SimulatedProcess::WatchedNode final : private node::CoreListener, private 
     lanes_.runtime.end_life();
     node.reset();
     lanes_.release();  // again, because the destructor may have posted a job
-    if (has_budget_ && process_.budget_) process_.budget_->note(group_, {});
+    if (has_budget_ && process_.budget_) process_.budget_->note(group_, {}, nullptr);
     if (watch_ != nullptr && !has_stopped_) watchers().on_crashed(host());
   }
   WatchedNode(const WatchedNode&) = delete;
@@ -92,7 +92,8 @@ class SimulatedProcess::WatchedNode final : private node::CoreListener, private 
   void after_protocol(const node::Node& own) {
     Stage& stage = machine_.site.stage;
     if (has_budget_ && process_.budget_) {
-      process_.budget_->note(group_, own.permits_held());
+      process_.budget_->note(group_, own.permits_held(), own.core());
+      watchers().on_host_usage(host(), process_.budget_->mean_bytes());
       if (!process_.budget_->excess().empty()) stage.fail("iB7", process_.budget_->excess());
     }
     const Core* const core = own.core();

@@ -198,6 +198,7 @@ std::string GuestGroup::situation() const {
 void GuestGroup::count(std::uint64_t& requests, std::map<std::string, std::uint64_t>& marks) {
   requests += clients_.completed();
   if (checks_.clients().reads_not_judged() != 0) cluster_.waive(Waiver::read_unchecked);
+  if (checks_.space().has_excused()) cluster_.waive(Waiver::small_log_kept);
   for (const auto& [mark, times] : checks_.marks()) {
     if (times != 0) marks[std::string(mark)] += times;
   }
