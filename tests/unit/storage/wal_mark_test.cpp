@@ -220,6 +220,23 @@ TEST_CASE("a crash at any call of an update leaves the old mark or the new one")
   }
 }
 
+TEST_CASE("a write error tears at most one superblock, and the next start restores it") {
+  const std::string before(1500, 'a');
+  const std::string after(1500, 'b');
+  const unsigned torn = GENERATE(0u, 1u);
+  WalBench wal;
+  REQUIRE_FALSE(wal.storage->write_memo(before));
+  wal.disk.fail_next(testkit::FileCall::write_at, errc::io_error, torn);
+  REQUIRE(wal.storage->write_memo(after) == errc::io_error);
+  wal.storage->close();
+  const std::string& kept = torn == 0 ? before : after;
+  CHECK_THAT(wal.difference({}, kept), Equals(""));
+  CHECK_THAT(wal.storage->error_detail(), StartsWith(kMarkPaths[torn]));
+  wal.storage->close();
+  wal.flip(kMarkPaths[1 - torn], 100);
+  CHECK_THAT(wal.difference({}, kept), Equals(""));
+}
+
 TEST_CASE("a full disk refuses a memo or a vote that needs a larger mark, and keeps nothing of it") {
   WalBench wal;
   REQUIRE_FALSE(wal.storage->write_memo(std::string(3400, 'a')));

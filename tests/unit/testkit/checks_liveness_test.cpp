@@ -16,8 +16,10 @@ TEST_CASE("iL1 and iL3: healed nodes must have a leader and the same state in ti
   stage.ledger.verdicts.set_time(TimePoint(11s));
   CHECK_FALSE(liveness.judge_leader());
   CHECK(stage.verdict().empty());
+  CHECK_FALSE(liveness.is_leader_overdue());
   SECTION("no leader") {
     stage.ledger.verdicts.set_time(TimePoint(12s));
+    CHECK(liveness.is_leader_overdue());
     CHECK_FALSE(liveness.judge_leader());
     CHECK(stage.verdict() == "iL1");
   }

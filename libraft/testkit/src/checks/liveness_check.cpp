@@ -120,6 +120,10 @@ bool LivenessCheck::is_late(int timeouts, Duration allowance) const {
   return ledger_.verdicts.now() - begun_ > timeouts * timeout_max_ + allowance;
 }
 
+bool LivenessCheck::is_leader_overdue() const {
+  return is_late(kLeaderTimeouts) && !has_leader();
+}
+
 bool LivenessCheck::judge_leader() {
   if (has_leader()) return true;
   if (is_late(kLeaderTimeouts)) ledger_.verdicts.report("iL1", {}, "the healed nodes did not elect a leader in time");

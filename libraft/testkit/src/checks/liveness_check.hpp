@@ -43,6 +43,9 @@ class LivenessCheck final : public Watcher {
   /// Returns true if iL6 holds only because the healed nodes have handed over to a broken one.
   [[nodiscard]] bool has_excused_elections() const;
 
+  /// Returns whether judge_leader() would report a violation now.
+  [[nodiscard]] bool is_leader_overdue() const;
+
   // Each function returns whether its rule holds. It reports a violation if the rule does not hold in time.
   bool judge_leader();
   /// `oldest` is the time when the oldest waiting operation began; kNever if there is none. `allowance` is added to the

@@ -104,6 +104,8 @@ class Trial final : private Watcher {
   void take(const BrokenRule& broken);
   /// Runs until the members among `nodes` have repaired their data and vote again (iL11).
   bool await_repairs(const std::set<NodeId>& nodes);
+  /// Runs until the healed nodes have a leader (iL1).
+  bool await_election();
 
   // Watcher.
   void on_crashed(NodeId id) override;

@@ -76,10 +76,10 @@ bool FaultLimits::can_decide(const std::set<NodeId>& nodes) const {
   return ledger_.can_decide(nodes) && std::all_of(goals.begin(), goals.end(), can_reach);
 }
 
-bool FaultLimits::needs_lost_superblocks() const {
+bool FaultLimits::needs_old_disk_of(const std::set<NodeId>& nodes) const {
   const std::vector<Peer>& voters = ledger_.history.committed_configuration().value.voters;
-  return std::any_of(voters.begin(), voters.end(), [this](const Peer& voter) {
-    return without_superblocks_.contains(voter.id) && !ledger_.is_intact(voter) && !can_do_without(voter.id);
+  return std::any_of(voters.begin(), voters.end(), [&](const Peer& voter) {
+    return nodes.contains(voter.id) && !ledger_.is_intact(voter) && !can_do_without(voter.id);
   });
 }
 

@@ -50,7 +50,9 @@ class FaultLimits final : public Watcher {
   [[nodiscard]] bool can_decide(const std::set<NodeId>& nodes) const;
   /// Returns whether the cluster needs a voter that has lost both superblocks: one by damage, and the other by a later
   /// power failure. That counts as a lost disk, so the cluster must wait for an administrator.
-  [[nodiscard]] bool needs_lost_superblocks() const;
+  [[nodiscard]] bool needs_lost_superblocks() const { return needs_old_disk_of(without_superblocks_); }
+  /// The same if a write error has struck the voter between its last start and the loss.
+  [[nodiscard]] bool needs_superblocks_lost_by_write_error() const { return needs_old_disk_of(lost_by_write_error_); }
 
   /// Returns whether the cluster must recover by itself from this damage.
   [[nodiscard]] bool can_corrupt(NodeId id, std::span<const Corruption> corruptions) const;
@@ -69,9 +71,13 @@ class FaultLimits final : public Watcher {
 
   // Watcher: follows the memos.
   void on_recovered(NodeId id, const std::optional<RecoveredState>& state) override {
-    if (state && state->memo.empty() && !memo_of(id).empty()) without_superblocks_.insert(id);
+    if (state && state->memo.empty() && !memo_of(id).empty()) {
+      without_superblocks_.insert(id);
+      if (failing_writes_.contains(id)) lost_by_write_error_.insert(id);
+    }
     memos_[id] = state ? state->memo : "";
     torn_.erase(id);
+    failing_writes_.erase(id);
     failing_syncs_.erase(id);
   }
   void on_written(NodeId id, const WriteBatch&, std::error_code error) override {
@@ -79,6 +85,7 @@ class FaultLimits final : public Watcher {
   }
   void on_fault(const FaultNote& note) override {
     if (note.kind == "disk.torn_write") torn_.insert(note.node);
+    if (note.kind == "disk.write_error") failing_writes_.insert(note.node);
     if (note.kind == "disk.sync_error") failing_syncs_.insert(note.node);
   }
   void on_memo_written(NodeId id, std::string_view memo) override { memos_[id] = memo; }
@@ -91,6 +98,7 @@ class FaultLimits final : public Watcher {
   [[nodiscard]] std::string memo_of(NodeId id) const;
   [[nodiscard]] DiskSurvey survey(NodeId id, std::span<const Corruption> corruptions = {}) const;
   [[nodiscard]] std::vector<Membership> open_goals() const;
+  [[nodiscard]] bool needs_old_disk_of(const std::set<NodeId>& nodes) const;
   [[nodiscard]] bool has_old_copy() const;
   /// Returns whether no change of members is in progress or asked for.
   [[nodiscard]] bool are_members_settled() const;
@@ -109,6 +117,8 @@ class FaultLimits final : public Watcher {
   const bool is_patient_;
   std::map<NodeId, std::string> memos_;
   std::set<NodeId> without_superblocks_;
+  std::set<NodeId> lost_by_write_error_;
+  std::set<NodeId> failing_writes_;
   std::set<NodeId> torn_;           // their last crash tore a write, which can be that of a memo beside an idle log
   std::set<NodeId> failing_syncs_;  // the error may strike a start, which then writes the last write again
 };

@@ -107,7 +107,7 @@ void Trial::recover_core() {
   LivenessCheck& liveness = checks_.liveness();
   const TimePoint begun = agenda_.now();
   liveness.begin({core.begin(), core.end()}, timeout);
-  if (!await([&] { return liveness.judge_leader(); })) return;
+  if (!await_election()) return;
   // Requests from before the recovery may still have to time out.
   const Duration patience = std::max(settings_.clients.patience, settings_.clients.timeout);
   clients_.forget_progress();
@@ -173,6 +173,16 @@ bool Trial::await_repairs(const std::set<NodeId>& nodes) {
     run_to(agenda_.now() + milliseconds(200));
   }
   return !finding_;
+}
+
+bool Trial::await_election() {
+  LivenessCheck& liveness = checks_.liveness();
+  await([&] {
+    is_beyond_limits_ = !guests_ && liveness.is_leader_overdue() && limits_.needs_superblocks_lost_by_write_error();
+    return is_beyond_limits_ || liveness.judge_leader();
+  });
+  if (is_beyond_limits_) cluster_.waive(Waiver::superblocks_lost);
+  return !finding_ && !is_beyond_limits_;
 }
 
 void Trial::replace_broken(const std::set<NodeId>& core) {
