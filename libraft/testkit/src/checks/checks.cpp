@@ -28,9 +28,9 @@ Checks::Checks(const CheckOptions& options)
   if (options.describe_state) ledger_.history.accept_any_snapshot_bytes();
 }
 
-void Checks::finish() {
+void Checks::finish(const std::set<NodeId>& without_superblocks) {
   clients_.finish();
-  if (!ledger_.is_committed_durable()) {
+  if (!ledger_.is_committed_durable(without_superblocks)) {
     ledger_.verdicts.report("iD8", {}, "a committed entry is not durable on a quorum");
   }
 }

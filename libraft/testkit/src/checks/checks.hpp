@@ -70,7 +70,8 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
 
   /// Call this at the end of a run. Checks the remaining reads, and that all committed entries are durable on a quorum
   /// (iD8).
-  void finish();
+  /// For `without_superblocks`, see Ledger::is_committed_durable().
+  void finish(const std::set<NodeId>& without_superblocks = {});
   /// Returns all marks of cores, nodes and checks in a fixed order, including those that were never hit.
   [[nodiscard]] std::vector<MarkCount> marks() const;
 

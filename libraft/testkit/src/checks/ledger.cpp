@@ -30,12 +30,13 @@ bool Ledger::was_durable_on_quorum(const Configuration& configuration, LogId id)
   });
 }
 
-bool Ledger::is_committed_durable() const {
+bool Ledger::is_committed_durable(const std::set<NodeId>& without_superblocks) const {
   const LogIndex committed = history.committed();
   if (committed == LogIndex{}) return true;
   const LogId last{committed, history.committed_at(committed).term};
-  return is_quorum(history.committed_configuration().value,
-                   [&](const Peer& voter) { return is_intact(voter) && disks.at(voter.id).log.covers(last); });
+  return is_quorum(history.committed_configuration().value, [&](const Peer& voter) {
+    return (is_intact(voter) || without_superblocks.contains(voter.id)) && disks.at(voter.id).log.covers(last);
+  });
 }
 
 bool Ledger::is_member(NodeId id) const {

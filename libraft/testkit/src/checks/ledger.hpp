@@ -110,7 +110,8 @@ struct Ledger {
   /// because the leader could not know it.
   [[nodiscard]] bool was_durable_on_quorum(const Configuration& configuration, LogId id) const;
   /// Returns whether the last committed entry is durable on a quorum of the disks that still exist.
-  [[nodiscard]] bool is_committed_durable() const;
+  /// The voters in `without_superblocks` have kept their logs under a new incarnation, and these logs count.
+  [[nodiscard]] bool is_committed_durable(const std::set<NodeId>& without_superblocks = {}) const;
 
   /// Returns whether the newest committed configuration lists this node.
   [[nodiscard]] bool is_member(NodeId id) const;

@@ -53,6 +53,7 @@ class FaultLimits final : public Watcher {
   [[nodiscard]] bool needs_lost_superblocks() const { return needs_old_disk_of(without_superblocks_); }
   /// The same if a write error has struck the voter between its last start and the loss.
   [[nodiscard]] bool needs_superblocks_lost_by_write_error() const { return needs_old_disk_of(lost_by_write_error_); }
+  [[nodiscard]] const std::set<NodeId>& without_superblocks() const { return without_superblocks_; }
 
   /// Returns whether the cluster must recover by itself from this damage.
   [[nodiscard]] bool can_corrupt(NodeId id, std::span<const Corruption> corruptions) const;

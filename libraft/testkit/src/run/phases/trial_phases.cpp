@@ -28,7 +28,7 @@ void Trial::go_through_phases() {
   if (!finding_) recover_core();
   if (!finding_ && !is_beyond_limits_) heal_all();
   if (is_beyond_limits_) {
-    checks_.finish();  // safety still holds
+    checks_.finish(limits_.without_superblocks());  // safety still holds
     return take_verdict();
   }
   if (!finding_) maintain();
