@@ -116,10 +116,12 @@ std::unique_ptr<StateMachine> Cluster::make_machine(NodeId id) {
 // A service that cannot open its state starts no node, so the faults of that disk spare this call.
 std::unique_ptr<StateMachine> Cluster::open_durable_machine(NodeId id) {
   SimulatedDisk& disk = state_disk_of(simulation_, id);
+  // After a stop that has timed out, a power failure may still be pending, or may have struck the old destructor.
+  disk.forget_faults();
+  if (disk.files().power_is_off()) disk.crash(Unsynced::drawn);
   if (!disk.has_had_fault()) return service_.durable_machine(disk.files());
   const Result<std::uint64_t> bytes_left = disk.files().free_bytes("/");
   const bool is_full = disk.free();
-  disk.forget_faults();
   auto machine = service_.durable_machine(disk.files());
   if (is_full && bytes_left) disk.fill(*bytes_left);
   disk.begin_life();
