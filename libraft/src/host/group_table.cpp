@@ -14,6 +14,10 @@ namespace {
 /// After this time, the next group gets its turn, so that a stuck state machine does not keep the log from shrinking.
 constexpr std::chrono::seconds kSnapshotTurn{5};
 
+/// True while this thread holds the lock of a table and asks a node for a snapshot. A node that has no memory for the
+/// request ends it inside the call.
+thread_local bool is_asking_for_snapshot = false;
+
 }  // namespace
 
 task::Task<Result<GroupTable::Claim>> GroupTable::claim(std::vector<GroupId> groups) {
@@ -131,12 +135,18 @@ void GroupTable::begin_snapshots() {
     }
     // The node logs a failure itself, and the log copies the entries that remain.
     const auto on_end = [self = shared_from_this(), group](std::error_code, LogId) {
+      if (is_asking_for_snapshot) {
+        self->snapshots_wanted_.erase(group);
+        return;
+      }
       const std::lock_guard lock(self->mutex_);
       self->snapshots_wanted_.erase(group);
       self->begin_snapshots();
     };
+    is_asking_for_snapshot = true;
     base::with_retries(
         [&] { found->second.node->snapshot(kSnapshotTurn, detail::make_completion<std::error_code, LogId>(on_end)); });
+    is_asking_for_snapshot = false;
   }
 }
 
