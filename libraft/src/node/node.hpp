@@ -77,7 +77,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
 
-  // Any thread. Each completion runs exactly once, on the protocol lane, never inside the call.
+  // Any thread. Each completion runs exactly once, on the protocol lane. But if memory runs out, a request other than a
+  // start or a stop can end inside the call: its completion gets errc::overloaded, or is destroyed.
 
   /// Recovers from the storage (and formats an empty one), then takes part in the cluster. After an error the node is
   /// in state `failed`. If the disk is full, it waits for space.
