@@ -223,13 +223,17 @@ void damage(std::optional<std::string>& file, Choices& choices) {
   }
 }
 
-void try_damaged(Choices choices) {
-  static const std::vector<Variant> variants = [] {
+const std::vector<Variant>& variants() {
+  static const std::vector<Variant> made = [] {
     std::vector<Variant> all;
     for (Files& files : valid_files()) all.emplace_back(std::move(files));
     return all;
   }();
-  const Variant& variant = variants[choices.below(variants.size())];
+  return made;
+}
+
+void try_damaged(Choices choices) {
+  const Variant& variant = variants()[choices.below(variants().size())];
   Files files = variant.files;
   const std::size_t count = 1 + choices.below(4);
   for (std::size_t i = 0; i < count; ++i) damage(files[choices.below(files.size())], choices);
@@ -354,6 +358,12 @@ std::vector<std::string> libraft::fuzz::seeds() {
     all.push_back(plain);
   }
   return all;
+}
+
+/// With sanitizers, making the variants takes many seconds. Here they do not count against the time limit of an input.
+extern "C" int LLVMFuzzerInitialize(int* /*count*/, char*** /*arguments*/) {
+  variants();
+  return 0;
 }
 
 int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
