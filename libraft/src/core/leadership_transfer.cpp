@@ -117,6 +117,7 @@ void on_timeout_now(Context& context, const Routing& route) {
   if (!state.takeover || state.takeover->term != state.term || state.takeover->last != state.log.last())
     state.takeover = Takeover{state.term, state.log.last(), context.now, {}};
   state.takeover->until = context.now + state.options.heartbeat_interval;
+  state.takeover->expects_commit = context.now - state.takeover->since < state.options.election_timeout / 4;
 }
 
 /// A leader answers no command before it has applied the earlier ones. The old leader can go on if this takes long, so
@@ -132,9 +133,7 @@ void advance_takeover(Context& context) {
   const bool is_free = std::holds_alternative<Follower>(state.role) || std::holds_alternative<PreCandidate>(state.role);
   const bool obeys = is_wanted && is_free && may_campaign(state) && !is_unfit_to_lead(state);
   if (obeys && context.now > asked.until) return;
-  const TimePoint last_asked_at = asked.until - state.options.heartbeat_interval;
-  const bool expects_commit = last_asked_at - asked.since < state.options.election_timeout / 4;
-  if (obeys && has_backlog(state, expects_commit ? asked.last.index : LogIndex{}))
+  if (obeys && has_backlog(state, asked.expects_commit ? asked.last.index : LogIndex{}))
     return context.mark(Mark::transfer_waits_for_apply);
   state.takeover.reset();
   if (!obeys) return;

@@ -115,6 +115,8 @@ struct Takeover {
   LogId last;       ///< a later entry shows that the leader has given up
   TimePoint since;  ///< the first request
   TimePoint until;  ///< the leader asks again while it waits
+  /// The newest request came soon after the first, so the leader may still commit `last`.
+  bool expects_commit = true;
   friend bool operator==(const Takeover&, const Takeover&) = default;
 };
 

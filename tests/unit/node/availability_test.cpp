@@ -195,6 +195,21 @@ TEST_CASE("the target of a transfer waits only briefly for entries that its lead
   CHECK(cluster.comes_to_lead(2, 250ms));
 }
 
+TEST_CASE("a change of its timeouts does not end the wait of a transfer's target before the next request") {
+  LedByFirst cluster;
+  NodeWorld& world = cluster.world;
+  cluster.cut_link_to(3);
+  world[1].runtime->block(Lane::storage);
+  world[1].propose("only on the disk of 2");
+  world[1].transfer(NodeId{2}, 1s);
+  world.pass(220ms);  // for two requests, both within a quarter of the old election timeout
+  world[2].node->set_options({.election_timeout = 300ms, .heartbeat_interval = 30ms}, nullptr,
+                             make_plain_request().first);
+  world.pass(1ms);
+  CHECK(world[1].leads());
+  CHECK(cluster.comes_to_lead(2, 250ms));
+}
+
 TEST_CASE("a leader repeats its request to take over as often as the target expects") {
   LedByFirst cluster;
   NodeWorld& world = cluster.world;
