@@ -98,6 +98,8 @@ void Node::begin_to_repair(Salvage& salvage, const protocol::Metadata& metadata)
       RepairDriver::Parts{salvage, *components_.storage, *components_.transport, runtime_, reporter_, *this,
                           held_ ? &*held_ : nullptr, budget_link_.get()});
   if (!is_repeated) reporter_.log(LogLevel::warning, "{}", repair_->repair().situation(options_));
+  // The repair ignores other histories. If a recovery has replaced this one, only the host can end the wait.
+  board_.note_founder(metadata.founder);
   on_repair_step();
   if (!start_transport()) return;
   if (state_ == NodeState::starting) enter(NodeState::running);

@@ -46,6 +46,11 @@ void StatusBoard::note_repair(std::string repair, const protocol::RepairPlan* pl
   versions_ = members_.value.versions;
 }
 
+void StatusBoard::note_founder(Incarnation founder) {
+  const std::lock_guard lock(mutex_);
+  if (founder != Incarnation{}) core_.founder = founder;
+}
+
 void StatusBoard::note_space_wait(bool is_waiting) {
   const std::lock_guard lock(mutex_);
   waits_for_space_ = is_waiting;

@@ -36,6 +36,8 @@ class StatusBoard {
   void note_round(const Driver& driver, const Metrics& metrics);
   /// The node has no core. `repair` says why, and `plan` is null until the storage is examined.
   void note_repair(std::string repair, const protocol::RepairPlan* plan, const Metrics& metrics);
+  /// The storage names this committed founder. Zero changes nothing.
+  void note_founder(Incarnation founder);
 
   /// The node has no core, and needs space before it can get one.
   void note_space_wait(bool is_waiting);

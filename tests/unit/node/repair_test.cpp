@@ -68,6 +68,20 @@ TEST_CASE("a cluster without an intact copy of an entry stays unavailable and na
   CHECK(waiting->is_done());
 }
 
+TEST_CASE("a node that starts with a damaged log tells its host which history it has") {
+  WalWorld world(3);
+  world.start();
+  world.write({"first", "second", "third"});
+  const Incarnation founder = world[1].node->founder();
+  REQUIRE(founder != Incarnation{});
+  world.stop_all();
+  world.flip(world[1], ".wal", "second");
+  world.restart(world[1]);
+  world.pass(1s);
+  REQUIRE_FALSE(world[1].status().repair.empty());
+  CHECK(world[1].node->founder() == founder);
+}
+
 TEST_CASE("a damaged node does not help to elect a leader that lacks its entries") {
   WalWorld world(3);
   Member& leader = world.start();

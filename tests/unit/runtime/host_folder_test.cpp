@@ -60,6 +60,27 @@ TEST_CASE_METHOD(HostCluster, "hosts that all start with a damaged log repair th
   CHECK(comes_true([&] { return !std::filesystem::exists(segment_of(2)) && !std::filesystem::exists(segment_of(3)); }));
 }
 
+TEST_CASE_METHOD(HostCluster, "a host that starts with a damaged placement joins the one that was recovered from it") {
+  start_all();
+  REQUIRE(!running[3]->placement().create_groups({{1}}));
+  REQUIRE(comes_true([&] { return !running[1]->groups().empty(); }));
+  REQUIRE(count_up(*running[1], 1) == "1");
+  running = {};
+  const std::string segment = folder / "3/placement/0000000000000002.wal";
+  damage_text(segment, peers.front().address);  // in the header, which the node can rebuild alone
+  damage_text(segment, peers.front().address);  // in the first entry
+
+  Placement& placement = start(setup_of(1)).placement();
+  REQUIRE(placement.recover(placement.plan_recovery().value()));
+  GroupHost& host = start(setup_of(3));
+  REQUIRE(comes_true([&] { return lines->has("needs an intact copy of entry 1 "); }));
+  REQUIRE(comes_true([&] { return lines->has("a recovery has replaced it by the placement of host 1"); }));
+  CHECK(!placement.add_host(peers.back()));
+  ReadOptions options;
+  options.timeout = std::chrono::seconds(60);
+  CHECK(host.query({1}, "", options).value().reply.view() == "1");
+}
+
 TEST_CASE_METHOD(HostCluster, "a single node refuses the folder of a host") {
   const HostSetup setup = setup_alone();
   start(setup);
