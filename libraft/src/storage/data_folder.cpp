@@ -101,10 +101,13 @@ std::error_code DataFolder::open_storage(bool is_lazy) {
   if (const std::error_code error = prepare().error()) return error;
   auto stored = make_storage_(text_of(path_));
   storage::Opened opened = is_lazy ? stored->open_lazily() : stored->open();
-  storage::Opened found =
-      opened.error() == errc::corrupt_data && stored->can_salvage() ? salvaged_state(*stored) : opened;
-  if (found.error() == errc::no_space && kinds_of_logs_in(path_) == std::pair(false, false))
-    found = std::optional<RecoveredState>();  // the node waits for space
+  storage::Opened found = opened;
+  // The node repairs the damage, or waits for space. A salvage only reads.
+  if (opened.error() == errc::no_space && kinds_of_logs_in(path_) == std::pair(false, false)) {
+    found = std::optional<RecoveredState>();
+  } else if ((opened.error() == errc::corrupt_data || opened.error() == errc::no_space) && stored->can_salvage()) {
+    found = salvaged_state(*stored);
+  }
   if (!found) return fail(found.error(), explain_storage_error(found.error(), stored->error_detail()));
   state_ = *std::move(found);
   has_looked_ = true;

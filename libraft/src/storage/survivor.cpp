@@ -41,8 +41,9 @@ Result<OldData> open_old_data(Storage& storage, bool accepts_damage, std::string
   };
   auto opened = storage.open();
   if (opened && !*opened) return fail(errc::not_formatted, "there is no old data");
-  // open() need not read every byte, so its success does not rule out damage.
-  if (accepts_damage && storage.can_salvage() && (opened || opened.error() == errc::corrupt_data)) {
+  // open() need not read every byte, so its success does not rule out damage. It may need space, unlike a salvage.
+  const bool is_readable = opened || opened.error() == errc::corrupt_data || opened.error() == errc::no_space;
+  if (accepts_damage && storage.can_salvage() && is_readable) {
     const auto salvage = storage.salvage();
     if (!salvage) return fail(salvage.error(), "the old data could not be opened");
     return OldData{(*salvage)->damage(), *salvage};

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace libraft::storage {
@@ -34,10 +35,12 @@ Outcome<FoundSuperblock> SuperblockFiles::read() {
   std::size_t missing = 0;
   for (Copy& copy : copies_) {
     const std::string path = directory_.path(copy.name);
-    auto bytes = load(copy, Access::cached);
+    auto bytes = load(copy);
     auto contents = bytes ? decode_superblock_file(*bytes) : bytes.error();
     if (contents) {
       copy.bytes = *std::move(bytes);
+      if (newest && newest->sequence != contents->sequence)
+        found.older = newest->sequence < contents->sequence ? newest->current : contents->current;
       if (newest && newest->sequence >= contents->sequence) continue;
       newest = *std::move(contents);
       sequence_ = newest->sequence;
@@ -64,9 +67,9 @@ Outcome<FoundSuperblock> SuperblockFiles::read() {
   return found;
 }
 
-/// Returns the bytes of a file that count.
-Result<std::string> SuperblockFiles::load(const Copy& copy, Access access) const {
-  auto file = directory_.open(copy.name, access);
+/// Returns the bytes of a file that count. After a failed sync, the cache can have a vote that the device lacks.
+Result<std::string> SuperblockFiles::load(const Copy& copy) const {
+  auto file = directory_.open(copy.name, Access::device);
   if (!file) return file.error();
   std::string bytes(8, '\0');
   if (const auto error = file->read_exactly(0, bytes)) return error;
@@ -82,7 +85,7 @@ std::uint64_t SuperblockFiles::verify() {
   for (Copy& copy : copies_) {
     if (copy.bytes.empty()) continue;
     verified += copy.bytes.size();
-    const auto bytes = load(copy, Access::device);
+    const auto bytes = load(copy);
     if (bytes ? *bytes == copy.bytes : as_damage(bytes.error()) != errc::corrupt_data) continue;
     copy.bytes.clear();
     copy.file.reset();
@@ -96,7 +99,7 @@ Fault SuperblockFiles::check_files() {
     if (!copy.file) continue;
     const Result<std::uint64_t> size = copy.file->size();
     if (!size) return fault(size.error());
-    if (*size >= copy.size && !copy.file->is_removed()) continue;
+    if (*size >= std::max(copy.size, kSuperblockStepBytes) && !copy.file->is_removed()) continue;
     copy.bytes.clear();
     copy.file.reset();
   }
@@ -121,18 +124,10 @@ bool SuperblockFiles::needs_repair() const {
 void SuperblockFiles::resume() {
   const std::lock_guard lock(mutex_);
   for (Copy& copy : copies_) {
-    if (copy.bytes.empty()) continue;
-    auto file = directory_.files().open(directory_.path(copy.name), OpenMode::write);
-    const auto size = file ? (*file)->size() : file.error();
-    if (!size || (*file)->sync()) {
-      copy.bytes.clear();
-      continue;
-    }
-    copy.file = *std::move(file);
-    copy.size = *size;
+    if (!copy.bytes.empty() && open(copy)) copy.bytes.clear();
   }
   for (Copy& copy : copies_) {
-    if (copy.bytes.empty() && (newest_.empty() || replace(copy, newest_))) return;
+    if (copy.bytes.empty() && (newest_.empty() || restore(copy))) return;
   }
   for (Copy& copy : copies_) {
     const std::string bytes = copy.bytes;
@@ -140,6 +135,27 @@ void SuperblockFiles::resume() {
     if (error == errc::no_space) copy.bytes = bytes;
     if (error) return;
   }
+}
+
+/// Takes the existing file of a copy, and makes it durable.
+std::error_code SuperblockFiles::open(Copy& copy) const {
+  auto file = directory_.files().open(directory_.path(copy.name), OpenMode::write);
+  const auto size = file ? (*file)->size() : file.error();
+  if (const auto error = size ? (*file)->sync() : size.error()) return error;
+  copy.file = *std::move(file);
+  copy.size = *size;
+  return {};
+}
+
+/// A new file avoids bad sectors. On a full disk, the old one still has its reserved space, and may be overwritten
+/// while the other copy is durable.
+std::error_code SuperblockFiles::restore(Copy& copy) {
+  const auto error = replace(copy, newest_);
+  const bool has_other = copies_[0].file || copies_[1].file;
+  if (error != errc::no_space || !has_other) return error;
+  if (!open(copy) && !overwrite(copy, newest_)) return {};
+  copy.file.reset();
+  return error;
 }
 
 void SuperblockFiles::close() {
@@ -157,6 +173,11 @@ Fault SuperblockFiles::write(std::optional<Superblock> current, std::optional<Su
   return fault(update({0, std::move(current), std::move(rebuilt)}));
 }
 
+bool SuperblockFiles::has_reached_both() const {
+  const std::lock_guard lock(mutex_);
+  return has_reached_both_;
+}
+
 Fault SuperblockFiles::reserve(Superblock current, std::uint64_t more_bytes) {
   if (Fault unknown = check_files()) return unknown;
   const std::lock_guard lock(mutex_);
@@ -172,6 +193,7 @@ Fault SuperblockFiles::reserve(Superblock current, std::uint64_t more_bytes) {
 }
 
 std::error_code SuperblockFiles::update(SuperblockFile contents) {
+  has_reached_both_ = false;
   contents.sequence = sequence_;
   if (encode_superblock_file(contents) != newest_) {
     contents.sequence = ++sequence_;
@@ -189,6 +211,7 @@ std::error_code SuperblockFiles::update(SuperblockFile contents) {
     const auto error = copy.file ? overwrite(copy, newest_) : replace(copy, newest_);
     if (error) return error == errc::no_space && copies_[1 - i].bytes == newest_ ? std::error_code{} : error;
   }
+  has_reached_both_ = true;
   return {};
 }
 

@@ -15,8 +15,9 @@ namespace libraft::storage {
 
 struct FoundSuperblock {
   std::optional<Superblock> superblock;
-  bool is_lost = false;  ///< the directory had a superblock, but no copy is left
-  std::string problem;   ///< names the damaged or missing copies; mostly empty
+  std::optional<Superblock> older;  ///< of an intact copy that the last update has not reached
+  bool is_lost = false;             ///< the directory had a superblock, but no copy is left
+  std::string problem;              ///< names the damaged or missing copies; mostly empty
 
   /// Returns sentences about `problem` for a start that goes on.
   [[nodiscard]] std::string remark() const;
@@ -39,6 +40,9 @@ class SuperblockFiles {
   /// Stores a superblock. After errc::no_space, the old one still counts. If only the second copy finds no space, it
   /// succeeds, and needs_repair() is true.
   [[nodiscard]] Fault write(std::optional<Superblock> current, std::optional<Superblock> rebuilt = std::nullopt);
+  /// Returns false if the last write() has reached only one copy. No promise may rest on such a write: after
+  /// damage to that copy, the older one would pass for the newest.
+  [[nodiscard]] bool has_reached_both() const;
   /// Reserves the space for a superblock that has `more_bytes` more than `current`.
   [[nodiscard]] Fault reserve(Superblock current, std::uint64_t more_bytes);
   /// Gives up each copy whose file was deleted or cut, because it has lost its reserved space. write() restores it.
@@ -58,8 +62,10 @@ class SuperblockFiles {
     std::uint64_t size = 0;      ///< of `file`
   };
 
-  [[nodiscard]] Result<std::string> load(const Copy& copy, Access access) const;
+  [[nodiscard]] Result<std::string> load(const Copy& copy) const;
   [[nodiscard]] Fault fault(std::error_code error) const { return fault_in(directory_.path("mark.*"), error); }
+  [[nodiscard]] std::error_code open(Copy& copy) const;
+  [[nodiscard]] std::error_code restore(Copy& copy);
   [[nodiscard]] std::error_code update(SuperblockFile contents);
   [[nodiscard]] static std::error_code overwrite(Copy& copy, const std::string& bytes);
   [[nodiscard]] std::error_code replace(Copy& copy, const std::string& bytes);
@@ -69,8 +75,9 @@ class SuperblockFiles {
 
   mutable std::mutex mutex_;  // guards the members below
   std::array<Copy, 2> copies_;
-  std::uint64_t sequence_ = 0;  // the highest one that a file may have
-  std::string newest_;          // the bytes with this sequence number
+  std::uint64_t sequence_ = 0;     // the highest one that a file may have
+  std::string newest_;             // the bytes with this sequence number
+  bool has_reached_both_ = false;  // the last update; unlike needs_repair(), this ignores damage since then
 };
 
 }  // namespace libraft::storage

@@ -114,6 +114,7 @@ Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_
       journal_.index().end().segment != segment || (journal_.has_unused_segment() && !is_superblock_stuck_);
   if (needs_superblock_ || wants_superblock_) {
     fault = journal_.write_superblock();
+    if (!fault && needs_superblock_) fault = journal_.check_recorded();
     is_superblock_stuck_ = static_cast<bool>(fault);
     // Once a vote or a truncation is in the log, it is too late for errc::no_space.
     if (fault && (needs_superblock_ || fault.error != errc::no_space)) return {final_error(fault.error), fault.detail};

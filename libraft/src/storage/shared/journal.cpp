@@ -37,6 +37,7 @@ Outcome<Replayed> Journal::replay() {
   hint_files_.survey();
   const auto found = superblock_.read();
   if (!found) return found.fault();
+  if (const auto& oldest = found->older ? found->older : found->superblock) end_in_each_copy_ = oldest->end;
   return replay_or_salvage(directory_, *found, hint_files_.are_in_use() ? &hint_files_ : nullptr);
 }
 
@@ -78,6 +79,7 @@ Fault Journal::finish_resume() {
 Fault Journal::take_over(const Replayed& log) {
   // After a salvage, the superblock must have the states of the groups before a new write hides where the log ended.
   if (Fault fault = store_superblock(bounds_, log.is_salvaged)) return fault;
+  if (Fault fault = check_recorded()) return fault;  // the nodes act on each vote that they find (§3.8)
   if (Fault fault = writer_.remove_remains(log.scanned)) return fault;
   hint_files_.keep_only(bounds_.first, bounds_.end.segment);
   for (const Hints& hints : log.missing_hints) hint_files_.write(hints);
@@ -182,8 +184,13 @@ Fault Journal::store_superblock(const Bounds& bounds, bool needs_groups) {
   }
   if (Fault fault = superblock_.write(superblock_of(bounds, appendix ? *appendix : std::string()))) return fault;
   recorded_ = bounds;
+  if (superblock_.has_reached_both()) end_in_each_copy_ = bounds.end;
   const bool has_freed = !superblock_.needs_repair() && groups_.remove_replaced();
   return appendix || !has_freed ? Fault{} : unless_full(store_superblock(bounds, true));
+}
+
+Fault Journal::check_recorded() const {
+  return end_in_each_copy_ == bounds_.end ? Fault{} : fault_in(directory_.path("mark.*"), errc::no_space);
 }
 
 Fault Journal::check_files() {

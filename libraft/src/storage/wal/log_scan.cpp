@@ -197,6 +197,15 @@ Fault compare(const Directory& directory, const Superblock& manifest, const LogS
                             what, manifest.head.last.index.value, manifest.head.last.term.value));
 }
 
+bool lacks_promise(const std::optional<Superblock>& copy, const LogState& log) {
+  if (!copy) return false;
+  const auto is_unrecorded = [&known = copy->configurations](const ConfigurationAt& each) {
+    return !each.value.outgoing_voters.empty() && std::find(known.begin(), known.end(), each) == known.end();
+  };
+  const std::vector<ConfigurationAt>& all = log.configurations.all();
+  return copy->head.hard_state != log.head.hard_state || std::any_of(all.begin(), all.end(), is_unrecorded);
+}
+
 Outcome<std::optional<LogScan>> without_segments(const Directory& directory, const FoundSuperblock& found) {
   const auto has_snapshot = directory.files().exists(directory.path(kSnapshotName));
   if (!has_snapshot) return fault_in(directory.path(kSnapshotName), has_snapshot.error());
@@ -234,6 +243,7 @@ Outcome<std::optional<LogScan>> scan_log(WalFiles& files, Opening opening, const
   if (!problem.empty()) return damage(problem);
   scan.snapshot = *std::move(snapshot);
   scan.is_manifest_lost = found->is_lost;
+  scan.has_unrecorded_promise = lacks_promise(found->superblock, scan.state) || lacks_promise(found->older, scan.state);
   if (head.last >= scan.side.loss.last) scan.side.loss.last = {};
   if (found->is_lost || scan.log.tail.kind == Tail::Kind::torn) scan.side.loss.is_suspected = true;
   add_text(scan.log.remarks, " ", found->remark());

@@ -18,6 +18,7 @@ struct LogScan {
   SideState side;
   std::optional<SnapshotMeta> snapshot;
   bool is_manifest_lost = false;
+  bool has_unrecorded_promise = false;  ///< a copy of the superblock lacks the term, the vote or a change of the voters
 };
 
 using RecordVisitor = std::function<void(const Place&, const Record&)>;

@@ -76,6 +76,7 @@ class WalStorage final : public SegmentStorage {
 
   Fault append(const WriteBatch& batch);
   Fault after_log(Fault result);
+  Fault record_promise(Log& log);
   Fault write_superblock(Log& log);
   [[nodiscard]] bool superblock_is_behind() const {
     return recorded_ != log_->writer().end() || files_.superblock.needs_repair();
@@ -140,7 +141,9 @@ Fault WalStorage::resume(LogScan& scan) {
   if (log->state().head.configuration.at != LogId{}) log->set_configuration({{}, side_.genesis});
   if (scan.snapshot) log->set_configuration(scan.snapshot->configuration);
   files_.superblock.resume();
-  if (Fault fault = unless_full(write_superblock(*log))) return fault;
+  // The node acts on all that it finds, also on a write that a crash has kept from reaching the superblock (§3.8).
+  if (Fault fault = scan.has_unrecorded_promise ? record_promise(*log) : unless_full(write_superblock(*log)))
+    return fault;
   if (Fault fault = log->writer().remove_remains(scan.log)) return fault;
   adopt(std::move(log));
   return {};
@@ -229,8 +232,9 @@ Fault WalStorage::append(const WriteBatch& batch) {
   if (head.last >= side_.loss.last) side_.loss.last = {};
   if (!is_promise && !cuts && log_->writer().end().segment == segment) return {};
   if (Fault lost = lock_.check()) return lost;
-  const Fault fault = write_superblock(*log_);
-  return is_promise ? Fault{final_error(fault.error), fault.detail} : unless_full(fault);  // tend() tries again
+  if (!is_promise) return unless_full(write_superblock(*log_));  // tend() tries again
+  const Fault fault = record_promise(*log_);
+  return {final_error(fault.error), fault.detail};
 }
 
 /// The superblock gets all acknowledged entries of a deleted segment, so that a repair knows which ones to fetch.
@@ -259,6 +263,11 @@ Result<bool> WalStorage::reclaim() {
 }
 
 // --- The superblock and the scrub ------------------------------------------------------------------------------------
+
+Fault WalStorage::record_promise(Log& log) {
+  if (Fault fault = write_superblock(log)) return fault;
+  return files_.superblock.has_reached_both() ? Fault{} : fault_in(directory_.path("mark.*"), errc::no_space);
+}
 
 /// No space is reserved for the segment index, so a superblock does without it if either copy has no room.
 Fault WalStorage::write_superblock(Log& log) {
