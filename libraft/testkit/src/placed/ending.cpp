@@ -1,5 +1,6 @@
 #include "placed/ending.hpp"
 
+#include "host/data/group_set.hpp"
 #include "placed/operator/drill.hpp"
 #include "routing/replicas.hpp"
 
@@ -273,7 +274,11 @@ void Ending::create_forgotten_groups() {
   std::vector<GroupId> forgotten;
   for (const GroupId group : calls_.wanted) {
     const auto has_had_it = [group](const SimulatedHost& each) {
-      return each.local() != nullptr && each.local()->store.tombstone_of(group) != core::Tombstone();
+      if (each.local() == nullptr) return false;
+      // A replica that was removed in term 0 leaves this file too, but no tombstone.
+      const hosting::ReplicaStore& store = each.local()->store;
+      const Result<bool> is_noted = hosting::GroupSet(store.files(), store.founded_folder()).contains(group);
+      return is_noted && *is_noted;
     };
     if (map->find(group) != nullptr || std::none_of(fleet_.hosts.begin(), fleet_.hosts.end(), has_had_it)) continue;
     forgotten.push_back(group);
