@@ -2,7 +2,8 @@
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 add_library(explorer STATIC ${sources})
-target_include_directories(explorer PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/libraft/src)
+target_include_directories(explorer PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/libraft/src
+  ${PROJECT_SOURCE_DIR}/libraft/testkit/src)
 target_link_libraries(explorer PUBLIC protocol_digest libraft fmt::fmt PRIVATE libraft_xxhash)
 set_target_properties(explorer PROPERTIES CXX_EXTENSIONS OFF)
 libraft_warnings(explorer)

@@ -1,5 +1,6 @@
 // raft_explore visits all states that a small cluster of real Cores can reach. docs/internals/explorer.md explains the
 // bounds and the output.
+#include "checks/invariant_names.hpp"
 #include "command_line.hpp"
 #include "explorer/bounds.hpp"
 #include "explorer/scenario.hpp"
@@ -64,7 +65,8 @@ void explore_start(const Start& start, const SearchLimits& limits, Total& total)
   }
   if (result.violation) {
     ++total.violations;
-    fmt::print("\nviolation: {}\n{}\n", result.violation->rule, scenario(catalogue, *result.violation));
+    fmt::print("\nviolation: {}\n{}\n", libraft::testkit::with_invariant_name(result.violation->rule),
+               scenario(catalogue, *result.violation));
   }
   total.states += result.states;
   total.depth = std::max(total.depth, result.depth);

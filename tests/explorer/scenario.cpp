@@ -1,5 +1,7 @@
 #include "explorer/scenario.hpp"
 
+#include "checks/invariant_names.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -168,7 +170,7 @@ std::string scenario(const Catalogue& catalogue, const Violation& violation) {
       result += "       under way: " + describe(catalogue.message(step.after.messages[i]).message) + "\n";
     }
   }
-  return result + "broken: " + violation.rule + "\n";
+  return result + "broken: " + with_invariant_name(violation.rule) + "\n";
 }
 
 }  // namespace libraft::testkit::explore

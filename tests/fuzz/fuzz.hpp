@@ -1,6 +1,8 @@
 // Shared by all fuzzers: the entry point for libFuzzer, and random choices from input bytes.
 #pragma once
 
+#include "checks/invariant_names.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
@@ -20,7 +22,7 @@ std::vector<std::string> seeds();
 /// Crashes the process if the rule does not hold.
 inline void require(bool holds, const char* rule) {
   if (holds) return;
-  std::fprintf(stderr, "violated: %s\n", rule);
+  std::fprintf(stderr, "violated: %s\n", testkit::with_invariant_name(rule).c_str());
   std::abort();
 }
 

@@ -4,6 +4,7 @@
 // The first bytes choose the options. Then each move has two bytes.
 #include "checks/checks.hpp"
 #include "checks/disk_view.hpp"
+#include "checks/invariant_names.hpp"
 #include "fuzz/fuzz.hpp"
 #include "map_service.hpp"
 
@@ -38,7 +39,7 @@ constexpr std::size_t kNodes = 3;
 constexpr std::size_t kClients = 4;
 
 [[noreturn]] void violated(const std::string& rule) {
-  std::fprintf(stderr, "violated: %s\n", rule.c_str());
+  std::fprintf(stderr, "violated: %s\n", with_invariant_name(rule).c_str());
   std::abort();
 }
 

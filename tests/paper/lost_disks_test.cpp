@@ -119,7 +119,7 @@ TEST_CASE("a voter whose disk is not recorded could elect a leader without a com
   cluster.settle();
   cluster.replace_disk(cluster.node(3));
   connect(cluster, {2, 3});
-  CHECK_THROWS_WITH(campaign(cluster, cluster.node(2)), contains_text("iS5"));
+  CHECK_THROWS_WITH(campaign(cluster, cluster.node(2)), contains_text("violated: iS5 (leader completeness): "));
 }
 
 TEST_CASE("a new disk takes the place of the lost one by joint consensus when it has all entries") {

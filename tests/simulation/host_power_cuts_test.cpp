@@ -1,5 +1,6 @@
 // Cuts the power of a host at each file call of the steps that create, delete or replace data. The host is the one that
 // ships, in a simulated cluster.
+#include "checks/invariant_names.hpp"
 #include "host_scene.hpp"
 #include "support/catch.hpp"
 #include "support/slow_build.hpp"
@@ -39,7 +40,8 @@ std::uint64_t cut_each_call(const Step& step) {
 
     const BrokenRule broken = scene.stage.verdicts.first().value_or(BrokenRule());
     scene.stage.waivers.erase(Waiver::history_unchecked);
-    INFO("the power fails at call " << call << ". " << broken.sentence);
+    INFO("the power fails at call " << call << ". " << with_invariant_name(broken.invariant) << ": "
+                                    << broken.sentence);
     REQUIRE(broken.invariant.empty());
     REQUIRE(has_ended);
     REQUIRE(before.size() >= 10);

@@ -1,5 +1,6 @@
 // Faults that destroy stored data: those that simulate() draws, and stories that lie beyond its limits.
 #include "checks/checks.hpp"
+#include "checks/invariant_names.hpp"
 #include "support/catch.hpp"
 #include "support/counter.hpp"
 #include "support/slow_build.hpp"
@@ -24,7 +25,7 @@ struct CheckedCluster {
   }
   [[nodiscard]] std::string verdict() const {
     const auto& first = checks.verdicts().first();
-    return first ? first->invariant + ": " + first->sentence : "";
+    return first ? testkit::with_invariant_name(first->invariant) + ": " + first->sentence : "";
   }
 
   testkit::Checks checks{{}};

@@ -1,4 +1,5 @@
 // Bugs that the simulator must find.
+#include "checks/invariant_names.hpp"
 #include "run/trial.hpp"
 #include "storage/forwarding_files.hpp"
 #include "support/catch.hpp"
@@ -144,7 +145,7 @@ TEST_CASE("two nodes with one id are flagged") {
     };
     const TrialResult result = Trial(service, settings, {}).run();
     REQUIRE(result.finding);
-    CAPTURE(result.finding->invariant, result.finding->sentence);
+    INFO(with_invariant_name(result.finding->invariant) << ": " << result.finding->sentence);
     CHECK(expected.contains(result.finding->invariant));
   }
 }

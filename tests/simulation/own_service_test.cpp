@@ -231,6 +231,12 @@ TEST_CASE("iR4: a client fails the run with its sentence, and the report names n
         "options.faults = std::vector<std::string>{\"network.loss\", \"process.crash\"};");
 }
 
+TEST_CASE("the trace and the page of a failed run show the name of the invariant") {
+  const auto run = record(judged_service([] { return std::string("too dear"); }), counts_runs(1));
+  CHECK(run.trace.find("VIOLATION of iR4 (clients accept every result): ") != std::string::npos);
+  CHECK(run.html.find("Violation of iR4 (clients accept every result): ") != std::string::npos);
+}
+
 TEST_CASE("an exception of a client is a violation") {
   const Service service = judged_service([]() -> std::string { throw std::runtime_error("out of ink"); });
   const SimulateReport report = simulate(service, counts_runs(1));

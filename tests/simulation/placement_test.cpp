@@ -55,6 +55,11 @@ TEST_CASE("a state machine with a bug in its snapshots fails on hosts with a pla
   REQUIRE(report.violations.size() == 1);
   CHECK(report.violations[0].invariant == "iS7");
   CHECK(report.violations[0].replay == "sim --seed " + std::to_string(report.violations[0].seed) + " --placement");
+
+  options.first_seed = report.violations[0].seed;
+  const testkit::RunRecord run = record(service, options);
+  CHECK(run.trace.find("VIOLATION of iS7 (state machine safety): ") != std::string::npos);
+  CHECK(run.html.find("Violation of iS7 (state machine safety): ") != std::string::npos);
 }
 
 TEST_CASE("the odd seeds of hosts have a placement, unless the options or the service rule that out") {

@@ -1,5 +1,7 @@
 #include "support/core_disk.hpp"
 
+#include "../../libraft/testkit/src/checks/invariant_names.hpp"
+
 #include <libraft/codec.hpp>
 
 #include <algorithm>
@@ -8,7 +10,7 @@
 namespace libraft::test {
 
 void violated(const std::string& rule) {
-  throw std::runtime_error("violated: " + rule);
+  throw std::runtime_error("violated: " + testkit::with_invariant_name(rule));
 }
 void require(bool condition, const std::string& rule) {
   if (!condition) violated(rule);

@@ -8,7 +8,6 @@
 #include <array>
 #include <random>
 #include <set>
-#include <stdexcept>
 
 using namespace libraft;
 using libraft::test::CoreCluster;
@@ -291,7 +290,7 @@ void Schedule::make_with_message(Move move) {
 }
 
 void Schedule::require(bool condition, const char* rule) {
-  if (!condition) throw std::runtime_error(std::string("violated: ") + rule + "\n" + describe());
+  if (!condition) test::violated(std::string(rule) + "\n" + describe());
 }
 
 void Schedule::heal() {

@@ -100,5 +100,5 @@ TEST_CASE("a violation reads as a scenario") {
   const std::string text = scenario(catalogue, *result.violation);
   CHECK(text.find("1.     node 1 times out\n") != std::string::npos);
   CHECK(text.find("2.     node 1's oldest write completes\n") != std::string::npos);
-  CHECK(text.find("broken: iD1: the term on the wire is durable\n") != std::string::npos);
+  CHECK(text.find("broken: iD1 (term durable before sending): the term on the wire is durable\n") != std::string::npos);
 }

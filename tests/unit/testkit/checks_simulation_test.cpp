@@ -1,6 +1,7 @@
 // All checks on simulated clusters, with and without a bug.
 #include "checks/checks.hpp"
 #include "checks/disk_view.hpp"
+#include "checks/invariant_names.hpp"
 #include "simulation/simulated_events.hpp"
 #include "support/catch.hpp"
 #include "unit/testkit/simulation_fixture.hpp"
@@ -93,9 +94,8 @@ class Run {
     }
     is_over_ = true;
     if (!checks_.verdicts().has_violation()) checks_.finish();
-    return checks_.verdicts().first()
-               ? checks_.verdicts().first()->invariant + ": " + checks_.verdicts().first()->sentence
-               : std::string();
+    const auto& first = checks_.verdicts().first();
+    return first ? testkit::with_invariant_name(first->invariant) + ": " + first->sentence : std::string();
   }
 
   Checks& checks() { return checks_; }

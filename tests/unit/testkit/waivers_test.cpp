@@ -67,7 +67,7 @@ TEST_CASE("iT3: the report names the waiver that exceeds its share, and repeats 
   CHECK(exit_code(search.report) == 1);
   CHECK(to_text(search.report)
             .ends_with("most often clients_stopped (in 8 of 200 runs)\n"
-                       "VIOLATION of iT3 by the search\n"
+                       "VIOLATION of iT3 (waivers stay within their share) by the search\n"
                        "  8 of 200 runs used the waiver clients_stopped, but its share of 1 % allows only 7. "
                        "The clients stop, because a change of members needs snapshot after snapshot.\n"
                        "  repeat it with: raft_sim --first 7 --seeds 200 --hosts\n"));

@@ -1,4 +1,5 @@
 // record(): runs one seed and returns its trace and timeline.
+#include "checks/invariant_names.hpp"
 #include "placed/placed_run.hpp"
 #include "placed/stage.hpp"
 #include "run/shrink.hpp"
@@ -73,7 +74,8 @@ RunRecord record_with_placement(const Service& service, const SimulateOptions& o
   const auto on_line = [&trace](std::string_view line) { trace.note(line); };
   record.violation = placed::run_seed(service, options, options.first_seed, &both, on_line).violation;
   const std::string verdict =
-      record.violation ? record.violation->invariant + ": " + record.violation->sentence + "\n" : "";
+      record.violation ? with_invariant_name(record.violation->invariant) + ": " + record.violation->sentence + "\n"
+                       : "";
   record.trace = trace.text() + (record.violation ? "VIOLATION of " + verdict : "");
   record.html =
       timeline.html("Seed " + std::to_string(options.first_seed), record.violation ? "Violation of " + verdict : "");
@@ -97,8 +99,9 @@ RunRecord record(const Service& service, const SimulateOptions& options) {
   RunRecord record;
   record.trace = about + trace.text();
   if (result.finding) {
-    about = "Violation of " + result.finding->invariant + ": " + result.finding->sentence + "\n" + about;
-    record.trace += "VIOLATION of " + result.finding->invariant + ": " + result.finding->sentence + "\n";
+    const std::string verdict = with_invariant_name(result.finding->invariant) + ": " + result.finding->sentence + "\n";
+    about = "Violation of " + verdict + about;
+    record.trace += "VIOLATION of " + verdict;
   }
   record.html = timeline.html("Seed " + std::to_string(settings.seed), about);
   if (result.finding) {

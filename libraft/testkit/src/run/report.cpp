@@ -3,6 +3,7 @@
 
 #include "base/printable.hpp"
 #include "checks/feature_pairs.hpp"
+#include "checks/invariant_names.hpp"
 
 #include <libraft/testkit/simulate.hpp>
 
@@ -47,12 +48,12 @@ std::string waivers_json(const SimulateReport& report) {
 }
 
 std::string to_text(const FailedRun& violation) {
+  const std::string invariant = with_invariant_name(violation.invariant);
   if (violation.invariant == kWaiverRule || violation.invariant == kPairRule) {
-    return fmt::format("VIOLATION of {} by the search\n  {}\n  repeat it with: {}\n", violation.invariant,
-                       violation.sentence, violation.replay);
+    return fmt::format("VIOLATION of {} by the search\n  {}\n  repeat it with: {}\n", invariant, violation.sentence,
+                       violation.replay);
   }
-  std::string text =
-      fmt::format("VIOLATION of {} by seed {}\n  {}\n", violation.invariant, violation.seed, violation.sentence);
+  std::string text = fmt::format("VIOLATION of {} by seed {}\n  {}\n", invariant, violation.seed, violation.sentence);
   const std::size_t left = violation.plan.size();
   if (left == violation.plan_before) {
     text += fmt::format("  The run has {}:\n", base::counted(left, "fault"));
