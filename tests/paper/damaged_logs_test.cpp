@@ -189,6 +189,46 @@ TEST_CASE("after a torn write, the patience runs without the outgoing voters if 
   CHECK(is_granted == is_newer);
 }
 
+TEST_CASE("after a torn write, the patience runs despite the refusals of a voter that a newer log may have demoted") {
+  const bool is_newer = GENERATE(true, false);
+  CommittedOnTwo test({});
+  test.cluster.crash(test.node(1));
+  test.cluster.crash(test.node(3));
+  CoreNode& node = test.node(2);
+  test.cluster.damage(node, test.before.index, Evidence::suspected);
+  const Term term = test.status(2).term;
+  const Term proposed{term.value + 1};
+  const LogId shown = is_newer ? test.x : test.before;
+  for (int round = 0; round < 60 && node.given_up.empty(); ++round) {
+    test.cluster.time_out(node);
+    tell(test.cluster, node, message_from(test.sender(3), node, PreVoteReply{term, proposed, false}));
+    tell(test.cluster, node, message_from(test.sender(1), node, PreVote{proposed, shown}));
+  }
+  CHECK(node.given_up == (is_newer ? std::vector{NodeId{3}} : std::vector<NodeId>{}));
+  CHECK(grants(test.cluster, node, test.sender(1), RequestVote{proposed, shown}) == is_newer);
+}
+
+TEST_CASE("after a torn write, an empty node takes a candidate for a quorum, because it does not campaign itself") {
+  const bool is_empty = GENERATE(true, false);
+  CoreOptions options;
+  options.pre_vote = false;
+  CoreCluster cluster(5, options, 1);
+  connect(cluster, {});
+  CoreNode& node = cluster.node(2);
+  node.cluster_exists = true;
+  node.disk.hard_state.term = {1};
+  node.disk.loss.is_suspected = true;
+  if (!is_empty) node.disk.entries = log_of({1});
+  reboot(cluster, node);
+  int refusals = 0;
+  for (; refusals < 60; ++refusals) {
+    cluster.run_for(seconds(1));
+    if (grants(cluster, node, {1}, RequestVote{{node.core->status().term.value + 1}, {{2}, {1}}})) break;
+  }
+  CHECK(seconds(refusals) >= options.torn_write_patience);
+  CHECK((refusals < 60) == is_empty);
+}
+
 TEST_CASE("after a torn write, a voter that does not campaign shows its log by its pre-votes") {
   for (const bool is_newer : {true, false}) {
     CAPTURE(is_newer);

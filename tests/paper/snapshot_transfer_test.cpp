@@ -200,6 +200,17 @@ TEST_CASE("a leader sends several parts at a time, once the follower has said wh
   CHECK(transfer.parts_after(4) == Parts{5, 6});
 }
 
+TEST_CASE("a leader repeats parts that overtook each other as soon as all of them are answered") {
+  CoreOptions options;
+  options.snapshot_chunks_in_flight_max = 3;
+  Transfer transfer(options);
+  REQUIRE(transfer.parts_after(1) == Parts{1, 2, 3});
+  // The parts 3 and 2 arrive first, and are refused.
+  CHECK(transfer.parts_after(1).empty());
+  CHECK(transfer.parts_after(1).empty());
+  CHECK(transfer.parts_after(2) == Parts{2});
+}
+
 TEST_CASE("a follower that has a part of the snapshot gets only the rest") {
   CoreOptions options;
   options.snapshot_chunks_in_flight_max = 2;

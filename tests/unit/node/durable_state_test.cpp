@@ -321,6 +321,32 @@ TEST_CASE("a node that has lost its state fetches it from its peers") {
   CHECK(world.catches_up(follower));
 }
 
+TEST_CASE("a node under repair gets a capture that the log of its peer has overtaken") {
+  ListWorld world(3, Kind::files, [](CoreOptions& options) { options.trailing_bytes_max = 1; });
+  Member& leader = world.start();
+  Member& follower = world.follower_of(leader);
+  world.write({"a"});
+  world.take_snapshots();
+  follower.crash();
+  world.of(follower).files.erase_all();
+  world.restart(follower);
+  REQUIRE_FALSE(follower.status().repair.empty());
+  for (int i = 0; i < 100 && follower.node->metrics().repairs == 0; ++i) {
+    const LogIndex captured_max = leader.status().applied;
+    const auto done = leader.propose("more");
+    world.run();
+    REQUIRE(done->is_done());
+    for (std::uint64_t id = 1; id <= 3; ++id) {
+      if (world[id].id != follower.id) world[id].snapshot();
+    }
+    world.run();
+    REQUIRE(leader.status().log_start.index > captured_max);
+    world.pass(100ms);
+  }
+  CHECK(follower.node->metrics().repairs == 1);
+  CHECK(world.catches_up(follower));
+}
+
 TEST_CASE("a damaged placeholder is repaired") {
   ListWorld world(3, Kind::files);
   Member& follower = world.follower_of(world.start());

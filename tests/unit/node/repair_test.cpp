@@ -287,6 +287,44 @@ TEST_CASE("a node repairs itself although its peers replace their snapshots all 
   CHECK(damaged.node->metrics().repairs == 1);
 }
 
+TEST_CASE("a node repairs a snapshot that is damaged between the opening of its storage and the restore") {
+  WalWorld world(3, keep_no_log);
+  Member& node = world.follower_of(world.start());
+  world.write({"first", "second", "third"});
+  world.take_snapshots();
+  node.crash();
+  world.create_and_start(node);
+  node.runtime->block(Lane::apply);
+  world.run();
+  REQUIRE(node.runtime->waiting(Lane::apply) == 1);
+  world.flip(node, "snapshot", "second");
+  node.runtime->block(Lane::apply, false);
+  CHECK(world.all_reach(three_commands()));
+  CHECK(node.node->metrics().repairs == 1);
+  CHECK(node.machine->restores == 1);
+}
+
+TEST_CASE("a node repairs a snapshot of its leader that is damaged between its installation and the restore") {
+  WalWorld world(3, [](NodeOptions& options) {
+    keep_no_log(options);
+    options.scrub_bytes_per_second = 0;
+  });
+  Member& leader = world.start();
+  Member& node = world.follower_of(leader);
+  world.write({"first"});
+  node.crash();
+  world.write({"second", "third"});
+  world.take_snapshots();
+  world.restart(node);
+  node.runtime->block(Lane::apply);
+  REQUIRE(world.run_until([&] { return node.status().snapshot == leader.status().snapshot; }));
+  REQUIRE(node.machine->restores == 0);
+  world.flip(node, "snapshot", "second");
+  node.runtime->block(Lane::apply, false);
+  CHECK(world.all_reach(three_commands()));
+  CHECK(node.node->metrics().repairs == 1);
+}
+
 TEST_CASE("damage below a good snapshot needs no peer") {
   WalWorld world(1);
   world.start();
@@ -353,6 +391,27 @@ TEST_CASE("before cluster version 4, a damaged node waits for a leader, which se
   CHECK(world.all_reach(three_commands()));
   CHECK_FALSE(has_note);
   world.network.drop_if({});
+}
+
+TEST_CASE("a node under repair tells a leader of an older term about its own term (§3.3)") {
+  WalWorld world(3, [](NodeOptions& options) {
+    options.hold_versions = true;  // so only a leader can help
+    options.core.pre_vote = false;
+  });
+  Member& leader = world.start();
+  Member& damaged = world.follower_of(leader);
+  world.write({"first", "second", "third"});
+  world.network.disconnect(damaged.id);
+  world.pass(5s);
+  const Term ahead = damaged.status().term;
+  damaged.crash();
+  world.flip(damaged, ".wal", "second");
+  REQUIRE(leader.leads());
+  REQUIRE(leader.status().term < ahead);
+  world.restart(damaged);
+  REQUIRE_FALSE(damaged.status().repair.empty());
+  CHECK(world.all_reach(three_commands()));
+  CHECK(world.elect().status().term > ahead);
 }
 
 TEST_CASE("a node stops while it waits for a repair, and changes nothing") {

@@ -129,6 +129,22 @@ TEST_CASE("without a mark, a node that may have lost its vote does not vote agai
   CHECK(wal.storage->salvage().error() == errc::corrupt_data);
 }
 
+TEST_CASE("without the snapshot and a recent mark, a salvage takes the members from compacted records") {
+  WalBench wal;
+  wal.run(Do().hard_state(1, NodeId{3}).entries(1, 2, 1));
+  const WalBench::MarkCopies older = wal.marks();
+  wal.run(Do().configurations(3, 3, 1));
+  append_singly(wal, 4, 8, 1);
+  wal.run(Do().snapshot(6, 1, "state").start(4, 1));
+  wal.crash();
+  wal.put_marks(older);
+  wal.remove("data/snapshot");
+  const RecoveredState& state = wal.salvage().damage().state;
+  REQUIRE(state.start == LogId{{4}, {1}});
+  REQUIRE(state.configurations.size() == 1);
+  CHECK(state.configurations.front().at == LogId{{3}, {1}});
+}
+
 TEST_CASE("a log that an older release has cut and continued keeps its records, and reports the loss") {
   WalBench wal;
   append_singly(wal, 1, 2, 1);
