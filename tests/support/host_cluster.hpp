@@ -55,12 +55,22 @@ bool comes_true(const Condition& condition, std::chrono::seconds limit = std::ch
   return true;
 }
 
+inline std::string reply_of(const Result<Applied>& done) {
+  return done ? std::string(done->reply.view()) : done.error().message();
+}
+
 /// Counts up, and returns the new count or the error.
 inline std::string count_up(const GroupHost& host, std::uint64_t group) {
   SubmitOptions options;
   options.timeout = std::chrono::seconds(60);
-  const auto done = host.group({group})->submit(Bytes("up"), options);
-  return done ? std::string(done->reply.view()) : done.error().message();
+  return reply_of(host.group({group})->submit(Bytes("up"), options));
+}
+
+/// Counts up through the router of the host, which needs no replica.
+inline std::string routed_count(const GroupHost& host, std::uint64_t group) {
+  SubmitOptions options;
+  options.timeout = std::chrono::seconds(60);
+  return reply_of(host.submit({group}, Bytes("up"), options));
 }
 
 inline void write_backup(Backup backup, const std::string& path) {
