@@ -1,161 +1,103 @@
 #!/usr/bin/env bash
-# Shows that the tests find deliberate bugs ("mutants"). Each one is applied to a copy of the sources.
+# Shows that the searches find deliberate bugs ("mutants").
 #
-# Usage: scripts/mutants.sh [ID... | all]
+# Usage: scripts/mutants.sh [ID... | all] [--minutes N] [--killer KILLER] [--check]
 #   ID               the mutants to run, for example mP9; default: all
-#   --killer NAME    run this test program instead of the one that the patch names
-#   --killer-only    do not look for another killer if the named one misses the bug
+#   --minutes N      the time that a killer gets for one mutant; default 10
+#   --killer KILLER  run this search instead of the one that the patch names, and accept each of its checks
 #   --check          only check that each patch is complete and still applies
 #
-# A patch in tests/mutants names its killer, a test program, and the check that finds the bug. The killer must pass without
-# the bug. With the bug it must fail within 60 s, because of this check. If it does not, the script reports whether another
-# test program finds the bug. The exit status is 1 if a killer missed its bug. The copy is kept in build/mutants.
+# A patch in tests/mutants names its killer, a search, and the check that must find the bug. The simulator starts at a
+# fresh seed; the variable SEED repeats a run. The exit status is 1 if a mutant survives, or if a killer also fails
+# without its mutant. The build and the output of the killers are in build/mutants. Needs Linux and g++.
 #
-# shellcheck disable=SC2317  # exit actions are called by name
 # shellcheck source=scripts/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 # shellcheck source=scripts/lib/mutant_runs.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/mutant_runs.sh"
-# shellcheck source=scripts/lib/build.sh
-source "$(dirname "${BASH_SOURCE[0]}")/lib/build.sh"
 set -uo pipefail
 
 patches=$project_root/tests/mutants
 work=$project_root/build/mutants
 jobs=${LIBRAFT_JOBS:-$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2)}
-tree=$work/tree
-ladder=(paper unit_core unit_codec unit_node unit_http unit_readable unit_kvserver conformance simulation scenario 'explore elected-quick' 'sim 200')
-only_check=false killer_only=false other_killer=''
+only_check=false other_killer='' minutes=10
 chosen=()
 
 # header_of PATCH FIELD: prints a field of the text before the diff.
 header_of() { sed -n "/^diff --git/q; s/^$2: //p" "$1" | head -n 1; }
 id_of() {
-  local name
-  name=$(basename "$1" .patch)
+  local name=${1##*/}
   echo "${name%%-*}"
 }
+files_of() { sed -n 's|^+++ b/||p' "$1"; }
 
-# killer_of PATCH, check_of PATCH: the test program to run and the check that must fail in it.
+# killer_of PATCH, check_of PATCH: the search to run and the check that must fail in it.
 killer_of() { [ -z "$other_killer" ] && header_of "$1" Killer || echo "$other_killer"; }
 check_of() { [ -n "$other_killer" ] || header_of "$1" Check; }
 
-all_patches() { find "$patches" -name 'm*.patch' | sort -V; }
-
-# in_tree GIT-ARGUMENT...: runs git on the copy, not on the repository that contains it.
-in_tree() { (cd "$tree" && GIT_CEILING_DIRECTORIES=$work git "$@"); }
-
-# copy_sources: updates the copy. Unchanged files keep their time, so that they are not compiled again.
-copy_sources() {
-  local file
-  mkdir -p "$tree"
-  (cd "$project_root" && git ls-files -co --exclude-standard) | sort >"$work/files.now"
-  while read -r file; do
-    if [ ! -f "$project_root/$file" ] || cmp -s "$project_root/$file" "$tree/$file"; then continue; fi
-    mkdir -p "$tree/$(dirname "$file")" && cp "$project_root/$file" "$tree/$file"
-  done <"$work/files.now"
-  [ ! -f "$work/files" ] || comm -23 "$work/files" "$work/files.now" | (cd "$tree" && xargs -r -d '\n' rm -f)
-  mv "$work/files.now" "$work/files"
-}
-
-# The files that the chosen mutants change are not joined with others, so that a mutant costs the compilation of one file.
-configure() {
-  local files options=(-DCMAKE_CATCH_DISCOVER_TESTS_DISCOVERY_MODE=PRE_TEST "-DCMAKE_PROJECT_libraft_INCLUDE=$work/alone.cmake")
-  files=$(sed -n 's|^+++ b/\(.*\.cpp\)$|\1|p' "${chosen[@]}" | sort -u)
-  echo "cmake_language(DEFER CALL set_source_files_properties ${files:-none.cpp}
-    DIRECTORY libraft PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)" >"$work/alone.cmake"
-  project_root=$tree configure_preset release -DLIBRAFT_WERROR=ON "${options[@]}" >"$work/build.log" 2>&1 ||
-    { tail -n 30 "$work/build.log" >&2 && die "cmake failed. Its output is in $work/build.log"; }
-}
-
-# build TARGET...: returns 1 if something does not compile.
-build() { ninja -C "$tree/build/release" -j "$jobs" "$@" >"$work/build.log" 2>&1; }
-has_target() { ninja -C "$tree/build/release" -t query "$1" >/dev/null 2>&1; }
+# apply_in FOLDER GIT-APPLY-ARGUMENT...: ignores a repository around the folder.
+apply_in() { (cd "$1" && GIT_CEILING_DIRECTORIES=${1%/*} git apply "${@:2}"); }
 
 # check_patch PATCH: fails unless the patch has a complete header and applies.
 check_patch() {
-  local name field
-  name=$(basename "$1")
+  local name=${1##*/} field
   [[ $(head -n 1 "$1") == "$(id_of "$1"): "* ]] || fail "$name: the first line must be '$(id_of "$1"): ' and a description"
   for field in Killer Check; do
     [ -n "$(header_of "$1" $field)" ] || fail "$name: the line '$field:' is missing"
   done
-  in_tree apply --check "$1" || fail "$name no longer applies. Update it to the current sources"
+  [[ ! $(header_of "$1" Killer) =~ ^sim\ ([0-9]|.*--(first|seed|events)) ]] || fail "$name: a killer must not choose its seeds"
+  ! files_of "$1" | grep -qvx 'libraft/src/.*\.cpp' || fail "$name: a mutant can change only .cpp files in libraft/src"
+  apply_in "$project_root" --check "$1" || fail "$name no longer applies. Update it to the current sources"
 }
 
-# prove_baseline: fails unless all killers pass without a bug.
-prove_baseline() {
-  local patch killer killers=() targets=()
-  for patch in "${chosen[@]}"; do
-    killer=$(killer_of "$patch")
-    killers+=("$killer")
-    targets+=("$(killer_target "$killer")")
-  done
-  mapfile -t killers < <(printf '%s\n' "${killers[@]}" | sort -u)
-  mapfile -t targets < <(printf '%s\n' "${targets[@]}" | sort -u)
+# build_killers: builds them without a mutant, and sets `compiler` to the command that compiles the library.
+build_killers() {
+  local patch targets
+  # shellcheck source=scripts/lib/build.sh
+  source "$project_root/scripts/lib/build.sh"
+  mapfile -t targets < <(for patch in "${chosen[@]}"; do killer_target "$(killer_of "$patch")"; done | sort -u)
   note "building ${targets[*]}"
-  build "${targets[@]}" || { tail -n 30 "$work/build.log" >&2 && die "the sources do not build without a mutant"; }
-  for killer in "${killers[@]}"; do
-    seconds_max=600 run_killer "$killer" # no failure ends this run early
-    [ "$outcome" = passed ] || fail "'$killer' does not pass without a mutant: $outcome $evidence"
-  done
-  note "${#killers[@]} killers pass without a mutant"
+  mkdir -p "$work"
+  CXX=g++ configure_preset release -B "$work" -DLIBRAFT_WERROR=ON -DBUILD_SHARED_LIBS=ON \
+    "-DCMAKE_PROJECT_libraft_INCLUDE=$patches/replaceable.cmake" >"$work/build.log" 2>&1 ||
+    { tail -n 30 "$work/build.log" >&2 && die "cmake failed. Its output is in $work/build.log"; }
+  build_targets "$work" "$work/build.log" "${targets[@]}" || die "the sources do not build without a mutant"
+  # CMake writes "COMPILER OPTIONS -o OBJECT -c SOURCE", as words of a shell.
+  eval "compiler=($(jq -r 'first(.[].command | select(test("libraft.dir/Unity/"))) | split(" -o ")[0]' \
+    "$work/compile_commands.json"))"
+  ! command -v ccache >/dev/null || compiler=(bash "$project_root/scripts/lib/cached_compiler.sh" "${compiler[@]}")
 }
 
-# climb_ladder: looks for another program that finds the bug. Sets `rung` to it, and the variables of run_killer.
-climb_ladder() {
-  for rung in "${ladder[@]}"; do
-    has_target "$(killer_target "$rung")" || continue
-    build "$(killer_target "$rung")" || continue
-    run_killer "$rung"
-    [ "$outcome" != killed ] || return 0
+# build_mutant PATCH: compiles the changed files into $folder/mutant.so.
+build_mutant() (
+  cd "$project_root" && files_of "$1" | xargs cp --parents -t "$folder" && apply_in "$folder" "$1" && cd "$folder" || exit
+  objects=()
+  for file in $(files_of "$1"); do
+    objects+=("$file.o")
+    "${compiler[@]}" -Og -w -iquote "$project_root/${file%/*}" -MD -MF "$file.d" -o "$file.o" -c "$file" || exit
   done
-  return 1
-}
+  g++ -shared "${objects[@]}" -o mutant.so
+)
 
-# try_mutant PATCH: sets `line` to the result. Returns 1 unless the named check killed the mutant.
+# try_mutant PATCH: prints the result, and creates $folder/killed if the named check has killed the mutant.
 try_mutant() {
-  local patch=$1 killer rung expected began took=0 verdict=''
-  killer=$(killer_of "$patch")
-  expected=$(check_of "$patch")
-  in_tree apply "$patch" || fail "$(basename "$patch") no longer applies"
-  applied=$patch
-  if ! build "$(killer_target "$killer")"; then
-    tail -n 30 "$work/build.log" >&2
-    verdict='does not compile'
+  local folder
+  folder=$work/runs/$(id_of "$1")
+  mkdir -p "$folder"
+  if ! build_mutant "$1" >"$folder/build.log" 2>&1; then
+    note "FAILED  $(head -n 1 "$1")"$'\n'"        it does not compile: $(tail -n 30 "$folder/build.log")"
+  elif kill_mutant "$(killer_of "$1")" "$(check_of "$1")"; then
+    touch "$folder/killed"
+    note "killed  $(head -n 1 "$1")"$'\n'"        $verdict"
   else
-    began=$(date +%s%N)
-    run_killer "$killer"
-    took=$((($(date +%s%N) - began) / 10000000))
-    if [ "$outcome" != killed ]; then
-      verdict="$outcome by its killer${evidence:+ ($evidence)}"
-      if $killer_only; then
-        verdict+=', did not try others'
-      elif climb_ladder; then
-        verdict+=", killed by $rung ($evidence)"
-      else
-        verdict+=', SURVIVED'
-      fi
-    elif ! names_check "$evidence" "$expected"; then
-      verdict="killed by another check: $evidence"
-    fi
+    note "FAILED  $(head -n 1 "$1")"$'\n'"        $verdict"
   fi
-  take_back
-  line="$(id_of "$patch")|$(head -n 1 "$patch" | cut -d' ' -f2-)|${killer%% *}: ${verdict:-$named}|${seed:--}|"
-  line+=$(printf '%d.%02d' "$((took / 100))" "$((took % 100))")
-  [ -z "$verdict" ]
-}
-
-applied=''
-take_back() {
-  [ -z "$applied" ] || in_tree apply -R "$applied"
-  applied=''
 }
 
 # choose ID...: sets `chosen` to the patches of these ids.
 choose() {
   local id patch found twice every=() ids=("$@")
-  mapfile -t every < <(all_patches)
+  mapfile -t every < <(find "$patches" -name 'm*.patch' | sort -V)
   [ "${#every[@]}" -gt 0 ] || die "there are no patches in $patches"
   twice=$(for patch in "${every[@]}"; do id_of "$patch"; done | sort | uniq -d)
   [ -z "$twice" ] || fail "several mutants share an id: ${twice//$'\n'/ }"
@@ -168,7 +110,7 @@ choose() {
         if [[ $patch == "$patches/$id"-* ]]; then found=$patch; fi
       done
       [ -n "$found" ] || die "there is no mutant '$id' in tests/mutants"
-      chosen+=("$found")
+      [[ " ${chosen[*]} " == *" $found "* ]] || chosen+=("$found")
     done
   fi
 }
@@ -182,7 +124,11 @@ while [ $# -gt 0 ]; do
       other_killer=$2
       shift
       ;;
-    --killer-only) killer_only=true ;;
+    --minutes)
+      [[ ${2:-} =~ ^[1-9][0-9]{0,3}$ ]] || die "--minutes needs a whole number from 1 to 9999"
+      minutes=$2
+      shift
+      ;;
     -h | --help)
       print_usage
       exit 0
@@ -193,33 +139,30 @@ while [ $# -gt 0 ]; do
   shift
 done
 
-need_programs git cmake ninja awk timeout
-catch_exit
+need_programs git awk timeout
 choose "${ids[@]}"
+for patch in "${chosen[@]}"; do check_patch "$patch"; done
 if $only_check; then
-  work=$(mktemp -d "${TMPDIR:-/tmp}/libraft-mutants.XXXXXX")
-  tree=$project_root
-  remove_work() { rm -rf "$work"; }
-  on_exit remove_work
-  for patch in "${chosen[@]}"; do check_patch "$patch"; done
   note "${#chosen[@]} patches apply"
   exit 0
 fi
 
-mkdir -p "$work"
-on_exit take_back
-copy_sources
-for patch in "${chosen[@]}"; do check_patch "$patch"; done
-configure
-prove_baseline
-killed=0
+need_programs cmake ninja g++ jq
+choose_seed
+note "seed $SEED"
+build_killers
+rm -rf "$work/runs"
+catch_exit
+# shellcheck disable=SC2317  # an exit action is called by name
+end_mutants() { jobs -pr | sed 's/^/-/' | xargs -r kill -- 2>/dev/null; }
+on_exit end_mutants
 for patch in "${chosen[@]}"; do
-  if try_mutant "$patch"; then
-    killed=$((killed + 1))
-    note "killed  $line"
-  else
-    note "FAILED  $line"
-  fi
+  [ "$(jobs -pr | wc -l)" -lt "$jobs" ] || wait -n
+  set -m # a process group for each, so that it can be ended as a whole
+  try_mutant "$patch" </dev/null &
+  set +m
 done
+wait
+killed=$(find "$work/runs" -name killed | wc -l)
 note "${#chosen[@]} mutants, $killed killed"
-[ "$killed" -eq "${#chosen[@]}" ] || exit 1
+[ "$killed" -eq "${#chosen[@]}" ]

@@ -34,6 +34,12 @@ wait_until() {
   done
 }
 
+# choose_seed: sets SEED to a fresh seed, unless the caller chose one.
+choose_seed() {
+  SEED=${SEED:-$((SRANDOM % 1000000))}
+  [[ $SEED =~ ^(0|[1-9][0-9]{0,8})$ ]] || die "SEED must be a whole number with at most nine digits"
+}
+
 # on_exit FUNCTION: calls the function with the exit status when the script ends. The last one registered runs first.
 exit_actions=()
 on_exit() { exit_actions+=("$1"); }
