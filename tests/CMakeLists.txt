@@ -85,7 +85,8 @@ libraft_has_small_numbers(protocol_digest)
 # A cluster of cores without nodes, which several tests and a fuzzer use.
 add_library(core_cluster STATIC
   support/core_cluster.cpp support/core_cluster_checks.cpp support/core_cluster_losses.cpp support/core_disk.cpp)
-target_include_directories(core_cluster PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/libraft/src)
+target_include_directories(core_cluster PRIVATE
+  ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/libraft/src ${PROJECT_SOURCE_DIR}/libraft/testkit/src)
 target_link_libraries(core_cluster PUBLIC libraft_core)
 set_target_properties(core_cluster PROPERTIES CXX_EXTENSIONS OFF)
 libraft_warnings(core_cluster)

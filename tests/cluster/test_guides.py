@@ -215,7 +215,8 @@ def test_the_commands_of_the_guides_to_the_tools_succeed(shell):
     history = re.search(r"(?ms)^# CLIENT.*?(?=^```)", documents.read("using/linearizability.md"))[0]
     (shell.cwd / "history.txt").write_text(history)
     # The guides show the output of longer runs, so it is not compared.
-    less_work = {"--seeds 1000 ": "--seeds 4 ", "--minutes 10 ": "--minutes 0.01 ", "--minutes 5": "--minutes 0.01"}
+    less_work = {"--seeds 1000 ": "--seeds 4 ", "--seeds 100\n": "--seeds 2\n", "--minutes 10 ": "--minutes 0.01 ",
+                 "--minutes 5": "--minutes 0.01"}
     for guide in ("using/linearizability.md", "using/simulation.md", "internals/explorer.md", "using/transport.md"):
         steps = documents.steps(documents.read(guide, less_work))
         assert steps, guide

@@ -157,9 +157,7 @@ TEST_CASE("a group of the shared log follows the rules on a disk that fails") {
 }
 
 TEST_CASE("a group of the shared log recovers from every state that a crash can leave") {
-  const bool is_thorough = is_full_run() && !kIsSlowBuild;
-  testkit::run_crash_state_conformance(small_log(Company::alone),
-                                       is_thorough ? testkit::CrashStateBounds{} : slow_build_bounds(), require_passed);
+  testkit::run_crash_state_conformance(small_log(Company::alone), usual_bounds(), require_passed);
 }
 
 TEST_CASE("a group of the shared log recovers from crashes while another group writes") {

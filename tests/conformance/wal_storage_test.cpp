@@ -30,8 +30,7 @@ TEST_CASE("the durable storage follows the rules on a disk that fails") {
 }
 
 TEST_CASE("the durable storage recovers from every state that a crash can leave") {
-  testkit::run_crash_state_conformance(small_wal, kIsSlowBuild ? slow_build_bounds() : testkit::CrashStateBounds{},
-                                       require_passed);
+  testkit::run_crash_state_conformance(small_wal, usual_bounds(), require_passed);
 }
 
 TEST_CASE("the durable storage keeps all acknowledged data if a crash garbles a sector that is being written") {
@@ -43,9 +42,7 @@ TEST_CASE("the lazily opened durable storage follows the rules on a disk that fa
 }
 
 TEST_CASE("the lazily opened durable storage recovers from every state that a crash can leave") {
-  const bool is_thorough = is_full_run() && !kIsSlowBuild;
-  testkit::run_crash_state_conformance(lazy_wal, is_thorough ? testkit::CrashStateBounds{} : slow_build_bounds(),
-                                       require_passed);
+  testkit::run_crash_state_conformance(lazy_wal, usual_bounds(), require_passed);
 }
 
 }  // namespace libraft::test

@@ -23,7 +23,8 @@ struct Step {
 
 /// Returns the number of cuts.
 std::uint64_t cut_each_call(const Step& step) {
-  for (std::uint64_t call = 0;; call += test::is_sampled() ? 47u : 1u) {
+  const std::uint64_t stride = test::is_full_run() ? 1 : test::kIsSlowBuild ? 47 : 7;
+  for (std::uint64_t call = 0;; call += stride) {
     Scene scene(step.founders);
     SimulatedHost& victim = scene.victim();
     step.begin(scene);

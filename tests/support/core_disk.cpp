@@ -1,6 +1,6 @@
 #include "support/core_disk.hpp"
 
-#include "../../libraft/testkit/src/checks/invariant_names.hpp"
+#include "checks/invariant_names.hpp"
 
 #include <libraft/codec.hpp>
 

@@ -16,6 +16,11 @@ inline testkit::CrashStateBounds slow_build_bounds() {
   return bounds;
 }
 
+/// The default bounds in the full run of a release build, and otherwise the small ones.
+inline testkit::CrashStateBounds usual_bounds() {
+  return is_full_run() && !kIsSlowBuild ? testkit::CrashStateBounds{} : slow_build_bounds();
+}
+
 /// Bounds that also garble each page that a write touches. A padded write has more states, so the programs are shorter.
 inline testkit::CrashStateBounds garbling_bounds() {
   testkit::CrashStateBounds bounds;

@@ -310,7 +310,7 @@ void Schedule::heal() {
   for (CoreNode* node : cluster_.nodes()) {
     if (!core::is_member(members, node->id)) {
       const bool can_learn = is_told_by(members, node->core->configuration().value);
-      require(!can_learn || node->core->next_deadline() == kNever, "iL5: a node that is no member comes to rest");
+      require(!can_learn || node->core->next_deadline() == kNever, "iL9: a node that is no member comes to rest");
       continue;
     }
     require(node->core->status().loss == LogLoss{}, "iL3: all nodes make up for their losses in a healed cluster");

@@ -6,6 +6,7 @@
 #include "support/catch.hpp"
 #include "support/certificates.hpp"
 #include "support/host_cluster.hpp"
+#include "support/slow_build.hpp"
 
 #include <asio/post.hpp>
 
@@ -30,7 +31,7 @@ static void count_all_up(HostCluster& cluster, std::uint64_t groups) {
 }
 
 TEST_CASE_METHOD(HostCluster, "hosts with different numbers of workers work together, and change them between starts") {
-  constexpr std::uint64_t kGroups = 32;
+  constexpr std::uint64_t kGroups = kIsSlowBuild ? 8 : 32;
   const Certificates certificates("1 2 3");
   const bool has_tls = GENERATE(false, true) && check_tls_files(certificates.of("1")).empty();
   const auto start_with = [&](std::size_t id, std::size_t workers) {

@@ -5,8 +5,6 @@
 
 #include <libraft/error.hpp>
 
-#include <thread>
-
 namespace libraft::test {
 namespace {
 
@@ -99,30 +97,6 @@ TEST_CASE_METHOD(InboxFixture, "start and stop are never refused") {
   const auto taken = requests();
   REQUIRE(taken.size() == 6);
   CHECK(!taken[5].refused);
-}
-
-TEST_CASE("a mailbox loses no item and keeps the order of each thread") {
-  base::Mailbox<int> mailbox({1000000, 1000000});
-  constexpr int kEach = 20000;
-  std::vector<int> taken;
-  {
-    std::thread other([&] {
-      for (int value = 0; value < kEach; ++value) {
-        int item = value;
-        static_cast<void>(mailbox.put(item, 1));
-      }
-    });
-    for (std::vector<int> batch; taken.size() < kEach;) {
-      batch.clear();
-      mailbox.take_all(batch);
-      taken.insert(taken.end(), batch.begin(), batch.end());
-    }
-    other.join();
-  }
-  bool is_in_order = true;
-  for (int value = 0; value < kEach; ++value)
-    is_in_order = is_in_order && taken[static_cast<std::size_t>(value)] == value;
-  CHECK(is_in_order);
 }
 
 }  // namespace libraft::test

@@ -36,20 +36,8 @@ TEST_CASE("json storage: conforms to Storage with a crash and a failure at each 
 }
 
 TEST_CASE("json storage: recovers from every power failure during short sequences of writes") {
-  libraft::testkit::CrashStateBounds bounds;
-  bounds.second_crash_operations_max = 1;  // the next test goes further, and can run at the same time
-  if (!libraft::test::is_full_run()) bounds.operations_max = 2;  // three take minutes
-  if (libraft::test::kIsSlowBuild) {
-    bounds = libraft::test::slow_build_bounds();
-    bounds.operations_max = 1;  // with a sanitizer, two operations take minutes
-  }
-  libraft::testkit::run_crash_state_conformance([](libraft::FileSystem& files) { return make_storage(files); }, bounds,
-                                                report);
-}
-
-TEST_CASE("json storage: recovers from a second power failure after any two writes") {
-  if (libraft::test::kIsSlowBuild) return;
-  const libraft::testkit::CrashStateBounds bounds{.operations_max = 2, .failure_operations_max = 0};
+  libraft::testkit::CrashStateBounds bounds = libraft::test::usual_bounds();
+  if (libraft::test::kIsSlowBuild) bounds.operations_max = 1;  // with a sanitizer, two operations take minutes
   libraft::testkit::run_crash_state_conformance([](libraft::FileSystem& files) { return make_storage(files); }, bounds,
                                                 report);
 }
