@@ -53,11 +53,17 @@ function(libraft_library name)
 endfunction()
 
 libraft_library(libraft_core OUTPUT_NAME raft-cpp-core EXPORT_NAME core DIRS base base/api codec core)
+if(LIBRAFT_BUILD_FUZZERS)  # clang needs longer to optimise the instrumented core than to build all the rest
+  target_compile_options(libraft_core PRIVATE -O0)
+endif()
 # One file uses AVX2, and runs only on processors that have it.
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND CMAKE_SYSTEM_NAME STREQUAL "Linux")
   target_sources(libraft_core PRIVATE src/base/avx2/digest_avx2.cpp)
   set_source_files_properties(src/base/avx2/digest_avx2.cpp PROPERTIES
     COMPILE_OPTIONS -mavx2 SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
+  if(LIBRAFT_SANITIZE)  # unoptimised checksums would take most of the time of many tests
+    set_property(SOURCE src/base/avx2/digest_avx2.cpp APPEND PROPERTY COMPILE_OPTIONS -O2)
+  endif()
   target_compile_definitions(libraft_core PRIVATE LIBRAFT_HAS_AVX2_DIGEST)
 endif()
 

@@ -21,7 +21,7 @@ case "${1:-}" in
     ;;
   -*) die "unknown option '$1' (see --help)" ;;
 esac
-[ $# -gt 0 ] || set -- bash -c 'scripts/test.sh --strict && scripts/test.sh --quick --continue --stage build-release --stage test-release'
+[ $# -gt 0 ] || set -- bash -c 'scripts/test.sh --strict && scripts/test.sh --quick --strict --stage test-release'
 
 release=$(this_release)
 case "$release" in

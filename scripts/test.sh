@@ -4,16 +4,15 @@
 # Usage: scripts/test.sh [--quick | --ci | --full] [--strict] [--continue] [--stage NAME]...
 #   (no option)   the tests of the library and the kvserver, some simulations, and a cluster that loses its leader
 #   --quick       leave out the tests that need kvserver processes
-#   --ci          also all other tests, the website, searches, sanitizers and linters; must pass before each change
-#   --full        all that with a fresh seed, long searches, mutants, fuzzers, upgrades from old releases, packages,
-#                 other platforms and the other Debian release; hours
-#   --strict      treat the compiler's warnings as errors, as --ci and --full do
-#   --continue    count the stages that passed in the previous run, instead of repeating them
-#   --stage NAME  only this stage, with the programs that are already built; can be repeated
+#   --ci          the gate: also all other tests, more simulations, sanitizers and linters; must pass before each change
+#   --full        all that with a fresh seed, longer searches, mutants, fuzzers and upgrades from old releases
+#   --strict      treat the compiler's warnings as errors. Without another mode, this is the first part of --ci
+#   --continue    count the stages that have passed on this commit and in this mode, instead of repeating them
+#   --stage NAME  only this stage, and the build that it needs; can be repeated
 #   --list        list the stages
 #
 # Without --full, each run does the same work with the same seeds. The variable SEED repeats the seed that a full run
-# printed. The last line counts the tests. Logs are in build/logs/.
+# printed, and --continue keeps it. The last line counts the tests. Logs are in build/logs/.
 #
 # shellcheck disable=SC2317  # exit actions are called by name
 set -uo pipefail
@@ -21,17 +20,13 @@ set -uo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 # shellcheck source=scripts/lib/build.sh
 . "$project_root/scripts/lib/build.sh"
+# shellcheck source=scripts/lib/test_results.sh
+. "$project_root/scripts/lib/test_results.sh"
 # shellcheck source=scripts/lib/test_stages.sh
 . "$project_root/scripts/lib/test_stages.sh"
 cd "$project_root" || exit 1
 
-quick_stages=(setup build test seeds)
-default_stages=("${quick_stages[@]}" failover)
-ci_stages=("${default_stages[@]}" build-release test-release docs simulate explore build-tsan test-tsan build-asan
-  test-asan process-sanitized portability compile-alone lint)
-full_stages=("${ci_stages[@]}" combinations rocksdb build-old old-programs upgrade mutants fuzz packages
-  package-managers platforms other-release)
-stages=()
+named_stages=()
 mode=default
 is_strict=false
 continues=false
@@ -44,12 +39,12 @@ while [ $# -gt 0 ]; do
     --strict) is_strict=true ;;
     --continue) continues=true ;;
     --stage)
-      [[ $# -gt 1 && " ${full_stages[*]} " == *" $2 "* ]] || die "--stage needs one of these names: ${full_stages[*]}"
-      stages+=("$2")
+      [[ $# -gt 1 && " ${all_stages[*]} " == *" $2 "* ]] || die "--stage needs one of these names: ${all_stages[*]}"
+      named_stages+=("$2")
       shift
       ;;
     --list)
-      printf '%s\n' "${full_stages[@]}"
+      printf '%s\n' "${all_stages[@]}"
       exit 0
       ;;
     -h | --help)
@@ -60,14 +55,10 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-if [ "${#stages[@]}" -eq 0 ]; then
-  case "$mode" in
-    quick) stages=("${quick_stages[@]}") ;;
-    default) stages=("${default_stages[@]}") ;;
-    ci) stages=("${ci_stages[@]}") ;;
-    full) stages=("${full_stages[@]}") ;;
-  esac
-fi
+wanted=${named_stages[*]:-$(stages_of "$mode")}
+# These stages then do exactly what they do in the gate.
+if "$is_strict" && [ "$mode" = default ]; then mode=ci; fi
+if "$is_strict" && [ "$mode" = quick ]; then open_results quick-strict; else open_results "$mode"; fi
 
 jobs=${LIBRAFT_JOBS:-$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2)}
 logs=$project_root/build/logs
@@ -82,8 +73,8 @@ export TSAN_OPTIONS=${TSAN_OPTIONS:-suppressions=$project_root/cmake/tsan.supp:h
 unset KV_STORAGE KV_TRANSPORT # each stage chooses them
 
 if [ "$mode" = full ]; then
-  SEED=${SEED:-$((SRANDOM % 1000000))}
-  [[ $SEED =~ ^(0|[1-9][0-9]{0,8})$ ]] || die "SEED must be a whole number with at most nine digits"
+  ! "$continues" || SEED=${SEED:-$(recorded_seed)}
+  choose_seed
   echo "seed $SEED. Repeat a stage with: SEED=$SEED scripts/test.sh --full --stage NAME"
   export LIBRAFT_FULL_RUN=1
 else
@@ -92,30 +83,50 @@ else
 fi
 export SEED
 
-results=() # "name|seconds|outcome"
-outcome_of() {
-  local result
-  for result in "${results[@]}"; do
-    [ "${result%%|*}" != "$1" ] || echo "${result##*|}"
+# choose_stages: sets `stages` to those that run, and `reported` to those in the summary. A build runs again if a stage
+# needs it, because its folder may have the programs of another commit by now.
+choose_stages() {
+  local name due=''
+  for name in $wanted; do
+    if ! "$continues" || [ "$(outcome_of "$name")" != passed ]; then due+=" $name $(builds_for "$name")"; fi
+  done
+  stages=() reported=()
+  for name in "${all_stages[@]}"; do
+    [[ " $due " != *" $name "* ]] || stages+=("$name")
+    [[ " $due $wanted " != *" $name "* ]] || reported+=("$name")
+    "$continues" || [[ " $due " != *" $name "* ]] || forget_result "$name"
   done
 }
 
-# execute_stage NAME: prints and logs its output, and adds its result.
+# execute_stage NAME: prints and logs its output, and records its result.
 execute_stage() {
   local name=$1 begin=$SECONDS outcome=passed need
-  rm -f "$logs/$name.log" "$logs/$name.xml"
+  rm -f "$logs/$name".{log,xml,times}
+  record_result "$name" interrupted 0 0
   for need in $(builds_for "$name"); do
-    if [ "$(outcome_of "$need")" = FAILED ]; then
+    if [ "$(outcome_of "$need")" != passed ]; then
       echo "not run, because $need failed" | tee "$logs/$name.log"
       outcome=FAILED
     fi
   done
   if [ "$outcome" = passed ]; then
     # A subshell, so its exports end with the stage.
-    { install_for "$name" && "stage_${name//-/_}"; } 2>&1 </dev/null | tee "$logs/$name.log"
+    (
+      (install_for "$name" && "stage_${name//-/_}")
+      status=$?
+      times >"$logs/$name.times"
+      exit "$status"
+    ) 2>&1 </dev/null | tee "$logs/$name.log"
     [ "${PIPESTATUS[0]}" -eq 0 ] || outcome=FAILED
   fi
-  results+=("$name|$((SECONDS - begin))|$outcome")
+  [[ $outcome != passed || $(current_commit) == "$commit" ]] || outcome=outdated # the sources have changed meanwhile
+  record_tests "$name" "$logs/$name.xml"
+  record_result "$name" "$outcome" $((SECONDS - begin)) "$(cpu_seconds_of "$logs/$name.times")"
+}
+
+# cpu_seconds_of FILE: adds what the builtin `times` has printed, such as "1m2.5s 0m0.3s".
+cpu_seconds_of() {
+  tr ', ' '.\n' 2>/dev/null <"$1" | awk -F '[ms]' '{ sum += 60 * $1 + $2 } END { printf "%.0f\n", sum }'
 }
 
 # Tests of threads and processes often wait for timers. So from test-release on, the stages that only compute run beside
@@ -123,10 +134,9 @@ execute_stage() {
 background=()
 background_process=''
 begin_background() { # the stages that follow
-  local name computing='docs build-asan build-tsan portability compile-alone lint' pipe=$logs/background.$$
-  [ "$mode" = full ] || computing+=' simulate explore' # the long searches have time limits
+  local name pipe=$logs/background.$$
   for name in "$@"; do
-    [[ " $computing " != *" $name "* ]] || background+=("$name")
+    ! only_computes "$name" || background+=("$name")
   done
   [ "${#background[@]}" -gt 0 ] || return 0
   install_for "${background[@]}" # in the background, this would stall the disk under tests with real timers
@@ -137,7 +147,7 @@ begin_background() { # the stages that follow
     renice -n 19 -p "$BASHPID" >/dev/null
     for name in "${background[@]}"; do
       execute_stage "$name" >/dev/null
-      echo "${results[-1]}"
+      echo "$name"
     done
   ) >"$pipe" </dev/null &
   background_process=$!
@@ -147,28 +157,26 @@ begin_background() { # the stages that follow
 }
 end_background() { [ -z "$background_process" ] || kill -- "-$background_process" 2>/dev/null; }
 
-# await_stage NAME: waits for the next stage of the background, prints its output, and adds its result.
+# await_stage NAME: waits for the next stage of the background, and prints its output.
 await_stage() {
-  local result
   echo "in the background, with the log $logs/$1.log"
-  if read -r -u "$background_results" result; then
+  if read -r -u "$background_results"; then
     cat "$logs/$1.log"
   else
     echo "the background ended before this stage did"
-    result="$1|0|FAILED"
+    record_result "$1" FAILED 0 0
   fi
-  results+=("$result")
   background=("${background[@]:1}")
   [ "${#background[@]}" -gt 0 ] || background_process=''
 }
 
 run_stage() { # name, the stages that follow
-  local name=$1 seconds outcome
+  local name=$1 outcome seconds
   echo
   echo "=== $name"
   [[ $name != test-release || -n $background_process ]] || begin_background "${@:2}"
   if [ "$name" = "${background[0]:-}" ]; then await_stage "$name"; else execute_stage "$name"; fi
-  IFS='|' read -r name seconds outcome <<<"${results[-1]}"
+  read_result "$name"
   echo "=== $name: $outcome after $seconds s"
 }
 
@@ -178,64 +186,25 @@ explain_failures() {
     lines > 0 && NF > 0 { print; --lines }' "$1" 2>/dev/null
 }
 
-# continue_run: takes over the results of the stages that passed in the previous run.
-continue_run() {
-  local name remaining=()
-  [ -e "$logs/results" ] || die "--continue needs a previous run"
-  mapfile -t results < <(grep '|passed$' "$logs/results")
-  for name in "${stages[@]}"; do
-    [ -n "$(outcome_of "$name")" ] || remaining+=("$name")
-  done
-  stages=("${remaining[@]}")
-}
-
-! "$continues" || continue_run
-: >"$logs/results"
+choose_stages
 catch_exit
 on_exit end_background
 for at in "${!stages[@]}"; do
   run_stage "${stages[@]:at}"
 done
-printf '%s\n' "${results[@]}" >"$logs/results"
 
 # Again at the end, where everybody looks first.
-for result in "${results[@]}"; do
-  [[ $result != *'|FAILED' ]] || explain_failures "$logs/${result%%|*}.log"
+for name in "${stages[@]}"; do
+  [ "$(outcome_of "$name")" != FAILED ] || explain_failures "$logs/$name.log"
 done
 
-# outcomes_of STAGE OUTCOME: prints "outcome<TAB>test" for each test of the stage. A stage that failed without a failed
-# test counts as one, so that the last line never looks better than the run was.
-outcomes_of() {
-  local tests=''
-  [ ! -e "$logs/$1.xml" ] || tests=$(awk -f scripts/lib/test_outcomes.awk "$logs/$1.xml")
-  [ -z "$tests" ] || printf '%s\n' "$tests"
-  [ "$2" = passed ] || grep -q '^failed' <<<"$tests" || printf 'failed\tthe stage %s\n' "$1"
-}
-
-# count_tests: reads outcomes. A test that ran in several builds counts once, with its worst outcome.
-count_tests() {
-  awk -F '\t' '
-    $1 == "failed" || ($1 == "skipped" && worst[$2] != "failed") || ($1 == "passed" && worst[$2] == "") { worst[$2] = $1 }
-    END {
-      for (test in worst) ++count[worst[test]]
-      printf "%d passed, %d failed, %d skipped\n", count["passed"], count["failed"], count["skipped"]
-    }'
-}
-
-failed=0 outcomes=''
 echo
-echo "stage                 seconds  outcome"
-for result in "${results[@]}"; do
-  IFS='|' read -r name seconds outcome <<<"$result"
-  tests=$(outcomes_of "$name" "$outcome")
-  outcomes+=$tests$'\n'
-  [ "$outcome" = passed ] || failed=1
-  [ ! -e "$logs/$name.xml" ] || outcome+=" ($(count_tests <<<"$tests"))"
-  printf '%-20s %8d  %s\n' "$name" "$seconds" "$outcome"
-done
-printf '%-20s %8d  %s\n' "$("$continues" && echo 'since --continue' || echo total)" "$SECONDS" \
-  "$([ "$failed" -eq 0 ] && echo passed || echo FAILED)"
+print_table "${reported[@]}"
+failed=$?
+echo "this call took $SECONDS s"
+for name in quick default ci full; do print_progress "$name" "$(stages_of "$name")"; done
 echo
-grep -E '^(failed|skipped)' <<<"$outcomes" | sort -u | sed 's/\t/: /; s/\t/ - /'
-count_tests <<<"$outcomes"
+tests=$(for name in "${reported[@]}"; do tests_of "$name"; done)
+grep -E '^(failed|skipped)' <<<"$tests" | sort -u | sed 's/\t/: /; s/\t/ - /'
+count_tests <<<"$tests"
 exit "$failed"

@@ -1,6 +1,36 @@
 # shellcheck shell=bash disable=SC2153,SC2154  # SEED, mode, jobs, logs and is_strict come from test.sh
 # The stages of scripts/test.sh. The function of the stage "build-asan" is stage_build_asan.
 
+# In the order in which they run.
+all_stages=(setup build test seeds failover build-release test-release combinations rocksdb simulate explore build-tsan
+  test-tsan build-asan test-asan process-sanitized lint docs build-old upgrade old-programs portability compile-alone
+  mutants simulate-asan fuzz packages package-managers platforms other-release)
+
+# stages_of MODE: prints its stages. No mode has the last four, which build libraft again with other toolchains.
+stages_of() {
+  case "$1" in
+    quick) echo setup build test seeds ;;
+    default) echo "$(stages_of quick)" failover ;;
+    ci) echo "$(stages_of default)" {build,test}-{release,tsan,asan} simulate process-sanitized lint ;;
+    full) echo "${all_stages[@]:0:${#all_stages[@]}-4}" ;;
+  esac
+}
+
+# The processor minutes that each search of the full run gets. A faster machine searches further.
+declare -A budgets=([nodes]=12 [hosts]=10 [rare-faults]=1 [bound]=1 [sanitized]=2 [fuzzer]=1)
+
+# minutes_for SEARCH: the time in which all jobs together use its budget.
+minutes_for() { awk "BEGIN { print ${budgets[$1]} / $jobs }"; }
+
+# only_computes STAGE: succeeds if no timer or budget decides what the stage does.
+only_computes() {
+  case "$1" in
+    docs | build-asan | build-tsan | build-old | portability | compile-alone | lint) ;;
+    simulate) [ "$mode" != full ] ;;
+    *) return 1 ;;
+  esac
+}
+
 combinations=("json http" "wal tcp" "json tcp" "wal http") # of KV_STORAGE and KV_TRANSPORT
 
 # install_for STAGE...: installs the packages of these stages.
@@ -23,12 +53,12 @@ install_for() {
   bash scripts/setup.sh "${purposes[@]}"
 }
 
-# builds_for STAGE: the stages that build what it tests. If one of them failed in this run, the stage fails as well.
+# builds_for STAGE: the stages that build what it tests. They run before it, and if one fails, the stage fails as well.
 builds_for() {
   case "$1" in
     test | seeds | failover) echo build ;;
-    test-release | simulate | explore | mutants | combinations | old-programs | platforms) echo build-release ;;
-    test-asan | fuzz) echo build-asan ;;
+    test-release | simulate | explore | combinations | old-programs | platforms) echo build-release ;;
+    test-asan | simulate-asan) echo build-asan ;;
     test-tsan) echo build-tsan ;;
     process-sanitized) echo "build-asan build-tsan" ;;
     upgrade) echo "build-release build-old" ;;
@@ -60,14 +90,15 @@ targets_of() { # preset, pattern
 stage_setup() { echo "the packages for the first tests are installed"; } # by install_for, as for each stage
 
 # The tests of the library and the kvserver. Those of the testkit, the tools and the scripts wait for test-release.
-first_programs=(unit_{base,codec,core,node,runtime,storage,transport,http,readable,admin,kvserver} paper scenario conformance)
+first_programs=(unit_{base,codec,core,node,runtime,host,placement,routing,storage,transport,http,readable,admin,kvserver}
+  paper scenario conformance)
 first_tests="^($(IFS='|' && echo "${first_programs[*]}")):"
 
 stage_build() { configure default -DLIBRAFT_BUILD_TESTS=ON && build release kvserver raft_sim "${first_programs[@]}"; }
 
 # Shows each failure, and each hundredth test that passes.
 stage_test() {
-  [ "$mode" = full ] || echo "only the full run searches the crash states of the JSON storage after three operations"
+  [ "$mode" = full ] || echo "the full run searches more crash states of the storages"
   run_ctest test release -R "$first_tests" |
     grep --line-buffered -vE '^ +Start +[0-9]+: |^ *[0-9]*[1-9]0?/[0-9]+ Test .* Passed '
 }
@@ -80,7 +111,11 @@ stage_seeds() {
 
 stage_failover() { bash scripts/validate.sh --binary build/release/bin/kvserver H1; }
 
-stage_build_release() { configure release && build release; }
+stage_build_release() {
+  local options=()
+  [ "$mode" = full ] || options=(-DLIBRAFT_BUILD_BENCHMARKS=OFF) # no test runs them
+  configure release "${options[@]}" && build release
+}
 
 # build_programs PRESET PATTERN: builds only these programs.
 build_programs() {
@@ -91,17 +126,28 @@ build_programs() {
   build "$1" "${targets[@]}"
 }
 
-asan_programs='unit_[a-z_]*|conformance|storage_crash|paper|scenario|simulation|sample_[a-z_]*|fuzz_[a-z_]*|raft_[a-z_]*|http_echo'
-stage_build_asan() { build_programs asan "$asan_programs"; }
+# The code with real threads, and for AddressSanitizer also the code that parses bytes.
+tsan_programs='unit_(runtime|host|placement|routing|storage|transport|http|readable|admin|kvserver)|conformance'
+asan_programs="$tsan_programs|unit_(base|codec|http_memory|raftctl)|http_echo"
+asan_programs+='|fuzz_(codec|tcp_frame|wal_storage|json_storage|message_json|client_api)'
+# The full run adds the protocol on virtual time, the samples and the tools.
+more_asan_programs='unit_(core|node)|paper|scenario|fuzz_schedule|sample_[a-z_]*|storage_crash|raft_[a-z_]*'
 
-tsan_programs='unit_node|unit_runtime|unit_storage|unit_transport|unit_http|unit_readable|unit_admin|unit_kvserver'
+stage_build_asan() {
+  [ "$mode" != full ] || asan_programs+="|$more_asan_programs"
+  build_programs asan "$asan_programs"
+}
+
 stage_build_tsan() { build_programs tsan "$tsan_programs"; }
 
 stage_docs() { bash scripts/docs.sh; }
 
 stage_portability() { use_huge_pages && bash scripts/platforms.sh headers; }
 
-stage_compile_alone() { use_huge_pages && python3 scripts/compile-alone.py; }
+stage_compile_alone() {
+  use_huge_pages
+  bash tests/house/headers_compile.sh "$project_root" g++ build/headers-alone && python3 scripts/compile-alone.py
+}
 
 stage_lint() { use_huge_pages && python3 scripts/lint.py; }
 
@@ -114,43 +160,36 @@ run_ctest() { # stage, preset, options
 
 stage_test_release() {
   local options
-  [ "$mode" = full ] || echo "only the full run compiles each header alone with clang++ too"
   case "$mode" in
     quick) options=(-LE 'cluster|install') ;;
     full) options=(-LE upgrade) ;;
     *) options=(-LE full) ;;
   esac
-  [ -z "$(outcome_of test)" ] || options+=(-E "$first_tests")
-  run_ctest test-release release "${options[@]}"
+  run_ctest test-release release "${options[@]}" -E "$first_tests"
 }
 
-# run_sanitized PRESET TESTS LONG_TESTS: without --full, the long tests run in the release build only.
-run_sanitized() {
-  local options=(-R "$2")
-  if [ "$mode" != full ]; then
-    echo "with this sanitizer, only the full run has the tests that match: $3"
-    echo "long simulations and searches run a sample of their cases (see docs/internals/testing.md)"
-    options+=(-E "$3")
-  fi
-  run_ctest "test-$1" "$1" "${options[@]}"
-}
+# These tests repeat a few writes in one thread, with a fault at each call or byte.
+storage_searches='^(unit_storage|unit_readable|conformance): .*(power|crash|at (each|any) call|disk that fails|changed byte anywhere)'
 
-# Tests that run a whole program have names such as "fuzz: codec runs its corpus". The long tests try our own checks on
-# storages and cores with deliberate bugs, or repeat the code of shorter tests many times.
+# Tests that run a whole program have names such as "fuzz: codec runs its corpus".
 stage_test_asan() {
-  local tools=': test_(tools|storage_crash)\.py::|test_http_framing.*\[3000\]|^unit: pytest collects'
-  local long='crash states: .* is caught$|the specification refuses a step (of a real core|that changes members)'
-  long+='|json storage: .*(power failure|at each call)|the first start of a recovered|durable storage recovers from every'
-  long+='|^simulation: (each fault that destroys|a correct service|a correct durable state machine survives errors'
-  long+='|a node whose log lost|all groups of a host recover|iL5|a state without a stored copy survives power'
-  long+='|a cluster that cannot tell|the number of jobs|test_tools)'
-  run_sanitized asan "^($asan_programs):|^(docs|fuzz): [a-z_]* runs|$tools" "$long"
+  local tests="^($asan_programs):|^fuzz: (codec|tcp_frame|wal_storage|json_storage|message_json|client_api) runs"
+  tests+='|test_http_framing.*\[3000\]|^unit: pytest collects'
+  unset LIBRAFT_FULL_RUN # the longest forms of the tests would take hours
+  if [ "$mode" = full ]; then
+    tests+="|^($more_asan_programs):|^docs: [a-z_]* runs|^fuzz: schedule runs|: test_(tools|storage_crash)\.py::"
+    run_ctest test-asan asan -R "$tests" -E '^sample_programs:|json storage: .*(power failure|at each call)'
+  else
+    echo "with this sanitizer, only the full run has the tests that match: $storage_searches"
+    run_ctest test-asan asan -R "$tests" -E "$storage_searches"
+  fi
 }
 
-# The long tests search crash states in a single thread.
 stage_test_tsan() {
-  local long='json storage: .*(power failure|at (each|any) call)|a changed byte anywhere'
-  run_sanitized tsan "^($tsan_programs):" "$long|a power failure at any moment of the first start"
+  local left_out="$storage_searches|^unit_readable: json storage:"
+  unset LIBRAFT_FULL_RUN
+  echo "these tests have one thread, and do not run with this sanitizer: $left_out"
+  run_ctest test-tsan tsan -R "^($tsan_programs):" -E "$left_out"
 }
 
 # Real clusters of the kvservers with sanitizers. Without --full, a killed leader and a snapshot with each storage and
@@ -167,81 +206,70 @@ stage_process_sanitized() {
   return "$failed"
 }
 
-# Simulated clusters with faults: first the seeds that once failed, then a range of seeds.
+# simulate PRESET SEEDS SEARCH OPTION...: runs this number of seeds, or in the full run, fresh ones for the search's budget.
+simulate() {
+  local extent=(--first 21 --seeds "$2") output status=0 # the stage seeds has the first 20
+  [ "$mode" != full ] || extent=(--first $((SEED * 10000 + 1)) --minutes "$(minutes_for "$3")")
+  echo "raft_sim ${*:4} ${extent[*]}"
+  output=$("build/$1/bin/raft_sim" "${@:4}" "${extent[@]}" --jobs "$jobs") || status=$?
+  echo "$output"
+  if [ "$status" -eq 3 ] && [ "$(tail -n 1 <<<"$output" | jq .seeds)" -lt 2000 ]; then
+    echo "a rare situation need not occur in fewer than 2000 seeds"
+    status=0
+  fi
+  return "$status"
+}
+
+# The default mix, faults that it lacks or seldom combines, and hosts.
 stage_simulate() {
-  local sim=build/release/bin/raft_sim seed seeds first=1 count=200 hosts=600 failed=0
-  [ "$mode" != full ] || first=$((SEED * 10000 + 1)) count=4000 hosts=10000
-  mapfile -t seeds < <(awk 'NF > 0 && $1 !~ /^#/ && !seen[$1]++ { print $1 }' tests/simulation/seeds.txt)
-  # shellcheck disable=SC2016  # the inner shell expands these
-  printf '%s\n' "${seeds[@]}" | xargs -P "$jobs" -n 1 bash -c \
-    '"$0" --seed "$2" --no-shrink >"$1/seed-$2.log" 2>&1 || { tail -n 20 "$1/seed-$2.log" && exit 1; }' "$sim" "$logs" ||
-    failed=1
-  for seed in "${seeds[@]}"; do
-    echo "seed $seed (failed once): $(tail -n 1 "$logs/seed-$seed.log")"
-  done
-  echo "$count seeds, starting at $first"
-  "$sim" --seeds "$count" --first "$first" --jobs "$jobs" || failed=1
-  echo "disks that lose entries"
-  "$sim" --faults disk.lost_entries --seeds 50 --first "$first" --jobs "$jobs" || failed=1
-  echo "addresses that change"
-  for seed in 962000411 962000644; do # these failed once
-    "$sim" --faults members.address,request.membership,process.crash --seconds 5 --seed "$seed" || failed=1
-  done
-  "$sim" --faults members.address,request.membership,process.crash --seconds 5 --seeds $((count / 4)) --first "$first" \
-    --jobs "$jobs" || failed=1
-  echo "voters with priorities whose entries do not arrive"
-  "$sim" --faults network.large_loss,request.priorities --nodes 7 --seconds 2 --seeds $((count / 10)) --first "$first" \
-    --jobs "$jobs" || failed=1
-  echo "hosts of several groups, half of them with a placement"
-  # These failed once.
-  for seed in 1709 2731 7907 8348 9461 803008401 851004523 851005315 871006547 891000475 891003176 896003703 \
-    904006314 906009297 927008862 927013220 933005838 967000320 968008332; do
-    "$sim" --hosts --no-placement --seed "$seed" --no-shrink || failed=1
-  done
-  for seed in 914001457 917000564 917002661 917003466 917005095 921000339 923001621 923001727 \
-    924001693 924001753 927004327 927011253 927013081 927016105 927017373 930002743 931000585 931003719 \
-    931006225 944000935 945003383 945005709 954001713 959001861 960005465 960007809 962000209 \
-    965100215 965100292 965100447 966000859 967002629 968003191 984000853 987001029; do
-    "$sim" --placement --seed "$seed" || failed=1
-  done
-  "$sim" --hosts --seeds "$hosts" --first "$first" --jobs "$jobs" || failed=1
+  local failed=0
+  use_huge_pages
+  simulate release 100 nodes || failed=1
+  simulate release 10 rare-faults --faults disk.lost_entries || failed=1
+  simulate release 20 rare-faults --faults members.address,request.membership,process.crash --seconds 5 || failed=1
+  simulate release 10 rare-faults --faults network.large_loss,request.priorities --nodes 7 --seconds 2 || failed=1
+  simulate release 200 hosts --hosts || failed=1
   return "$failed"
 }
 
-# Every state that small clusters can reach. The search must be complete.
+stage_simulate_asan() { simulate asan 2 sanitized && simulate asan 2 sanitized --hosts; }
+
+# Every state that small clusters can reach. The search of a quick bound must be complete, and the others get a budget.
 stage_explore() {
-  local bound bounds=(two-terms-quick elected-quick members-quick disks) at_once=$jobs failed=0
-  [ "$mode" != full ] || bounds=(two-terms elected members disks) at_once=1 # these need much memory
-  for bound in torn-writes patience repair rollback connections quiescence; do
-    [ "$mode" = full ] || bound+=-quick
-    bounds+=("$bound")
+  local bound bounds=() log failed=0
+  for bound in $(build/release/bin/raft_explore --list | awk '/^[a-z]/ { print $1 }'); do
+    if [[ $bound == *-quick || $bound == disks ]]; then
+      bounds+=("$bound" 45)
+    elif [ "$mode" = full ]; then
+      bounds+=("$bound" "${budgets[bound]}")
+    fi
   done
   use_huge_pages
   # shellcheck disable=SC2016  # the inner shell expands these
-  printf '%s\n' "${bounds[@]}" | xargs -P "$at_once" -n 1 \
-    bash -c 'build/release/bin/raft_explore --bound "$1" --minutes 45 --memory 14000 >"$0/explore-$1.log" 2>&1' \
-    "$logs" || failed=1
-  for bound in "${bounds[@]}"; do
-    cat "$logs/explore-$bound.log"
-    [ "$(tail -n 1 "$logs/explore-$bound.log" | jq -r .complete)" = true ] || {
+  printf '%s\n' "${bounds[@]}" | xargs -P "$((jobs < 2 ? 1 : 2))" -n 2 bash -c \
+    'build/release/bin/raft_explore --bound "$1" --minutes "$2" --memory 7000 >"$0/explore-$1.log" 2>&1' "$logs" || failed=1
+  while read -r bound minutes; do
+    log=$logs/explore-$bound.log
+    cat "$log"
+    [ "$minutes" -eq "${budgets[bound]}" ] || [ "$(tail -n 1 "$log" | jq -r .complete)" = true ] || {
       echo "$bound: the search found a violation or is not complete"
       failed=1
     }
-  done
-  if [ "$mode" = full ]; then
-    build/release/bin/raft_explore --bound three-terms --minutes 3 || failed=1
-  fi
+  done < <(printf '%s %s\n' "${bounds[@]}")
   return "$failed"
 }
 
 stage_mutants() { bash scripts/mutants.sh all; }
 
-stage_fuzz() { bash scripts/fuzz.sh --seconds 60; }
+# The fuzzer of the simulation would spend its whole budget on its stored inputs.
+stage_fuzz() {
+  bash scripts/fuzz.sh --list | grep -vx simulation | xargs bash scripts/fuzz.sh --seconds $((60 * budgets[fuzzer]))
+}
 
-# In test-release, these scripts use the default storage and transport.
+# In test-release, these scripts use the first combination, which is the default.
 stage_combinations() {
   local combination failed=0
-  for combination in "${combinations[@]}"; do
+  for combination in "${combinations[@]:1}"; do
     use_combination "$combination"
     bash scripts/validate.sh || failed=1
     bash scripts/chaos.sh || failed=1

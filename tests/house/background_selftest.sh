@@ -12,6 +12,7 @@ cp -r "$project_root"/scripts/{test.sh,lib} scripts
 # The mock of ctest ends only after the stage docs has begun, so both must run at once.
 printf '%s\n' '#!/usr/bin/env bash' '. scripts/lib/common.sh' 'wait_until 60 test -s docs.pid' >mocks/ctest
 chmod +x mocks/ctest
+echo 'stage_build_release() { :; }' >>scripts/lib/test_stages.sh
 echo 'echo "setup $*"' >scripts/setup.sh
 echo 'echo the headers compile' >scripts/platforms.sh
 
@@ -36,18 +37,11 @@ has_ended() { [[ $(ps -o stat= -p "$1") != [!Z]* ]]; }
 note "- stages run beside the tests with the lowest priority, and their output is shown"
 # shellcheck disable=SC2016  # the mock expands it
 begin_run 'echo "niceness $(nice)"'
-expect 0 'niceness 19' 'the headers compile' 'test-release +[0-9]+  passed' 'docs +[0-9]+  passed'
+expect 0 'setup --test --docs' 'niceness 19' 'the headers compile' 'test-release +[0-9]+ +[0-9]+  passed' 'docs +[0-9]+ +[0-9]+  passed'
 
 note "- a failed stage fails the run, and the next one still runs"
 begin_run 'echo a broken link; exit 1'
-expect 1 'a broken link' 'failed: the stage docs' 'portability +[0-9]+  passed' '0 passed, 1 failed, 0 skipped'
-
-note "- --continue repeats only the failed stage, which installs its own packages, and counts all"
-echo 'echo a good link' >scripts/docs.sh
-bash scripts/test.sh --continue --stage docs --stage portability &>output &
-run=$!
-expect 0 'setup --test --docs' 'a good link' 'test-release +[0-9]+  passed' 'portability +[0-9]+  passed'
-! grep -q 'the headers compile' output || fail "a stage that had passed ran again"
+expect 1 'a broken link' 'failed: the stage docs' 'portability +[0-9]+ +[0-9]+  passed' '0 passed, 1 failed, 0 skipped'
 
 note "- if the background is killed, its remaining stages fail"
 begin_run 'kill -KILL 0'

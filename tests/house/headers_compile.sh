@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # headers_compile.sh ROOT COMPILER FOLDER [--together]: checks that each public header compiles without other includes,
-# also if it is included twice. With --together, one file includes all headers, except in the full run. Writes to the
-# folder. With ccache, this is fast if no header has changed. Without this compiler, the test is skipped (exit status 77).
+# also if it is included twice. With --together, one file includes all headers. Writes to the folder.
+# With ccache, this is fast if no header has changed. Without this compiler, the test is skipped (exit status 77).
 set -euo pipefail
 root=${1:?the root of the project}
 compiler=${2:?a compiler}
@@ -34,7 +34,7 @@ headers() {
   for part in "" testkit/ http/ readable/ admin/; do (cd "$root/libraft/${part}include" && find libraft -name '*.hpp'); done | sort
 }
 
-if [ "${4:-}" = --together ] && [ -z "${LIBRAFT_FULL_RUN:-}" ]; then
+if [ "${4:-}" = --together ]; then
   headers | sed 's/.*/#include <&>/; p' >together.cpp
   "${command[@]}" "${flags[@]}" -c together.cpp -o together.o
 else
