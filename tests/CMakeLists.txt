@@ -1,4 +1,4 @@
-# Each folder of tests is a program, and each test case is a test of ctest.
+# A folder of tests is usually a program, and each test case is a test of ctest.
 find_package(Catch2 REQUIRED)
 find_package(fmt REQUIRED)
 include(Catch)
@@ -53,10 +53,11 @@ target_precompile_headers(test_headers PRIVATE <support/catch.hpp>)
 libraft_precompile(test_headers <algorithm> <filesystem> <future> <map> <fmt/format.h> <libraft/core.hpp>
                    <libraft/raft_node.hpp> <libraft/storage.hpp>)
 
-# libraft_test(name DIR folder [LABELS ...] [LIBRARIES ...] [SOURCES ...]): adds a program with all tests of the folder.
+# libraft_test(name DIR folder... [LABELS ...] [LIBRARIES ...] [SOURCES ...]): adds a program with all their tests.
 function(libraft_test name)
-  cmake_parse_arguments(ARG "" "DIR" "LABELS;LIBRARIES;SOURCES" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_DIR}/*.cpp)
+  cmake_parse_arguments(ARG "" "" "DIR;LABELS;LIBRARIES;SOURCES" ${ARGN})
+  list(TRANSFORM ARG_DIR APPEND /*.cpp)
+  file(GLOB sources CONFIGURE_DEPENDS ${ARG_DIR})
   if(WIN32)  # leaves out the tests of POSIX calls, and those of the HTTP transport, whose client makes such calls
     list(FILTER sources EXCLUDE REGEX "/(posix|http_transport|peer)_[a-z_]*[.]cpp$")
   endif()
@@ -97,9 +98,8 @@ libraft_test(unit_codec DIR unit/codec LABELS unit LIBRARIES libraft_core)
 libraft_test(unit_base DIR unit/base LABELS unit LIBRARIES libraft)
 libraft_test(unit_node DIR unit/node LABELS unit LIBRARIES libraft_suites)
 libraft_test(unit_runtime DIR unit/runtime LABELS unit LIBRARIES libraft_suites)
-libraft_test(unit_host DIR unit/host LABELS unit LIBRARIES libraft_suites)
-libraft_test(unit_placement DIR unit/placement LABELS unit LIBRARIES libraft_suites)
-libraft_test(unit_routing DIR unit/routing LABELS unit LIBRARIES libraft_suites)
+# One program, because each would instantiate the same templates of Asio.
+libraft_test(unit_hosts DIR unit/host unit/placement unit/routing LABELS unit LIBRARIES libraft_suites)
 libraft_test(unit_storage DIR unit/storage LABELS unit LIBRARIES libraft_suites)
 libraft_test(unit_transport DIR unit/transport LABELS unit LIBRARIES libraft_suites)
 libraft_test(unit_testkit DIR unit/testkit LABELS unit LIBRARIES libraft_testkit)

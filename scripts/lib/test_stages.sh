@@ -90,8 +90,7 @@ targets_of() { # preset, pattern
 stage_setup() { echo "the packages for the first tests are installed"; } # by install_for, as for each stage
 
 # The tests of the library and the kvserver. Those of the testkit, the tools and the scripts wait for test-release.
-first_programs=(unit_{base,codec,core,node,runtime,host,placement,routing,storage,transport,http,readable,admin,kvserver}
-  paper scenario conformance)
+first_programs=(unit_{base,codec,core,node,runtime,hosts,storage,transport,http,readable,admin,kvserver} paper scenario conformance)
 first_tests="^($(IFS='|' && echo "${first_programs[*]}")):"
 
 stage_build() { configure default -DLIBRAFT_BUILD_TESTS=ON && build release kvserver raft_sim "${first_programs[@]}"; }
@@ -127,11 +126,11 @@ build_programs() {
 }
 
 # The code with real threads, and for AddressSanitizer also the code that parses bytes.
-tsan_programs='unit_(runtime|host|placement|routing|storage|transport|http|readable|admin|kvserver)|conformance'
-asan_programs="$tsan_programs|unit_(base|codec|http_memory|raftctl)|http_echo"
+tsan_programs='unit_(runtime|hosts|storage|transport|http|readable|admin|kvserver)|conformance'
+asan_programs="$tsan_programs|unit_(base|codec|http_memory)|http_echo"
 asan_programs+='|fuzz_(codec|tcp_frame|wal_storage|json_storage|message_json|client_api)'
 # The full run adds the protocol on virtual time, the samples and the tools.
-more_asan_programs='unit_(core|node)|paper|scenario|fuzz_schedule|sample_[a-z_]*|storage_crash|raft_[a-z_]*'
+more_asan_programs='unit_(core|node|raftctl)|paper|scenario|fuzz_schedule|sample_[a-z_]*|storage_crash|raft_[a-z_]*'
 
 stage_build_asan() {
   [ "$mode" != full ] || asan_programs+="|$more_asan_programs"

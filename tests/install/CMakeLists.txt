@@ -64,3 +64,8 @@ foreach(kind IN ITEMS static shared)
     install_test("pkg-config (${kind})" pkg_config ${kind} REQUIRED libraft_prefix_${kind})
   endif()
 endforeach()
+# These compile the same programs again, and add_subdirectory already links them with this kind of libraries.
+set_property(TEST "install: find_package (${other_kind})" APPEND PROPERTY LABELS full)
+if(PKG_CONFIG_PROGRAM)
+  set_property(TEST "install: pkg-config (${other_kind})" APPEND PROPERTY LABELS full)
+endif()
