@@ -128,9 +128,9 @@ build_programs() {
 # The code with real threads, and for AddressSanitizer also the code that parses bytes.
 tsan_programs='unit_(runtime|hosts|storage|transport|http|readable|admin|kvserver)|conformance'
 asan_programs="$tsan_programs|unit_(base|codec|http_memory)|http_echo"
-asan_programs+='|fuzz_(codec|tcp_frame|wal_storage|json_storage|message_json|client_api)'
+asan_programs+='|fuzz_(codec|tcp_frame|wal_storage|message_json|client_api)'
 # The full run adds the protocol on virtual time, the samples and the tools.
-more_asan_programs='unit_(core|node|raftctl)|paper|scenario|fuzz_schedule|sample_[a-z_]*|storage_crash|raft_[a-z_]*'
+more_asan_programs='unit_(core|node|raftctl)|paper|scenario|fuzz_(schedule|json_storage)|sample_[a-z_]*|storage_crash|raft_[a-z_]*'
 
 stage_build_asan() {
   [ "$mode" != full ] || asan_programs+="|$more_asan_programs"
@@ -167,25 +167,26 @@ stage_test_release() {
   run_ctest test-release release "${options[@]}" -E "$first_tests"
 }
 
-# These tests repeat a few writes in one thread, with a fault at each call or byte.
-storage_searches='^(unit_storage|unit_readable|conformance): .*(power|crash|at (each|any) call|disk that fails|changed byte anywhere)'
+# These tests search in one thread. Most of them repeat a few writes with a fault at each call or byte.
+searches='^(unit_storage|unit_readable|conformance): .*(power|crash|at (each|any) call|disk that fails|changed byte anywhere)'
+searches+='|json storage: read finds every entry|a CopyOnWriteMap behaves like'
 
 # Tests that run a whole program have names such as "fuzz: codec runs its corpus".
 stage_test_asan() {
-  local tests="^($asan_programs):|^fuzz: (codec|tcp_frame|wal_storage|json_storage|message_json|client_api) runs"
+  local tests="^($asan_programs):|^fuzz: (codec|tcp_frame|wal_storage|message_json|client_api) runs"
   tests+='|test_http_framing.*\[3000\]|^unit: pytest collects'
   unset LIBRAFT_FULL_RUN # the longest forms of the tests would take hours
   if [ "$mode" = full ]; then
-    tests+="|^($more_asan_programs):|^docs: [a-z_]* runs|^fuzz: schedule runs|: test_(tools|storage_crash)\.py::"
+    tests+="|^($more_asan_programs):|^docs: [a-z_]* runs|^fuzz: (schedule|json_storage) runs|: test_(tools|storage_crash)\.py::"
     run_ctest test-asan asan -R "$tests" -E '^sample_programs:|json storage: .*(power failure|at each call)'
   else
-    echo "with this sanitizer, only the full run has the tests that match: $storage_searches"
-    run_ctest test-asan asan -R "$tests" -E "$storage_searches"
+    echo "with this sanitizer, only the full run has the tests that match: $searches"
+    run_ctest test-asan asan -R "$tests" -E "$searches"
   fi
 }
 
 stage_test_tsan() {
-  local left_out="$storage_searches|^unit_readable: json storage:"
+  local left_out="$searches|^unit_readable: (json storage:|randomly damaged)"
   unset LIBRAFT_FULL_RUN
   echo "these tests have one thread, and do not run with this sanitizer: $left_out"
   run_ctest test-tsan tsan -R "^($tsan_programs):" -E "$left_out"

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "support/counter.hpp"
+#include "support/slow_build.hpp"
 #include "support/temporary_directory.hpp"
 
 #include <libraft/group_host.hpp>
@@ -98,6 +99,8 @@ struct HostCluster {
       options.core.election_timeout = std::chrono::milliseconds(1000);
       options.sleep_interval = std::chrono::seconds(2);
     };
+    // Each start reads the unused part of the last file, which takes seconds with a sanitizer.
+    if (kIsSlowBuild) setup.adjust_log = [](SharedLogOptions& options) { options.segment_bytes = 2u << 20; };
     return setup;
   }
   /// Returns the setup of a host that is the only voter of its groups.
