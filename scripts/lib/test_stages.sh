@@ -153,6 +153,7 @@ stage_lint() { use_huge_pages && python3 scripts/lint.py; }
 run_ctest() { # stage, preset, options
   local report=$logs/$1.xml preset=$2 at_once=$jobs timeout_s=900 # the longest tests take minutes with a sanitizer
   [ "$preset" != release ] || at_once=$((jobs + 1)) timeout_s=600 # tests of real clusters mostly wait for timers
+  [ "$mode" != full ] || timeout_s=1800                           # the longest search of crash states takes five minutes
   shift 2
   ctest --test-dir "build/$preset" -j "$at_once" --no-tests=error --timeout "$timeout_s" --output-junit "$report" "$@"
 }
