@@ -209,16 +209,10 @@ stage_process_sanitized() {
 
 # simulate PRESET SEEDS SEARCH OPTION...: runs this number of seeds, or in the full run, fresh ones for the search's budget.
 simulate() {
-  local extent=(--first 21 --seeds "$2") output status=0 # the stage seeds has the first 20
+  local extent=(--first 21 --seeds "$2") # the stage seeds has the first 20
   [ "$mode" != full ] || extent=(--first $((SEED * 10000 + 1)) --minutes "$(minutes_for "$3")")
   echo "raft_sim ${*:4} ${extent[*]}"
-  output=$("build/$1/bin/raft_sim" "${@:4}" "${extent[@]}" --jobs "$jobs") || status=$?
-  echo "$output"
-  if [ "$status" -eq 3 ] && [ "$(tail -n 1 <<<"$output" | jq .seeds)" -lt 2000 ]; then
-    echo "a rare situation need not occur in fewer than 2000 seeds"
-    status=0
-  fi
-  return "$status"
+  "build/$1/bin/raft_sim" "${@:4}" "${extent[@]}" --jobs "$jobs"
 }
 
 # The default mix, faults that it lacks or seldom combines, and hosts.
