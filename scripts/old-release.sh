@@ -46,9 +46,10 @@ quietly() {
 
 build_servers() { # release
   local source=$work/$1/source servers=(kvserver)
+  local flags='-Og -DNDEBUG -DXXH_NO_INLINE_HINTS=1' # -Og saves time, but cannot inline what xxHash demands
   [ ! -d "$source/examples/sharded" ] || servers+=(sharded)
   quietly cmake -S "$source" --preset release "${launcher[@]}" "${joined[@]}" -DLIBRAFT_WERROR=OFF \
-    -DLIBRAFT_BUILD_TESTS=OFF -DLIBRAFT_BUILD_BENCHMARKS=OFF '-DCMAKE_CXX_FLAGS_RELEASE=-Og -DNDEBUG' # saves time
+    -DLIBRAFT_BUILD_TESTS=OFF -DLIBRAFT_BUILD_BENCHMARKS=OFF "-DCMAKE_CXX_FLAGS_RELEASE=$flags"
   quietly cmake --build "$source/build/release" -j "$jobs" --target "${servers[@]}"
   ln -sfn source/build/release/bin "$work/$1/bin"
   note "built ${servers[*]} in $work/$1/bin"
