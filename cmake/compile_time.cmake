@@ -1,4 +1,4 @@
-# Unity builds and precompiled headers. See docs/decisions/0012-sanitizer-builds-join-files.md.
+# Unity builds, precompiled headers and levels of optimisation. See docs/decisions/0012-sanitizer-builds-join-files.md.
 # These variables belong to libraft's folder, so the targets of a parent project do not see them.
 if(LIBRAFT_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON)
@@ -17,7 +17,20 @@ if(LIBRAFT_UNITY_BUILD)
     set_property(GLOBAL APPEND PROPERTY JOB_POOLS libraft_compile=${compilers_max})
     set(CMAKE_JOB_POOL_COMPILE libraft_compile)
   endif()
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_UNITY_BUILD_BATCH_SIZE EQUAL 64)
+    add_compile_options(--param=ggc-min-heapsize=524288)  # collects no garbage in its first GiB
+  endif()
 endif()
+
+# libraft_optimize(level): for the targets of this folder, lowers the -O3 of a release build, which only the library and
+# its benchmarks need. Level 1 is for code that mostly waits, which ThreadSanitizer builds do not optimise at all.
+function(libraft_optimize level)
+  if(LIBRAFT_SANITIZE STREQUAL "thread" AND level EQUAL 1)
+    add_compile_options(-O0)
+  elseif(CMAKE_CXX_FLAGS_RELEASE MATCHES "-O3" AND NOT LIBRAFT_SANITIZE)
+    add_compile_options($<$<CONFIG:Release>:-O${level}>)
+  endif()
+endfunction()
 
 # libraft_join(target folder...): compiles the target's sources in and below these folders of src as one unit, which has
 # the name of the first folder. Sources that use the same templates belong together. A later call takes its folders from

@@ -1,3 +1,4 @@
+libraft_optimize(2)
 add_subdirectory(counter)
 if(LIBRAFT_BUILD_READABLE)
   add_subdirectory(kvserver)

@@ -2,6 +2,7 @@
 find_package(Catch2 REQUIRED)
 find_package(fmt REQUIRED)
 include(Catch)
+libraft_optimize(1)
 
 # Catch2 version 2 needs an option so that a test fails if its name is not found.
 set(catch_arguments)

@@ -1,4 +1,5 @@
 # Pages about a node for administrators, monitoring and tools. They need no server of their own.
+libraft_optimize(1)
 libraft_library(libraft_admin OUTPUT_NAME raft-cpp-admin EXPORT_NAME admin DIRS admin)
 # Each file becomes a variable with its name, which the later ones may use.
 foreach(page IN ITEMS page_style.css live_view.html host_view.html)

@@ -1,5 +1,6 @@
 # The HTTP server, strict JSON and the names of nodes. Services use them for the admin endpoints and their own API.
 libraft_find_rapidjson()
+libraft_optimize(2)
 
 if(LIBRAFT_TLS)
   set(tls http/tls)

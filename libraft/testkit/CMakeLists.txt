@@ -1,5 +1,6 @@
 # The testkit helps users to test their services. It contains conformance suites, failing disks, simulated clusters and a
 # linearizability checker.
+libraft_optimize(2)
 
 # The conformance suites and disks are separate, so that tests which need only these do not build the simulator.
 libraft_sources(suites conformance disk)

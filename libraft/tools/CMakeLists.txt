@@ -1,5 +1,6 @@
 # Command-line programs. They are installed as the component `tools`.
 find_package(CLI11 REQUIRED)
+libraft_optimize(1)
 
 add_library(raft_command_line STATIC command_line.cpp)
 target_include_directories(raft_command_line PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} PRIVATE ${PROJECT_SOURCE_DIR}/libraft/src)
@@ -44,6 +45,7 @@ target_sources(raft_bench PRIVATE raft_bench/cluster.cpp raft_bench/counting_fil
   raft_bench/sized_state.cpp raft_bench/transfer.cpp raft_bench/groups.cpp raft_bench/hosts.cpp
   raft_bench/allocations.cpp raft_bench/bare_loop.cpp)
 libraft_has_small_numbers(raft_bench)
+target_compile_options(raft_bench PRIVATE $<$<CONFIG:Release>:-O3>)
 if(LIBRAFT_SANITIZE)
   target_compile_definitions(raft_bench PRIVATE LIBRAFT_SANITIZED)
 endif()

@@ -1,4 +1,5 @@
 # raft_explore visits every state of small clusters.
+libraft_optimize(2)
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 add_library(explorer STATIC ${sources})

@@ -1,3 +1,4 @@
+libraft_optimize(2)
 libraft_tool(raft_sim main.cpp OWN_COMMAND_LINE LIBRARIES libraft_testkit)
 target_sources(raft_sim PRIVATE map_service.cpp)
 target_compile_definitions(raft_sim PRIVATE LIBRAFT_VERSION="${PROJECT_VERSION}")
