@@ -30,7 +30,8 @@ BUILD = ROOT / "build/lint"
 WINDOWS = ROOT / "libraft/src/platform/windows"
 FINDING = re.compile(r"^(?=\S.*:\d+:\d+: (?:warning|error): |error: )", re.MULTILINE)
 TIDY = "clang-tidy-22" if shutil.which("clang-tidy-22") else "clang-tidy"
-BATCH_FILES_MAX = 48
+BATCH_FILES_MAX = 100
+MAIN = re.compile(r"^int main\(", re.MULTILINE)
 INCLUDED = re.compile(r"^\.+ (.*)\n", re.MULTILINE)  # what the compiler prints for -H
 
 
@@ -127,10 +128,11 @@ class Tidy:
         self._cache = LintCache(ROOT, output_of(TIDY, "--version") + settings, self._files)
 
     def batches(self, sources: list[Path]) -> list[list[Path]]:
-        """Groups the sources that have the same compiler flags. The largest batch comes first."""
+        """Groups the sources that have the same compiler flags and no `main`. The largest batch comes first."""
         groups: dict[object, list[Path]] = {}
         for source in sources:
-            groups.setdefault(self._flags.get(source, source), []).append(source)
+            is_alone = source not in self._flags or MAIN.search(source.read_text())
+            groups.setdefault(source if is_alone else self._flags[source], []).append(source)
         return sorted((group[at:at + BATCH_FILES_MAX] for group in groups.values()
                        for at in range(0, len(group), BATCH_FILES_MAX)), key=len, reverse=True)
 
