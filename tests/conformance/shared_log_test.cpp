@@ -118,7 +118,7 @@ testkit::FileStorageFactory lazy_log(Company company) {
 testkit::CrashStateBounds bounds_with_neighbour() {
   testkit::CrashStateBounds bounds = slow_build_bounds();
   if (!is_full_run() || kIsSlowBuild) {
-    bounds.operations_max = kIsSlowBuild ? 1 : 2;
+    bounds.operations_max = 1;
     bounds.pending_max = 5;
     bounds.drawn = 5;
     bounds.second_crash_operations_max = 0;

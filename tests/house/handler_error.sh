@@ -26,10 +26,10 @@ expect 'node.async_start([](std::error_code, int) {});
 node.async_propose(libraft::Bytes("x"), [](int) {});
 node.async_read_index([] {});
 node.async_wait_leader({}, 5);
-node.async_snapshot({}, [](std::error_code) {});' \
+node.async_snapshot({}, [](std::error_code) {});
+node.async_query("x", [](std::error_code, const libraft::Applied&) {});' \
   'void(std::error_code)
 void(std::error_code, libraft::Applied)
 void(std::error_code, libraft::LogIndex)
 void(std::error_code, libraft::NodeId)
 void(std::error_code, libraft::LogId)'
-expect 'node.async_propose(libraft::Bytes("x"), [](std::error_code, const libraft::Applied&) {});' ''

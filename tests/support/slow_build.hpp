@@ -25,6 +25,11 @@ inline bool is_full_run() {
   return value != nullptr && *value != '\0';
 }
 
+/// A long search takes each of its cases in the full run, and otherwise one in this many.
+inline unsigned search_stride() {
+  return is_full_run() ? 1 : 7;
+}
+
 /// True if a long test runs only a sample of its cases: in a slow build, except in the full run.
 inline bool is_sampled() {
   return kIsSlowBuild && !is_full_run();

@@ -2,6 +2,7 @@
 #include "base/index_bump.hpp"
 
 #include "support/catch.hpp"
+#include "support/slow_build.hpp"
 #include "support/stored_list.hpp"
 #include "wal_world.hpp"
 
@@ -140,7 +141,7 @@ TEST_CASE("a power failure at any moment of the first start of a recovered clust
   const Applied last = old.submit("a", 1);
   const std::string state = old.state();
   old.world.stop_all();
-  for (std::uint64_t call = 1;; ++call) {
+  for (std::uint64_t call = 1;; call += search_stride()) {
     CAPTURE(call);
     Single recovered(kind);
     recovered.recover(old, kToday);

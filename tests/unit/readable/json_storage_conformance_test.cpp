@@ -37,7 +37,7 @@ TEST_CASE("json storage: conforms to Storage with a crash and a failure at each 
 
 TEST_CASE("json storage: recovers from every power failure during short sequences of writes") {
   libraft::testkit::CrashStateBounds bounds = libraft::test::usual_bounds();
-  if (libraft::test::kIsSlowBuild) bounds.operations_max = 1;  // with a sanitizer, two operations take minutes
+  if (libraft::test::kIsSlowBuild || !libraft::test::is_full_run()) bounds.operations_max = 1;
   libraft::testkit::run_crash_state_conformance([](libraft::FileSystem& files) { return make_storage(files); }, bounds,
                                                 report);
 }

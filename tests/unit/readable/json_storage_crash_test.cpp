@@ -1,6 +1,7 @@
 // Power failures and disk errors at each call of the storage. The next start must find a prefix of the writes that
 // contains all acknowledged ones.
 #include "json_storage_fixture.hpp"
+#include "support/slow_build.hpp"
 
 #include <algorithm>
 
@@ -183,7 +184,7 @@ TEST_CASE("json storage: a power failure at any call leaves a prefix and loses n
   const auto steps = history();
   const std::uint64_t calls = calls_of(steps);
   for (std::uint64_t call = 1; call <= calls; ++call) {
-    for (std::uint64_t seed = 0; seed < 8; ++seed) {
+    for (std::uint64_t seed = 0; seed < (libraft::test::is_full_run() ? 8 : 2); ++seed) {
       INFO("call " << call << " of " << calls << ", seed " << seed);
       FaultFileSystem disk;
       disk.power_off_at(call);
@@ -197,7 +198,7 @@ TEST_CASE("json storage: a power failure at any call leaves a prefix and loses n
 TEST_CASE("json storage: a power failure during recovery changes nothing") {
   const auto steps = history();
   const std::uint64_t calls = calls_of(steps);
-  for (std::uint64_t call = 1; call <= calls; ++call) {
+  for (std::uint64_t call = 1; call <= calls; call += libraft::test::search_stride()) {
     FaultFileSystem disk;
     disk.power_off_at(call);
     const auto legal = run(disk, steps);

@@ -19,7 +19,7 @@ using testkit::CrashStateBounds;
 namespace {
 
 CrashStateBounds bounds_of(std::size_t operations_max) {
-  if (test::kIsSlowBuild) return test::slow_build_bounds();
+  if (test::kIsSlowBuild || (operations_max > 2 && !test::is_full_run())) return test::slow_build_bounds();
   CrashStateBounds bounds;
   bounds.operations_max = operations_max;
   return bounds;

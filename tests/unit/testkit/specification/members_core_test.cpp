@@ -5,7 +5,7 @@
 using namespace libraft;
 using namespace libraft::test::specification;
 
-constexpr std::uint64_t kSeedStep = test::kIsSlowBuild ? 11 : 1;
+const std::uint64_t kSeedStep = test::kIsSlowBuild || !test::is_full_run() ? 11 : 1;
 
 TEST_CASE("the specification allows what real cores do while members and disks change") {
   std::uint64_t goals = 0;
@@ -31,7 +31,7 @@ TEST_CASE("the specification allows what real cores do while members and disks c
     forwarded_reads += cluster.forwarded_reads;
     refusals += cluster.refusals;
   }
-  if (test::kIsSlowBuild) return;  // the counts need all seeds
+  if (kSeedStep > 1) return;  // the counts need all seeds
   CHECK(goals > 50);
   CHECK(removals > 10);
   CHECK(replaced_disks > 10);
@@ -54,7 +54,7 @@ TEST_CASE("the specification allows what real cores do with damaged logs") {
     repairs += cluster.repairs;
     waits += cluster.waits;
   }
-  if (test::kIsSlowBuild) return;  // the counts need all seeds
+  if (kSeedStep > 1) return;  // the counts need all seeds
   CHECK(repairs > 100);
   CHECK(waits > 100);
 }
