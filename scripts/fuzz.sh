@@ -11,7 +11,7 @@
 # A fuzzer starts with the inputs in tests/fuzz/corpus/NAME and those that earlier runs found (FOLDER/corpus/NAME).
 # The exit status is 1 if an input breaks a rule, takes longer than 20 s or needs more than 2 GiB. The script then prints
 # the path of the input and the command that repeats it. Add the input to tests/fuzz/corpus/NAME together with the fix,
-# because the tests of every build run these files.
+# because the tests run these files.
 set -u
 # shellcheck source=scripts/lib/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"

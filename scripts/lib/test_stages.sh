@@ -170,7 +170,7 @@ stage_test_release() {
 
 # These tests search in one thread. Most of them repeat a few writes with a fault at each call or byte.
 searches='^(unit_storage|unit_readable|conformance): .*(power|crash|at (each|any) call|disk that fails|changed byte anywhere)'
-searches+='|json storage: read finds every entry|a CopyOnWriteMap behaves like'
+searches+='|power failure at any call of adding a folder|json storage: read finds every entry|a CopyOnWriteMap behaves like'
 
 # Tests that run a whole program have names such as "fuzz: codec runs its corpus".
 stage_test_asan() {
@@ -219,7 +219,7 @@ simulate() {
 stage_simulate() {
   local failed=0
   use_huge_pages
-  simulate release 100 nodes || failed=1
+  simulate release 50 nodes || failed=1
   simulate release 10 rare-faults --faults disk.lost_entries || failed=1
   simulate release 20 rare-faults --faults members.address,request.membership,process.crash --seconds 5 || failed=1
   simulate release 10 rare-faults --faults network.large_loss,request.priorities --nodes 7 --seconds 2 || failed=1

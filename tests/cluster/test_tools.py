@@ -166,6 +166,7 @@ def bench(shell, options):
     return json.loads(done.stdout.splitlines()[-1])
 
 
+@pytest.mark.full
 def test_raft_bench_prints_all_its_numbers_for_each_storage_and_transport(shell):
     def measure(options):
         result = bench(shell, options)
@@ -201,6 +202,7 @@ def test_raft_bench_uses_tls_or_says_that_the_build_has_none(shell):
     assert not list(shell.cwd.glob("logs/*")), "the key was left behind"
 
 
+@pytest.mark.full
 def test_raft_bench_counts_the_snapshots_of_the_measured_time(shell):
     shell.need("raft_bench")
     load = "--storage memory --state-mib 1 --bytes 65536 --rate 100"
@@ -216,6 +218,7 @@ def test_raft_bench_transfers_a_snapshot_no_faster_than_the_link_allows(shell):
     assert 0 < result["transfer_bytes_per_s"] <= 2_000_000
 
 
+@pytest.mark.full
 def test_raft_bench_measures_busy_and_idle_groups(shell):
     shell.need("raft_bench")
     busy = bench(shell, "--groups 2")  # one host leads no group

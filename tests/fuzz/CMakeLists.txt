@@ -1,9 +1,10 @@
 # Fuzzers. With LIBRAFT_BUILD_FUZZERS (preset `fuzz`) they use libFuzzer, and scripts/fuzz.sh runs them. In other builds they
-# only run the inputs in corpus/, so that every build tests the inputs that once failed.
+# only run the inputs in corpus/, which once failed.
 
-# libraft_fuzzer(name LIBRARIES ... [SOURCES ...]): adds the program fuzz_<name> from <name>_fuzz.cpp.
+# libraft_fuzzer(name [PARSER] LIBRARIES ... [SOURCES ...]): adds the program fuzz_<name> from <name>_fuzz.cpp. A release
+# build leaves out a PARSER, whose inputs the gate runs with AddressSanitizer.
 function(libraft_fuzzer name)
-  cmake_parse_arguments(ARG "" "" "LIBRARIES;SOURCES" ${ARGN})
+  cmake_parse_arguments(ARG "PARSER" "" "LIBRARIES;SOURCES" ${ARGN})
   set(program fuzz_${name})
   set(corpus ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
   add_executable(${program} ${name}_fuzz.cpp ${ARG_SOURCES})
@@ -12,7 +13,10 @@ function(libraft_fuzzer name)
   target_link_libraries(${program} PRIVATE ${ARG_LIBRARIES})
   set_target_properties(${program} PROPERTIES CXX_EXTENSIONS OFF)
   libraft_warnings(${program})
-  if(LIBRAFT_BUILD_FUZZERS)
+  if(ARG_PARSER AND CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT LIBRAFT_SANITIZE)
+    set_target_properties(${program} PROPERTIES EXCLUDE_FROM_ALL ON)
+    return()
+  elseif(LIBRAFT_BUILD_FUZZERS)
     target_link_options(${program} PRIVATE -fsanitize=fuzzer)
     add_test(NAME "fuzz: ${name} runs its corpus" COMMAND ${program} -runs=0 ${corpus})
   else()
@@ -27,16 +31,16 @@ endfunction()
 set(http ${PROJECT_SOURCE_DIR}/libraft/http)
 set(readable ${PROJECT_SOURCE_DIR}/libraft/readable)
 
-libraft_fuzzer(codec LIBRARIES libraft_core)
-libraft_fuzzer(wal_storage LIBRARIES libraft_suites)
+libraft_fuzzer(codec PARSER LIBRARIES libraft_core)
+libraft_fuzzer(wal_storage PARSER LIBRARIES libraft_suites)
 libraft_fuzzer(schedule LIBRARIES core_cluster)
-libraft_fuzzer(tcp_frame LIBRARIES libraft_core libraft_xxhash fmt::fmt
+libraft_fuzzer(tcp_frame PARSER LIBRARIES libraft_core libraft_xxhash fmt::fmt
   SOURCES ${PROJECT_SOURCE_DIR}/libraft/src/transport/tcp/frame.cpp
     ${PROJECT_SOURCE_DIR}/libraft/src/transport/tcp/buffer_pool.cpp)
 if(TARGET kvserver_lib)
-  libraft_fuzzer(message_json LIBRARIES kvserver_lib libraft_suites)
+  libraft_fuzzer(message_json PARSER LIBRARIES kvserver_lib libraft_suites)
   libraft_fuzzer(json_storage LIBRARIES kvserver_lib libraft_suites)
-  libraft_fuzzer(client_api LIBRARIES kvserver_lib libraft_suites)
+  libraft_fuzzer(client_api PARSER LIBRARIES kvserver_lib libraft_suites)
   set(raft_sim ${PROJECT_SOURCE_DIR}/libraft/tools/raft_sim)
   libraft_fuzzer(simulation LIBRARIES kvserver_lib libraft_testkit SOURCES ${raft_sim}/map_service.cpp)
   target_include_directories(fuzz_simulation PRIVATE ${raft_sim})

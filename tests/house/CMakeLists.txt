@@ -24,3 +24,6 @@ libraft_house_test("lint.py reports new files, and only those" ${house}/lint_sel
 libraft_house_test("compile-alone.py finds a missing include" ${house}/compile_alone_selftest.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("test.sh reports the stages that run in the background" ${house}/background_selftest.sh ${PROJECT_SOURCE_DIR})
 libraft_house_test("test.sh --continue counts no stage of another mode or commit" ${house}/continue_selftest.sh ${PROJECT_SOURCE_DIR})
+# These test only the checks of the full run.
+set_property(TEST "house: mutants.sh interprets reports correctly" "house: compile-alone.py finds a missing include"
+             APPEND PROPERTY LABELS full)

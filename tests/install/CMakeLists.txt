@@ -67,5 +67,5 @@ endforeach()
 # These compile the same programs again, and add_subdirectory already links them with this kind of libraries.
 set_property(TEST "install: find_package (${other_kind})" APPEND PROPERTY LABELS full)
 if(PKG_CONFIG_PROGRAM)
-  set_property(TEST "install: pkg-config (${other_kind})" APPEND PROPERTY LABELS full)
+  set_property(TEST "install: pkg-config (static)" "install: pkg-config (shared)" APPEND PROPERTY LABELS full)
 endif()
