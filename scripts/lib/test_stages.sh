@@ -130,7 +130,8 @@ tsan_programs='unit_(runtime|hosts|storage|transport|http|readable|admin|kvserve
 asan_programs="$tsan_programs|unit_(base|codec|http_memory)|http_echo"
 asan_programs+='|fuzz_(codec|tcp_frame|wal_storage|message_json|client_api)'
 # The full run adds the protocol on virtual time, the samples and the tools.
-more_asan_programs='unit_(core|node|raftctl)|paper|scenario|fuzz_(schedule|json_storage)|sample_[a-z_]*|storage_crash|raft_[a-z_]*'
+more_asan_programs='unit_core|unit_node|unit_raftctl|paper|scenario|fuzz_schedule|fuzz_json_storage|sample_[a-z_]*'
+more_asan_programs+='|storage_crash|raft_[a-z_]*'
 
 stage_build_asan() {
   [ "$mode" != full ] || asan_programs+="|$more_asan_programs"
@@ -172,7 +173,7 @@ stage_test_release() {
 searches='^(unit_storage|unit_readable|conformance): .*(power|crash|at (each|any) call|disk that fails|changed byte anywhere)'
 searches+='|power failure at any call of adding a folder|json storage: read finds every entry|a CopyOnWriteMap behaves like'
 
-# Tests that run a whole program have names such as "fuzz: codec runs its corpus".
+# Tests that run a whole program have names such as "fuzz: codec runs its corpus". ctest takes nine groups in a pattern.
 stage_test_asan() {
   local tests="^($asan_programs):|^fuzz: (codec|tcp_frame|wal_storage|message_json|client_api) runs"
   tests+='|test_http_framing.*\[3000\]|^unit: pytest collects'
