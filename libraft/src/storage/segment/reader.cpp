@@ -58,6 +58,11 @@ void clear_markers(std::string& block, const Place& place) {
   }
 }
 
+/// Compares the bytes with themselves, shifted by one, which is far faster than a loop over a preallocated segment.
+bool is_all_zeros(std::string_view bytes) {
+  return bytes.empty() || (bytes.front() == '\0' && bytes.substr(1) == bytes.substr(0, bytes.size() - 1));
+}
+
 /// Judges the bytes behind the last intact record as if zeros followed each write.
 Result<Tail> search_tail(InputFile& file, const Place& from) {
   Tail tail{Tail::Kind::unused, 0, from.offset};
@@ -70,8 +75,8 @@ Result<Tail> search_tail(InputFile& file, const Place& from) {
     if (!got) return got.error();
     block.resize(*got);
     clear_markers(block, {from.segment, at});
+    if (is_all_zeros(block)) continue;
     const std::size_t last = block.find_last_not_of('\0');
-    if (last == std::string::npos) continue;
     if (at == from.offset && block.find_first_not_of('\0') < kHeaderBytes) tail.kind = Tail::Kind::torn;
     tail.bytes = at + last + 1 - from.offset;
     for (std::size_t i = 0; i <= last && i < kBlockBytes; i += kAlignment) {
