@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.22)
-project(libraft VERSION 0.12.0 LANGUAGES CXX
+project(libraft VERSION 0.13.0 LANGUAGES CXX
         DESCRIPTION "Raft consensus for C++20: embeddable, durable, tested by simulation")
 
 # These options add parts to the library. They are off if libraft is part of another project.

@@ -12,9 +12,9 @@ set -euo pipefail
 cd "$project_root"
 
 # tests/cluster/harness/releases.py lists the same releases.
-releases=(0.1.0 0.10.0 0.11.0)
+releases=(0.1.0 0.10.0 0.11.0 0.12.0)
 declare -A commits=([0.1.0]=912d36e31a2f8fa8a79d23a4408ebd9aca907feb [0.10.0]=7f981f49910b6c31f5d43f091be8986efdd6a412
-  [0.11.0]=668aed55305d7150c78980ea6a9f18ad72446102)
+  [0.11.0]=668aed55305d7150c78980ea6a9f18ad72446102 [0.12.0]=c9e917da28bd3ac3c7ab8eb77dfeda8c99e704ac)
 work=$project_root/build/old
 jobs=${LIBRAFT_JOBS:-$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2)}
 joined=(-DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=6) # saves time

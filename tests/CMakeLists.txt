@@ -101,6 +101,7 @@ libraft_test(unit_node DIR unit/node LABELS unit LIBRARIES libraft_suites)
 libraft_test(unit_runtime DIR unit/runtime LABELS unit LIBRARIES libraft_suites)
 # One program, because each would instantiate the same templates of Asio.
 libraft_test(unit_hosts DIR unit/host unit/placement unit/routing LABELS unit LIBRARIES libraft_suites)
+libraft_test(calls DIR calls LABELS calls LIBRARIES libraft)
 libraft_test(unit_storage DIR unit/storage LABELS unit LIBRARIES libraft_suites)
 libraft_test(unit_transport DIR unit/transport LABELS unit LIBRARIES libraft_suites)
 libraft_test(unit_testkit DIR unit/testkit LABELS unit LIBRARIES libraft_testkit)

@@ -15,6 +15,7 @@
       <tab type="user" url="@ref packages" title="Building and packages"/>
       <tab type="user" url="@ref platforms" title="Platforms"/>
       <tab type="user" url="@ref compatibility" title="Compatibility"/>
+      <tab type="user" url="@ref calls" title="What each call promises"/>
       <tab type="user" url="@ref errors" title="Errors"/>
       <tab type="user" url="@ref sessions" title="Exactly-once writes"/>
       <tab type="user" url="@ref ordering" title="Commands in order"/>

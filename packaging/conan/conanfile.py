@@ -13,7 +13,7 @@ PARTS = ("READABLE", "TESTKIT", "TOOLS", "EXAMPLES", "TESTS", "BENCHMARKS")
 
 class Libraft(ConanFile):
     name = "libraft-cpp"
-    version = "0.12.0"
+    version = "0.13.0"
     description = "Raft consensus for C++20"
     license = "MIT"
     package_type = "library"

@@ -1,6 +1,6 @@
 # The Debian packages. scripts/package.sh builds them with LIBRAFT_PACKAGES=ON.
 #
-#   libraft-cpp0.12        the shared libraries; 0.12 is the version of their interface
+#   libraft-cpp0.13        the shared libraries; 0.13 is the version of their interface
 #   libraft-cpp-dev       headers, and the packages for CMake and pkg-config
 #   libraft-cpp-tools     raftctl and the other programs of libraft/tools
 #   libraft-cpp-kvserver  the kvserver as a service

@@ -3,8 +3,8 @@
 
 # In the order in which they run.
 all_stages=(setup build test seeds failover build-release test-release combinations rocksdb simulate explore build-tsan
-  test-tsan build-asan test-asan process-sanitized lint docs build-old upgrade old-programs portability compile-alone
-  mutants simulate-asan fuzz packages package-managers platforms other-release)
+  test-tsan build-asan test-asan process-sanitized calls lint docs build-old upgrade old-programs portability
+  compile-alone mutants simulate-asan fuzz packages package-managers platforms other-release)
 
 # stages_of MODE: prints its stages. No mode has the last four, which build libraft again with other toolchains.
 stages_of() {
@@ -17,7 +17,7 @@ stages_of() {
 }
 
 # The processor minutes that each search of the full run gets. A faster machine searches further.
-declare -A budgets=([nodes]=12 [hosts]=10 [rare-faults]=1 [bound]=1 [sanitized]=2 [fuzzer]=1)
+declare -A budgets=([nodes]=12 [hosts]=10 [rare-faults]=1 [bound]=1 [sanitized]=2 [calls]=5 [fuzzer]=1)
 
 # minutes_for SEARCH: the time in which all jobs together use its budget.
 minutes_for() { awk "BEGIN { print ${budgets[$1]} / $jobs }"; }
@@ -41,7 +41,7 @@ install_for() {
     case "$name" in
       build-release | mutants) purposes+=(--all-programs) ;;
       test-release | upgrade) purposes+=(--all-tests) ;;
-      *-asan | *-tsan | process-sanitized | fuzz | compile-alone) purposes+=(--sanitizers) ;;
+      *-asan | *-tsan | process-sanitized | calls | fuzz | compile-alone) purposes+=(--sanitizers) ;;
       docs | rocksdb) purposes+=("--$name") ;;
       portability) purposes+=(--cross --cache) ;;
       lint) purposes+=(--lint --cross --rocksdb) ;; # for the headers of Windows and of RocksDB
@@ -60,7 +60,7 @@ builds_for() {
     test-release | simulate | explore | combinations | old-programs | platforms) echo build-release ;;
     test-asan | simulate-asan) echo build-asan ;;
     test-tsan) echo build-tsan ;;
-    process-sanitized) echo "build-asan build-tsan" ;;
+    process-sanitized | calls) echo "build-asan build-tsan" ;;
     upgrade) echo "build-release build-old" ;;
   esac
 }
@@ -126,7 +126,7 @@ build_programs() {
 }
 
 # The code with real threads, and for AddressSanitizer also the code that parses bytes.
-tsan_programs='unit_(runtime|hosts|storage|transport|http|readable|admin|kvserver)|conformance'
+tsan_programs='unit_(runtime|hosts|storage|transport|http|readable|admin|kvserver)|conformance|calls'
 asan_programs="$tsan_programs|unit_(base|codec|http_memory)|http_echo"
 asan_programs+='|fuzz_(codec|tcp_frame|wal_storage|message_json|client_api)'
 # The full run adds the protocol on virtual time, the samples and the tools.
@@ -206,6 +206,14 @@ stage_process_sanitized() {
     done
   done
   return "$failed"
+}
+
+# The rounds mostly wait, so both sanitizers run side by side, each for the whole budget.
+stage_calls() {
+  export CALLS_SECONDS=$((60 * budgets[calls]))
+  # shellcheck disable=SC2016  # the inner shell expands these
+  printf '%s\n' asan $((SEED * 10000)) tsan $((SEED * 10000 + 5000)) |
+    xargs -P 2 -n 2 bash -c 'CALLS_FIRST=$1 "build/$0/bin/calls" "[search]"'
 }
 
 # simulate PRESET SEEDS SEARCH OPTION...: runs this number of seeds, or in the full run, fresh ones for the search's budget.

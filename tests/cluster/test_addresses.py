@@ -1,6 +1,7 @@
 """Which address a node uses for a peer: the one that it was given, or the one that the cluster has stored."""
 
 from harness import wait_until
+from harness.releases import NEW_VERSION
 
 
 def urls_of_peers(node):
@@ -15,7 +16,7 @@ def test_each_node_reaches_its_peers_at_the_addresses_that_it_was_given(cluster)
     n1.env["PEERS"] = f"{n2.raft_url},{nowhere}"
     cluster.start_nodes([n2, n3])
     n1.start()
-    wait_until(lambda: n1.status().get("clusterVersion") == 8, "n1 has the configuration of the leader")
+    wait_until(lambda: n1.status().get("clusterVersion") == NEW_VERSION, "n1 has the configuration of the leader")
     for number in range(20):
         cluster.write("number", str(number))
     wait_until(lambda: n1.status()["snapshotIndex"] > 0, "n1 has a snapshot")
@@ -29,7 +30,7 @@ def test_each_node_reaches_its_peers_at_the_addresses_that_it_was_given(cluster)
 def test_a_move_wins_over_the_given_address_also_after_a_restart(cluster):
     cluster.start(3, env={"RAFT_SNAPSHOT_THRESHOLD": "5"})
     leader = cluster.leader()
-    wait_until(lambda: leader.status()["clusterVersion"] == 8, "the version rises")
+    wait_until(lambda: leader.status()["clusterVersion"] == NEW_VERSION, "the version rises")
     moved, other = cluster.followers()
     moved.stop()
     moved.address = cluster.add().address

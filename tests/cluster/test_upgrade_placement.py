@@ -6,7 +6,7 @@ from harness import wait_until
 from harness.sharded import Host, addresses, raftctl, start_hosts
 from harness.workload import Workload
 
-pytestmark = [pytest.mark.parametrize("release", ["0.11.0"]), pytest.mark.usefixtures("sandbox")]
+pytestmark = pytest.mark.usefixtures("sandbox")
 
 
 def upgrade(host, *arguments, crashes=False):
@@ -17,7 +17,8 @@ def upgrade(host, *arguments, crashes=False):
     host.start("sharded", *arguments, "--join")
 
 
-def test_hosts_upgrade_under_load_and_in_the_middle_of_moves(shell, old_release, kvserver):
+@pytest.mark.parametrize("release", ["0.11.0", "0.12.0"])
+def test_hosts_upgrade_under_load_and_in_the_middle_of_moves(shell, release, old_release, kvserver):
     def begin(through, *words):
         command = shell.start("raftctl", "--endpoints", through.url, "--timeout", 120, *words)
         wait_until(lambda: through.page("/raft/placement").get("moving"), "replicas move", interval_s=0.005)
@@ -54,7 +55,7 @@ def test_hosts_upgrade_under_load_and_in_the_middle_of_moves(shell, old_release,
         command = begin(third, "rebalance")
         upgrade(second, *everyone, crashes=True)
         finish(command)
-        assert not first.page("/raft/placement")["upgraded"]
+        assert first.page("/raft/placement")["upgraded"] == (release != "0.11.0")
         upgrade(third, *everyone)
         first.raftctl("begin-maintenance", 3)
         load.wait_progress()
@@ -65,7 +66,8 @@ def test_hosts_upgrade_under_load_and_in_the_middle_of_moves(shell, old_release,
     load.check(hosts, kvserver.with_name("raft_linearizability"), shell.cwd / "history")
 
 
-def test_no_group_is_recovered_or_restored_while_an_old_host_runs(shell, old_release):
+@pytest.mark.parametrize("release", ["0.11.0"])
+def test_no_group_is_recovered_or_restored_while_an_old_host_runs(shell, release, old_release):
     first, second, lost = start_hosts(shell, 3, "46-51", "--replicas", 2,
                                       program=old_release.kvserver.with_name("sharded"))
     first.write("color", "saved")

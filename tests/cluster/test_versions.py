@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from harness import COMBINATIONS, wait_until
+from harness.releases import NEW_VERSION
 
 
 def raftctl(kvserver, node, *arguments):
@@ -24,13 +25,13 @@ def test_the_version_rises_when_the_last_hold_ends(cluster, kvserver, storage, t
     status = json.loads(raftctl(kvserver, holder, "status", "-o", "json"))
     assert status["clusterVersion"] == 2
     assert {node["id"]: (node["newestClusterVersion"], node["holdsVersions"]) for node in status["nodes"]} == {
-        "n1": (8, True), "n2": (8, False), "n3": (8, False)}
+        "n1": (NEW_VERSION, True), "n2": (NEW_VERSION, False), "n3": (NEW_VERSION, False)}
     assert "The cluster stays at version 2: n1 holds it back" in raftctl(kvserver, holder, "status")
 
     holder.stop()
     del holder.env["KV_HOLD_VERSION"]
     holder.start()
-    wait_until(lambda: all(node.status().get("clusterVersion") == 8 for node in nodes), "the version rises")
+    wait_until(lambda: all(node.status().get("clusterVersion") == NEW_VERSION for node in nodes), "the version rises")
 
     # An empty node learns the version from a snapshot, and keeps it over a restart.
     for number in range(20):
@@ -44,7 +45,7 @@ def test_the_version_rises_when_the_last_hold_ends(cluster, kvserver, storage, t
     for node in nodes:
         node.kill()
     follower.start()
-    assert follower.status()["clusterVersion"] == 8
+    assert follower.status()["clusterVersion"] == NEW_VERSION
 
 
 def test_a_follower_fails_at_a_command_of_a_later_release(cluster):

@@ -82,13 +82,14 @@ inline void write_backup(Backup backup, const std::string& path) {
 
 struct HostCluster {
   HostCluster() {
-    // The sockets stay bound without listening, so that no other test gets their ports.
-    for (std::uint64_t id = 1; id <= 3; ++id) {
-      auto& socket = reserved.emplace_back(context, asio::ip::tcp::v4());
-      socket.set_option(asio::socket_base::reuse_address(true));
-      socket.bind({asio::ip::address_v4::loopback(), 0});
-      peers.push_back({{id}, "127.0.0.1:" + std::to_string(socket.local_endpoint().port())});
-    }
+    while (peers.size() < 3) add_peer();
+  }
+  /// The socket stays bound without listening, so that no other test gets its port.
+  void add_peer() {
+    auto& socket = reserved.emplace_back(context, asio::ip::tcp::v4());
+    socket.set_option(asio::socket_base::reuse_address(true));
+    socket.bind({asio::ip::address_v4::loopback(), 0});
+    peers.push_back({{peers.size() + 1}, "127.0.0.1:" + std::to_string(socket.local_endpoint().port())});
   }
 
   [[nodiscard]] HostSetup setup_of(std::size_t id) const {

@@ -90,7 +90,7 @@ enum class errc {
 enum class condition {
   retry_safe = 1,       ///< certainly not done, so a retry cannot do the request twice
   redirect = 2,         ///< this node is not the leader: send the request to the leader
-  outcome_unknown = 3,  ///< the request may have been done, or may still be done later
+  outcome_unknown = 3,  ///< the request may have been done, or may still be done later; also after a cancellation
   node_failed = 4,      ///< the node has failed and needs an operator; `Status::failure` says why
 };
 

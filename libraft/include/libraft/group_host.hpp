@@ -37,7 +37,7 @@ namespace libraft {
 struct HostBudget {
   /// The maximum number of groups. Each group gets this fraction of `cache_bytes`, so do not set it far too high.
   std::size_t groups_max = 1024;
-  /// The maximum size in bytes of the cached log entries and the stored replies of all groups together.
+  /// The maximum size in bytes of the cached log entries, the sessions and the stored replies of all groups together.
   ///
   /// With 1 GiB, each of 1024 groups has room for the entries that it has in flight.
   std::size_t cache_bytes = 1u << 30;
@@ -60,7 +60,8 @@ struct HostBudget {
   /// With 1024, elections keep two cores busy, and each one ends well within its time.
   std::size_t elections_max = 1024;
   /// The maximum size in bytes of the commands and queries that have not completed, in all groups together. Further
-  /// ones end with `errc::overloaded`. The groups own equal shares of one half, and borrow from the other half.
+  /// ones end with `errc::overloaded`. The groups own equal shares of one half, and borrow from the other half. An
+  /// OrderedClient has limits of its own, and waits.
   ///
   /// With 512 MiB, a single busy group gets the 64 MiB of NodeOptions::inbox_bytes_max.
   std::size_t request_bytes = 512u << 20;
@@ -187,6 +188,7 @@ struct HostSummary {
   std::vector<NodeId> placement_voters = {};  ///< of the placement group, ascending; empty if this host has none
   /// The leader of the placement group. While no host knows one, the calls of Placement wait.
   std::optional<NodeId> placement_leader = {};
+  bool is_stuck = false;  ///< true if a worker is stuck; see Status::is_stuck
 };
 
 /// A replica that has had to stop, but may have acknowledged writes that no other one has. The host keeps it until you
@@ -258,16 +260,16 @@ class LIBRAFT_EXPORT GroupHost {
   /// command later. Returns `errc::unknown_group` if all hosts say that there is no such group.
   ///
   /// Handler: `void(std::error_code, Applied)`
-  template <class Token>
-  auto async_submit(GroupId group, Bytes command, SubmitOptions options, Token&& token) const {
+  template <class Token = detail::DefaultToken>
+  auto async_submit(GroupId group, Bytes command, SubmitOptions options, Token&& token = {}) const {
     auto begin = [command = std::move(command), options = std::move(options), this, group](Completion done) mutable {
       begin_submit(group, std::move(command), std::move(options), std::move(done));
     };
-    return initiate(group, std::move(begin), token);
+    return initiate(group, std::move(begin), std::forward<Token>(token));
   }
   /// Submits `command`, with default options.
-  template <class Token>
-  auto async_submit(GroupId group, Bytes command, Token&& token) const {
+  template <detail::TokenInPlaceOf<SubmitOptions> Token = detail::DefaultToken>
+  auto async_submit(GroupId group, Bytes command, Token&& token = {}) const {
     return async_submit(group, std::move(command), SubmitOptions(), std::forward<Token>(token));
   }
   /// Submits `command` and waits for the result. See async_submit().
@@ -284,16 +286,16 @@ class LIBRAFT_EXPORT GroupHost {
   /// system.
   ///
   /// Handler: `void(std::error_code, Applied)`
-  template <class Token>
-  auto async_query(GroupId group, std::string request, ReadOptions options, Token&& token) const {
+  template <class Token = detail::DefaultToken>
+  auto async_query(GroupId group, std::string request, ReadOptions options, Token&& token = {}) const {
     auto begin = [request = std::move(request), options, this, group](Completion done) mutable {
       begin_query(group, std::move(request), options, std::move(done));
     };
-    return initiate(group, std::move(begin), token);
+    return initiate(group, std::move(begin), std::forward<Token>(token));
   }
   /// Queries `group`, with default options.
-  template <class Token>
-  auto async_query(GroupId group, std::string request, Token&& token) const {
+  template <detail::TokenInPlaceOf<ReadOptions> Token = detail::DefaultToken>
+  auto async_query(GroupId group, std::string request, Token&& token = {}) const {
     return async_query(group, std::move(request), ReadOptions(), std::forward<Token>(token));
   }
   /// Queries `group` and waits for the answer. See async_query().
@@ -306,16 +308,16 @@ class LIBRAFT_EXPORT GroupHost {
   /// to date. The host tries for 16 s after FeedOptions::wait.
   ///
   /// Handler: `void(std::error_code, CommandBatch)`
-  template <class Token>
-  auto async_read_commands(GroupId group, LogIndex from, FeedOptions options, Token&& token) const {
+  template <class Token = detail::DefaultToken>
+  auto async_read_commands(GroupId group, LogIndex from, FeedOptions options, Token&& token = {}) const {
     auto begin = [from, options, this, group](FeedCompletion done) {
       begin_read_commands(group, from, options, std::move(done));
     };
-    return initiate<CommandBatch>(group, std::move(begin), token);
+    return initiate<CommandBatch>(group, std::move(begin), std::forward<Token>(token));
   }
   /// Reads the feed of `group`, with default options.
-  template <class Token>
-  auto async_read_commands(GroupId group, LogIndex from, Token&& token) const {
+  template <detail::TokenInPlaceOf<FeedOptions> Token = detail::DefaultToken>
+  auto async_read_commands(GroupId group, LogIndex from, Token&& token = {}) const {
     return async_read_commands(group, from, FeedOptions(), std::forward<Token>(token));
   }
   /// Reads the feed of `group` and waits for the batch. See async_read_commands().
@@ -370,7 +372,8 @@ class LIBRAFT_EXPORT GroupHost {
   /// given, receives a sentence about the error.
   [[nodiscard]] std::error_code set_options(const LiveOptions& change, std::string* reason = nullptr);
 
-  /// Stops all groups at the same time, as RaftNode::stop does, and releases them. Their data stay.
+  /// Refuses new requests, and lets those of this host complete within StopOptions::drain_timeout. Then stops all
+  /// groups at the same time, as RaftNode::stop does, and releases them. Their data stay.
   ///
   /// Returns `errc::timeout` if a group is still busy. Later calls of create() and remove() return `errc::stopped`.
   [[nodiscard]] std::error_code stop(StopOptions options = StopOptions());
@@ -402,16 +405,9 @@ class LIBRAFT_EXPORT GroupHost {
   explicit GroupHost(std::unique_ptr<Impl> impl);
 
   template <class Value = Applied, class Begin, class Token>
-  auto initiate(GroupId group, Begin begin, Token& token) const {
-    if constexpr (detail::check_handler<Token, Value>()) {
-      return asio::async_initiate<Token, void(std::error_code, Value)>(
-          // NOLINTNEXTLINE(performance-unnecessary-value-param): the call moves from its captures
-          [](auto handler, detail::HandlerQueue* queue, Begin start) {
-            start(detail::HandlerOperation<decltype(handler), std::error_code, Value>::create(std::move(handler),
-                                                                                              *queue));
-          },
-          token, &handler_queue(group), std::move(begin));
-    }
+  auto initiate(GroupId group, Begin begin, Token&& token) const {
+    return detail::initiate<Value>([this, group] { return &handler_queue(group); }, std::move(begin),
+                                   std::forward<Token>(token));
   }
 
   void begin_submit(GroupId group, Bytes command, SubmitOptions options, Completion done) const;

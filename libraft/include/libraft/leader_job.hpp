@@ -37,7 +37,11 @@ class LIBRAFT_EXPORT LeaderJob {
  public:
   LeaderJob(LeaderJob&&) noexcept;             ///< takes over the other job
   LeaderJob& operator=(LeaderJob&&) noexcept;  ///< ends this job, and takes over the other one
-  /// Asks the work to stop, and waits until it has returned. So the work itself must not destroy its job.
+  /// Asks the work to stop, and waits until it has returned.
+  ///
+  /// Do not destroy a job in an observer, a state machine or a handler without an executor, because its work may be
+  /// waiting for that thread. There the destructor waits for half a second, logs an error, and lets the work end later.
+  /// In the work itself, it returns at once.
   ~LeaderJob();
 
  private:

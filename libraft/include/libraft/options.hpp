@@ -221,10 +221,12 @@ struct NodeOptions {
   Duration close_timeout = std::chrono::seconds(5);
 
   /// The number of sessions that the cluster keeps for RaftNode::submit, up to 2^20. Each client id is one, and so is
-  /// each start of a node. The value travels with each command, so all nodes expire the same sessions.
+  /// each OrderedClient and each node. The value travels with each command, so all nodes expire the same sessions.
   std::size_t sessions_max = 65536;
-  /// The maximum size in bytes of the replies that this node keeps for repeated requests. They are part of its
-  /// snapshots. 32 MiB hold a few small replies for each session.
+  /// The size in bytes of the replies that this node keeps for repeated requests. They are part of its snapshots. 32
+  /// MiB hold a few small replies for each session.
+  ///
+  /// Commands wait while the replies in flight would take more than a quarter of it. See docs/using/sessions.md.
   std::size_t session_replies_bytes_max = 32u << 20;
   /// If the log is empty, the node asks this member to have it added as a voter. Leave out `bootstrap` then.
   std::optional<Joining> join;

@@ -3,12 +3,9 @@
 
 #include <libraft/components.hpp>
 #include <libraft/detail/completion.hpp>
-#include <libraft/detail/handler_operation.hpp>
-#include <libraft/detail/handler_signature.hpp>
+#include <libraft/detail/initiation.hpp>
 #include <libraft/export.hpp>
 #include <libraft/options.hpp>
-
-#include <asio/async_result.hpp>
 
 #include <memory>
 #include <string>
@@ -16,6 +13,12 @@
 #include <utility>
 
 namespace libraft {
+
+/// @cond
+namespace detail {
+class ClientGate;
+}  // namespace detail
+/// @endcond
 
 /// @addtogroup run_a_node
 /// @{
@@ -33,76 +36,92 @@ namespace libraft {
 ///
 /// **Errors.** A command runs only if all earlier ones of the client have run. So the first command that fails ends the
 /// client, and later calls get `errc::earlier_command_failed`. Get a new client to go on. `errc::reply_expired` does
-/// not end it, because that command has run.
+/// not end it, because that command has run. Under overload, calls wait until their timeout.
 ///
 /// **Completion handlers** are those of RaftNode. They get their results in the order of the calls. To wait for one,
-/// pass `asio::use_future`.
+/// pass `asio::use_future`. A cancelled call ends at once, but its command keeps its place.
 ///
-/// **Thread safety.** Any thread may call any function while the node or host exists. A copy is the same client. Calls
-/// go on if the client is destroyed.
+/// **Thread safety.** Any thread may call any function. After the end of the node or host, calls get `errc::stopped`.
+///
+/// **Ownership.** A copy is the same client, and so is an object that was moved from. Calls go on if the last copy is
+/// destroyed. After them, the cluster releases the session of the client.
 ///
 /// The guide is docs/using/ordering.md.
 class LIBRAFT_EXPORT OrderedClient {
  public:
+  OrderedClient(const OrderedClient&) = default;             ///< refers to the same client
+  OrderedClient& operator=(const OrderedClient&) = default;  ///< refers to the other client from now on
+  ~OrderedClient() = default;
+
   /// Has the cluster execute `command` after all earlier requests of this client. It has the results of
   /// RaftNode::async_submit(), and `errc::cluster_too_old` before kOrderClusterVersion.
   ///
   /// Handler: `void(std::error_code, Applied)`
-  template <class Token>
-  auto async_submit(Bytes command, Token&& token) const {
-    auto begin = [command = std::move(command), self = *this](Completion done) mutable {
-      self.begin_submit(std::move(command), std::move(done));
+  template <class Token = detail::DefaultToken>
+  auto async_submit(Bytes command, Token&& token = {}) const {
+    auto begin = [command = std::move(command), client = impl_.get()](Completion done) mutable {
+      begin_submit(*client, std::move(command), std::move(done));
     };
-    return initiate(std::move(begin), token);
+    return initiate(std::move(begin), std::forward<Token>(token));
   }
 
   /// Passes `request` to StateMachine::query(). Whatever `options` says, the answer reflects all earlier commands of
-  /// this client, and no later one. It has the results of RaftNode::async_query().
+  /// this client and no later one, and is at least as new as its earlier answers.
+  ///
+  /// It has the results of RaftNode::async_query(), but waits for a leader, and has the timeout of the client. A
+  /// ReadOptions::timeout other than the default limits it too, from the moment when its turn has come.
   ///
   /// Handler: `void(std::error_code, Applied)`
-  template <class Token>
-  auto async_query(std::string request, ReadOptions options, Token&& token) const {
-    auto begin = [request = std::move(request), options, self = *this](Completion done) mutable {
-      self.begin_query(std::move(request), options, std::move(done));
+  template <class Token = detail::DefaultToken>
+  auto async_query(std::string request, ReadOptions options, Token&& token = {}) const {
+    auto begin = [request = std::move(request), options, client = impl_.get()](Completion done) mutable {
+      begin_query(*client, std::move(request), options, std::move(done));
     };
-    return initiate(std::move(begin), token);
+    return initiate(std::move(begin), std::forward<Token>(token));
   }
   /// Queries the state machine, with default options.
-  template <class Token>
-  auto async_query(std::string request, Token&& token) const {
+  template <detail::TokenInPlaceOf<ReadOptions> Token = detail::DefaultToken>
+  auto async_query(std::string request, Token&& token = {}) const {
     return async_query(std::move(request), ReadOptions(), std::forward<Token>(token));
   }
 
+  /// Returns true if each further call fails: a command has failed, or the node or host is gone.
+  [[nodiscard]] bool has_ended() const;
+
  private:
-  friend class RaftNode;
-  friend class GroupHost;
+  friend detail::ClientGate;
 
   using Completion = detail::Completion<std::error_code, Applied>;
+  class Impl;
 
-  OrderedClient(std::shared_ptr<void> sequencer, detail::HandlerQueue& queue)
-      : sequencer_(std::move(sequencer)), queue_(&queue) {}
+  /// Points to the queue for a new handler. While it exists, the node or host does not end.
+  class LIBRAFT_EXPORT Visit {
+   public:
+    explicit Visit(const Impl& client);
+    ~Visit();
+    Visit(const Visit&) = delete;
+    Visit& operator=(const Visit&) = delete;
+
+    detail::HandlerQueue& operator*() const { return queue_; }
+    detail::HandlerQueue* operator->() const { return &queue_; }
+
+   private:
+    detail::ClientGate& gate_;
+    detail::HandlerQueue& queue_;
+  };
+
+  explicit OrderedClient(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
   template <class Begin, class Token>
-  auto initiate(Begin begin, Token& token) const {
-    if constexpr (detail::check_handler<Token, Applied>()) {
-      return asio::async_initiate<Token, void(std::error_code, Applied)>(
-          // NOLINTNEXTLINE(performance-unnecessary-value-param): the call moves from its captures
-          [](auto handler, detail::HandlerQueue* queue, Begin start) {
-            using Operation = detail::HandlerOperation<decltype(handler), std::error_code, Applied>;
-            start(Operation::create(std::move(handler), *queue));
-          },
-          token, queue_, std::move(begin));
-    }
+  auto initiate(Begin begin, Token&& token) const {
+    return detail::initiate<Applied>([client = impl_] { return Visit(*client); }, std::move(begin),
+                                     std::forward<Token>(token));
   }
 
-  /// Returns an id that no other client has.
-  [[nodiscard]] static std::string draw_id();
-  void begin_submit(Bytes command, Completion done) const;
-  void begin_query(std::string request, ReadOptions options, Completion done) const;
+  static void begin_submit(const Impl& client, Bytes command, Completion done);
+  static void begin_query(const Impl& client, std::string request, ReadOptions options, Completion done);
 
-  // A node::Sequencer. To declare its namespace here would make `node` ambiguous after `using namespace libraft`.
-  std::shared_ptr<void> sequencer_;
-  detail::HandlerQueue* queue_;
+  std::shared_ptr<Impl> impl_;  // never null
 };
 
 /// @}

@@ -2,8 +2,7 @@
 #pragma once
 
 #include <libraft/configuration.hpp>
-#include <libraft/detail/handler_operation.hpp>
-#include <libraft/detail/handler_signature.hpp>
+#include <libraft/detail/initiation.hpp>
 #include <libraft/export.hpp>
 #include <libraft/file_system.hpp>
 #include <libraft/result.hpp>
@@ -13,6 +12,8 @@
 #include <cstddef>
 #include <string>
 #include <system_error>
+#include <tuple>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -228,75 +229,84 @@ class LIBRAFT_EXPORT Placement {
   /// @{
 
   /// See create_groups().
-  template <class Token>
-  auto async_create_groups(std::vector<GroupId> groups, PlacementOptions options, Token&& token) {
-    return initiate<std::string>(token, &Placement::begin_create_groups, std::move(groups), std::move(options));
-  }
-  /// See delete_groups().
-  template <class Token>
-  auto async_delete_groups(std::vector<GroupId> groups, PlacementOptions options, Token&& token) {
-    return initiate<std::string>(token, &Placement::begin_delete_groups, std::move(groups), std::move(options));
-  }
-  /// See set_replicas().
-  template <class Token>
-  auto async_set_replicas(std::vector<GroupId> groups, std::size_t replicas, PlacementOptions options, Token&& token) {
-    return initiate<std::string>(token, &Placement::begin_set_replicas, std::move(groups), replicas,
+  template <class Token = detail::DefaultToken>
+  auto async_create_groups(std::vector<GroupId> groups, PlacementOptions options, Token&& token = {}) {
+    return initiate<std::string>(std::forward<Token>(token), &Placement::begin_create_groups, std::move(groups),
                                  std::move(options));
   }
+  /// See delete_groups().
+  template <class Token = detail::DefaultToken>
+  auto async_delete_groups(std::vector<GroupId> groups, PlacementOptions options, Token&& token = {}) {
+    return initiate<std::string>(std::forward<Token>(token), &Placement::begin_delete_groups, std::move(groups),
+                                 std::move(options));
+  }
+  /// See set_replicas().
+  template <class Token = detail::DefaultToken>
+  auto async_set_replicas(std::vector<GroupId> groups, std::size_t replicas, PlacementOptions options,
+                          Token&& token = {}) {
+    return initiate<std::string>(std::forward<Token>(token), &Placement::begin_set_replicas, std::move(groups),
+                                 replicas, std::move(options));
+  }
   /// See move_replica().
-  template <class Token>
-  auto async_move_replica(ReplicaMove move, PlacementOptions options, Token&& token) {
-    return initiate<std::string>(token, &Placement::begin_move_replica, move, std::move(options));
+  template <class Token = detail::DefaultToken>
+  auto async_move_replica(ReplicaMove move, PlacementOptions options, Token&& token = {}) {
+    return initiate<std::string>(std::forward<Token>(token), &Placement::begin_move_replica, move, std::move(options));
   }
   /// See add_host().
-  template <class Token>
-  auto async_add_host(Peer host, PlacementOptions options, Token&& token) {
-    return initiate<std::string>(token, &Placement::begin_add_host, std::move(host), std::move(options));
+  template <class Token = detail::DefaultToken>
+  auto async_add_host(Peer host, PlacementOptions options, Token&& token = {}) {
+    return initiate<std::string>(std::forward<Token>(token), &Placement::begin_add_host, std::move(host),
+                                 std::move(options));
   }
   /// See remove_host().
-  template <class Token>
-  auto async_remove_host(NodeId host, PlacementOptions options, Token&& token) {
-    return initiate<std::string>(token, &Placement::begin_remove_host, host, std::move(options));
+  template <class Token = detail::DefaultToken>
+  auto async_remove_host(NodeId host, PlacementOptions options, Token&& token = {}) {
+    return initiate<std::string>(std::forward<Token>(token), &Placement::begin_remove_host, host, std::move(options));
   }
   /// See rebalance().
-  template <class Token>
-  auto async_rebalance(PlacementOptions options, Token&& token) {
-    return initiate<std::string>(token, &Placement::begin_rebalance, std::move(options));
+  template <class Token = detail::DefaultToken>
+  auto async_rebalance(PlacementOptions options, Token&& token = {}) {
+    return initiate<std::string>(std::forward<Token>(token), &Placement::begin_rebalance, std::move(options));
   }
   /// See cancel_moves().
-  template <class Token>
-  auto async_cancel_moves(PlacementOptions options, Token&& token) {
-    return initiate<std::string>(token, &Placement::begin_cancel_moves, std::move(options));
+  template <class Token = detail::DefaultToken>
+  auto async_cancel_moves(PlacementOptions options, Token&& token = {}) {
+    return initiate<std::string>(std::forward<Token>(token), &Placement::begin_cancel_moves, std::move(options));
   }
   /// See begin_maintenance().
-  template <class Token>
-  auto async_begin_maintenance(NodeId host, PlacementOptions options, Token&& token) {
-    return initiate<std::string>(token, &Placement::begin_set_maintenance, host, true, std::move(options));
+  template <class Token = detail::DefaultToken>
+  auto async_begin_maintenance(NodeId host, PlacementOptions options, Token&& token = {}) {
+    return initiate<std::string>(std::forward<Token>(token), &Placement::begin_set_maintenance, host, true,
+                                 std::move(options));
   }
   /// See end_maintenance().
-  template <class Token>
-  auto async_end_maintenance(NodeId host, PlacementOptions options, Token&& token) {
-    return initiate<std::string>(token, &Placement::begin_set_maintenance, host, false, std::move(options));
+  template <class Token = detail::DefaultToken>
+  auto async_end_maintenance(NodeId host, PlacementOptions options, Token&& token = {}) {
+    return initiate<std::string>(std::forward<Token>(token), &Placement::begin_set_maintenance, host, false,
+                                 std::move(options));
   }
-  /// See restore(). `backup` must live until the call has completed.
-  template <class Token>
-  auto async_restore(File& backup, PlacementOptions options, Token&& token) {
-    return initiate<std::string>(token, &Placement::begin_restore, &backup, std::move(options));
+  /// See restore(). `backup` must live until the call has completed, so it ignores a cancellation.
+  template <class Token = detail::DefaultToken>
+  auto async_restore(File& backup, PlacementOptions options, Token&& token = {}) {
+    return initiate<std::string>(std::forward<Token>(token), &Placement::begin_restore, &backup, std::move(options));
   }
   /// See plan_recovery().
-  template <class Token>
-  auto async_plan_recovery(RecoveryOptions options, Token&& token) {
-    return initiate<RecoveryPlan, std::string>(token, &Placement::begin_plan_recovery, std::move(options));
+  template <class Token = detail::DefaultToken>
+  auto async_plan_recovery(RecoveryOptions options, Token&& token = {}) {
+    return initiate<RecoveryPlan, std::string>(std::forward<Token>(token), &Placement::begin_plan_recovery,
+                                               std::move(options));
   }
   /// See recover().
-  template <class Token>
-  auto async_recover(RecoveryPlan plan, PlacementOptions options, Token&& token) {
-    return initiate<RecoveryPlan, std::string>(token, &Placement::begin_recover, std::move(plan), std::move(options));
+  template <class Token = detail::DefaultToken>
+  auto async_recover(RecoveryPlan plan, PlacementOptions options, Token&& token = {}) {
+    return initiate<RecoveryPlan, std::string>(std::forward<Token>(token), &Placement::begin_recover, std::move(plan),
+                                               std::move(options));
   }
   /// See recover_groups().
-  template <class Token>
-  auto async_recover_groups(std::vector<GroupId> groups, PlacementOptions options, Token&& token) {
-    return initiate<std::string>(token, &Placement::begin_recover_groups, std::move(groups), std::move(options));
+  template <class Token = detail::DefaultToken>
+  auto async_recover_groups(std::vector<GroupId> groups, PlacementOptions options, Token&& token = {}) {
+    return initiate<std::string>(std::forward<Token>(token), &Placement::begin_recover_groups, std::move(groups),
+                                 std::move(options));
   }
 
   /// @}
@@ -310,15 +320,15 @@ class LIBRAFT_EXPORT Placement {
   ~Placement() = default;
 
   template <class... Results, class Token, class Begin, class... Arguments>
-  auto initiate(Token& token, Begin begin, Arguments... arguments) {
-    if constexpr (detail::check_handler<Token, Results...>()) {
-      return asio::async_initiate<Token, void(std::error_code, Results...)>(
-          [this, begin](auto handler, Arguments... given) {
-            using Operation = detail::HandlerOperation<decltype(handler), std::error_code, Results...>;
-            (this->*begin)(std::move(given)..., Operation::create(std::move(handler), handler_queue()));
-          },
-          token, std::move(arguments)...);
-    }
+  auto initiate(Token&& token, Begin begin, Arguments... arguments) {
+    constexpr bool kBorrows = (std::is_pointer_v<Arguments> || ...);
+    return detail::initiate<Results...>(
+        [this] { return &handler_queue(); },
+        [this, begin, given = std::make_tuple(std::move(arguments)...)](
+            detail::Completion<std::error_code, Results...> done) mutable {
+          std::apply([&](Arguments&... each) { (this->*begin)(std::move(each)..., std::move(done)); }, given);
+        },
+        std::forward<Token>(token), kBorrows ? detail::Cancellation::is_ignored : detail::Cancellation::ends_wait);
   }
 
   void begin_create_groups(std::vector<GroupId> groups, PlacementOptions options, Completion done);

@@ -4,8 +4,7 @@
 #include <libraft/backup.hpp>
 #include <libraft/components.hpp>
 #include <libraft/detail/completion.hpp>
-#include <libraft/detail/handler_operation.hpp>
-#include <libraft/detail/handler_signature.hpp>
+#include <libraft/detail/initiation.hpp>
 #include <libraft/export.hpp>
 #include <libraft/feed.hpp>
 #include <libraft/leader_job.hpp>
@@ -78,12 +77,14 @@ struct Executors {
 /// **Completion handlers.** A handler is called exactly once, and never inside the call that started the request. It
 /// runs on its associated executor. If this executor belongs to a thread pool or an `io_context`, destroy the node
 /// before the pool or the context. A handler without an executor runs on the protocol lane (see Executors). It must
-/// return quickly, because the whole protocol waits for it.
+/// return quickly, because the whole protocol waits for it. The allocator of a handler is called in the thread that
+/// starts the request, and where the handler runs.
 ///
 /// **Errors.** A request has one of three results: it succeeded, it was certainly not done, or its outcome is unknown.
 /// Compare the error code with libraft::condition to find out which. Requests to a failed node end with
 /// `errc::node_failed`. Requests to a node that has not been started, or is stopped, end with `errc::stopped`. Each
-/// request except start() ends within its timeout. You cannot cancel a request.
+/// request except start() ends within its timeout. A terminal cancellation, as by `asio::cancel_after`, ends the wait
+/// with `asio::error::operation_aborted`. The request goes on, so its outcome is unknown.
 ///
 /// **Thread safety.** Any thread may call any function at any time. But destroy the node only after all other calls
 /// have returned. Do not use the blocking calls in the state machine, the storage, the transport or the observer of the
@@ -115,6 +116,9 @@ class LIBRAFT_EXPORT RaftNode {
   /// If a call of the storage or the state machine has not returned after NodeOptions::close_timeout, the destructor
   /// destroys the transport and returns. Another thread destroys the other components when the call has returned, and
   /// the storage stays locked until then. Objects that these components refer to must live as long.
+  ///
+  /// If the protocol lane does not run, for example after `io_context::stop`, the destructor waits 5 s longer, logs an
+  /// error and returns. The node then ends when that lane runs again. A node that has stopped needs no lane.
   ~RaftNode();
   RaftNode(const RaftNode&) = delete;
   RaftNode& operator=(const RaftNode&) = delete;
@@ -131,9 +135,10 @@ class LIBRAFT_EXPORT RaftNode {
   /// says so.
   ///
   /// Handler: `void(std::error_code)`
-  template <class Token>
-  auto async_start(Token&& token) {
-    return initiate<>([](RaftNode& node, Completion<> done) { node.begin_start(std::move(done)); }, token);
+  template <class Token = detail::DefaultToken>
+  auto async_start(Token&& token = {}) {
+    return initiate<>([](RaftNode& node, Completion<> done) { node.begin_start(std::move(done)); },
+                      std::forward<Token>(token));
   }
   /// Starts the node and waits until it runs. See async_start().
   [[nodiscard]] std::error_code start();
@@ -148,14 +153,14 @@ class LIBRAFT_EXPORT RaftNode {
   /// timeouts of `options`. The node goes on stopping, and you can wait for it again or destroy it.
   ///
   /// Handler: `void(std::error_code)`
-  template <class Token>
-  auto async_stop(StopOptions options, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_stop(StopOptions options, Token&& token = {}) {
     return initiate<>([options](RaftNode& node, Completion<> done) { node.begin_stop(options, std::move(done)); },
-                      token);
+                      std::forward<Token>(token));
   }
   /// Stops the node gracefully, with default options.
-  template <class Token>
-  auto async_stop(Token&& token) {
+  template <detail::TokenInPlaceOf<StopOptions> Token = detail::DefaultToken>
+  auto async_stop(Token&& token = {}) {
     return async_stop(StopOptions(), std::forward<Token>(token));
   }
   /// Stops the node gracefully and waits. See async_stop().
@@ -175,17 +180,17 @@ class LIBRAFT_EXPORT RaftNode {
   /// SubmitOptions::since above the commit index gets `errc::invalid_since`. The guide is docs/using/sessions.md.
   ///
   /// Handler: `void(std::error_code, Applied)`
-  template <class Token>
-  auto async_submit(Bytes command, SubmitOptions options, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_submit(Bytes command, SubmitOptions options, Token&& token = {}) {
     return initiate<Applied>(
         [command = std::move(command), options = std::move(options)](RaftNode& node, Completion<Applied> done) mutable {
           node.begin_submit(std::move(command), std::move(options), std::move(done));
         },
-        token);
+        std::forward<Token>(token));
   }
   /// Submits `command`, with default options.
-  template <class Token>
-  auto async_submit(Bytes command, Token&& token) {
+  template <detail::TokenInPlaceOf<SubmitOptions> Token = detail::DefaultToken>
+  auto async_submit(Bytes command, Token&& token = {}) {
     return async_submit(std::move(command), SubmitOptions(), std::forward<Token>(token));
   }
   /// Submits `command` and waits until it is applied on this node. See async_submit().
@@ -201,17 +206,17 @@ class LIBRAFT_EXPORT RaftNode {
   /// for the node to try instead. If the leader or a majority has run out of space, it returns `errc::no_space`.
   ///
   /// Handler: `void(std::error_code, Applied)`
-  template <class Token>
-  auto async_propose(Bytes command, ProposeOptions options, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_propose(Bytes command, ProposeOptions options, Token&& token = {}) {
     return initiate<Applied>(
         [command = std::move(command), options](RaftNode& node, Completion<Applied> done) mutable {
           node.begin_propose(std::move(command), options, std::move(done));
         },
-        token);
+        std::forward<Token>(token));
   }
   /// Replicates `command`, with default options.
-  template <class Token>
-  auto async_propose(Bytes command, Token&& token) {
+  template <detail::TokenInPlaceOf<ProposeOptions> Token = detail::DefaultToken>
+  auto async_propose(Bytes command, Token&& token = {}) {
     return async_propose(std::move(command), ProposeOptions(), std::forward<Token>(token));
   }
   /// Replicates `command` and waits until it is applied on this node. See async_propose().
@@ -225,15 +230,15 @@ class LIBRAFT_EXPORT RaftNode {
   /// To let the state machine answer the read, call async_query() instead.
   ///
   /// Handler: `void(std::error_code, LogIndex)`
-  template <class Token>
-  auto async_read_index(ReadOptions options, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_read_index(ReadOptions options, Token&& token = {}) {
     return initiate<LogIndex>(
         [options](RaftNode& node, Completion<LogIndex> done) { node.begin_read_index(options, std::move(done)); },
-        token);
+        std::forward<Token>(token));
   }
   /// Prepares a linearizable read, with default options.
-  template <class Token>
-  auto async_read_index(Token&& token) {
+  template <detail::TokenInPlaceOf<ReadOptions> Token = detail::DefaultToken>
+  auto async_read_index(Token&& token = {}) {
     return async_read_index(ReadOptions(), std::forward<Token>(token));
   }
   /// Prepares a linearizable read and waits. See async_read_index().
@@ -242,20 +247,21 @@ class LIBRAFT_EXPORT RaftNode {
   /// Passes `request` to StateMachine::query() and returns the answer.
   ///
   /// The read is linearizable unless `options` says otherwise. `Applied` holds the answer, and the index and term of
-  /// the last entry that the state machine had applied when it answered.
+  /// the last entry that the state machine had applied when it answered. If the state machine throws, the node fails,
+  /// and this call returns `errc::state_machine_failed`. Do not repeat it on another node.
   ///
   /// Handler: `void(std::error_code, Applied)`
-  template <class Token>
-  auto async_query(std::string request, ReadOptions options, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_query(std::string request, ReadOptions options, Token&& token = {}) {
     return initiate<Applied>(
         [request = std::move(request), options](RaftNode& node, Completion<Applied> done) mutable {
           node.begin_query(std::move(request), options, std::move(done));
         },
-        token);
+        std::forward<Token>(token));
   }
   /// Queries the state machine, with default options.
-  template <class Token>
-  auto async_query(std::string request, Token&& token) {
+  template <detail::TokenInPlaceOf<ReadOptions> Token = detail::DefaultToken>
+  auto async_query(std::string request, Token&& token = {}) {
     return async_query(std::move(request), ReadOptions(), std::forward<Token>(token));
   }
   /// Queries the state machine and waits for the answer. See async_query().
@@ -273,13 +279,13 @@ class LIBRAFT_EXPORT RaftNode {
   /// this node is cut off, removed or behind for four election timeouts. Continue on another member then.
   ///
   /// Handler: `void(std::error_code, CommandBatch)`
-  template <class Token>
-  auto async_read_commands(LogIndex from, FeedOptions options, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_read_commands(LogIndex from, FeedOptions options, Token&& token = {}) {
     return initiate<CommandBatch>(
         [from, options](RaftNode& node, Completion<CommandBatch> done) {
           node.begin_read_commands(from, options, std::move(done));
         },
-        token);
+        std::forward<Token>(token));
   }
   /// Reads commands and waits for the result. See async_read_commands().
   [[nodiscard]] Result<CommandBatch> read_commands(LogIndex from, FeedOptions options = FeedOptions());
@@ -298,13 +304,13 @@ class LIBRAFT_EXPORT RaftNode {
   /// Returns `errc::not_caught_up` after `timeout`.
   ///
   /// Handler: `void(std::error_code, LogIndex)`
-  template <class Token>
-  auto async_wait_applied(LogIndex index, Duration timeout, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_wait_applied(LogIndex index, Duration timeout, Token&& token = {}) {
     return initiate<LogIndex>(
         [index, timeout](RaftNode& node, Completion<LogIndex> done) {
           node.begin_wait_applied(index, timeout, std::move(done));
         },
-        token);
+        std::forward<Token>(token));
   }
   /// Waits until this node has applied the entry at `index`. See async_wait_applied().
   [[nodiscard]] Result<LogIndex> wait_applied(LogIndex index, Duration timeout);
@@ -314,11 +320,11 @@ class LIBRAFT_EXPORT RaftNode {
   /// Returns `errc::timeout` after `timeout`.
   ///
   /// Handler: `void(std::error_code, NodeId)`
-  template <class Token>
-  auto async_wait_leader(Duration timeout, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_wait_leader(Duration timeout, Token&& token = {}) {
     return initiate<NodeId>(
         [timeout](RaftNode& node, Completion<NodeId> done) { node.begin_wait_leader(timeout, std::move(done)); },
-        token);
+        std::forward<Token>(token));
   }
   /// Waits until this node knows the leader. See async_wait_leader().
   [[nodiscard]] Result<NodeId> wait_leader(Duration timeout);
@@ -349,13 +355,13 @@ class LIBRAFT_EXPORT RaftNode {
   /// availability.
   ///
   /// Handler: `void(std::error_code)`
-  template <class Token>
-  auto async_transfer_leadership(std::optional<NodeId> target, Duration timeout, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_transfer_leadership(std::optional<NodeId> target, Duration timeout, Token&& token = {}) {
     return initiate<>(
         [target, timeout](RaftNode& node, Completion<> done) {
           node.begin_transfer_leadership(target, timeout, std::move(done));
         },
-        token);
+        std::forward<Token>(token));
   }
   /// Hands leadership over and waits. See async_transfer_leadership().
   [[nodiscard]] std::error_code transfer_leadership(std::optional<NodeId> target, Duration timeout);
@@ -384,13 +390,13 @@ class LIBRAFT_EXPORT RaftNode {
   /// `errc::membership_changed`. To stop the change, call async_cancel_membership_change().
   ///
   /// Handler: `void(std::error_code)`
-  template <class Token>
-  auto async_change_membership(Membership goal, ChangeOptions options, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_change_membership(Membership goal, ChangeOptions options, Token&& token = {}) {
     return initiate<>(
         [goal = std::move(goal), options](RaftNode& node, Completion<> done) mutable {
           node.begin_change_membership(std::move(goal), options, std::move(done));
         },
-        token);
+        std::forward<Token>(token));
   }
   /// Changes the members of the cluster and waits. See async_change_membership().
   [[nodiscard]] std::error_code change_membership(Membership goal, ChangeOptions options = ChangeOptions());
@@ -406,11 +412,11 @@ class LIBRAFT_EXPORT RaftNode {
   /// if the members have just changed. Look at status() then. ChangeOptions::allow_silent_majority has no effect.
   ///
   /// Handler: `void(std::error_code)`
-  template <class Token>
-  auto async_cancel_membership_change(ChangeOptions options, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_cancel_membership_change(ChangeOptions options, Token&& token = {}) {
     return initiate<>(
         [options](RaftNode& node, Completion<> done) { node.begin_cancel_membership_change(options, std::move(done)); },
-        token);
+        std::forward<Token>(token));
   }
   /// Cancels the change of members and waits. See async_cancel_membership_change().
   [[nodiscard]] std::error_code cancel_membership_change(ChangeOptions options = ChangeOptions());
@@ -421,13 +427,13 @@ class LIBRAFT_EXPORT RaftNode {
   /// before kAttributesClusterVersion. After `errc::timeout` or `errc::leadership_lost`, repeat the call.
   ///
   /// Handler: `void(std::error_code)`
-  template <class Token>
-  auto async_update_member(MemberUpdate update, Duration timeout, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_update_member(MemberUpdate update, Duration timeout, Token&& token = {}) {
     return initiate<>(
         [update = std::move(update), timeout](RaftNode& node, Completion<> done) mutable {
           node.begin_update_member(std::move(update), timeout, std::move(done));
         },
-        token);
+        std::forward<Token>(token));
   }
   /// Changes the attributes of a member and waits. See async_update_member().
   [[nodiscard]] std::error_code update_member(MemberUpdate update, Duration timeout = std::chrono::seconds(10));
@@ -435,14 +441,15 @@ class LIBRAFT_EXPORT RaftNode {
   /// Changes options of this node until it stops. The guide is docs/operating/live_options.md.
   ///
   /// Returns `errc::invalid_options` and changes nothing if the result would be invalid. `reason`, unless it is null,
-  /// then receives a sentence that names the problem. It must exist until the handler is called.
+  /// then receives a sentence that names the problem. It must exist until the handler is called, so this call ignores
+  /// a cancellation.
   ///
   /// Handler: `void(std::error_code)`
-  template <class Token>
-  auto async_set_options(LiveOptions change, std::string* reason, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_set_options(LiveOptions change, std::string* reason, Token&& token = {}) {
     return initiate<>([change, reason](RaftNode& node,
                                        Completion<> done) { node.begin_set_options(change, reason, std::move(done)); },
-                      token);
+                      std::forward<Token>(token), detail::Cancellation::is_ignored);
   }
   /// Changes options and waits until they are in force. See async_set_options().
   [[nodiscard]] std::error_code set_options(const LiveOptions& change, std::string* reason = nullptr);
@@ -454,10 +461,11 @@ class LIBRAFT_EXPORT RaftNode {
   /// snapshot may still be taken later.
   ///
   /// Handler: `void(std::error_code, LogId)`
-  template <class Token>
-  auto async_snapshot(Duration timeout, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_snapshot(Duration timeout, Token&& token = {}) {
     return initiate<LogId>(
-        [timeout](RaftNode& node, Completion<LogId> done) { node.begin_snapshot(timeout, std::move(done)); }, token);
+        [timeout](RaftNode& node, Completion<LogId> done) { node.begin_snapshot(timeout, std::move(done)); },
+        std::forward<Token>(token));
   }
   /// Takes a snapshot and waits until it is durable. See async_snapshot().
   [[nodiscard]] Result<LogId> snapshot(Duration timeout);
@@ -469,10 +477,11 @@ class LIBRAFT_EXPORT RaftNode {
   /// async_read_index() and async_snapshot().
   ///
   /// Handler: `void(std::error_code, Backup)`
-  template <class Token>
-  auto async_backup(BackupOptions options, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_backup(BackupOptions options, Token&& token = {}) {
     return initiate<Backup>(
-        [options](RaftNode& node, Completion<Backup> done) { node.begin_backup(options, std::move(done)); }, token);
+        [options](RaftNode& node, Completion<Backup> done) { node.begin_backup(options, std::move(done)); },
+        std::forward<Token>(token));
   }
   /// Makes a backup and waits until it can be read. See async_backup().
   [[nodiscard]] Result<Backup> backup(BackupOptions options = BackupOptions());
@@ -484,11 +493,11 @@ class LIBRAFT_EXPORT RaftNode {
   /// `errc::cluster_too_old`, or `errc::timeout` after `timeout`.
   ///
   /// Handler: `void(std::error_code, Verification)`
-  template <class Token>
-  auto async_verify(Duration timeout, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_verify(Duration timeout, Token&& token = {}) {
     return initiate<Verification>(
         [timeout](RaftNode& node, Completion<Verification> done) { node.begin_verify(timeout, std::move(done)); },
-        token);
+        std::forward<Token>(token));
   }
   /// Compares the replicas and waits for the result. See async_verify().
   [[nodiscard]] Result<Verification> verify(Duration timeout);
@@ -501,13 +510,13 @@ class LIBRAFT_EXPORT RaftNode {
   /// version 7. The guide is docs/using/sessions.md.
   ///
   /// Handler: `void(std::error_code, Applied)`
-  template <class Token>
-  auto async_forget_expired_clients(Duration timeout, Token&& token) {
+  template <class Token = detail::DefaultToken>
+  auto async_forget_expired_clients(Duration timeout, Token&& token = {}) {
     return initiate<Applied>(
         [timeout](RaftNode& node, Completion<Applied> done) {
           node.begin_forget_expired_clients(timeout, std::move(done));
         },
-        token);
+        std::forward<Token>(token));
   }
   /// Clears the filter of expired clients and waits. See async_forget_expired_clients().
   [[nodiscard]] Result<Applied> forget_expired_clients(Duration timeout);
@@ -541,15 +550,11 @@ class LIBRAFT_EXPORT RaftNode {
   explicit RaftNode(std::unique_ptr<Impl> impl);
 
   template <class... Results, class Begin, class Token>
-  auto initiate(Begin begin, Token& token) {
-    if constexpr (detail::check_handler<Token, Results...>()) {
-      return asio::async_initiate<Token, void(std::error_code, Results...)>(
-          [](auto handler, RaftNode* node, Begin start) {
-            using Operation = detail::HandlerOperation<decltype(handler), std::error_code, Results...>;
-            start(*node, Operation::create(std::move(handler), node->handler_queue()));
-          },
-          token, this, std::move(begin));
-    }
+  auto initiate(Begin begin, Token&& token, detail::Cancellation cancellation = detail::Cancellation::ends_wait) {
+    return detail::initiate<Results...>(
+        [this] { return &handler_queue(); },
+        [this, begin = std::move(begin)](Completion<Results...> done) mutable { begin(*this, std::move(done)); },
+        std::forward<Token>(token), cancellation);
   }
 
   void begin_start(Completion<> done);

@@ -162,6 +162,9 @@ struct Status {
   std::vector<Divergence> divergences = {};
   bool is_asleep = false;    ///< true while the node is idle and its timers rest; see NodeOptions::sleep_interval
   LiveOptions options = {};  ///< the values in force; see RaftNode::set_options
+  /// True if the protocol lane has not run for 5 s: an observer or a handler blocks it, or its executor has stopped.
+  /// The other values are then out of date.
+  bool is_stuck = false;
 };
 
 /// Returns how many more voters may stop or fail while the cluster keeps serving. Pass the status of the leader; for
@@ -193,7 +196,7 @@ struct Histogram {
 };
 
 /// Numbers about a node, as RaftNode::metrics returns them. All of them count from the creation of the
-/// node, except `requests_waiting` and `session_filter_fill_ppm`, which are current values.
+/// node, except `requests_waiting`, `session_filter_fill_ppm` and `sessions`, which are current values.
 struct Metrics {
   std::uint64_t proposals = 0;            ///< commands appended to the log
   std::uint64_t proposals_refused = 0;    ///< commands refused, and therefore certainly not done
@@ -223,6 +226,7 @@ struct Metrics {
   /// filter. See RaftNode::async_forget_expired_clients().
   std::uint64_t session_filter_fill_ppm = 0;
   std::uint64_t log_lines_dropped = 0;  ///< see Logger::lines_dropped
+  std::uint64_t sessions = 0;           ///< the sessions that this replica keeps; see NodeOptions::sessions_max
 };
 
 /// @}

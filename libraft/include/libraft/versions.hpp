@@ -29,8 +29,10 @@ inline constexpr std::uint32_t kAttributesClusterVersion = 7;
 inline constexpr std::uint32_t kOrderClusterVersion = 8;
 /// The cluster version from which on commands can have a time; see NodeOptions::stamps_commands.
 inline constexpr std::uint32_t kCommandTimeClusterVersion = 8;
+/// The cluster version from which on the session of a destroyed OrderedClient, or of an earlier start, is released.
+inline constexpr std::uint32_t kReleaseClusterVersion = 9;
 /// The newest cluster version that this release supports.
-inline constexpr std::uint32_t kNewestClusterVersion = 8;
+inline constexpr std::uint32_t kNewestClusterVersion = 9;
 
 /// The two versions of a cluster. Neither ever falls.
 ///

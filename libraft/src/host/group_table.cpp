@@ -88,6 +88,7 @@ void GroupTable::erase(const Replica& replica) {
   if (claimed_.contains(replica.group)) reserved_.insert(replica.group);  // a restart must find its room again
   add_metrics(replica.node->metrics(), erased_);
   erased_.requests_waiting = 0;
+  erased_.sessions = 0;
   erased_.session_filter_fill_ppm = 0;
 }
 

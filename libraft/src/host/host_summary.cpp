@@ -101,7 +101,7 @@ void add_metrics(const Metrics& metrics, Metrics& sum) {
                                 &Metrics::entries_written,     &Metrics::entries_truncated, &Metrics::snapshots_taken,
                                 &Metrics::snapshots_installed, &Metrics::snapshots_sent,    &Metrics::requests_waiting,
                                 &Metrics::damage_found,        &Metrics::repairs,           &Metrics::bytes_scrubbed,
-                                &Metrics::comparisons,         &Metrics::possible_losses};
+                                &Metrics::comparisons,         &Metrics::possible_losses,   &Metrics::sessions};
   constexpr std::array kHistograms{&Metrics::commit_times, &Metrics::write_times, &Metrics::apply_times};
   // The other two are the fill of the filter, and the dropped lines of the logger that all groups share.
   static_assert(

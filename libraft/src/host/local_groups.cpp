@@ -43,7 +43,8 @@ std::shared_ptr<node::SharedBudget> shared_budget_of(const HostBudget& budget) {
                                                                          .request_bytes = budget.request_bytes,
                                                                          .transfers_max = budget.transfers_max,
                                                                          .elections_max = budget.elections_max,
-                                                                         .restores_max = budget.restores_max});
+                                                                         .restores_max = budget.restores_max,
+                                                                         .session_bytes = budget.cache_bytes / 8});
 }
 
 Failure refusal_of(GroupId group, std::error_code error, const std::string& detail) {

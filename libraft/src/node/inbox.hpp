@@ -36,7 +36,7 @@ struct IncomingRequest {
   std::error_code refused;  ///< why the request was refused; empty if it was not
 };
 
-/// True for the requests that control the node itself: the bounds do not apply to them.
+/// True for the requests that control the node itself, or that their callers bound: the bounds do not apply to them.
 [[nodiscard]] bool must_not_be_refused(const Request& request);
 
 /// Messages and requests have separate bounds, so a flood of one never blocks the other. The first item after a drain

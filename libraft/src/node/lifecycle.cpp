@@ -128,6 +128,8 @@ void Node::begin_to_run(const Recovered& recovered) {
   announcer_.reset();
   revelation_.reset();
   const bool is_repaired = std::exchange(repairs_in_a_row_, 0) != 0;
+  // From 1 on, so that the release of this start spares a session of an older cluster version, whose key is `origin`.
+  const protocol::SessionName name{{start_, false, identity_.node}, ++cores_};
   const Environment environment{options_,
                                 *components_.storage,
                                 *components_.transport,
@@ -139,13 +141,14 @@ void Node::begin_to_run(const Recovered& recovered) {
                                 budget_link_.get(),
                                 pause_ ? &pause_ : nullptr,
                                 recovered.applied,
-                                draw(),
+                                name.origin(),
                                 recovered.free_bytes,
                                 recovered.is_state_stored,
                                 recovered.is_unverified ? std::optional(recovered.verified_plain) : std::nullopt,
                                 provenance_.is_unverified ? &is_quarantined_ : nullptr,
                                 provenance_.judges_clusters,
-                                provenance_.tombstone.within(start.founder)};
+                                provenance_.tombstone.within(start.founder),
+                                name};
   driver_ = std::make_unique<Driver>(environment, *this, start, recovered.metadata, core_listener_);
   if (!recovered.repair.empty()) reporter_.log(LogLevel::warning, "{}", recovered.repair);
   reporter_.on_recovered(driver_->status(), identity_);
@@ -282,6 +285,7 @@ void Node::close() {
   if (repair_) repair_->close();
   announcer_.reset();
   for (Request& request : parked_.release()) end_with(request, errc::stopped);
+  end_pauses(kNever);
   close_job_.start();
 }
 

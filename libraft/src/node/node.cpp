@@ -36,10 +36,9 @@ Consistency consistency_of(const ReadOptions& options) {
   return options.max_age == Duration::zero() ? options.consistency : Consistency::linearizable;
 }
 
-/// After a restart, the own commit index can be far behind. It has to do if the leader changes during the read.
+/// After a restart, the own commit index can be far behind.
 void read_recent_commit(Node& node, const Runtime& clock, Duration timeout, Completion<Applied> done) {
-  auto on_read = [&node, pass_on = std::move(done)](std::error_code error, LogIndex index) mutable {
-    if (error == condition::redirect) return pass_on({}, {node.status().commit, {}, {}});
+  auto on_read = [pass_on = std::move(done)](std::error_code error, LogIndex index) mutable {
     pass_on(error == errc::timeout ? errc::no_leader : error, {index, {}, {}});
   };
   auto on_leader = [&node, &clock, deadline = deadline_after(clock.now(), timeout),
@@ -68,6 +67,7 @@ Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomn
       inbox_({options_.inbox_messages_max, options_.inbox_bytes_max}, runtime, inbox_job_, components_.logger) {
   options_.core = within(components_.transport->limits(), options_.core);
   if (options_.core.held_bytes_max != 0) machine_.store_apply_history();
+  machine_.on_silent_callers([this](LogIndex upto) { release_replies(upto); });
   publish_life();
 }
 
@@ -76,6 +76,7 @@ Node::~Node() = default;
 void Node::share_budget(std::shared_ptr<SharedBudget> budget, std::shared_ptr<SharedSpace> space) {
   budget_ = std::move(budget);
   space_ = std::move(space);
+  machine_.borrow_from(*budget_);
   inbox_.charge_to(request_share_.emplace(*budget_));
   budget_link_ = std::make_unique<BudgetLink>(
       *budget_, runtime_, [this] { on_permits_changed(); }, space_.get());
@@ -104,27 +105,53 @@ void Node::end_quarantine() {
 }
 
 void Node::submit(Bytes command, SubmitOptions options, Completion<Applied> done) {
-  submit_in_order(std::move(command), std::move(options), 0, std::move(done));
+  submit_call({std::move(command), std::move(options.client), options.sequence, options.since, {}}, options.timeout,
+              std::move(done));
 }
 
-void Node::submit_in_order(Bytes command, SubmitOptions options, std::uint32_t window, Completion<Applied> done) {
+void Node::submit_call(protocol::Submission call, Duration timeout, Completion<Applied> done) {
   const TimePoint now = runtime_.now();
-  inbox_.put(SubmitRequest{{std::move(command), std::move(options.client), options.sequence, options.since,
-                            deadline_after(now, options.timeout), false, window},
-                           std::move(done),
-                           now});
+  call.deadline = deadline_after(now, timeout);
+  inbox_.put(SubmitRequest{std::move(call), std::move(done), now});
 }
 
-std::shared_ptr<Sequencer> Node::sequencer(std::string id, Duration timeout) {
-  return std::make_shared<Sequencer>(
-      Sequencer::Target{runtime_, std::bind_front(&Node::submit_in_order, this), std::bind_front(&Node::query, this),
-                        std::bind_front(read_recent_commit, std::ref(*this), std::cref(runtime_))},
-      std::move(id), timeout);
+std::shared_ptr<Sequencer> Node::sequencer(Duration timeout) {
+  return std::make_shared<Sequencer>(own_sessions(), timeout);
+}
+
+std::shared_ptr<OwnSessions> Node::own_sessions() {
+  const std::lock_guard lock(options_mutex_);
+  if (own_sessions_) return own_sessions_;
+  const auto submit = [this](Bytes command, SubmitOptions options, std::uint32_t window, Completion<Applied> done) {
+    submit_call({std::move(command), std::move(options.client), options.sequence, options.since, {}, false, window},
+                options.timeout, std::move(done));
+  };
+  const auto pause = [this](Duration time, Completion<Applied> done) {
+    inbox_.put(PauseRequest{deadline_after(runtime_.now(), time), std::move(done)});
+  };
+  const auto release = [this](Bytes bytes, Completion<Applied> done) {
+    submit_call({std::move(bytes), {}, 0, {}, {}, false, 0, false, true}, SubmitOptions().timeout, std::move(done));
+  };
+  OwnSessions::Target target{runtime_,
+                             submit,
+                             std::bind_front(&Node::query, this),
+                             std::bind_front(read_recent_commit, std::ref(*this), std::cref(runtime_)),
+                             pause,
+                             release};
+  return own_sessions_ = std::make_shared<OwnSessions>(std::move(target), start_, options_.id, false);
+}
+
+void Node::release_replies(LogIndex upto) try {
+  if (leader() != options_.id) return;
+  const protocol::Release release{{start_, false, options_.id}, {{protocol::kSilentCallers, 0, upto.value}}};
+  own_sessions()->target.release(
+      bytes_of(release), detail::make_completion<std::error_code, Applied>([](std::error_code, const Applied&) {}));
+} catch (const std::bad_alloc&) {
+  return;  // as after any other failure, the next look finds them again
 }
 
 void Node::forget_expired_clients(Duration timeout, Completion<Applied> done) {
-  const TimePoint now = runtime_.now();
-  inbox_.put(SubmitRequest{{{}, {}, 0, {}, deadline_after(now, timeout), true}, std::move(done), now});
+  submit_call({{}, {}, 0, {}, {}, true}, timeout, std::move(done));
 }
 
 void Node::propose(Bytes command, ProposeOptions options, Completion<Applied> done) {
@@ -287,6 +314,7 @@ void Node::on_timer() noexcept {
     if (recovery_) recovery_->on_time(runtime_.now());
     if (announcer_) send_announcements();
     parked_.on_time(runtime_.now());
+    if (!pauses_.empty()) end_pauses(runtime_.now());
   } catch (...) {
     fail(failure_by_exception());
   }
@@ -377,6 +405,7 @@ void Node::take(IncomingRequest&& incoming) {
   }
   if (const auto* request = std::get_if<PlacementRequest>(&incoming.request)) return on_placement(*request);
   if (auto* request = std::get_if<OptionsRequest>(&incoming.request)) return on_set_options(std::move(*request));
+  if (auto* request = std::get_if<PauseRequest>(&incoming.request)) return on_pause(std::move(*request));
   if (const auto* request = std::get_if<HoldRequest>(&incoming.request)) {
     if (driver_) driver_->deliver(core::LogHeld{request->from});  // the next core begins by holding everything
     return;
@@ -387,6 +416,17 @@ void Node::take(IncomingRequest&& incoming) {
   if (error) return end_with(incoming.request, error);
   parked_.take(std::move(incoming.request), runtime_.now(), options_.core.election_timeout);
   arm();
+}
+
+void Node::on_pause(PauseRequest request) {
+  if (state_ != NodeState::running) return end_with(request.done, refusal());
+  base::with_retries([&] { return pauses_.emplace(request.deadline, Completion<Applied>()); })->second =
+      std::move(request.done);
+  arm();
+}
+
+void Node::end_pauses(TimePoint now) {
+  while (!pauses_.empty() && pauses_.begin()->first <= now) pauses_.extract(pauses_.begin()).mapped()({}, {});
 }
 
 void Node::on_placement(const PlacementRequest& request) {
@@ -432,10 +472,10 @@ void Node::on_settled() {
 }
 
 void Node::arm() {
-  const TimePoint deadline =
-      std::min({driver_ ? driver_->next_deadline() : kNever, repair_ ? repair_->next_deadline() : kNever,
-                recovery_ ? recovery_->next_deadline() : kNever, announcer_ ? announcer_->next_at : kNever,
-                parked_.next_deadline(), stop_deadline_, overdue_at_});
+  const TimePoint deadline = std::min(
+      {driver_ ? driver_->next_deadline() : kNever, repair_ ? repair_->next_deadline() : kNever,
+       recovery_ ? recovery_->next_deadline() : kNever, announcer_ ? announcer_->next_at : kNever,
+       parked_.next_deadline(), pauses_.empty() ? kNever : pauses_.begin()->first, stop_deadline_, overdue_at_});
   // A timer that fires too early finds nothing due and is armed again. That is cheaper than moving it with each
   // heartbeat, except for a node that sleeps.
   const bool is_asleep = driver_ && core::is_quiescent(driver_->core());

@@ -40,6 +40,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -49,6 +50,7 @@
 
 namespace libraft::node {
 
+class OwnSessions;
 class Sequencer;
 
 /// Random numbers that the caller draws, so that the node itself is deterministic.
@@ -95,10 +97,10 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void end_quarantine();
 
   void submit(Bytes command, SubmitOptions options, Completion<Applied> done);
-  /// `window` is protocol::Stamp::window.
-  void submit_in_order(Bytes command, SubmitOptions options, std::uint32_t window, Completion<Applied> done);
+  /// For the sessions that the library names. `call` gets its deadline here.
+  void submit_call(protocol::Submission call, Duration timeout, Completion<Applied> done);
   /// See Sequencer, which must get no call after the end of this node.
-  [[nodiscard]] std::shared_ptr<Sequencer> sequencer(std::string id, Duration timeout);
+  [[nodiscard]] std::shared_ptr<Sequencer> sequencer(Duration timeout);
   void forget_expired_clients(Duration timeout, Completion<Applied> done);
   void propose(Bytes command, ProposeOptions options, Completion<Applied> done);
   void read_index(ReadOptions options, Completion<LogIndex> done);
@@ -125,6 +127,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void verify(Duration timeout, Completion<Verification> done);
 
   [[nodiscard]] Status status() const;
+  [[nodiscard]] NodeState state() const { return board_.state(); }
   [[nodiscard]] Metrics metrics() const;
   [[nodiscard]] std::optional<NodeId> leader() const;
   /// Returns the founder that the node knows to be committed, or zero.
@@ -223,6 +226,11 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void take(const PeerNotice& notice);
   void take(IncomingRequest&& incoming);
   [[nodiscard]] FeedRequest feed_request(LogIndex from, FeedOptions options, Completion<CommandBatch> done) const;
+  [[nodiscard]] std::shared_ptr<OwnSessions> own_sessions();
+  /// Any thread. A leader has all replicas drop the replies of the callers that are silent since this index.
+  void release_replies(LogIndex upto);
+  void on_pause(PauseRequest request);
+  void end_pauses(TimePoint now);
   void on_placement(const PlacementRequest& request);
   void on_set_options(OptionsRequest request);
   [[nodiscard]] bool is_for_this_node(const Routing& route) const;
@@ -313,8 +321,13 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   std::optional<protocol::Revelation> revelation_;
   unsigned repairs_in_a_row_ = 0;
   std::uint64_t draws_ = 0;
+  const std::uint64_t start_ = draw();  // see protocol::Owner
+  std::uint64_t cores_ = 0;
   ParkedRequests parked_;
   DrainJob retire_job_{*this, &Node::retire_on, &Node::on_retired};
+
+  std::shared_ptr<OwnSessions> own_sessions_;  // by options_mutex_; null until the first ordered client
+  std::multimap<TimePoint, Completion<Applied>> pauses_;
 
   Stopping stopping_ = Stopping::no;
   StopOptions stop_options_;

@@ -54,6 +54,11 @@ struct HoldRequest {
   LogIndex from;
   Completion<> done;
 };
+/// See OwnSessions::Target::pause.
+struct PauseRequest {
+  TimePoint deadline;
+  Completion<Applied> done;
+};
 struct FeedRequest {
   /// How many election timeouts a reader stays with a node that is out of touch. Enough for a split vote.
   static constexpr int kPatienceTimeouts = 4;
@@ -134,7 +139,7 @@ struct VerifyRequest {
 using Request = std::variant<StartRequest, StopRequest, ProposeRequest, ReadIndexRequest, QueryRequest,
                              WaitAppliedRequest, WaitLeaderRequest, TransferRequest, ChangeRequest, SnapshotRequest,
                              BackupRequest, SubmitRequest, AbortRequest, VerifyRequest, PlacementRequest, UpdateRequest,
-                             OptionsRequest, HoldRequest, FeedRequest>;
+                             OptionsRequest, HoldRequest, FeedRequest, PauseRequest>;
 
 template <class... Kinds>
 [[nodiscard]] bool is_one_of(const Request& request) {

@@ -105,6 +105,11 @@ Status StatusBoard::status() const {
   return status;
 }
 
+NodeState StatusBoard::state() const {
+  const std::lock_guard lock(mutex_);
+  return life_.state;
+}
+
 Metrics StatusBoard::metrics() const {
   const std::lock_guard lock(mutex_);
   return metrics_;

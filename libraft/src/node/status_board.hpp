@@ -46,6 +46,7 @@ class StatusBoard {
   void prefetch() const { platform::prefetch_all(round_.followers); }
 
   [[nodiscard]] Status status() const;
+  [[nodiscard]] NodeState state() const;
   [[nodiscard]] Metrics metrics() const;
   [[nodiscard]] std::optional<NodeId> leader() const;
   [[nodiscard]] Incarnation founder() const;

@@ -46,6 +46,7 @@ struct Environment {
   const std::atomic<bool>* is_quarantined = nullptr;  ///< see Provenance
   bool judges_clusters = true;                        ///< see Protocol::Setup
   core::Tombstone tombstone = {};                     ///< see Provenance
+  std::optional<protocol::SessionName> name = {};     ///< see Protocol::Setup
 };
 
 /// All that a subsystem may use.

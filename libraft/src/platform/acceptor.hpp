@@ -45,6 +45,9 @@ class Acceptor : public asio::ip::tcp::acceptor {
 
   void stop_listening() {
     std::error_code ignored;
+#if !defined(_WIN32)
+    if (is_open()) ::shutdown(native_handle(), SHUT_RDWR);  // a child that has only just begun may have a copy
+#endif
     close(ignored);
 #if defined(_WIN32)
     event_.close(ignored);

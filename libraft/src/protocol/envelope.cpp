@@ -3,7 +3,7 @@
 
 #include "base/assert.hpp"
 #include "base/little_endian.hpp"
-#include "base/to_size.hpp"
+#include "protocol/sessions/head_reader.hpp"
 
 #include <libraft/options.hpp>
 
@@ -33,42 +33,26 @@ class HeadWriter {
   std::size_t size_ = 0;
 };
 
-/// Accepts the same bytes as codec::Reader. After an error, the results are arbitrary.
-struct HeadReader {
-  std::string_view rest;
-  bool has_failed = false;
-
-  std::string_view bytes(std::uint64_t count) {
-    has_failed = has_failed || count > rest.size();
-    const std::string_view part = rest.substr(0, base::to_size(count));
-    rest.remove_prefix(part.size());
-    return part;
+bool read_origin(HeadReader& in, Envelope& envelope) {
+  const std::string_view key = envelope.session;
+  if (!envelope.is_named() && key.front() != kOriginSession) return false;
+  if (!envelope.is_named() && key.size() != kOriginKeyBytes) {
+    const std::optional<SessionName> name = name_in(key);
+    if (name) envelope.stamp.origin = name->origin();
+    return name.has_value();
   }
-  std::uint64_t varint() {
-    std::uint64_t value = 0;
-    for (std::size_t i = 0; i < rest.size() && i < 10; ++i) {
-      const auto part = static_cast<std::uint8_t>(rest[i]);
-      value |= std::uint64_t{part & 0x7fu} << (7 * i);
-      if (part >= 0x80) continue;
-      if ((part == 0 && i > 0) || (part > 1 && i == 9)) break;  // not the shortest form, or above 64 bits
-      rest.remove_prefix(i + 1);
-      return value;
-    }
-    has_failed = true;
-    return 0;
-  }
-};
+  const std::string_view origin = envelope.is_named() ? in.bytes(sizeof(Stamp::origin)) : key.substr(1);
+  if (!in.has_failed) envelope.stamp.origin = base::get_number(origin, 0);
+  return !in.has_failed;
+}
 
 bool read_stamp(HeadReader& in, Envelope& envelope) {
-  const std::string_view key = envelope.session;
-  const bool has_client = envelope.is_named();
-  if (!has_client && (key.size() != kOriginKeyBytes || key.front() != kOriginSession)) return false;
   Stamp& stamp = envelope.stamp;
-  const std::string_view origin = has_client ? in.bytes(sizeof stamp.origin) : key.substr(1);
-  if (in.has_failed) return false;
-  stamp.origin = base::get_number(origin, 0);
+  stamp.is_routed = envelope.session.starts_with(kRoutedSession);
+  const bool has_client = envelope.is_named();
+  if (!read_origin(in, envelope)) return false;
   if (has_client) stamp.sequence = in.varint();
-  if (envelope.is_ordered()) {
+  if (envelope.is_ordered() || stamp.is_routed) {
     stamp.window = in.varint();
     if (stamp.window == 0 || stamp.window > stamp.sequence) return false;
   }
@@ -83,15 +67,19 @@ bool read_stamp(HeadReader& in, Envelope& envelope) {
 
 }  // namespace
 
-void append_envelope(const Stamp& stamp, std::string_view client, std::string_view command, std::string& out) {
+void append_envelope(const Stamp& stamp, std::string_view client, std::string_view command, std::string& out,
+                     std::string_view core) {
   RAFT_ASSERT(client.size() <= SubmitOptions::kClientBytesMax, "a longer client is refused before");
   HeadWriter head;
   head.bytes(kEnvelopeMagic);
   if (stamp.forgets_clients) head.bytes(kForgetMark);
-  head.varint(client.empty() ? kOriginKeyBytes : 1 + client.size());
-  head.byte(client.empty() ? kOriginSession : stamp.window != 0 ? kOrderedSession : kClientSession);
-  head.bytes(client);
-  head.fixed(stamp.origin);
+  if (stamp.releases_sessions) head.bytes(kReleaseMark);
+  const std::string_view id = client.empty() ? core : client;
+  const char kind_of_client = stamp.window == 0 ? kClientSession : stamp.is_routed ? kRoutedSession : kOrderedSession;
+  head.varint(id.empty() ? kOriginKeyBytes : 1 + id.size());
+  head.byte(client.empty() ? kOriginSession : kind_of_client);
+  head.bytes(id);
+  if (!client.empty() || core.empty()) head.fixed(stamp.origin);
   if (!client.empty()) head.varint(stamp.sequence);
   if (stamp.window != 0) head.varint(stamp.window);
   head.varint(stamp.ticket);
@@ -145,14 +133,15 @@ std::optional<Envelope> open_envelope(const Bytes& entry) {
     in.has_failed = count <= 0;
   }
   const bool forgets = envelope->stamp.forgets_clients = in.rest.starts_with(kForgetMark);
-  if (forgets) in.bytes(kForgetMark.size());
+  const bool releases = envelope->stamp.releases_sessions = in.rest.starts_with(kReleaseMark);
+  if (forgets || releases) in.bytes(kForgetMark.size());
   const std::string_view key = envelope->session = in.bytes(in.varint());
   const bool is_valid = key.empty() || (key.size() <= 1 + SubmitOptions::kClientBytesMax && read_stamp(in, *envelope));
-  if (is_valid && !in.has_failed && (!forgets || (key.starts_with(kOriginSession) && in.rest.empty()))) {
-    envelope->command = entry.slice(entry.size() - in.rest.size(), entry.size());
-  } else {
-    envelope.reset();
-  }
+  envelope->command = entry.slice(entry.size() - in.rest.size(), entry.size());
+  const bool is_request =
+      envelope->stamp.has_command() ||
+      (key.starts_with(kOriginSession) && (forgets ? in.rest.empty() : release_in(envelope->command).has_value()));
+  if (!is_valid || in.has_failed || !is_request) envelope.reset();
   return envelope;
 }
 

@@ -4,6 +4,8 @@
 // That holds only behind the configuration entry that raises the cluster to kSessionsClusterVersion.
 #pragma once
 
+#include "protocol/sessions/owner.hpp"
+
 #include <libraft/bytes.hpp>
 #include <libraft/configuration.hpp>
 #include <libraft/export.hpp>
@@ -22,12 +24,10 @@ inline constexpr std::string_view kEnvelopeMagic = "\xffsub";
 inline constexpr std::uint64_t kSessionsMax = 1u << 20;
 /// The cluster version from which on snapshots have the digests of commands, and the filter can be cleared.
 inline constexpr std::uint32_t kSessionMaintenanceClusterVersion = 7;
-// The first byte of the key of a session.
-inline constexpr char kOriginSession = 1;
-inline constexpr char kClientSession = 2;
-inline constexpr char kOrderedSession = 5;
 /// Precedes the key if the envelope has Stamp::forgets_clients.
 inline constexpr std::string_view kForgetMark = "\1\3";
+/// Precedes the key if the envelope has Stamp::releases_sessions.
+inline constexpr std::string_view kReleaseMark = "\1\7";
 /// Follows the magic number if the envelope has a time, and precedes that.
 inline constexpr std::string_view kTimeMark = "\1\4";
 /// What the time adds to an envelope, and what an envelope without a session adds to a command.
@@ -43,8 +43,13 @@ struct Stamp {
   std::uint64_t sessions_max = 0;  ///< see NodeOptions::sessions_max
   std::uint64_t sequence = 0;      ///< the number of the request in its session; without a client, the ticket
   bool forgets_clients = false;    ///< the request clears the filter of expired clients, and has no command
-  /// Zero unless the client is ordered. It then has the results of its commands up to `sequence` - `window`.
+  /// Zero unless the client is ordered or routed. It then needs no results up to `sequence` - `window`.
   std::uint64_t window = 0;
+  bool is_routed = false;          ///< a router has named the command, which may run in any order
+  bool releases_sessions = false;  ///< the request has a Release in place of a command
+
+  /// True unless the request is for the sessions themselves.
+  [[nodiscard]] bool has_command() const { return !forgets_clients && !releases_sessions; }
 };
 
 struct Envelope {
@@ -59,7 +64,11 @@ struct Envelope {
   [[nodiscard]] bool has_client() const { return session.starts_with(kClientSession); }
   [[nodiscard]] bool is_ordered() const { return session.starts_with(kOrderedSession); }
   /// True if the sequence number is that of the caller, and not the ticket.
-  [[nodiscard]] bool is_named() const { return has_client() || is_ordered(); }
+  [[nodiscard]] bool is_named() const { return has_client() || is_ordered() || stamp.is_routed; }
+  /// Returns the highest sequence number whose result nobody waits for, as far as the envelope tells.
+  [[nodiscard]] std::uint64_t acknowledged() const {
+    return stamp.window != 0 ? stamp.sequence - stamp.window : is_named() ? 0 : stamp.oldest_open - 1;
+  }
 };
 
 /// True if the commands that follow this configuration can have envelopes.
@@ -72,8 +81,10 @@ struct Envelope {
          std::memcmp(entry.data(), kEnvelopeMagic.data(), kEnvelopeMagic.size()) == 0;
 }
 
-/// Appends the entry of a submitted command to `out`. `client` may be empty.
-void append_envelope(const Stamp& stamp, std::string_view client, std::string_view command, std::string& out);
+/// Appends the entry of a submitted command to `out`. `client` may be empty. The key then has `core`, which is the id
+/// of a SessionName, or else the origin.
+void append_envelope(const Stamp& stamp, std::string_view client, std::string_view command, std::string& out,
+                     std::string_view core = {});
 /// Returns the entry of a proposed command that begins with the magic number.
 [[nodiscard]] Bytes escaped(const Bytes& command);
 /// Gives each entry an envelope with `time`, which is not zero. Those that begin with the magic number have one

@@ -1,6 +1,7 @@
 #include "protocol/forwarding.hpp"
 
 #include "base/to_size.hpp"
+#include "core/queries.hpp"
 #include "protocol/envelope.hpp"
 
 #include <libraft/error.hpp>
@@ -17,13 +18,23 @@ constexpr std::size_t kForwardedBatchesMax = 4;
 /// The wait for an answer begins at a quarter of the election timeout, and doubles this often for slow links.
 constexpr unsigned kTimeoutDoublingsMax = 4;
 
+constexpr std::size_t kRepliesInAverage = 16;
+/// The replies in flight may take this much even if the node keeps none.
+constexpr std::size_t kRepliesInFlightBytesMin = 64u << 10;
+
 /// Each later leader has a committed rise of the version. An older one would drop the entry, or give it no time.
+bool lacks_version(const Context& context, std::uint32_t version) {
+  return context.core.committed_configuration().value.versions.cluster < version;
+}
+
 bool awaits_version(const Context& context, const Submission& call) {
-  const auto lacks = [&context](std::uint32_t version) {
-    return context.core.committed_configuration().value.versions.cluster < version;
-  };
-  return (call.window != 0 && lacks(kOrderClusterVersion)) ||
-         (context.options.stamps_commands && lacks(kCommandTimeClusterVersion));
+  return (call.window != 0 && lacks_version(context, call.is_routed ? kReleaseClusterVersion : kOrderClusterVersion)) ||
+         (context.options.stamps_commands && lacks_version(context, kCommandTimeClusterVersion));
+}
+
+/// Returns the cluster version without which a request for the sessions themselves fails at once, or zero.
+std::uint32_t version_of_upkeep(const Submission& call) {
+  return call.releases_sessions ? kReleaseClusterVersion : call.forgets_clients ? kSessionMaintenanceClusterVersion : 0;
 }
 
 /// Has the commands of another node appended.
@@ -54,7 +65,7 @@ void Forwarding::take(const Context& context, Submitted&& submitted) {
     const bool has_client = !submission.client.empty();
     const std::uint64_t number = has_client ? end_ticket() : first_unnamed_ + unnamed_.size();
     if (!has_client) unnamed_.push_back(end_ticket());
-    const bool is_held = submission.forgets_clients || (has_client && submission.since > context.status.commit);
+    const bool is_held = version_of_upkeep(submission) != 0 || (has_client && submission.since > context.status.commit);
     const bool waits = is_held || awaits_version(context, submission);
     if (waits) held_.push_back(end_ticket());
     const std::size_t bytes = submission.bytes();
@@ -85,11 +96,11 @@ void Forwarding::review_held(const Context& context) {
   for (const std::uint64_t ticket : std::exchange(held_, {})) {
     Call* const call = find(ticket);
     if (call == nullptr) continue;
-    const bool forgets = call->submission.forgets_clients;
-    if (forgets ? !knows_version : call->submission.since > status.commit) {
+    const std::uint32_t version = version_of_upkeep(call->submission);
+    if (version != 0 ? !knows_version : call->submission.since > status.commit) {
       held_.push_back(ticket);
-      needs_read = needs_read || !forgets;
-    } else if (forgets && members.value.versions.cluster < kSessionMaintenanceClusterVersion) {
+      needs_read = needs_read || version == 0;
+    } else if (members.value.versions.cluster < version) {
       end(context, ticket, errc::cluster_too_old);
     } else if (awaits_version(context, call->submission)) {
       held_.push_back(ticket);
@@ -98,17 +109,31 @@ void Forwarding::review_held(const Context& context) {
       next_ = std::min(next_, ticket);
     }
   }
-  if (!needs_read || read_after_ || read_again_at_ || !status.leader) return;
+  if (needs_read) read_commit(context);
+}
+
+void Forwarding::read_commit(const Context& context) {
+  if (read_after_ || read_again_at_ || !context.status.leader) return;
   read_after_ = end_ticket();
-  context.out.actions.emplace_back(ReadCommit{});
+  context.out.actions.emplace_back(ReadCommit{context.options.core.election_timeout * (1 << late_reads_)});
+}
+
+bool Forwarding::may_begin_session(const Context& context) {
+  if (id_.empty() || context.core.configuration().value.versions.cluster < kReleaseClusterVersion) return true;
+  if (!recent_commit_ && core::is_settled_leader(context.core)) recent_commit_ = context.status.commit;
+  if (!recent_commit_) read_commit(context);
+  return recent_commit_ && *recent_commit_ <= context.status.commit;
 }
 
 void Forwarding::take(const Context& context, const CommitRead& read) {
   const std::uint64_t end_of_tickets = std::exchange(read_after_, std::nullopt).value_or(0);
+  // A read also waits for the state machine, which may be far behind.
+  late_reads_ = read.error == errc::timeout ? std::min(late_reads_ + 1, kTimeoutDoublingsMax + 1) : 0;
   if (read.error) {
     read_again_at_ = context.now + context.options.core.heartbeat_interval;
     return;
   }
+  if (!recent_commit_) recent_commit_ = read.index;
   for (const std::uint64_t ticket : held_) {
     const Call* const call = find(ticket);
     if (call != nullptr && ticket < end_of_tickets && call->submission.since > read.index) {
@@ -128,6 +153,7 @@ void Forwarding::flush(const Context& context) {
   }
   if (!held_.empty()) review_held(context);
   if (next_ >= end_ticket() || paused_until_ || !leader_ || !allows_envelopes(context.core.configuration())) return;
+  if (!unnamed_.empty() && !may_begin_session(context)) return;
   const bool is_local = *leader_ == context.self.node;
   while (next_ < end_ticket() && (is_local || unanswered_.size() < kForwardedBatchesMax)) {
     Batch batch{++last_batch_, next_, next_, kNever};
@@ -152,8 +178,12 @@ std::vector<Bytes> Forwarding::gather(const Context& context, Batch& batch) {
     const Call* const call = find(next_);
     if (call == nullptr || call->batch != 0 || call->is_held) continue;
     if (!tickets.empty() && bytes + call->bytes > bytes_max) break;
+    const bool is_full = batched_ >= window_ || batched_bytes_ >= context.options.core.uncommitted_bytes_max / 2;
+    if (batched_ != 0 && is_full) break;
     tickets.push_back(next_);
     bytes += call->bytes;
+    ++batched_;
+    batched_bytes_ += call->bytes;
   }
   batch.end = next_;
   wrap(context, tickets, bytes);
@@ -172,6 +202,7 @@ std::vector<Bytes> Forwarding::gather(const Context& context, Batch& batch) {
 void Forwarding::wrap(const Context& context, const std::vector<std::uint64_t>& tickets, std::size_t bytes) {
   std::string text;
   std::vector<std::pair<Call*, std::size_t>> ends;
+  const std::string_view id = lacks_version(context, kReleaseClusterVersion) ? std::string_view() : id_;
   for (const std::uint64_t ticket : tickets) {
     Call& call = calls_[base::to_size(ticket - first_)];
     if (std::exchange(call.is_wrapped, true)) continue;
@@ -187,8 +218,10 @@ void Forwarding::wrap(const Context& context, const std::vector<std::uint64_t>& 
                       context.options.sessions_max,
                       request.sequence,
                       request.forgets_clients,
-                      request.window};
-    append_envelope(stamp, request.client, request.command.view(), text);
+                      request.window,
+                      request.is_routed,
+                      request.releases_sessions};
+    append_envelope(stamp, request.client, request.command.view(), text, id);
     ends.emplace_back(&call, text.size());
   }
   const Bytes block(std::move(text));
@@ -199,8 +232,14 @@ void Forwarding::wrap(const Context& context, const std::vector<std::uint64_t>& 
   }
 }
 
+void Forwarding::leave_batch(Call& call) {
+  if (std::exchange(call.batch, 0) == 0) return;
+  --batched_;
+  batched_bytes_ -= call.bytes;
+}
+
 void Forwarding::start_over() {
-  for (Call& call : calls_) call.batch = 0;
+  for (Call& call : calls_) leave_batch(call);
   next_ = first_;
   unanswered_.clear();
   silences_ = 0;
@@ -253,7 +292,7 @@ void Forwarding::on_appended(const Context& context, std::uint64_t number, std::
   for (std::uint64_t ticket = batch.first; ticket < batch.end; ++ticket) {
     Call* const call = find(ticket);
     if (call == nullptr || call->batch != number) continue;
-    call->batch = 0;
+    leave_batch(*call);
     if (is_certain && --call->copies == 0 && error == errc::no_space) end(context, ticket, error);
   }
 }
@@ -268,10 +307,15 @@ void Forwarding::take(const Context& context, CommandsSettled&& settled) {
     if (!each.has_client) each.ticket = unnamed_[base::to_size(each.ticket - first_unnamed_)];
     if (find(each.ticket) == nullptr) continue;
     forget(each.ticket);
+    const std::size_t bytes = each.result.reply.size();
+    replies_bytes_ =
+        replies_bytes_ ? *replies_bytes_ - *replies_bytes_ / kRepliesInAverage + bytes : kRepliesInAverage * bytes;
     Settled& place = results[kept++];
     if (&place != &each) place = std::move(each);
   }
   results.resize(kept);
+  const std::size_t room = std::max(settled.replies_bytes_max / 4, kRepliesInFlightBytesMin);
+  if (replies_bytes_) window_ = room / std::max<std::size_t>(*replies_bytes_ / kRepliesInAverage, 1);
   context.out.actions.emplace_back(CallsApplied{std::move(results)});
 }
 
@@ -282,6 +326,7 @@ void Forwarding::end(const Context& context, std::uint64_t ticket, std::error_co
 
 void Forwarding::forget(std::uint64_t ticket) {
   Call& call = calls_[base::to_size(ticket - first_)];
+  leave_batch(call);
   call.is_open = false;
   call.submission.command = {};
   if (--open_ == 0) deadlines_.clear();

@@ -5,11 +5,13 @@
 #include "base/memory/queue.hpp"
 #include "protocol/context.hpp"
 #include "protocol/input.hpp"
+#include "protocol/sessions/owner.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <list>
 #include <optional>
+#include <string>
 #include <system_error>
 #include <vector>
 
@@ -23,11 +25,15 @@ namespace libraft::protocol {
 /// A call is held back until this node knows that its `since` is committed. So each copy lies behind that index, which
 /// the sessions rely on. A read index (§6.4) tells a `since` that cannot be true from one that this node lacks.
 ///
+/// A replica keeps each reply until the caller has it. So calls wait here while those in batches are expected to need a
+/// quarter of the memory for replies, or half of CoreOptions::uncommitted_bytes_max.
+///
 /// Invariant: each open call with a ticket below `next_` is held back or belongs to a batch.
 class Forwarding {
  public:
   /// `origin` is a random number that no other core has used.
-  explicit Forwarding(std::uint64_t origin) : origin_(origin), last_batch_(origin >> 1) {}
+  Forwarding(std::uint64_t origin, const std::optional<SessionName>& name)
+      : origin_(origin), id_(name ? id_of(*name) : std::string()), last_batch_(origin >> 1) {}
 
   void take(const Context& context, Submitted&& submitted);
   void take(const Context& context, const BatchAppended& appended);
@@ -69,8 +75,12 @@ class Forwarding {
   [[nodiscard]] Call* find(std::uint64_t ticket);
   /// Releases or refuses the held calls, or asks for a read index.
   void review_held(const Context& context);
+  void read_commit(const Context& context);
+  /// After a start, the own commit index can be too old to prove that the session of this core is new.
+  [[nodiscard]] bool may_begin_session(const Context& context);
   [[nodiscard]] std::vector<Bytes> gather(const Context& context, Batch& batch);
   void wrap(const Context& context, const std::vector<std::uint64_t>& tickets, std::size_t bytes);
+  void leave_batch(Call& call);
   void start_over();
   void repeat_after_restore(const Context& context, unsigned doublings);
   void on_appended(const Context& context, std::uint64_t number, std::error_code error, bool is_certain);
@@ -78,7 +88,11 @@ class Forwarding {
   void forget(std::uint64_t ticket);
   [[nodiscard]] std::error_code reason_of_delay(const Context& context) const;
 
+  /// Before the size of any reply is known.
+  static constexpr std::size_t kFirstWindow = 64;
+
   std::uint64_t origin_;
+  std::string id_;           // of the session of the calls without a client, from kReleaseClusterVersion on
   base::Queue<Call> calls_;  // by ticket; the first one is open
   std::uint64_t first_ = 1;  // the ticket of the first call
   std::uint64_t next_ = 1;
@@ -88,8 +102,15 @@ class Forwarding {
   std::size_t open_ = 0;
   base::Deadlines<std::uint64_t> deadlines_;
 
+  std::size_t batched_ = 0;  // the open calls that belong to a batch
+  std::size_t batched_bytes_ = 0;
+  std::size_t window_ = kFirstWindow;         // limits their number
+  std::optional<std::size_t> replies_bytes_;  // a moving sum over about the last 16 replies
+
   std::vector<std::uint64_t> held_;          // tickets; some may have ended
+  std::optional<LogIndex> recent_commit_;    // the commit index of the cluster, at some time after the start
   std::optional<std::uint64_t> read_after_;  // a read index is on its way for the tickets below this one
+  unsigned late_reads_ = 0;                  // in a row
   std::optional<TimePoint> read_again_at_;   // the next one waits until then
 
   std::optional<NodeId> leader_;  // that the batches went to,

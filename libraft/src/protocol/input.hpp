@@ -8,6 +8,7 @@
 #include <libraft/components.hpp>
 #include <libraft/options.hpp>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -32,11 +33,20 @@ struct Submission {
   std::uint64_t sequence = 0;
   LogIndex since;
   TimePoint deadline;
-  bool forgets_clients = false;  ///< see Stamp::forgets_clients
-  std::uint32_t window = 0;      ///< see Stamp::window
+  bool forgets_clients = false;    ///< see Stamp::forgets_clients
+  std::uint32_t window = 0;        ///< see Stamp::window
+  bool is_routed = false;          ///< see Stamp::is_routed
+  bool releases_sessions = false;  ///< see Stamp::releases_sessions
 
-  /// With the envelope, at most.
-  [[nodiscard]] std::size_t bytes() const { return command.size() + client.size() + SubmitOptions::kOverheadBytes; }
+  /// With the envelope. Only a part of a SessionName counts, so that commands may be as large as in release 0.12.0. The
+  /// rest fits, because the other numbers stay far below their 64 bits.
+  [[nodiscard]] std::size_t bytes() const {
+    const std::size_t id_bytes =
+        window == 0 ? client.size() : std::min<std::size_t>(client.size(), is_routed ? 10 : 16);
+    return command.size() + id_bytes + SubmitOptions::kOverheadBytes;
+  }
+  /// True if its caller bounds such calls, and would only repeat one that a full queue refuses.
+  [[nodiscard]] bool waits_for_room() const { return (window != 0 && !is_routed) || releases_sessions; }
 };
 struct Submitted {
   std::vector<Submission> calls;
@@ -66,6 +76,7 @@ struct Settled {
 };
 struct CommandsSettled {
   std::vector<Settled> results;
+  std::size_t replies_bytes_max = 0;  ///< that the replica may keep now
 };
 /// A snapshot has replaced entries, so no Settled will come for them.
 struct StateRestored {};

@@ -48,7 +48,9 @@ struct AppendBatch {
   std::vector<Bytes> entries;
 };
 /// Asks for a read index.
-struct ReadCommit {};
+struct ReadCommit {
+  Duration timeout;
+};
 /// These calls of submit() have ended. Each Settled has the ticket of its Submission.
 struct CallsApplied {
   std::vector<Settled> results;

@@ -49,7 +49,7 @@ Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup set
       status_(core_.status()),
       awaits_voters_(core::awaits_voters(core_)),
       relay_(start.versions),
-      forwarding_(setup.origin),
+      forwarding_(setup.origin, setup.name),
       handshake_(options.core, start, std::move(setup.metadata), setup.judges_clusters),
       joining_(options, status_),
       addresses_(self_.node, options.bootstrap.value_or(Configuration{})),

@@ -33,6 +33,7 @@ class LIBRAFT_EXPORT Protocol {
     bool judges_clusters = true;    ///< false if the host decides which of two clusters yields
     bool omits_replies = false;     ///< see core::Policy
     core::Tombstone tombstone = {};
+    std::optional<SessionName> name = {};  ///< of the session of this core; `origin` is then its origin
   };
 
   /// `options` outlive the protocol and its copies.

@@ -53,14 +53,14 @@ void body_fields(auto& io, MaybeConst<Calls> auto& batch) {
   for (auto& call : io.count(batch.calls, kBatchItemsMax, sizeof(Call::id))) {
     io.fixed(call.id);
     io.varint(call.attempt, call.group.value);
-    io.choice(call.kind, Call::Kind::ordered);
+    io.choice(call.kind, Call::Kind::release);
     io.boolean(call.may_relay);
     timeout_fields(io, call.timeout);
     io.text(call.client, kClientBytesMax);
     io.varint(call.sequence, call.since.value);
     io.text(call.data);
     if (call.kind == Call::Kind::bounded_query) timeout_fields(io, call.max_age);
-    if (call.kind == Call::Kind::ordered) io.varint(call.window);
+    if (call.kind == Call::Kind::ordered || call.kind == Call::Kind::routed) io.varint(call.window);
     if (call.kind != Call::Kind::feed) continue;
     timeout_fields(io, call.wait);
     io.varint(call.bytes_max);
@@ -77,13 +77,28 @@ void body_fields(auto& io, MaybeConst<Answers> auto& batch) {
   for (auto& answer : io.count(batch.answers, kBatchItemsMax, sizeof(Answer::id))) {
     io.fixed(answer.id);
     io.varint(answer.attempt);
-    io.choice(answer.kind, Call::Kind::ordered);
+    io.choice(answer.kind, Call::Kind::release);
     io.boolean(answer.is_absent, answer.is_relayed);
     io.varint(answer.leader.value);
     error_fields(io, answer.error);
     io.varint(answer.result.index.value, answer.result.term.value);
     io.text(answer.result.reply);
   }
+}
+
+void id_fields(auto& io, auto& ids) {
+  for (auto& id : io.count(ids, kBatchItemsMax, sizeof(Call::id))) io.fixed(id);
+}
+
+void body_fields(auto& io, MaybeConst<Poll> auto& poll) {
+  io.varint(poll.router, poll.time);
+  id_fields(io, poll.calls);
+}
+
+void body_fields(auto& io, MaybeConst<PollResult> auto& result) {
+  io.varint(result.router, result.time);
+  id_fields(io, result.waiting);
+  id_fields(io, result.lost);
 }
 
 void body_fields(auto& io, MaybeConst<Hello> auto& hello) {

@@ -20,7 +20,9 @@ namespace libraft::host_rpc {
 /// Asks a host to make a request on its replica of `group`.
 struct Call {
   enum class Kind : std::uint8_t {
-    locate,  ///< asks whether the replica serves, and for its commit index
+    /// Asks whether the replica serves. The result has its commit index, and from release 0.13.0 on its cluster version
+    /// in place of a term.
+    locate,
     submit,
     query,
     local_query,
@@ -29,6 +31,8 @@ struct Call {
     /// zero, the reader is up to date. Release 0.11.0 drops all Calls that contain this kind.
     feed,
     ordered,  ///< a command of an OrderedClient; likewise dropped
+    routed,   ///< a command in a session of the router. Release 0.12.0 drops this kind and the next.
+    release,  ///< has a protocol::Release as its data
   };
 
   std::uint64_t id = 0;       ///< the answer repeats it
@@ -44,7 +48,7 @@ struct Call {
   Duration max_age = {};  ///< of a bounded query
   Duration wait = {};     ///< these two are those of FeedOptions
   std::size_t bytes_max = 0;
-  std::uint32_t window = 0;  ///< of an ordered command; see protocol::Stamp
+  std::uint32_t window = 0;  ///< of an ordered or a routed command; see protocol::Stamp
 
   /// Returns true if a replica without a leader may be able to answer.
   [[nodiscard]] bool accepts_stale_state() const {
@@ -53,7 +57,7 @@ struct Call {
 };
 
 [[nodiscard]] inline bool is_command(Call::Kind kind) {
-  return kind == Call::Kind::submit || kind == Call::Kind::ordered;
+  return kind == Call::Kind::submit || kind >= Call::Kind::ordered;
 }
 
 struct Answer {
@@ -75,6 +79,21 @@ struct Calls {
 struct Answers {
   std::uint32_t router = 0;
   std::vector<Answer> answers;
+};
+
+/// Asks a host what has become of calls that it has not answered. It follows them on the same connection.
+struct Poll {
+  std::uint32_t router = 0;
+  std::uint64_t time = 0;  ///< of the sender; the result repeats it
+  std::vector<std::uint64_t> calls;
+};
+
+/// Leaves out the calls that the host has, but that another one may answer sooner.
+struct PollResult {
+  std::uint32_t router = 0;
+  std::uint64_t time = 0;
+  std::vector<std::uint64_t> waiting;
+  std::vector<std::uint64_t> lost;  ///< the call or its answer
 };
 
 /// Tells a host about the placement group, which it may not run yet. A request gets one back.
@@ -153,8 +172,10 @@ struct RecoveryResult {
   std::string reason;
 };
 
-/// The position of an alternative is its kind on the wire. Release 0.11.0 drops those after Hello.
-using Body = std::variant<Calls, Answers, Hello, Standing, SurveyWanted, Survey, RecoveryWanted, RecoveryResult>;
+/// The position of an alternative is its kind on the wire. Release 0.11.0 drops those after Hello, and release 0.12.0
+/// those from Poll on.
+using Body = std::variant<Calls, Answers, Hello, Standing, SurveyWanted, Survey, RecoveryWanted, RecoveryResult, Poll,
+                          PollResult>;
 
 /// Returns true if the message carries one of these, and is not for the placement group.
 [[nodiscard]] LIBRAFT_EXPORT bool is_carrier(const Message& message);

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -30,7 +31,10 @@ class Outbox {
 
   void add(NodeId to, host_rpc::Call call) {
     const std::size_t bytes = call.data.size() + call.client.size() + kItemBytesMax;
-    Batch<host_rpc::Call>& batch = (call.kind >= host_rpc::Call::Kind::feed ? newer_calls_ : calls_)[to];
+    const std::size_t release = call.kind >= host_rpc::Call::Kind::routed ? 2
+                                : call.kind >= host_rpc::Call::Kind::feed ? 1
+                                                                          : 0;
+    Batch<host_rpc::Call>& batch = calls_[{to, release}];
     if (batch.bytes + bytes > bytes_max_) send(to, batch);
     batch.items.push_back(std::move(call));
     batch.bytes += bytes;
@@ -48,10 +52,25 @@ class Outbox {
     batch.items.push_back(std::move(answer));
     batch.bytes += bytes;
   }
-  void flush() {
+  void add(const Caller& to, host_rpc::PollResult result) { poll_results_.emplace_back(to, std::move(result)); }
+  /// Polls the host in this turn, also without a call.
+  void poll(NodeId to, std::optional<std::uint64_t> call) {
+    std::vector<std::uint64_t>& calls = polls_[to];
+    if (call) calls.push_back(*call);
+  }
+  /// A poll and its result must not overtake the calls and answers that they are about.
+  void flush(std::uint64_t time_of_polls) {
     for (auto& [to, batch] : std::exchange(answers_, {})) send(to, batch);
-    for (auto& [to, batch] : std::exchange(calls_, {})) send(to, batch);
-    for (auto& [to, batch] : std::exchange(newer_calls_, {})) send(to, batch);
+    for (auto& [to, result] : std::exchange(poll_results_, {})) channel_.reply(request_of(to), std::move(result));
+    for (auto& [to, batch] : std::exchange(calls_, {})) send(to.first, batch);
+    for (auto& [to, calls] : std::exchange(polls_, {})) {
+      do {
+        const auto first =
+            calls.end() - static_cast<std::ptrdiff_t>(std::min(calls.size(), bytes_max_ / kItemBytesMax + 1));
+        channel_.request(to, host_rpc::Poll{router_, time_of_polls, {first, calls.end()}});
+        calls.erase(first, calls.end());
+      } while (!calls.empty());
+    }
   }
 
  private:
@@ -70,18 +89,24 @@ class Outbox {
     if (!batch.items.empty()) channel_.request(to, host_rpc::Calls{router_, std::exchange(batch, {}).items});
   }
   void send(const Caller& to, Batch<host_rpc::Answer>& batch) {
+    if (!batch.items.empty())
+      channel_.reply(request_of(to), host_rpc::Answers{to.router, std::exchange(batch, {}).items});
+  }
+  [[nodiscard]] static Routing request_of(const Caller& caller) {
     Routing request;
-    request.from = to.host;
-    request.exchange = to.exchange;
-    if (!batch.items.empty()) channel_.reply(request, host_rpc::Answers{to.router, std::exchange(batch, {}).items});
+    request.from = caller.host;
+    request.exchange = caller.exchange;
+    return request;
   }
 
   Channel& channel_;
   const std::uint32_t router_;
   const std::size_t bytes_max_;
-  std::map<NodeId, Batch<host_rpc::Call>> calls_;
-  std::map<NodeId, Batch<host_rpc::Call>> newer_calls_;  // apart, because an older release drops their message
+  // By the release that has brought their kind, because an older one drops the whole message.
+  std::map<std::pair<NodeId, std::size_t>, Batch<host_rpc::Call>> calls_;
   std::map<Caller, Batch<host_rpc::Answer>> answers_;
+  std::map<NodeId, std::vector<std::uint64_t>> polls_;
+  std::vector<std::pair<Caller, host_rpc::PollResult>> poll_results_;
 };
 
 }  // namespace libraft::routing

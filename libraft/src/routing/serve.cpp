@@ -46,15 +46,34 @@ void begin_feed(node::Node& node, const host_rpc::Call& call, node::Completion<A
   node.read_entries(call.since, options, detail::make_completion<std::error_code, CommandBatch>(std::move(encode)));
 }
 
+/// From kReleaseClusterVersion on, an old commit index may not prove that the session of a router is new.
+bool needs_read_index(const Status& status) {
+  const bool is_current = status.role == Role::leader && status.log_last == LogId{status.commit, status.term};
+  return !is_current && status.configuration.versions.cluster >= kReleaseClusterVersion;
+}
+
+void begin_locate(node::Node& node, const host_rpc::Call& call, node::Completion<Applied> done) {
+  ReadOptions options;
+  options.timeout = call.timeout;
+  auto on_read = [&node, pass_on = std::move(done)](std::error_code error, LogIndex index) mutable {
+    pass_on(error, {index, {error ? 0 : node.status().versions.cluster}, {}});
+  };
+  node.read_index(options, detail::make_completion<std::error_code, LogIndex>(std::move(on_read)));
+}
+
 void begin(node::Node& node, host_rpc::Call& call, node::Completion<Applied> done) {
+  if (call.kind == Kind::locate) return begin_locate(node, call, std::move(done));
   if (call.kind == Kind::feed) return begin_feed(node, call, std::move(done));
   if (is_command(call.kind)) {
-    SubmitOptions options;
-    options.timeout = call.timeout;
-    options.client = std::move(call.client);
-    options.sequence = call.sequence;
-    options.since = call.since;
-    return node.submit_in_order(std::move(call.data), std::move(options), call.window, std::move(done));
+    const bool releases = call.kind == Kind::release;
+    protocol::Submission submission{std::move(call.data),      {},      0, {}, {}, false, call.window,
+                                    call.kind == Kind::routed, releases};
+    if (!releases) {
+      submission.client = std::move(call.client);
+      submission.sequence = call.sequence;
+      submission.since = call.since;
+    }
+    return node.submit_call(std::move(submission), call.timeout, std::move(done));
   }
   ReadOptions options;
   options.timeout = call.timeout;
@@ -64,6 +83,13 @@ void begin(node::Node& node, host_rpc::Call& call, node::Completion<Applied> don
 }
 
 }  // namespace
+
+/// A follower may lag far behind, unless it is asked for its own state.
+Prospect prospect_of(const node::Node& node) {
+  const Status status = node.status();
+  if (status.impairment != Impairment::none || !has_data(status)) return {};
+  return {status.role == Role::leader, true};
+}
 
 std::optional<host_rpc::Answer> serve(node::Node& node, NodeId self, NodeId leader, IncomingCall& incoming,
                                       const std::shared_ptr<Postbox<Served>>& answers) {
@@ -78,12 +104,14 @@ std::optional<host_rpc::Answer> serve(node::Node& node, NodeId self, NodeId lead
   } else if (call.kind == Kind::locate || call.accepts_stale_state()) {
     const Status status = node.status();
     if (!has_data(status)) return answer;
-    answer.result.index = status.commit;
+    if (call.kind == Kind::locate && !needs_read_index(status)) {
+      answer.error = {};
+      answer.result = {status.commit, {status.versions.cluster}, {}};
+      return answer;
+    }
   } else if (leader != self && !stays(node.status())) {
     return answer;
   }
-  answer.error = {};
-  if (call.kind == Kind::locate) return answer;
   auto done = [answers, caller = incoming.caller, id = call.id, leader, attempt = call.attempt, kind = call.kind](
                   std::error_code error, Applied result) {
     answers->put({caller, {id, attempt, kind, false, false, leader, error, std::move(result)}});

@@ -20,6 +20,13 @@ struct Served {
   host_rpc::Answer answer;
 };
 
+/// Says which of its calls a replica will answer as soon as any other one could.
+struct Prospect {
+  bool has_all = false;
+  bool has_stale_reads = false;
+};
+[[nodiscard]] Prospect prospect_of(const node::Node& node);
+
 /// `leader` is the one that `node` knows, or zero. Returns the answer if it is known at once. Otherwise, the node takes
 /// the data of the call, and `answers` gets the answer later.
 [[nodiscard]] std::optional<host_rpc::Answer> serve(node::Node& node, NodeId self, NodeId leader,

@@ -1,19 +1,29 @@
 // Sessions: names the commands that a router submits to one group, so that any replica recognizes a repeat (§6.3).
 #pragma once
 
+#include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <utility>
 #include <vector>
 
 namespace libraft::routing {
 
-/// A replica keeps the 128 newest replies of a client, and 64 gaps in its sequence numbers. So a session takes no
-/// further command while its oldest open one is 64 numbers behind, and another session begins.
+/// A replica keeps 64 gaps in the sequence numbers of a session. So a session takes no further command while its oldest
+/// open one is 64 numbers behind, and another session begins.
 class Sessions {
  public:
   struct Name {
     std::size_t session = 0;
     std::uint64_t sequence = 0;
+    std::uint32_t window = 0;  ///< see protocol::Stamp
+    bool was_idle = false;     ///< end() has reported the session
+  };
+  /// A session without open commands.
+  struct Idle {
+    std::uint64_t sequence = 0;
+    std::size_t kept_bytes = 0;  ///< of the replies that no command has acknowledged
   };
 
   [[nodiscard]] Name begin() {
@@ -26,18 +36,25 @@ class Sessions {
     }
     Window& window = windows_[current_];
     window.open = window.open << 1 | 1;
-    return {current_, ++window.last};
+    window.kept_bytes = 0;
+    const auto span = static_cast<std::uint32_t>(64 - std::countl_zero(window.open));
+    return {current_, ++window.last, span, std::exchange(window.is_reported, false)};
   }
-  void end(Name name) {
+  /// Returns the session if it is idle now, and has left replies of at least `idle_bytes_min`.
+  [[nodiscard]] std::optional<Idle> end(Name name, std::size_t reply_bytes, std::size_t idle_bytes_min) {
     Window& window = windows_[name.session];
     window.open &= ~(std::uint64_t{1} << (window.last - name.sequence));
+    window.kept_bytes += reply_bytes;
+    window.is_reported = window.open == 0 && window.kept_bytes >= idle_bytes_min;
+    return window.is_reported ? std::optional(Idle{window.last, window.kept_bytes}) : std::nullopt;
   }
-  [[nodiscard]] bool is_unused() const { return windows_.empty(); }
 
  private:
   struct Window {
     std::uint64_t last = 0;  ///< the newest sequence number
     std::uint64_t open = 0;  ///< bit n stands for the number `last` - n
+    std::size_t kept_bytes = 0;
+    bool is_reported = false;
 
     [[nodiscard]] bool is_full() const { return open >> 63 != 0; }
   };

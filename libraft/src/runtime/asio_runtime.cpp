@@ -1,5 +1,9 @@
 #include "runtime/asio_runtime.hpp"
 
+#include "node/node.hpp"
+
+#include <asio/post.hpp>
+
 #include <algorithm>
 #include <future>
 #include <tuple>
@@ -60,9 +64,26 @@ void AsioRuntime::push(detail::ReadyHandler& handler) {
   protocol_->push({Work::Part::handler, nullptr, &handler});
 }
 
+void AsioRuntime::watch(const node::Node& node, const std::shared_ptr<Logger>& logger) {
+  const auto is_in_use = [&node] { return node.state() != NodeState::created && node.state() != NodeState::stopped; };
+  watchdog_.emplace(threads::Watchdog::Subject{executor(), is_protocol_given_ ? nullptr : pool_, logger,
+                                               "the protocol thread of this node", is_in_use});
+}
+
 bool AsioRuntime::is_needed_here() const {
   return threads::ThreadPool::must_not_block() || protocol_->is_here() ||
          std::any_of(lanes_.begin(), lanes_.end(), [](const auto& lane) { return lane->is_here(); });
+}
+
+bool AsioRuntime::come_to_rest(Duration limit) {
+  if (!is_any_given_) return true;
+  if (is_protocol_given_ && !std::exchange(is_timer_closed_, true)) {
+    timer_->mute();
+    asio::post(executor(), [timer = timer_] { timer->close(); });
+  }
+  const threads::ThreadPool::Blocking blocking;
+  const auto rests = [limit](const auto& lane) { return lane->wait_idle_for(limit); };
+  return std::all_of(lanes_.begin(), lanes_.end(), rests) && rests(protocol_);
 }
 
 void AsioRuntime::shut_down() {
@@ -70,10 +91,10 @@ void AsioRuntime::shut_down() {
   is_shut_down_ = true;
   const threads::ThreadPool::Blocking blocking;
   CloseTimer close(*timer_);
-  post(close);
+  if (!is_timer_closed_) post(close);
   wait_for_lanes();
   protocol_->wait_idle();  // last, because the other lanes return their jobs to it
-  if (!pool_) return;
+  if (!pool_ || is_timer_closed_) return;
   // Users can post functions to the executor of the node. Those that wait are not lost.
   auto last = base::with_retries([] { return std::promise<void>(); });
   pool_->schedule(protocol_->executor(), [&last] { last.set_value(); });

@@ -5,6 +5,7 @@
 #include "runtime/lane_timer.hpp"
 #include "runtime/node_runtime.hpp"
 #include "threads/thread_pool.hpp"
+#include "threads/watchdog.hpp"
 
 #include <libraft/logger.hpp>
 #include <libraft/raft_node.hpp>
@@ -43,7 +44,13 @@ class AsioRuntime final : public NodeRuntime {
     if (!is_background_given_) std::this_thread::sleep_for(time);
   }
   [[nodiscard]] const asio::any_io_executor& executor_for_user() override;
+  void watch(const node::Node& node, const std::shared_ptr<Logger>& logger) override;
+  void unwatch() override {
+    if (watchdog_) watchdog_->end();
+  }
+  [[nodiscard]] bool is_stuck() const override { return watchdog_ && watchdog_->is_stuck(); }
   [[nodiscard]] bool is_needed_here() const override;
+  [[nodiscard]] bool come_to_rest(Duration limit) override;
   void shut_down() override;
   void abandon() override;
   void wait_for_lanes() override;
@@ -59,6 +66,8 @@ class AsioRuntime final : public NodeRuntime {
   const std::shared_ptr<LaneQueue> protocol_;
   const std::array<std::shared_ptr<LaneQueue>, kLaneCount> lanes_;  // in the order of Lane
   const std::shared_ptr<LaneTimer> timer_;
+  std::optional<threads::Watchdog> watchdog_;
+  bool is_timer_closed_ = false;
   bool is_shut_down_ = false;
 };
 

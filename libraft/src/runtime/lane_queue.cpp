@@ -66,6 +66,11 @@ void LaneQueue::wait_idle() {
   became_idle_.wait(lock, [this] { return !is_scheduled_; });
 }
 
+bool LaneQueue::wait_idle_for(Duration limit) {
+  std::unique_lock lock(mutex_);
+  return became_idle_.wait_for(lock, limit, [this] { return !is_scheduled_; });
+}
+
 bool LaneQueue::is_here() const {
   if (lane_of_job == this) return true;
   return pool_ != nullptr ? strand_ && strand_->running_in_this_thread() : is_within(executor_);

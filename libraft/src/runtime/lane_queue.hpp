@@ -49,6 +49,8 @@ class LaneQueue : public std::enable_shared_from_this<LaneQueue> {
   void push_last(Work work) { add(work, true); }
   /// Blocks until no work waits or runs. Do not call it on this lane.
   void wait_idle();
+  /// Returns false if that takes longer than `limit`.
+  [[nodiscard]] bool wait_idle_for(Duration limit);
   /// True if the calling thread runs this lane at the moment.
   [[nodiscard]] bool is_here() const;
   [[nodiscard]] const asio::any_io_executor& executor() const { return executor_; }

@@ -25,6 +25,11 @@ void LaneTimer::close() {
   timer_.cancel();
 }
 
+void LaneTimer::mute() {
+  const std::lock_guard lock(mutex_);
+  is_muted_ = true;
+}
+
 void LaneTimer::wait() {
   wait_ends_ = deadline_;
   timer_.expires_at(std::chrono::steady_clock::time_point(deadline_.time_since_epoch()));  // cancels the previous wait
@@ -39,7 +44,8 @@ void LaneTimer::on_wait_ended(std::uint64_t wait_number) {
   if (deadline_ == kNever) return;
   if (steady_now() < deadline_) return wait();
   deadline_ = kNever;
-  job_->run();
+  const std::lock_guard lock(mutex_);
+  if (!is_muted_) job_->run();
 }
 
 }  // namespace libraft::runtime

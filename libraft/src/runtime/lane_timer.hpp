@@ -11,13 +11,14 @@
 
 #include <cstdint>
 #include <memory>
+#include <mutex>
 
 namespace libraft::runtime {
 
 /// std::chrono::steady_clock as the library's time.
 [[nodiscard]] TimePoint steady_now() noexcept;
 
-/// Use it on its lane only.
+/// Use it on its lane only, except mute().
 class LaneTimer : public std::enable_shared_from_this<LaneTimer> {
  public:
   explicit LaneTimer(const asio::any_io_executor& lane);
@@ -26,6 +27,8 @@ class LaneTimer : public std::enable_shared_from_this<LaneTimer> {
   void arm(TimePoint deadline, Job& job);
   /// After this call, no job runs.
   void close();
+  /// Any thread. After this call, no job runs, but the executor has work until close().
+  void mute();
 
  private:
   void wait();
@@ -36,6 +39,8 @@ class LaneTimer : public std::enable_shared_from_this<LaneTimer> {
   TimePoint deadline_ = kNever;
   TimePoint wait_ends_ = kNever;  ///< kNever if the timer is not waiting
   std::uint64_t waits_ = 0;       ///< the number of the newest wait; older ones are ignored when they end
+  std::mutex mutex_;              ///< held while the job runs
+  bool is_muted_ = false;         ///< by mutex_
 };
 
 }  // namespace libraft::runtime

@@ -2,6 +2,7 @@
 
 #include "base/exception_text.hpp"
 #include "base/memory/retry.hpp"
+#include "platform/fork.hpp"
 #include "runtime/leadership_board.hpp"
 
 #include <algorithm>
@@ -17,22 +18,49 @@ void runtime::LeadershipBoard::show(Term term) {
   changed_.notify_all();
 }
 
-void runtime::LeadershipBoard::attach(std::function<void(std::string)> fail) {
+void runtime::LeadershipBoard::attach(Node node) {
   const std::lock_guard lock(mutex_);
-  fail_ = std::move(fail);
+  std::swap(node_, node);
+}
+
+void runtime::LeadershipBoard::wait_for_orphans(Duration limit) {
+  std::unique_lock lock(mutex_);
+  changed_.wait_for(lock, limit, [this] { return orphans_ == 0; });
 }
 
 class LeaderJob::Worker final : private Leadership {
  public:
   Worker(std::shared_ptr<runtime::LeadershipBoard> board, std::function<void(const Leadership&)> work)
       : board_(std::move(board)), work_(std::move(work)), thread_([this] { run(); }) {}
-  virtual ~Worker() {
-    {
-      const std::lock_guard lock(board_->mutex_);
-      is_ending_ = true;
-      board_->changed_.notify_all();
+  virtual ~Worker() = default;
+
+  /// Ends the work and the worker, which may be null.
+  static void end(std::unique_ptr<Worker> worker) {
+    constexpr std::chrono::milliseconds kLanePatience{500};  // half of the default election timeout
+    if (!worker || worker->fork_.is_inherited()) return static_cast<void>(worker.release());
+    const std::shared_ptr<runtime::LeadershipBoard> board = worker->board_;
+    std::unique_lock lock(board->mutex_);
+    worker->is_ending_ = true;
+    board->changed_.notify_all();
+    const bool is_own_thread = worker->thread_.get_id() == std::this_thread::get_id();
+    const bool is_lane = board->node_.is_needed_here && board->node_.is_needed_here();
+    const auto has_returned = [&worker] { return worker->has_returned_; };
+    if (!is_own_thread && (!is_lane || board->changed_.wait_for(lock, kLanePatience, has_returned))) {
+      lock.unlock();
+      return worker->thread_.join();
     }
-    thread_.join();
+    Worker& left = *worker;
+    left.thread_.detach();
+    left.self_ = std::move(worker);
+    if (is_own_thread) return;
+    left.is_orphan_ = true;
+    ++board->orphans_;
+    const std::shared_ptr<Logger> logger = board->node_.logger;
+    lock.unlock();
+    if (!logger || !logger->is_enabled(LogLevel::error)) return;
+    logger->log(LogLevel::error,
+                "a LeaderJob was destroyed on a thread of its node, for which its work may be waiting. The work ends "
+                "later. Destroy the job on a thread of your own");
   }
 
  private:
@@ -52,6 +80,13 @@ class LeaderJob::Worker final : private Leadership {
         base::with_retries([&] { fail(base::exception_text()); });
       }
     }
+    const std::shared_ptr<runtime::LeadershipBoard> board = board_;
+    std::unique_ptr<Worker> self;  // ends after the lock
+    const std::lock_guard lock(board->mutex_);
+    self = std::move(self_);
+    has_returned_ = true;
+    if (is_orphan_) --board->orphans_;
+    board->changed_.notify_all();
   }
   [[nodiscard]] bool await_term() {
     std::unique_lock lock(board_->mutex_);
@@ -61,20 +96,33 @@ class LeaderJob::Worker final : private Leadership {
   }
   void fail(const std::string& what) {
     const std::lock_guard lock(board_->mutex_);
-    if (board_->fail_) board_->fail_("the work of the leader threw an exception: " + what);
+    if (board_->node_.fail) board_->node_.fail("the work of the leader threw an exception: " + what);
   }
 
   const std::shared_ptr<runtime::LeadershipBoard> board_;
   const std::function<void(const Leadership&)> work_;
-  Term term_;               // of the last call; changes only between calls
-  bool is_ending_ = false;  // by the mutex of the board
-  std::thread thread_;      // last, because it uses the others
+  Term term_;  // of the last call; changes only between calls
+  platform::ForkGuard fork_;
+  // By the mutex of the board:
+  bool is_ending_ = false;
+  bool has_returned_ = false;
+  bool is_orphan_ = false;
+  std::unique_ptr<Worker> self_;  // once the job is gone
+
+  std::thread thread_;  // last, because it uses the others
 };
 
 LeaderJob::LeaderJob(std::shared_ptr<runtime::LeadershipBoard> board, std::function<void(const Leadership&)> work)
     : worker_(std::make_unique<Worker>(std::move(board), std::move(work))) {}
 LeaderJob::LeaderJob(LeaderJob&&) noexcept = default;
-LeaderJob& LeaderJob::operator=(LeaderJob&&) noexcept = default;
-LeaderJob::~LeaderJob() = default;
+
+LeaderJob& LeaderJob::operator=(LeaderJob&& other) noexcept {
+  if (this != &other) Worker::end(std::exchange(worker_, std::move(other.worker_)));
+  return *this;
+}
+
+LeaderJob::~LeaderJob() {
+  Worker::end(std::move(worker_));
+}
 
 }  // namespace libraft

@@ -2,10 +2,13 @@
 #pragma once
 
 #include <libraft/leader_job.hpp>
+#include <libraft/logger.hpp>
 #include <libraft/types.hpp>
 
 #include <condition_variable>
+#include <cstddef>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <string>
 
@@ -14,10 +17,19 @@ namespace libraft::runtime {
 /// Thread-safe. The node and its jobs share it, so either may end first.
 class LeadershipBoard {
  public:
+  /// What the jobs need of their node.
+  struct Node {
+    std::function<void(std::string reason)> fail = {};
+    std::function<bool()> is_needed_here = {};  ///< see NodeRuntime
+    std::shared_ptr<Logger> logger = {};
+  };
+
   /// `term` is zero while the node does not lead.
   void show(Term term);
-  /// `fail` fails the node. It is empty once the node is gone.
-  void attach(std::function<void(std::string reason)> fail);
+  /// `node` is empty once the node is gone.
+  void attach(Node node);
+  /// Waits for the work of the jobs whose destructors could not, but no longer than `limit`.
+  void wait_for_orphans(Duration limit);
 
  private:
   friend class libraft::LeaderJob;
@@ -25,7 +37,8 @@ class LeadershipBoard {
   std::mutex mutex_;
   std::condition_variable changed_;
   Term term_;
-  std::function<void(std::string)> fail_;
+  Node node_;
+  std::size_t orphans_ = 0;
 };
 
 }  // namespace libraft::runtime

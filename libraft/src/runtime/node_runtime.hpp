@@ -4,9 +4,10 @@
 #include "platform/clock.hpp"
 
 #include <libraft/detail/handler_operation.hpp>
+#include <libraft/logger.hpp>
 #include <libraft/runtime.hpp>
 
-#include <asio/any_io_executor.hpp>
+#include <memory>
 
 namespace libraft::node {
 class Node;
@@ -21,11 +22,17 @@ struct NodeRuntime : Runtime, detail::HandlerQueue {
   virtual void attach(node::Node& /*node*/) {}
   /// On the background lane. Rests for at most `time`.
   virtual void pause(Duration time) = 0;
-  /// Returns executor(), on which the user may then run functions, timers and sockets.
-  [[nodiscard]] virtual const asio::any_io_executor& executor_for_user() = 0;
+  /// From now on until unwatch(), logs it if the protocol lane no longer runs. The node exists for that long.
+  virtual void watch(const node::Node& /*node*/, const std::shared_ptr<Logger>& /*logger*/) {}
+  virtual void unwatch() {}
+  /// See Status::is_stuck.
+  [[nodiscard]] virtual bool is_stuck() const = 0;
   /// True if the calling thread must not wait for the node, because the node may need it: it runs one of the lanes at
   /// the moment, or the protocol of another node.
   [[nodiscard]] virtual bool is_needed_here() const = 0;
+  /// The node has stopped. Returns false if work still waits after `limit`, because an executor of the user does not
+  /// run. Otherwise, shut_down() needs no such executor.
+  [[nodiscard]] virtual bool come_to_rest(Duration /*limit*/) { return true; }
   /// Waits until all submitted work is done. Submit nothing more, and do not call it on a thread that is needed.
   virtual void shut_down() = 0;
   /// Ends the protocol lane while another lane is busy. Call it instead of shut_down(), and then wait_for_lanes().

@@ -1,31 +1,52 @@
 #include <libraft/ordered_client.hpp>
 
-#include "base/little_endian.hpp"
 #include "node/client/sequencer.hpp"
+#include "runtime/client_gate.hpp"
 
-#include <cstddef>
-#include <cstdint>
-#include <mutex>
-#include <random>
+#include <memory>
+#include <utility>
 
 namespace libraft {
 
-std::string OrderedClient::draw_id() {
-  static std::mutex mutex;
-  static std::random_device source;  // making one takes 60 µs on a virtual machine
-  const std::lock_guard lock(mutex);
-  std::string id(2 * sizeof(std::uint64_t), '\0');
-  for (std::size_t at = 0; at < id.size(); at += sizeof(std::uint64_t))
-    base::put_number(id.data() + at, std::uniform_int_distribution<std::uint64_t>()(source));
-  return id;
+class OrderedClient::Impl {
+ public:
+  Impl(std::shared_ptr<node::Sequencer> inside, std::shared_ptr<detail::ClientGate> of_owner,
+       detail::HandlerQueue& queue)
+      : sequencer(std::move(inside)), gate(std::move(of_owner)), lane(queue) {}
+  /// If the owner is gone, its next start releases the session.
+  ~Impl() {
+    if (gate->is_inherited() || !gate->enter()) return;
+    sequencer->close();
+    gate->leave();
+  }
+  Impl(const Impl&) = delete;
+  Impl& operator=(const Impl&) = delete;
+
+  const std::shared_ptr<node::Sequencer> sequencer;
+  const std::shared_ptr<detail::ClientGate> gate;
+  detail::HandlerQueue& lane;
+};
+
+OrderedClient detail::ClientGate::client(std::shared_ptr<node::Sequencer> sequencer, HandlerQueue& lane) {
+  return OrderedClient(std::make_shared<OrderedClient::Impl>(std::move(sequencer), shared_from_this(), lane));
 }
 
-void OrderedClient::begin_submit(Bytes command, Completion done) const {
-  static_cast<node::Sequencer*>(sequencer_.get())->submit(std::move(command), std::move(done));
+OrderedClient::Visit::Visit(const Impl& client) : gate_(*client.gate), queue_(gate_.enter() ? client.lane : gate_) {}
+
+OrderedClient::Visit::~Visit() {
+  if (&queue_ != &gate_) gate_.leave();
 }
 
-void OrderedClient::begin_query(std::string request, ReadOptions options, Completion done) const {
-  static_cast<node::Sequencer*>(sequencer_.get())->query(std::move(request), options, std::move(done));
+bool OrderedClient::has_ended() const {
+  return impl_->gate->is_closed() || impl_->sequencer->has_ended();
+}
+
+void OrderedClient::begin_submit(const Impl& client, Bytes command, Completion done) {
+  client.sequencer->submit(std::move(command), std::move(done));
+}
+
+void OrderedClient::begin_query(const Impl& client, std::string request, ReadOptions options, Completion done) {
+  client.sequencer->query(std::move(request), options, std::move(done));
 }
 
 }  // namespace libraft

@@ -3,12 +3,16 @@
 #include "node/node.hpp"
 #include "platform/compiler.hpp"
 #include "runtime/asio_runtime.hpp"
+#include "runtime/client_gate.hpp"
 #include "runtime/leadership_board.hpp"
 #include "runtime/node_factory.hpp"
 
 #include <libraft/raft_node.hpp>
 
+#include <algorithm>
+#include <chrono>
 #include <condition_variable>
+#include <future>
 #include <mutex>
 #include <random>
 #include <thread>
@@ -16,6 +20,9 @@
 
 namespace libraft {
 namespace {
+
+/// A condition variable adds the time to its clock, which must not overflow.
+constexpr Duration kForever = std::chrono::years(100);
 
 /// Where a thread waits. It lasts until the thread has left it and nobody calls any more, so the thread can be called
 /// without the lock. Otherwise, it would wake only to wait for the lock.
@@ -120,29 +127,68 @@ class RaftNode::Impl {
     node.pace_snapshots([this](Duration time) { runtime->pause(time); });
     if (shared.budget) node.share_budget(std::move(shared.budget), std::move(shared.space));
     node.watch_leadership([board = leadership](Term term) { board->show(term); });
-    leadership->attach([this](std::string reason) { node.abort({errc::state_machine_failed, std::move(reason)}); });
+    leadership->attach({[this](std::string reason) {
+                          node.abort({errc::state_machine_failed, std::move(reason)});
+                        },
+                        [this] { return runtime->is_needed_here(); }, logger});
+    runtime->watch(node, logger);
   }
 
-  /// Stops and destroys the node. If a lane does not become idle in time, another thread waits for it.
-  static void end(std::unique_ptr<Impl> impl) {
+  /// Stops the node, and waits for that. Takes `impl` away if another thread has to go on waiting.
+  static void end(std::unique_ptr<Impl>& impl) {
+    // A lane that runs ends the stop after close_timeout by itself.
+    constexpr std::chrono::seconds kLanePatience{5};
+    impl->runtime->unwatch();
     impl->leadership->attach({});
+    if (end_within(impl, std::min(impl->node.options().close_timeout, kForever) + kLanePatience)) return;
+    if (impl->logger && impl->logger->is_enabled(LogLevel::error)) {
+      impl->logger->log(LogLevel::error,
+                        "the node cannot end, because its threads do not run: an executor has stopped, or an observer "
+                        "or a handler blocks. Its storage stays open. Stop the node before its io_context");
+    }
+    impl->clients->close();
+    impl->clients->deliver();
+    std::thread([left = std::move(impl)]() mutable { static_cast<void>(end_within(left, kForever)); }).detach();
+  }
+
+  /// Returns false if the protocol lane has not done its part within `limit`.
+  [[nodiscard]] static bool end_within(std::unique_ptr<Impl>& impl, Duration limit) {
+    std::error_code error;
+    if (impl->node.state() != NodeState::stopped) {
+      std::future<std::error_code> stopped = base::with_retries([&impl] { return impl->stop_at_once(); });
+      if (stopped.wait_for(limit) != std::future_status::ready) return false;
+      error = stopped.get();
+    }
+    impl->leadership->wait_for_orphans(limit);
+    impl->clients->close();
+    if (!error && !impl->runtime->come_to_rest(limit)) return false;
+    error ? impl->runtime->abandon() : impl->runtime->shut_down();
+    impl->clients->deliver();
+    if (!error) return true;
+    impl->node.abandon();
+    std::thread([left = std::move(impl)] {
+      left->runtime->wait_for_lanes();
+      left->node.close_abandoned();
+    }).detach();
+    return true;
+  }
+
+  [[nodiscard]] std::future<std::error_code> stop_at_once() {
     StopOptions at_once;
     at_once.transfer_timeout = Duration::zero();
     at_once.drain_timeout = Duration::zero();
-    Waiter<Nothing> waiter(*impl->runtime);
-    impl->node.stop(at_once, waiter.completion());
-    if (waiter.wait()) return impl->runtime->shut_down();
-    impl->runtime->abandon();
-    impl->node.abandon();
-    std::thread([impl = std::move(impl)] {
-      impl->runtime->wait_for_lanes();
-      impl->node.close_abandoned();
-    }).detach();
+    std::promise<std::error_code> promise;
+    std::future<std::error_code> stopped = promise.get_future();
+    node.stop(at_once,
+              detail::make_completion<std::error_code>(
+                  [promise = std::move(promise)](std::error_code error) mutable { promise.set_value(error); }));
+    return stopped;
   }
 
   /// Starts a request and waits for it. Refuses on a thread that the node needs for the answer.
   template <class T = Nothing, class Begin, class... Arguments>
   [[nodiscard]] Result<T> wait_for(Begin begin, Arguments&&... arguments) {
+    if (clients->is_inherited()) return errc::stopped;
     if (runtime->is_needed_here()) return errc::would_deadlock;
     Waiter<T> waiter(*runtime);
     (node.*begin)(std::forward<Arguments>(arguments)..., waiter.completion());
@@ -153,6 +199,7 @@ class RaftNode::Impl {
   const std::unique_ptr<runtime::NodeRuntime> runtime;  // before the node, which uses it to the end
   node::Node node;
   const std::shared_ptr<runtime::LeadershipBoard> leadership = std::make_shared<runtime::LeadershipBoard>();
+  const std::shared_ptr<detail::ClientGate> clients = std::make_shared<detail::ClientGate>(logger);
 };
 
 Result<std::unique_ptr<RaftNode>> RaftNode::create(NodeOptions options, Components components, Executors executors,
@@ -186,10 +233,12 @@ node::Node& detail::NodeFactory::node_of(RaftNode& node) {
 RaftNode::RaftNode(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
 RaftNode::~RaftNode() {
-  if (impl_->runtime->is_needed_here()) {
-    std::thread([impl = std::move(impl_)]() mutable { Impl::end(std::move(impl)); }).detach();
+  if (impl_->clients->is_inherited()) {
+    static_cast<void>(impl_.release());
+  } else if (impl_->runtime->is_needed_here()) {
+    std::thread([impl = std::move(impl_)]() mutable { Impl::end(impl); }).detach();
   } else {
-    Impl::end(std::move(impl_));
+    Impl::end(impl_);  // the handlers that run meanwhile may still use this object
   }
 }
 
@@ -206,7 +255,7 @@ Result<Applied> RaftNode::submit(Bytes command, SubmitOptions options) {
 }
 
 OrderedClient RaftNode::ordered_client(Duration timeout) {
-  return {impl_->node.sequencer(OrderedClient::draw_id(), timeout), handler_queue()};
+  return impl_->clients->client(impl_->node.sequencer(timeout), handler_queue());
 }
 
 Result<Applied> RaftNode::forget_expired_clients(Duration timeout) {
@@ -278,7 +327,9 @@ Result<Verification> RaftNode::verify(Duration timeout) {
 }
 
 Status RaftNode::status() const {
-  return impl_->node.status();
+  Status status = impl_->node.status();
+  status.is_stuck = impl_->runtime->is_stuck();
+  return status;
 }
 
 Metrics RaftNode::metrics() const {

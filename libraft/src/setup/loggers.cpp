@@ -3,6 +3,7 @@
 
 #include "base/printable.hpp"
 #include "platform/clock.hpp"
+#include "platform/fork.hpp"
 #include "platform/signals.hpp"
 #include "setup/stderr_queue.hpp"
 
@@ -12,6 +13,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <new>
 
 namespace libraft {
 namespace {
@@ -71,7 +73,11 @@ class BackgroundLogger final : public Logger {
  public:
   BackgroundLogger(setup::LineFormat format, LogLevel level)
       : format_(std::make_shared<const setup::LineFormat>(std::move(format))), level_(level) {}
-  ~BackgroundLogger() override { queue_->flush(); }
+  ~BackgroundLogger() override {
+    // A child of fork() lacks the thread of the queue, and must not end it.
+    fork_.is_inherited() ? static_cast<void>(new (std::nothrow) std::shared_ptr(queue_))
+                         : static_cast<void>(queue_->flush());
+  }
 
   [[nodiscard]] bool is_enabled(LogLevel level) const noexcept override { return level >= level_; }
   void log(LogLevel level, std::string_view line) noexcept override {
@@ -83,6 +89,7 @@ class BackgroundLogger final : public Logger {
   const std::shared_ptr<setup::StderrQueue> queue_ = setup::StderrQueue::shared();
   const std::shared_ptr<const setup::LineFormat> format_;
   const LogLevel level_;
+  platform::ForkGuard fork_;
 };
 
 }  // namespace

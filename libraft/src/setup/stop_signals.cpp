@@ -1,5 +1,6 @@
 #include "setup/stop_signals.hpp"
 
+#include "platform/fork.hpp"
 #include "platform/signals.hpp"
 
 #include <libraft/start_node.hpp>
@@ -49,6 +50,7 @@ struct StopSignals::State {
   bool has_come = false;   // guarded by mutex
   bool is_ending = false;  // guarded by mutex
   std::thread thread;
+  platform::ForkGuard fork;
 };
 
 void StopSignals::hold() {
@@ -67,6 +69,10 @@ StopSignals::StopSignals(Duration stop_max, std::function<void()> on_overdue) : 
 }
 
 StopSignals::~StopSignals() {
+  if (state_->fork.is_inherited()) {
+    static_cast<void>(state_.release());
+    return;
+  }
   {
     const std::lock_guard lock(state_->mutex);
     state_->is_ending = true;

@@ -135,6 +135,14 @@ void ThreadPool::wake() {
   if (active_ == 0) alarm_.ring();
 }
 
+void ThreadPool::help() {
+  try {
+    functions_run_.fetch_add(context_.run_one_for(std::chrono::milliseconds(100)), std::memory_order_relaxed);
+  } catch (...) {
+    report_exception();
+  }
+}
+
 void ThreadPool::watch(platform::SocketHandle socket) {
   alarm_.watch(socket);
 }

@@ -87,6 +87,8 @@ class LIBRAFT_EXPORT ThreadPool {
   }
   /// Wakes a resting thread if none is active. Call it when you post urgent work without schedule().
   void wake();
+  /// Runs work of the pool in the calling thread for a moment, because a thread blocks outside a Blocking section.
+  void help();
   /// Lets input on `socket` wake a resting thread. Call it for each socket that uses the pool.
   void watch(platform::SocketHandle socket);
 

@@ -36,6 +36,10 @@ Worker::~Worker() {
   changed_.wait(lock, [this] { return !has_turn_ && runners_ == 0; });
 }
 
+void Worker::watch(std::shared_ptr<Logger> logger, std::string name) {
+  watchdog_.emplace(Watchdog::Subject{executor_, pool_, std::move(logger), std::move(name)});
+}
+
 bool Worker::is_in_turn() const {
   return in_turn == this;
 }
@@ -50,7 +54,20 @@ void Worker::post(const Call& call) {
   }
   const std::lock_guard lock(mutex_);
   arrivals_.push_back(call);
+  has_posted_arrivals_.store(true, std::memory_order_relaxed);
   schedule_turn();
+}
+
+void Worker::post_in_order(const Call& call) {
+  if (has_posted_arrivals_.load(std::memory_order_relaxed) && (is_in_turn() || strand_.running_in_this_thread())) {
+    {
+      const std::lock_guard lock(mutex_);
+      taken_.swap(arrivals_);
+      has_posted_arrivals_.store(false, std::memory_order_relaxed);
+    }
+    append_taken();
+  }
+  post(call);
 }
 
 void Worker::append(const Call& call) {
@@ -123,15 +140,20 @@ void Worker::take_arrivals() {
   {
     const std::lock_guard lock(mutex_);
     taken_.swap(arrivals_);
+    has_posted_arrivals_.store(false, std::memory_order_relaxed);
     resumed_.swap(finished_);
   }
+  append_taken();
+  for (const Call& call : resumed_) append(call);
+}
+
+void Worker::append_taken() {
   for (const Call& call : taken_) platform::prefetch(call.actor);
   for (const Call& call : taken_) {
     append(call);
-    make_ready(*call.actor);
+    if (call.actor != visited_) make_ready(*call.actor);
   }
   taken_.clear();
-  for (const Call& call : resumed_) append(call);
 }
 
 void Worker::visit(Actor& actor) {

@@ -9,6 +9,7 @@
 #include "threads/backlog.hpp"
 #include "threads/thread_pool.hpp"
 #include "threads/timer_queue.hpp"
+#include "threads/watchdog.hpp"
 
 #include <libraft/export.hpp>
 
@@ -23,6 +24,8 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
+#include <string>
 #include <vector>
 
 namespace libraft::threads {
@@ -76,11 +79,16 @@ class LIBRAFT_EXPORT Worker {
   [[nodiscard]] const asio::any_io_executor& executor() const { return executor_; }
   /// Returns true if the calling thread runs a call of an actor of this worker.
   [[nodiscard]] bool is_in_turn() const;
+  /// Logs it if the strand no longer runs. Call it before other threads use the worker.
+  void watch(std::shared_ptr<Logger> logger, std::string name);
+  [[nodiscard]] bool is_stuck() const { return watchdog_ && watchdog_->is_stuck(); }
   /// Within a call, returns when that began, which is cheaper than reading the clock.
   [[nodiscard]] Clock::time_point now() const { return is_in_turn() ? now_ : Clock::now(); }
 
   /// Any thread. The call never runs inside this function.
   void post(const Call& call);
+  /// Like post(), but a call from the strand does not overtake those that other threads have posted before.
+  void post_in_order(const Call& call);
 
   // On the strand.
 
@@ -120,6 +128,7 @@ class LIBRAFT_EXPORT Worker {
   void turn();
   void track_wait();
   void take_arrivals();
+  void append_taken();
   void append(const Call& call);
   void make_ready(Actor& actor);
   void visit(Actor& actor);
@@ -156,6 +165,9 @@ class LIBRAFT_EXPORT Worker {
   base::Retrying<std::deque, Job> short_jobs_;
   std::size_t runners_ = 0;  // calls of run_short_jobs() that have not returned
   bool has_turn_ = false;
+  std::atomic<bool> has_posted_arrivals_ = false;  // the strand reads it without the lock
+
+  std::optional<Watchdog> watchdog_;
 };
 
 }  // namespace libraft::threads

@@ -35,6 +35,13 @@ TEST_CASE_METHOD(test::ClusterStatus, "a node is ready if it runs, belongs to th
         "node: its state is \"starting\"\nmember: the cluster has removed it\n");
 }
 
+TEST_CASE_METHOD(test::ClusterStatus, "a node whose protocol thread is stuck is neither alive nor ready") {
+  status.leader = id("n2");
+  status.is_stuck = true;
+  CHECK(problems(admin::live_checks(status)) == "node: its protocol thread is stuck\n");
+  CHECK(problems(admin::ready_checks(status)) == "node: its protocol thread is stuck\n");
+}
+
 TEST_CASE_METHOD(test::ClusterStatus, "a node that repairs its data is alive but not ready") {
   status.leader = id("n2");
   status.repair = "entry 7 is damaged";

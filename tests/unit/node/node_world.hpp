@@ -166,6 +166,8 @@ class Member {
   /// Creates a new node on the same disk, with an empty state machine.
   void create() {
     runtime = std::make_unique<FakeRuntime>();
+    runtime->advance_to(
+        TimePoint(Duration(starts++)));  // each start has the same seed, and names its sessions by the time
     machine = std::make_shared<ListMachine::State>();
     machine->durable = durable;
     observer = std::make_shared<Notes>();
@@ -276,6 +278,7 @@ class Member {
   std::optional<LogIndex> durable;                              ///< of the state machine
   std::shared_ptr<LogLines> logger = std::make_shared<LogLines>();
 
+  Duration::rep starts = 0;
   std::unique_ptr<FakeRuntime> runtime;
   std::shared_ptr<ListMachine::State> machine;
   std::shared_ptr<Notes> observer;

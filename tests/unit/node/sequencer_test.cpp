@@ -3,6 +3,8 @@
 #include "filtered_transport.hpp"
 #include "support/catch.hpp"
 
+#include <algorithm>
+
 namespace libraft::test::sequencer {
 namespace {
 
@@ -22,7 +24,7 @@ struct OrderWorld : NodeWorld {
     create_and_start_all();
     home = &follower_of(elect());
     pass(1s);
-    client = home->node->sequencer("id", 10s);
+    client = home->node->sequencer(10s);
   }
   ~OrderWorld() {
     for (const std::uint64_t id : {1u, 2u, 3u}) (*this)[id].crash();
@@ -125,12 +127,12 @@ TEST_CASE("a new ordered client works on a node that has missed the expiry of se
   OrderWorld world([](NodeOptions& options) { options.sessions_max = 1; });
   world.home->crash();
   for (const char* const id : {"x", "y", "z"}) {
-    world.elect().node->sequencer(id, 10s)->submit(Bytes(id), world.note());
+    world.elect().node->sequencer(10s)->submit(Bytes(id), world.note());
     CHECK(world.results().size() == 1);
   }
   world.create_and_start(*world.home);
   world.home->runtime->run_all();
-  world.client = world.home->node->sequencer("new", 10s);
+  world.client = world.home->node->sequencer(10s);
   world.submit({"a", "b"});
   CHECK(world.results() == Texts{"4", "5"});
 }
@@ -141,6 +143,106 @@ TEST_CASE("an ordered client writes nothing that an older release could not read
   world.submit({"a"});
   CHECK(world.results() == Texts{text_of(errc::cluster_too_old)});
   CHECK(world.home->status().log_last == last);
+}
+
+TEST_CASE("ordered clients wait while the queues of their node are full, and each command takes one entry") {
+  OrderWorld world([](NodeOptions& options) { options.inbox_messages_max = 8; });
+  const LogIndex before = world.home->status().log_last.index;
+  std::vector<std::shared_ptr<node::Sequencer>> clients;
+  while (clients.size() < 30) {
+    const auto& client = clients.emplace_back(world.home->node->sequencer(10s));
+    for (const char* const command : {"a", "b", "c"}) client->submit(Bytes(command), world.note());
+    client->query("", {}, world.note());
+  }
+  const Texts results = world.results();
+  CHECK(std::count(results.begin(), results.end(), text_of(errc::overloaded)) == 0);
+  CHECK(std::none_of(clients.begin(), clients.end(), [](const auto& client) { return client->has_ended(); }));
+  CHECK(world.home->status().log_last.index.value - before.value == 90);
+}
+
+TEST_CASE_METHOD(OrderWorld, "a later query of an ordered client never sees an older state") {
+  ReadOptions local;
+  local.consistency = Consistency::local;
+  Member& leader = elect();
+  leader.submit("other");
+  leader.runtime->run_all();
+  client->query("", {}, note());
+  client->query("", local, note());
+  home->runtime->run_all();
+  const Texts answers = results();
+  CHECK(answers.at(1).size() >= answers.at(0).size());
+}
+
+TEST_CASE_METHOD(OrderWorld,
+                 "a query of an ordered client waits for a leader, until the timeout of the client or its own") {
+  for (const std::uint64_t id : {1u, 2u, 3u}) {
+    if (&(*this)[id] != home) (*this)[id].crash();
+  }
+  ReadOptions hasty;
+  hasty.timeout = 1s;
+  client->query("", hasty, note());
+  client->query("", {}, note());
+  pass(1100ms);
+  CHECK(ended.size() == 1);
+  pass(8s);
+  CHECK(ended.size() == 1);
+  pass(1s);
+  CHECK(ended.size() == 2);
+  CHECK_FALSE(client->has_ended());
+}
+
+TEST_CASE_METHOD(OrderWorld, "a closed client and an earlier start of a node release their sessions") {
+  const auto sessions = [this] { return elect().node->metrics().sessions; };
+  submit({"a", "b"});
+  client->close();
+  CHECK(results() == Texts{"1", "2"});
+  pass(1s);
+  CHECK(sessions() == 1);  // that of the node, which has submitted the release
+  for (int start = 0; start < 12; ++start) {
+    home->node->sequencer(10s)->submit(Bytes("c"), note());
+    CHECK(results() == Texts{std::to_string(3 + start)});
+    pass(1s);
+    CHECK(sessions() == (start == 0 ? 2 : 1));
+    home->crash();
+    create_and_start(*home);
+    run();
+  }
+}
+
+TEST_CASE_METHOD(OrderWorld,
+                 "a node that has often started submits its first command although it knows an old commit") {
+  home->snapshot();
+  run();
+  for (int start = 1; start <= 20; ++start) {
+    home->crash();
+    elect().submit("missed");
+    pass(100ms);
+    create_and_start(*home);
+    run();
+    const auto result = home->submit("a");
+    REQUIRE(run_until([&] { return result->calls != 0; }));
+    REQUIRE(result->error == std::error_code());
+  }
+}
+
+TEST_CASE("the leader releases the replies of a dead caller, if they are a minute old and fill the cache") {
+  const bool is_small = GENERATE(true, false);
+  OrderWorld world([is_small](NodeOptions& options) { options.session_replies_bytes_max = is_small ? 100 : 100'000; });
+  world.submit({"a"});
+  CHECK(world.results() == Texts{"1"});
+  world.home->crash();
+  const auto entries_of_command_after = [&](Duration time) {
+    world.pass(time);
+    Member& leader = world.elect();
+    const LogIndex before = leader.status().commit;
+    leader.submit("b");
+    world.pass(1s);
+    return leader.status().commit.value - before.value;
+  };
+  CHECK(entries_of_command_after(60s) == 1);
+  CHECK(entries_of_command_after(30s) == 1);
+  CHECK(entries_of_command_after(30s) == (is_small ? 2 : 1));
+  CHECK(entries_of_command_after(60s) == 1);
 }
 
 }  // namespace libraft::test::sequencer

@@ -74,10 +74,14 @@ TEST_CASE("commands that are submitted together travel in one message") {
     });
   }
   Member& follower = world.follower_of(world.begin());
-  Future<Applied> last;
-  for (int i = 0; i < 100; ++i) last = follower.submit("a");
-  CHECK(world.reply_to(last) == "100");
-  CHECK(batches == 1);
+  // Until it knows the size of a reply, a node sends only 64.
+  for (const int round : {1, 2}) {
+    batches = 0;
+    Future<Applied> last;
+    for (int i = 0; i < 100; ++i) last = follower.submit("a");
+    CHECK(world.reply_to(last) == std::to_string(100 * round));
+    CHECK(batches == 3 - round);
+  }
 }
 
 TEST_CASE("a command is executed once if its batch, or the answer and the entries, are lost") {
@@ -144,6 +148,7 @@ TEST_CASE("a command whose entry a snapshot has replaced gets its reply from tha
   }
   Member& leader = world.begin();
   Member& follower = world.follower_of(leader);
+  REQUIRE(world.forget_clients(follower).is_done());  // its first call needs a read index
   deaf = follower.id;
   const auto done = follower.submit("a");
   world.run();

@@ -175,7 +175,7 @@ TEST_CASE("unknown versions and kinds are refused and named") {
   };
   const MessageRefused version = refusal(replaced(body, R"("version":2)", R"("version":1)"));
   CHECK(version.word == "unsupported_version");
-  CHECK(version.sentence == "`version` 1 is unknown; this release only reads 2 to 8");
+  CHECK(version.sentence == "`version` 1 is unknown; this release only reads 2 to 9");
   const MessageRefused kind = refusal(replaced(body, R"("kind":"noop")", R"("kind":"session")"));
   CHECK(kind.word == "unknown_kind");
   CHECK(kind.sentence == "`entries[0].kind` \"session\" is unknown to this release");

@@ -182,7 +182,7 @@ TEST_CASE("stored data: each JSON message of 03cd840 is refused with both versio
          {read_request(exchange.path, exchange.request), read_reply(AppendEntries{}, exchange.reply)}) {
       REQUIRE(std::holds_alternative<MessageRefused>(outcome));
       CHECK(std::get<MessageRefused>(outcome).word == "unsupported_version");
-      CHECK(std::get<MessageRefused>(outcome).sentence == "`version` 1 is unknown; this release only reads 2 to 8");
+      CHECK(std::get<MessageRefused>(outcome).sentence == "`version` 1 is unknown; this release only reads 2 to 9");
     }
   }
 }

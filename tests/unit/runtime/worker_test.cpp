@@ -71,6 +71,19 @@ TEST_CASE_METHOD(OneWorker, "the timers of a worker end in the order of their la
   CHECK(order == "30");
 }
 
+TEST_CASE_METHOD(OneWorker, "a call that is posted in order does not overtake one from another thread") {
+  std::string order;
+  Doer first(worker);
+  Doer doer(worker);
+  first.post([&] {
+    std::thread([&] { worker.post_in_order(doer.call([&] { order += "1"; })); }).join();
+    worker.post_in_order(doer.call([&] { order += "2"; }));
+  });
+  first.finish();
+  doer.finish();
+  CHECK(order == "12");
+}
+
 TEST_CASE_METHOD(OneWorker, "the calls of an actor share a visit, and a busy actor lets the others have theirs") {
   std::string order;
   Doer first(worker);

@@ -7,8 +7,10 @@
 namespace libraft::admin {
 namespace {
 
+constexpr const char* kStuck = "its protocol thread is stuck";
+
 std::string problem_of_state(const Status& status) {
-  if (status.state == NodeState::running) return {};
+  if (status.state == NodeState::running) return status.is_stuck ? kStuck : "";
   return fmt::format("its state is \"{}\"", to_string(status.state));
 }
 
@@ -62,6 +64,7 @@ Check data_check(std::error_code error) {
 
 std::vector<Check> live_checks(const Status& status) {
   const bool has_failed = status.state == NodeState::failed;
+  if (!has_failed && status.is_stuck) return {{"node", kStuck}};
   return {{"node", !has_failed ? "" : status.failure ? status.failure->reason : "it has failed"}};
 }
 

@@ -53,6 +53,9 @@ class HostPages::Impl {
     if (path == "/metrics") return admin::metrics_reply(admin::metrics_text(summary, labels_));
     // A restart or a load balancer would hit all groups, so a single one decides nothing.
     const auto are_all = [&summary](std::size_t groups) { return groups == summary.groups && groups != 0; };
+    if (summary.is_stuck)
+      return admin::health_reply(path == "/readyz" ? "readyz" : "livez", {{"workers", "one is stuck"}},
+                                 admin::is_verbose(request));
     if (path == "/readyz") {
       const auto full = summary.impairments.find(Impairment::no_space);
       const bool is_full = full != summary.impairments.end() && are_all(full->second);

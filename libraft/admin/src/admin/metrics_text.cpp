@@ -195,6 +195,7 @@ void write_versions(Text& out, const Status& status, const Labels& labels) {
 
 void write_counters(Text& out, const Metrics& metrics) {
   out.gauge("requests_waiting", "Requests that have not completed yet.", metrics.requests_waiting);
+  out.gauge("sessions", "Sessions of clients, nodes and hosts.", metrics.sessions);
   out.ratio("session_filter_fill_ratio", "The share of set bits in the filter of expired clients.",
             metrics.session_filter_fill_ppm);
   out.counter("proposals_total", "Commands appended to the log.", metrics.proposals);

@@ -4,6 +4,7 @@
 #include "http/handler_threads.hpp"
 #include "http/router.hpp"
 #include "platform/acceptor.hpp"
+#include "platform/fork.hpp"
 #include "platform/process.hpp"
 #include "platform/processors.hpp"
 #include "platform/sockets.hpp"
@@ -305,10 +306,13 @@ class HttpServer::Impl {
   HandlerThreads threads{options.threads_max, [](std::function<void()> work) { return std::thread(std::move(work)); }};
   std::unique_ptr<Listener> listener;  // while the server runs
   std::string problem;                 // why start() failed
+  platform::ForkGuard fork;
 };
 
 HttpServer::HttpServer(HttpServerOptions options) : impl_(std::make_unique<Impl>(std::move(options))) {}
-HttpServer::~HttpServer() = default;
+HttpServer::~HttpServer() {
+  if (impl_ && impl_->fork.is_inherited()) static_cast<void>(impl_.release());
+}
 
 void HttpServer::route(std::string method, std::string path, HttpHandler handler) {
   impl_->router.add(std::move(method), std::move(path), {std::move(handler)});
@@ -355,7 +359,7 @@ std::uint16_t HttpServer::port() const {
 }
 
 void HttpServer::stop() noexcept {
-  impl_->listener.reset();
+  if (!impl_->fork.is_inherited()) impl_->listener.reset();
 }
 
 }  // namespace libraft::readable

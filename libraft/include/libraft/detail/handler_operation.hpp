@@ -24,7 +24,8 @@ namespace libraft::detail {
 
 /// A handler that has its result. Exactly one of the two is called, once.
 struct ReadyHandler {
-  /// Frees the operation, then calls the handler on its executor. Lets through what the handler throws.
+  /// On the executor of the handler, frees the operation and then calls the handler. Lets through what the handler
+  /// throws.
   virtual void invoke() = 0;
   virtual void destroy() noexcept = 0;
 
@@ -38,30 +39,20 @@ struct HandlerQueue {
   virtual void push(ReadyHandler& handler) = 0;
   /// The lane, for handlers without an executor of their own.
   [[nodiscard]] virtual const asio::any_io_executor& executor() const = 0;
+  /// Returns executor(), on which the user may then run functions, timers and sockets.
+  [[nodiscard]] virtual const asio::any_io_executor& executor_for_user() { return executor(); }
   /// True if the lane may stop when it has no work: it runs on an executor of the user.
   [[nodiscard]] virtual bool needs_work() const = 0;
+  /// True if this queue stands in for that of a node or host that is gone.
+  [[nodiscard]] virtual bool refuses_requests() const { return false; }
 
  protected:
   ~HandlerQueue() = default;
 };
 
-/// A handler with the arguments that it is called with.
-template <class Handler, class... Args>
-struct BoundHandler {
-  using allocator_type = asio::associated_allocator_t<Handler>;
-  [[nodiscard]] allocator_type get_allocator() const noexcept { return asio::get_associated_allocator(handler); }
-
-  void operator()() {
-    std::apply([this](Args&... values) { std::move(handler)(std::move(values)...); }, arguments);
-  }
-
-  Handler handler;
-  std::tuple<Args...> arguments;
-};
-
 /// Lives in memory of the handler's allocator, and is gone before the handler is called, so that a handler that starts
 /// the next operation finds its memory free. While it waits, neither the lane's executor nor the handler's runs out of
-/// work.
+/// work. Only the initiating thread and the executor of the handler call that allocator, so it needs no lock.
 template <class Handler, class... Args>
 class HandlerOperation final : public CompletionOperation<Args...>, public ReadyHandler {
   using Executor = asio::associated_executor_t<Handler, asio::any_io_executor>;
@@ -98,12 +89,12 @@ class HandlerOperation final : public CompletionOperation<Args...>, public Ready
   }
 
   void invoke() override {
-    BoundHandler<Handler, Args...> bound{std::move(handler_), std::move(*arguments_)};
     const auto lane_work = std::move(lane_work_);
     const auto handler_work = std::move(handler_work_);
-    free_self(Allocator(bound.get_allocator()));
-    if (!handler_work) return bound();
-    asio::dispatch(handler_work->get_executor(), std::move(bound));
+    if (!handler_work) return call();
+    asio::dispatch(
+        handler_work->get_executor(),
+        [self = std::unique_ptr<HandlerOperation, CompletionDestroyer>(this)]() mutable { self.release()->call(); });
   }
 
   /// If an exception destroys the request, such as std::bad_alloc, its handler still gets a result.
@@ -120,6 +111,12 @@ class HandlerOperation final : public CompletionOperation<Args...>, public Ready
                                     [[maybe_unused]] const asio::any_io_executor& lane) {
     if constexpr (std::is_same_v<Executor, asio::any_io_executor>) return executor == lane;
     return false;
+  }
+  void call() {
+    Handler handler(std::move(handler_));
+    std::tuple<Args...> arguments(std::move(*arguments_));
+    free_self(Allocator(asio::get_associated_allocator(handler)));
+    std::apply([&handler](Args&... values) { std::move(handler)(std::move(values)...); }, arguments);
   }
   void free_self(Allocator allocator) noexcept {
     this->~HandlerOperation();

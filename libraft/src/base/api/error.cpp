@@ -1,7 +1,9 @@
 // The texts and the meaning of each error.
 #include <libraft/error.hpp>
 
+#include <cerrno>
 #include <string>
+#include <string_view>
 
 namespace libraft {
 namespace {
@@ -136,6 +138,13 @@ bool is_unknown_outcome(errc code) {
          code == errc::session_expired || code == errc::reply_expired || code == errc::out_of_order;
 }
 
+/// Returns true for asio::error::operation_aborted, which ends a cancelled call. This library has no Asio.
+bool is_aborted(const std::error_code& error) {
+  constexpr int kAbortedOnWindows = 995;
+  return (error.value() == ECANCELED || error.value() == kAbortedOnWindows) &&
+         std::string_view(error.category().name()) == "asio.system";
+}
+
 class RaftCategory final : public std::error_category {
  public:
   [[nodiscard]] const char* name() const noexcept override { return "libraft"; }
@@ -161,7 +170,7 @@ class ConditionCategory final : public std::error_category {
   }
 
   [[nodiscard]] bool equivalent(const std::error_code& error, int value) const noexcept override {
-    if (error.category() != raft_category()) return false;
+    if (error.category() != raft_category()) return condition{value} == condition::outcome_unknown && is_aborted(error);
     const auto code = static_cast<errc>(error.value());
     switch (static_cast<condition>(value)) {
       case condition::retry_safe:

@@ -16,6 +16,8 @@ namespace {
 /// If the placement has shown no quorum for this many of its election timeouts after the start, a replica in quarantine
 /// takes routed requests. If it turns out to be an old copy, it is set aside with them.
 constexpr int kQuarantineTimeouts = 3;
+/// Of the calls on their way to one host. With default options, the transport has room for half as much again.
+constexpr std::size_t kLinkBytesMax = 16u << 20;
 
 /// The placement group never quiesces, so its heartbeats tell the planner which hosts are up.
 NodeOptions placement_options_of(const HostSetup& setup, bool is_on_lost_disk) {
@@ -90,7 +92,7 @@ Outcome HostCluster::join(bool has_placement_data) {
     // The patience is longer than a commit on a busy cluster, and a small part of the timeout of a request.
     routers_.push_back(std::make_unique<routing::Router>(
         routing::Router::Setup{setup.id, static_cast<std::uint32_t>(worker), process.draw(), timeout / 2,
-                               setup.budget.request_bytes / process.workers(),
+                               setup.budget.request_bytes / process.workers(), kLinkBytesMax / process.workers(),
                                [this](GroupId group) { return placer_->whereabouts(group); },
                                [&process, worker](std::size_t groups) { return process.linger(worker, groups); }},
         process.router_runtime(worker), serving, *channel_));
@@ -102,6 +104,14 @@ Outcome HostCluster::join(bool has_placement_data) {
 }
 
 Task<Outcome> HostCluster::stop(StopOptions options) {
+  const TimePoint drained_at =
+      node::deadline_after(local_.process.now(), std::max(options.drain_timeout, Duration::zero()));
+  // The groups still run, because the requests of this host may need them.
+  const std::vector<task::Future<std::error_code>> drains(options.drain_timeout > Duration::zero() ? routers_.size()
+                                                                                                   : 0);
+  for (std::size_t i = 0; i < drains.size(); ++i) routers_[i]->drain(task::completion_of(drains[i]));
+  for (const auto& drain : drains) co_await drain.within(time_left(drained_at, local_.process.now()));
+  options.drain_timeout = std::max(time_left(drained_at, local_.process.now()), Duration::zero());
   if (placer_) placer_->close();
   co_await host_.stop(options);
   co_await local_.close();
@@ -201,6 +211,13 @@ void HostCluster::on_rpc(const Routing& route, bool is_request, host_rpc::Body&&
                  },
                  [&](host_rpc::Answers& answers) {
                    if (answers.router < routers_.size()) routers_[answers.router]->take(route, std::move(answers));
+                 },
+                 [&](host_rpc::Poll& poll) {
+                   if (!is_of_stranger)
+                     routers_[(poll.router + route.from.value) % routers_.size()]->take(route, std::move(poll));
+                 },
+                 [&](host_rpc::PollResult& result) {
+                   if (result.router < routers_.size()) routers_[result.router]->take(route, std::move(result));
                  },
                  [&](host_rpc::Hello& hello) { placer_->take(route, is_request, std::move(hello)); },
                  [&](host_rpc::Standing& standing) { placer_->take(route, is_request, std::move(standing)); },

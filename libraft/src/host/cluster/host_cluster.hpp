@@ -51,7 +51,7 @@ class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, pri
 
   /// Opens the data of the host, starts its groups, and joins the other hosts.
   [[nodiscard]] Task<Outcome> start();
-  /// Stops all of that, also after start() has failed. Requests are routed for as long as the groups run.
+  /// Stops all of that, also after start() has failed. The requests of this host drain first.
   [[nodiscard]] Task<Outcome> stop(StopOptions options);
 
   [[nodiscard]] std::size_t worker_of(GroupId group) const {

@@ -9,6 +9,7 @@
 #include "host/threads/blocking_call.hpp"
 #include "host/threads/threaded_process.hpp"
 #include "host/threads/worker_runtime.hpp"
+#include "runtime/client_gate.hpp"
 #include "threads/thread_pool.hpp"
 
 #include <libraft/start_node.hpp>
@@ -23,7 +24,8 @@ namespace {
 
 /// Calls `begin` with a completion, and waits for that.
 template <class Value = Applied, class Begin>
-Result<Value> wait_for_request(const Begin& begin) {
+Result<Value> wait_for_request(const detail::ClientGate& gate, const Begin& begin) {
+  if (gate.is_inherited()) return errc::stopped;
   if (hosting::WorkerRuntime::is_any_needed_here()) return errc::would_deadlock;
   std::promise<Result<Value>> promise;
   std::future<Result<Value>> result = promise.get_future();
@@ -44,19 +46,28 @@ std::error_code wait_for_outcome(hosting::Task<hosting::Outcome> task, std::stri
 class GroupHost::Impl {
  public:
   /// Throws std::system_error if a thread cannot be created.
-  explicit Impl(HostSetup setup) : process(setup), local(std::move(setup), process) {}
-  ~Impl() {
-    if (!stop(hosting::stop_at_once())) return;
+  explicit Impl(HostSetup setup)
+      : clients(std::make_shared<detail::ClientGate>(setup.logger)), process(setup), local(std::move(setup), process) {}
+  ~Impl() { end(); }
+  Impl(const Impl&) = delete;
+  Impl& operator=(const Impl&) = delete;
+
+  /// Afterwards, no handler runs on the threads of the host.
+  void end() {
+    if (clients->is_closed()) return;
+    const bool is_busy = stop(hosting::stop_at_once()).has_value();
+    clients->close();
+    process.drain();
+    clients->deliver();
+    if (!is_busy) return;
     // The destructor of each busy node waits once more, so they wait side by side.
     std::vector<std::future<void>> ends;
     for (hosting::Replica& replica : local.table->contents().replicas) {
       local.table->erase(replica);
       ends.push_back(std::async([ended = std::move(replica)]() mutable { ended = {}; }));
     }
-    for (std::future<void>& end : ends) end.get();
+    for (std::future<void>& each : ends) each.get();
   }
-  Impl(const Impl&) = delete;
-  Impl& operator=(const Impl&) = delete;
 
   hosting::Outcome stop(const StopOptions& options) {
     const threads::ThreadPool::Blocking blocking;
@@ -64,6 +75,7 @@ class GroupHost::Impl {
     return hosting::wait_for(cluster.stop(options));
   }
 
+  const std::shared_ptr<detail::ClientGate> clients;
   hosting::ThreadedProcess process;
   hosting::LocalGroups local;
   hosting::HostCluster cluster{local};
@@ -95,8 +107,13 @@ Result<std::unique_ptr<GroupHost>> start_host(HostSetup setup, std::string* reas
 
 GroupHost::GroupHost(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 GroupHost::~GroupHost() {
-  if (!hosting::WorkerRuntime::is_any_needed_here()) return;
-  std::thread([impl = std::move(impl_)]() mutable { impl.reset(); }).detach();
+  if (impl_->clients->is_inherited()) {
+    static_cast<void>(impl_.release());
+  } else if (hosting::WorkerRuntime::is_any_needed_here()) {
+    std::thread([impl = std::move(impl_)]() mutable { impl.reset(); }).detach();
+  } else {
+    impl_->end();  // the handlers that run meanwhile may still use this object
+  }
 }
 
 std::error_code GroupHost::create(std::vector<GroupId> groups, CreateOptions options, std::string* reason) {
@@ -154,21 +171,23 @@ Placement& GroupHost::placement() const {
 }
 
 Result<Applied> GroupHost::submit(GroupId group, Bytes command, SubmitOptions options) const {
-  return wait_for_request(
-      [&](Completion done) { begin_submit(group, std::move(command), std::move(options), std::move(done)); });
+  return wait_for_request(*impl_->clients, [&](Completion done) {
+    begin_submit(group, std::move(command), std::move(options), std::move(done));
+  });
 }
 
 OrderedClient GroupHost::ordered_client(GroupId group, Duration timeout) const {
-  return {impl_->cluster.router_of(group).sequencer(group, OrderedClient::draw_id(), timeout), handler_queue(group)};
+  return impl_->clients->client(impl_->cluster.router_of(group).sequencer(group, timeout), handler_queue(group));
 }
 
 Result<Applied> GroupHost::query(GroupId group, std::string request, ReadOptions options) const {
-  return wait_for_request([&](Completion done) { begin_query(group, std::move(request), options, std::move(done)); });
+  return wait_for_request(*impl_->clients,
+                          [&](Completion done) { begin_query(group, std::move(request), options, std::move(done)); });
 }
 
 Result<CommandBatch> GroupHost::read_commands(GroupId group, LogIndex from, FeedOptions options) const {
   return wait_for_request<CommandBatch>(
-      [&](FeedCompletion done) { begin_read_commands(group, from, options, std::move(done)); });
+      *impl_->clients, [&](FeedCompletion done) { begin_read_commands(group, from, options, std::move(done)); });
 }
 
 void GroupHost::begin_read_commands(GroupId group, LogIndex from, FeedOptions options, FeedCompletion done) const {
@@ -192,6 +211,7 @@ detail::HandlerQueue& GroupHost::handler_queue(GroupId group) const {
 }
 
 std::error_code GroupHost::stop(StopOptions options) {
+  if (impl_->clients->is_inherited()) return errc::stopped;
   if (threads::ThreadPool::must_not_block()) return errc::would_deadlock;
   return hosting::hand_out(impl_->stop(options), nullptr);
 }
@@ -218,6 +238,7 @@ HostSummary GroupHost::summary() const {
   for (const DiskSpace& space : impl_->process.spaces()) hosting::add_space(space, summary);
   impl_->cluster.describe(summary);
   summary.stalled_logs = impl_->process.stalled_logs();
+  summary.is_stuck = impl_->process.is_stuck();
   for (const SetAsideReplica& replica : set_aside()) {
     ++summary.set_aside;
     summary.set_aside_bytes += replica.bytes;

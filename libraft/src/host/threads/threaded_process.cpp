@@ -111,6 +111,10 @@ void ThreadedProcess::on_stopped(GroupId group) {
   backgrounds_.erase(group);
 }
 
+bool ThreadedProcess::is_stuck() const {
+  return std::any_of(workers_.all().begin(), workers_.all().end(), [](const auto& each) { return each->is_stuck(); });
+}
+
 std::vector<DiskSpace> ThreadedProcess::spaces() {
   std::vector<DiskSpace> known;
   const std::lock_guard lock(mutex_);

@@ -49,7 +49,8 @@ void WorkerRuntime::post(Job& job) {
 }
 
 void WorkerRuntime::push(detail::ReadyHandler& handler) {
-  worker_->post({this, [](Actor&, void* ready) { static_cast<detail::ReadyHandler*>(ready)->invoke(); }, &handler});
+  worker_->post_in_order(
+      {this, [](Actor&, void* ready) { static_cast<detail::ReadyHandler*>(ready)->invoke(); }, &handler});
 }
 
 /// Timers that end together share a wake-up and their packets. So each may be late by a small part of its length.

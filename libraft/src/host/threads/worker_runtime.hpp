@@ -41,7 +41,7 @@ class WorkerRuntime final : private threads::Worker::Actor, public runtime::Node
   // NodeRuntime.
   void attach(node::Node& node) override { node_ = &node; }
   void pause(Duration time) override { DiskWorkers::pause(*background_, time); }
-  [[nodiscard]] const asio::any_io_executor& executor_for_user() override { return executor(); }
+  [[nodiscard]] bool is_stuck() const override { return worker_->is_stuck(); }
   [[nodiscard]] bool is_needed_here() const override;
   void shut_down() override;
   void abandon() override;

@@ -20,6 +20,7 @@ Workers::Workers(const HostBudget& budget, const std::shared_ptr<Logger>& logger
         threads::ThreadPool::Options{.name = "raft-w" + std::to_string(workers_.size() + 1)});
     pool->report_to(logger);
     workers_.push_back(std::make_shared<threads::Worker>(std::move(pool), backlog_));
+    workers_.back()->watch(logger, "worker " + std::to_string(workers_.size()));
   }
 }
 

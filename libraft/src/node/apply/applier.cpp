@@ -221,7 +221,7 @@ void Applier::carry_out(Restore& task) {
   } else {
     lane_applied_ = task.meta.last;
     lane_members_ = task.meta.configuration;
-    task.filter_fill_ppm = machine_.filter_fill_ppm();
+    task.sessions = machine_.fill();
   }
 }
 
@@ -251,14 +251,16 @@ void Applier::carry_out(Apply& task) {
   }
   apply_batch(task, std::move(commands), task.last());
   task.settled = machine_.take_settled();
-  task.filter_fill_ppm = machine_.filter_fill_ppm();
+  task.sessions = machine_.fill();
 }
 
 void Applier::apply_batch(Apply& task, std::vector<AppliedCommand> commands, LogId last) {
   if (last == lane_applied_) return;
   const TimePoint begin = runtime_.now();
   machine_.apply(base::borrow(task.batches).emplace_back(std::move(commands), last, lane_version_));
-  task.took += runtime_.now() - begin;
+  const TimePoint end = runtime_.now();
+  task.took += end - begin;
+  machine_.look_for_silent_callers(end, last.index);
   lane_applied_ = last;
 }
 
@@ -318,6 +320,9 @@ void Applier::done() noexcept try {
   for (std::size_t at = 0; at < carried_out; ++at) {
     std::visit([this](auto& alternative) { report(alternative); }, tasks[at]);
   }
+  // The query is not in the log. With errc::node_failed, its caller would take it to the next replica.
+  if (const auto* query = error && carried_out < tasks.size() ? std::get_if<Query>(&tasks[carried_out]) : nullptr)
+    parts_.events.post(QueryAnswered{query->id, error, {}});
   base::recycle(tasks);
   retry_.is_waiting() ? parts_.events.wake() : parts_.events.wake_for_notices();
   if (error) parts_.events.fail(error, std::move(detail_));
@@ -359,13 +364,15 @@ void Applier::report(Restore& task) {
   retry_.on_space();
   const LogIndex index = task.meta.last.index;
   parts_.reporter.on_snapshot_installed(task.meta.last);
-  report_filter(task.filter_fill_ppm);
+  report_sessions(task.sessions);
   parts_.events.post(StateAdvanced{index});
   parts_.events.post(protocol::StateRestored{});
   parts_.events.post(EntriesApplied{index});
 }
 
-void Applier::report_filter(std::uint64_t fill_ppm) {
+void Applier::report_sessions(const SessionMachine::Fill& fill) {
+  parts_.reporter.metrics().sessions = fill.sessions;
+  const std::uint64_t fill_ppm = fill.filter_ppm;
   // The warnings begin where the alert does: the filter refuses 1 in 78,000 new clients.
   constexpr std::uint64_t kStepPpm = 200'000;
   const std::uint64_t before = std::exchange(parts_.reporter.metrics().session_filter_fill_ppm, fill_ppm);
@@ -382,9 +389,10 @@ void Applier::report(Apply& task) {
   Metrics& metrics = parts_.reporter.metrics();
   for (const Entries& run : task.runs) metrics.entries_applied += run.size();
   metrics.apply_times.add(task.took);
-  report_filter(task.filter_fill_ppm);
+  report_sessions(task.sessions);
   parts_.events.post(StateAdvanced{last, std::move(task.runs), std::move(task.batches)});
-  if (!task.settled.empty()) parts_.events.post(protocol::CommandsSettled{std::move(task.settled)});
+  if (!task.settled.empty())
+    parts_.events.post(protocol::CommandsSettled{std::move(task.settled), task.sessions.replies_bytes_max});
   parts_.events.post(EntriesApplied{last});
 }
 

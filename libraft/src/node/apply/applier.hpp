@@ -57,7 +57,7 @@ class Applier final : private Job {
         lane_version_(members.value.versions.state_machine) {
     machine_.continue_after(applied.index);
     machine_.apply_history().continue_after(applied.index, members);
-    report_filter(machine_.filter_fill_ppm());
+    report_sessions(machine_.fill());
   }
 
   void restore(const SnapshotMeta& meta);
@@ -97,14 +97,14 @@ class Applier final : private Job {
  private:
   struct Restore {
     SnapshotMeta meta;
-    std::uint64_t filter_fill_ppm = 0;
+    SessionMachine::Fill sessions = {};
   };
   struct Apply {
     std::vector<Entries> runs;        // contiguous
     std::vector<ApplyBatch> batches;  // the commands among them, and their replies; several if the version changes
     Duration took{};
     std::vector<protocol::Settled> settled;
-    std::uint64_t filter_fill_ppm = 0;
+    SessionMachine::Fill sessions = {};
 
     [[nodiscard]] LogId last() const { return runs.back().back().id; }
   };
@@ -150,7 +150,7 @@ class Applier final : private Job {
   void wait_for_space(std::vector<Task>& tasks, std::size_t first, TimePoint begun);
   void report(Restore& task);
   void report(Apply& task);
-  void report_filter(std::uint64_t fill_ppm);
+  void report_sessions(const SessionMachine::Fill& fill);
   void report(SnapshotBegun& task);
   void report(CaptureBegun& task);
   void report(Query& task);

@@ -16,8 +16,8 @@
 
 namespace libraft::node {
 
-/// Thread-safe. RequestShare has the rules for the bytes. Work that holds a permit waits for no other one, so the
-/// permits cause no deadlock.
+/// Thread-safe. RequestShare and SessionShare have the rules for the bytes. Work that holds a permit waits for no other
+/// one, so the permits cause no deadlock.
 struct SharedBudget {
   /// See HostBudget.
   struct Limits {
@@ -26,11 +26,13 @@ struct SharedBudget {
     std::size_t transfers_max = 0;
     std::size_t elections_max = 0;
     std::size_t restores_max = 0;
+    std::size_t session_bytes = 0;
   };
 
   explicit SharedBudget(const Limits& limits)
       : pool_bytes(static_cast<std::int64_t>(std::min<std::uint64_t>(limits.request_bytes / 2, kPoolBytesMax))),
         own_bytes(static_cast<std::int64_t>(static_cast<std::uint64_t>(pool_bytes) / limits.groups_max)),
+        session_pool_bytes(limits.session_bytes),
         transfers(limits.transfers_max),
         elections(limits.elections_max),
         restores(limits.restores_max) {}
@@ -38,13 +40,15 @@ struct SharedBudget {
   /// Keeps sums from overflowing.
   static constexpr std::uint64_t kPoolBytesMax = std::uint64_t{1} << 60;
 
-  const std::int64_t pool_bytes;  ///< for the requests of all groups
-  const std::int64_t own_bytes;   ///< for the requests of each group, besides the pool
+  const std::int64_t pool_bytes;         ///< for the requests of all groups
+  const std::int64_t own_bytes;          ///< for the requests of each group, besides the pool
+  const std::size_t session_pool_bytes;  ///< for the sessions and replies of all groups, beyond their own shares
   PermitPool transfers;
   PermitPool elections;
   PermitPool restores;
   /// Of the pool. It is signed, because one thread may return bytes that another has not added yet.
   std::atomic<std::int64_t> borrowed_bytes = 0;
+  std::atomic<std::size_t> borrowed_session_bytes = 0;
 };
 
 /// Makes the permits of one node, and wakes the node when one changes. It outlives the permits, and the cores of its

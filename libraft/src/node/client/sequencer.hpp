@@ -5,6 +5,7 @@
 #pragma once
 
 #include "base/memory/retry.hpp"
+#include "node/client/own_sessions.hpp"
 #include "node/request.hpp"
 
 #include <libraft/export.hpp>
@@ -13,7 +14,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -22,22 +22,12 @@
 
 namespace libraft::node {
 
-/// Thread-safe. Its requests keep it alive. It needs no timer, because all calls have the same timeout, and the oldest
-/// one is always in flight.
+/// Thread-safe. Its requests keep it alive. It needs no timer for deadlines, because all calls have the same timeout,
+/// and the oldest one is always in flight, or in a pause that ends in time.
 ///
 /// Invariant: one thread at a time sends and completes calls, in their order and without the lock.
 class LIBRAFT_EXPORT Sequencer : public std::enable_shared_from_this<Sequencer> {
  public:
-  /// A node, or a group behind a router. A completion may run inside the call.
-  struct Target {
-    const Runtime& clock;
-    /// The number is protocol::Stamp::window.
-    std::function<void(Bytes, SubmitOptions, std::uint32_t, Completion<Applied>)> submit;
-    std::function<void(std::string, ReadOptions, Completion<Applied>)> query;
-    /// Completes with a recent commit index, for SubmitOptions::since.
-    std::function<void(Duration timeout, Completion<Applied>)> read_commit;
-  };
-
   /// Each replica keeps the replies to the calls in flight.
   static constexpr std::size_t kInFlightMax = 1024;
   static constexpr std::size_t kInFlightBytesMax = 4u << 20;
@@ -45,17 +35,20 @@ class LIBRAFT_EXPORT Sequencer : public std::enable_shared_from_this<Sequencer> 
   static constexpr std::size_t kCallsMax = 65536;
   static constexpr std::size_t kBytesMax = 64u << 20;
 
-  /// No other client has ever had `id`.
-  Sequencer(Target target, std::string id, Duration timeout)
-      : target_(std::move(target)), id_(std::move(id)), timeout_(timeout) {}
+  Sequencer(std::shared_ptr<OwnSessions> sessions, Duration timeout)
+      : sessions_(std::move(sessions)), target_(sessions_->target), timeout_(timeout) {}
 
   /// `done` may run inside the call.
   void submit(Bytes command, Completion<Applied> done);
   void query(std::string request, ReadOptions options, Completion<Applied> done);
+  /// No further call follows. The session is released after the open ones.
+  void close();
+  [[nodiscard]] bool has_ended();
 
  private:
   using Lock = std::unique_lock<std::mutex>;
   class Attempt;
+  enum class Pause : std::uint8_t { none, due, running };
 
   struct Call {
     enum class State : std::uint8_t { waiting, reading_commit, in_flight, ended };
@@ -68,8 +61,8 @@ class LIBRAFT_EXPORT Sequencer : public std::enable_shared_from_this<Sequencer> 
     std::uint64_t queries = 0;           ///< counts the queries up to here
     std::optional<LogIndex> since = {};  ///< from the first attempt on
     State state = State::waiting;
-    bool may_run = false;  ///< a copy from an earlier attempt may still be executed
-    std::error_code error = {};
+    bool may_run = false;        ///< a copy from an earlier attempt may still be executed
+    std::error_code error = {};  ///< while it waits, the refusal of the last attempt
     Applied result = {};
   };
 
@@ -78,15 +71,20 @@ class LIBRAFT_EXPORT Sequencer : public std::enable_shared_from_this<Sequencer> 
   void repeat(std::uint64_t number);
   void end(std::uint64_t number, std::error_code error, Applied result = {});
   void advance(Lock& lock);
-  // These two return false if they have nothing to do.
+  // These three return false if they have nothing to do.
   [[nodiscard]] bool complete_oldest(Lock& lock);
   [[nodiscard]] bool send_next(Lock& lock);
+  [[nodiscard]] bool tell_idle(Lock& lock);
+  [[nodiscard]] bool is_outdated(const Call& query) const;
+  void read_again();
+  [[nodiscard]] Duration pause_length() const;
+  void pause(Lock& lock);
   [[nodiscard]] bool is_turn_of(const Call& call) const;
   void send(Lock& lock, Call& call, Duration timeout);
   [[nodiscard]] Call& at(std::uint64_t number) { return calls_[static_cast<std::size_t>(number - first_)]; }
 
-  const Target target_;
-  const std::string id_;
+  const std::shared_ptr<OwnSessions> sessions_;
+  const OwnSessions::Target& target_;
   const Duration timeout_;
 
   std::mutex mutex_;
@@ -101,10 +99,20 @@ class LIBRAFT_EXPORT Sequencer : public std::enable_shared_from_this<Sequencer> 
   std::uint64_t queries_ = 0;
   std::size_t bytes_ = 0;
   std::size_t in_flight_bytes_ = 0;
-  std::optional<LogIndex> written_ = LogIndex{};  // by the last completed command; nullopt if that is unknown
+  LogIndex seen_;               // by the completed calls
+  bool may_be_behind_ = false;  // a command may have run after that
   LogIndex commit_;
   TimePoint commit_at_ = TimePoint::min();
+  Pause pause_ = Pause::none;
+  unsigned pauses_ = 0;  // since the last success
   bool is_advancing_ = false;
+  bool is_closed_ = false;
+
+  // By the thread that advances:
+  std::uint64_t number_ = 0;  // of the session, from the first command until its release
+  std::string id_;
+  std::size_t kept_bytes_ = 0;  // of the replies that no command has acknowledged
+  bool has_told_idle_ = false;
 };
 
 }  // namespace libraft::node

@@ -9,13 +9,14 @@ namespace libraft::node {
 void Submissions::take(SubmitRequest&& request, std::size_t others) {
   const protocol::Submission& call = request.call;
   if (call.client.empty() != (call.sequence == 0) || call.client.size() > SubmitOptions::kClientBytesMax ||
-      call.window > call.sequence) {
+      call.window > call.sequence || (call.releases_sessions && !protocol::release_in(call.command))) {
     return end_with(request.done, errc::invalid_argument);
   }
   const std::size_t bytes = call.bytes();
   if (bytes > options_.core.command_bytes_max) return end_with(request.done, errc::command_too_large);
-  const bool is_full = calls_.size() + others >= options_.inbox_messages_max;
-  if (is_full || bytes_ + bytes > options_.inbox_bytes_max) return end_with(request.done, errc::overloaded);
+  const bool is_full =
+      calls_.size() + others >= options_.inbox_messages_max || bytes_ + bytes > options_.inbox_bytes_max;
+  if (is_full && !call.waits_for_room()) return end_with(request.done, errc::overloaded);
   calls_.push_back({std::move(request.done), bytes, request.begun_at});
   ++open_;
   bytes_ += bytes;

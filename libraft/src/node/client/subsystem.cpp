@@ -90,7 +90,7 @@ void ClientSubsystem::on_step(Step& step) {
 void ClientSubsystem::on_action(protocol::Action& action) {
   std::visit(base::Overloaded{
                  [this](protocol::AppendBatch& batch) { append(std::move(batch)); },
-                 [this](protocol::ReadCommit&) { read_commit(); },
+                 [this](protocol::ReadCommit& read) { read_commit(read.timeout); },
                  [this](protocol::CallsApplied& calls) { settled_.push_back(std::move(calls)); },
                  [this](protocol::CallFailed& call) { submissions_.end(call.ticket, call.error); },
                  [this](protocol::HandOver& order) {
@@ -110,11 +110,11 @@ void ClientSubsystem::append(protocol::AppendBatch batch) {
                   }});
 }
 
-void ClientSubsystem::read_commit() {
+void ClientSubsystem::read_commit(Duration timeout) {
   auto done = detail::make_completion<std::error_code, LogIndex>([this](std::error_code error, LogIndex index) {
     node_.events.post(protocol::CommitRead{error, index});
   });
-  const TimePoint deadline = node_.runtime.now() + node_.options.core.election_timeout;
+  const TimePoint deadline = node_.runtime.now() + timeout;
   requests_.take(Request(ReadIndexRequest{Consistency::linearizable, deadline, std::move(done)}));
 }
 

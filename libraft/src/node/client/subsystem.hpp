@@ -55,7 +55,7 @@ class ClientSubsystem : public Subsystem {
  private:
   void take_change(ChangeRequest request);
   void append(protocol::AppendBatch batch);
-  void read_commit();
+  void read_commit(Duration timeout);
   void confirm_state(const ConfirmState& question);
   void hand_over(std::optional<NodeId> successor, TimePoint deadline, Completion<> done);
   void on_judged(const protocol::ChangeJudged& verdict);

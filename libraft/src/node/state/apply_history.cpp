@@ -133,7 +133,7 @@ bool ApplyHistory::append_commands(std::span<const Entry> entries, std::vector<C
     if (entry.kind != EntryKind::command || (skipped != skipped_.end() && skipped->first <= index)) continue;
     if (!rules.has_envelopes || !protocol::has_envelope(entry.data.view())) {
       commands.push_back({entry.id, entry.data, rules.state_machine_version, floor});
-    } else if (auto envelope = protocol::open_envelope(entry.data); envelope && !envelope->stamp.forgets_clients) {
+    } else if (auto envelope = protocol::open_envelope(entry.data); envelope && envelope->stamp.has_command()) {
       commands.push_back(
           {entry.id, std::move(envelope->command), rules.state_machine_version, std::max(floor, envelope->time)});
     }

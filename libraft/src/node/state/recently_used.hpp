@@ -51,6 +51,17 @@ class RecentlyUsed {
     items_.pop_front();
   }
 
+  /// Erases the keys that begin with `prefix`, after `on_erased` has seen their items.
+  template <class OnErased>
+  void erase_all(std::string_view prefix, const OnErased& on_erased) {
+    for (auto place = places_.lower_bound(prefix); place != places_.end() && place->first.starts_with(prefix);) {
+      const auto item = place->second;
+      on_erased(*item);
+      place = places_.erase(place);
+      items_.erase(item);
+    }
+  }
+
   [[nodiscard]] std::size_t size() const { return items_.size(); }
   /// The oldest comes first.
   [[nodiscard]] auto begin() const { return items_.begin(); }

@@ -22,18 +22,18 @@ std::uint64_t digest_of_command(const protocol::Envelope& envelope) {
 }  // namespace
 
 void ReplyCache::add(const protocol::Envelope& envelope, const Applied& result, bool stores_digest) {
-  if (result.reply.size() > bytes_max_ / 4) return erase(envelope);  // it would displace too many others
+  const bool is_spared = spares_awaited_ && !envelope.has_client();
+  if (!is_spared && result.reply.size() > bytes_max_ / 4) return erase(envelope);  // it would displace too many others
   Kept kept{envelope.stamp.sequence, result, 0, stores_digest};
   // The reply of a client stays for long, and may be a slice of a large message.
   if (envelope.is_named()) kept.result.reply = Bytes(result.reply.view());
   if (envelope.has_client()) kept.digest = digest_of_command(envelope);
   Replies& replies = insert(envelope.session, std::move(kept));
   if (envelope.has_client()) {
-    if (replies.view().size() > kRepliesOfClientMax) drop_first(replies);
-  } else if (envelope.is_ordered()) {
-    while (replies.view().front().sequence <= envelope.stamp.sequence - envelope.stamp.window) drop_first(replies);
+    const std::uint64_t in_flight = envelope.stamp.ticket - envelope.stamp.oldest_open;
+    if (replies.view().size() > kRepliesOfClientMax + in_flight) drop_first(replies);
   } else {
-    while (replies.view().front().sequence < envelope.stamp.oldest_open) drop_first(replies);
+    while (replies.view().front().sequence <= envelope.acknowledged()) drop_first(replies);
   }
   shrink();
 }
@@ -42,15 +42,39 @@ void ReplyCache::erase(const protocol::Envelope& envelope) {
   const Kept* const kept = kept_for(envelope);
   if (kept == nullptr) return;
   bytes_ -= kCachedReplyBytes + kept->result.reply.size();
-  std::vector<Kept>& slots = sessions_.use(envelope.session).slots;
+  std::vector<Kept>& slots = sessions_of(envelope.session).use(envelope.session).slots;
   slots.erase(slots.begin() + (kept - slots.data()));
 }
 
+void ReplyCache::acknowledge(std::string_view key, std::uint64_t sequence) {
+  Replies* const replies = of_library_.touch(key);
+  if (replies == nullptr) return;
+  while (!replies->view().empty() && replies->view().front().sequence <= sequence) drop_first(*replies);
+  if (replies->view().empty()) erase_all(key);
+}
+
+void ReplyCache::erase_all(std::string_view prefix) {
+  of_library_.erase_all(prefix, [this](const Sessions::Item& item) {
+    bytes_ -= kCachedSessionBytes + item.key.size();
+    for (const Kept& kept : item.value.view()) bytes_ -= kCachedReplyBytes + kept.result.reply.size();
+  });
+}
+
+bool ReplyCache::is_burdened_upto(LogIndex index) const {
+  return spares_awaited_ && bytes_ > bytes_max_ / 2 && of_library_.size() != 0 &&
+         of_library_.begin()->value.last_use() <= index;
+}
+
+void ReplyCache::erase_upto(LogIndex index) {
+  while (of_library_.size() != 0 && of_library_.oldest().value.last_use() <= index) drop_oldest(of_library_);
+}
+
 ReplyCache::Replies& ReplyCache::insert(std::string_view key, Kept kept) {
-  Replies* const known = sessions_.touch(key);
+  Sessions& sessions = sessions_of(key);
+  Replies* const known = sessions.touch(key);
   if (known == nullptr) bytes_ += kCachedSessionBytes + key.size();
   bytes_ += kCachedReplyBytes + kept.result.reply.size();
-  Replies& replies = known != nullptr ? *known : sessions_.use(key);
+  Replies& replies = known != nullptr ? *known : sessions.use(key);
   const auto first = replies.slots.begin() + static_cast<std::ptrdiff_t>(replies.dropped);
   auto place = replies.slots.end();
   while (place != first && (place - 1)->sequence > kept.sequence) --place;
@@ -70,13 +94,21 @@ void ReplyCache::drop_first(Replies& replies) {
   replies.slots.erase(replies.slots.begin(), replies.slots.begin() + dropped);
 }
 
+void ReplyCache::drop_oldest(Sessions& sessions) {
+  auto& [key, replies] = sessions.oldest();
+  if (!replies.view().empty()) drop_first(replies);
+  if (!replies.view().empty()) return;
+  bytes_ -= kCachedSessionBytes + key.size();
+  sessions.drop_oldest();
+}
+
 void ReplyCache::shrink() {
   while (bytes_ > bytes_max_) {
-    auto& [key, replies] = sessions_.oldest();
-    if (!replies.view().empty()) drop_first(replies);
-    if (!replies.view().empty()) continue;
-    bytes_ -= kCachedSessionBytes + key.size();
-    sessions_.drop_oldest();
+    const bool may_go = of_library_.size() != 0 && !spares_awaited_;
+    if (!may_go && of_users_.size() == 0) return;
+    const bool is_older = may_go && (of_users_.size() == 0 ||
+                                     of_library_.oldest().value.last_use() < of_users_.oldest().value.last_use());
+    drop_oldest(is_older ? of_library_ : of_users_);
   }
 }
 
@@ -91,7 +123,7 @@ bool ReplyCache::is_reused(const protocol::Envelope& envelope) const {
 }
 
 const ReplyCache::Kept* ReplyCache::kept_for(const protocol::Envelope& envelope) const {
-  const Replies* const replies = sessions_.find(envelope.session);
+  const Replies* const replies = (envelope.has_client() ? of_users_ : of_library_).find(envelope.session);
   if (replies == nullptr) return nullptr;
   const std::uint64_t sequence = envelope.stamp.sequence;
   const std::span<const Kept> all = replies->view();
@@ -100,21 +132,22 @@ const ReplyCache::Kept* ReplyCache::kept_for(const protocol::Envelope& envelope)
 }
 
 void ReplyCache::write(codec::Writer& out) const {
-  out.varint(sessions_.size());
-  for (const auto& [key, replies] : sessions_) {
-    out.text(key);
-    out.varint(replies.view().size());
-    for (const Kept& kept : replies.view()) {
-      const Applied& result = kept.result;
-      for (const std::uint64_t number : {kept.sequence, result.index.value, result.term.value}) out.varint(number);
-      out.text(result.reply.view());
+  out.varint(of_library_.size() + of_users_.size());
+  for (const Sessions* const sessions : {&of_library_, &of_users_}) {
+    for (const auto& [key, replies] : *sessions) {
+      out.text(key);
+      out.varint(replies.view().size());
+      for (const Kept& kept : replies.view()) {
+        const Applied& result = kept.result;
+        for (const std::uint64_t number : {kept.sequence, result.index.value, result.term.value}) out.varint(number);
+        out.text(result.reply.view());
+      }
     }
   }
 }
 
 void ReplyCache::write_digests(codec::Writer& out) const {
-  for (const auto& [key, replies] : sessions_) {
-    if (!std::string_view(key).starts_with(protocol::kClientSession)) continue;
+  for (const auto& [key, replies] : of_users_) {
     for (const Kept& kept : replies.view()) out.fixed(kept.stores_digest ? kept.digest : 0);
   }
 }

@@ -8,7 +8,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
+#include <map>
 #include <stdexcept>
+#include <utility>
 
 namespace libraft::node {
 namespace {
@@ -49,6 +52,8 @@ void SessionMachine::apply(ApplyBatch& batch) {
     Verdict verdict = Verdict::execute;
   };
   std::vector<Judged> judged;
+  // The replies of these sessions go at that entry, wherever the batch ends.
+  std::map<LogIndex, std::vector<std::string>> released;
   std::vector<AppliedCommand> commands;
   judged.reserve(batch.size());
   commands.reserve(batch.size());
@@ -59,28 +64,34 @@ void SessionMachine::apply(ApplyBatch& batch) {
     protocol::Envelope envelope =
         is_wrapped(entry) ? envelope_at(index, entry.bytes()) : protocol::Envelope{{}, {}, entry.bytes()};
     pass_time(index, envelope.time);
-    const Verdict verdict = envelope.session.empty() ? Verdict::execute : table_.admit(envelope, index);
-    if (verdict == Verdict::execute && !envelope.stamp.forgets_clients) {
+    const Verdict verdict = envelope.session.empty() ? Verdict::execute : admit(envelope, index);
+    if (verdict == Verdict::execute && envelope.stamp.has_command()) {
       // The reply of a client needs the digest of its command.
       commands.emplace_back(entry.id(), envelope.has_client() ? envelope.command : std::move(envelope.command),
                             clock_.time());
     }
     if (verdict != Verdict::execute) apply_history_.on_skipped(index);
     judged.push_back({std::move(envelope), verdict});
+    if (table_.has_released()) released.emplace(index, table_.take_released());
   }
   ApplyBatch executed(std::move(commands), batch.last(), batch.state_machine_version());
   execute(executed);
 
+  replies_.set_limit(share_.room_for_replies(table_.bytes()));
   auto entry = batch.begin();
   auto command = executed.begin();
   for (const auto& [envelope, verdict] : judged) {
+    if (has_owners(entry->id().index)) replies_.spare_awaited_replies();
+    if (!released.empty() && released.begin()->first == entry->id().index)
+      drop_replies(released.extract(released.begin()).mapped());
     if (verdict != Verdict::execute) {
       settle(envelope, verdict);
     } else if (envelope.session.empty()) {
       entry->reply((command++)->take_reply());
     } else {
       Applied result{entry->id().index, entry->id().term, {}};
-      if (!envelope.stamp.forgets_clients) result.reply = (command++)->take_reply();
+      if (envelope.stamp.has_command()) result.reply = (command++)->take_reply();
+      if (envelope.stamp.releases_sessions) drop_acknowledged(envelope);
       replies_.add(envelope, result, digests_after_ && result.index > *digests_after_);
       if (envelope.stamp.origin == origin_) {
         if (settled_.empty()) settled_.reserve(judged.size());
@@ -89,6 +100,30 @@ void SessionMachine::apply(ApplyBatch& batch) {
     }
     ++entry;
   }
+  charge_memory();
+}
+
+void SessionMachine::drop_replies(const std::vector<std::string>& prefixes) {
+  for (const std::string& prefix : prefixes) replies_.erase_all(prefix);
+}
+
+void SessionMachine::drop_acknowledged(const protocol::Envelope& envelope) {
+  const protocol::Release release = *protocol::release_in(envelope.command);
+  for (const protocol::Release::Item& item : release.items) {
+    if (item.kind == protocol::kSilentCallers) {
+      replies_.erase_upto({item.sequence});
+    } else if (item.sequence != 0) {
+      replies_.acknowledge(release.key_of(item), item.sequence);
+    }
+  }
+}
+
+void SessionMachine::look_for_silent_callers(TimePoint now, LogIndex applied) {
+  constexpr std::chrono::minutes kSilenceMax{1};  // six times the default timeout
+  if (now - kSilenceMax < looked_at_) return;
+  looked_at_ = now;
+  const LogIndex old = std::exchange(applied_at_look_, applied);
+  if (old != LogIndex{} && on_silent_callers_ && replies_.is_burdened_upto(old)) on_silent_callers_(old);
 }
 
 void SessionMachine::pass_time(LogIndex at, WallTime stamp) {
@@ -134,6 +169,7 @@ void SessionMachine::on_members(const ConfigurationAt& members) {
   if (!envelopes_after_ && protocol::allows_envelopes(members)) envelopes_after_ = members.at.index;
   if (!digests_after_ && members.value.versions.cluster >= protocol::kSessionMaintenanceClusterVersion)
     digests_after_ = members.at.index;
+  if (!owners_after_ && members.value.versions.cluster >= kReleaseClusterVersion) owners_after_ = members.at.index;
 }
 
 std::unique_ptr<SnapshotTask> SessionMachine::begin_snapshot() {
@@ -179,10 +215,12 @@ void SessionMachine::clear() {
 void SessionMachine::clear_sessions() {
   envelopes_after_.reset();
   digests_after_.reset();
+  owners_after_.reset();
   has_loaded_placeholder_ = false;
   clock_.clear();
   table_ = {};
-  replies_ = ReplyCache(replies_bytes_max_);
+  replies_ = ReplyCache(share_.room_for_replies(0));
+  charge_memory();
 }
 
 Result<std::uint64_t> SessionMachine::load(SnapshotReader& snapshot) {
@@ -197,8 +235,10 @@ Result<std::uint64_t> SessionMachine::load(SnapshotReader& snapshot) {
   const CodecLimits limits;
   codec::Reader in(trailer->data, limits, nullptr);
   if (trailer->data.view().starts_with(CommandClock::kMark)) clock_.read(in);
-  table_.read(in);
+  table_.read(in, trailer->data.view().substr(in.at()).starts_with(SessionOwners::kMark));
+  if (owners_after_) replies_.spare_awaited_replies();
   replies_.read(in, trailer->data.size());
+  charge_memory();
   if (in.at() < trailer->data.size()) apply_history_.read(in, snapshot.meta().last.index);
   if (in.at() < trailer->data.size()) apply_history_.read_times(in);
   in.finish();
@@ -214,8 +254,11 @@ void SessionMachine::replay(const Entry& entry) {
     const protocol::Envelope envelope = envelope_at(entry.id.index, entry.data);
     pass_time(entry.id.index, envelope.time);
     if (envelope.session.empty()) return;
-    const bool was_executed = table_.admit(envelope, entry.id.index) == Verdict::execute;
+    const bool was_executed = admit(envelope, entry.id.index) == Verdict::execute;
     was_executed ? replies_.erase(envelope) : apply_history_.on_skipped(entry.id.index);
+    drop_replies(table_.take_released());
+    if (was_executed && envelope.stamp.releases_sessions) drop_acknowledged(envelope);
+    charge_memory();
   } else if (entry.kind == EntryKind::command) {
     pass_time(entry.id.index, {});
   }
@@ -225,7 +268,7 @@ bool SessionMachine::can_redo(const Entry& entry) const {
   if (entry.kind == EntryKind::command && !clock_.has_kept_stamp(entry.id.index)) return false;
   if (entry.kind != EntryKind::command || !is_enveloped(entry.id.index, entry.data.view())) return true;
   const std::optional<protocol::Envelope> envelope = protocol::open_envelope(entry.data);
-  if (!envelope || envelope->session.empty() || envelope->stamp.forgets_clients) return envelope.has_value();
+  if (!envelope || envelope->session.empty() || !envelope->stamp.has_command()) return envelope.has_value();
   const Applied* const first = replies_.find(*envelope);
   if (first == nullptr) return false;
   // A reply outlives its session. A request that began after that reply may be a new one with the same number.
@@ -239,7 +282,7 @@ void SessionMachine::redo(std::span<const Entry> entries, std::uint32_t state_ma
     const LogIndex index = entry.id.index;
     protocol::Envelope envelope = is_enveloped(index, entry.data.view()) ? envelope_at(index, entry.data)
                                                                          : protocol::Envelope{{}, {}, entry.data};
-    if (envelope.stamp.forgets_clients) continue;
+    if (!envelope.stamp.has_command()) continue;
     const Applied* const first = envelope.session.empty() ? nullptr : replies_.find(envelope);
     if (first == nullptr || first->index == index)
       commands.emplace_back(entry.id, std::move(envelope.command), envelope.time);

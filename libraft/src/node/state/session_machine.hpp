@@ -1,6 +1,7 @@
 // SessionMachine: stands between the node and the user's state machine, and lets each submitted command through once.
 #pragma once
 
+#include "node/budget/session_share.hpp"
 #include "node/state/apply_history.hpp"
 #include "node/state/command_clock.hpp"
 #include "node/state/reply_cache.hpp"
@@ -16,6 +17,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -31,8 +33,14 @@ namespace libraft::node {
 /// Invariant: the sessions and the state machine reflect the same entries.
 class SessionMachine final : public StateMachine {
  public:
+  struct Fill {
+    std::uint64_t sessions = 0;
+    std::uint64_t filter_ppm = 0;  ///< see Metrics::session_filter_fill_ppm
+    std::size_t replies_bytes_max = 0;
+  };
+
   SessionMachine(StateMachine& machine, std::size_t replies_bytes_max, bool hashes_replies = true)
-      : machine_(machine), replies_bytes_max_(replies_bytes_max), replies_(replies_bytes_max) {
+      : machine_(machine), share_(replies_bytes_max), replies_(replies_bytes_max) {
     if (hashes_replies) history_.emplace();
   }
 
@@ -52,8 +60,13 @@ class SessionMachine final : public StateMachine {
 
   /// Tells the state machine that the log goes on after `last`, and has no entries up to there.
   void skip_to(LogId last, std::uint32_t state_machine_version);
-  /// See Metrics::session_filter_fill_ppm.
-  [[nodiscard]] std::uint64_t filter_fill_ppm() const { return table_.filter_fill_ppm(); }
+  [[nodiscard]] Fill fill() const { return {table_.size(), table_.filter_fill_ppm(), replies_.limit()}; }
+  /// Call it first. `budget` outlives this object.
+  void borrow_from(SharedBudget& budget) { share_.borrow_from(budget); }
+  /// Call it first. `listener` gets an index on the apply lane, if the callers of the replies up to there seem dead.
+  void on_silent_callers(std::function<void(LogIndex)> listener) { on_silent_callers_ = std::move(listener); }
+  /// Call it after each batch. Time drops nothing here, because all replicas would do that at different entries.
+  void look_for_silent_callers(TimePoint now, LogIndex applied);
 
   /// The next batch follows `applied`. The history of the replies goes on only if it ends there.
   void continue_after(LogIndex applied);
@@ -100,6 +113,13 @@ class SessionMachine final : public StateMachine {
   [[nodiscard]] bool is_enveloped(LogIndex index, std::string_view entry) const {
     return protocol::has_envelope(entry) && envelopes_after_ && index > *envelopes_after_;
   }
+  [[nodiscard]] bool has_owners(LogIndex at) const { return owners_after_ && at > *owners_after_; }
+  [[nodiscard]] Verdict admit(const protocol::Envelope& envelope, LogIndex at) {
+    return table_.admit(envelope, at, has_owners(at));
+  }
+  void drop_replies(const std::vector<std::string>& prefixes);
+  void drop_acknowledged(const protocol::Envelope& envelope);
+  void charge_memory() { share_.charge(table_.bytes() + replies_.bytes()); }
   void clear_sessions();
   [[nodiscard]] bool has_trailer() const {
     return !table_.empty() || clock_.has_begun() || (stores_apply_history_ && digests_after_);
@@ -111,9 +131,13 @@ class SessionMachine final : public StateMachine {
   void settle(const protocol::Envelope& envelope, Verdict verdict);
 
   StateMachine& machine_;
-  const std::size_t replies_bytes_max_;
+  SessionShare share_;
+  std::function<void(LogIndex)> on_silent_callers_;
+  TimePoint looked_at_ = TimePoint::min();
+  LogIndex applied_at_look_;
   std::optional<LogIndex> envelopes_after_;  // the entry that raised the version
   std::optional<LogIndex> digests_after_;    // likewise, to protocol::kSessionMaintenanceClusterVersion
+  std::optional<LogIndex> owners_after_;     // likewise, to kReleaseClusterVersion
   SessionTable table_;
   ReplyCache replies_;
   CommandClock clock_;

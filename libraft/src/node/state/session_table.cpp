@@ -25,26 +25,62 @@ std::array<std::uint64_t, kFilterProbes> filter_bits_of(std::string_view key, st
 
 }  // namespace
 
-Verdict SessionTable::admit(const protocol::Envelope& envelope, LogIndex at) {
-  const std::string_view key = envelope.session;
+Verdict SessionTable::admit(const protocol::Envelope& envelope, LogIndex at, bool has_owners) {
   const protocol::Stamp& stamp = envelope.stamp;
-  Session* found = sessions_.touch(key);
+  Session* found = sessions_.touch(envelope.session);
   if (found == nullptr) {
-    const bool is_new = envelope.has_client() && !may_have_expired(key);
-    const LogIndex forgotten = is_new ? LogIndex{} : expired_upto_;
-    if (stamp.since < forgotten) return Verdict::unknown;
-    while (sessions_.size() >= stamp.sessions_max) expire_oldest(stamp.sessions_max);
-    found = &(sessions_.use(key) = {at, forgotten, 0, {}, envelope.has_client()});
+    found = begin_session(envelope, at, has_owners);
+  } else if (owners_.has_starts_to_end()) {
+    // The first request of a start may have known only an old index.
+    if (const auto name = protocol::name_in(envelope.session)) owners_.on_request(name->owner, stamp.since, at);
+    drop_ended_starts();
   }
+  if (found == nullptr) return Verdict::unknown;
   Session& session = *found;
   session.used_at = at;
-  if (!envelope.is_named()) session.floor = std::max(session.floor, stamp.oldest_open - 1);
+  if (!envelope.is_ordered()) session.floor = std::max(session.floor, envelope.acknowledged());
   const Verdict verdict = session.judge(stamp);
   if (verdict == Verdict::execute && stamp.forgets_clients) {
     filter_ = std::vector<std::uint64_t>();
     filter_ones_ = 0;
   }
+  if (verdict == Verdict::execute && stamp.releases_sessions) release(*protocol::release_in(envelope.command), at);
   return verdict;
+}
+
+SessionTable::Session* SessionTable::begin_session(const protocol::Envelope& envelope, LogIndex at, bool has_owners) {
+  const std::string_view key = envelope.session;
+  const protocol::Stamp& stamp = envelope.stamp;
+  const bool is_new = envelope.has_client() && !may_have_expired(key);
+  LogIndex forgotten = is_new ? LogIndex{} : expired_upto_;
+  const std::optional<protocol::SessionName> name = has_owners ? protocol::name_in(key) : std::nullopt;
+  if (name) forgotten = std::max(forgotten, owners_.forgotten(key.front(), *name));
+  if (stamp.since < forgotten) return nullptr;
+  if (name) owners_.on_request(name->owner, stamp.since, at);
+  drop_ended_starts();
+  while (sessions_.size() >= stamp.sessions_max) expire_oldest(stamp.sessions_max);
+  return &(sessions_.use(key) = {at, forgotten, 0, {}, envelope.has_client()});
+}
+
+void SessionTable::release(const protocol::Release& release, LogIndex at) {
+  for (const protocol::Release::Item& item : release.items) {
+    if (item.sequence != 0) continue;
+    owners_.close({release.owner, item.number}, at);
+    drop(release.key_of(item));  // no key is the beginning of another one
+  }
+  drop_ended_starts();
+}
+
+void SessionTable::drop(std::string prefix) {
+  sessions_.erase_all(prefix, [](const auto&) {});
+  released_.push_back(std::move(prefix));
+}
+
+void SessionTable::drop_ended_starts() {
+  for (const std::uint64_t start : owners_.take_ended()) {
+    for (const char kind : {protocol::kOriginSession, protocol::kOrderedSession, protocol::kRoutedSession})
+      drop(protocol::key_prefix(kind, start));
+  }
 }
 
 Verdict SessionTable::Session::judge(const protocol::Stamp& stamp) {
@@ -55,7 +91,7 @@ Verdict SessionTable::Session::judge(const protocol::Stamp& stamp) {
   if (run != runs.end() && run->first <= number && number <= run->last) return Verdict::repeat;
   if (stamp.since < forgotten) return Verdict::unknown;
   // With a window of one, the client has seen the result of the predecessor, which an expired session may have had.
-  if (stamp.window > 1 && (run == runs.end() || run->last != number - 1)) return Verdict::early;
+  if (stamp.window > 1 && !stamp.is_routed && (run == runs.end() || run->last != number - 1)) return Verdict::early;
 
   if (run == runs.end() || run->first - 1 > number) {
     runs.insert(run, {number, number});
@@ -103,6 +139,7 @@ bool SessionTable::may_have_expired(std::string_view key) const {
 }
 
 void SessionTable::write(codec::Writer& out) const {
+  if (!owners_.empty()) owners_.write(out);
   out.varint(expired_upto_.value);
   out.varint(filter_.size());
   for (const std::uint64_t word : filter_) out.fixed(word);
@@ -119,7 +156,8 @@ void SessionTable::write(codec::Writer& out) const {
   }
 }
 
-void SessionTable::read(codec::Reader& in) {
+void SessionTable::read(codec::Reader& in, bool has_owners) {
+  if (has_owners) owners_.read(in);
   expired_upto_.value = in.varint("the last use of an expired session");
   filter_.resize(
       in.count("the size of the filter", protocol::kSessionsMax * kFilterWordsPerSession, sizeof(std::uint64_t)));

@@ -4,11 +4,14 @@
 #include "codec/reader.hpp"
 #include "codec/writer.hpp"
 #include "node/state/recently_used.hpp"
+#include "node/state/session_owners.hpp"
 #include "protocol/envelope.hpp"
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace libraft::node {
@@ -27,24 +30,37 @@ enum class Verdict : std::uint8_t {
 /// filter of all expired clients lacks its client, or it began after the last use of each expired session.
 /// An operator can clear the filter, and so gives up the first proof for the clients that have expired until then.
 /// Ordered clients always have the second proof, so they do not fill the filter.
+///
+/// The sessions that the library has named are usually released long before they would expire.
 class SessionTable {
  public:
-  /// Judges the command of the entry `at`, and notes its execution.
-  [[nodiscard]] Verdict admit(const protocol::Envelope& envelope, LogIndex at);
+  /// Judges the request of the entry `at`, and notes its execution. `has_owners` says that the entry lies behind the
+  /// rise to kReleaseClusterVersion.
+  [[nodiscard]] Verdict admit(const protocol::Envelope& envelope, LogIndex at, bool has_owners = false);
+  [[nodiscard]] bool has_released() const { return !released_.empty(); }
+  /// Returns the beginnings of the keys whose sessions were released since the last call.
+  [[nodiscard]] std::vector<std::string> take_released() { return std::exchange(released_, {}); }
 
-  [[nodiscard]] bool empty() const { return sessions_.size() == 0; }
+  [[nodiscard]] bool empty() const { return sessions_.size() == 0 && owners_.empty(); }
+  [[nodiscard]] std::size_t size() const { return sessions_.size(); }
+  /// Returns about how much memory the table takes.
+  [[nodiscard]] std::size_t bytes() const {
+    return sessions_.size() * kSessionBytes + filter_.size() * sizeof(filter_[0]);
+  }
   /// See Metrics::session_filter_fill_ppm.
   [[nodiscard]] std::uint64_t filter_fill_ppm() const {
     return filter_.empty() ? 0 : filter_ones_ * 1'000'000 / (filter_.size() * 64);
   }
   void write(codec::Writer& out) const;
-  /// Reads into an empty table. Errors are in `in`.
-  void read(codec::Reader& in);
+  /// Reads into an empty table. Errors are in `in`, whose rest begins with SessionOwners::kMark if `has_owners`.
+  void read(codec::Reader& in, bool has_owners = false);
 
   /// Bounds the size of a session. Beyond it, the oldest gap and all below it become unknown.
   static constexpr std::size_t kRunsMax = 64;
 
  private:
+  static constexpr std::size_t kSessionBytes = 256;
+
   struct Run {
     std::uint64_t first = 0;
     std::uint64_t last = 0;
@@ -59,10 +75,17 @@ class SessionTable {
     [[nodiscard]] Verdict judge(const protocol::Stamp& stamp);
   };
 
+  /// Returns null if the request may be one of a session that is gone.
+  [[nodiscard]] Session* begin_session(const protocol::Envelope& envelope, LogIndex at, bool has_owners);
+  void release(const protocol::Release& release, LogIndex at);
+  void drop(std::string prefix);
+  void drop_ended_starts();
   void expire_oldest(std::uint64_t sessions_max);
   [[nodiscard]] bool may_have_expired(std::string_view key) const;
 
   RecentlyUsed<Session> sessions_;
+  SessionOwners owners_;
+  std::vector<std::string> released_;
   LogIndex expired_upto_;              // the last use of the session that expired last
   std::vector<std::uint64_t> filter_;  // empty until the first client expires
   std::uint64_t filter_ones_ = 0;      // the number of its set bits

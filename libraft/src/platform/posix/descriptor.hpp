@@ -27,6 +27,8 @@ class Descriptor {
     if (number_ >= 0) ::close(number_);
   }
 
+  /// Forgets the descriptor without closing it.
+  void release() { number_ = -1; }
   [[nodiscard]] int get() const { return number_; }
   [[nodiscard]] bool valid() const { return number_ >= 0; }
 

@@ -1,6 +1,7 @@
 // The FileSystem of Linux, macOS and FreeBSD.
 #include "platform/errors.hpp"
 #include "platform/files.hpp"
+#include "platform/fork.hpp"
 #include "platform/posix/btrfs_quota.hpp"
 #include "platform/posix/descriptor.hpp"
 
@@ -281,10 +282,18 @@ bool is_same_file(const Descriptor& descriptor, const std::string& path) {
          held.st_ino == named.st_ino;
 }
 
-/// Holds a flock(2). Closing the file releases it, and so does the end of the process.
+/// Holds a flock(2). The end of the process releases it. A child of fork() would share it, and so closes its copy.
 class PosixLock final : public FileLock {
  public:
-  PosixLock(Descriptor descriptor, std::string path) : descriptor_(std::move(descriptor)), path_(std::move(path)) {}
+  PosixLock(Descriptor descriptor, std::string path) : descriptor_(std::move(descriptor)), path_(std::move(path)) {
+    close_in_forks(descriptor_.get());
+  }
+  /// Closing would not do while a child that has only just begun has its copy.
+  ~PosixLock() override {
+    fork_.is_inherited() ? descriptor_.release() : static_cast<void>(::flock(descriptor_.get(), LOCK_UN));
+  }
+  PosixLock(const PosixLock&) = delete;
+  PosixLock& operator=(const PosixLock&) = delete;
 
   bool is_lost() override {
     errno = 0;
@@ -295,6 +304,7 @@ class PosixLock final : public FileLock {
  private:
   Descriptor descriptor_;
   std::string path_;
+  ForkGuard fork_;
 };
 
 int flags_of(OpenMode mode) {

@@ -1,5 +1,7 @@
 #include "platform/sockets.hpp"
 
+#include "platform/fork.hpp"
+
 #include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -22,6 +24,7 @@ void set_option(SocketHandle socket, int level, int option, std::int64_t value) 
 
 void keep_from_children(SocketHandle socket) {
   ::fcntl(socket, F_SETFD, FD_CLOEXEC);
+  close_in_forks(socket);
 }
 
 // Not SO_REUSEPORT: two servers could then share a port, and each would get half of the connections.

@@ -1,5 +1,6 @@
 #include "platform/process.hpp"
 
+#include "platform/fork.hpp"
 #include "platform/windows/win32.hpp"
 
 #include <bit>
@@ -9,6 +10,10 @@ namespace libraft::platform {
 
 std::uint64_t process_id() {
   return ::GetCurrentProcessId();
+}
+
+unsigned fork_count() {
+  return 0;
 }
 
 const char* const* environment() {

@@ -36,6 +36,7 @@ enum class CheckMark : std::uint8_t {
   repeat_skipped,          ///< the log had a second copy of a submitted command
   new_request_refused,     ///< a request that was never executed was skipped, because its session had expired
   early_command_skipped,   ///< a command of an ordered client had overtaken its predecessor
+  sessions_released,       ///< an entry released the sessions of closed clients, or replies
   clients_forgotten,       ///< an entry cleared the filter of expired clients
 };
 inline constexpr std::size_t kCheckMarkCount = static_cast<std::size_t>(CheckMark::clients_forgotten) + 1;

@@ -31,8 +31,7 @@ const char* CheckedSequencer::Results::take(std::uint64_t call, bool is_write, s
     return nullptr;
   }
   if (is_refused) return "succeeds after a command that was refused";
-  if (is_write ? index <= seen : index < written) return "precedes an earlier one in the log";
-  if (is_write) written = index;
+  if (is_write ? index <= seen : index < seen) return "precedes an earlier one in the log";
   seen = std::max(seen, index);
   return nullptr;
 }

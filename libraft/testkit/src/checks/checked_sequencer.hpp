@@ -1,8 +1,7 @@
 // CheckedSequencer: makes the calls of an ordered client, and checks their results. SessionCheck checks the executions.
 //
 //   iU9  the results come in the order of the calls. A command follows all earlier requests in the log, a query sees
-//   all
-//        earlier commands, and nothing succeeds after a command that was refused
+//        what they have seen, and nothing succeeds after a command that was refused
 #pragma once
 
 #include "node/client/sequencer.hpp"
@@ -25,6 +24,8 @@ class CheckedSequencer {
       : sequencer_(std::move(sequencer)), results_(std::make_shared<Results>(Results{std::move(on_violation)})) {}
 
   void send(const Operation& operation, Done done);
+  /// The node or host must still be in the same life.
+  void close() { sequencer_->close(); }
   [[nodiscard]] std::uint64_t open() const { return calls_ - results_->count; }
   [[nodiscard]] bool has_failed() const { return results_->has_failed; }
 
@@ -33,7 +34,6 @@ class CheckedSequencer {
   struct Results {
     std::function<void(std::string)> on_violation;
     std::uint64_t count = 0;
-    LogIndex written = {};
     LogIndex seen = {};  ///< by a command or a query
     bool has_failed = false;
     bool is_refused = false;

@@ -161,7 +161,9 @@ void ClientCheck::on_stepped(NodeId node, const Core& core) {
   while (counted_ < history.committed()) {
     counted_ = next(counted_);
     const LogHistory::Made* made = history.find({counted_, history.committed_at(counted_).term});
-    if (made == nullptr || made->kind != EntryKind::command || made->forgets_clients || made->is_ordered) continue;
+    if (made == nullptr || made->kind != EntryKind::command || made->forgets_clients || made->releases_sessions ||
+        made->is_ordered)
+      continue;
     if (made->request != 0 && !submitted_.insert(made->request).second) continue;
     Uses& uses = uses_[made->command];
     ++uses.committed;

@@ -72,6 +72,7 @@ inline constexpr auto kInvariantNames = std::to_array<InvariantName>({
     {"iU7", "command time follows wall clocks"},
     {"iU8", "commands execute in client order"},
     {"iU9", "results arrive in client order"},
+    {"iU10", "running hosts keep their sessions"},
     {"iY1", "no false divergence"},
     {"iY2", "divergence is reported accurately"},
     {"iY3", "divergence is detected"},

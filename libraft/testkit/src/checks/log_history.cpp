@@ -64,6 +64,7 @@ bool LogHistory::add(LogId before, const Entry& entry, bool& is_new) {
       made.time = std::max(made.time, envelope->time);
       made.has_false_since = envelope->stamp.since >= entry.id.index;
       made.forgets_clients = envelope->stamp.forgets_clients;
+      made.releases_sessions = envelope->stamp.releases_sessions;
       static const std::size_t sessions_max = NodeOptions().sessions_max;
       made.may_expire = envelope->has_client() && envelope->stamp.sessions_max < sessions_max;
     }

@@ -36,6 +36,7 @@ class LogHistory {
     std::uint64_t command = 0;        ///< like `content`, but without an envelope
     std::uint64_t request = 0;        ///< for a submitted command, a hash of its session and number; otherwise zero
     bool has_false_since = false;     ///< its SubmitOptions::since is not below its own index
+    bool releases_sessions = false;   ///< it has a protocol::Release in place of a command
     bool forgets_clients = false;     ///< it clears the filter of expired clients
     bool may_expire = false;          ///< it is of a client, and the table of sessions is smaller than by default
     bool is_ordered = false;          ///< it is of an ordered client

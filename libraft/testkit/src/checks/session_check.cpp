@@ -47,6 +47,7 @@ void SessionCheck::judge(NodeId node, LogIndex index, const LogHistory::Made& ma
     forgetting_.insert(index);
     return ledger_.marks.hit(CheckMark::clients_forgotten);
   }
+  if (made.releases_sessions && !is_executed) return ledger_.marks.hit(CheckMark::sessions_released);
   if (made.predecessor != 0) judge_order(node, index, made, is_executed);
   const std::uint64_t request = made.request;
   const auto first = executions_.find(request);
@@ -56,7 +57,7 @@ void SessionCheck::judge(NodeId node, LogIndex index, const LogHistory::Made& ma
     if (forgetting != forgetting_.end() && *forgetting < index) executed_again_.insert(index);
   }
   if (is_executed && executed_again_.contains(index)) return;
-  if (made.forgets_clients || executed_again_.contains(index)) {
+  if (made.forgets_clients || made.releases_sessions || executed_again_.contains(index)) {
     ledger_.verdicts.report(
         "iU2", node,
         fmt::format("entry {} is {}", index.value,

@@ -47,17 +47,18 @@ void RoutedClients::send(SimulatedHost& through, GroupId group) {
 void RoutedClients::send_in_order() {
   if (ordered_group_ == GroupId{} || order_random_.below(4) != 0) return;
   std::optional<CheckedSequencer>& client = ordered_.ordered;
-  if (!client || client->has_failed() || ordered_at_->cluster() == nullptr || ordered_at_->lives() != ordered_life_) {
+  const bool is_alive = client && ordered_at_->cluster() != nullptr && ordered_at_->lives() == ordered_life_;
+  if (!is_alive || client->has_failed() || order_random_.below(16) == 0) {
+    if (is_alive) client->close();
     client.reset();
     ordered_at_ = &fleet_.host({order_random_.between(1, kHosts)});
     ordered_life_ = ordered_at_->lives();
     if (ordered_at_->cluster() == nullptr) return;
     routing::Router& router = ordered_at_->cluster()->router_of(ordered_group_);
-    client.emplace(router.sequencer(ordered_group_, std::to_string(operations_), std::chrono::seconds(3)),
-                   [this](std::string sentence) {
-                     // A client cannot know that its group has gone back.
-                     if (fleet_.site.watch(ordered_group_).is_checked()) fleet_.stage.fail("iU9", std::move(sentence));
-                   });
+    client.emplace(router.sequencer(ordered_group_, std::chrono::seconds(3)), [this](std::string sentence) {
+      // A client cannot know that its group has gone back.
+      if (fleet_.site.watch(ordered_group_).is_checked()) fleet_.stage.fail("iU9", std::move(sentence));
+    });
   }
   for (std::uint64_t left = order_random_.between(1, 4); left > 0 && client && client->open() < 16; --left)
     begin(*ordered_at_, ordered_group_, ordered_, true);
@@ -116,6 +117,8 @@ void RoutedClients::end(std::uint64_t id, std::error_code error, const Applied& 
   if (!error) last_acknowledged_ = id;
   if (request.write != 0) fleet_.site.ledger.end(request.write, error, applied.index);
   GroupWatch& watch = fleet_.site.watch(request.group);
+  if (error == errc::session_expired && watch.is_checked())
+    fleet_.stage.fail("iU10", fmt::format("operation {} has lost its session, although its host runs", id));
   // That is how a router refuses a group that no host has.
   const testkit::Outcome outcome{error == errc::invalid_argument ? errc::no_leader : error, applied};
   if (Checks* const checks = watch.checks()) checks->on_ended(request.operation, outcome);

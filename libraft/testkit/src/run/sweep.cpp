@@ -125,7 +125,9 @@ void drop_impossible_marks(SimulateReport& report, const Service& service) {
                            "clients_forgotten"}) {
     if (!service.uses_submit) report.marks.erase(mark);
   }
-  if (!service.uses_submit || service.client) report.marks.erase("early_command_skipped");
+  for (const char* name : {"early_command_skipped", "sessions_released"}) {
+    if (!service.uses_submit || service.client) report.marks.erase(name);
+  }
   for (const char* mark : {"another_cluster_refused", "second_disk_refused"}) report.marks.erase(mark);
   if (report.faults.count("disk.lost_entries") != 0) return;
   for (const char* mark : {"acknowledgement_before_loss", "follower_lost_entries", "own_entries_lost"}) {

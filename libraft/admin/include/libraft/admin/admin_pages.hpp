@@ -65,7 +65,7 @@ struct AdminOptions {
 /// |---|---|
 /// | `/ui` | the cluster in a browser, live |
 /// | `/metrics` | numbers for Prometheus |
-/// | `/livez` | 200 unless the node has failed |
+/// | `/livez` | 200 unless the node has failed or is stuck |
 /// | `/readyz` | 200 if the node has caught up and counts for a majority; for a learner, if it has caught up |
 /// | `/explain` | in words, whether the cluster works, and if not, why |
 /// | `/raft/status` | the state of this node |

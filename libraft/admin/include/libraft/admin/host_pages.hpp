@@ -27,7 +27,7 @@ namespace libraft {
 /// | `/raft/set-aside` | the replicas that are set aside; the paths below it save and discard them |
 /// | `/raft/options`, `/raft/attributes` | the same as for a single node, but for all groups |
 /// | `/metrics` | sums over all groups for Prometheus, without a series for each group |
-/// | `/livez` | 200 unless all groups have failed |
+/// | `/livez` | 200 unless all groups have failed, or a worker is stuck |
 /// | `/readyz` | 200 unless a log hangs, the host lacks its groups or is contradicted, or no group has a leader |
 /// | any page of AdminPages, with `?group=7` | the same as for a single node |
 ///

@@ -4,7 +4,6 @@
 
 #include <chrono>
 #include <functional>
-#include <string>
 
 namespace libraft::testkit {
 
@@ -26,15 +25,15 @@ void OrderWorkload::send(std::uint64_t count) {
 
 bool OrderWorkload::renew_client() {
   const bool is_alive = client_ && run_.cluster.is_up(node_) && run_.cluster.lives(node_) == life_;
-  if (is_alive && !random_.chance(client_->has_failed() ? 500000 : 10000)) return true;
+  if (is_alive && !random_.chance(client_->has_failed() ? 500000 : 60000)) return true;
+  if (is_alive) client_->close();
   client_.reset();
   node_ = any_node();
   if (!run_.cluster.is_up(node_)) return false;
   if (simulation().status(node_).versions.cluster < kOrderClusterVersion && random_.chance(800000)) return false;
   life_ = run_.cluster.lives(node_);
-  client_.emplace(
-      node_of(simulation(), node_).sequencer(std::to_string(++clients_made_), run_.settings.clients.timeout),
-      std::bind_front(run_.find, "iU9"));
+  client_.emplace(node_of(simulation(), node_).sequencer(run_.settings.clients.timeout),
+                  std::bind_front(run_.find, "iU9"));
   return true;
 }
 

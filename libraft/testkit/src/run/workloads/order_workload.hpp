@@ -1,4 +1,5 @@
-// OrderWorkload: an ordered client sends bursts of commands and queries to one node. After a failure, a new one begins.
+// OrderWorkload: an ordered client sends bursts of commands and queries to one node. Now and then it is closed, and a
+// new one begins.
 #pragma once
 
 #include "checks/checked_sequencer.hpp"
@@ -26,7 +27,6 @@ class OrderWorkload final : public Workload {
   std::optional<CheckedSequencer> client_;
   NodeId node_;
   std::uint64_t life_ = 0;  // of that node
-  std::uint64_t clients_made_ = 0;
 };
 
 }  // namespace libraft::testkit
