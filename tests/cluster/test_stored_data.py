@@ -32,7 +32,7 @@ def keys_of(node, keys):
                           ("00c1d59", "json", "http"), ("00c1d59", "wal", "tcp"),
                           ("2978e1a", "json", "http"), ("2978e1a", "wal", "tcp"),
                           ("1490aac", "json", "http"), ("1490aac", "wal", "tcp"), ("0.11.0", "wal", "tcp"),
-                          ("0.12.0", "wal", "tcp")])
+                          ("0.12.0", "wal", "tcp"), ("0.13.0", "wal", "tcp")])
 def test_a_cluster_serves_the_stored_keys_and_takes_writes(cluster, commit, storage, transport):
     nodes = create_on_stored_folders(cluster, commit, storage, transport)
     cluster.start_nodes(nodes)
@@ -51,7 +51,8 @@ def test_a_cluster_serves_the_stored_keys_and_takes_writes(cluster, commit, stor
 
 
 @pytest.mark.parametrize("commit, storage, transport",
-                         [("2978e1a", "json", "http"), ("2978e1a", "wal", "tcp"), ("0.11.0", "wal", "tcp")])
+                         [("2978e1a", "json", "http"), ("2978e1a", "wal", "tcp"), ("0.11.0", "wal", "tcp"),
+                          ("0.12.0", "wal", "tcp"), ("0.13.0", "wal", "tcp")])
 def test_the_stored_sessions_still_know_their_requests(cluster, commit, storage, transport):
     leader = cluster.start_nodes(create_on_stored_folders(cluster, commit, storage, transport))
     for client in "76543210":
