@@ -135,9 +135,13 @@ void Caller::call_client(std::uint64_t count) {
   const auto client = std::make_shared<OrderedClient>(clients_.back().client);
   if (below(client->has_ended() ? 3 : 16) == 0) clients_.pop_back();
   const std::uint64_t queries_in_8 = below(2) == 0 ? 0 : below(8);
+  // Local queries end while this thread still calls, so both threads pass results on.
+  const bool streams = way.style == Style::callback && below(4) == 0;
+  if (streams) count += 1000;
   for (; count > 0; --count) {
     Call next = way.call;
     if (below(8) < queries_in_8) next.kind = below(2) == 0 ? Call::Kind::query : Call::Kind::local_query;
+    if (streams) next.kind = Call::Kind::local_query;
     const ReadOptions read = read_options_of(next);
     const bool is_command = next.kind == Call::Kind::command;
     const std::uint64_t id = ledger_->begin(std::move(next));

@@ -152,9 +152,12 @@ LogIndex Ledger::acknowledged(GroupId group) {
   return groups_[group].acknowledged;
 }
 
-std::uint64_t Ledger::executed(GroupId group) {
+std::uint64_t Ledger::spare_entries(GroupId group, LogIndex after, LogIndex last) {
   const std::lock_guard lock(mutex_);
-  return groups_[group].executed.size();
+  std::uint64_t count = 0;
+  for (LogIndex index = next(after); index <= last; index = next(index))
+    count += 1 - groups_[group].executed.count(index);
+  return count;
 }
 
 std::uint64_t Ledger::succeeded() {

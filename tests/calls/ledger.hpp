@@ -68,7 +68,8 @@ class Ledger {
 
   [[nodiscard]] std::uint64_t open() const { return open_; }
   [[nodiscard]] LogIndex acknowledged(GroupId group);
-  [[nodiscard]] std::uint64_t executed(GroupId group);
+  /// Returns how many entries behind `after` and up to `last` have executed no command.
+  [[nodiscard]] std::uint64_t spare_entries(GroupId group, LogIndex after, LogIndex last);
   [[nodiscard]] std::uint64_t succeeded();
   /// Returns how many entries may release a client, or 256 KiB of replies.
   [[nodiscard]] std::uint64_t releases_max();

@@ -11,6 +11,7 @@
 #include <array>
 #include <cstdlib>
 #include <iostream>
+#include <map>
 #include <random>
 #include <thread>
 #include <utility>
@@ -34,9 +35,8 @@ class Round {
   [[nodiscard]] std::vector<std::string> run() {
     asio::thread_pool pool(2);
     expect(members_.await_health(), "the cluster does not start");
-    const LogCounts before = count_entries();
     while (callers_.size() < 3) callers_.emplace_back([this, &pool, seed = random_()] { call(seed, pool); });
-    has_faults_ ? make_faults() : overload(before);
+    has_faults_ ? make_faults() : overload();
     end_callers();
     // Half of the rounds with faults end while calls are open.
     if (!has_faults_ || below(2) == 0) expect(hosts::comes_true([this] { return ledger_->open() == 0; }), "calls hang");
@@ -67,34 +67,37 @@ class Round {
     }
   }
 
-  struct LogCounts {
+  struct Logs {
     std::uint64_t elections = 0;
-    std::uint64_t spare_entries = 0;  ///< that have no new command
+    std::map<GroupId, LogIndex> last;
   };
-  /// Call it while no command is open.
-  [[nodiscard]] LogCounts count_entries() {
-    LogCounts counts;
+  [[nodiscard]] Logs look_at_logs() {
+    Logs logs;
     for (const GroupId group : members_.groups()) {
-      LogIndex last;
       for (const auto& [id, node] : members_.replicas(group)) {
-        counts.elections += node->metrics().leader_changes;
-        last = std::max(last, node->status().log_last.index);
+        logs.elections += node->metrics().leader_changes;
+        logs.last[group] = std::max(logs.last[group], node->status().log_last.index);
       }
-      counts.spare_entries += last.value - ledger_->executed(group);
     }
-    return counts;
+    return logs;
   }
 
   /// All state machines pause for longer than a router waits for an answer, but no command may enter the log twice.
-  void overload(const LogCounts& before) {
+  /// That counts while the commands merely wait. Before, a thread may be so busy that its silence looks like a loss.
+  void overload() {
     let_calls_run(1000);
     story_ += " pause";
-    ledger_->paused_until = Clock::now() + 2200ms;
-    std::this_thread::sleep_for(2500ms);
+    ledger_->paused_until = Clock::now() + 2500ms;
+    std::this_thread::sleep_for(300ms);
+    is_ending_ = true;
+    std::this_thread::sleep_for(600ms);
+    const Logs before = look_at_logs();
+    std::this_thread::sleep_for(1400ms);
+    const Logs after = look_at_logs();
     end_callers();
     expect(hosts::comes_true([this] { return ledger_->open() == 0; }), "calls hang");
-    const LogCounts after = count_entries();
-    const std::uint64_t spare = after.spare_entries - before.spare_entries;
+    std::uint64_t spare = 0;
+    for (const auto& [group, last] : after.last) spare += ledger_->spare_entries(group, before.last.at(group), last);
     expect(spare <= ledger_->releases_max() || after.elections != before.elections,
            fmt::format("{} entries have no new command, and at most {} are releases", spare, ledger_->releases_max()));
   }
