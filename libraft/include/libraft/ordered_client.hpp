@@ -94,6 +94,7 @@ class LIBRAFT_EXPORT OrderedClient {
   using Completion = detail::Completion<std::error_code, Applied>;
   class Impl;
 
+  /// @cond
   /// Points to the queue for a new handler. While it exists, the node or host does not end.
   class LIBRAFT_EXPORT Visit {
    public:
@@ -109,6 +110,7 @@ class LIBRAFT_EXPORT OrderedClient {
     detail::ClientGate& gate_;
     detail::HandlerQueue& queue_;
   };
+  /// @endcond
 
   explicit OrderedClient(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
