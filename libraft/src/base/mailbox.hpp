@@ -35,7 +35,7 @@ class Mailbox {
   /// Adds `item` even if the mailbox is full.
   void put_always(T&& item) {
     const std::lock_guard lock(mutex_);
-    items_.push_back(std::move(item));
+    borrow(items_).push_back(std::move(item));
     has_items_.store(true, std::memory_order_relaxed);
   }
 
