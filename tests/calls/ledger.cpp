@@ -165,9 +165,9 @@ std::uint64_t Ledger::succeeded() {
   return succeeded_;
 }
 
-std::uint64_t Ledger::releases_max() {
+std::uint64_t Ledger::clients() {
   const std::lock_guard lock(mutex_);
-  return clients_ + succeeded_ * reply_bytes_ / (256u << 10);
+  return clients_;
 }
 
 std::vector<std::string> Ledger::violations() {

@@ -71,8 +71,8 @@ class Ledger {
   /// Returns how many entries behind `after` and up to `last` have executed no command.
   [[nodiscard]] std::uint64_t spare_entries(GroupId group, LogIndex after, LogIndex last);
   [[nodiscard]] std::uint64_t succeeded();
-  /// Returns how many entries may release a client, or 256 KiB of replies.
-  [[nodiscard]] std::uint64_t releases_max();
+  /// Counts the ordered clients that have made a call.
+  [[nodiscard]] std::uint64_t clients();
   /// Call it when nothing runs any more.
   [[nodiscard]] std::vector<std::string> violations();
 

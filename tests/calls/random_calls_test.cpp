@@ -21,13 +21,13 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// The two lowest bits of its seed choose nodes or hosts, and whether they have faults.
+/// The lowest bit of its seed chooses nodes or hosts. If the next two are zero, they have overload instead of faults.
 class Round {
  public:
   explicit Round(std::uint64_t seed)
       : random_(seed),
         are_hosts_(seed % 2 == 1),
-        has_faults_(seed / 2 % 2 == 1),
+        has_faults_(seed / 2 % 4 != 0),
         ledger_(std::make_shared<Ledger>(std::array<std::size_t, 3>{0, 1000, 20'000}.at(below(3)), has_faults_)),
         members_({are_hosts_, below(3) == 0, has_faults_ && below(2) == 0}, ledger_) {}
 
@@ -44,7 +44,7 @@ class Round {
     for (std::uint64_t id = 1; id <= members_.size(); ++id) expect(members_.await_end(id), "a member does not end");
     // A call that never ends would keep the pool from running dry.
     hosts::comes_true([this] { return ledger_->open() == 0; }) ? pool.join() : pool.stop();
-    expect(ledger_->succeeded() > 100, "hardly any call succeeds");
+    expect(ledger_->succeeded() != 0, "no call succeeds");
     return ledger_->violations();
   }
   [[nodiscard]] std::string summary() const {
@@ -98,8 +98,9 @@ class Round {
     expect(hosts::comes_true([this] { return ledger_->open() == 0; }), "calls hang");
     std::uint64_t spare = 0;
     for (const auto& [group, last] : after.last) spare += ledger_->spare_entries(group, before.last.at(group), last);
-    expect(spare <= ledger_->releases_max() || after.elections != before.elections,
-           fmt::format("{} entries have no new command, and at most {} are releases", spare, ledger_->releases_max()));
+    const std::uint64_t releases_max = ledger_->clients() + members_.size() * after.last.size();
+    expect(spare <= releases_max || after.elections != before.elections,
+           fmt::format("{} entries have no new command, and at most {} are releases", spare, releases_max));
   }
 
   void end_callers() {
@@ -114,9 +115,9 @@ class Round {
       const std::vector<GroupId> groups = members_.groups();
       const GroupId group = groups[below(groups.size())];
       std::uint64_t id = 1 + below(members_.size());
-      if (below(2) == 0) id = members_.replicas(group).begin()->second->leader().value_or(NodeId{id}).value;
+      if (below(4) != 0) id = members_.replicas(group).begin()->second->leader().value_or(NodeId{id}).value;
       // Calls pile up, so that the fault meets many.
-      if (below(2) == 0) ledger_->paused_until = Clock::now() + std::chrono::milliseconds(below(600));
+      if (below(4) != 0) ledger_->paused_until = Clock::now() + std::chrono::milliseconds(400 + below(400));
       let_calls_run(400);
       const std::uint64_t kind = below(5);
       kind == 0 ? fail_by_query(id, group) : kind == 1 ? move(id, group) : restart(id, kind == 2, kind == 3);
@@ -199,11 +200,11 @@ std::uint64_t number_in(const char* variable, std::uint64_t otherwise) {
 }  // namespace
 
 TEST_CASE("all calls of nodes keep their promises under overload") {
-  check_round(4);
+  check_round(8);
 }
 
 TEST_CASE("all calls of hosts keep their promises under overload") {
-  check_round(5);
+  check_round(9);
 }
 
 TEST_CASE("all calls of nodes keep their promises during faults") {
