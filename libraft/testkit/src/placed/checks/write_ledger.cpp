@@ -53,13 +53,14 @@ StateId WriteLedger::advance(StateId before, std::uint64_t number, LogId at, con
 
 void WriteLedger::note_history(GroupId group, const Origin& origin) {
   History& history = groups_[group].histories[origin.founder];
+  // After a restart, a group can execute its first write before the placement of its host has started.
+  if (history.placement == Incarnation{}) history.placement = origin.placement;
   if (history.decided_at != kNever) return;
   for (const Replacement& each : replacements_) {
     const auto survivor = each.survivors.find(group);
     if (survivor != each.survivors.end() && survivor->second == origin.host) history.maker = &each;
   }
   history.decided_at = history.maker != nullptr ? history.maker->begun_at : stage_.now();
-  history.placement = origin.placement;
 }
 
 void WriteLedger::end(std::uint64_t number, std::error_code error, LogIndex index) {
