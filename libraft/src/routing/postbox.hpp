@@ -29,9 +29,10 @@ class Postbox {
     if (items_.size() == 1) runtime_.post(job_);
     return true;
   }
-  /// `into` must be empty.
+  /// `into` must be empty. Its memory serves the next items, unless it is left over from a burst.
   void take(base::Retrying<std::vector, Item>& into) {
     const std::lock_guard lock(mutex_);
+    if (into.capacity() > kOversized * items_.size() + kKept) into = base::Retrying<std::vector, Item>();
     items_.swap(into);
   }
   /// The items that wait are still taken.
@@ -41,6 +42,9 @@ class Postbox {
   }
 
  private:
+  static constexpr std::size_t kKept = 128;
+  static constexpr std::size_t kOversized = 64;
+
   Runtime& runtime_;
   Job& job_;
   std::mutex mutex_;

@@ -54,12 +54,26 @@ TEST_CASE("the next vector gets the memory of an emptied one, unless that is lar
     char byte = 0;
   };
   const std::size_t size = GENERATE(100u, 3u << 20);
-  std::vector<Item> first(size);
+  std::vector<Item> first;
+  borrow(first).resize(size);
   recycle(first);
   CHECK(first.capacity() == 0);
   std::vector<Item> second;
   CHECK(borrow(second).empty());
   CHECK(second.capacity() == (size == 100 ? 100 : 0));
+}
+
+TEST_CASE("a thread keeps no more vectors than it has asked for") {
+  struct Item {
+    char byte = 0;
+  };
+  std::vector<Item> own;
+  std::vector<Item> foreign(200);
+  borrow(own).resize(100);
+  recycle(own);
+  recycle(foreign);
+  CHECK(borrow(own).capacity() == 100);
+  CHECK(borrow(foreign).capacity() == 0);
 }
 
 TEST_CASE("leases that overlap get objects of their own, and later ones find them cleared") {

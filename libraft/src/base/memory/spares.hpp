@@ -2,6 +2,8 @@
 //
 // Thousands of nodes take turns on a thread, and each needs its buffers only for a moment. Buffers that they share are
 // in the cache, cost no allocation, and take no memory in an idle node.
+//
+// A thread keeps no more vectors than it has asked for. Otherwise those that other threads fill would pile up unused.
 #pragma once
 
 #include "platform/compiler.hpp"
@@ -24,12 +26,15 @@ class Spares {
   ~Spares() { has_ended() = true; }
 
   void lend(std::vector<T>& borrower) {
+    ++wanted_;
     if (vectors_.empty()) return;
     borrower.swap(vectors_.back());
     vectors_.pop_back();
     bytes_ -= bytes_of(borrower);
   }
   void keep(std::vector<T>& vector) noexcept {
+    if (wanted_ == 0) return;
+    --wanted_;
     if (bytes_ + bytes_of(vector) > kBytesMax) return;
 #if defined(__cpp_exceptions)
     try {
@@ -56,6 +61,7 @@ class Spares {
 
   std::vector<std::vector<T>> vectors_;
   std::size_t bytes_ = 0;
+  std::size_t wanted_ = 0;  // calls of lend() for which no vector has come back
 };
 
 /// Gives `vector` spare memory if it has none, and returns it.
