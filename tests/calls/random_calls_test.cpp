@@ -28,15 +28,16 @@ class Round {
       : random_(seed),
         are_hosts_(seed % 2 == 1),
         has_faults_(seed / 2 % 4 != 0),
-        ledger_(std::make_shared<Ledger>(std::array<std::size_t, 3>{0, 1000, 20'000}.at(below(3)), has_faults_)),
+        ledger_(std::make_shared<Ledger>(std::array<std::size_t, 3>{0, 20'000, 50'000}.at(below(3)), has_faults_)),
         members_({are_hosts_, below(3) == 0, has_faults_ && below(2) == 0}, ledger_) {}
 
   /// Returns the violations.
   [[nodiscard]] std::vector<std::string> run() {
     asio::thread_pool pool(2);
     expect(members_.await_health(), "the cluster does not start");
+    const Logs before = look_at_logs();
     while (callers_.size() < 3) callers_.emplace_back([this, &pool, seed = random_()] { call(seed, pool); });
-    has_faults_ ? make_faults() : overload();
+    has_faults_ ? make_faults() : overload(before);
     end_callers();
     // Half of the rounds with faults end while calls are open.
     if (!has_faults_ || below(2) == 0) expect(hosts::comes_true([this] { return ledger_->open() == 0; }), "calls hang");
@@ -44,7 +45,6 @@ class Round {
     for (std::uint64_t id = 1; id <= members_.size(); ++id) expect(members_.await_end(id), "a member does not end");
     // A call that never ends would keep the pool from running dry.
     hosts::comes_true([this] { return ledger_->open() == 0; }) ? pool.join() : pool.stop();
-    expect(ledger_->succeeded() != 0, "no call succeeds");
     return ledger_->violations();
   }
   [[nodiscard]] std::string summary() const {
@@ -83,19 +83,14 @@ class Round {
   }
 
   /// All state machines pause for longer than a router waits for an answer, but no command may enter the log twice.
-  /// That counts while the commands merely wait. Before, a thread may be so busy that its silence looks like a loss.
-  void overload() {
+  void overload(const Logs& before) {
     let_calls_run(1000);
     story_ += " pause";
-    ledger_->paused_until = Clock::now() + 2500ms;
-    std::this_thread::sleep_for(300ms);
-    is_ending_ = true;
-    std::this_thread::sleep_for(600ms);
-    const Logs before = look_at_logs();
-    std::this_thread::sleep_for(1400ms);
-    const Logs after = look_at_logs();
+    ledger_->paused_until = Clock::now() + 2200ms;
+    std::this_thread::sleep_for(2500ms);
     end_callers();
     expect(hosts::comes_true([this] { return ledger_->open() == 0; }), "calls hang");
+    const Logs after = look_at_logs();
     std::uint64_t spare = 0;
     for (const auto& [group, last] : after.last) spare += ledger_->spare_entries(group, before.last.at(group), last);
     const std::uint64_t releases_max = ledger_->clients() + members_.size() * after.last.size();
@@ -104,6 +99,7 @@ class Round {
   }
 
   void end_callers() {
+    expect(hosts::comes_true([this] { return ledger_->succeeded() > 100; }), "hardly any call succeeds");
     is_ending_ = true;
     for (std::thread& caller : std::exchange(callers_, {})) caller.join();
   }

@@ -52,8 +52,7 @@ void serve(const Context& context, const Routing& route, const rpc::Forwarded& f
     if (entry.size() + time_bytes > context.options.core.command_bytes_max) continue;
     if (const auto envelope = open_envelope(entry); envelope && envelope->time == WallTime{}) entries.push_back(entry);
   }
-  if (entries.empty()) return context.reply(route, rpc::ForwardResult{forwarded.batch, true});
-  context.out.mark(Mark::commands_forwarded);
+  if (!entries.empty()) context.out.mark(Mark::commands_forwarded);
   context.out.actions.emplace_back(AppendBatch{{forwarded.batch, route}, std::move(entries)});
 }
 
@@ -159,7 +158,7 @@ void Forwarding::flush(const Context& context) {
     Batch batch{++last_batch_, next_, next_, kNever};
     std::vector<Bytes> entries = gather(context, batch);
     if (entries.empty()) return;
-    if (!is_local) batch.overdue_at = context.now + context.options.core.election_timeout / 4 * (1 << silences_);
+    if (!is_local) batch.overdue_at = answer_due_at(context);
     unanswered_.push_back(batch);
     if (is_local) {
       context.out.actions.emplace_back(AppendBatch{{batch.number, {}}, std::move(entries)});
@@ -242,6 +241,7 @@ void Forwarding::start_over() {
   for (Call& call : calls_) leave_batch(call);
   next_ = first_;
   unanswered_.clear();
+  poll_.reset();
   silences_ = 0;
   paused_until_.reset();
   last_refusal_ = {};
@@ -266,9 +266,19 @@ void Forwarding::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   if (const auto* forwarded = std::get_if<rpc::Forwarded>(&rpc.body)) return serve(context, rpc.route, *forwarded);
   const auto* const answer = std::get_if<rpc::ForwardResult>(&rpc.body);
   if (answer == nullptr || rpc.route.from != leader_) return;
+  if (answer->batch == poll_) return repeat_lost(context);
   silences_ = 0;
   // A refusal of another node proves nothing, because the network may have delivered the batch twice.
   on_appended(context, answer->batch, answer->is_appended ? std::error_code{} : errc::overloaded, false);
+}
+
+/// The leader answers in order, so the poll has overtaken only batches that were lost, or whose answers were.
+void Forwarding::repeat_lost(const Context& context) {
+  const std::uint64_t poll = *std::exchange(poll_, std::nullopt);
+  while (!unanswered_.empty() && unanswered_.front().number < poll) {
+    context.out.mark(Mark::commands_forwarded_again);
+    on_appended(context, unanswered_.front().number, errc::overloaded, false);
+  }
 }
 
 void Forwarding::take(const Context& context, const BatchAppended& appended) {
@@ -351,11 +361,14 @@ void Forwarding::on_time(const Context& context) {
   if (paused_until_ && now >= *paused_until_) paused_until_.reset();
   if (is_repetition_due_ && now >= restores_wait_until_) repeat_after_restore(context, restore_doublings_ + 1);
   if (unanswered_.empty() || now < unanswered_.front().overdue_at) return;
-  context.out.mark(Mark::commands_forwarded_again);
   silences_ = std::min(silences_ + 1, kTimeoutDoublingsMax);
-  while (!unanswered_.empty() && now >= unanswered_.front().overdue_at) {
-    on_appended(context, unanswered_.front().number, errc::overloaded, false);
-  }
+  for (Batch& batch : unanswered_) batch.overdue_at = answer_due_at(context);
+  if (!poll_) poll_ = ++last_batch_;
+  context.out.send(rpc::request_to(*leader_, context.members().founder, rpc::Forwarded{*poll_, {}}));
+}
+
+TimePoint Forwarding::answer_due_at(const Context& context) const {
+  return context.now + context.options.core.election_timeout / 4 * (1 << silences_);
 }
 
 std::error_code Forwarding::reason_of_delay(const Context& context) const {

@@ -21,6 +21,7 @@ namespace libraft::protocol {
 ///
 /// The leader only confirms that it has appended a batch. Results come from the state machine of this node, so a read
 /// here sees the write. A confirmed batch is sent again if the leader changes, or if a snapshot replaces its entries.
+/// If an answer is late, an empty batch polls the leader. Only a batch that this one overtakes is sent again.
 ///
 /// A call is held back until this node knows that its `since` is committed. So each copy lies behind that index, which
 /// the sessions rely on. A read index (§6.4) tells a `since` that cannot be true from one that this node lacks.
@@ -81,7 +82,9 @@ class Forwarding {
   [[nodiscard]] std::vector<Bytes> gather(const Context& context, Batch& batch);
   void wrap(const Context& context, const std::vector<std::uint64_t>& tickets, std::size_t bytes);
   void leave_batch(Call& call);
+  [[nodiscard]] TimePoint answer_due_at(const Context& context) const;
   void start_over();
+  void repeat_lost(const Context& context);
   void repeat_after_restore(const Context& context, unsigned doublings);
   void on_appended(const Context& context, std::uint64_t number, std::error_code error, bool is_certain);
   void end(const Context& context, std::uint64_t ticket, std::error_code error);
@@ -117,7 +120,8 @@ class Forwarding {
   Term term_;                     // in this term
   std::list<Batch> unanswered_;
   std::uint64_t last_batch_;
-  unsigned silences_ = 0;  // batches in a row without an answer
+  std::optional<std::uint64_t> poll_;  // the number of an empty batch without an answer
+  unsigned silences_ = 0;              // polls since the last answer to a batch of calls
   std::optional<TimePoint> paused_until_;
   std::error_code last_refusal_;
 

@@ -31,7 +31,7 @@ enum class Mark : std::uint8_t {
   old_copy_recognized,              ///< a peer had seen a later start of this node
   second_cluster_recognized,        ///< an older cluster lists this node
   commands_forwarded,               ///< the leader took submitted commands of another node
-  commands_forwarded_again,         ///< the leader did not answer them in time
+  commands_forwarded_again,         ///< they were lost, or their answer was
   checkpoint_missed,                ///< a member had passed the entry at which it should be compared
   detour_taken,                     ///< a member answered only through another one
   replica_outvoted,                 ///< a node stopped, because a majority contradicts its replica

@@ -18,8 +18,9 @@ std::string text_of(errc error) {
 struct OrderWorld : NodeWorld {
   explicit OrderWorld(const std::function<void(NodeOptions&)>& adjust = {}) : NodeWorld(3, adjust) {
     for (const std::uint64_t id : {1u, 2u, 3u}) {
-      filter((*this)[id],
-             [this](const Message& message) { return !carries<rpc::Forwarded>(message) || losses-- <= 0; });
+      filter((*this)[id], [this](const Message& message) {
+        return !carries<rpc::Relayed>(message) && (!carries<rpc::Forwarded>(message) || losses-- <= 0);
+      });
     }
     create_and_start_all();
     home = &follower_of(elect());

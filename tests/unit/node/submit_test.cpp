@@ -88,12 +88,13 @@ TEST_CASE("a command is executed once if its batch, or the answer and the entrie
   const bool loses_batch = GENERATE(true, false);
   SubmitWorld world(3);
   NodeId cut_off;
+  int answers = 0;
   for (const std::uint64_t id : {1u, 2u, 3u}) {
     filter(world[id], [&](const Message& message) {
       if (loses_batch) return message.route.from != cut_off || !carries<rpc::Forwarded>(message);
       const auto* append = std::get_if<AppendEntries>(&message.body);
-      const bool is_news = carries<rpc::ForwardResult>(message) || (append != nullptr && !append->entries.empty());
-      return message.route.to != cut_off || !is_news;
+      if (message.route.to != cut_off) return true;
+      return carries<rpc::ForwardResult>(message) ? ++answers > 1 : append == nullptr || append->entries.empty();
     });
   }
   Member& leader = world.begin();
@@ -108,6 +109,35 @@ TEST_CASE("a command is executed once if its batch, or the answer and the entrie
   world.pass(3s);
   CHECK(leader.machine->commands == Commands{"a"});
   CHECK((leader.status().log_last.index.value - before.value > 1) == !loses_batch);
+}
+
+TEST_CASE("a batch that waits on its way to the leader enters the log once") {
+  bool is_slow = false;
+  std::vector<Message> waiting;
+  std::map<NodeId, Transport*> links;
+  SubmitWorld world(3);
+  for (const std::uint64_t id : {1u, 2u, 3u}) {
+    world[id].wrap_transport = [&, id](std::unique_ptr<Transport> inner) {
+      links[{id}] = inner.get();
+      return std::make_unique<FilteredTransport>(std::move(inner), [&](const Message& message, const std::string&) {
+        const bool waits = is_slow && carries<rpc::Forwarded>(message);
+        if (waits) waiting.push_back(message);
+        return !waits;
+      });
+    };
+  }
+  Member& leader = world.begin();
+  Member& follower = world.follower_of(leader);
+  REQUIRE(world.reply_to(follower.submit("a")) == "1");
+  const LogIndex before = leader.status().log_last.index;
+  is_slow = true;
+  const auto done = follower.submit("b");
+  world.pass(900ms);
+  is_slow = false;
+  links.at(follower.id)->send(waiting);
+  CHECK(world.reply_to(done) == "2");
+  world.pass(3s);
+  CHECK(leader.status().log_last.index == next(before));
 }
 
 TEST_CASE("calls of clients leave no gaps in the session of the others, whose first batch is lost") {

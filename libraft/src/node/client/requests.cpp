@@ -69,6 +69,10 @@ void Requests::take(ProposeRequest&& request) {
 }
 
 void Requests::take(SubmittedBatch batch) {
+  // An empty batch is a poll, whose answer must not overtake those of the batches that wait here.
+  if (batch.entries.empty()) {
+    return gathered_.empty() ? batch.on_appended({}) : gathered_.back().batches.push_back(std::move(batch));
+  }
   if (paused_until_ && is_crowded()) return batch.on_appended(errc::overloaded);
   std::size_t bytes = clock_ ? batch.entries.size() * protocol::kTimeBytes : 0;
   for (const Bytes& entry : batch.entries) bytes += entry.size() + kEntryOverheadBytes;
