@@ -34,8 +34,8 @@ struct Replier final : StateMachine {
 
 /// Three hosts with one group, which host 1 leads. The calls go to host 2.
 struct Routed : hosts::HostCluster {
-  Routed() {
-    for (const Peer& peer : peers) start_replier(peer.id.value);
+  explicit Routed(Duration election_timeout = 1s) {
+    for (const Peer& peer : peers) start_replier(peer.id.value, election_timeout);
     create_on_all({{1}});
     REQUIRE(comes_true([this] {
       const Status status = running[1]->group({1})->status();
@@ -44,8 +44,13 @@ struct Routed : hosts::HostCluster {
     patient.timeout = 60s;
     REQUIRE(home().submit({1}, Bytes("1"), patient));
   }
-  void start_replier(std::uint64_t id) {
+  void start_replier(std::uint64_t id, Duration election_timeout = 1s) {
     HostSetup setup = setup_of(id);
+    setup.adjust = [election_timeout, usual = setup.adjust](NodeOptions& options) {
+      usual(options);
+      options.core.election_timeout = election_timeout;
+      options.sleep_interval = 2 * election_timeout;
+    };
     setup.make_state_machine = [flag = id == 1 ? is_leader_paused : std::make_shared<std::atomic<bool>>()](GroupId) {
       return std::make_unique<Replier>(flag);
     };
@@ -72,6 +77,10 @@ struct Routed : hosts::HostCluster {
   SubmitOptions patient;
 };
 
+struct RoutedWithDefaultTimeout : Routed {
+  RoutedWithDefaultTimeout() : Routed(4s) {}
+};
+
 }  // namespace
 
 TEST_CASE_METHOD(Routed, "routed commands get their replies after a failover, also beyond the share of their group") {
@@ -91,6 +100,20 @@ TEST_CASE_METHOD(Routed, "a routed command enters the log once, however long it 
   *is_leader_paused = false;
   for (auto& result : results) CHECK_NOTHROW(result.get());
   CHECK((status.commit.value == committed || status.term.value != terms));
+}
+
+TEST_CASE_METHOD(RoutedWithDefaultTimeout,
+                 "a routed command enters the log once, while the worker of its leader is busy") {
+  const std::uint64_t before = commit();
+  const auto is_busy = std::make_shared<std::promise<void>>();
+  running[1]->async_submit({1}, Bytes("1"), patient, [is_busy](std::error_code, const Applied&) {
+    is_busy->set_value();
+    std::this_thread::sleep_for(1500ms);
+  });
+  is_busy->get_future().wait();
+  REQUIRE(home().submit({1}, Bytes("1"), patient));
+  // Host 3 would have passed a copy on before this command.
+  CHECK(running[3]->group({1})->submit(Bytes("1"), patient).value().index.value == before + 3);
 }
 
 TEST_CASE_METHOD(Routed, "a host that stops lets its routed commands complete, and refuses new ones") {
