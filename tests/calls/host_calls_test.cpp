@@ -116,6 +116,19 @@ TEST_CASE_METHOD(RoutedWithDefaultTimeout,
   CHECK(running[3]->group({1})->submit(Bytes("1"), patient).value().index.value == before + 3);
 }
 
+TEST_CASE_METHOD(RoutedWithDefaultTimeout, "a routed command enters the log once, while it waits at a follower") {
+  const std::shared_ptr<RaftNode> former = running[1]->group({1});
+  REQUIRE_FALSE(former->transfer_leadership(NodeId{3}, 30s));
+  const Applied before = former->submit(Bytes("1"), patient).value();
+  *is_leader_paused = true;
+  auto result = home().async_submit({1}, Bytes("1"), patient, asio::use_future);
+  CHECK(result.wait_for(1500ms) == std::future_status::timeout);
+  *is_leader_paused = false;
+  CHECK_NOTHROW(result.get());
+  const Applied after = former->submit(Bytes("1"), patient).value();
+  CHECK((after.index.value == before.index.value + 2 || after.term != before.term));
+}
+
 TEST_CASE_METHOD(Routed, "a host that stops lets its routed commands complete, and refuses new ones") {
   auto results = submit_unanswered(32, 1);
   StopOptions options;

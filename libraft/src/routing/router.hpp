@@ -95,6 +95,9 @@ class LIBRAFT_EXPORT Router {
 
   /// A read of the feed goes on for this many times the patience after its wait: four election timeouts of a group.
   static constexpr int kFeedPatiences = 16;
+  /// The election timeout of a group. For so long, a silent host or a slow follower may just be busy, and another host
+  /// would only pass a copy on to the same leader.
+  static constexpr int kPatiencesInElection = 4;
 
   /// A request of a user, or a call that this host relays.
   struct Request {
@@ -142,6 +145,7 @@ class LIBRAFT_EXPORT Router {
   struct Held {
     GroupId group;
     bool accepts_stale_state = false;
+    TimePoint taken_at;
     unsigned copies = 0;
   };
   struct Called {

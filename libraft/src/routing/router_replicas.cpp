@@ -20,7 +20,7 @@ void Router::on_call(IncomingCall&& incoming) {
   const host_rpc::Call& call = incoming.call;
   if (call.group == kPlacementGroup) return;
   const bool may_linger = is_command(call.kind) && call.timeout >= setup_.patience;
-  ++held_.try_emplace(call.id, Held{call.group, call.accepts_stale_state()}).first->second.copies;
+  ++held_.try_emplace(call.id, Held{call.group, call.accepts_stale_state(), now_}).first->second.copies;
   const base::OnThrow guard([this] { held_.clear(); });
   may_linger ? commands_.add(std::move(incoming), now_) : serve_all({&incoming, 1});
 }
@@ -104,7 +104,9 @@ host_rpc::PollResult Router::result_of(const host_rpc::Poll& poll) {
     const auto [place, is_new] = prospects.try_emplace(held->second.group);
     Prospect& prospect = place->second;
     if (is_new) replicas_.visit(held->second.group, [&prospect](node::Node& node) { prospect = prospect_of(node); });
-    if (held->second.accepts_stale_state ? prospect.has_stale_reads : prospect.has_all) result.waiting.push_back(id);
+    const bool is_recent = now_ - held->second.taken_at < kPatiencesInElection * setup_.patience;
+    const bool has_all = prospect.has_all || (prospect.has_leader && is_recent);
+    if (held->second.accepts_stale_state ? prospect.has_stale_reads : has_all) result.waiting.push_back(id);
   }
   return result;
 }

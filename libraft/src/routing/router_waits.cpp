@@ -12,9 +12,6 @@ namespace {
 constexpr std::size_t kOrderedBytesMax = 8u << 20;
 /// After this many times the patience, a call counts as off its link. Release 0.12.0 confirms none that it has lost.
 constexpr int kPatiencesOnLink = 8;
-/// A host that has answered within this many times the patience may just be busy. That is the election timeout of a
-/// group, so the other hosts would only pass a copy on to the same leader.
-constexpr int kPatiencesOfSilence = 4;
 /// After this many losses, the link itself may be at fault.
 constexpr unsigned kLossesMax = 3;
 
@@ -75,7 +72,7 @@ void Router::on_due(Request& request) {
     return waits ? keep_waiting(request) : advance(request);
   }
   const bool is_sent = request.sent_at != kNever;
-  const TimePoint silent_since = now_ - kPatiencesOfSilence * setup_.patience;
+  const TimePoint silent_since = now_ - kPatiencesInElection * setup_.patience;
   if (request.polled_at == kNever) {
     outbox_.poll(request.asked, is_sent ? std::optional(request.call.id) : std::nullopt);
     request.polled_at = time_of_polls();

@@ -88,7 +88,7 @@ void begin(node::Node& node, host_rpc::Call& call, node::Completion<Applied> don
 Prospect prospect_of(const node::Node& node) {
   const Status status = node.status();
   if (status.impairment != Impairment::none || !has_data(status)) return {};
-  return {status.role == Role::leader, true};
+  return {status.role == Role::leader, true, status.leader.has_value()};
 }
 
 std::optional<host_rpc::Answer> serve(node::Node& node, NodeId self, NodeId leader, IncomingCall& incoming,

@@ -24,6 +24,7 @@ struct Served {
 struct Prospect {
   bool has_all = false;
   bool has_stale_reads = false;
+  bool has_leader = false;  ///< it passes all calls on, but may lag
 };
 [[nodiscard]] Prospect prospect_of(const node::Node& node);
 
