@@ -46,8 +46,12 @@ TEST_CASE_METHOD(HostCluster, "a recovered group and its old replicas keep their
   PlacementOptions options;
   options.timeout = std::chrono::seconds(3);
   std::string reason;
-  // On a busy machine, the timeout may come before the group has tried to start.
-  REQUIRE(comes_true([&] { return placement.recover(plan, options, &reason).error() == errc::no_snapshot; }));
+  // The error comes at the timeout. On a busy machine, the group may not have tried to start by then.
+  std::error_code error = errc::timeout;
+  for (; error == errc::timeout && options.timeout < std::chrono::minutes(1); options.timeout *= 2)
+    error = placement.recover(plan, options, &reason).error();
+  CAPTURE(reason);
+  REQUIRE(error == errc::no_snapshot);
   CHECK(reason.find("Implement begin_snapshot()") != std::string::npos);
   running = {};
 
