@@ -140,6 +140,22 @@ TEST_CASE_METHOD(Routed, "a host that stops lets its routed commands complete, a
   CHECK_FALSE(stopped.get());
 }
 
+TEST_CASE_METHOD(Routed, "a host that stops drains the calls that an ordered client holds back") {
+  const OrderedClient client = home().ordered_client({1}, 60s);
+  *is_leader_paused = true;
+  std::vector<std::future<Applied>> results;
+  while (results.size() < 1100) results.push_back(client.async_submit(Bytes("1"), asio::use_future));
+  StopOptions options;
+  options.drain_timeout = 60s;
+  auto stopped = std::async(std::launch::async, [&] { return home().stop(options); });
+  CHECK(comes_true([this] { return home().query({9}, "").error() == errc::stopped; }));
+  auto late = client.async_submit(Bytes("1"), asio::use_future);
+  *is_leader_paused = false;
+  for (auto& result : results) REQUIRE_NOTHROW(result.get());
+  CHECK_THROWS_WITH(late.get(), Catch::Contains(make_error_code(errc::stopped).message()));
+  CHECK_FALSE(stopped.get());
+}
+
 TEST_CASE_METHOD(Routed, "a routed query that throws fails one replica, and its group goes on") {
   ReadOptions options;
   options.timeout = 60s;

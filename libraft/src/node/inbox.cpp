@@ -68,9 +68,9 @@ void Inbox::log(LogLevel level, std::string_view line) {
   if (logger_ && logger_->is_enabled(level)) base::with_retries([&] { logger_->log(level, base::printable(line)); });
 }
 
-void Inbox::put(Request&& request) {
+void Inbox::put(Request&& request, Source source) {
   const std::size_t bytes = charged_bytes(request);
-  IncomingRequest incoming{std::move(request), {}};
+  IncomingRequest incoming{std::move(request), {}, source};
   try {
     add(incoming, bytes);
   } catch (const std::bad_alloc&) {

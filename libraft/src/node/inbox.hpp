@@ -30,10 +30,14 @@ struct PeerNotice {
 /// An item from the transport.
 using Delivery = std::variant<Message, PeerNotice>;
 
+/// An ordered client makes requests for calls that began before a stop, so a node that drains still takes those.
+enum class Source : bool { user, ordered_client };
+
 /// A request that found the inbox full still passes through it, because it must complete on the protocol lane.
 struct IncomingRequest {
   Request request;
   std::error_code refused;  ///< why the request was refused; empty if it was not
+  Source source = Source::user;
 };
 
 /// True for the requests that control the node itself, or that their callers bound: the bounds do not apply to them.
@@ -54,7 +58,7 @@ class Inbox final : public MessageSink {
   void log(LogLevel level, std::string_view line) override;
 
   /// If the inbox is full, the request comes out as refused with errc::overloaded.
-  void put(Request&& request);
+  void put(Request&& request, Source source = Source::user);
   /// Also refuses the requests that do not fit into `share`. Call it before other threads use the inbox.
   void charge_to(RequestShare& share) { share_ = &share; }
 

@@ -242,6 +242,7 @@ void Node::on_stop(StopRequest request) {
 
 void Node::begin_to_stop() {
   stopping_ = Stopping::handing_over;
+  busy_clients_.begin_drain();
   if (state_ == NodeState::created) enter(NodeState::stopping);
   if (recovery_) recovery_->cancel();
   if (retired_) retired_->cancel_restore();
@@ -271,7 +272,8 @@ void Node::advance_stop() {
     stopping_ = Stopping::draining;
     stop_deadline_ = deadline_after(runtime_.now(), stop_options_.drain_timeout);
   }
-  if (driver_->requests_waiting() == 0 || runtime_.now() >= stop_deadline_) close();
+  const bool is_drained = driver_->requests_waiting() == 0 && busy_clients_.are_idle();
+  if (is_drained || runtime_.now() >= stop_deadline_) close();
 }
 
 void Node::close() {

@@ -32,25 +32,6 @@ void release_batch(const NodeOptions& options, std::vector<Item>& batch) {
   options.sleep_interval == Duration::zero() ? batch.clear() : base::recycle(batch);
 }
 
-Consistency consistency_of(const ReadOptions& options) {
-  return options.max_age == Duration::zero() ? options.consistency : Consistency::linearizable;
-}
-
-/// After a restart, the own commit index can be far behind.
-void read_recent_commit(Node& node, const Runtime& clock, Duration timeout, Completion<Applied> done) {
-  auto on_read = [pass_on = std::move(done)](std::error_code error, LogIndex index) mutable {
-    pass_on(error == errc::timeout ? errc::no_leader : error, {index, {}, {}});
-  };
-  auto on_leader = [&node, &clock, deadline = deadline_after(clock.now(), timeout),
-                    read = detail::make_completion<std::error_code, LogIndex>(std::move(on_read))](
-                       std::error_code error, NodeId) mutable {
-    ReadOptions options;
-    options.timeout = deadline - clock.now();
-    error ? end_with(read, error) : node.read_index(options, std::move(read));
-  };
-  node.wait_leader(timeout, detail::make_completion<std::error_code, NodeId>(std::move(on_leader)));
-}
-
 }  // namespace
 
 Node::Node(NodeOptions options, Components components, Runtime& runtime, Randomness randomness)
@@ -113,32 +94,6 @@ void Node::submit_call(protocol::Submission call, Duration timeout, Completion<A
   const TimePoint now = runtime_.now();
   call.deadline = deadline_after(now, timeout);
   inbox_.put(SubmitRequest{std::move(call), std::move(done), now});
-}
-
-std::shared_ptr<Sequencer> Node::sequencer(Duration timeout) {
-  return std::make_shared<Sequencer>(own_sessions(), timeout);
-}
-
-std::shared_ptr<OwnSessions> Node::own_sessions() {
-  const std::lock_guard lock(options_mutex_);
-  if (own_sessions_) return own_sessions_;
-  const auto submit = [this](Bytes command, SubmitOptions options, std::uint32_t window, Completion<Applied> done) {
-    submit_call({std::move(command), std::move(options.client), options.sequence, options.since, {}, false, window},
-                options.timeout, std::move(done));
-  };
-  const auto pause = [this](Duration time, Completion<Applied> done) {
-    inbox_.put(PauseRequest{deadline_after(runtime_.now(), time), std::move(done)});
-  };
-  const auto release = [this](Bytes bytes, Completion<Applied> done) {
-    submit_call({std::move(bytes), {}, 0, {}, {}, false, 0, false, true}, SubmitOptions().timeout, std::move(done));
-  };
-  OwnSessions::Target target{runtime_,
-                             submit,
-                             std::bind_front(&Node::query, this),
-                             std::bind_front(read_recent_commit, std::ref(*this), std::cref(runtime_)),
-                             pause,
-                             release};
-  return own_sessions_ = std::make_shared<OwnSessions>(std::move(target), start_, options_.id, false);
 }
 
 void Node::release_replies(LogIndex upto) try {
@@ -343,6 +298,7 @@ void Node::take_inbox() noexcept {
   }
   take_requests();
   if (driver_) driver_->end_round();
+  if (stopping_ == Stopping::draining) advance_stop();  // the last ordered client may have become idle
   shrink_if_asleep();
 }
 
@@ -410,23 +366,12 @@ void Node::take(IncomingRequest&& incoming) {
     if (driver_) driver_->deliver(core::LogHeld{request->from});  // the next core begins by holding everything
     return;
   }
-  const std::error_code error = state_ == NodeState::running ? incoming.refused : refusal();
+  const std::error_code error = admits(incoming.source) ? incoming.refused : refusal();
   if (!error && driver_) return driver_->take(std::move(incoming.request));
   if (std::holds_alternative<ProposeRequest>(incoming.request)) ++reporter_.metrics().proposals_refused;
   if (error) return end_with(incoming.request, error);
   parked_.take(std::move(incoming.request), runtime_.now(), options_.core.election_timeout);
   arm();
-}
-
-void Node::on_pause(PauseRequest request) {
-  if (state_ != NodeState::running) return end_with(request.done, refusal());
-  base::with_retries([&] { return pauses_.emplace(request.deadline, Completion<Applied>()); })->second =
-      std::move(request.done);
-  arm();
-}
-
-void Node::end_pauses(TimePoint now) {
-  while (!pauses_.empty() && pauses_.begin()->first <= now) pauses_.extract(pauses_.begin()).mapped()({}, {});
 }
 
 void Node::on_placement(const PlacementRequest& request) {

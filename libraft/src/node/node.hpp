@@ -16,6 +16,7 @@
 
 #include "base/memory/boxed.hpp"
 #include "node/budget/shared_budget.hpp"
+#include "node/client/busy_clients.hpp"
 #include "node/client/parked_requests.hpp"
 #include "node/driver.hpp"
 #include "node/inbox.hpp"
@@ -229,6 +230,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   [[nodiscard]] std::shared_ptr<OwnSessions> own_sessions();
   /// Any thread. A leader has all replicas drop the replies of the callers that are silent since this index.
   void release_replies(LogIndex upto);
+  [[nodiscard]] bool admits(Source source) const;
   void on_pause(PauseRequest request);
   void end_pauses(TimePoint now);
   void on_placement(const PlacementRequest& request);
@@ -342,6 +344,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   MemberJob<&Node::on_timer> timer_job_{*this};
   TimePoint armed_ = kNever;
   Inbox inbox_;
+  BusyClients busy_clients_{[this] { inbox_.wake(); }};
   std::vector<Delivery> deliveries_;
   std::vector<IncomingRequest> requests_;
   Fill deliveries_taken_;  // by the last drain

@@ -194,4 +194,9 @@ inline void end_with(Request& request, std::error_code error) {
   return timeout >= kNever - now ? kNever : now + timeout;
 }
 
+/// Returns the consistency of the request for a read with these options.
+[[nodiscard]] inline Consistency consistency_of(const ReadOptions& options) {
+  return options.max_age == Duration::zero() ? options.consistency : Consistency::linearizable;
+}
+
 }  // namespace libraft::node

@@ -45,6 +45,7 @@ void Router::submit_in_order(GroupId group, Bytes command, SubmitOptions options
   call.since = options.since;
   call.data = std::move(command);
   call.window = window;
+  request.is_of_client = window != 0;
   admit(std::move(request));
 }
 
@@ -64,6 +65,7 @@ std::shared_ptr<node::OwnSessions> Router::own_sessions(GroupId group) {
   const auto request_of = [this, group](Duration timeout, node::Completion<Applied> done) {
     Request request{{}, node::deadline_after(runtime_.now(), timeout), std::move(done)};
     request.call.group = group;
+    request.is_of_client = true;
     return request;
   };
   const auto locate = [this, request_of](Duration timeout, node::Completion<Applied> done) {
@@ -80,22 +82,28 @@ std::shared_ptr<node::OwnSessions> Router::own_sessions(GroupId group) {
     request.call.data = std::move(bytes);
     admit(std::move(request));
   };
-  node::OwnSessions::Target target{runtime_,
-                                   std::bind_front(&Router::submit_in_order, this, group),
-                                   std::bind_front(&Router::query, this, group),
-                                   locate,
-                                   pause,
-                                   release};
+  const auto read = [this, group](std::string text, ReadOptions options, node::Completion<Applied> done) {
+    Request request = query_of(group, std::move(text), options, std::move(done));
+    request.is_of_client = true;
+    admit(std::move(request));
+  };
+  node::OwnSessions::Target target{
+      runtime_, busy_clients_, std::bind_front(&Router::submit_in_order, this, group), read, locate, pause, release};
   auto made = std::make_shared<node::OwnSessions>(std::move(target), setup_.origin, setup_.self, true);
   return own_.emplace(group, std::move(made)).first->second;
 }
 
 void Router::query(GroupId group, std::string request, ReadOptions options, node::Completion<Applied> done) {
+  admit(query_of(group, std::move(request), options, std::move(done)));
+}
+
+Router::Request Router::query_of(GroupId group, std::string request, ReadOptions options,
+                                 node::Completion<Applied> done) const {
   Kind kind = options.consistency == Consistency::local ? Kind::local_query : Kind::query;
   if (options.max_age != Duration::zero()) kind = Kind::bounded_query;
-  admit({{0, 0, group, kind, false, {}, {}, 0, {}, Bytes(std::move(request)), options.max_age},
-         node::deadline_after(runtime_.now(), options.timeout),
-         std::move(done)});
+  return {{0, 0, group, kind, false, {}, {}, 0, {}, Bytes(std::move(request)), options.max_age},
+          node::deadline_after(runtime_.now(), options.timeout),
+          std::move(done)};
 }
 
 void Router::read_commands(GroupId group, LogIndex from, FeedOptions options, node::Completion<CommandBatch> done) {
@@ -192,8 +200,8 @@ void Router::handle(Input& input) {
           [&](Polled& polled) { outbox_.add(polled.caller, result_of(polled.poll)); },
           [&](PollAnswered& answered) { on_poll_result(answered.host, answered.result); },
           [&](Drain& drain) {
-            is_draining_ = true;
-            drains_.push_back(std::move(drain.done));
+            busy_clients_.begin_drain();
+            if (drain.done) drains_.push_back(std::move(drain.done));
           },
           [&](Hosts& hosts) { on_hosts(std::move(hosts)); },
           [&](Closed&) {
@@ -224,7 +232,7 @@ void Router::end_turn() {
   begin_waiting_commands();
   send_waiting_calls();
   pass_commands_on();
-  if (of_users_ == 0) {
+  if (!drains_.empty() && of_users_ == 0 && busy_clients_.are_idle()) {
     for (node::Completion<>& done : std::exchange(drains_, {})) done({});
   }
   if (requests_.size() == 0) timers_.clear();

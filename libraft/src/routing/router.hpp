@@ -105,8 +105,9 @@ class LIBRAFT_EXPORT Router {
     TimePoint deadline;
     node::Completion<Applied> done;
     std::size_t bytes = 0;
-    NodeId relayed_for = {};  ///< zero for a request of a user
-    bool is_pause = false;    ///< it only waits for its deadline
+    NodeId relayed_for = {};    ///< zero for a request of a user
+    bool is_pause = false;      ///< it only waits for its deadline
+    bool is_of_client = false;  ///< an ordered client makes it, for a call that a drain waits for
 
     std::optional<Sessions::Name> name = {};  ///< if the router has named the command
     TimePoint due_at = kNever;                ///< of the next attempt
@@ -165,7 +166,7 @@ class LIBRAFT_EXPORT Router {
     host_rpc::PollResult result;
   };
   struct Drain {
-    node::Completion<> done;
+    node::Completion<> done;  ///< empty if an ordered client has just become idle
   };
   struct Closed {};
   using Input = std::variant<Request, Called, Answered, Polled, PollAnswered, Hosts, Drain, Closed>;
@@ -173,6 +174,8 @@ class LIBRAFT_EXPORT Router {
   // router.cpp: the way in, and the turns.
   void submit_in_order(GroupId group, Bytes command, SubmitOptions options, std::uint32_t window,
                        node::Completion<Applied> done);
+  [[nodiscard]] Request query_of(GroupId group, std::string request, ReadOptions options,
+                                 node::Completion<Applied> done) const;
   [[nodiscard]] std::shared_ptr<node::OwnSessions> own_sessions(GroupId group);
   void admit(Request&& request);
   void on_posted() noexcept;
@@ -228,6 +231,7 @@ class LIBRAFT_EXPORT Router {
   const std::shared_ptr<Postbox<Input>> postbox_;
   const std::shared_ptr<Postbox<Served>> served_;
   std::atomic<std::size_t> bytes_ = 0;
+  node::BusyClients busy_clients_{[this] { postbox_->put(Drain{}); }};
   std::mutex own_mutex_;
   // By own_mutex_:
   std::unordered_map<GroupId, std::shared_ptr<node::OwnSessions>> own_;
@@ -250,7 +254,6 @@ class LIBRAFT_EXPORT Router {
   TimePoint commands_due_ = kNever;  // the next look at those that linger
   std::size_t of_users_ = 0;         // see Request::is_of_user()
   base::Retrying<std::vector, node::Completion<>> drains_;
-  bool is_draining_ = false;
   bool is_closed_ = false;
 };
 

@@ -26,7 +26,7 @@ void Router::begin(Request&& request) {
   Request& open = *requests_.find(id);
   open.call.id = id;
   if (open.is_of_user()) ++of_users_;
-  if (is_closed_ || is_draining_) return end(open, errc::stopped);
+  if (is_closed_ || (busy_clients_.is_draining() && !open.is_of_client)) return end(open, errc::stopped);
   base::with_retries([&] {
     const bool is_own_release = open.call.kind == Kind::release && open.relayed_for == NodeId{};
     if (is_own_release && !routes_[open.call.group].own) return end(open, errc::cluster_too_old);

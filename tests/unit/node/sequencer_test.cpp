@@ -91,6 +91,21 @@ TEST_CASE_METHOD(OrderWorld, "no command of an ordered client runs after one tha
   CHECK(home->machine->commands == Texts{"a"});
 }
 
+TEST_CASE_METHOD(OrderWorld, "a stop drains the calls that an ordered client holds back or repeats") {
+  losses = 1;
+  submit({"a", "b"});
+  client->query("", {}, note());
+  client->submit(Bytes("c"), note());
+  StopOptions options;
+  options.drain_timeout = 60s;
+  const auto stopped = home->stop(options);
+  home->runtime->run_all();
+  client->submit(Bytes("late"), note());
+  CHECK(results() == Texts{"1", "2", "a,b,", "3", text_of(errc::stopped)});
+  pass(100ms);
+  CHECK(stopped->is_done());
+}
+
 TEST_CASE_METHOD(OrderWorld, "an unknown outcome ends an ordered client") {
   losses = 1000;
   submit({"a", "b"});

@@ -1,6 +1,7 @@
 // OwnSessions: names the sessions that one start of a node or a router has in one group, and releases them.
 #pragma once
 
+#include "node/client/busy_clients.hpp"
 #include "node/request.hpp"
 #include "protocol/sessions/owner.hpp"
 
@@ -22,9 +23,11 @@ namespace libraft::node {
 /// those of closed clients, many in one entry. Thread-safe. Its requests keep it alive.
 class OwnSessions : public std::enable_shared_from_this<OwnSessions> {
  public:
-  /// A node, or a group behind a router. A completion may run inside the call.
+  /// A node, or a group behind a router. A completion may run inside the call. While it drains, it still
+  /// takes these requests.
   struct Target {
     const Runtime& clock;
+    BusyClients& busy;
     /// The number is protocol::Stamp::window.
     std::function<void(Bytes, SubmitOptions, std::uint32_t, Completion<Applied>)> submit;
     std::function<void(std::string, ReadOptions, Completion<Applied>)> query;

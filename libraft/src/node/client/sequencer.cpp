@@ -66,14 +66,16 @@ bool Sequencer::has_ended() {
 void Sequencer::add(Call call) {
   Lock lock(mutex_);
   const bool is_full = !calls_.empty() && (calls_.size() >= kCallsMax || bytes_ + call.data.size() > kBytesMax);
-  if (is_full) call.data = {};
+  if (!std::exchange(is_busy_, true)) target_.busy.enter();
+  const bool is_late = target_.busy.is_draining();
+  if (is_full || is_late) call.data = {};
   ++(call.read ? queries_ : commands_);
   call.sequence = commands_;
   call.queries = queries_;
   call.deadline = deadline_after(target_.clock.now(), timeout_);
   bytes_ += call.data.size();
   calls_.push_back(std::move(call));
-  if (is_full) end(first_ + calls_.size() - 1, errc::overloaded);
+  if (is_full || is_late) end(first_ + calls_.size() - 1, is_late ? errc::stopped : errc::overloaded);
   advance(lock);
 }
 
@@ -125,7 +127,7 @@ void Sequencer::end(std::uint64_t number, std::error_code error, Applied result)
 
 void Sequencer::advance(Lock& lock) {
   if (std::exchange(is_advancing_, true)) return;
-  while (complete_oldest(lock) || send_next(lock) || tell_idle(lock)) continue;
+  while (complete_oldest(lock) || send_next(lock) || tell_idle(lock) || leave(lock)) continue;
   is_advancing_ = false;
 }
 
@@ -178,6 +180,14 @@ bool Sequencer::tell_idle(Lock& lock) {
   lock.unlock();
   is_closed ? sessions_->close(std::exchange(number_, 0))
             : sessions_->on_idle(OwnSessions::Kind::ordered, number_, sequence, std::exchange(kept_bytes_, 0));
+  lock.lock();
+  return true;
+}
+
+bool Sequencer::leave(Lock& lock) {
+  if (!calls_.empty() || !std::exchange(is_busy_, false)) return false;
+  lock.unlock();
+  target_.busy.leave();
   lock.lock();
   return true;
 }

@@ -71,10 +71,11 @@ class LIBRAFT_EXPORT Sequencer : public std::enable_shared_from_this<Sequencer> 
   void repeat(std::uint64_t number);
   void end(std::uint64_t number, std::error_code error, Applied result = {});
   void advance(Lock& lock);
-  // These three return false if they have nothing to do.
+  // These four return false if they have nothing to do.
   [[nodiscard]] bool complete_oldest(Lock& lock);
   [[nodiscard]] bool send_next(Lock& lock);
   [[nodiscard]] bool tell_idle(Lock& lock);
+  [[nodiscard]] bool leave(Lock& lock);
   [[nodiscard]] bool is_outdated(const Call& query) const;
   void read_again();
   [[nodiscard]] Duration pause_length() const;
@@ -107,6 +108,7 @@ class LIBRAFT_EXPORT Sequencer : public std::enable_shared_from_this<Sequencer> 
   unsigned pauses_ = 0;  // since the last success
   bool is_advancing_ = false;
   bool is_closed_ = false;
+  bool is_busy_ = false;  // it counts in Target::busy
 
   // By the thread that advances:
   std::uint64_t number_ = 0;  // of the session, from the first command until its release
