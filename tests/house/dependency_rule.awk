@@ -224,7 +224,7 @@ function subsystem_of(name) {
 }
 
 function is_above_subsystems(name) {
-  return name ~ /node\/(node|lifecycle|restart|driver|inbox|status_board)\.[ch]pp$/
+  return name ~ /node\/(node|node_clients|lifecycle|restart|driver|inbox|status_board)\.[ch]pp$/
 }
 
 # A subsystem knows neither another one nor the driver. recovery/ runs instead of the driver, and serves snapshots too.
