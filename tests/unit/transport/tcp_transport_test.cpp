@@ -3,6 +3,8 @@
 #include "unit/runtime/node_fixture.hpp"
 #include "unit/transport/tcp_fixture.hpp"
 
+#include <chrono>
+#include <condition_variable>
 #include <map>
 
 using namespace libraft;
@@ -84,10 +86,12 @@ TEST_CASE("without TLS, a node connects only to this machine") {
 
 TEST_CASE("each connection brings the greeting of the peer") {
   std::mutex mutex;
+  std::condition_variable changed;
   std::map<std::uint64_t, std::string> heard;  // by mutex
   const auto hear = [&](NodeId peer, std::string_view greeting) {
     const std::lock_guard lock(mutex);
     heard[peer.value] = greeting;
+    changed.notify_all();
   };
   TcpOptions options;
   options.greeting = "http://one";
@@ -96,9 +100,10 @@ TEST_CASE("each connection brings the greeting of the peer") {
   options.greeting = "http://two";
   TcpNode second(2, options);
   first.know({2});
-  // The node that dialled hears the greeting before it can send, and the other one before it receives.
   CHECK(reaches(first, 2, second));
-  const std::lock_guard lock(mutex);
+  // The node that dialled sends the messages that wait before it passes the greeting on.
+  std::unique_lock lock(mutex);
+  CHECK(changed.wait_for(lock, std::chrono::seconds(30), [&] { return heard.size() == 2; }));
   CHECK(heard == std::map<std::uint64_t, std::string>{{1, "http://one"}, {2, "http://two"}});
 }
 
