@@ -14,6 +14,7 @@ namespace {
 constexpr int kRepairWarningAfter = 3;
 constexpr int kTransferSilenceMax = 5;
 constexpr int kTransferRetryAfter = 2;
+constexpr int kLeaderSilenceMax = 5;
 
 /// The answers of one round are not simultaneous. If a second one agrees, no leader with the entry ran in between.
 constexpr unsigned kMinorityRounds = 2;
@@ -47,6 +48,7 @@ void Repair::on_state_saved(const Context& context, const SnapshotMeta& meta) {
 
 void Repair::advance(const Context& context) {
   transfer_.reset();
+  leader_silent_since_ = kNever;
   minority_rounds_ = 0;
   pause_ = context.options.core.heartbeat_interval;
   plan_.missing() ? ask(context) : rebuild(context, plan_.stored().loss);
@@ -140,7 +142,12 @@ void Repair::on_leader(const Context& context, const Routing& route, const Appen
     context.actions.emplace_back(Message{rpc::reply_to(route, self_.metadata.founder, {}).route, refusal});
     return;
   }
-  if (can_ask(context.options) && core::is_member(peers(context.options), route.from)) return;
+  if (can_ask(context.options) && core::is_member(peers(context.options), route.from)) {
+    if (peers(context.options).versions.cluster >= kNotesClusterVersion) return;
+    // Only a handshake speaks for RPCs. Below that version, its sender may have returned to a release without them.
+    leader_silent_since_ = std::min(leader_silent_since_, context.now);
+    if (context.now - leader_silent_since_ < kLeaderSilenceMax * context.options.core.election_timeout) return;
+  }
   context.actions.emplace_back(Mark::repair_left_to_leader);
   report(context, LogLevel::warning,
          fmt::format("cutting the log before {}; the leader, node {}, sends the rest again", missing_text(),
@@ -200,6 +207,7 @@ void Repair::take(const Context& context, const Routing& route, const rpc::Entri
   // Large entries on a slow link outlast their round. Only an answer without entries can be outdated.
   const bool is_of_this_repair = offer.round - self_.random <= round_ - self_.random;
   const bool is_current = offer.round == round_;
+  if (is_of_this_repair && offer.leads_in != Term{}) leader_silent_since_ = kNever;
   if (transfer_ || !is_of_this_repair) return;
   if (self_.metadata.founder != Incarnation{} && route.founder != self_.metadata.founder) {
     // The sender has nothing of this cluster, and its ids may mean other entries.

@@ -132,6 +132,7 @@ class Repair {
   std::optional<Transfer> transfer_;
   TimePoint transfer_retry_at_;
   TimePoint warn_at_ = kNever;
+  TimePoint leader_silent_since_ = kNever;  // the first heartbeat since its last answer, if it may lack RPCs
 };
 
 }  // namespace libraft::protocol
