@@ -68,7 +68,7 @@ class Round {
   }
 
   struct Logs {
-    std::uint64_t losses = 0;  ///< elections and dropped messages, after which commands are sent again
+    std::uint64_t elections = 0;  ///< after which commands are sent again
     std::map<GroupId, LogIndex> last;
   };
   [[nodiscard]] Logs look_at_logs() {
@@ -76,7 +76,7 @@ class Round {
     for (const GroupId group : members_.groups()) {
       for (const auto& [id, node] : members_.replicas(group)) {
         const Metrics metrics = node->metrics();
-        logs.losses += metrics.leader_changes + metrics.messages_dropped;
+        logs.elections += metrics.leader_changes;
         logs.last[group] = std::max(logs.last[group], node->status().log_last.index);
       }
     }
@@ -95,7 +95,7 @@ class Round {
     std::uint64_t spare = 0;
     for (const auto& [group, last] : after.last) spare += ledger_->spare_entries(group, before.last.at(group), last);
     const std::uint64_t releases_max = ledger_->clients() + members_.size() * after.last.size();
-    expect(spare <= releases_max || after.losses != before.losses,
+    expect(spare <= releases_max || after.elections != before.elections,
            fmt::format("{} entries have no new command, and at most {} are releases", spare, releases_max));
   }
 
