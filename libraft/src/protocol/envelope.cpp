@@ -33,6 +33,11 @@ class HeadWriter {
   std::size_t size_ = 0;
 };
 
+/// Unlike starts_with(), this needs no call of memcmp().
+bool begins_with_mark(const HeadReader& in, std::string_view mark) {
+  return in.rest.size() >= 2 && in.rest[0] == mark[0] && in.rest[1] == mark[1];
+}
+
 bool read_origin(HeadReader& in, Envelope& envelope) {
   const std::string_view key = envelope.session;
   if (!envelope.is_named() && key.front() != kOriginSession) return false;
@@ -122,27 +127,29 @@ void add_time(WallTime time, std::span<Bytes> entries) {
   }
 }
 
-std::optional<Envelope> open_envelope(const Bytes& entry) {
-  std::optional<Envelope> envelope;  // the only result, so that it is built in place
-  if (!has_envelope(entry.view())) return envelope;
+bool read_envelope(const Bytes& entry, Envelope& envelope) {
+  if (!has_envelope(entry.view())) return false;
   HeadReader in{entry.view().substr(kEnvelopeMagic.size())};
-  envelope.emplace();
-  if (in.rest.size() >= kTimeBytes && in.rest.starts_with(kTimeMark)) {
+  if (in.rest.size() >= kTimeBytes && begins_with_mark(in, kTimeMark)) {
     const auto count = static_cast<WallTime::rep>(base::get_number(in.bytes(kTimeBytes), kTimeMark.size()));
-    envelope->time = WallTime(WallTime::duration(count));
+    envelope.time = WallTime(WallTime::duration(count));
     in.has_failed = count <= 0;
   }
-  const bool forgets = envelope->stamp.forgets_clients = in.rest.starts_with(kForgetMark);
-  const bool releases = envelope->stamp.releases_sessions = in.rest.starts_with(kReleaseMark);
+  const bool forgets = envelope.stamp.forgets_clients = begins_with_mark(in, kForgetMark);
+  const bool releases = envelope.stamp.releases_sessions = begins_with_mark(in, kReleaseMark);
   if (forgets || releases) in.bytes(kForgetMark.size());
-  const std::string_view key = envelope->session = in.bytes(in.varint());
-  const bool is_valid = key.empty() || (key.size() <= 1 + SubmitOptions::kClientBytesMax && read_stamp(in, *envelope));
-  envelope->command = entry.slice(entry.size() - in.rest.size(), entry.size());
+  const std::string_view key = envelope.session = in.bytes(in.varint());
+  const bool is_valid = key.empty() || (key.size() <= 1 + SubmitOptions::kClientBytesMax && read_stamp(in, envelope));
+  envelope.command = entry.slice(entry.size() - in.rest.size(), entry.size());
   const bool is_request =
-      envelope->stamp.has_command() ||
-      (key.starts_with(kOriginSession) && (forgets ? in.rest.empty() : release_in(envelope->command).has_value()));
-  if (!is_valid || in.has_failed || !is_request) envelope.reset();
-  return envelope;
+      envelope.stamp.has_command() ||
+      (key.starts_with(kOriginSession) && (forgets ? in.rest.empty() : release_in(envelope.command).has_value()));
+  return is_valid && !in.has_failed && is_request;
+}
+
+std::optional<Envelope> open_envelope(const Bytes& entry) {
+  Envelope envelope;
+  return read_envelope(entry, envelope) ? std::optional(std::move(envelope)) : std::nullopt;
 }
 
 }  // namespace libraft::protocol

@@ -90,6 +90,8 @@ void append_envelope(const Stamp& stamp, std::string_view client, std::string_vi
 /// Gives each entry an envelope with `time`, which is not zero. Those that begin with the magic number have one
 /// without.
 void add_time(WallTime time, std::span<Bytes> entries);
+/// Fills a blank `envelope` in place, for the path that each command takes. Returns false if the entry is malformed.
+[[nodiscard]] bool read_envelope(const Bytes& entry, Envelope& envelope);
 /// Returns nullopt if the entry is malformed. Exported for the checks of the testkit.
 [[nodiscard]] LIBRAFT_EXPORT std::optional<Envelope> open_envelope(const Bytes& entry);
 

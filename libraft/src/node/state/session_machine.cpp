@@ -16,11 +16,26 @@
 namespace libraft::node {
 namespace {
 
+/// In entries. A processor drops prefetches if too many are open.
+constexpr std::ptrdiff_t kPrefetchDistance = 8;
+
+/// Another thread has written the entry, so its head would be a cache miss, or two if it crosses a line.
+void prefetch_head(std::string_view entry) {
+  constexpr std::size_t kUsualHeadBytes = 40;
+  platform::prefetch(entry.data());
+  platform::prefetch(entry.data() + std::min(entry.size(), kUsualHeadBytes));
+}
+
 /// A committed entry is never skipped, so this fails the node.
+void read_envelope_at(LogIndex index, const Bytes& entry, protocol::Envelope& blank) {
+  if (!protocol::read_envelope(entry, blank))
+    throw std::runtime_error(fmt::format("entry {} has a malformed head of a session", index.value));
+}
+
 protocol::Envelope envelope_at(LogIndex index, const Bytes& entry) {
-  auto envelope = protocol::open_envelope(entry);
-  if (!envelope) throw std::runtime_error(fmt::format("entry {} has a malformed head of a session", index.value));
-  return *std::move(envelope);
+  protocol::Envelope envelope;
+  read_envelope_at(index, entry, envelope);
+  return envelope;
 }
 
 /// The log is compacted behind a placeholder, so the state must be durable first.
@@ -51,27 +66,30 @@ void SessionMachine::apply(ApplyBatch& batch) {
     protocol::Envelope envelope;
     Verdict verdict = Verdict::execute;
   };
-  std::vector<Judged> judged;
+  std::vector<Judged> judged(batch.size(), Judged{});  // GCC copies a blank one faster than it clears one
   // The replies of these sessions go at that entry, wherever the batch ends.
   std::map<LogIndex, std::vector<std::string>> released;
   std::vector<AppliedCommand> commands;
-  judged.reserve(batch.size());
   commands.reserve(batch.size());
-  // Another thread has written the entries, so each head would be a cache miss of its own.
-  for (const AppliedCommand& entry : batch) platform::prefetch(entry.command().data());
+  auto ahead = batch.begin();
+  auto place = judged.begin();
   for (const AppliedCommand& entry : batch) {
+    for (; ahead != batch.end() && &*ahead - &entry < kPrefetchDistance; ++ahead) prefetch_head(ahead->command());
     const LogIndex index = entry.id().index;
-    protocol::Envelope envelope =
-        is_wrapped(entry) ? envelope_at(index, entry.bytes()) : protocol::Envelope{{}, {}, entry.bytes()};
+    auto& [envelope, verdict] = *place++;
+    if (is_wrapped(entry)) {
+      read_envelope_at(index, entry.bytes(), envelope);
+    } else {
+      envelope.command = entry.bytes();
+    }
     pass_time(index, envelope.time);
-    const Verdict verdict = envelope.session.empty() ? Verdict::execute : admit(envelope, index);
+    if (!envelope.session.empty()) verdict = admit(envelope, index);
     if (verdict == Verdict::execute && envelope.stamp.has_command()) {
       // The reply of a client needs the digest of its command.
       commands.emplace_back(entry.id(), envelope.has_client() ? envelope.command : std::move(envelope.command),
                             clock_.time());
     }
     if (verdict != Verdict::execute) apply_history_.on_skipped(index);
-    judged.push_back({std::move(envelope), verdict});
     if (table_.has_released()) released.emplace(index, table_.take_released());
   }
   ApplyBatch executed(std::move(commands), batch.last(), batch.state_machine_version());
