@@ -136,7 +136,8 @@ void Placer::on_greeted(const Greeted& greeted) {
   // Release 0.11.0 names no founder. The old side of a recovery may have removed this host too, but at a lower index.
   if (hello.is_removed && !is_removed_ && (!own || hello.commit >= own->commit)) {
     host_.log(LogLevel::warning,
-              "the cluster has removed this host, so it stops its groups. You may delete its folder");
+              "the cluster has removed this host, so it stops its groups. Keep its folder if the cluster was recovered "
+              "or restored without this host, because it may have the only copies of writes");
     is_removed_ = true;
     is_in_use_ = true;
     return hurry();
