@@ -362,8 +362,11 @@ class LIBRAFT_EXPORT GroupHost {
   [[nodiscard]] Result<Backup> back_up_set_aside(std::string_view id, std::string* reason = nullptr);
   /// Deletes a replica that is set aside, with its durable state. **Writes that only it has are lost.**
   ///
-  /// Returns `errc::invalid_argument` for an unknown id. `reason`, if given, receives a sentence about an error.
+  /// Returns `errc::invalid_argument` for an unknown id, and for a replica from which a recovery must continue.
+  /// `reason`, if given, receives a sentence about an error.
   [[nodiscard]] std::error_code discard_set_aside(std::string_view id, std::string* reason = nullptr);
+  /// Does the same, also if a recovery needs the replica. **That may destroy the last copy of a group.**
+  [[nodiscard]] std::error_code force_discard_set_aside(std::string_view id, std::string* reason = nullptr);
 
   /// Changes options of all groups on this host until it stops, as RaftNode::set_options does. The change also applies
   /// to groups that start later, after HostSetup::adjust.

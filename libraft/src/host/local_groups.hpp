@@ -84,7 +84,8 @@ class LIBRAFT_EXPORT LocalGroups {
   /// Then starts the group.
   [[nodiscard]] Task<Outcome> restore(GroupId group, const std::function<bool(Incarnation)>& is_restored,
                                       const std::function<Outcome(Storage&)>& write);
-  [[nodiscard]] Task<Outcome> discard(std::string id);
+  enum class Discard : std::uint8_t { unless_needed, forced };
+  [[nodiscard]] Task<Outcome> discard(std::string id, Discard mode);
   /// See GroupHost::back_up_set_aside.
   [[nodiscard]] Task<Result<Backup>> back_up(std::string id, std::string& reason);
 

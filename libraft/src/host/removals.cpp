@@ -270,14 +270,20 @@ Task<Outcome> LocalGroups::restore(GroupId group, const std::function<bool(Incar
 
 // Replicas that are set aside.
 
-Task<Outcome> LocalGroups::discard(std::string id) {
+Task<Outcome> LocalGroups::discard(std::string id, Discard mode) {
   std::optional<SetAside::Item> item = set_aside.find(id);
   if (!item) co_return unknown_id(id);
   const GroupId group = item->record.group;
   const Result<GroupTable::Claim> claim = co_await table->claim(group);
   if (!claim) co_return stop_failure();
-  // A replica that a full volume keeps in its place can go without a copy.
   item = set_aside.find(id);
+  if (item && mode != Discard::forced && set_aside.is_needed_by_recovery(*item)) {
+    co_return Failure{errc::invalid_argument,
+                      fmt::format("the recovery of {} needs {}, which may be its last copy. Complete the recovery, and "
+                                  "make room elsewhere if it lacks space. To lose the writes, force the deletion",
+                                  name_of(group), id)};
+  }
+  // A replica that a full volume keeps in its place can go without a copy.
   if (item && item->record.step == SetAsideRecord::Step::stopped && group != GroupId{}) {
     // Without room for a tombstone, the replica counts as a lost disk.
     const Outcome unwritten = store.write_tombstones(claim->groups(), item->record.is_forked);

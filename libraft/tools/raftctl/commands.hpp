@@ -50,6 +50,7 @@ struct Arguments {
   std::string set_aside = {};                     ///< the ids of replicas that are set aside
   bool is_dry_run = false;
   bool is_confirmed = false;  ///< the command asks no question
+  bool is_forced = false;     ///< the command also destroys data that a recovery needs
 };
 
 /// The output of a command.

@@ -145,6 +145,7 @@ void declare_placement(CommandLine& line, Arguments& given) {
   save.argument("replica", given.set_aside, "its id, as 'set-aside' shows it");
   save.argument("file", given.file, "the file or the pipe to write, or - for the standard output");
   discard.argument("replicas", given.set_aside, "their ids, separated by commas, or 'all'");
+  discard.flag("--force", given.is_forced, "also delete a replica that a recovery needs");
   for (CommandLine* const command : {&erase, &recover, &discard}) {
     command->flag("-y,--yes", given.is_confirmed, "do not ask at a terminal");
   }

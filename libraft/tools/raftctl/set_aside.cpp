@@ -114,7 +114,8 @@ Report discard_set_aside(const Cluster& cluster, const Arguments& given) {
   }
   std::uint64_t done = 0;
   for (const json::Value& replica : found.replicas) {
-    const std::string path = "/raft/set-aside/discard?replica=" + text_in(replica, "id");
+    const std::string path = fmt::format("/raft/set-aside/discard?replica={}{}", text_in(replica, "id"),
+                                         given.is_forced ? "&force=true" : "");
     const Answer answer = cluster.renewed().send(found.host.url, "POST", path);
     try {
       static_cast<void>(content_of(answer, found.host.url));

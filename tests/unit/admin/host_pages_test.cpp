@@ -192,6 +192,8 @@ TEST_CASE_METHOD(HostWithPages, "replicas that are set aside are protected and a
       CHECK_THAT(pages.respond("POST", path, query, "", true).body, contains_text("no_replica"));
     }
   }
+  CHECK(pages.respond("POST", "/raft/set-aside/discard", "replica=1-a&force=true", "", true).status == 404);
+  CHECK(pages.respond("POST", "/raft/set-aside/discard", "replica=1-a&force=maybe", "", true).status == 400);
   CHECK(pages.respond("POST", "/raft/set-aside/backup/piece", "id=a&offset=0").status == 403);
   CHECK(pages.respond("POST", "/raft/set-aside/backup/piece", "id=a&offset=0", "", true).status == 404);
   CHECK(pages.respond("POST", "/raft/placement/plan-recovery").status == 403);

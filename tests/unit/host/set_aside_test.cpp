@@ -1,4 +1,5 @@
 // What a host keeps when a replica must stop, and what it does with folders that return, with real threads and files.
+#include "storage/forwarding_files.hpp"
 #include "support/catch.hpp"
 #include "support/host_cluster.hpp"
 
@@ -8,6 +9,7 @@
 #include <libraft/storage/shared_log.hpp>
 #include <libraft/storage/wal_storage.hpp>
 
+#include <atomic>
 #include <filesystem>
 #include <fstream>
 
@@ -21,7 +23,63 @@ std::string count_through(const GroupHost& host, GroupId group) {
   return done ? std::string(done->reply.view()) : done.error().message();
 }
 
+/// Has no room for the record or the copy of a replica of group 1.
+class FullForCopies final : public storage::ForwardingFileSystem {
+ public:
+  using ForwardingFileSystem::ForwardingFileSystem;
+
+  Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
+    if (is_full && path.find("/set_aside/1-") != std::string::npos) return make_error_code(errc::no_space);
+    return ForwardingFileSystem::open(path, mode);
+  }
+
+  std::atomic<bool> is_full = true;
+};
+
 }  // namespace
+
+TEST_CASE("a host shows the size of the replica that a recovery needs, and discards it only by force") {
+  const bool is_forced = GENERATE(false, true);
+  const std::shared_ptr<FileSystem> disk = posix_file_system();
+  FullForCopies files(*disk);
+  HostCluster cluster;
+  cluster.start_all();
+  REQUIRE(!cluster.running[1]->placement().create_groups({{1}}));
+  REQUIRE(count_up(*cluster.running[1], 1) == "1");
+  REQUIRE(comes_true([&] {
+    const std::shared_ptr<RaftNode> replica = cluster.running[1]->group({1});
+    return replica && replica->query("");  // so it has the write
+  }));
+  const LogId last = cluster.running[1]->group({1})->status().log_last;
+  cluster.running = {};
+
+  HostSetup setup = cluster.setup_of(1);
+  setup.adjust_log = [&files, also = setup.adjust_log](SharedLogOptions& options) {
+    if (also) also(options);
+    options.files = &files;
+  };
+  GroupHost& host = cluster.start(std::move(setup));
+  host.placement().async_recover(host.placement().plan_recovery().value(), {}, [](auto&&...) {});
+  SetAsideReplica needed;
+  REQUIRE(comes_true([&] {
+    const std::vector<SetAsideReplica> listed = host.set_aside();
+    if (!listed.empty()) needed = listed.back();
+    return needed.group == GroupId{1};
+  }));
+  CHECK(needed.bytes > 0);
+  CHECK(needed.log_last >= last);
+  std::string reason;
+  CHECK(host.discard_set_aside(needed.id, &reason) == errc::invalid_argument);
+  CHECK_THAT(reason, contains_text("the recovery of group 1 needs " + needed.id));
+
+  if (is_forced) {
+    CHECK(!host.force_discard_set_aside(needed.id));
+  } else {
+    files.is_full = false;
+    CHECK(count_through(host, {1}) == "1");
+  }
+  CHECK(comes_true([&] { return host.set_aside().empty(); }));
+}
 
 TEST_CASE_METHOD(HostCluster, "hosts with cluster_exists have all writes when their unmounted disks are back") {
   namespace fs = std::filesystem;

@@ -62,8 +62,12 @@ HttpReply SetAsidePages::begin_backup(const HttpRequest& request) {
 
 HttpReply SetAsidePages::discard(const HttpRequest& request) {
   const std::string id = request.parameter("replica");
+  const std::string force = request.parameter("force", "false");
+  if (force != "true" && force != "false") return error_reply(400, "bad_query", "`force` must be true or false.");
   std::string reason;
-  if (const auto error = host_.discard_set_aside(id, &reason)) return failure_of(id, error, std::move(reason));
+  const std::error_code error =
+      force == "true" ? host_.force_discard_set_aside(id, &reason) : host_.discard_set_aside(id, &reason);
+  if (error) return failure_of(id, error, std::move(reason));
   return readable::json_reply(200, R"({"ok":true})");
 }
 

@@ -139,4 +139,14 @@ Outcome copy_replica(const ReplicaStore& store, const std::string& folder, SetAs
                                                   : GroupCopy(store, folder, record).run();
 }
 
+ReplicaExtent measure_replica(const ReplicaStore& store, const SetAsideRecord& record) {
+  if (record.group == routing::kPlacementGroup) return {bytes_in(store.files(), store.placement_folder()), {}};
+  const std::unique_ptr<Storage> replica = store.logs()->storage(record.group, record.occupant);
+  std::string ignored;
+  const Result<storage::OldData> old = storage::open_old_data(*replica, true, ignored);
+  if (!old) return {};
+  const RecoveredState& state = old->found.state;
+  return {state.log_bytes + (state.snapshot ? state.snapshot->size : 0), storage::survivor_of(old->found).last};
+}
+
 }  // namespace libraft::hosting

@@ -22,6 +22,8 @@ namespace {
 
 constexpr std::string_view kRecordSuffix = ".record";
 constexpr std::string_view kDiscardedSuffix = ".discarded";
+/// The records of all releases mark the source of a recovery with these words, so they must not change.
+constexpr std::string_view kRecoveryReason = "a recovery on this host has begun with it";
 constexpr std::size_t kRecordBytesMax = 1u << 20;
 
 std::string id_of(std::string_view prefix, std::uint64_t number) {
@@ -157,6 +159,13 @@ Outcome SetAside::settle(Item item) {
   const SetAsideRecord& record = item.record;
   Outcome failure;
   if (record.step == Step::stopped) failure = copy(item);
+  if (failure && item.bytes == 0) {
+    // An operator who needs room must not take the replica for empty.
+    const ReplicaExtent extent = measure_replica(store_, record);
+    item.bytes = extent.bytes;
+    item.last_in_place = extent.last;
+    show(item);
+  }
   if (!failure && (record.step == Step::copied || record.step == Step::recovering)) {
     const bool is_empty =
         record.step == Step::copied && record.last == LogId{} && !record.is_damaged && !record.has_state;
@@ -226,7 +235,7 @@ void SetAside::show(const Item& item) {
 Outcome SetAside::recover(SetAsideRecord record, Incarnation founder) {
   const GroupId group = record.group;
   const Unlisted unlisted(*this, group);
-  record.reason = "a recovery on this host has begun with it";
+  record.reason = kRecoveryReason;
   const Outcome failure = add(std::move(record));
   return failure ? failure : recover(group, founder);
 }
@@ -242,6 +251,7 @@ Outcome SetAside::recover(GroupId group, Incarnation founder) {
                                 [&](const Item& a, const Item& b) { return rank_of(a) < rank_of(b); });
   item.record.occupant = group == routing::kPlacementGroup ? Incarnation{} : founder;
   item.record.step = Step::recovering;
+  item.record.reason = kRecoveryReason;
   show(item);
   Outcome failure = write(item, Step::recovering);
   const std::string source = item.record.is_replayed ? replay_folder_of(item) : folder_of(item);
@@ -365,6 +375,13 @@ std::vector<GroupId> SetAside::unsettled() const {
 bool SetAside::has_lost_log() const {
   const std::lock_guard lock(mutex_);
   return !lost_logs_.empty();
+}
+
+bool SetAside::is_needed_by_recovery(const Item& item) const {
+  const SetAsideRecord& record = item.record;
+  if (record.reason != kRecoveryReason || record.step == Step::recovered || record.step == Step::discarded)
+    return false;
+  return record.step != Step::kept || store_.replicas_of(record.group).empty();
 }
 
 bool SetAside::owns_state(const Item& item) const {

@@ -33,6 +33,11 @@ class LIBRAFT_EXPORT SetAside {
     std::uint64_t bytes = 0;
     bool is_in_the_way = false;
     std::string lost_log = {};  ///< the path of a whole log, which has no record on the disk
+    LogId last_in_place = {};   ///< takes the place of `record.last` while the copy fails
+
+    [[nodiscard]] LogId last() const {
+      return record.step == SetAsideRecord::Step::stopped ? last_in_place : record.last;
+    }
   };
 
   SetAside(const HostSetup& setup, Process& process, ReplicaStore& store)
@@ -61,6 +66,8 @@ class LIBRAFT_EXPORT SetAside {
   [[nodiscard]] std::optional<Item> find(std::string_view id) const;
   [[nodiscard]] std::vector<GroupId> unsettled() const;
   [[nodiscard]] bool has_lost_log() const;
+  /// Returns true if a recovery has begun with this item, and the group has no newer replica here yet.
+  [[nodiscard]] bool is_needed_by_recovery(const Item& item) const;
   /// Returns true if the durable state of the group, if there is one, belongs to this item.
   [[nodiscard]] bool owns_state(const Item& item) const;
 

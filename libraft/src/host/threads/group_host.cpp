@@ -128,8 +128,8 @@ std::vector<SetAsideReplica> GroupHost::set_aside() const {
   std::vector<SetAsideReplica> replicas;
   for (hosting::SetAside::Item& item : impl_->local.set_aside.listed()) {
     const hosting::SetAsideRecord& record = item.record;
-    replicas.push_back({std::move(item.id), record.group, record.reason, item.bytes,
-                        record.group != GroupId{} ? record.last : LogId{}, item.is_in_the_way});
+    const LogId last = record.group != GroupId{} ? item.last() : LogId{};
+    replicas.push_back({std::move(item.id), record.group, record.reason, item.bytes, last, item.is_in_the_way});
   }
   return replicas;
 }
@@ -144,7 +144,12 @@ Result<Backup> GroupHost::back_up_set_aside(std::string_view id, std::string* re
 
 std::error_code GroupHost::discard_set_aside(std::string_view id, std::string* reason) {
   if (hosting::WorkerRuntime::is_any_needed_here()) return hosting::hand_out(hosting::deadlock_failure(), reason);
-  return wait_for_outcome(impl_->local.discard(std::string(id)), reason);
+  return wait_for_outcome(impl_->local.discard(std::string(id), hosting::LocalGroups::Discard::unless_needed), reason);
+}
+
+std::error_code GroupHost::force_discard_set_aside(std::string_view id, std::string* reason) {
+  if (hosting::WorkerRuntime::is_any_needed_here()) return hosting::hand_out(hosting::deadlock_failure(), reason);
+  return wait_for_outcome(impl_->local.discard(std::string(id), hosting::LocalGroups::Discard::forced), reason);
 }
 
 std::error_code GroupHost::set_options(const LiveOptions& change, std::string* reason) {

@@ -78,7 +78,7 @@ task::Task<task::Done> save_replica(Fleet& fleet, SimulatedHost& host, hosting::
     if (item && item->record.step == hosting::SetAsideRecord::Step::stopped)
       fleet.discarded_in_place.emplace(host.id(), item->record.group, item->record.occupant);
   });
-  const Outcome failure = co_await local.discard(id);
+  const Outcome failure = co_await local.discard(id, hosting::LocalGroups::Discard::forced);
   if (!failure) ++fleet.stage.marks["placed_replica_discarded"];
   co_return task::Done();
 }
