@@ -115,7 +115,7 @@ def test_writes_that_a_recovery_has_left_behind_are_saved_restored_and_discarded
     assert "Host 2 has discarded 1 replica." in raftctl(hosts, "discard-set-aside", 2, replica["id"])
     assert not second.set_aside(46) and third.set_aside(46)
     raftctl(hosts, "discard-set-aside", 3, "all", "--force")
-    third.process.wait_printed("audit: POST /raft/set-aside/discard query '.*&force=true'.*status 200")
+    third.process.wait_printed("audit: POST /raft/set-aside/discard query 'force=true&.*status 200")
     assert not third.set_aside(46)
     second.process.wait_printed(f"audit: POST /raft/set-aside/discard query 'replica={replica['id']}'.*status 200")
 
