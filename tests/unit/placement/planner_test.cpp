@@ -30,6 +30,28 @@ TEST_CASE_METHOD(Planned, "a rebalance evens out replicas and leaders after host
   CHECK(map.find(NodeId{1})->state == HostEntry::State::removed);
 }
 
+TEST_CASE_METHOD(Planned,
+                 "a move that waits for a lost host keeps a member, if only a leaver could succeed that host") {
+  for (std::uint64_t id = 1; id <= 3; ++id) add_host(id);
+  create(1);
+  for (std::uint64_t id = 4; id <= 5; ++id) add_host(id);
+  for (std::uint64_t id = 1; id <= 2; ++id) apply(DrainHost{{id}});
+  GroupEntry& group = map.groups.at({1});
+  group.target = ReplicaSet{{{2}, {3}, {4}}};
+  group.leavers = {{5}};
+  hosts.up.erase({2});
+  hosts.down.insert({2});
+  for (const Command& command : plan(map, hosts, {})) apply(command);
+  CHECK(map.find(GroupId{1})->future().voters == std::vector<NodeId>{{1}, {3}, {4}});
+}
+
+TEST_CASE_METHOD(Planned, "no new group goes to a host in whose place a stranger answers") {
+  for (std::uint64_t id = 1; id <= 4; ++id) add_host(id);
+  hosts.strangers = {{2}};
+  create(8);
+  for (const auto& [id, group] : map.groups) CHECK(!group.members.has({2}));
+}
+
 TEST_CASE_METHOD(Planned, "the replicas of a group avoid sharing a zone, even at the cost of balance") {
   for (std::uint64_t id = 1; id <= 4; ++id) add_host(id, id <= 2 ? "a" : "b");
   create(20);
@@ -195,7 +217,7 @@ TEST_CASE("the commands of the placement keep their encoding") {
   const Bytes bytes = encode_commands({&command, 1});
   CHECK(bytes.view() == std::string_view("\x01\x01\x09\xac\x02\x05\x02\x02\x01\x02\x00", 11));
   for (std::size_t size = 1; size < bytes.size(); ++size) CHECK(!decode_commands(bytes.slice(0, size)));
-  CHECK(decode_map(Bytes("\x04")).error() == errc::unsupported_version);
+  CHECK(decode_map(Bytes("\x05")).error() == errc::unsupported_version);
 }
 
 TEST_CASE("a list of groups has numbers and ranges") {

@@ -125,7 +125,7 @@ class Planner {
       const bool is_full = lack == Occupancy::Lack::space || hosts_.full.contains(host);
       const bool is_ready = group.state == State::wanted || (entry.has_joined && !is_unfit(host) && !is_full);
       if (!map_.is_active(host) || lack == Occupancy::Lack::groups_max || !is_ready) continue;
-      if (except != NodeId{} && entry.is_in_maintenance) continue;
+      if (hosts_.strangers.contains(host) || (except != NodeId{} && entry.is_in_maintenance)) continue;
       if (host == except || set.has(host) || contains(group.leavers, host)) continue;
       // A host that only restarts must not cost a group its third zone.
       const std::tuple rank(is_down(host) || is_full, decides_quorum && is_absent(host), zone_mates(host, set),
@@ -189,7 +189,7 @@ class Planner {
       std::erase(others.voters, host);
       const NodeId successor = best_host(id, group, others);
       if (successor != NodeId{}) set.replace(host, successor);
-      if (successor == NodeId{} && is_down(host) && contains(set.voters, host)) release_leavers(id, group);
+      if (successor == NodeId{} && is_down(host) && contains(set.voters, host)) free_leavers(id, group, host, set);
       if (!map_.is_active(host)) std::erase(set.learners, host);
     }
     fill(id, group, set);
@@ -202,12 +202,18 @@ class Planner {
       begin_move(id, group, std::move(set));
   }
 
-  /// A missing voter weighs more than the hold of a reader, which may be gone for good.
-  void release_leavers(GroupId id, const GroupEntry& group) {
+  /// A leaver can succeed the `lost` voter of `set` only after it has deleted its old replica.
+  void free_leavers(GroupId id, const GroupEntry& group, NodeId lost, ReplicaSet& set) {
     const auto could_succeed = [this](NodeId host) { return map_.is_active(host) && !is_unfit(host); };
-    if (group.awaits_reader() && !group.target &&
-        std::any_of(group.leavers.begin(), group.leavers.end(), could_succeed))
-      commands_.emplace_back(ReleaseLeavers{id, group.revision});
+    if (std::none_of(group.leavers.begin(), group.leavers.end(), could_succeed)) return;
+    // A missing voter weighs more than the hold of a reader, which may be gone for good.
+    if (group.awaits_reader() && !group.target) commands_.emplace_back(ReleaseLeavers{id, group.revision});
+    // Leavers wait for the end of the move, which may wait for the lost host: a recovered map can list a member that
+    // the group has dropped. So a member that the move takes away stays instead.
+    const std::vector<NodeId>& voters = group.members.voters;
+    const auto can_stay = [&](NodeId host) { return !set.has(host) && is_up(host); };
+    const auto stand_in = std::find_if(voters.begin(), voters.end(), can_stay);
+    if (group.target && stand_in != voters.end()) set.replace(lost, *stand_in);
   }
 
   /// Takes the least useful voters away. It chooses anew if one that stays has become useless.

@@ -32,6 +32,7 @@ struct Liveness {
   std::set<NodeId> full = {};         ///< those of `impaired` that have no space
   std::set<NodeId> dead = {};         ///< those of `down` that the planner replaces
   std::set<NodeId> unreachable = {};  ///< a crash shows here at once, but so does a single broken link
+  std::set<NodeId> strangers = {};    ///< a host of another cluster answers in their place
 };
 
 /// Returns the next commands: for new groups, for drains and dead hosts, for groups with too few voters, and for a
