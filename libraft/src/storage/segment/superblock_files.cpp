@@ -63,6 +63,7 @@ Outcome<FoundSuperblock> SuperblockFiles::read() {
   }
   if (newest) found.superblock = std::move(newest->current);
   found.is_lost = !found.superblock;
+  if (const auto& oldest = found.older ? found.older : found.superblock) end_in_each_copy_ = oldest->end;
   if (found.is_lost && found.problem.empty()) found.problem = directory_.path() + ": a repair was interrupted";
   return found;
 }
@@ -166,16 +167,14 @@ void SuperblockFiles::close() {
   }
   sequence_ = 0;
   newest_.clear();
+  end_in_each_copy_ = {};
 }
 
-Fault SuperblockFiles::write(std::optional<Superblock> current, std::optional<Superblock> rebuilt) {
+Fault SuperblockFiles::write(Purpose purpose, std::optional<Superblock> current, std::optional<Superblock> rebuilt) {
   const std::lock_guard lock(mutex_);
-  return fault(update({0, std::move(current), std::move(rebuilt)}));
-}
-
-bool SuperblockFiles::has_reached_both() const {
-  const std::lock_guard lock(mutex_);
-  return has_reached_both_;
+  const Place end = current ? current->end : Place{};
+  if (const auto error = update({0, std::move(current), std::move(rebuilt)})) return fault(error);
+  return purpose == Purpose::promise && end_in_each_copy_ != end ? fault(errc::no_space) : Fault{};
 }
 
 Fault SuperblockFiles::reserve(Superblock current, std::uint64_t more_bytes) {
@@ -193,7 +192,6 @@ Fault SuperblockFiles::reserve(Superblock current, std::uint64_t more_bytes) {
 }
 
 std::error_code SuperblockFiles::update(SuperblockFile contents) {
-  has_reached_both_ = false;
   contents.sequence = sequence_;
   if (encode_superblock_file(contents) != newest_) {
     contents.sequence = ++sequence_;
@@ -211,7 +209,7 @@ std::error_code SuperblockFiles::update(SuperblockFile contents) {
     const auto error = copy.file ? overwrite(copy, newest_) : replace(copy, newest_);
     if (error) return error == errc::no_space && copies_[1 - i].bytes == newest_ ? std::error_code{} : error;
   }
-  has_reached_both_ = true;
+  end_in_each_copy_ = contents.current ? contents.current->end : Place{};
   return {};
 }
 

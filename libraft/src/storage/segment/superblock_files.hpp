@@ -23,6 +23,14 @@ struct FoundSuperblock {
   [[nodiscard]] std::string remark() const;
 };
 
+/// Says what a write of the superblock needs to succeed.
+enum class Purpose : std::uint8_t {
+  /// A vote rests on it, so each intact copy must have its end of the log. Otherwise, damage to the newer copy would
+  /// let the older one pass for the newest, and hide the vote (§3.8).
+  promise,
+  upkeep,  ///< one copy is enough on a full disk; needs_repair() is then true
+};
+
 /// Invariant: an update overwrites one copy after the other, and a bad copy first. So a crash or an error leaves at
 /// least one intact copy, with the old superblock or the new one.
 ///
@@ -37,12 +45,9 @@ class SuperblockFiles {
   void resume();
   void close();
 
-  /// Stores a superblock. After errc::no_space, the old one still counts. If only the second copy finds no space, it
-  /// succeeds, and needs_repair() is true.
-  [[nodiscard]] Fault write(std::optional<Superblock> current, std::optional<Superblock> rebuilt = std::nullopt);
-  /// Returns false if the last write() has reached only one copy. No promise may rest on such a write: after
-  /// damage to that copy, the older one would pass for the newest.
-  [[nodiscard]] bool has_reached_both() const;
+  /// Stores a superblock. After errc::no_space, the old one still counts. With Purpose::promise, either may.
+  [[nodiscard]] Fault write(Purpose purpose, std::optional<Superblock> current,
+                            std::optional<Superblock> rebuilt = std::nullopt);
   /// Reserves the space for a superblock that has `more_bytes` more than `current`.
   [[nodiscard]] Fault reserve(Superblock current, std::uint64_t more_bytes);
   /// Gives up each copy whose file was deleted or cut, because it has lost its reserved space. write() restores it.
@@ -75,9 +80,9 @@ class SuperblockFiles {
 
   mutable std::mutex mutex_;  // guards the members below
   std::array<Copy, 2> copies_;
-  std::uint64_t sequence_ = 0;     // the highest one that a file may have
-  std::string newest_;             // the bytes with this sequence number
-  bool has_reached_both_ = false;  // the last update; unlike needs_repair(), this ignores damage since then
+  std::uint64_t sequence_ = 0;  // the highest one that a file may have
+  std::string newest_;          // the bytes with this sequence number
+  Place end_in_each_copy_;      // no intact copy ends before it
 };
 
 }  // namespace libraft::storage

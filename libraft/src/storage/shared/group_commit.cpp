@@ -113,8 +113,7 @@ Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_
   wants_superblock_ |=
       journal_.index().end().segment != segment || (journal_.has_unused_segment() && !is_superblock_stuck_);
   if (needs_superblock_ || wants_superblock_) {
-    fault = journal_.write_superblock();
-    if (!fault && needs_superblock_) fault = journal_.check_recorded();
+    fault = journal_.write_superblock(needs_superblock_ ? Purpose::promise : Purpose::upkeep);
     is_superblock_stuck_ = static_cast<bool>(fault);
     // Once a vote or a truncation is in the log, it is too late for errc::no_space.
     if (fault && (needs_superblock_ || fault.error != errc::no_space)) return {final_error(fault.error), fault.detail};
@@ -220,7 +219,8 @@ bool GroupCommit::has_chores() const {
 
 void GroupCommit::settle() noexcept {
   if (!superblock_is_behind()) return;
-  if (Fault fault = unless_full(without_exception([this] { return journal_.write_superblock(); }))) faults_.fail(fault);
+  if (Fault fault = unless_full(without_exception([this] { return journal_.write_superblock(Purpose::upkeep); })))
+    faults_.fail(fault);
 }
 
 }  // namespace libraft::storage::shared

@@ -37,7 +37,6 @@ Outcome<Replayed> Journal::replay() {
   hint_files_.survey();
   const auto found = superblock_.read();
   if (!found) return found.fault();
-  if (const auto& oldest = found->older ? found->older : found->superblock) end_in_each_copy_ = oldest->end;
   return replay_or_salvage(directory_, *found, hint_files_.are_in_use() ? &hint_files_ : nullptr);
 }
 
@@ -70,7 +69,7 @@ Fault Journal::finish_resume() {
     has_new_segment_ = true;
     if (log.is_salvaged) keep_aside(directory_, log.damaged_files, kKeptDamageBytesMax);
   }
-  if (Fault fault = has_new_segment_ ? write_superblock() : Fault{}) return fault;
+  if (Fault fault = has_new_segment_ ? write_superblock(Purpose::upkeep) : Fault{}) return fault;
   replayed_.reset();
   is_resumed_ = true;
   return {};
@@ -78,8 +77,8 @@ Fault Journal::finish_resume() {
 
 Fault Journal::take_over(const Replayed& log) {
   // After a salvage, the superblock must have the states of the groups before a new write hides where the log ended.
-  if (Fault fault = store_superblock(bounds_, log.is_salvaged)) return fault;
-  if (Fault fault = check_recorded()) return fault;  // the nodes act on each vote that they find (§3.8)
+  // And the nodes act on each vote that they find (§3.8).
+  if (Fault fault = store_superblock(Purpose::promise, bounds_, log.is_salvaged)) return fault;
   if (Fault fault = writer_.remove_remains(log.scanned)) return fault;
   hint_files_.keep_only(bounds_.first, bounds_.end.segment);
   for (const Hints& hints : log.missing_hints) hint_files_.write(hints);
@@ -90,7 +89,7 @@ Fault Journal::take_over(const Replayed& log) {
 
 Fault Journal::reserve_superblock(const Draft& draft) {
   if (Fault fault = superblock_.check_files()) return fault;
-  if (Fault fault = superblock_.has_files() ? Fault{} : write_superblock()) return fault;
+  if (Fault fault = superblock_.has_files() ? Fault{} : write_superblock(Purpose::upkeep)) return fault;
   if (!superblock_.has_files()) return fault_in(directory_.path("mark.*"), errc::no_space);
   return fits_superblock(draft) ? Fault{}
                                 : fault_in(directory_.path("roster.*"), groups_.reserve(index_, draft.bytes()));
@@ -156,14 +155,14 @@ Fault Journal::commit(const Draft& draft) {
 
 /// A crash can bring back any of the deleted files. The superblock says that they are leftovers, so the log always
 /// loses its oldest segments first, and a tombstone never goes before the records that it cancels.
-Fault Journal::write_superblock() {
+Fault Journal::write_superblock(Purpose purpose) {
   if (Fault fault = check_files()) return fault;
   const std::deque<SegmentUse>& segments = index_.segments();
   std::size_t unused = 0;
   while (unused < kDroppedSegmentsMax && unused + 1 < segments.size() && segments[unused].live == 0) ++unused;
   Bounds wanted = bounds_;
   wanted.first += unused;
-  if (Fault fault = lock_.explain(store_superblock(wanted, needs_salvage(wanted)))) return fault;
+  if (Fault fault = lock_.explain(store_superblock(purpose, wanted, needs_salvage(wanted)))) return fault;
   for (; bounds_.first < wanted.first; ++bounds_.first) {
     {
       const std::lock_guard lock(mutex_);
@@ -177,20 +176,16 @@ Fault Journal::write_superblock() {
 
 /// A full disk must not stop the votes. An outdated manifest would hide them, so the superblock then has none. The
 /// files of the old manifest mostly make room for a new one. With `needs_groups`, the old superblock stays instead.
-Fault Journal::store_superblock(const Bounds& bounds, bool needs_groups) {
+Fault Journal::store_superblock(Purpose purpose, const Bounds& bounds, bool needs_groups) {
   auto appendix = groups_.prepare(index_, next_generation_);
   if (!appendix && (needs_groups || appendix.error() != errc::no_space)) {
     return fault_in(directory_.path("roster.*"), appendix.error());
   }
-  if (Fault fault = superblock_.write(superblock_of(bounds, appendix ? *appendix : std::string()))) return fault;
+  if (Fault fault = superblock_.write(purpose, superblock_of(bounds, appendix ? *appendix : std::string())))
+    return fault;
   recorded_ = bounds;
-  if (superblock_.has_reached_both()) end_in_each_copy_ = bounds.end;
   const bool has_freed = !superblock_.needs_repair() && groups_.remove_replaced();
-  return appendix || !has_freed ? Fault{} : unless_full(store_superblock(bounds, true));
-}
-
-Fault Journal::check_recorded() const {
-  return end_in_each_copy_ == bounds_.end ? Fault{} : fault_in(directory_.path("mark.*"), errc::no_space);
+  return appendix || !has_freed ? Fault{} : unless_full(store_superblock(Purpose::upkeep, bounds, true));
 }
 
 Fault Journal::check_files() {

@@ -89,9 +89,7 @@ class Journal {
   [[nodiscard]] Layout layout() const { return writer_.layout(); }
   [[nodiscard]] std::uint64_t page_bytes() const { return writer_.page_bytes(); }
   /// Records the end of the log in the superblock. Then deletes a few of the oldest segments, if no group needs them.
-  [[nodiscard]] Fault write_superblock();
-  /// Returns errc::no_space if a copy of the superblock may still end before the log, and so hide a vote.
-  [[nodiscard]] Fault check_recorded() const;
+  [[nodiscard]] Fault write_superblock(Purpose purpose);
   [[nodiscard]] bool superblock_is_behind() const { return recorded_ != bounds_; }
   /// Returns true if a copy of the superblock or the manifest is damaged or missing. write_superblock() restores it.
   [[nodiscard]] bool superblock_needs_repair() const { return superblock_.needs_repair() || groups_.needs_repair(); }
@@ -123,7 +121,7 @@ class Journal {
   [[nodiscard]] Fault take_over(const Replayed& log);
   void begin_hints(std::uint64_t segment);
   [[nodiscard]] Fault commit(const Draft& draft);
-  [[nodiscard]] Fault store_superblock(const Bounds& bounds, bool needs_groups);
+  [[nodiscard]] Fault store_superblock(Purpose purpose, const Bounds& bounds, bool needs_groups);
   [[nodiscard]] bool needs_salvage(const Bounds& bounds) const { return bounds.first < first_after_salvage_; }
 
   const Directory& directory_;
@@ -145,7 +143,6 @@ class Journal {
   SegmentWriter writer_{directory_, retired_, segment_bytes_};
   Bounds bounds_;
   Bounds recorded_;
-  Place end_in_each_copy_;                 // no intact copy of the superblock ends before it
   std::uint64_t first_after_salvage_ = 0;  // a segment; each start salvages again while there are older ones
   std::uint64_t next_generation_ = 1;
   std::optional<Hints> hints_;  // of the last segment, if it has all records so far

@@ -226,7 +226,7 @@ Fault WalSalvage::switch_to(const std::string& temporary, const Superblock& supe
   // The process of an earlier repair may have been killed before its names were durable.
   if (Fault fault = fault_in(directory_.path(), directory_.files().sync_directory(directory_.path()))) return fault;
   files_.superblock.resume();
-  if (Fault fault = files_.superblock.write(old_superblock_, superblock)) return fault;
+  if (Fault fault = files_.superblock.write(Purpose::upkeep, old_superblock_, superblock)) return fault;
   keep_aside(directory_, damaged_files_, damaged_bytes_max_);
   const auto rename = [&] {
     const auto error = directory_.files().rename(temporary, directory_.segment_path(new_segment_));
@@ -234,7 +234,7 @@ Fault WalSalvage::switch_to(const std::string& temporary, const Superblock& supe
   };
   if (Fault fault = install(contents, rename)) return fault;
   // If one of the last steps fails, the next open() repeats it.
-  if (files_.superblock.write(superblock)) return {};
+  if (files_.superblock.write(Purpose::upkeep, superblock)) return {};
   for (const std::uint64_t number : old_segments_) directory_.discard(segment_name(number));
   return {};
 }

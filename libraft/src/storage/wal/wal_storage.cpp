@@ -76,8 +76,7 @@ class WalStorage final : public SegmentStorage {
 
   Fault append(const WriteBatch& batch);
   Fault after_log(Fault result);
-  Fault record_promise(Log& log);
-  Fault write_superblock(Log& log);
+  Fault write_superblock(Log& log, Purpose purpose);
   [[nodiscard]] bool superblock_is_behind() const {
     return recorded_ != log_->writer().end() || files_.superblock.needs_repair();
   }
@@ -142,7 +141,8 @@ Fault WalStorage::resume(LogScan& scan) {
   if (scan.snapshot) log->set_configuration(scan.snapshot->configuration);
   files_.superblock.resume();
   // The node acts on all that it finds, also on a write that a crash has kept from reaching the superblock (§3.8).
-  if (Fault fault = scan.has_unrecorded_promise ? record_promise(*log) : unless_full(write_superblock(*log)))
+  if (Fault fault = scan.has_unrecorded_promise ? write_superblock(*log, Purpose::promise)
+                                                : unless_full(write_superblock(*log, Purpose::upkeep)))
     return fault;
   if (Fault fault = log->writer().remove_remains(scan.log)) return fault;
   adopt(std::move(log));
@@ -168,7 +168,7 @@ std::error_code WalStorage::format(const Identity& identity, const Configuration
   side_ = {genesis, {}, {}};
   files_.snapshots.format(identity);
   adopt(std::move(log));
-  return end_write(lock_.explain(unless_full(write_superblock(*log_))));
+  return end_write(lock_.explain(unless_full(write_superblock(*log_, Purpose::upkeep))));
 }
 
 Result<Salvage*> WalStorage::salvage() {
@@ -191,7 +191,8 @@ void WalStorage::close() noexcept {
 
 void WalStorage::close_files() noexcept {
   try {
-    if (!usable() && superblock_is_behind() && !lock_.check()) static_cast<void>(write_superblock(*log_));
+    if (!usable() && superblock_is_behind() && !lock_.check())
+      static_cast<void>(write_superblock(*log_, Purpose::upkeep));
   } catch (...) {  // NOLINT(bugprone-empty-catch): the older superblock stays, as after a crash
   }
   salvage_.reset();
@@ -232,15 +233,15 @@ Fault WalStorage::append(const WriteBatch& batch) {
   if (head.last >= side_.loss.last) side_.loss.last = {};
   if (!is_promise && !cuts && log_->writer().end().segment == segment) return {};
   if (Fault lost = lock_.check()) return lost;
-  if (!is_promise) return unless_full(write_superblock(*log_));  // tend() tries again
-  const Fault fault = record_promise(*log_);
+  if (!is_promise) return unless_full(write_superblock(*log_, Purpose::upkeep));  // tend() tries again
+  const Fault fault = write_superblock(*log_, Purpose::promise);
   return {final_error(fault.error), fault.detail};
 }
 
 /// The superblock gets all acknowledged entries of a deleted segment, so that a repair knows which ones to fetch.
 /// Without it, a repair suspects a loss.
 Fault WalStorage::after_log(Fault result) {
-  if (result.error == errc::corrupt_data && !lock_.check()) static_cast<void>(write_superblock(*log_));
+  if (result.error == errc::corrupt_data && !lock_.check()) static_cast<void>(write_superblock(*log_, Purpose::upkeep));
   return result;
 }
 
@@ -264,19 +265,14 @@ Result<bool> WalStorage::reclaim() {
 
 // --- The superblock and the scrub ------------------------------------------------------------------------------------
 
-Fault WalStorage::record_promise(Log& log) {
-  if (Fault fault = write_superblock(log)) return fault;
-  return files_.superblock.has_reached_both() ? Fault{} : fault_in(directory_.path("mark.*"), errc::no_space);
-}
-
 /// No space is reserved for the segment index, so a superblock does without it if either copy has no room.
-Fault WalStorage::write_superblock(Log& log) {
+Fault WalStorage::write_superblock(Log& log, Purpose purpose) {
   const bool has_index = opening_ == Opening::lazy;
   Superblock superblock = log.manifest(side_);
   if (has_index) superblock.appendix = encode_index(log.index());
-  Fault fault = files_.superblock.write(std::move(superblock));
+  Fault fault = files_.superblock.write(purpose, std::move(superblock));
   const bool lacks_room = fault ? fault.error == errc::no_space : files_.superblock.needs_repair();
-  if (has_index && lacks_room) fault = files_.superblock.write(log.manifest(side_));
+  if (has_index && lacks_room) fault = files_.superblock.write(purpose, log.manifest(side_));
   recorded_ = fault ? Place{} : log.writer().end();
   return fault;
 }
@@ -287,7 +283,7 @@ std::error_code WalStorage::write_memo(std::string_view memo) {
   if (const auto lost = end_write(lock_.check())) return lost;
   const auto guard = ending_on_throw();
   std::string old = std::exchange(side_.memo, std::string(memo));
-  const Fault fault = write_superblock(*log_);
+  const Fault fault = write_superblock(*log_, Purpose::upkeep);
   if (fault) side_.memo = std::move(old);
   return end_write(lock_.explain(fault));
 }
@@ -302,7 +298,7 @@ std::error_code WalStorage::tend() {
   if (superblock_pause_left_ > 0) {
     --superblock_pause_left_;
   } else if (is_idle ? superblock_is_behind() : files_.superblock.needs_repair()) {
-    const bool has_failed = write_superblock(*log_) || files_.superblock.needs_repair();
+    const bool has_failed = write_superblock(*log_, Purpose::upkeep) || files_.superblock.needs_repair();
     superblock_pause_ = superblock_pause_left_ =
         has_failed ? std::min(2 * superblock_pause_ + 1, kSuperblockPauseMax) : 0;
   }
