@@ -3,7 +3,7 @@
 //     server       chooses the storage and the transport, and connects all parts; read it first
 //     config       reads the environment variables
 //     data_folder  refuses a folder with the data of another node
-//     recover      makes a new cluster from the data of one node, or from a backup
+//     recover      makes a new cluster from the data of one node or from a backup, or leaves a cluster
 //     kv/          the commands, and the map that executes them
 //     api/         the HTTP API for clients
 //     demo/        runs a cluster that people can watch and break
@@ -33,7 +33,9 @@ void print_help() {
       "  --demo          run a cluster on this machine that you can watch and break in your browser\n"
       "  --check-config  check the environment variables and the TLS files, print the settings, change nothing\n"
       "  --recover       start a new cluster from the data of this node, if a majority is lost for good\n"
-      "  --restore FILE  start a new cluster from a backup that raftctl has made; - is the standard input\n\n"
+      "  --restore FILE  start a new cluster from a backup that raftctl has made; - is the standard input\n"
+      "  --give-way      set the data aside, so that this node joins the other cluster after a split brain\n"
+      "  --resume        let this node serve again after a node of another cluster has stopped it\n\n"
       "All settings are environment variables. An empty variable counts as not set, except NODE_ID.\n\n");
   for (const kvserver::Variable& variable : kvserver::variables()) {
     fmt::print("  {:<24} {}\n  {:<24} default: {}\n", variable.name, variable.meaning, "", variable.default_value);
@@ -50,9 +52,10 @@ int refuse_argument(const char* what, const char* word) {
 
 /// Returns the letter of the first option that begins with `word`, or 0.
 char letter_of(std::string_view word) {
-  constexpr std::array kOptions{"-h", "--help", "--version", "--check-config", "--recover", "--restore", "--demo"};
+  constexpr std::array kOptions{"-h",        "--help", "--version",  "--check-config", "--recover",
+                                "--restore", "--demo", "--give-way", "--resume"};
   for (std::size_t i = 0; i < kOptions.size(); ++i) {
-    if (std::string_view(kOptions[i]).starts_with(word)) return "hhvcrbd"[i];
+    if (std::string_view(kOptions[i]).starts_with(word)) return "hhvcrbdgu"[i];
   }
   return 0;
 }
@@ -87,14 +90,13 @@ int run(int argc, char** argv) {
     return value == nullptr ? std::nullopt : std::optional<std::string>(value);
   });
   const auto* const wrong = std::get_if<kvserver::StartRefused>(&loaded);
-  if (wrong != nullptr || command == 'b' || command == 'r') {  // the others show all warnings
+  if (wrong != nullptr || (command != 0 && command != 'c')) {  // the others show all warnings
     for (const std::string& unknown : kvserver::unknown_variables()) fmt::print(stderr, "kvserver: {}\n", unknown);
   }
   if (wrong != nullptr) return kvserver::report(*wrong);
   const auto& config = std::get<kvserver::Config>(loaded);
   if (command == 'c') return kvserver::check_config(config);
-  if (command == 'b') return kvserver::restore(config, backup);
-  return command == 'r' ? kvserver::recover(config) : kvserver::serve(config);
+  return command != 0 ? kvserver::change_cluster(config, command, backup) : kvserver::serve(config);
 }
 
 }  // namespace

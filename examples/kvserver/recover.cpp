@@ -1,4 +1,4 @@
-// kvserver --recover and --restore: make a new cluster from the data of this node, or from a backup.
+// kvserver --recover, --restore, --give-way and --resume: change the cluster of a node that does not run.
 #include "data_folder.hpp"
 #include "server.hpp"
 
@@ -18,12 +18,13 @@ int refuse(const std::string& sentence) {
   return report({kExitData, sentence});
 }
 
-void print_next_steps(const Config& config) {
+int print_next_steps(const Config& config, const std::string& result) {
   fmt::print(
-      "The new cluster continues far above the indexes and terms of the old one.\n"
+      "Done. {}.\nThe new cluster continues far above the indexes and terms of the old one.\n"
       "Set KV_CLUSTER_STATE=existing on all nodes, and start this one. Then start the others with empty\n"
       "folders, without PEERS and PEER_IDS, and with KV_JOIN={}.\n",
-      config.self.raft_url);
+      printable(result), config.self.raft_url);
+  return 0;
 }
 
 bool is_confirmed(const libraft::Survivor& survivor) {
@@ -41,14 +42,7 @@ bool is_confirmed(const libraft::Survivor& survivor) {
   return std::getline(std::cin, answer) && answer == "recover";
 }
 
-}  // namespace
-
-int recover(Config config) {
-  const auto names = std::make_shared<NodeNames>();
-  libraft::DataFolder data = data_folder_of(config, names);
-  std::string notice;
-  if (const auto refused = open_data(data, config, *names, notice)) return refuse(refused->sentence);
-  if (!notice.empty()) fmt::print("Note: {}.\n", printable(notice));
+int recover(libraft::DataFolder& data, const Config& config) {
   const auto survivor = data.inspect();
   if (!survivor) return refuse(data.problem().sentence);
   fmt::print("{}", libraft::describe_losses(*survivor));
@@ -59,32 +53,39 @@ int recover(Config config) {
 
   const auto kept = data.recover(config.addresses().address_of(config.self));
   if (!kept) return refuse(data.problem().sentence);
-  fmt::print("Done. The old data are in {}.\n", printable(kept->string()));
-  print_next_steps(config);
-  return 0;
+  return print_next_steps(config, "The old data are in " + kept->string());
 }
 
-int restore(Config config, const std::string& backup) {
-  if (config.tls && config.peers.empty() && config.self.name != config.node_id) {
+int restore(libraft::DataFolder& data, const Config& config, const std::string& backup) {
+  const libraft::Peer self{node_id_of(config.self.name), config.addresses().address_of(config.self)};
+  const auto restored = data.restore(backup, cluster_id_of(config.cluster), self);
+  if (!restored) return refuse(data.problem().sentence);
+  return print_next_steps(config, fmt::format("{} has everything up to entry {}", config.folder().string(),
+                                              restored->snapshot.last.index.value));
+}
+
+}  // namespace
+
+int change_cluster(Config config, char command, const std::string& backup) {
+  if (command == 'b' && config.tls && config.peers.empty() && config.self.name != config.node_id) {
     return report({kExitConfig, fmt::format("this node would be called {}, not {} as in its certificate. Set PEERS and "
                                             "PEER_IDS as in the old cluster.",
                                             config.self.name, config.node_id)});
   }
   // A wrong path must not leave a new folder behind. The writer of a pipe would take this look for the only reader.
   std::error_code error;
-  if (!std::filesystem::is_fifo(path_of(backup), error)) error = libraft::open_backup(backup).error();
+  if (command == 'b' && !std::filesystem::is_fifo(path_of(backup), error)) error = libraft::open_backup(backup).error();
   if (error) return refuse(fmt::format("{}: {}.", backup, error.message()));
   const auto names = std::make_shared<NodeNames>();
   libraft::DataFolder data = data_folder_of(config, names);
   std::string notice;
   if (const auto refused = open_data(data, config, *names, notice)) return refuse(refused->sentence);
-
-  const libraft::Peer self{node_id_of(config.self.name), config.addresses().address_of(config.self)};
-  const auto restored = data.restore(backup, cluster_id_of(config.cluster), self);
-  if (!restored) return refuse(data.problem().sentence);
-  fmt::print("Done. {} has everything up to entry {}.\n", printable(config.folder().string()),
-             restored->snapshot.last.index.value);
-  print_next_steps(config);
+  if (!notice.empty()) fmt::print("Note: {}.\n", printable(notice));
+  if (command == 'r' || command == 'b') return command == 'r' ? recover(data, config) : restore(data, config, backup);
+  if (command == 'u') return data.resume() ? refuse(data.problem().sentence) : 0;
+  const auto kept = data.give_way();
+  if (!kept) return refuse(data.problem().sentence);
+  fmt::print("Done. The old data are in {}. Start this node.\n", printable(kept->string()));
   return 0;
 }
 

@@ -217,6 +217,12 @@ void serve(std::uint64_t number, bool joins) {
   });
   if (const auto error = server.start()) throw std::system_error(error, url);
   std::cout << "Node " << number << " runs. Watch the cluster at " << url << "/ui" << std::endl;
+  // An import has made this node the only member. Without --join, the others do not ask to be added.
+  const libraft::Configuration stored = node->status().configuration;
+  libraft::ChangeOptions patient;
+  patient.allow_silent_majority = true;  // they vote only when they have caught up
+  if (!joins && stored.voters.size() == 1 && stored.addresses.moved.empty() && node->wait_leader(patient.timeout))
+    node->async_change_membership({members, {}}, patient, [](std::error_code /*the change outlasts a timeout*/) {});
   ::pause();
 }
 

@@ -21,11 +21,11 @@ NUMBERS = (1, 2, 3)
 class Service:
     """Three processes of an example, whose pages are at `port` + 1 to `port` + 3."""
 
-    def __init__(self, shell, program, port, *options):
+    def __init__(self, shell, program, port, *options, first=NUMBERS):
         shell.need(program)
         self.shell, self.program, self.port, self.running = shell, program, port, {}
         self.options = options
-        self.start(*NUMBERS)
+        self.start(*first)
 
     def start(self, *numbers):
         self.running |= {number: self.shell.start(self.program, number, *self.options) for number in numbers}
@@ -180,6 +180,18 @@ def test_the_database_starts_from_an_ordinary_file_and_leaves_it_unchanged(shell
     wait_until(lambda: service.status(1).get("mayFail") == 1, "the other nodes are voters")
     assert service.post(3, "execute", "INSERT INTO t VALUES ('new')").status == 200
     wait_until(lambda: all_have("7|old\n8|new\n"), "all nodes have both rows")
+
+
+def test_empty_nodes_that_start_before_the_imported_one_join_it(shell):
+    with closing(sqlite3.connect(shell.cwd / "old.db")) as old:
+        old.executescript("CREATE TABLE t (x); INSERT INTO t VALUES ('old')")
+    service = Service(shell, "replicated_sqlite", 8020, first=(2, 3))
+    service.leader()
+    shell.run("replicated_sqlite", "--import", "old.db")
+    service.start(1)
+
+    wait_until(lambda: all(service.post(number, "query", "SELECT x FROM t").text == "old\n" for number in NUMBERS),
+               "all nodes have the imported row")
 
 
 def test_the_sharded_store_spreads_its_keys_and_leaders_and_survives_kills(shell):

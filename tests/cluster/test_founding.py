@@ -92,9 +92,8 @@ def test_a_second_cluster_with_a_write_fails_and_keeps_its_data(cluster, storage
     for node in wiped:
         node.stop()
         assert node.run().returncode == 3
+        assert "The old data are in" in node.run("--give-way").stdout
         assert any(b"acknowledged by the second cluster" in content for content in node.files().values())
-        node.wipe()
-        node.env |= EXISTING
         node.start()
     cluster.check_keys(values | {"rogue": None})
 

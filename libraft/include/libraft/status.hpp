@@ -165,6 +165,9 @@ struct Status {
   /// True if the protocol lane has not run for 5 s: an observer or a handler blocks it, or its executor has stopped.
   /// The other values are then out of date.
   bool is_stuck = false;
+  /// A node of another cluster with the same ClusterId, if one of the two clusters lists the node of the other. They
+  /// refuse each other until one gives way; see DataFolder::give_way.
+  std::optional<NodeId> stranger = {};
 };
 
 /// Returns how many more voters may stop or fail while the cluster keeps serving. Pass the status of the leader; for

@@ -32,7 +32,7 @@ Driver::Driver(const Environment& environment, Host& host, const CoreStart& star
       listener_(listener),
       protocol_(environment.options, start,
                 {std::move(metadata), environment.origin, environment.transport.limits().message_bytes_max,
-                 environment.budget != nullptr, environment.judges_clusters, environment.budget != nullptr,
+                 environment.budget != nullptr, environment.judging, environment.budget != nullptr,
                  environment.tombstone, environment.name}),
       sender_(environment.transport, protocol_.self(), environment.reporter.metrics(),
               [this, is_quarantined = environment.is_quarantined](std::vector<Message>& messages) {

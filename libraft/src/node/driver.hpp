@@ -61,6 +61,7 @@ class Driver final : private EventSink {
   void on_permits_changed();
   /// Call it when Environment::options have taken this change.
   void on_options_changed(const LiveOptions& change);
+  void probe_snapshots() { notify(ProbeSnapshots{}); }
   void on_stop_begun() {
     is_stopping_ = true;
     notify(StopBegun{});

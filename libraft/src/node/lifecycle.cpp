@@ -146,7 +146,7 @@ void Node::begin_to_run(const Recovered& recovered) {
                                 recovered.is_state_stored,
                                 recovered.is_unverified ? std::optional(recovered.verified_plain) : std::nullopt,
                                 provenance_.is_unverified ? &is_quarantined_ : nullptr,
-                                provenance_.judges_clusters,
+                                provenance_.judging,
                                 provenance_.tombstone.within(start.founder),
                                 name};
   driver_ = std::make_unique<Driver>(environment, *this, start, recovered.metadata, core_listener_);

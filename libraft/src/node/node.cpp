@@ -144,6 +144,10 @@ void Node::hold_log(LogIndex from) {
   inbox_.put(HoldRequest{from, {}});
 }
 
+void Node::probe_snapshots() {
+  inbox_.put(SnapshotProbeRequest{});
+}
+
 void Node::wait_applied(LogIndex index, Duration timeout, Completion<LogIndex> done) {
   inbox_.put(WaitAppliedRequest{index, deadline_after(runtime_.now(), timeout), std::move(done)});
 }
@@ -362,6 +366,10 @@ void Node::take(IncomingRequest&& incoming) {
   if (const auto* request = std::get_if<PlacementRequest>(&incoming.request)) return on_placement(*request);
   if (auto* request = std::get_if<OptionsRequest>(&incoming.request)) return on_set_options(std::move(*request));
   if (auto* request = std::get_if<PauseRequest>(&incoming.request)) return on_pause(std::move(*request));
+  if (std::holds_alternative<SnapshotProbeRequest>(incoming.request)) {
+    if (driver_) driver_->probe_snapshots();
+    return;
+  }
   if (const auto* request = std::get_if<HoldRequest>(&incoming.request)) {
     if (driver_) driver_->deliver(core::LogHeld{request->from});  // the next core begins by holding everything
     return;

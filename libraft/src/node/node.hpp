@@ -66,7 +66,7 @@ struct Provenance {
   /// The replica may be from an old copy of the disk. If it is the only voter, it would fork its history and impose
   /// that on its learners. So such a replica exchanges no messages until Node::end_quarantine().
   bool is_unverified = false;
-  bool judges_clusters = true;     ///< see Protocol::Setup
+  protocol::Judging judging = protocol::Judging::all;
   core::Tombstone tombstone = {};  ///< of the replica that the host had before
 };
 
@@ -124,6 +124,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   [[nodiscard]] std::string objection_to(const LiveOptions& change) const;
   /// Completes when the newest snapshot is durable and covers everything that is applied now.
   void snapshot(Duration timeout, Completion<LogId> done);
+  /// Lets the state machine begin a snapshot, and drops it. lacks_snapshots() shows the result later.
+  void probe_snapshots();
   void backup(BackupOptions options, Completion<Backup> done);
   void verify(Duration timeout, Completion<Verification> done);
 
@@ -133,6 +135,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   [[nodiscard]] std::optional<NodeId> leader() const;
   /// Returns the founder that the node knows to be committed, or zero.
   [[nodiscard]] Incarnation founder() const { return board_.founder(); }
+  [[nodiscard]] bool lacks_snapshots() const { return board_.lacks_snapshots(); }
   [[nodiscard]] bool is_quarantined() const { return is_quarantined_; }
 
   /// Call it before start(). On the protocol lane, `watcher` gets the term when the node leads and has applied all

@@ -53,6 +53,8 @@ struct SnapshotBegun {
   TakeSnapshot what;
   std::unique_ptr<SnapshotTask> task;  ///< null if the state machine has no snapshots
 };
+/// See Node::probe_snapshots().
+struct ProbeSnapshots {};
 /// Captures a DurableState, after the entries that wait.
 struct BeginCapture {};
 struct CaptureBegun {
@@ -100,8 +102,9 @@ struct StateConfirmed {
 };
 
 /// An input goes to the protocol, and each other kind to all subsystems.
-using Notice = std::variant<protocol::Input, TransportStarted, PermitsChanged, OptionsChanged, StopBegun, RunQuery,
-                            QueryAnswered, StateAdvanced, SnapshotBegun, BeginCapture, CaptureBegun, SendCapture,
-                            CloseCapture, SnapshotAwaited, OpenBackup, BackupOpened, ConfirmState, StateConfirmed>;
+using Notice =
+    std::variant<protocol::Input, TransportStarted, PermitsChanged, OptionsChanged, StopBegun, RunQuery, QueryAnswered,
+                 StateAdvanced, SnapshotBegun, BeginCapture, CaptureBegun, SendCapture, CloseCapture, SnapshotAwaited,
+                 OpenBackup, BackupOpened, ConfirmState, StateConfirmed, ProbeSnapshots>;
 
 }  // namespace libraft::node

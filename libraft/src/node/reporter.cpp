@@ -153,17 +153,13 @@ void Reporter::on_refused(const PeerRefused& refused, bool is_recovered) {
     log(LogLevel::warning,
         "two nodes run with the id {}. The cluster ignores the one whose storage has the incarnation {:016x}. Stop it",
         refused.node.value, refused.incarnation.value);
-  } else if (!refused_.insert(refused.incarnation).second) {
-    return;
-  } else if (is_recovered) {
-    log(LogLevel::warning,
-        "refused node {}: it is not part of this cluster since its recovery. The side with the older data stops",
-        refused.node.value);
-  } else {
-    log(LogLevel::error,
-        "refused node {}: it belongs to another cluster with the id of this one. One of the two was recovered, or "
-        "bootstrapped by nodes that started with empty storages. Find out which, and keep the data of all nodes",
-        refused.node.value);
+  } else if (refused_.insert(refused.incarnation).second) {
+    // A recovered cluster expects the nodes of the old one, and a placement sets such replicas aside.
+    log(is_recovered || is_placed_ ? LogLevel::warning : LogLevel::error,
+        "refused node {}: it belongs to another cluster with the id of this one{}", refused.node.value,
+        is_placed_ ? ""
+                   : ". Unless one side stops by itself, choose the side that gives way. Stop its nodes, and set their "
+                     "data aside with DataFolder::give_way or `kvserver --give-way`");
   }
 }
 

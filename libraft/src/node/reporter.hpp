@@ -35,6 +35,7 @@ class Reporter {
   /// The node runs on an old copy of its data. It counts as repaired with on_readmitted().
   void on_old_copy(NodeId witness);
   /// The cluster has recorded the new incarnation of this voter.
+  void on_refused(const PeerRefused& refused, bool is_recovered);
   void on_readmitted();
   /// Compares the core before and after a step. Call it before the effects are carried out.
   void on_step(const Event& event, const Effects& effects, const CoreStatus& before, const CoreStatus& after);
@@ -70,7 +71,6 @@ class Reporter {
   void on_leader(const CoreStatus& before, const CoreStatus& after);
   void on_truncated(const PersistBatch& batch, LogId last);
   void on_given_up(const std::vector<NodeId>& voters);
-  void on_refused(const PeerRefused& refused, bool is_recovered);
 
   const std::shared_ptr<Observer> observer_;
   const std::shared_ptr<Logger> logger_;

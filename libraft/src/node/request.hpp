@@ -49,6 +49,10 @@ struct OptionsRequest {
   std::string* reason = nullptr;
   Completion<> done;
 };
+/// See Node::probe_snapshots().
+struct SnapshotProbeRequest {
+  Completion<> done;
+};
 /// See RaftNode::hold_log().
 struct HoldRequest {
   LogIndex from;
@@ -139,7 +143,7 @@ struct VerifyRequest {
 using Request = std::variant<StartRequest, StopRequest, ProposeRequest, ReadIndexRequest, QueryRequest,
                              WaitAppliedRequest, WaitLeaderRequest, TransferRequest, ChangeRequest, SnapshotRequest,
                              BackupRequest, SubmitRequest, AbortRequest, VerifyRequest, PlacementRequest, UpdateRequest,
-                             OptionsRequest, HoldRequest, FeedRequest, PauseRequest>;
+                             OptionsRequest, HoldRequest, FeedRequest, PauseRequest, SnapshotProbeRequest>;
 
 template <class... Kinds>
 [[nodiscard]] bool is_one_of(const Request& request) {

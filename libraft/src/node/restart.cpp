@@ -20,7 +20,7 @@ void Node::on_revelation(const protocol::Revelation& revelation) {
     reporter_.log(
         LogLevel::warning,
         "split brain: this node stops serving. It belongs to a second cluster, and that of node {} is the older one, "
-        "or was recovered from it. If this node has acknowledged no write, it joins that cluster",
+        "or was recovered from it. If this node has acknowledged no write, it waits for that cluster",
         revelation.witness.value);
   }
   revelation_ = revelation;

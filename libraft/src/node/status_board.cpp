@@ -80,6 +80,7 @@ Status StatusBoard::status() const {
     status.repair = repair_;
     if (repair_.empty()) status.abstention = abstention_of(core_, members_.value, life_.identity);
     status.founding_risk = round_.founding_risk;
+    status.stranger = round_.stranger;
     status.impairment = round_.impairment;
     status.is_asleep = round_.is_quiescent;
     status.space = round_.space;
@@ -118,6 +119,11 @@ Metrics StatusBoard::metrics() const {
 std::optional<NodeId> StatusBoard::leader() const {
   const std::lock_guard lock(mutex_);
   return takes_part() ? core_.leader : std::nullopt;
+}
+
+bool StatusBoard::lacks_snapshots() const {
+  const std::lock_guard lock(mutex_);
+  return round_.lacks_snapshots;
 }
 
 Incarnation StatusBoard::founder() const {

@@ -43,10 +43,10 @@ struct Environment {
   bool is_state_stored = false;                      ///< see Recovered
   std::optional<std::uint64_t> verified_plain = {};  ///< see Recovered; only after a lazy start
 
-  const std::atomic<bool>* is_quarantined = nullptr;  ///< see Provenance
-  bool judges_clusters = true;                        ///< see Protocol::Setup
-  core::Tombstone tombstone = {};                     ///< see Provenance
-  std::optional<protocol::SessionName> name = {};     ///< see Protocol::Setup
+  const std::atomic<bool>* is_quarantined = nullptr;   ///< see Provenance
+  protocol::Judging judging = protocol::Judging::all;  ///< see Provenance
+  core::Tombstone tombstone = {};                      ///< see Provenance
+  std::optional<protocol::SessionName> name = {};      ///< see Protocol::Setup
 };
 
 /// All that a subsystem may use.
@@ -76,7 +76,9 @@ struct RoundStatus {
   std::vector<NodeId> silent;
   std::vector<Divergence> divergences;
   std::string founding_risk;
+  std::optional<NodeId> stranger;
   bool is_quiescent = false;
+  bool lacks_snapshots = false;  ///< see Node::probe_snapshots()
   Impairment impairment = Impairment::none;
   std::optional<DiskSpace> space;
   std::optional<std::chrono::system_clock::time_point> certificate_expiry;

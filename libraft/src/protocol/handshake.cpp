@@ -4,6 +4,7 @@
 #include "base/index_bump.hpp"
 #include "codec/rpc_codec.hpp"
 #include "core/members.hpp"
+#include "core/strangers.hpp"
 #include "protocol/relay.hpp"
 
 #include <algorithm>
@@ -29,37 +30,32 @@ bool could_bootstrap(const CoreStatus& status) {
   return status.log_last == LogId{} && !status.awaits_cluster && !status.leader;
 }
 
-/// Returns false for a cluster that has shrunk to this node, or may have: the history names the first members and the
-/// removed ones, but a snapshot of cluster version 2 lacks it.
-bool has_begun_alone(const Context& context) {
-  const AddressHistory history = context.core.address_history();
-  std::vector<NodeId> named = history.unmoved;
-  named.insert(named.end(), history.moved.begin(), history.moved.end());
-  return named == std::vector{context.self.node};
-}
-
-/// Both clusters may list members of the other. The older one has recorded incarnations that are gone.
-bool shows_split_brain(const Context& context, const Routing& route, const rpc::Handshake& handshake) {
-  if (!handshake.is_member) return false;
-  // An empty replica has only been told by its host which history to follow.
-  if (context.status.log_last == LogId{} && context.status.awaits_cluster) return false;
-  // A second founding begins at index 1. A restored copy of this cluster is younger than it, whatever it has recorded.
-  if (base::is_bumped(context.status.commit)) return false;
-  const bool is_founded = context.status.founder != Incarnation{};
-  const Configuration& members = is_founded ? context.core.committed_configuration().value : context.members();
-  const Incarnation founder = is_founded ? context.status.founder : members.founder;
-  if (base::is_child(route.founder, founder, base::Descent::restore)) return false;
-  const Peer* const sender = core::find(members, route.from);
-  if (sender != nullptr && !core::is_same(*sender, {route.from, route.from_incarnation})) return false;
-  if (handshake.recorded != Incarnation{}) return handshake.recorded != context.self.incarnation;
-  // The other cluster waits for this node to join, and the node has begun alone instead.
-  return context.status.founder == context.self.incarnation && members.voters.size() == 1 && members.learners.empty() &&
-         has_begun_alone(context);
-}
-
 /// A recovery replaces only the history that it was made from.
 bool is_superseded(const Context& context, const Routing& route) {
   return core::is_member(context.members(), route.from) && base::supersedes(route.founder, context.members().founder);
+}
+
+/// A second founding begins at index 1. A restored copy of this cluster is younger than it, whatever it has recorded.
+bool is_bootstrapped(const Context& context, const Routing& stranger) {
+  return !base::is_bumped(context.status.log_last.index) &&
+         !base::is_child(stranger.founder, context.status.founder, base::Descent::restore);
+}
+
+/// A cluster with a silent first member keeps a version without handshakes. So a stranger answers its requests, with
+/// term 0, which promises nothing. The founder in that answer is a sign by itself.
+void meet_without_handshake(const Context& context, const Message& message) {
+  const Routing& route = message.route;
+  const core::Encounter met{.is_bootstrapped = is_bootstrapped(context, route),
+                            .is_request = is_request(message.body),
+                            .is_awaited = core::has_never_joined(context.members(), route.from)};
+  if (core::shows_mistaken_bootstrap(met))
+    context.out.actions.emplace_back(Revelation{Revelation::Kind::split_brain, route.from, route.founder});
+  const bool is_append = std::holds_alternative<AppendEntries>(message.body);
+  if (!message.note.empty() || (!is_append && !std::holds_alternative<PreVote>(message.body))) return;
+  Message answer = codec::pack(rpc::reply_to(route, context.status.founder, rpc::Handshake{}));
+  answer.note = {};
+  answer.body = is_append ? MessageBody(AppendEntriesReply{}) : MessageBody(PreVoteReply{});
+  context.out.messages.push_back({std::move(answer), {}});
 }
 
 /// Answers the handshake of the parent of this cluster. Returns false if this cluster cannot say so yet.
@@ -72,9 +68,9 @@ bool tell_of_recovery(const Context& context, const rpc::Rpc& rpc) {
 
 }  // namespace
 
-Handshake::Handshake(const CoreOptions& options, const CoreStart& start, Metadata stored, bool judges_clusters)
+Handshake::Handshake(const CoreOptions& options, const CoreStart& start, Metadata stored, Judging judging)
     : metadata_(std::move(stored)),
-      judges_clusters_(judges_clusters),
+      judging_(judging),
       supports_rpcs_(start.versions.newest.cluster >= kNotesClusterVersion),
       members_at_(start.recovered.configurations.empty() ? LogId{} : start.recovered.configurations.back().at),
       next_round_at_(start.now),
@@ -86,7 +82,7 @@ bool Handshake::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   const bool is_answer = !rpc.is_request && !rpc.is_attached && !std::holds_alternative<rpc::ProbeReply>(rpc.body);
   // Anybody can send, so only members are remembered.
   if (is_answer && core::is_member(context.members(), route.from)) replied_.insert(route.from);
-  if (!judges_clusters_ && is_of_other_cluster(route, context.status.founder)) return true;
+  if (judging_ == Judging::none && core::is_of_other_cluster(route, context.status.founder)) return true;
   if (std::holds_alternative<rpc::Recovered>(rpc.body) && is_superseded(context, route)) {
     context.out.actions.emplace_back(Revelation{Revelation::Kind::split_brain, route.from, route.founder});
     return false;
@@ -94,9 +90,9 @@ bool Handshake::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   const auto* const handshake = std::get_if<rpc::Handshake>(&rpc.body);
   if (handshake == nullptr) return true;
   if (base::supersedes(context.status.founder, route.founder) && tell_of_recovery(context, rpc)) return true;
-  const bool is_of_cluster = !is_of_other_cluster(route, context.status.founder) && !was_refused(context, route);
+  const bool is_of_cluster = !core::is_of_other_cluster(route, context.status.founder) && !was_refused(context, route);
   if (route.founder == refused_founder_) refused_founder_ = {};
-  const bool is_split = !is_of_cluster && shows_split_brain(context, route, *handshake);
+  const bool is_split = !is_of_cluster && meet(context, rpc, *handshake);
   const auto shows_rollback = [&](const rpc::SeenStart& seen) {
     return seen.incarnation == context.self.incarnation && is_rolled_back(metadata_.starts, seen.start);
   };
@@ -117,12 +113,35 @@ bool Handshake::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   return true;
 }
 
+bool Handshake::meet(const Context& context, const rpc::Rpc& rpc, const rpc::Handshake& handshake) const {
+  const Routing& route = rpc.route;
+  const Configuration& members = context.members();
+  // An empty replica has only been told by its host which history to follow.
+  if (context.status.log_last == LogId{} && context.status.awaits_cluster) return false;
+  // This node has seen nothing committed, and its first entry conflicts with that of a leader which lists it.
+  if (context.status.founder == Incarnation{}) return handshake.is_member;
+  if (judging_ != Judging::all) return false;
+  const core::Encounter met{
+      .is_bootstrapped = is_bootstrapped(context, route),
+      .is_request = rpc.is_request,
+      .is_awaited = core::has_never_joined(members, route.from),
+      .has_leader = route.founder == led_stranger_,
+      .knows_earlier_disk = handshake.recorded != Incarnation{} && handshake.recorded != context.self.incarnation};
+  if (core::shows_mistaken_bootstrap(met)) return true;
+  if (met.is_bootstrapped && met.is_awaited) context.request(route.from, handshake_for(context, route.from));
+  if (handshake.is_member || core::is_member(members, route.from))
+    context.out.actions.emplace_back(StrangerMet{route.from, route.from_incarnation});
+  return false;
+}
+
 bool Handshake::on_message(const Context& context, const Message& message) {
   const NodeId peer = message.route.from;
   if (std::holds_alternative<PreVoteReply>(message.body) && core::is_member(context.members(), peer)) {
     probed_.insert(peer);
   }
   const auto* const append = std::get_if<AppendEntries>(&message.body);
+  if (append != nullptr && core::is_of_other_cluster(message.route, context.status.founder))
+    led_stranger_ = message.route.founder;
   if (append != nullptr && append->term == refused_term_ && was_refused(context, message.route)) return false;
   const bool is_of_leader = append != nullptr || std::holds_alternative<InstallSnapshot>(message.body);
   if (!is_of_leader || metadata_.starts.size() < 2 || witnesses_.contains(peer)) return true;
@@ -131,7 +150,7 @@ bool Handshake::on_message(const Context& context, const Message& message) {
   const Configuration& committed = context.core.committed_configuration().value;
   const std::uint32_t version = std::max(metadata_.members.value.versions.cluster, committed.versions.cluster);
   return version < kNotesClusterVersion || !has_rpcs(context) || !core::is_member(context.members(), peer) ||
-         is_of_other_cluster(message.route, context.status.founder);
+         core::is_of_other_cluster(message.route, context.status.founder);
 }
 
 /// A late handshake may be older than the start that a rolled-back disk has forgotten. The disk could then vote or win
@@ -142,7 +161,7 @@ bool Handshake::on_vote(const Context& context, const Message& message) const {
   const auto* const vote = std::get_if<RequestVoteReply>(&message.body);
   if (!is_asked && (vote == nullptr || !vote->granted)) return true;
   if (metadata_.starts.size() < 2 || witnesses_.contains(route.from) || !has_rpcs(context)) return true;
-  if (!core::is_member(context.members(), route.from) || is_of_other_cluster(route, context.status.founder))
+  if (!core::is_member(context.members(), route.from) || core::is_of_other_cluster(route, context.status.founder))
     return true;
   if (!is_asked) return false;
   // A transport may expect the kind of reply that belongs to the request. Term 0 promises nothing.
@@ -155,7 +174,8 @@ bool Handshake::on_vote(const Context& context, const Message& message) const {
 /// Without a committed founder, the core refuses only the appends that name one of its entries, because equal ids would
 /// mean equal logs (§3.5). Its answers to the others would keep the leader from sending a handshake.
 void Handshake::on_refused(const Context& context, const Message& message) {
-  if (!judges_clusters_ || context.status.founder != Incarnation{}) return;
+  if (judging_ == Judging::all && context.status.founder != Incarnation{}) meet_without_handshake(context, message);
+  if (judging_ == Judging::none || context.status.founder != Incarnation{}) return;
   if (!std::holds_alternative<AppendEntries>(message.body)) return;
   refused_founder_ = message.route.founder;
   refused_term_ = term_of(message.body);
@@ -163,7 +183,7 @@ void Handshake::on_refused(const Context& context, const Message& message) {
 
 bool Handshake::was_refused(const Context& context, const Routing& route) const {
   return route.founder == refused_founder_ && context.status.founder == Incarnation{} &&
-         is_of_other_cluster(route, context.members().founder);
+         core::is_of_other_cluster(route, context.members().founder);
 }
 
 void Handshake::attach(const Context& context, Message& message) const {

@@ -5,27 +5,30 @@
 // - Nodes exchange handshakes when they start and with each vote. A leader also sends one to silent members.
 // - A node whose founding is not committed falls silent toward a leader of another cluster, to get that handshake.
 // - A recovered cluster answers the handshake of a replica of its parent, which stops that one.
+// - The handshake of any other cluster is judged by the rule in core/strangers.hpp.
 // - After a restart, a node follows a member, or exchanges a vote with it, only once that one has seen this start.
 #pragma once
 
 #include "protocol/context.hpp"
 #include "protocol/metadata.hpp"
+#include "protocol/recovery/restore_check.hpp"
 
 #include <optional>
 #include <set>
 
 namespace libraft::protocol {
 
-/// Returns true if the sender is known to belong to another cluster than that of `founder`.
-[[nodiscard]] inline bool is_of_other_cluster(const Routing& route, Incarnation founder) {
-  return founder != Incarnation{} && route.founder != Incarnation{} && route.founder != founder;
-}
+/// How much a node decides about other clusters itself.
+enum class Judging : std::uint8_t {
+  all,
+  proofs,  ///< the placement heeds the signs, for all groups of the host
+  none,    ///< for the placement group
+};
 
 /// Invariant: each change of the metadata leaves as a StoreMetadata in the same call.
 class Handshake {
  public:
-  /// Without `judges_clusters`, it ignores other clusters. See Protocol::Setup.
-  Handshake(const CoreOptions& options, const CoreStart& start, Metadata stored, bool judges_clusters = true);
+  Handshake(const CoreOptions& options, const CoreStart& start, Metadata stored, Judging judging = Judging::all);
 
   /// Takes every RPC, before the message that it came with. Returns false after a Revelation: nothing may see that
   /// message, or any later one.
@@ -57,6 +60,8 @@ class Handshake {
   friend bool operator==(const Handshake&, const Handshake&) = default;
 
  private:
+  /// Takes the handshake of another cluster. Returns true if this node must leave its own.
+  [[nodiscard]] bool meet(const Context& context, const rpc::Rpc& rpc, const rpc::Handshake& handshake) const;
   /// Returns true if only a refusal of the core has shown that the sender belongs to another cluster.
   [[nodiscard]] bool was_refused(const Context& context, const Routing& route) const;
   [[nodiscard]] bool has_rpcs(const Context& context) const;
@@ -69,13 +74,14 @@ class Handshake {
   void store(const Context& context) const;
 
   Metadata metadata_;
-  bool judges_clusters_;
+  Judging judging_;
   std::optional<LogIndex> caught_up_at_;  // the end of the log when the core stopped suspecting a loss
   bool supports_rpcs_;
   bool has_new_members_ = false;
   LogId members_at_;
   Incarnation refused_founder_;  // of a leader whose handshake this node waits for, or zero
   Term refused_term_;            // of that leader
+  Incarnation led_stranger_;     // the founder of the last other cluster whose leader has sent entries or a heartbeat
   std::set<NodeId> probed_;      // have answered a probe
   std::set<NodeId> replied_;     // have answered another RPC
   std::set<NodeId> witnesses_;

@@ -32,6 +32,11 @@ struct Report {
 struct RpcUnreadable {};
 /// Protocol::peers() may have changed.
 struct PeersChanged {};
+/// See Status::stranger.
+struct StrangerMet {
+  NodeId node;
+  Incarnation incarnation;
+};
 
 /// See core::Output::permit.
 struct CampaignPermit {
@@ -86,7 +91,7 @@ struct Verified {
 using Action =
     std::variant<Report, Mark, Failure, RpcUnreadable, PeersChanged, CampaignPermit, HandOver, AppendBatch, ReadCommit,
                  CallsApplied, CallFailed, ChangeJudged, ChangeHandedOver, TakeCheckpoint, Verified, StoreMetadata,
-                 Revelation, FindSnapshot, SupplyEntries, SupplySnapshot, CopyGivenUp>;
+                 Revelation, FindSnapshot, SupplyEntries, SupplySnapshot, CopyGivenUp, StrangerMet>;
 
 struct Output {
   std::vector<Outgoing> messages;

@@ -2,6 +2,7 @@
 
 #include "base/overloaded.hpp"
 #include "codec/rpc_codec.hpp"
+#include "core/members.hpp"
 #include "core/queries.hpp"
 
 #include <algorithm>
@@ -50,7 +51,8 @@ Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup set
       awaits_voters_(core::awaits_voters(core_)),
       relay_(start.versions),
       forwarding_(setup.origin, setup.name),
-      handshake_(options.core, start, std::move(setup.metadata), setup.judges_clusters),
+      restore_check_(options, start, reads_rpcs_ && setup.judging == Judging::all && setup.metadata.starts.size() <= 1),
+      handshake_(options.core, start, std::move(setup.metadata), setup.judging),
       joining_(options, status_),
       addresses_(self_.node, options.bootstrap.value_or(Configuration{})),
       comparison_(setup.origin, setup.rpc_bytes_max, start.now) {
@@ -132,7 +134,7 @@ bool Protocol::on_message(const Context& context, const Message& message) {
   if (awaits_voters_ && is_request(message.body)) handshake_.ask_latecomer(context, peer);
   if (!handshake_.on_message(context, message)) return false;
   for (const rpc::Rpc& rpc : unpacked.rpcs) {
-    if (!handshake_.on_rpc(context, rpc)) return false;
+    if (!restore_check_.on_rpc(context, rpc) || !handshake_.on_rpc(context, rpc)) return false;
     if (rpc.is_attached && !handshake_.on_vote(context, message)) return false;
     // Only a handshake is attached, and the core answers a probe.
     if (!rpc.is_attached && !is_one_of<rpc::Probe>(rpc.body)) on_rpc(context, rpc);
@@ -141,7 +143,7 @@ bool Protocol::on_message(const Context& context, const Message& message) {
 }
 
 void Protocol::on_rpc(const Context& context, const rpc::Rpc& rpc) {
-  if (!has_right_direction(rpc) || is_of_other_cluster(rpc.route, status_.founder)) {
+  if (!has_right_direction(rpc) || core::is_of_other_cluster(rpc.route, status_.founder)) {
     const bool lacks_reply = rpc.is_request && !is_one_of<rpc::Handshake>(rpc.body);
     if (lacks_reply) context.out.send(rpc::reply_to(rpc.route, context.members().founder, rpc::Declined{}));
     return;
@@ -158,6 +160,7 @@ void Protocol::on_rpc(const Context& context, const rpc::Rpc& rpc) {
 
 void Protocol::on_tick(const Context& context) {
   handshake_.on_time(context);
+  restore_check_.on_time(context);
   forwarding_.on_time(context);
   joining_.on_time(context);
   addresses_.on_time(context);
@@ -180,7 +183,8 @@ TimePoint Protocol::next_deadline() const {
 
 void Protocol::revise() {
   ++revision_;
-  side_deadline_ = std::min({joining_.next_deadline(), addresses_.next_deadline(), comparison_.next_deadline()});
+  side_deadline_ = std::min({restore_check_.next_deadline(), joining_.next_deadline(), addresses_.next_deadline(),
+                             comparison_.next_deadline()});
 }
 
 void Protocol::prefetch() const {
@@ -195,7 +199,7 @@ void Protocol::prefetch_members() const {
 /// Returns true if no machine waits for a peer or for the timers of the core.
 bool Protocol::is_idle() const {
   return forwarding_.is_idle() && handshake_.is_idle() && joining_.is_idle() && addresses_.is_idle() &&
-         comparison_.is_idle();
+         comparison_.is_idle() && restore_check_.asked().empty();
 }
 
 void Protocol::follow_members() {
@@ -208,6 +212,9 @@ void Protocol::follow_members() {
 Configuration Protocol::peers() const {
   Configuration peers = addresses_.in_use();
   if (joining_.contact()) peers.learners.push_back(*joining_.contact());
+  for (const Peer& asked : restore_check_.asked()) {
+    if (!core::is_member(peers, asked.id)) peers.learners.push_back(asked);
+  }
   return peers;
 }
 

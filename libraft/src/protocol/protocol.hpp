@@ -30,8 +30,8 @@ class LIBRAFT_EXPORT Protocol {
     std::uint64_t origin = 0;       ///< a random number that no other core has used
     std::size_t rpc_bytes_max = 0;  ///< of the transport
     bool gates_campaigns = false;   ///< see core::Policy
-    bool judges_clusters = true;    ///< false if the host decides which of two clusters yields
-    bool omits_replies = false;     ///< see core::Policy
+    Judging judging = Judging::all;
+    bool omits_replies = false;  ///< see core::Policy
     core::Tombstone tombstone = {};
     std::optional<SessionName> name = {};  ///< of the session of this core; `origin` is then its origin
   };
@@ -91,6 +91,7 @@ class LIBRAFT_EXPORT Protocol {
 
   Relay relay_;
   Forwarding forwarding_;
+  RestoreCheck restore_check_;
   Handshake handshake_;
   RepairSource repair_source_;
   Joining joining_;

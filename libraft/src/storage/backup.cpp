@@ -291,6 +291,11 @@ Result<BackupInfo> verify_backup(File& backup, std::string* reason) {
 }
 
 Result<BackupInfo> restore_backup(File& backup, Storage& to, const RestoredNode& node, std::string* reason) {
+  return storage::restore_as(backup, to, node, {}, reason);
+}
+
+Result<BackupInfo> storage::restore_as(File& backup, Storage& to, RestoredNode node, ClusterId bits_of_backup,
+                                       std::string* reason) {
   std::string unused;
   std::string& why = reason == nullptr ? unused : *reason;
   why.clear();
@@ -301,6 +306,10 @@ Result<BackupInfo> restore_backup(File& backup, Storage& to, const RestoredNode&
   BackupFile file(backup, why);
   auto info = file.read_head();
   if (!info) return info;
+  std::string head;
+  encode(info->snapshot, head);
+  // The lowest bit keeps the id from staying the same.
+  node.identity.cluster.value ^= (base::digest64(head) | 1) & bits_of_backup.value;
   // A stream is verified while it is written, which is still before the snapshot is published.
   if (const auto damage = file.is_stream() ? std::error_code{} : file.read_data(*info, ignore_block)) return damage;
   const std::error_code error = write_cluster(file, *info, to, node);

@@ -10,4 +10,9 @@ namespace libraft::storage {
 /// Returns the bytes before the data of the snapshot.
 [[nodiscard]] std::string head_of_backup(const Identity& source, const SnapshotMeta& snapshot);
 
+/// Works like restore_backup(), but derives the `bits_of_backup` of the cluster id from the backup. Nodes that restore
+/// the same file thus can talk to each other, and notice that mistake.
+[[nodiscard]] Result<BackupInfo> restore_as(File& backup, Storage& to, RestoredNode node, ClusterId bits_of_backup,
+                                            std::string* reason);
+
 }  // namespace libraft::storage

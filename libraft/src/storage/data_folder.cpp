@@ -5,6 +5,7 @@
 #include "platform/errors.hpp"
 #include "platform/files.hpp"
 #include "platform/paths.hpp"
+#include "storage/backup.hpp"
 #include "storage/opened_storage.hpp"
 #include "storage/replacement.hpp"
 
@@ -165,12 +166,25 @@ Result<BackupInfo> DataFolder::restore(const std::string& backup, ClusterId clus
   if (const std::error_code refused = close_with(Content::empty)) return refused;
   const auto file = open_backup(backup);
   if (!file) return fail(file.error(), data_problem(fmt::format("{}: {}.", backup, file.error().message())));
-  const RestoredNode node{{renewed(cluster), {}, self.id, {random_id()}}, self.address};
+  const RestoredNode node{{cluster, {}, self.id, {random_id()}}, self.address};
   std::string reason;
-  auto restored = restore_backup(**file, *make_draft(), node, &reason);
+  auto restored = storage::restore_as(**file, *make_draft(), node, {kRenewedIdBits}, &reason);
   if (!restored) return discard_draft(restored.error(), fmt::format("{}: {}", backup, reason));
   if (const std::error_code error = replace_empty_data()) return error;
   return restored;
+}
+
+Result<std::filesystem::path> DataFolder::give_way() {
+  if (const std::error_code refused = close_with(Content::data)) return refused;
+  Identity identity = state_->identity;
+  identity.incarnation = {random_id()};
+  const auto draft = make_draft();
+  std::error_code error = draft->open().error();
+  if (!error) error = draft->format(identity, {});
+  const std::string detail = draft->error_detail();
+  draft->close();
+  if (error) return discard_draft(error, detail.empty() ? error.message() : detail);
+  return accept_draft();
 }
 
 FolderProblem DataFolder::explain_storage_error(std::error_code error, const std::string& detail) const {
@@ -203,7 +217,7 @@ std::error_code DataFolder::close_with(Content content) {
   };
   if (!storage_) return refuse("is not open.");
   if (content == Content::empty && !is_empty()) return refuse("has data. Move them away first.");
-  if (content == Content::data && is_empty()) return refuse("has no data to recover.");
+  if (content == Content::data && is_empty()) return refuse("has no data.");
   storage_->close();
   return {};
 }

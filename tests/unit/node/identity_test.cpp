@@ -167,7 +167,7 @@ TEST_CASE("a cluster that has shrunk to its founder does not give way to the wip
   CHECK(has_old_data(founder));
 }
 
-TEST_CASE("a new node that has begun alone stops serving when the cluster that waits for it reaches it") {
+TEST_CASE("a new node that has begun alone and the cluster that waits for it name each other, and both go on") {
   NodeWorld world(3);
   world.create_and_start_all();
   Member& leader = world.elect();
@@ -182,8 +182,11 @@ TEST_CASE("a new node that has begun alone stops serving when the cluster that w
   restart_sole_voter(world, alone, GENERATE(false, true));
 
   leader.change({1, 2, 3, 4});
-  REQUIRE(world.run_until([&] { return alone.status().failure.has_value(); }));
-  CHECK(alone.status().failure->error == errc::identity_mismatch);
+  REQUIRE(world.run_until([&] { return alone.status().stranger && leader.status().stranger; }));
+  world.pass(20s);
+  CHECK(alone.status().stranger == leader.options.id);
+  CHECK(leader.status().stranger == NodeId{4});
+  CHECK(alone.leads());
   CHECK(leader.leads());
 }
 

@@ -36,10 +36,10 @@ struct FolderProblem {
 
 /// The folder of a wal_storage() or a json_storage(), while its node does not run.
 ///
-/// Call open(), check state(), and pass take_storage() to the node. In between, format(), recover() and restore() can
-/// replace the data. They work within the folder, so it may be a mount point, and files of other types stay. After a
-/// crash at any point, the next open() finds either the old or the new data. So if you use one of them, open the folder
-/// with this class at every start.
+/// Call open(), check state(), and pass take_storage() to the node. In between, format(), recover(), restore() and
+/// give_way() can replace the data. They work within the folder, so it may be a mount point, and files of other types
+/// stay. After a crash at any point, the next open() finds either the old or the new data. So if you use one of them,
+/// open the folder with this class at every start.
 ///
 /// After an error, problem() describes it.
 ///
@@ -48,7 +48,7 @@ class LIBRAFT_EXPORT DataFolder {
  public:
   /// Makes a closed storage for a folder, which may also be a subfolder for new data.
   using MakeStorage = std::function<std::unique_ptr<Storage>(const std::string& folder)>;
-  /// recover() and restore() draw only these bits of the new cluster id, so that the others still tell its origin.
+  /// recover() and restore() change only these bits of the new cluster id, so that the others still tell its origin.
   static constexpr std::uint64_t kRenewedIdBits = 0xffff'ffff;
 
   /// Touches no file yet. Without `make_storage`, the storage is a wal_storage().
@@ -83,8 +83,15 @@ class LIBRAFT_EXPORT DataFolder {
   /// afterwards.
   [[nodiscard]] Result<std::filesystem::path> recover(const std::string& address);
   /// Fills an open, empty folder from the path `backup`, as open_backup() reads it. `self` is then the only voter of a
-  /// new cluster, whose id is derived from `cluster`. See restore_backup(). Call open() again afterwards.
+  /// new cluster, whose id is derived from `cluster` and the backup. See restore_backup(). Call open() again
+  /// afterwards.
   [[nodiscard]] Result<BackupInfo> restore(const std::string& backup, ClusterId cluster, const Peer& self);
+  /// Sets the data of an open folder aside, so that the node joins the cluster that lists it. The node can never
+  /// bootstrap a cluster with the new data. Returns the subfolder with the old data. Call open() again afterwards.
+  [[nodiscard]] Result<std::filesystem::path> give_way();
+  /// Lets the node of an open folder serve again after a stranger has stopped it. It stops again if that stranger
+  /// still runs. Call open() again afterwards.
+  [[nodiscard]] std::error_code resume();
 
   /// Describes the last error of this object.
   [[nodiscard]] const FolderProblem& problem() const { return problem_; }

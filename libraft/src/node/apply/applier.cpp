@@ -83,6 +83,10 @@ void Applier::capture_state() {
   add(CaptureBegun{});
 }
 
+void Applier::probe_snapshots() {
+  if (!std::exchange(has_probed_, true)) add(Probe{});
+}
+
 void Applier::query(RequestId id, std::string request) {
   if (retry_.is_waiting()) return parts_.events.notify(QueryAnswered{id, errc::not_caught_up, {}});
   add(Query{id, std::move(request), errc::cancelled, {}});

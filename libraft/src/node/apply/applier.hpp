@@ -66,6 +66,9 @@ class Applier final : private Job {
   void capture(const TakeSnapshot& what);
   /// Captures a DurableState after the entries that were handed in.
   void capture_state();
+  /// Does nothing after the first call.
+  void probe_snapshots();
+  [[nodiscard]] bool lacks_snapshots() const { return lacks_snapshots_; }
   void query(RequestId id, std::string request);
   void checkpoint(const protocol::TakeCheckpoint& order);
 
@@ -119,7 +122,10 @@ class Applier final : private Job {
     std::optional<rpc::Checkpoint> checkpoint;
     Duration took{};
   };
-  using Task = std::variant<Restore, Apply, SnapshotBegun, CaptureBegun, Query, Examine>;
+  struct Probe {
+    bool has_snapshots = true;
+  };
+  using Task = std::variant<Restore, Apply, SnapshotBegun, CaptureBegun, Query, Examine, Probe>;
 
   void hand_in(Entries run);
   /// In the queue, each task has one run.
@@ -141,6 +147,7 @@ class Applier final : private Job {
   void carry_out(CaptureBegun& task);
   void carry_out(Query& task);
   void carry_out(Examine& task);
+  void carry_out(Probe& task) { task.has_snapshots = machine_.begin_snapshot() != nullptr; }
   void apply_batch(Apply& task, std::vector<AppliedCommand> commands, LogId last);
   /// Returns false and sets the error if the state machine is too old for `versions`.
   [[nodiscard]] bool use_versions(const Versions& versions);
@@ -155,6 +162,7 @@ class Applier final : private Job {
   void report(CaptureBegun& task);
   void report(Query& task);
   void report(Examine& task);
+  void report(Probe& task) { lacks_snapshots_ = !task.has_snapshots; }
 
   const CoreOptions& options_;
   SessionMachine& machine_;
@@ -170,6 +178,8 @@ class Applier final : private Job {
   std::uint64_t restores_ = 0;
   bool is_running_ = false;
   bool is_closed_ = false;
+  bool has_probed_ = false;
+  bool lacks_snapshots_ = false;
   TimePoint busy_since_ = kNever;
   StopFlag stop_;
   Fill at_lane_;  // entries

@@ -32,6 +32,7 @@ class ApplySubsystem : public Subsystem {
   void on_notice(Notice& notice) {
     if (auto* query = std::get_if<RunQuery>(&notice)) applier_.query(query->id, std::move(query->request));
     if (std::holds_alternative<BeginCapture>(notice)) applier_.capture_state();
+    if (std::holds_alternative<ProbeSnapshots>(notice)) applier_.probe_snapshots();
     if (std::holds_alternative<PermitsChanged>(notice)) applier_.resume();
   }
   void on_time(TimePoint now) {
@@ -46,6 +47,7 @@ class ApplySubsystem : public Subsystem {
     activity.apply = applier_.busy_since();
     activity.is_restore_waiting = applier_.restore_permit().is_waiting();
   }
+  void describe(RoundStatus& status) const { status.lacks_snapshots = applier_.lacks_snapshots(); }
   void inspect(Gauges& gauges) const { applier_.read(gauges); }
   void count_permits(PermitsHeld& used) const { used.restores = applier_.restore_permit().is_held() ? 1 : 0; }
 

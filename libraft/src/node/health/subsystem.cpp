@@ -1,5 +1,6 @@
 #include "node/health/subsystem.hpp"
 
+#include "base/index_bump.hpp"
 #include "core/members.hpp"
 #include "core/queries.hpp"
 #include "node/advice.hpp"
@@ -74,6 +75,7 @@ void HealthSubsystem::on_time(TimePoint now) {
   timers_.on_time(now, node_.options.core, followers);
   peers_.on_time(core::awake_time(node_.core, now), node_.status, node_.protocol.addresses().in_use());
   report_lost_peers(now);
+  if (now >= stranger_until_) stranger_.reset();
   maintenance_.on_time(now);
   update_health();
   if (has_transport_) certificate_expiry_ = node_.transport.certificate_expiry();
@@ -94,6 +96,7 @@ void HealthSubsystem::describe(RoundStatus& status) const {
   const bool is_stalled = own == Impairment::none && node_.status.is_replication_stalled;
   status.impairment = is_stalled ? Impairment::stalled_replication : own;
   status.space = health_.space().space();
+  status.stranger = stranger_;
   status.certificate_expiry = certificate_expiry_;
 }
 
@@ -191,6 +194,13 @@ void HealthSubsystem::report_lost_peers(TimePoint now) {
   for (const NodeId id : peers_.take_lost(core::awake_time(node_.core, now))) {
     node_.events.post(protocol::PeerLost{id, node_.reporter.is_placed()});
   }
+}
+
+void HealthSubsystem::on_stranger(const protocol::StrangerMet& met) {
+  stranger_ = met.node;
+  stranger_until_ = node_.runtime.now() + kSilentElectionTimeouts * node_.options.core.election_timeout;
+  node_.reporter.on_refused({met.node, met.incarnation, PeerRefused::Reason::another_cluster},
+                            base::is_bumped(node_.status.commit));
 }
 
 void HealthSubsystem::watch_members() {

@@ -25,6 +25,7 @@ class HealthSubsystem : public Subsystem {
   void on_step(Step& step);
   void on_action(protocol::Action& action) {
     if (auto* metadata = std::get_if<protocol::StoreMetadata>(&action)) maintenance_.store(std::move(metadata->bytes));
+    if (const auto* met = std::get_if<protocol::StrangerMet>(&action)) on_stranger(*met);
   }
   void on_notice(Notice& notice);
   void on_time(TimePoint now);
@@ -46,6 +47,7 @@ class HealthSubsystem : public Subsystem {
   void watch_peers(const Step& step);
   void report_lost_peers(TimePoint now);
   void watch_members();
+  void on_stranger(const protocol::StrangerMet& met);
   void watch_clocks(const Step& step);
   void on_measured(std::optional<std::uint64_t> free_bytes);
   [[nodiscard]] bool on_appended(std::uint64_t bytes);
@@ -65,6 +67,8 @@ class HealthSubsystem : public Subsystem {
   ClockWatch clocks_;
   std::optional<LogId> members_at_;  // the entry with the members that were reported last
   std::string founding_risk_;
+  std::optional<NodeId> stranger_;
+  TimePoint stranger_until_;   // it counts as gone afterwards
   bool is_replacing_ = false;  // see is_replacing()
   bool has_transport_ = false;
   std::optional<std::chrono::system_clock::time_point> certificate_expiry_;

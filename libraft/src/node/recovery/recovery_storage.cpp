@@ -163,17 +163,19 @@ Result<bool> Recovery::has_commands() {
 }
 
 void Recovery::refuse_second_cluster() {
-  const char* const on_hosts =
-      recovered_.state.identity.group == GroupId{} ? "" : ". A host with a placement does that by itself";
+  const char* const advice =
+      recovered_.state.identity.group == GroupId{}
+          ? "To join that cluster, set them aside with DataFolder::give_way or `kvserver --give-way`. If this cluster "
+            "is the right one, stop that node, and call DataFolder::resume or run `kvserver --resume`"
+          : "A host with a placement sets them aside by itself. Otherwise, save them, remove this replica, and create "
+            "it again";
   failure_ = Failure{
       errc::identity_mismatch,
       fmt::format("split brain: this node belongs to a second cluster beside that of node {}. It was bootstrapped "
-                  "again on empty storages, or the other one was recovered from it. "
-                  "This node may have acknowledged writes (its log "
-                  "ends with entry {}) that the other cluster does not have. Its data are unchanged. Move them aside, "
-                  "and start the node with an empty storage and the setting that the cluster exists "
-                  "(NodeOptions::cluster_exists){}",
-                  recovered_.metadata.rival.value, recovered_.state.last.index.value, on_hosts)};
+                  "again on empty storages or restored on several nodes, or the other one was recovered from it. "
+                  "This node may have acknowledged writes (its log ends with entry {}) that the other cluster does not "
+                  "have. Its data are unchanged. {}",
+                  recovered_.metadata.rival.value, recovered_.state.last.index.value, advice)};
 }
 
 void Recovery::take_term_of_tombstone() {

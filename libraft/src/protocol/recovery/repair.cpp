@@ -65,7 +65,7 @@ void Repair::rebuild(const Context& context, LogLoss loss) {
 
 void Repair::on_message(const Context& context, const Message& message) {
   const auto* const append = std::get_if<AppendEntries>(&message.body);
-  if (append != nullptr && !is_of_other_cluster(message.route, self_.metadata.founder)) {
+  if (append != nullptr && !core::is_of_other_cluster(message.route, self_.metadata.founder)) {
     on_leader(context, message.route, *append);
   }
   const bool reads_rpcs = self_.versions.newest.cluster >= kNotesClusterVersion;
@@ -89,7 +89,7 @@ void Repair::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   const auto* const offer = std::get_if<rpc::EntriesOffer>(&rpc.body);
   if (offer != nullptr && !rpc.is_request && !is_busy_) {
     take(context, route, *offer);  // the log of a voter may name a founder that was never committed
-  } else if (is_busy_ || is_of_other_cluster(route, self_.metadata.founder)) {
+  } else if (is_busy_ || core::is_of_other_cluster(route, self_.metadata.founder)) {
     if (rpc.is_request) reply(context, route, rpc::Declined{});
   } else if (!rpc.is_request) {
     if (const auto* part = std::get_if<rpc::SnapshotPart>(&rpc.body)) take(context, route, *part);
