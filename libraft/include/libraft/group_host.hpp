@@ -145,6 +145,14 @@ struct FollowerSummary {
   friend bool operator==(const FollowerSummary&, const FollowerSummary&) = default;
 };
 
+/// A host of another cluster with the same ClusterId. The two refuse each other until one calls Placement::give_way.
+struct Stranger {
+  NodeId host;            ///< its id in its own cluster
+  Incarnation placement;  ///< its HostSummary::placement
+
+  friend bool operator==(const Stranger&, const Stranger&) = default;
+};
+
 /// The state of all groups of a host, as GroupHost::summary returns it.
 struct HostSummary {
   std::size_t groups = 0;                   ///< the number of groups
@@ -170,8 +178,7 @@ struct HostSummary {
   LiveOptions options = {};
   std::size_t set_aside = 0;          ///< the number of replicas that GroupHost::set_aside lists
   std::uint64_t set_aside_bytes = 0;  ///< their size
-  /// A sentence about another host whose placement neither descends from that of this host nor is its ancestor. It says
-  /// what to do. Mostly empty.
+  /// Sentences about `stranger`, which say what to do. Mostly empty.
   std::string rival = {};
   /// True while this host keeps routed requests from its own replicas, because they may not be those of the cluster.
   bool is_contradicted = false;
@@ -188,7 +195,9 @@ struct HostSummary {
   std::vector<NodeId> placement_voters = {};  ///< of the placement group, ascending; empty if this host has none
   /// The leader of the placement group. While no host knows one, the calls of Placement wait.
   std::optional<NodeId> placement_leader = {};
-  bool is_stuck = false;  ///< true if a worker is stuck; see Status::is_stuck
+  bool is_stuck = false;       ///< true if a worker is stuck; see Status::is_stuck
+  Incarnation placement = {};  ///< identifies the cluster of this host; zero until its Placement is first used
+  std::optional<Stranger> stranger = {};  ///< the one with the lowest id, or the one that has stopped this host
 };
 
 /// A replica that has had to stop, but may have acknowledged writes that no other one has. The host keeps it until you
@@ -201,6 +210,8 @@ struct SetAsideReplica {
   LogId log_last;           ///< the last entry that a backup of it has; zero if none can be made
   /// True if its durable state keeps the host from taking a new replica of the group.
   bool is_in_the_way = false;
+  /// True if this host can prove that the cluster has each write that the replica has acknowledged.
+  bool is_redundant = false;
 
   friend bool operator==(const SetAsideReplica&, const SetAsideReplica&) = default;
 };
@@ -362,10 +373,10 @@ class LIBRAFT_EXPORT GroupHost {
   [[nodiscard]] Result<Backup> back_up_set_aside(std::string_view id, std::string* reason = nullptr);
   /// Deletes a replica that is set aside, with its durable state. **Writes that only it has are lost.**
   ///
-  /// Returns `errc::invalid_argument` for an unknown id, and for a replica from which a recovery must continue.
-  /// `reason`, if given, receives a sentence about an error.
+  /// Returns `errc::invalid_argument` for an unknown id, and for a replica that may be the last copy of its group. The
+  /// group must show a quorum, or must have been deleted. `reason`, if given, receives a sentence about an error.
   [[nodiscard]] std::error_code discard_set_aside(std::string_view id, std::string* reason = nullptr);
-  /// Does the same, also if a recovery needs the replica. **That may destroy the last copy of a group.**
+  /// Does the same without that check. **That may destroy the last copy of a group.**
   [[nodiscard]] std::error_code force_discard_set_aside(std::string_view id, std::string* reason = nullptr);
 
   /// Changes options of all groups on this host until it stops, as RaftNode::set_options does. The change also applies

@@ -163,7 +163,8 @@ class LIBRAFT_EXPORT Placement {
   /// Adds a host, and waits until it answers. It gets new groups from then on, and others by rebalance(). For a known
   /// host, the call changes the address, and ends a removal that is under way.
   ///
-  /// It refuses if another host answers at the address. A new host that runs may have the address of a lost one.
+  /// It refuses if another host or a Stranger answers at the address. A new host that runs may have the address of a
+  /// lost one.
   [[nodiscard]] std::error_code add_host(Peer host, PlacementOptions options = {}, std::string* reason = nullptr);
   /// Moves all replicas off a host, which may be down, and removes it for good. It refuses if too few hosts would
   /// remain.
@@ -185,9 +186,9 @@ class LIBRAFT_EXPORT Placement {
   /// Restores the groups of a file that `raftctl backup` has made, and spreads them over the hosts. It verifies the
   /// whole file first, so that must not be a pipe. The other groups serve meanwhile.
   ///
-  /// The cluster must not have these groups, unless from the same file. But a group that PlacementOptions::groups names
-  /// may exist without a quorum, or may have been deleted. Its remaining replicas are then set aside. The backup of a
-  /// single group also replaces a group of which no answering host has any data.
+  /// The cluster must not have these groups, unless the call repeats one that has not succeeded. But a group that
+  /// PlacementOptions::groups names may exist without a quorum, or may have been deleted. Its remaining replicas are
+  /// then set aside. The backup of a single group also replaces a group of which no answering host has any data.
   ///
   /// Unlike the other operations, a restore pauses when the call ends. Repeat it on the same host.
   [[nodiscard]] std::error_code restore(File& backup, PlacementOptions options = {}, std::string* reason = nullptr);
@@ -195,7 +196,8 @@ class LIBRAFT_EXPORT Placement {
   /// Asks all hosts for their replicas, and returns what recover() would do. It changes nothing.
   ///
   /// The plan leaves a group alone if any host shows a quorum within three election timeouts. For each other group, it
-  /// chooses the host with the newest log. It chooses none while the log of a replica is unknown.
+  /// chooses the host with the newest log. It chooses none while the log of a replica is unknown, or if that host lacks
+  /// the room or the snapshots for a recovery.
   ///
   /// Returns `errc::no_majority` if a recovery is needed, but a host that runs does not answer this one. Ask another
   /// host then. It needs no placement, and founds none.
@@ -217,6 +219,12 @@ class LIBRAFT_EXPORT Placement {
   /// one of the groups.
   [[nodiscard]] std::error_code recover_groups(std::vector<GroupId> groups, PlacementOptions options = {},
                                                std::string* reason = nullptr);
+
+  /// Makes this host leave its cluster for that of a Stranger, whose Stranger::placement is `other`. The host sets its
+  /// placement aside at once. When the other cluster reaches it, the host also sets aside each replica that this
+  /// cluster does not know. If that cluster does not list the host yet, call add_host() there afterwards.
+  [[nodiscard]] std::error_code give_way(Incarnation other, PlacementOptions options = {},
+                                         std::string* reason = nullptr);
 
   /// Returns the placement as this host knows it. It may be out of date, above all just after a start.
   [[nodiscard]] PlacementStatus status() const;
@@ -308,6 +316,11 @@ class LIBRAFT_EXPORT Placement {
     return initiate<std::string>(std::forward<Token>(token), &Placement::begin_recover_groups, std::move(groups),
                                  std::move(options));
   }
+  /// See give_way().
+  template <class Token = detail::DefaultToken>
+  auto async_give_way(Incarnation other, PlacementOptions options, Token&& token = {}) {
+    return initiate<std::string>(std::forward<Token>(token), &Placement::begin_give_way, other, std::move(options));
+  }
 
   /// @}
 
@@ -344,6 +357,7 @@ class LIBRAFT_EXPORT Placement {
   void begin_plan_recovery(RecoveryOptions options, PlanCompletion done);
   void begin_recover(RecoveryPlan plan, PlacementOptions options, PlanCompletion done);
   void begin_recover_groups(std::vector<GroupId> groups, PlacementOptions options, Completion done);
+  void begin_give_way(Incarnation other, PlacementOptions options, Completion done);
   [[nodiscard]] detail::HandlerQueue& handler_queue() const;
 
   hosting::HostCluster& cluster_;

@@ -22,9 +22,9 @@ void add_hosts(const Status& status, std::map<NodeId, std::string>& hosts) {
   for (const Peer& peer : status.moved) hosts[peer.id] = peer.address;
 }
 
-void add_troubles(const Status& status, HostSummary& summary) {
+void add_troubles(const Status& status, HostSummary& summary, std::uint64_t voters_wanted) {
   const auto votes = [&status](NodeId id) { return core::find(status.configuration.voters, id) != nullptr; };
-  if (const Problem problem = problem_of(status); !problem.text.empty()) {
+  if (const Problem problem = problem_of(status, voters_wanted); !problem.text.empty()) {
     ++summary.unhealthy;
     if (problem.host != NodeId{}) ++summary.unhealthy_because_of[problem.host];
   }
@@ -57,7 +57,7 @@ std::string own_problem_of(const Status& status) {
 
 }  // namespace
 
-Problem problem_of(const Status& status) {
+Problem problem_of(const Status& status, std::uint64_t voters_wanted) {
   if (std::string own = own_problem_of(status); !own.empty()) return {std::move(own)};
   const NodeId silent = status.silent.empty() ? NodeId{} : status.silent.front();
   if (!status.leader) return {"it knows no leader", silent};
@@ -68,10 +68,11 @@ Problem problem_of(const Status& status) {
     if (follower.availability == Availability::impaired) text += fmt::format(": {}", to_string(follower.impairment));
     return {std::move(text), follower.id};
   }
-  return {};
+  const std::size_t voters = status.configuration.voters.size();
+  return {voters < voters_wanted ? fmt::format("it has only {} of its {} voters", voters, voters_wanted) : ""};
 }
 
-void add_status(const Status& status, HostSummary& summary) {
+void add_status(const Status& status, HostSummary& summary, std::uint64_t voters_wanted) {
   if (summary.groups == 0) summary.options = status.options;
   base::each_live_option(summary.options, status.options, [](auto& common, const auto& value) {
     if (common != value) common.reset();
@@ -82,7 +83,7 @@ void add_status(const Status& status, HostSummary& summary) {
   if (status.state == NodeState::running) ++summary.roles[status.role];
   ++(status.leader ? summary.leaders[*status.leader] : summary.without_leader);
   if (status.is_asleep) ++summary.asleep;
-  add_troubles(status, summary);
+  add_troubles(status, summary, voters_wanted);
   // A sleeping group may not have noticed a renewal yet.
   if (status.certificate_expiry > summary.certificate_expiry) summary.certificate_expiry = status.certificate_expiry;
 }

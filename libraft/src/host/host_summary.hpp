@@ -13,10 +13,10 @@ struct Problem {
   NodeId host = {};  ///< the other host that causes it, or zero
 };
 
-/// Returns the most serious problem of a group.
-[[nodiscard]] Problem problem_of(const Status& status);
+/// Returns the most serious problem of a group. `voters_wanted` is the number that it should have, or zero.
+[[nodiscard]] Problem problem_of(const Status& status, std::uint64_t voters_wanted);
 /// Counts one group.
-void add_status(const Status& status, HostSummary& summary);
+void add_status(const Status& status, HostSummary& summary, std::uint64_t voters_wanted = 0);
 /// Keeps the space of a folder if no other one has less room for its reserve.
 void add_space(const DiskSpace& space, HostSummary& summary);
 void add_metrics(const Metrics& metrics, Metrics& sum);

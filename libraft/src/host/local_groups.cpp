@@ -84,16 +84,13 @@ Outcome LocalGroups::open() {
   std::string remarks;
   if (Outcome failure = store.open(options, remarks)) return failure;
   if (!remarks.empty()) log(LogLevel::warning, remarks);
-  founded_.emplace(store.files(), store.founded_folder());
-  declined_.emplace(store.files(), setup.folder + "/declined");
-  if (const auto error = foreign.open(store.files(), setup.folder + "/foreign")) return failure_of(error, setup.folder);
-  if (Outcome failure = set_aside.open()) return failure;
+  if (Outcome failure = records.open()) return failure;
   return process.listen();
 }
 
 Task<Outcome> LocalGroups::start_stored() {
   std::vector<GroupId> groups = store.logs()->groups();
-  for (const GroupId group : set_aside.unsettled()) std::erase(groups, group);
+  for (const GroupId group : records.set_aside().unsettled()) std::erase(groups, group);
   if (groups.size() > setup.budget.groups_max) {
     co_return Failure{errc::invalid_options,
                       fmt::format("the log has {} groups. Raise `groups_max` of the budget, which is {}", groups.size(),
@@ -130,11 +127,21 @@ Task<Outcome> LocalGroups::stop(StopOptions options) {
   co_return outcome;
 }
 
-Task<Outcome> LocalGroups::retire() {
+Task<Outcome> LocalGroups::stop_groups() {
   const Result<GroupTable::Claim> claim = co_await table->claim(table->groups());
   if (!claim) co_return stop_failure();
+  are_groups_stopped_ = true;
   Outcome outcome = co_await drop(replicas_of(claim->groups()), stop_at_once());
   co_return outcome;
+}
+
+Task<Outcome> LocalGroups::resume_groups() {
+  if (!are_groups_stopped_.exchange(false)) co_return std::nullopt;
+  const Result<GroupTable::Claim> claim = co_await table->claim(store.logs()->groups());
+  if (!claim) co_return stop_failure();
+  Outcome failure = reserve(claim->groups());
+  if (!failure) failure = co_await start_new(claim->groups(), {});
+  co_return failure;
 }
 
 std::vector<Replica> LocalGroups::replicas_of(Groups groups) const {
@@ -176,7 +183,8 @@ Task<Outcome> LocalGroups::create(std::vector<GroupId> groups, CreateOptions opt
   const Result<GroupTable::Claim> claim = co_await table->claim(std::move(groups));
   if (!claim) co_return stop_failure();
   Outcome failure = reserve(claim->groups());
-  if (!failure && (options.groups_exist || set_aside.has_lost_log())) failure = note_founded(claim->groups());
+  if (!failure && (options.groups_exist || records.set_aside().has_lost_log()))
+    failure = records.note_founded(claim->groups());
   if (failure) co_return failure;
   failure = co_await start_new(claim->groups(), {});
   co_return failure;
@@ -194,7 +202,7 @@ Task<Outcome> LocalGroups::create_placed(std::span<const placement::NewReplica> 
   const Result<GroupTable::Claim> claim = co_await table->claim(std::move(groups));
   if (!claim) co_return stop_failure();
   Outcome failure = reserve(claim->groups());
-  if (!failure) failure = note_founded(existing);
+  if (!failure) failure = records.note_founded(existing);
   if (failure) co_return failure;
   failure = co_await start_new(claim->groups(), sorted);
   co_return failure;
@@ -206,15 +214,8 @@ Outcome LocalGroups::reserve(Groups groups) {
                                                base::counted(setup.budget.groups_max, "group"))};
 }
 
-Outcome LocalGroups::note_founded(Groups groups) {
-  const std::error_code error = founded_->add(groups);
-  if (!error) return {};
-  return failure_of(error, "the host could not write to " + founded_->folder());
-}
-
 Task<Outcome> LocalGroups::start_new(Groups groups, std::span<const placement::NewReplica> placed) {
-  if (const auto error = declined_->erase(groups))
-    co_return failure_of(error, "the host could not write to " + declined_->folder());
+  if (Outcome failure = records.end_decline(groups)) co_return failure;
   std::vector<Replica> ended = replicas_of(groups);
   std::erase_if(ended, [](const Replica& each) { return each.node->status().state <= NodeState::running; });
   Outcome outcome = co_await drop(std::move(ended), stop_at_once());
@@ -233,9 +234,9 @@ Task<Outcome> LocalGroups::start_new(Groups groups, std::span<const placement::N
 
 Outcome LocalGroups::make_parts(GroupId group, const placement::NewReplica* placed, Process::Parts& parts,
                                 bool& has_own_preference) {
-  if (Outcome failure = set_aside.settle(group)) return failure;
+  if (Outcome failure = records.settle(group)) return failure;
   const bool is_new = store.replicas_of(group).empty();
-  const std::vector<SetAside::Item> aside = set_aside.items_of(group);
+  const std::vector<SetAside::Item> aside = records.set_aside().items_of(group);
   const auto in_the_way = [&] {
     return refusal_of(group, errc::state_machine_ahead,
                       fmt::format("the durable state of {}, which is set aside, is in the way. Make a backup of that "
@@ -243,10 +244,8 @@ Outcome LocalGroups::make_parts(GroupId group, const placement::NewReplica* plac
                                   aside.back().id));
   };
   if (is_new && !aside.empty() && aside.back().is_in_the_way) return in_the_way();
-  if (const auto error = is_new ? foreign.erase({group}) : std::error_code{}) return refusal_of(group, error, {});
-  const Result<bool> is_founded = founded_->contains(group);
-  if (!is_founded)
-    return refusal_of(group, is_founded.error(), founded_->folder() + ": " + is_founded.error().message());
+  const Result<bool> is_founded = records.is_founded(group);
+  if (!is_founded) return refusal_of(group, is_founded.error(), setup.folder + ": " + is_founded.error().message());
   try {
     // With a placement, a group that has data or is to be founded is not on a lost disk, whatever the setup says.
     const bool is_trusted = placed != nullptr || (is_opening_ && is_placed_);
@@ -255,7 +254,7 @@ Outcome LocalGroups::make_parts(GroupId group, const placement::NewReplica* plac
     has_own_preference = chosen.has_own_preference;
     std::unique_ptr<StateMachine>& machine = parts.components.state_machine = machine_of(group, setup, is_opening_);
     if (is_new && !aside.empty() && machine && machine->durable_index() > LogIndex{}) {
-      set_aside.note_in_the_way(group);
+      records.note_in_the_way(group);
       return in_the_way();
     }
     if (setup.make_observer) parts.components.observer = setup.make_observer(group);
@@ -281,9 +280,10 @@ Task<Outcome> LocalGroups::start(GroupId group, Batch batch, const placement::Ne
   const Duration leader_patience = parts.options.core.election_timeout / 2;
   const NodeId first_leader = parts.options.preferred_leader.value_or(NodeId{});
   if (parts.options.hold_versions) holds_versions_ = true;
-  node::Provenance provenance{placed != nullptr ? placed->founder : Incarnation{}, is_opening_ && is_placed_};
+  node::Provenance provenance{placed != nullptr ? placed->founder : Incarnation{}, is_opening_ && is_placed_,
+                              is_placed_ ? protocol::Judging::proofs : protocol::Judging::all};
   // An operator who has deleted the file of the group in `founded` wants to bootstrap it anew.
-  if (parts.options.cluster_exists) provenance.tombstone = store.tombstone_of(group).within(provenance.founder);
+  if (parts.options.cluster_exists) provenance.tombstone = records.tombstone_of(group).within(provenance.founder);
   std::string reason;
   Result<Replica> replica = process.make_node(std::move(parts), reason);
   if (!replica) co_return refusal_of(group, replica.error(), reason);
@@ -302,10 +302,6 @@ void LocalGroups::prefer(GroupId group, NodeId leader, const std::vector<NodeId>
     const NodeId chosen = leader != NodeId{} && !replica.has_own_preference ? leader : replica.own_leader;
     replica.node->follow_placement(placement::contains(in_maintenance, chosen) ? NodeId{} : chosen);
   });
-}
-
-Result<bool> LocalGroups::is_declined(GroupId group) const {
-  return declined_->contains(group);
 }
 
 // Options.

@@ -1,10 +1,8 @@
 // LocalGroups: opens the data of a host, and creates, removes and stops the nodes on them.
 #pragma once
 
-#include "host/data/foreign_marks.hpp"
-#include "host/data/group_set.hpp"
+#include "host/data/replica_records.hpp"
 #include "host/data/replica_store.hpp"
-#include "host/data/set_aside.hpp"
 #include "host/group_log.hpp"
 #include "host/group_table.hpp"
 #include "host/outcome.hpp"
@@ -22,7 +20,6 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -57,7 +54,9 @@ class LIBRAFT_EXPORT LocalGroups {
   /// Call it after close().
   [[nodiscard]] Task<Outcome> stop(StopOptions options);
   /// Stops all groups, and keeps their data.
-  [[nodiscard]] Task<Outcome> retire();
+  [[nodiscard]] Task<Outcome> stop_groups();
+  /// Starts the groups that stop_groups() has stopped.
+  [[nodiscard]] Task<Outcome> resume_groups();
 
   [[nodiscard]] Task<Outcome> create(std::vector<GroupId> groups, CreateOptions options);
   [[nodiscard]] Task<Outcome> create_placed(std::span<const placement::NewReplica> replicas);
@@ -66,7 +65,6 @@ class LIBRAFT_EXPORT LocalGroups {
   /// Checks the change, keeps it for the groups that start later, and calls `apply` for each replica.
   [[nodiscard]] Outcome set_options(const LiveOptions& change, const std::function<void(const Replica&)>& apply);
   void prefer(GroupId group, NodeId leader, const std::vector<NodeId>& in_maintenance);
-  [[nodiscard]] Result<bool> is_declined(GroupId group) const;
   /// Returns true if any group has started with NodeOptions::hold_versions.
   [[nodiscard]] bool holds_versions() const { return holds_versions_; }
   [[nodiscard]] bool is_closed() const { return is_closed_; }
@@ -78,8 +76,9 @@ class LIBRAFT_EXPORT LocalGroups {
   [[nodiscard]] Task<Outcome> remove(std::vector<GroupId> groups);
   /// Keeps in `removals` those that are complete. Also settles what earlier ones have left.
   [[nodiscard]] Task<Outcome> remove_placed(std::vector<placement::Removal>& removals);
-  /// Makes this host the only voter of a history with this founder, unless it has that already.
-  [[nodiscard]] Task<Outcome> recover(GroupId group, Incarnation founder);
+  /// Makes this host the only voter of a history with this founder, unless it has that already. Otherwise
+  /// `branch` receives where that history begins.
+  [[nodiscard]] Task<Outcome> recover(GroupId group, Incarnation founder, placement::Branch& branch);
   /// Unless `is_restored` accepts the founder of the stored replica, sets that aside and lets `write` fill the storage.
   /// Then starts the group.
   [[nodiscard]] Task<Outcome> restore(GroupId group, const std::function<bool(Incarnation)>& is_restored,
@@ -97,8 +96,7 @@ class LIBRAFT_EXPORT LocalGroups {
   const std::shared_ptr<GroupTable> table = std::make_shared<GroupTable>(setup.budget);
   const std::shared_ptr<node::SharedBudget> budget;
   ReplicaStore store{setup, process};
-  SetAside set_aside{setup, process, store};
-  ForeignMarks foreign;
+  ReplicaRecords records{setup, process, store};
 
  private:
   using Groups = std::span<const GroupId>;
@@ -114,7 +112,6 @@ class LIBRAFT_EXPORT LocalGroups {
   /// Stops nodes, and lets go of those that have stopped.
   [[nodiscard]] Task<Outcome> drop(std::vector<Replica> replicas, StopOptions options);
   [[nodiscard]] std::vector<Replica> replicas_of(Groups groups) const;
-  [[nodiscard]] Outcome note_founded(Groups groups);
 
   /// Stops the nodes of claimed groups, after it has noted that they exist.
   [[nodiscard]] Task<Outcome> end_replicas(Groups groups, StopOptions options);
@@ -128,11 +125,8 @@ class LIBRAFT_EXPORT LocalGroups {
 
   const std::shared_ptr<GroupLog> lines_ = std::make_shared<GroupLog>(setup.logger);
   const std::shared_ptr<StartWindow> window_ = std::make_shared<StartWindow>(setup.budget);
-  /// The groups that this host must never found, because they exist or have existed. A host that removes a group
-  /// forgets its votes and entries. If a majority did so and created the group again, it would found a second one.
-  std::optional<GroupSet> founded_;
-  std::optional<GroupSet> declined_;  // the user has removed them, so the placement must not create them again
   std::atomic<bool> is_placed_ = false;
+  std::atomic<bool> are_groups_stopped_ = false;
   std::atomic<bool> holds_versions_ = false;
   std::mutex options_mutex_;     // a new node is in the table before a change that it lacks looks there
   LiveOptions changed_options_;  // by options_mutex_

@@ -85,8 +85,7 @@ Task<Outcome> LocalGroups::remove(std::vector<GroupId> groups) {
   std::erase_if(known, [this](GroupId group) { return is_gone(group); });
   std::vector<GroupId> running = known;
   std::erase_if(running, [this](GroupId group) { return !is_placed_ || !table->find(group).node; });
-  if (const auto error = declined_->add(running))
-    co_return failure_of(error, "the host could not write to " + declined_->folder());
+  if (Outcome failure = records.decline(running)) co_return failure;
   Outcome outcome = co_await end_replicas(known, StopOptions());
   const Outcome failure = co_await delete_data(known);
   keep_first(outcome, failure);
@@ -98,8 +97,8 @@ Task<Outcome> LocalGroups::remove(std::vector<GroupId> groups) {
 }
 
 Task<Outcome> LocalGroups::remove_placed(std::vector<Removal>& removals) {
-  const std::vector<GroupId> unsettled = set_aside.unsettled();
-  const std::vector<GroupId> marked = foreign.all();
+  const std::vector<GroupId> unsettled = records.set_aside().unsettled();
+  const std::vector<GroupId> marked = records.foreign().all();
   std::vector<GroupId> groups = unsettled;
   std::erase(groups, GroupId{});
   for (const Removal& removal : removals) groups.push_back(removal.group);
@@ -117,11 +116,11 @@ Task<Outcome> LocalGroups::remove_placed(std::vector<Removal>& removals) {
   });
   std::vector<GroupId> deleted;
   std::vector<GroupId> kept;
-  std::map<GroupId, SetAsideRecord> records;
+  std::map<GroupId, SetAsideRecord> aside;
   for (const Removal& removal : wanted) {
     if (is_gone(removal.group)) continue;
     (removal.fate == Removal::Fate::deleted ? deleted : kept).push_back(removal.group);
-    SetAsideRecord& record = records[removal.group];
+    SetAsideRecord& record = aside[removal.group];
     record = record_of(removal.group, table->find(removal.group).node.get(), removal.reason);
     record.is_forked = removal.fate == Removal::Fate::forked;
   }
@@ -132,7 +131,7 @@ Task<Outcome> LocalGroups::remove_placed(std::vector<Removal>& removals) {
   keep_first(outcome, failure);
   for (const GroupId group : claim->groups()) {
     if (table->find(group).node) continue;
-    keep_first(outcome, placement::contains(kept, group) ? set_aside.add(records.at(group)) : set_aside.settle(group));
+    keep_first(outcome, placement::contains(kept, group) ? records.set_aside(aside.at(group)) : records.settle(group));
   }
   for (Removal& removal : wanted) {
     if (!is_gone(removal.group)) continue;
@@ -140,13 +139,11 @@ Task<Outcome> LocalGroups::remove_placed(std::vector<Removal>& removals) {
     if (is_deleted)
       log(LogLevel::info,
           fmt::format("deleted the replica of group {}, because {}", removal.group.value, removal.reason));
-    failure = is_deleted || set_aside.items_of(removal.group).empty() ? delete_state(removal.group) : Outcome();
+    failure =
+        is_deleted || records.set_aside().items_of(removal.group).empty() ? delete_state(removal.group) : Outcome();
     if (!failure) removals.push_back(std::move(removal));
     keep_first(outcome, failure);
   }
-  std::vector<GroupId> gone = claim->groups();
-  std::erase_if(gone, [this](GroupId group) { return !is_gone(group); });
-  if (const auto error = foreign.erase(std::move(gone))) keep_first(outcome, failure_of(error, setup.folder));
   co_return outcome;
 }
 
@@ -157,7 +154,7 @@ bool LocalGroups::is_gone(GroupId group) const {
 
 /// After a crash between the two steps, the group starts with its data, and the note does no harm.
 Task<Outcome> LocalGroups::end_replicas(Groups groups, StopOptions options) {
-  Outcome outcome = note_founded(groups);
+  Outcome outcome = records.note_founded(groups);
   if (outcome) co_return outcome;
   outcome = co_await drop(replicas_of(groups), options);
   co_return outcome;
@@ -167,24 +164,16 @@ Task<Outcome> LocalGroups::end_replicas(Groups groups, StopOptions options) {
 /// the other groups wait only for one wave of them.
 Task<Outcome> LocalGroups::delete_data(Groups groups) {
   std::vector<GroupId> ended(groups.begin(), groups.end());
-  std::erase_if(ended, [this](GroupId group) {
-    const Result<bool> is_noted = founded_->contains(group);
-    return table->find(group).node || !is_noted || !*is_noted;
-  });
+  std::erase_if(ended, [this](GroupId group) { return table->find(group).node != nullptr; });
+  Outcome outcome = records.prepare_deletion(ended);
   groups = ended;
-  Outcome outcome = store.write_tombstones(groups);
   while (!groups.empty() && !outcome) {
     const Groups wave = groups.first(std::min(groups.size(), setup.budget.starts_max));
     groups = groups.subspan(wave.size());
     std::vector<task::Future<Outcome>> ends;
     for (const GroupId group : wave) {
       process.call_log([this, group, end = ends.emplace_back()] {
-        base::with_retries([&] {
-          Outcome failure = set_aside.settle(group);
-          for (const Incarnation replica : failure ? std::vector<Incarnation>() : store.replicas_of(group))
-            keep_first(failure, store.remove(group, replica));
-          end.set(std::move(failure));
-        });
+        base::with_retries([&] { end.set(records.delete_replica(group)); });
       });
     }
     for (const task::Future<Outcome>& end : ends) {
@@ -210,7 +199,7 @@ Task<Outcome> LocalGroups::clear_for_rewrite(GroupId group) {
   Outcome failure = reserve(one);
   if (failure) co_return failure;
   failure = co_await end_replicas(one, stop_at_once());
-  co_return failure ? failure : set_aside.settle(group);
+  co_return failure ? failure : records.settle(group);
 }
 
 /// A preferred leader campaigns at once.
@@ -222,7 +211,7 @@ Task<Outcome> LocalGroups::start_alone(GroupId group) {
   co_return failure;
 }
 
-Task<Outcome> LocalGroups::recover(GroupId group, Incarnation founder) {
+Task<Outcome> LocalGroups::recover(GroupId group, Incarnation founder, placement::Branch& branch) {
   const Result<GroupTable::Claim> claim = co_await table->claim(group);
   if (!claim) co_return stop_failure();
   const auto is_recovered = [&] { return placement::contains(store.replicas_of(group), founder); };
@@ -230,13 +219,13 @@ Task<Outcome> LocalGroups::recover(GroupId group, Incarnation founder) {
   const SetAsideRecord record = record_of(group, table->find(group).node.get(), {});
   Outcome failure = co_await clear_for_rewrite(group);
   if (!failure && !is_recovered()) {
-    failure = set_aside.recover(record, founder);
+    failure = records.recover(record, founder, branch);
     if (!failure) {
       log(LogLevel::warning,
           fmt::format("recovered group {} from this host alone. Writes that it lacked are missing", group.value));
     }
   }
-  if (!failure && foreign.erase(claim->groups())) failure = failure_of(errc::io_error, setup.folder);
+  if (!failure) failure = records.admit({group});
   if (failure) co_return failure_of(failure->error, name_of(group) + " could not be recovered", failure->reason);
   failure = co_await start_alone(group);
   co_return failure;
@@ -252,15 +241,15 @@ Task<Outcome> LocalGroups::restore(GroupId group, const std::function<bool(Incar
   // A restore that a crash has interrupted has no entry, and has never served.
   std::string ignored;
   const Result<storage::OldData> old = storage::open_old_data(*store.storage(group), false, ignored);
-  const bool is_complete = old && old->found.state.last != LogId{} && !foreign.contains(group) &&
+  const bool is_complete = old && old->found.state.last != LogId{} && !records.foreign().contains(group) &&
                            is_restored(old->found.state.configurations.back().value.founder);
   if (!is_complete) {
-    failure = set_aside.add(record);
+    failure = records.set_aside(record);
     // With a free place, this refuses the group if a durable state is in the way.
     Process::Parts parts;
     bool has_own_preference = false;
-    if (!failure && !set_aside.items_of(group).empty()) failure = make_parts(group, nullptr, parts, has_own_preference);
-    if (!failure && foreign.erase(claim->groups())) failure = failure_of(errc::io_error, setup.folder);
+    if (!failure && !records.set_aside().items_of(group).empty())
+      failure = make_parts(group, nullptr, parts, has_own_preference);
     if (!failure) failure = write(*store.storage(group));
   }
   if (failure) co_return failure;
@@ -271,35 +260,28 @@ Task<Outcome> LocalGroups::restore(GroupId group, const std::function<bool(Incar
 // Replicas that are set aside.
 
 Task<Outcome> LocalGroups::discard(std::string id, Discard mode) {
-  std::optional<SetAside::Item> item = set_aside.find(id);
+  std::optional<SetAside::Item> item = records.set_aside().find(id);
   if (!item) co_return unknown_id(id);
   const GroupId group = item->record.group;
   const Result<GroupTable::Claim> claim = co_await table->claim(group);
   if (!claim) co_return stop_failure();
-  item = set_aside.find(id);
-  if (item && mode != Discard::forced && set_aside.is_needed_by_recovery(*item)) {
+  item = records.set_aside().find(id);
+  if (item && mode != Discard::forced && records.set_aside().is_needed_by_recovery(*item)) {
     co_return Failure{errc::invalid_argument,
                       fmt::format("the recovery of {} needs {}, which may be its last copy. Complete the recovery, and "
                                   "make room elsewhere if it lacks space. To lose the writes, force the deletion",
                                   name_of(group), id)};
   }
-  // A replica that a full volume keeps in its place can go without a copy.
-  if (item && item->record.step == SetAsideRecord::Step::stopped && group != GroupId{}) {
-    // Without room for a tombstone, the replica counts as a lost disk.
-    const Outcome unwritten = store.write_tombstones(claim->groups(), item->record.is_forked);
-    if (unwritten && unwritten->error != errc::no_space) co_return unwritten;
-    if (Outcome failure = store.remove(group, item->record.occupant)) co_return failure;
-  } else if (Outcome failure = set_aside.settle(group)) {
-    co_return failure;
-  }
-  item = set_aside.find(id);
+  if (Outcome failure = item ? records.prepare_discard(*item) : Outcome()) co_return failure;
+  item = records.set_aside().find(id);
   if (!item) co_return unknown_id(id);
-  const Outcome failure = set_aside.owns_state(*item) && !table->find(group).node ? delete_state(group) : Outcome();
-  co_return failure ? failure : set_aside.discard(id);
+  const Outcome failure =
+      records.set_aside().owns_state(*item) && !table->find(group).node ? delete_state(group) : Outcome();
+  co_return failure ? failure : records.discard(id);
 }
 
 Task<Result<Backup>> LocalGroups::back_up(std::string id, std::string& reason) {
-  std::optional<SetAside::Item> item = set_aside.find(id);
+  std::optional<SetAside::Item> item = records.set_aside().find(id);
   if (!item) co_return hand_out(unknown_id(id), &reason);
   const GroupId group = item->record.group;
   const auto refuse = [&](std::string_view why) {
@@ -308,8 +290,8 @@ Task<Result<Backup>> LocalGroups::back_up(std::string id, std::string& reason) {
   if (group == GroupId{}) co_return refuse("it is no replica of a group of your service");
   const Result<GroupTable::Claim> claim = co_await table->claim(group);
   if (!claim) co_return hand_out(stop_failure(), &reason);
-  if (const Outcome failure = set_aside.settle(group)) co_return hand_out(failure, &reason);
-  item = set_aside.find(id);
+  if (const Outcome failure = records.settle(group)) co_return hand_out(failure, &reason);
+  item = records.set_aside().find(id);
   if (!item) co_return hand_out(unknown_id(id), &reason);
   if (item->record.last == LogId{}) co_return refuse("neither a snapshot nor the first entry of its log is intact");
 
@@ -318,12 +300,12 @@ Task<Result<Backup>> LocalGroups::back_up(std::string id, std::string& reason) {
     parts.options = options_of(group, setup, {.is_founded = true}).node;
     parts.components.state_machine = setup.make_state_machine(group);
     const bool is_durable = parts.components.state_machine && parts.components.state_machine->durable_index();
-    if (is_durable && (!set_aside.owns_state(*item) || table->find(group).node))
+    if (is_durable && (!records.set_aside().owns_state(*item) || table->find(group).node))
       co_return refuse("the durable state of its group belongs to a newer replica");
   } catch (...) {
     co_return hand_out(Failure{errc::state_machine_failed, base::exception_text("an exception was thrown: ")}, &reason);
   }
-  Result<std::unique_ptr<Storage>> storage = set_aside.replay(id, reason);
+  Result<std::unique_ptr<Storage>> storage = records.replay(id, reason);
   if (!storage) co_return storage.error();
   parts.options.preferred_leader = setup.id;  // so that it campaigns at once
   parts.components.storage = *std::move(storage);

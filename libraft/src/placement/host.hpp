@@ -2,6 +2,7 @@
 #pragma once
 
 #include "placement/agent.hpp"
+#include "placement/life.hpp"
 #include "placement/reports.hpp"
 #include "routing/replicas.hpp"
 #include "task/task.hpp"
@@ -20,20 +21,6 @@ namespace libraft::placement {
 /// The first failure of a call, or nullopt.
 using Outcome = std::optional<Failure>;
 
-/// How the node of the placement group starts.
-struct Opening {
-  enum class Kind {
-    keep,
-    supersede,  ///< sets its data aside
-    abandon,    ///< also marks all other replicas as foreign
-    recover,
-  };
-
-  Kind kind = Kind::keep;
-  Incarnation founder = {};  ///< of the history that it then has or waits for; may be zero
-  std::string reason = {};   ///< why its data are set aside
-};
-
 /// Thread-safe. The tasks run one at a time.
 struct Host : routing::Replicas {
   /// Returns the groups of users, in ascending order.
@@ -47,10 +34,12 @@ struct Host : routing::Replicas {
   /// Carries out the removals, recoveries, admissions, creations, preferences and holds. Keeps the removals that are
   /// complete, and drops the creations if any has failed.
   [[nodiscard]] virtual task::Task<Outcome> change_replicas(Steps& steps) = 0;
-  /// Ends the node of the placement group, if there is one, and starts another.
-  [[nodiscard]] virtual task::Task<Outcome> open_placement(Opening opening, NodeOptions options,
+  /// Ends the node of the placement group, if there is one, and starts another. Unless `step` only opens it, the groups
+  /// that stop_groups() has stopped start again.
+  [[nodiscard]] virtual task::Task<Outcome> open_placement(LifeStep step, NodeOptions options,
                                                            std::unique_ptr<StateMachine> machine) = 0;
-  /// Stops all nodes, and keeps their data.
+  // See LifeStep::Kind.
+  [[nodiscard]] virtual task::Task<Outcome> stop_groups() = 0;
   [[nodiscard]] virtual task::Task<Outcome> retire() = 0;
   virtual void log(LogLevel level, const std::string& line) = 0;
 

@@ -36,16 +36,13 @@ Placer::Placer(Setup setup, Runtime& runtime, task::TaskGroup& tasks, Host& host
       channel_(channel),
       postbox_(std::make_shared<routing::Postbox<Input>>(runtime, posted_job_)),
       map_(std::make_shared<SharedMap>([postbox = postbox_] { postbox->put(MapChanged{}); })),
-      is_in_use_(setup_.has_data || setup_.has_left),
       agent_(setup_.self, kDownTimeouts * timeout_),
-      watch_({timeout_, kDownTimeouts * timeout_, setup_.replace_after}),
-      // A cluster from before the placement has `cluster_exists`, and yet no placement group.
-      may_found_(setup_.has_data || (!setup_.has_left && (!setup_.options.cluster_exists || setup_.has_groups))) {}
+      watch_({timeout_, kDownTimeouts * timeout_, setup_.replace_after}) {}
 
 // Any thread.
 
 void Placer::start() {
-  if (is_in_use_) postbox_->put(MapChanged{});
+  if (is_in_use()) postbox_->put(MapChanged{});
 }
 
 void Placer::run(Operation operation, Duration timeout, Done done) {
@@ -53,12 +50,22 @@ void Placer::run(Operation operation, Duration timeout, Done done) {
 }
 
 void Placer::recover(Incarnation founder, Duration timeout, Done done) {
-  ask({std::nullopt, node::deadline_after(runtime_.now(), timeout), std::move(done), founder});
+  ask({std::nullopt,
+       node::deadline_after(runtime_.now(), timeout),
+       std::move(done),
+       {LifeStep::Kind::recover, founder}});
+}
+
+void Placer::give_way(Incarnation other, Duration timeout, Done done) {
+  ask({std::nullopt,
+       node::deadline_after(runtime_.now(), timeout),
+       std::move(done),
+       {LifeStep::Kind::give_way, other}});
 }
 
 void Placer::hold_log(GroupId group, LogIndex from) {
   host_.visit(group, [from](node::Node& node) { node.hold_log(from); });
-  if (!is_in_use_) return;
+  if (!is_in_use()) return;
   reports_.hold(group, from);
   const auto is_first = [group](const ClusterMap& map) {
     return map.find(group) != nullptr && map.find(group)->held_from == LogIndex{};
@@ -93,7 +100,7 @@ void Placer::take(const routing::Hosts& hosts) {
 }
 
 routing::Whereabouts Placer::whereabouts(GroupId group) const {
-  routing::Whereabouts found{.is_expected = operations_open_ > 0 || (is_in_use_ && !has_synced_)};
+  routing::Whereabouts found{.is_expected = operations_open_ > 0 || (is_in_use() && !has_synced_)};
   return map_->read([&](const ClusterMap& map) {
     if (const GroupEntry* const entry = map.find(group)) {
       found.hosts = entry->members.voters;
@@ -101,12 +108,6 @@ routing::Whereabouts Placer::whereabouts(GroupId group) const {
     }
     return found;
   });
-}
-
-std::optional<Placer::Rival> Placer::rival() const {
-  if (!has_had_rival_) return std::nullopt;
-  const std::lock_guard lock(rival_mutex_);
-  return runtime_.now() < rival_.until ? std::optional(rival_) : std::nullopt;
 }
 
 // Inputs.
@@ -120,15 +121,7 @@ void Placer::on_posted() noexcept {
 
 void Placer::handle(Input& input) {
   std::visit(base::Overloaded{
-                 [this](Asked& asked) {
-                   if (!asked.operation && asked.founder == channel_.founder()) {  // a repeat
-                     --operations_open_;
-                     return asked.done(std::nullopt);
-                   }
-                   asked_.push_back(std::move(asked));
-                   is_in_use_ = true;
-                   hurry();
-                 },
+                 [this](Asked& asked) { on_asked(std::move(asked)); },
                  [this](Greeted& greeted) { on_greeted(greeted); },
                  [this](Confronted& confronted) { on_confronted(confronted); },
                  [this](routing::Hosts& hosts) {
@@ -146,20 +139,36 @@ void Placer::handle(Input& input) {
                  [this](Closed&) { is_closed_ = true; },
              },
              input);
-  if (is_closed_) end_operations([](const Asked&) { return Failure{errc::interrupted, "the host has stopped"}; });
+  stage_ = life_.stage();
+  if (is_closed_) end_calls([](const Asked&) { return Outcome(Failure{errc::interrupted, "the host has stopped"}); });
+}
+
+void Placer::on_asked(Asked asked) {
+  const bool is_repeat = !asked.operation && asked.step.founder == channel_.founder() && !life_.is_leaving();
+  if (is_repeat) {
+    --operations_open_;
+    return asked.done(std::nullopt);
+  }
+  if (asked.step.kind == LifeStep::Kind::give_way) life_.give_way(channel_.founder(), asked.step.founder);
+  asked_.push_back(std::move(asked));
+  life_.on_asked();
+  hurry();
 }
 
 void Placer::on_timer() noexcept {
   const TimePoint now = runtime_.now();
   base::with_retries([&] {
-    end_operations([&](const Asked& asked) { return now < asked.deadline ? Outcome() : failure_at_deadline(asked); });
+    end_calls([&](const Asked& asked) {
+      return now < asked.deadline ? std::nullopt : std::optional<Outcome>(failure_at_deadline(asked));
+    });
     if (!round_ && !is_closed_ && now >= std::max(round_at_, rest_until_)) begin_round();
   });
+  stage_ = life_.stage();
   arm();
 }
 
 void Placer::hurry(Duration pause) {
-  if (is_in_use_) round_at_ = std::min(round_at_, runtime_.now() + pause);
+  if (life_.stage() != Life::Stage::unused) round_at_ = std::min(round_at_, runtime_.now() + pause);
 }
 
 void Placer::arm() {
@@ -179,17 +188,17 @@ std::optional<Status> Placer::status_of(GroupId group) const {
 void Placer::begin_round() {
   publish_founder();
   const std::optional<Status> own = status_of(routing::kPlacementGroup);
-  Round round{runtime_.now(), is_removed_ ? std::nullopt : opening_for(own), is_removed_ && !has_retired_};
-  if (round.opening) round.options = own_options();
-  if (round.opening && round.opening->kind != Opening::Kind::keep) read_at_ = TimePoint::min();
-  if (!is_removed_) greet(own);
+  Round round{runtime_.now(), step_for(own)};
+  if (round.step) round.options = own_options();
+  if (round.step && round.step->kind != LifeStep::Kind::open) read_at_ = TimePoint::min();
+  if (life_.stage() != Life::Stage::removed) greet(own);
   round_at_ = kNever;
   round_ = std::move(round);
   for (Asked& asked : asked_) asked.is_in_round = true;
-  if (round_->opening || round_->retires) return begin_work();
+  if (round_->step) return begin_work();
   ReadOptions options;
   options.timeout = timeout_;
-  const bool reads = !is_removed_ && host_.visit(routing::kPlacementGroup, [&](node::Node& node) {
+  const bool reads = life_.serves() && host_.visit(routing::kPlacementGroup, [&](node::Node& node) {
     node.read_index(options,
                     detail::make_completion<std::error_code, LogIndex>(
                         [postbox = postbox_](std::error_code error, LogIndex) { postbox->put(MapRead{error}); }));
@@ -199,21 +208,14 @@ void Placer::begin_round() {
 
 void Placer::on_read(std::error_code error) {
   if (is_closed_) return;
+  if (!life_.serves()) {
+    refuse_calls();
+    return life_.stage() == Life::Stage::removed ? round_.reset() : end_round();
+  }
   if (!error) {
     read_at_ = runtime_.now();
-    may_found_ = false;
-    is_known_to_exist_ = true;
+    life_.on_read();
     return begin_work();
-  }
-  if (is_removed_) {
-    // The host that has asked for its own removal may not see it in the map.
-    for (Asked& asked : std::exchange(asked_, {})) {
-      const Remove* const removal = asked.operation ? std::get_if<Remove>(&*asked.operation) : nullptr;
-      const bool is_done = removal != nullptr && removal->host == setup_.self.host;
-      --operations_open_;
-      asked.done(is_done ? std::nullopt : std::optional(Failure{errc::stopped, "the cluster has removed this host"}));
-    }
-    return round_.reset();
   }
   for (Asked& asked : asked_) {
     asked.waits_for = error == errc::stopped
@@ -233,9 +235,10 @@ void Placer::begin_work() {
 }
 
 task::Task<Outcome> Placer::work() {
-  if (round_->retires) return host_.retire();
-  if (!round_->opening) return reconcile();
-  return host_.open_placement(*round_->opening, round_->options, map_machine(map_));
+  if (!round_->step) return reconcile();
+  if (round_->step->kind == LifeStep::Kind::stop_groups) return host_.stop_groups();
+  if (round_->step->kind == LifeStep::Kind::retire) return host_.retire();
+  return host_.open_placement(*round_->step, round_->options, map_machine(map_));
 }
 
 std::optional<Agent::Seen> Placer::look_at(GroupId group) const {
@@ -266,7 +269,7 @@ task::Task<Outcome> Placer::reconcile() {
   if (own.role == Role::leader) lead(*map, own, steps);
   reports_.add_to(steps, *map, host_.measure(), failure ? failure->reason : "", round_->begun_at);
   round_->version = own.versions.state_machine;
-  if (round_->version < kPlacementVersion) std::erase_if(steps.commands, needs_upgrade);
+  std::erase_if(steps.commands, [this](const Command& command) { return version_for(command) > round_->version; });
   round_->map = map;
   round_->steps = std::move(steps);
   co_return failure;
@@ -275,6 +278,9 @@ task::Task<Outcome> Placer::reconcile() {
 void Placer::lead(const ClusterMap& map, const Status& own, Steps& steps) {
   Liveness hosts = watch_.look(map, own, runtime_.now(), steps.commands);
   hosts.unreachable = round_->unreachable;
+  for (const Met& met : strangers()) {
+    if (met.is_listed) hosts.strangers.insert(met.host);
+  }
   for (const NodeId id : hosts.dead) {
     if (dead_.contains(id)) continue;
     host_.log(LogLevel::warning,
@@ -303,10 +309,7 @@ void Placer::on_worked(Outcome failure) {
     last_problem_ = problem;
     if (round_->map) advance_operations(round_->steps.commands);
   });
-  if (round_->retires) has_retired_ = true;
-  if (round_->opening) open_at_ = now + kDownTimeouts * timeout_;
-  if (round_->opening || round_->retires) hurry(round_->failure ? timeout_ : timeout_ / kBusyRounds);
-  if (round_->opening) on_opened(*round_->opening, round_->failure);
+  if (round_->step) on_step_ended(*round_->step, round_->failure);
   try {
     carry_out(round_->steps);
   } catch (const std::bad_alloc&) {
@@ -400,18 +403,31 @@ void Placer::end_round() {
   hurry(is_watchful ? timeout_ / 2 : kIdleTimeouts * timeout_);
 }
 
-void Placer::end_operations(const std::function<std::optional<Failure>(const Asked&)>& failure_of) {
+void Placer::end_calls(const std::function<std::optional<Outcome>(const Asked&)>& result_of) {
   for (auto asked = asked_.begin(); asked != asked_.end();) {
-    std::optional<Failure> failure = failure_of(*asked);
-    if (!failure) {
+    std::optional<Outcome> result = result_of(*asked);
+    if (!result) {
       ++asked;
       continue;
     }
     const Done done = std::move(asked->done);
     asked = asked_.erase(asked);
     --operations_open_;
-    done(std::move(failure));
+    done(*std::move(result));
   }
+}
+
+void Placer::refuse_calls() {
+  end_calls([this](const Asked& asked) -> std::optional<Outcome> {
+    if (life_.stage() == Life::Stage::stopped) {
+      if (asked.step.kind == LifeStep::Kind::give_way) return std::nullopt;
+      return Failure{errc::invalid_argument, advice_on_stranger(strangers().front().host, Reaction::stop)};
+    }
+    // The host that has asked for its own removal may not see it in the map.
+    const Remove* const removal = asked.operation ? std::get_if<Remove>(&*asked.operation) : nullptr;
+    if (removal != nullptr && removal->host == setup_.self.host) return Outcome();
+    return Failure{errc::stopped, "the cluster has removed this host"};
+  });
 }
 
 }  // namespace libraft::placement

@@ -7,11 +7,11 @@
 
 #include "placement/agent.hpp"
 #include "placement/host.hpp"
+#include "placement/life.hpp"
 #include "placement/map/map_machine.hpp"
 #include "placement/operations/operations.hpp"
 #include "placement/planner/host_watch.hpp"
 #include "placement/reports.hpp"
-#include "placement/standing.hpp"
 #include "routing/channel.hpp"
 #include "routing/postbox.hpp"
 #include "routing/router.hpp"
@@ -24,6 +24,7 @@
 #include <cstddef>
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -44,19 +45,19 @@ class LIBRAFT_EXPORT Placer {
     /// Of the node of the placement group. `bootstrap` lists the first hosts as voters.
     NodeOptions options;
     JoinHost self;
-    bool has_data = false;                       ///< the host has run the placement group before
+    Life::Start start;
     bool has_groups = false;                     ///< its log is not empty
-    bool has_left = false;                       ///< it has set a replica of the placement group aside
     std::optional<Duration> replace_after = {};  ///< see HostSetup
   };
   /// Gets nullopt after a success.
   using Done = std::function<void(std::optional<Failure>)>;
 
-  /// A host with another placement, to which neither side gives way.
-  struct Rival {
+  struct Met {
     NodeId host;
-    bool prevails = false;  ///< it has a quorum and lists this host, whose own placement has none
-    TimePoint until;        ///< it counts as gone afterwards
+    Incarnation placement;
+    Reaction reaction = Reaction::refuse;
+    bool is_listed = false;  ///< by the placement of this host
+    TimePoint until;         ///< it counts as gone afterwards
   };
 
   Placer(Setup setup, Runtime& runtime, task::TaskGroup& tasks, Host& host, routing::Channel& channel);
@@ -71,6 +72,8 @@ class LIBRAFT_EXPORT Placer {
   void run(Operation operation, Duration timeout, Done done);
   /// Makes this host the only voter of the placement group, in a history with this founder.
   void recover(Incarnation founder, Duration timeout, Done done);
+  /// See Placement::give_way.
+  void give_way(Incarnation other, Duration timeout, Done done);
   /// See GroupHost::hold_log.
   void hold_log(GroupId group, LogIndex from);
   /// Ends all operations, and refuses further ones.
@@ -85,19 +88,21 @@ class LIBRAFT_EXPORT Placer {
   [[nodiscard]] std::optional<Status> status_of(GroupId group) const;
   [[nodiscard]] routing::Whereabouts whereabouts(GroupId group) const;
   /// Returns true if the host has started empty, and has yet to create the replicas that the map lists for it.
-  [[nodiscard]] bool lacks_groups() const { return is_in_use_ && !has_synced_ && !setup_.has_groups; }
-  [[nodiscard]] bool is_removed() const { return is_removed_; }
-  [[nodiscard]] bool is_in_use() const { return is_in_use_; }
-  [[nodiscard]] std::optional<Rival> rival() const;
+  [[nodiscard]] bool lacks_groups() const { return is_in_use() && !has_synced_ && !setup_.has_groups; }
+  [[nodiscard]] bool is_in_use() const { return stage_ != Life::Stage::unused; }
+  [[nodiscard]] bool is_stopped() const { return stage_ == Life::Stage::stopped; }
+  [[nodiscard]] bool is_removed() const { return stage_ == Life::Stage::removed; }
+  /// Returns the strangers that are there, ascending, but one that has stopped this host first.
+  [[nodiscard]] std::vector<Met> strangers() const;
   /// Returns the election timeout of the placement group.
   [[nodiscard]] Duration timeout() const { return timeout_; }
 
  private:
   struct Asked {
-    std::optional<Operation> operation;  ///< nullopt for recover()
+    std::optional<Operation> operation;  ///< nullopt for recover() and give_way()
     TimePoint deadline;
     Done done;
-    Incarnation founder = {};  ///< for recover()
+    LifeStep step = {};  ///< for those two
     std::string waits_for = {};
     bool is_in_round = false;                ///< it was there before the read of the present round
     std::optional<LogIndex> cancelled = {};  ///< of the map that it has seen last
@@ -129,9 +134,8 @@ class LIBRAFT_EXPORT Placer {
   /// What work() does and leaves.
   struct Round {
     TimePoint begun_at;
-    std::optional<Opening> opening = {};
-    bool retires = false;
-    NodeOptions options = {};  ///< for the opening
+    std::optional<LifeStep> step = {};  ///< takes the place of the usual work
+    NodeOptions options = {};           ///< for that step
     std::shared_ptr<const ClusterMap> map = {};
     std::uint32_t version = 0;  ///< see kPlacementVersion
     std::set<NodeId> unreachable = {};
@@ -145,6 +149,7 @@ class LIBRAFT_EXPORT Placer {
   void on_posted() noexcept;
   void on_timer() noexcept;
   void handle(Input& input);
+  void on_asked(Asked asked);
   void hurry(Duration pause = {});
   void arm();
   void begin_round();
@@ -159,11 +164,14 @@ class LIBRAFT_EXPORT Placer {
   void advance_operations(std::vector<Command>& commands);
   [[nodiscard]] Failure failure_at_deadline(const Asked& asked) const;
   void end_round();
-  void end_operations(const std::function<std::optional<Failure>(const Asked&)>& failure_of);
+  /// Ends each call for which `result_of` has a value.
+  void end_calls(const std::function<std::optional<Outcome>(const Asked&)>& result_of);
+  /// Ends the calls of a host that no longer serves.
+  void refuse_calls();
 
   // placer_node.cpp: the life of the node of the placement group.
-  [[nodiscard]] std::optional<Opening> opening_for(const std::optional<Status>& own);
-  void on_opened(const Opening& opening, const Outcome& failure);
+  [[nodiscard]] std::optional<LifeStep> step_for(const std::optional<Status>& own);
+  void on_step_ended(const LifeStep& step, const Outcome& failure);
   [[nodiscard]] NodeOptions own_options() const;
   [[nodiscard]] host_rpc::Hello hello_for(NodeId host, const std::optional<Status>& own) const;
   void greet(const std::optional<Status>& own);
@@ -172,6 +180,7 @@ class LIBRAFT_EXPORT Placer {
   void publish_founder();
   [[nodiscard]] std::optional<host_rpc::Standing> standing_for(NodeId host) const;
   void on_confronted(const Confronted& confronted);
+  void note_stranger(Met met);
 
   const Setup setup_;
   const Duration timeout_;  // the election timeout of the placement group; all times follow from it
@@ -183,13 +192,12 @@ class LIBRAFT_EXPORT Placer {
   routing::MemberJob<Placer, &Placer::on_timer> timer_job_{*this};
   const std::shared_ptr<routing::Postbox<Input>> postbox_;
   const std::shared_ptr<SharedMap> map_;
-  std::atomic<bool> is_in_use_;           // this host has asked for the placement group, or knows of it
-  std::atomic<bool> has_synced_ = false;  // a round has created all replicas that the map lists
-  std::atomic<bool> is_removed_ = false;
+  Life life_{setup_.start};
+  std::atomic<Life::Stage> stage_{life_.stage()};  // for other threads
+  std::atomic<bool> has_synced_ = false;           // a round has created all replicas that the map lists
   std::atomic<std::size_t> operations_open_ = 0;
-  std::atomic<bool> has_had_rival_ = false;
-  mutable std::mutex rival_mutex_;
-  Rival rival_;  // by rival_mutex_
+  mutable std::mutex strangers_mutex_;
+  std::map<NodeId, Met> strangers_;  // by strangers_mutex_
 
   Agent agent_;
   Reports reports_{setup_.self.host, timeout_ / 2};
@@ -198,17 +206,12 @@ class LIBRAFT_EXPORT Placer {
   std::list<Asked> asked_;
   routing::Hosts hosts_;
   std::optional<Round> round_;
-  std::optional<Opening> yield_;             // decided, and not carried out yet
-  Incarnation awaited_;                      // the history that an empty node follows
   TimePoint round_at_ = kNever;              // the next one
   TimePoint rest_until_ = TimePoint::min();  // no round begins earlier
   TimePoint greet_at_ = TimePoint::min();
   TimePoint open_at_ = TimePoint::min();  // a node that has failed starts again no earlier
   TimePoint read_at_ = TimePoint::min();  // the last success
   std::string last_problem_;              // so that it is logged once
-  bool may_found_;                        // the placement group
-  bool is_known_to_exist_ = false;
-  bool has_retired_ = false;
   bool is_closed_ = false;
 };
 

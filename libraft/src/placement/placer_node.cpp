@@ -1,10 +1,10 @@
-// When a Placer starts the node of the placement group, how it tells other hosts to start theirs, and
-// what it does when it meets another placement.
+// How a Placer tells its Life what happens, and how it tells other hosts of its placement.
 #include "placement/placer.hpp"
 
 #include "base/index_bump.hpp"
 #include "base/peer_address.hpp"
 #include "core/members.hpp"
+#include "core/strangers.hpp"
 #include "placement/planner/planner.hpp"
 
 #include <fmt/format.h>
@@ -14,69 +14,74 @@
 namespace libraft::placement {
 namespace {
 
-/// A rival that stays silent for this many election timeouts has gone.
-constexpr int kRivalTimeouts = 3;
-
-bool is_of_other_placement(const Routing& route, Incarnation own) {
-  return own != Incarnation{} && route.founder != Incarnation{} && route.founder != own;
-}
+// In election timeouts of the placement group.
+/// A stranger that stays silent for so long has gone. An idle leader greets it after every two.
+constexpr int kStrangerTimeouts = 5;
+/// A node that has failed starts again after this pause.
+constexpr int kReopenTimeouts = 10;
+/// Anybody can send, so the host remembers only so many strangers that it does not list.
+constexpr std::size_t kStrangersMax = 16;
 
 }  // namespace
 
-std::optional<Opening> Placer::opening_for(const std::optional<Status>& own) {
-  const auto recovery = std::find_if(asked_.begin(), asked_.end(), [](const Asked& asked) { return !asked.operation; });
-  if (recovery != asked_.end()) return Opening{Opening::Kind::recover, recovery->founder};
-  if (own && own->failure && own->failure->error == errc::identity_mismatch)
-    yield_ = {Opening::Kind::abandon, {}, "another placement is older, or was recovered from it"};
-  if (yield_) {
-    may_found_ = false;
-    is_known_to_exist_ = true;
-    return yield_;
-  }
-  if (own && own->state <= NodeState::running) return std::nullopt;
-  if ((!may_found_ && !is_known_to_exist_) || runtime_.now() < open_at_) return std::nullopt;
-  return Opening{Opening::Kind::keep, awaited_};
+std::optional<LifeStep> Placer::step_for(const std::optional<Status>& own) {
+  const auto is_recovery = [](const Asked& asked) { return asked.step.kind == LifeStep::Kind::recover; };
+  const auto recovery = std::find_if(asked_.begin(), asked_.end(), is_recovery);
+  if (recovery != asked_.end() && life_.serves()) return recovery->step;
+  // Release 0.11.0 let the node judge other placements, and has stored that it gives way.
+  if (own && own->failure && own->failure->error == errc::identity_mismatch && !life_.is_leaving())
+    life_.give_way({}, {});
+  if (own && own->log_last != LogId{}) life_.on_entry();
+  const bool runs = own && own->state <= NodeState::running;
+  const std::optional<LifeStep> step = life_.next_step(runs ? Life::Node::running : Life::Node::absent);
+  return step && step->kind == LifeStep::Kind::open && runtime_.now() < open_at_ ? std::nullopt : step;
 }
 
-void Placer::on_opened(const Opening& opening, const Outcome& failure) {
-  if (opening.kind != Opening::Kind::keep && !failure) {
-    yield_.reset();
-    awaited_ = opening.founder;
-    channel_.set_founder(awaited_);
+void Placer::on_step_ended(const LifeStep& step, const Outcome& failure) {
+  using Kind = LifeStep::Kind;
+  life_.on_step_ended(step, !failure);
+  stage_ = life_.stage();
+  hurry(failure ? timeout_ : Duration());
+  if (step.kind == Kind::retire) publish_founder();
+  if (step.kind == Kind::stop_groups || step.kind == Kind::retire) return refuse_calls();
+  open_at_ = runtime_.now() + kReopenTimeouts * timeout_;
+  if (step.kind != Kind::open && !failure) {
+    channel_.set_founder(step.founder);
+    const std::lock_guard lock(strangers_mutex_);
+    strangers_.clear();
   }
   publish_founder();
-  // A change that was meant for a copy, such as a deletion, must not reach the original.
-  if (opening.kind == Opening::Kind::abandon) {
-    end_operations([](const Asked& asked) -> Outcome {
-      if (!asked.operation || std::holds_alternative<Refresh>(*asked.operation)) return std::nullopt;
-      return Failure{errc::cancelled, "this host has left its placement for that of another cluster"};
-    });
-  }
-  if (opening.kind != Opening::Kind::recover) return;
-  may_found_ = false;
-  // Each other request was made for the history that has just been replaced.
-  const Outcome crossed = Failure{errc::cancelled, "another recovery of the placement has come first"};
-  for (auto asked = asked_.begin(); asked != asked_.end();) {
-    if (asked->operation) {
-      ++asked;
-      continue;
+  if (step.kind != Kind::give_way && step.kind != Kind::recover) return;
+  // Each other call was made for the history that has just been replaced. A deletion that was meant for a copy must not
+  // reach the original.
+  end_calls([&](const Asked& asked) -> std::optional<Outcome> {
+    if (!asked.operation && asked.step == step) return failure;
+    if (asked.step.kind == Kind::give_way) return std::nullopt;
+    if (step.kind == Kind::recover) {
+      if (asked.operation) return std::nullopt;
+      return Failure{errc::cancelled, "another recovery of the placement has come first"};
     }
-    const Asked ended = std::move(*asked);
-    asked = asked_.erase(asked);
-    --operations_open_;
-    ended.done(ended.founder == opening.founder ? failure : crossed);
-  }
+    if (asked.operation && std::holds_alternative<Refresh>(*asked.operation)) return std::nullopt;
+    return Failure{errc::cancelled, "this host has left its placement for that of another cluster"};
+  });
 }
 
 void Placer::publish_founder() {
   Incarnation founder;
-  host_.visit(routing::kPlacementGroup, [&founder](node::Node& node) { founder = node.founder(); });
+  bool is_empty = false;
+  host_.visit(routing::kPlacementGroup, [&](node::Node& node) {
+    founder = node.founder();
+    const Status own = node.status();
+    is_empty = own.state == NodeState::running && own.log_last == LogId{} && own.repair.empty();
+  });
   if (founder != Incarnation{}) channel_.set_founder(founder);
+  // A removed host has nothing to offer to the recovery of any cluster, and must not hold one up by its silence.
+  channel_.set_has_history(!is_empty && life_.stage() != Life::Stage::removed);
 }
 
 NodeOptions Placer::own_options() const {
   NodeOptions options = setup_.options;
-  options.cluster_exists = !may_found_;
+  options.cluster_exists = life_.stage() != Life::Stage::founding;
   std::vector<Peer>& voters = options.bootstrap->voters;
   std::sort(voters.begin(), voters.end(), [](const Peer& a, const Peer& b) { return a.id < b.id; });
   if (voters.size() <= kPlacementVotersMax) return options;
@@ -87,7 +92,7 @@ NodeOptions Placer::own_options() const {
 
 host_rpc::Hello Placer::hello_for(NodeId host, const std::optional<Status>& own) const {
   host_rpc::Hello hello{.founders = {}, .commit = own ? own->commit : LogIndex{}};
-  if (own && may_found_ && hello.commit == LogIndex{})
+  if (own && life_.stage() == Life::Stage::founding && hello.commit == LogIndex{})
     hello.founders = replica_set_of(setup_.options.bootstrap->voters, {}).voters;
   // A removed host that has recovered the placement is its only voter, and must not stop before it has handed over.
   const bool votes = own && (core::find(own->configuration.voters, host) != nullptr ||
@@ -100,15 +105,17 @@ host_rpc::Hello Placer::hello_for(NodeId host, const std::optional<Status>& own)
   return hello;
 }
 
-/// The leader greets all hosts, because any of them may have lost its disk. So does a host without a leader.
+/// The leader greets all hosts, because any of them may have lost its disk. So does a host without a leader. The others
+/// greet the first members that have never joined, whose answers may show a mistaken bootstrap.
 void Placer::greet(const std::optional<Status>& own) {
   const TimePoint now = runtime_.now();
   if (now < greet_at_) return;
   greet_at_ = now + timeout_ / 4;
   if (!own) channel_.connect();
-  if (own && own->leader && own->role != Role::leader && !own->is_removed) return;
+  const bool follows = own && own->leader && own->role != Role::leader && !own->is_removed;
   for (const auto& [host, is_reachable] : hosts_) {
-    if (is_reachable) channel_.request(host, hello_for(host, own));
+    if (is_reachable && (!follows || core::has_never_joined(own->configuration, host)))
+      channel_.request(host, hello_for(host, own));
   }
 }
 
@@ -126,32 +133,28 @@ void Placer::hand_over_if_moved(const Status& own) {
 void Placer::on_greeted(const Greeted& greeted) {
   const host_rpc::Hello& hello = greeted.hello;
   publish_founder();
-  if (is_of_other_placement(greeted.route, channel_.founder())) {
+  if (core::is_of_other_cluster(greeted.route, channel_.founder())) {
     const std::optional<host_rpc::Standing> standing = standing_for(greeted.route.from);
     if (standing && greeted.is_request) channel_.reply(greeted.route, *standing);
     return;
   }
   const std::optional<Status> own = status_of(routing::kPlacementGroup);
-  if (greeted.is_request && own && !is_removed_) channel_.reply(greeted.route, hello_for(greeted.route.from, own));
+  if (life_.stage() == Life::Stage::removed) return;
+  if (greeted.is_request && own) channel_.reply(greeted.route, hello_for(greeted.route.from, own));
   // Release 0.11.0 names no founder. The old side of a recovery may have removed this host too, but at a lower index.
-  if (hello.is_removed && !is_removed_ && (!own || hello.commit >= own->commit)) {
-    host_.log(LogLevel::warning,
-              "the cluster has removed this host, so it stops its groups. Keep its folder if the cluster was recovered "
-              "or restored without this host, because it may have the only copies of writes");
-    is_removed_ = true;
-    is_in_use_ = true;
+  if (hello.is_removed && (!own || hello.commit >= own->commit)) {
+    life_.on_removed();
     return hurry();
   }
   if (own && hello.is_missed) hand_over_if_moved(*own);
-  if (own || is_removed_) return;
+  if (own) return;
   if (hello.commit != LogIndex{}) {
-    may_found_ = false;
-    is_known_to_exist_ = true;
-    awaited_ = greeted.route.founder;
-  } else if (!may_found_ || hello.founders != replica_set_of(setup_.options.bootstrap->voters, {}).voters) {
+    life_.on_told_of(greeted.route.founder);
+  } else if (hello.founders == replica_set_of(setup_.options.bootstrap->voters, {}).voters) {
+    life_.on_founding_seen();
+  } else {
     return;  // hosts with different lists could found two groups
   }
-  is_in_use_ = true;
   hurry();
 }
 
@@ -160,59 +163,64 @@ void Placer::on_greeted(const Greeted& greeted) {
 /// Returns nullopt while the node shows no log, or is about to be replaced.
 std::optional<host_rpc::Standing> Placer::standing_for(NodeId host) const {
   const std::optional<Status> own = status_of(routing::kPlacementGroup);
-  if (!own || own->state != NodeState::running || yield_ || (round_ && round_->opening)) return std::nullopt;
-  host_rpc::Standing standing;
-  standing.is_live = knows_leader(*own);
-  standing.is_empty = own->log_last == LogId{} && own->repair.empty();
-  standing.is_recovered = base::is_bumped(own->log_last.index);
+  if (!own || own->state != NodeState::running || life_.is_leaving()) return std::nullopt;
+  if (round_ && round_->step && round_->step->kind != LifeStep::Kind::stop_groups) return std::nullopt;
   const Peer* const member = core::find(own->configuration, host);
-  standing.lists_receiver = member != nullptr;
-  if (member != nullptr) standing.recorded = member->incarnation;
-  standing.disk = own->identity.incarnation;
-  const bool knows_map = map_->read([&](const ClusterMap& map) {
-    standing.ancestors = map.lineage.ancestors;
-    standing.is_complete = map.lineage.founder == channel_.founder() && map.lineage.is_complete;
-    standing.is_alone = map.hosts.size() == 1 && core::members(own->configuration).size() == 1;
-    standing.is_restored = std::any_of(map.groups.begin(), map.groups.end(), [](const auto& each) {
-      return each.second.source != 0 && each.second.ancestors.empty();
-    });
-    return read_at_ != TimePoint::min();
-  });
-  if (knows_map || standing.is_restored) return standing;
-  // Without a quorum since its start, the node may not have applied its log.
-  for (const GroupId group : host_.groups())
-    standing.is_restored = standing.is_restored || base::is_bumped(status_of(group).value_or(Status()).log_last.index);
-  return standing;
+  return host_rpc::Standing{.ancestors = map_->read([](const ClusterMap& map) { return map.lineage.ancestors; }),
+                            .is_live = knows_leader(*own),
+                            .is_empty = own->log_last == LogId{} && own->repair.empty(),
+                            .lists_receiver = member != nullptr,
+                            .recorded = member != nullptr ? member->incarnation : Incarnation{},
+                            .disk = own->identity.incarnation};
 }
 
 void Placer::on_confronted(const Confronted& confronted) {
   const NodeId host = confronted.route.from;
   publish_founder();
   const std::optional<host_rpc::Standing> standing = standing_for(host);
-  if (!standing || !is_of_other_placement(confronted.route, channel_.founder())) return;
+  if (!standing || !core::is_of_other_cluster(confronted.route, channel_.founder())) return;
+  // The answer has come from the address that this host lists. The other side needs a request from here.
   if (!confronted.is_request) channel_.request(host, *standing);
-  const Side own{channel_.founder(), *standing};
-  const Side other{confronted.route.founder, confronted.standing};
-  // Only the map says that a recovery has ended. Without a quorum since its start, the node may not have applied that.
-  Side at_best = own;
-  at_best.standing.is_complete = standing->is_complete || read_at_ == TimePoint::min();
-  if (const Yield yield = yield_of(at_best, other); yield != Yield::no) {
-    const bool keeps_groups = yield == Yield::to_descendant || standing->is_empty;
-    yield_ = {
-        keeps_groups ? Opening::Kind::supersede : Opening::Kind::abandon, other.founder,
-        fmt::format(fmt::runtime(yield == Yield::to_descendant
-                                     ? "a recovery has replaced it by the placement of host {}"
-                                     : "this host has left it for the placement of host {}, which is another one"),
-                    host.value)};
-    return hurry();
+  const Status own = status_of(routing::kPlacementGroup).value_or(Status());
+  const Meeting meeting{.host = host,
+                        .own = {channel_.founder(), *standing},
+                        .other = {confronted.route.founder, confronted.standing},
+                        .is_bootstrapped = own.log_last != LogId{} && !base::is_bumped(own.log_last.index),
+                        .is_request = confronted.is_request,
+                        .is_awaited = core::has_never_joined(own.configuration, host)};
+  const bool has_served = life_.serves();
+  const Reaction reaction = life_.on_meeting(meeting);
+  if (reaction == Reaction::none) return;
+  if (reaction == Reaction::follow) return hurry();
+  // A stranger that only uses the id of a member says nothing about that member.
+  note_stranger({host, meeting.other.founder, has_served ? reaction : Reaction::refuse,
+                 standing->lists_receiver && !confronted.is_request,
+                 reaction == Reaction::stop && has_served ? kNever : runtime_.now() + kStrangerTimeouts * timeout_});
+  if (has_served && (reaction == Reaction::stop || meeting.is_awaited)) hurry();
+}
+
+void Placer::note_stranger(Met met) {
+  const NodeId host = met.host;
+  std::unique_lock lock(strangers_mutex_);
+  std::erase_if(strangers_, [now = runtime_.now()](const auto& each) { return each.second.until <= now; });
+  const auto known = strangers_.find(host);
+  const bool is_new = known == strangers_.end();
+  if (!is_new && known->second.reaction == Reaction::stop) return;
+  if (is_new && !met.is_listed && met.reaction != Reaction::stop && strangers_.size() >= kStrangersMax) return;
+  met.is_listed = met.is_listed || (!is_new && known->second.is_listed);
+  strangers_[host] = met;
+  lock.unlock();
+  if (is_new || met.reaction == Reaction::stop) host_.log(LogLevel::error, advice_on_stranger(host, met.reaction));
+}
+
+std::vector<Placer::Met> Placer::strangers() const {
+  std::vector<Met> present;
+  const std::lock_guard lock(strangers_mutex_);
+  for (const auto& [host, met] : strangers_) {
+    if (runtime_.now() < met.until)
+      present.insert(met.reaction == Reaction::stop ? present.begin() : present.end(), met);
   }
-  const bool has_quarrel = standing->lists_receiver || other.standing.lists_receiver;
-  if (!has_quarrel || other.standing.is_empty || yield_of(other, own) != Yield::no) return;
-  if (!rival()) host_.log(LogLevel::error, advice_on_rival(host));
-  const std::lock_guard lock(rival_mutex_);
-  rival_ = {host, other.standing.is_live && other.standing.lists_receiver && !standing->is_live,
-            runtime_.now() + kRivalTimeouts * timeout_};
-  has_had_rival_ = true;
+  return present;
 }
 
 }  // namespace libraft::placement

@@ -1,7 +1,5 @@
-// Which of two placements that meet gives way (docs/decisions/0053). Both hosts apply the same rule to the same facts.
-//
-// A host that gives way sets its replica of the placement group aside, and joins the other one. If neither does, they
-// are rivals, and an operator must choose.
+// What a host does when it meets another placement (docs/decisions/0064). core/strangers.hpp has the same rule for
+// a node. Both hosts apply it to the same facts, so at most one of them follows the other.
 #pragma once
 
 #include "routing/host_rpc.hpp"
@@ -9,6 +7,7 @@
 #include <libraft/export.hpp>
 #include <libraft/status.hpp>
 
+#include <cstdint>
 #include <string>
 
 namespace libraft::placement {
@@ -20,19 +19,35 @@ namespace libraft::placement {
   return status.state == NodeState::starting && status.impairment == Impairment::no_space;
 }
 
+/// Returns true if both placements exist, and neither is the other or its parent. A recovery of the placement leaves
+/// most groups as they are, so hosts work together across it.
+[[nodiscard]] LIBRAFT_EXPORT bool are_strangers(Incarnation one, Incarnation other);
+
 struct Side {
   Incarnation founder;
   host_rpc::Standing standing;  ///< as told to the other side
 };
 
-enum class Yield {
-  no,
-  to_descendant,  ///< the other placement goes on with the same groups
-  to_stranger,    ///< it may know none of the replicas of this host
+/// A message from a host with another placement.
+struct Meeting {
+  NodeId host;
+  Side own;
+  Side other;
+  // See core::Encounter.
+  bool is_bootstrapped = false;
+  bool is_request = false;
+  bool is_awaited = false;
 };
 
-[[nodiscard]] LIBRAFT_EXPORT Yield yield_of(const Side& own, const Side& other);
-/// Returns a sentence for the operator.
-[[nodiscard]] std::string advice_on_rival(NodeId host);
+enum class Reaction : std::uint8_t {
+  none,    ///< the other side follows, or neither lists the other
+  follow,  ///< on proof: the other placement was recovered from this one, or this host has no history yet
+  refuse,  ///< a stranger
+  stop,    ///< a stranger that shows this cluster to be bootstrapped by mistake
+};
+
+[[nodiscard]] LIBRAFT_EXPORT Reaction reaction_to(const Meeting& meeting);
+/// Returns sentences for the operator. `reaction` is `refuse` or `stop`.
+[[nodiscard]] std::string advice_on_stranger(NodeId host, Reaction reaction);
 
 }  // namespace libraft::placement

@@ -112,7 +112,8 @@ class Chooser {
 
   [[nodiscard]] Choice choose_newest_log() {
     const auto rank_of = [](const Shown& each) {
-      return std::tuple(!each.is(Condition::forked), each.replica->last, !each.is(Condition::damaged));
+      return std::tuple(!each.is(Condition::forked), each.replica->last, !each.is(Condition::damaged),
+                        each.replica->problem.empty());
     };
     // Among equal logs, the groups take the hosts in turn.
     std::rotate(shown_.begin(), shown_.begin() + static_cast<std::ptrdiff_t>(choice_.group.value % shown_.size()),
@@ -137,6 +138,10 @@ class Chooser {
                  fmt::format("Host {} has the newest log, but it is damaged, and may have less than host {}. Stop the "
                              "host that you do not want",
                              best.host.value, whole->host.value));
+    }
+    if (!best.replica->problem.empty()) {
+      return end(Choice::Kind::refused, fmt::format("Host {} has the newest log, but cannot recover from it: {}",
+                                                    best.host.value, best.replica->problem));
     }
     const char* const reason = best.is(Condition::damaged)
                                    ? "It has the newest log, which is damaged. The intact beginning counts"

@@ -1,7 +1,7 @@
 // Decides whether a replica must stop, and whether its data may go (docs/decisions/0053).
 //
 // A host deletes a replica only if the history of that replica has removed it by a committed change, if that history
-// was deleted, or if the replica has no entry. It sets each other one aside.
+// was deleted, or if the replica has no entry. It sets each other one aside. verdict.cpp has the table.
 #pragma once
 
 #include "placement/agent.hpp"
@@ -30,5 +30,11 @@ struct Verdict {
 
 /// Returns nullopt if the replica may stay. It is not starting. `entry` is null if the map lacks its group.
 [[nodiscard]] LIBRAFT_EXPORT std::optional<Verdict> verdict_on(const Agent::Seen& seen, const GroupEntry* entry);
+/// Judges a replica that a removed host still has. Such a host cannot read the map.
+[[nodiscard]] LIBRAFT_EXPORT Verdict verdict_after_removal(const Status& status);
+
+/// Returns true if the group has each entry of an intact replica of `history` whose log ends with `last`, or if the
+/// user has deleted that history.
+[[nodiscard]] LIBRAFT_EXPORT bool is_redundant(Incarnation history, LogId last, const GroupEntry& entry);
 
 }  // namespace libraft::placement

@@ -2,6 +2,7 @@
 
 #include "base/memory/retry.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace libraft::routing {
@@ -82,8 +83,16 @@ void Channel::set_peers(std::span<const Peer> peers) {
     hosts_ = std::move(hosts);
     listener_->on_hosts(hosts_);
   }
-  transport_->set_peers(others);
+  peers_ = std::move(others);
+  update_transport();
   is_connected_ = true;
+}
+
+void Channel::update_transport() {
+  std::vector<Peer> all = peers_;
+  std::erase_if(all, [this](const Peer& peer) { return visited_.contains(peer.id); });
+  for (const auto& [id, host] : visited_) all.push_back(host);
+  transport_->set_peers(all);
 }
 
 Hosts Channel::hosts() {
@@ -92,20 +101,41 @@ Hosts Channel::hosts() {
 }
 
 void Channel::request(NodeId to, const host_rpc::Body& body) {
-  Message message = host_rpc::pack({self_.cluster, self_.group, self_.node, to, {}, {}, founder()}, body, true);
+  Message message = host_rpc::pack({self_.cluster, self_.group, self_.node, to, {}, {}, founder_for(body)}, body, true);
   send({&message, 1});
+}
+
+void Channel::visit(const Peer& host, const host_rpc::Body& body) {
+  connect();
+  Message message =
+      host_rpc::pack({self_.cluster, self_.group, self_.node, host.id, {}, {}, founder_for(body)}, body, true);
+  const std::lock_guard lock(transport_mutex_);
+  if (!transport_) return;
+  const auto is_it = [&host](const Peer& peer) { return peer.id == host.id && peer.address == host.address; };
+  if (std::none_of(peers_.begin(), peers_.end(), is_it) && visited_.try_emplace(host.id, host).second)
+    update_transport();
+  transport_->send({&message, 1});
+}
+
+void Channel::end_visit(NodeId host) {
+  const std::lock_guard lock(transport_mutex_);
+  if (visited_.erase(host) != 0 && transport_) update_transport();
 }
 
 void Channel::reply(const Routing& request, const host_rpc::Body& body) {
   Message message =
-      host_rpc::pack({self_.cluster, self_.group, self_.node, request.from, {}, {}, founder()}, body, false);
+      host_rpc::pack({self_.cluster, self_.group, self_.node, request.from, {}, {}, founder_for(body)}, body, false);
   message.route.exchange = request.exchange;
   send({&message, 1});
 }
 
 void Channel::send(std::span<Message> messages) {
   const std::lock_guard lock(transport_mutex_);
-  if (transport_) transport_->send(messages);
+  if (!transport_) return;
+  if (visited_.empty()) return transport_->send(messages);
+  for (Message& message : messages) {
+    if (!is_request(message.body) || !visited_.contains(message.route.to)) transport_->send({&message, 1});
+  }
 }
 
 void Channel::receive(std::span<Message> messages) {

@@ -50,9 +50,20 @@ class LIBRAFT_EXPORT Channel final : private MessageSink {
   /// From now on, the route of each RPC names this founder of the placement group.
   void set_founder(Incarnation founder) { founder_ = founder.value; }
   [[nodiscard]] Incarnation founder() const { return {founder_}; }
+  /// A host without an entry only waits for that placement. It has no history yet, so it takes part in the recovery of
+  /// any cluster that lists it: the RPCs of a recovery then name no founder.
+  void set_has_history(bool has_history) { has_history_ = has_history; }
+  /// Returns the founder that this host names in an RPC of that kind.
+  [[nodiscard]] Incarnation founder_for(const host_rpc::Body& body) const {
+    return has_history_ || !host_rpc::is_of_recovery(body) ? founder() : Incarnation{};
+  }
   [[nodiscard]] Hosts hosts();
 
   void request(NodeId to, const host_rpc::Body& body);
+  /// Sends a request to an address that the placement group may not have. If that has another one for this id, the
+  /// channel drops all other requests for it until end_visit(), because they may not be meant for that host.
+  void visit(const Peer& host, const host_rpc::Body& body);
+  void end_visit(NodeId host);
   void reply(const Routing& request, const host_rpc::Body& body);
   [[nodiscard]] std::size_t message_bytes_max() const { return limits_.message_bytes_max; }
   /// Returns the transport for the node of the placement group. Only one may run at a time, and it shares `channel`.
@@ -65,14 +76,19 @@ class LIBRAFT_EXPORT Channel final : private MessageSink {
   void peer_changed(NodeId peer, PeerEvent event) override;
   void send(std::span<Message> messages);
   void set_peers(std::span<const Peer> peers);
+  /// Call it with `transport_mutex_`.
+  void update_transport();
 
   const Identity self_;
   const std::vector<Peer> first_hosts_;
   const TransportLimits limits_;
   std::atomic<std::uint64_t> founder_ = 0;
+  std::atomic<bool> has_history_ = true;
 
   std::mutex transport_mutex_;  // before `sink_mutex_`, because a transport may report while it sends
   std::unique_ptr<Transport> transport_;
+  std::vector<Peer> peers_;
+  std::map<NodeId, Peer> visited_;  // only those that `peers_` lacks at this address
   std::atomic<bool> is_connected_ = false;
 
   std::mutex sink_mutex_;

@@ -109,8 +109,13 @@ void body_fields(auto& io, MaybeConst<Hello> auto& hello) {
 
 void body_fields(auto& io, MaybeConst<Standing> auto& standing) {
   for (auto& founder : io.count(standing.ancestors, kBatchItemsMax, sizeof(Incarnation))) io.fixed(founder.value);
-  io.boolean(standing.is_live, standing.is_empty, standing.is_recovered, standing.is_complete, standing.is_restored,
-             standing.is_alone, standing.lists_receiver);
+  // Release 0.12.0 guesses from four further flags which side gives way. It guesses least if the other is "restored".
+  bool is_recovered = false;
+  bool is_complete = false;
+  bool is_restored = true;
+  bool is_alone = false;
+  io.boolean(standing.is_live, standing.is_empty, is_recovered, is_complete, is_restored, is_alone,
+             standing.lists_receiver);
   io.fixed(standing.recorded.value, standing.disk.value);
 }
 

@@ -109,10 +109,6 @@ struct Standing {
   std::vector<Incarnation> ancestors;  ///< the histories that it has replaced
   bool is_live = false;                ///< it has a leader
   bool is_empty = false;               ///< the sender has no entry of it yet
-  bool is_recovered = false;           ///< it began with a recovery
-  bool is_complete = false;            ///< the call that made that recovery has ended
-  bool is_restored = false;            ///< its groups have come from a backup
-  bool is_alone = false;               ///< it has never had another host
   bool lists_receiver = false;
   Incarnation recorded;  ///< the disk of the receiver in its configuration, or zero
   Incarnation disk;      ///< of the sender
@@ -143,7 +139,7 @@ struct Surveyed {
   bool knows_leader = false;
   bool has_quorum = false;
   Duration election_timeout{};
-  std::string problem = {};
+  std::string problem = {};  ///< why its log is unknown, or why a recovery from it would fail; mostly empty
 };
 
 /// Answers SurveyWanted.
@@ -176,6 +172,11 @@ struct RecoveryResult {
 /// those from Poll on.
 using Body = std::variant<Calls, Answers, Hello, Standing, SurveyWanted, Survey, RecoveryWanted, RecoveryResult, Poll,
                           PollResult>;
+
+[[nodiscard]] inline bool is_of_recovery(const Body& body) {
+  return std::holds_alternative<SurveyWanted>(body) || std::holds_alternative<Survey>(body) ||
+         std::holds_alternative<RecoveryWanted>(body) || std::holds_alternative<RecoveryResult>(body);
+}
 
 /// Returns true if the message carries one of these, and is not for the placement group.
 [[nodiscard]] LIBRAFT_EXPORT bool is_carrier(const Message& message);

@@ -33,7 +33,7 @@ TEST_CASE_METHOD(HostCluster, "a group without snapshots keeps its entries when 
   CHECK(count_up(start(setup), 1) == "22");
 }
 
-TEST_CASE_METHOD(HostCluster, "a recovered group and its old replicas keep their entries until there are snapshots") {
+TEST_CASE_METHOD(HostCluster, "without snapshots, a plan names that obstacle, and an old replica keeps its entries") {
   for (const Peer& peer : peers) start(with_unsaved_counters(setup_of(peer.id.value)));
   REQUIRE_FALSE(running[1]->placement().create_groups({{1}}));
   REQUIRE(count_up(*running[1], 1) == "1");
@@ -43,19 +43,14 @@ TEST_CASE_METHOD(HostCluster, "a recovered group and its old replicas keep their
 
   Placement& placement = start(with_unsaved_counters(setup_of(1))).placement();
   const RecoveryPlan plan = placement.plan_recovery().value();
-  PlacementOptions options;
-  options.timeout = std::chrono::seconds(3);
-  std::string reason;
-  // The error comes at the timeout. On a busy machine, the group may not have tried to start by then.
-  std::error_code error = errc::timeout;
-  for (; error == errc::timeout && options.timeout < std::chrono::minutes(1); options.timeout *= 2)
-    error = placement.recover(plan, options, &reason).error();
-  CAPTURE(reason);
-  REQUIRE(error == errc::no_snapshot);
-  CHECK(reason.find("Implement begin_snapshot()") != std::string::npos);
+  REQUIRE(plan.groups.back().group == GroupId{1});
+  CHECK(plan.groups.back().survivor == NodeId{});
+  CHECK(plan.groups.back().reason.find("Implement begin_snapshot()") != std::string::npos);
   running = {};
 
-  start(setup_of(1));
+  Placement& repaired = start(setup_of(1)).placement();
+  REQUIRE(repaired.recover(repaired.plan_recovery().value()));
+  std::string reason;
   GroupHost& old = start(with_unsaved_counters(setup_of(2)));
   CHECK(count_up(*running[1], 1) == "2");
   REQUIRE(comes_true([&] { return old.set_aside().size() == 2; }));

@@ -2,12 +2,12 @@
 #include "base/descent.hpp"
 #include "host/data/set_aside_record.hpp"
 #include "placement/map/map_codec.hpp"
-#include "placement/standing.hpp"
 #include "placement/survivors.hpp"
 #include "placement/verdict.hpp"
 #include "support/catch.hpp"
 
 #include <set>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -140,28 +140,33 @@ TEST_CASE_METHOD(MappedGroup, "a recovery is under way only while its host can e
   CHECK(choices().at(0).kind == Choice::Kind::survivor);
 }
 
-TEST_CASE("of two placements, at most one gives way, and never to a restored copy or an interrupted recovery") {
-  const auto side_of = [](Incarnation founder, unsigned bits) {
-    const auto bit = [bits](unsigned place) { return (bits >> place & 1) != 0; };
-    Side side{founder, {}};
-    side.standing.is_live = bit(0);
-    side.standing.is_recovered = bit(1);
-    side.standing.is_complete = bit(1) && bit(2);
-    side.standing.is_restored = bit(3);
-    side.standing.is_alone = bit(4);
-    side.standing.lists_receiver = !bit(4) && bit(5);
-    return side;
-  };
-  for (unsigned bits = 0; bits < 1u << 12; ++bits) {
-    const Side one = side_of({1}, bits);
-    const Side other = side_of({2}, bits >> 6);
-    if (yield_of(one, other) == Yield::no) continue;
-    CAPTURE(bits);
-    REQUIRE(yield_of(other, one) == Yield::no);
-    REQUIRE((one.standing.is_restored || !other.standing.is_restored || other.standing.is_recovered));
-    REQUIRE(!one.standing.is_complete);
-  }
-  CHECK(yield_of(side_of(kFirstHistory, 1), side_of(recovery_of(kFirstHistory, 1), 2)) == Yield::to_descendant);
+TEST_CASE_METHOD(MappedGroup, "a map that has missed a step of a growing group keeps its number of voters") {
+  entry().members = {{{1}}};
+  map.apply(ReportGroup{{1}, {{{1}, "a"}, {{2}, "b"}}, {}, kFirstHistory, {11}, {}}, {20});
+  CHECK(entry().factor == 3);
+  map.apply(ReportGroup{{1}, {{{1}, "a"}}, {}, kFirstHistory, {12}, {}}, {21});
+  CHECK(entry().factor == 1);
+}
+
+TEST_CASE_METHOD(MappedGroup, "a plan chooses no survivor that lacks the room or the snapshots, and says so") {
+  show(1, 9).problem = "it has no room";
+  show(2, 5);
+  CHECK(choices().at(0).survivor == NodeId{});
+  CHECK(choices().at(0).reason.find("it has no room") != std::string::npos);
+}
+
+TEST_CASE_METHOD(MappedGroup, "a replica is redundant only if it is a prefix of the log that was recovered") {
+  const LogId last{{9}, {2}};
+  const Incarnation child = recovery_of(kFirstHistory, 1);
+  CHECK(!is_redundant(kFirstHistory, last, entry()));
+  entry().founder = child;
+  entry().branch = {kFirstHistory, last};
+  CHECK(is_redundant(kFirstHistory, last, entry()));
+  CHECK(is_redundant(kFirstHistory, {{8}, {2}}, entry()));
+  CHECK(!is_redundant(kFirstHistory, {{10}, {2}}, entry()));
+  CHECK(!is_redundant(kFirstHistory, {{8}, {1}}, entry()));
+  CHECK(!is_redundant({5}, last, entry()));
+  CHECK(decode_map(encode_map(map)).value() == map);
 }
 
 TEST_CASE("the commands and the record of a recovery keep their encoding") {

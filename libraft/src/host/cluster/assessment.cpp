@@ -30,6 +30,7 @@ class Assessor {
   Task<Assessment> run() {
     if (cluster_.placer().is_removed())
       co_return Assessment{Failure{errc::invalid_argument, "the cluster has removed this host"}};
+    if (cluster_.placer().is_stopped()) co_return Assessment{failure_by_stranger()};
     cluster_.channel().connect();
     const TimePoint deadline = node::deadline_after(begun_at_, inquiry_.options.timeout);
     while (true) {
@@ -143,10 +144,19 @@ class Assessor {
     return found.has_placement && !map_ && found.choices.front().group != kPlacementGroup;
   }
 
+  /// A stranger in the place of a member may be the cluster that the operator wants to keep.
+  [[nodiscard]] Outcome failure_by_stranger() const {
+    for (const placement::Placer::Met& met : cluster_.placer().strangers()) {
+      if (met.is_listed || met.reaction == placement::Reaction::stop)
+        return Failure{errc::invalid_argument, placement::advice_on_stranger(met.host, met.reaction)};
+    }
+    return {};
+  }
+
   [[nodiscard]] Assessment with_failure(Assessment found) const {
     if (found.choices.empty()) return found;
-    if (const std::optional<placement::Placer::Rival> rival = cluster_.placer().rival()) {
-      found.failure = Failure{errc::invalid_argument, placement::advice_on_rival(rival->host)};
+    if (const Outcome failure = failure_by_stranger()) {
+      found.failure = failure;
     } else if (!found.silent.empty() && (found.has_placement || inquiry_.only_survivor == NodeId{})) {
       found.failure = failure_by_silence(found.silent.front(), self_);
     } else if (lacks_map(found)) {

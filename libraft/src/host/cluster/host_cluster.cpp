@@ -1,8 +1,9 @@
 #include "host/cluster/host_cluster.hpp"
 
-#include "base/descent.hpp"
 #include "base/overloaded.hpp"
+#include "host/cluster/newcomer.hpp"
 #include "host/cluster/survey.hpp"
+#include "placement/verdict.hpp"
 
 #include <fmt/format.h>
 
@@ -38,12 +39,6 @@ NodeOptions placement_options_of(const HostSetup& setup, bool is_on_lost_disk) {
   return options;
 }
 
-/// A recovery of the placement leaves most groups as they are, so hosts route across it.
-bool are_strangers(Incarnation one, Incarnation other) {
-  return one != other && one != Incarnation{} && other != Incarnation{} && !base::supersedes(one, other) &&
-         !base::supersedes(other, one);
-}
-
 }  // namespace
 
 // The start and the end.
@@ -56,22 +51,24 @@ Task<Outcome> HostCluster::start() {
   Outcome failure = local_.open();
   if (failure) co_return failure;
   std::string reason;
-  const Result<bool> has_data = host_.has_data(reason);
+  Incarnation founder;
+  const Result<bool> has_data = host_.has_data(founder, reason);
   if (!has_data) co_return failure_of(has_data.error(), "the data of the placement group could not be opened", reason);
-  if (*has_data || !local_.set_aside.items_of(routing::kPlacementGroup).empty()) local_.note_placement();
-  is_on_lost_disk_ = local_.setup.cluster_exists || local_.set_aside.has_lost_log();
+  if (*has_data || !local_.records.set_aside().items_of(routing::kPlacementGroup).empty()) local_.note_placement();
+  is_on_lost_disk_ = local_.setup.cluster_exists || local_.records.set_aside().has_lost_log();
   failure = co_await local_.start_stored();
-  if (!failure) failure = join(*has_data);
+  if (!failure) failure = join(*has_data, founder);
   // Otherwise a recovery could take this host for one without a copy of the placement.
   if (!failure && *has_data) co_await host_.opened().within(local_.setup.start_timeout);
   co_return failure;
 }
 
-Outcome HostCluster::join(bool has_placement_data) {
+Outcome HostCluster::join(bool has_placement_data, Incarnation founder) {
   const HostSetup& setup = local_.setup;
   Process& process = local_.process;
   channel_ = std::make_shared<routing::Channel>(
       process.transport(), Identity{setup.cluster, routing::kPlacementGroup, setup.id, {}}, setup.members);
+  channel_->set_founder(founder);  // so that not even the first call of a stranger is served
   host_.use(channel_);
   NodeOptions options = placement_options_of(setup, is_on_lost_disk_);
   options.hold_versions = local_.holds_versions();
@@ -79,13 +76,16 @@ Outcome HostCluster::join(bool has_placement_data) {
   const Duration timeout = options.core.election_timeout;
   quarantine_serves_at_ = process.now() + kQuarantineTimeouts * timeout;
   tasks_ = std::make_unique<task::TaskGroup>(process.add_runtime());
+  const bool has_groups = !local_.table->groups().empty();
+  // A cluster from before the placement has `cluster_exists`, and yet no placement group.
+  placement::Life::Start start{.has_data = has_placement_data, .may_found = !is_on_lost_disk_ || has_groups};
+  for (const SetAside::Item& item : local_.records.set_aside().items_of(routing::kPlacementGroup)) {
+    start.has_left = true;
+    if (item.record.is_forked) start.given_up = item.record.founder;
+  }
   placer_ = std::make_unique<placement::Placer>(
-      placement::Placer::Setup{std::move(options),
-                               {setup.id, setup.zone, setup.budget.groups_max},
-                               has_placement_data,
-                               !local_.table->groups().empty(),
-                               !local_.set_aside.items_of(routing::kPlacementGroup).empty(),
-                               setup.replace_after},
+      placement::Placer::Setup{
+          std::move(options), {setup.id, setup.zone, setup.budget.groups_max}, start, has_groups, setup.replace_after},
       process.add_runtime(), *tasks_, host_, *channel_);
   routing::Replicas& serving = *this;
   for (std::size_t worker = 0; worker < process.workers(); ++worker) {
@@ -163,8 +163,10 @@ Task<Outcome> HostCluster::add(Peer host, Duration timeout) {
     co_return Failure{errc::invalid_argument,
                       fmt::format("host {} is not at {}: {}", host.id.value, host.address, problem->reason)};
   }
+  Outcome failure;
+  if (!problem) failure = co_await refuse_stranger(*this, host, deadline);
   placement::Operation addition = placement::Add{std::move(host), !problem};
-  Outcome failure = co_await run(std::move(addition), time_left(deadline, local_.process.now()));
+  if (!failure) failure = co_await run(std::move(addition), time_left(deadline, local_.process.now()));
   if (failure && failure->error == errc::timeout && problem && !problem->reason.empty())
     failure->reason += ". The first connection to it has failed: " + problem->reason;
   co_return failure;
@@ -183,14 +185,35 @@ void HostCluster::describe(HostSummary& summary) const {
     summary.placement_voters = placement::replica_set_of(own->configuration.voters, {}).voters;
     if (placement::knows_leader(*own)) summary.placement_leader = own->leader;
   }
-  const std::optional<placement::Placer::Rival> rival = placer_->rival();
-  if (rival) summary.rival = placement::advice_on_rival(rival->host);
-  summary.is_contradicted = (rival && rival->prevails) || !local_.foreign.is_empty();
+  summary.placement = channel_->founder();
+  if (const std::vector<placement::Placer::Met> met = placer_->strangers(); !met.empty()) {
+    summary.stranger = {met.front().host, met.front().placement};
+    summary.rival = placement::advice_on_stranger(met.front().host, met.front().reaction);
+  }
+  summary.is_contradicted = placer_->is_stopped() || !local_.records.foreign().is_empty();
+}
+
+std::vector<SetAsideReplica> HostCluster::set_aside() const {
+  std::vector<SetAsideReplica> replicas;
+  const std::vector<SetAside::Item> items = local_.records.set_aside().listed();
+  if (items.empty()) return replicas;
+  const std::shared_ptr<const placement::ClusterMap> map = placer_->map().copy();
+  for (const SetAside::Item& item : items) {
+    const SetAsideRecord& record = item.record;
+    const placement::GroupEntry* const entry = map->find(record.group);
+    // The end of the log tells all only about a whole copy without a state of its own.
+    const bool is_plain =
+        record.step == SetAsideRecord::Step::kept && !record.is_forked && !record.is_damaged && !record.has_state;
+    const bool is_redundant = is_plain && entry != nullptr && !placer_->is_stopped() &&
+                              placement::is_redundant(record.founder, record.last, *entry);
+    replicas.push_back({item.id, record.group, record.reason, item.bytes,
+                        record.group != GroupId{} ? item.last() : LogId{}, item.is_in_the_way, is_redundant});
+  }
+  return replicas;
 }
 
 bool HostCluster::visit(GroupId group, const std::function<void(node::Node&)>& use) {
-  const std::optional<placement::Placer::Rival> rival = placer_->rival();
-  if ((rival && rival->prevails) || local_.foreign.contains(group)) return false;
+  if (placer_->is_stopped() || local_.records.foreign().contains(group)) return false;
   bool serves = false;
   local_.table->visit(group, [&](const Replica& replica) {
     serves = !replica.node->is_quarantined() || local_.process.now() >= quarantine_serves_at_;
@@ -202,7 +225,7 @@ bool HostCluster::visit(GroupId group, const std::function<void(node::Node&)>& u
 // RPCs.
 
 void HostCluster::on_rpc(const Routing& route, bool is_request, host_rpc::Body&& body) {
-  const bool is_of_stranger = are_strangers(route.founder, channel_->founder());
+  const bool is_of_stranger = placement::are_strangers(route.founder, channel_->founder_for(body));
   std::visit(base::Overloaded{
                  [&](host_rpc::Calls& calls) {
                    if (is_of_stranger) return serve(route, refuse(std::move(calls)));
@@ -221,10 +244,17 @@ void HostCluster::on_rpc(const Routing& route, bool is_request, host_rpc::Body&&
                  },
                  [&](host_rpc::Hello& hello) { placer_->take(route, is_request, std::move(hello)); },
                  [&](host_rpc::Standing& standing) { placer_->take(route, is_request, std::move(standing)); },
-                 [&](host_rpc::SurveyWanted& wanted) { serve(route, survey(*this, std::move(wanted))); },
-                 [&](host_rpc::RecoveryWanted& wanted) { serve(route, recover_here(*this, std::move(wanted))); },
-                 [&](host_rpc::Survey& answer) { on_answer(answer.id, answer); },
-                 [&](host_rpc::RecoveryResult& answer) { on_answer(answer.id, answer); },
+                 [&](host_rpc::SurveyWanted& wanted) {
+                   // A stranger learns only which placement this host has.
+                   if (is_of_stranger) wanted = {wanted.id, {}, {routing::kPlacementGroup}};
+                   serve(route, survey(*this, std::move(wanted)));
+                 },
+                 [&](host_rpc::RecoveryWanted& wanted) {
+                   if (!is_of_stranger) serve(route, recover_here(*this, std::move(wanted)));
+                 },
+                 [&](host_rpc::Survey& answer) { on_answer(answer.id, answer, is_of_stranger); },
+                 // It answers an own request, which may have given the sender another placement.
+                 [&](host_rpc::RecoveryResult& answer) { on_answer(answer.id, answer, false); },
              },
              body);
 }
@@ -249,14 +279,17 @@ void HostCluster::serve(const Routing& request, Task<Answer> task) {
   tasks_->spawn(std::move(task), send, [] {});
 }
 
-void HostCluster::on_answer(std::uint64_t id, host_rpc::Body answer) {
+void HostCluster::on_answer(std::uint64_t id, host_rpc::Body answer, bool is_of_stranger) {
   const std::lock_guard lock(exchanges_mutex_);
-  if (const auto found = exchanges_.find(id); found != exchanges_.end()) found->second.set(std::move(answer));
+  const auto found = exchanges_.find(id);
+  if (found == exchanges_.end() || (is_of_stranger && found->second->from != Exchange::From::anybody)) return;
+  found->second->answer.set(std::move(answer));
 }
 
-HostCluster::Exchange::Exchange(HostCluster& cluster) : id(cluster.local_.process.draw()), cluster_(cluster) {
+HostCluster::Exchange::Exchange(HostCluster& cluster, From whom)
+    : id(cluster.local_.process.draw()), from(whom), cluster_(cluster) {
   const std::lock_guard lock(cluster_.exchanges_mutex_);
-  cluster_.exchanges_.emplace(id, answer);
+  cluster_.exchanges_.emplace(id, this);
 }
 
 HostCluster::Exchange::~Exchange() {

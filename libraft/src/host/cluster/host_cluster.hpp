@@ -1,6 +1,7 @@
 // HostCluster: what makes a host part of a cluster of hosts: the channel, a router on each worker, and the placer.
 #pragma once
 
+#include "host/cluster/open_restores.hpp"
 #include "host/cluster/placement_host.hpp"
 #include "host/local_groups.hpp"
 #include "placement/placer.hpp"
@@ -29,7 +30,9 @@ class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, pri
   /// A request to a host that waits for its answer. An answer that comes after its end is dropped.
   class Exchange {
    public:
-    explicit Exchange(HostCluster& cluster);
+    enum class From : std::uint8_t { own_cluster, anybody };
+
+    explicit Exchange(HostCluster& cluster, From whom = From::own_cluster);
     ~Exchange();
     Exchange(const Exchange&) = delete;
     Exchange& operator=(const Exchange&) = delete;
@@ -38,6 +41,7 @@ class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, pri
     void send(NodeId host, host_rpc::Body request);
 
     const std::uint64_t id;
+    const From from;
     const task::Future<host_rpc::Body> answer;
 
    private:
@@ -68,19 +72,23 @@ class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, pri
   [[nodiscard]] Task<Outcome> run(placement::Operation operation, Duration timeout);
   /// Runs placement::Create, unless the groups could not start here.
   [[nodiscard]] Task<Outcome> create(std::vector<GroupId> groups, PlacementOptions options);
-  /// Runs placement::Add, unless another host answers at that address.
+  /// Runs placement::Add, unless another host or a stranger answers at that address.
   [[nodiscard]] Task<Outcome> add(Peer host, Duration timeout);
   void describe(HostSummary& summary) const;
+  /// See GroupHost::set_aside.
+  [[nodiscard]] std::vector<SetAsideReplica> set_aside() const;
+  /// Remembers the restores that have begun on this host, and have not succeeded since.
+  [[nodiscard]] OpenRestores& open_restores() { return open_restores_; }
 
  private:
-  [[nodiscard]] Outcome join(bool has_placement_data);
+  [[nodiscard]] Outcome join(bool has_placement_data, Incarnation founder);
   void on_rpc(const Routing& route, bool is_request, host_rpc::Body&& body) override;
   void on_hosts(const routing::Hosts& hosts) override;
   /// Keeps the routers from replicas that the cluster may contradict.
   bool visit(GroupId group, const std::function<void(node::Node&)>& use) override;
   /// Runs a task for a request of any host, and sends its result back.
   void serve(const Routing& request, Task<Answer> task);
-  void on_answer(std::uint64_t id, host_rpc::Body answer);
+  void on_answer(std::uint64_t id, host_rpc::Body answer, bool is_of_stranger);
   [[nodiscard]] static Task<Answer> refuse(host_rpc::Calls calls);
 
   LocalGroups& local_;
@@ -90,9 +98,10 @@ class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, pri
   std::shared_ptr<routing::Channel> channel_;
   std::unique_ptr<placement::Placer> placer_;
   std::vector<std::unique_ptr<routing::Router>> routers_;
+  OpenRestores open_restores_;
   std::mutex exchanges_mutex_;
-  std::map<std::uint64_t, task::Future<host_rpc::Body>> exchanges_;  // by exchanges_mutex_
-  std::unique_ptr<task::TaskGroup> tasks_;                           // last, because its tasks use the rest
+  std::map<std::uint64_t, const Exchange*> exchanges_;  // by exchanges_mutex_
+  std::unique_ptr<task::TaskGroup> tasks_;              // last, because its tasks use the rest
   Placement placement_{*this};
 };
 

@@ -1,25 +1,32 @@
 #include "host/cluster/placement_host.hpp"
 
+#include "base/printable.hpp"
+#include "placement/verdict.hpp"
+#include "protocol/metadata.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdint>
+#include <set>
 #include <utility>
 
 namespace libraft::hosting {
 
-using placement::Opening;
+using placement::LifeStep;
 using routing::kPlacementGroup;
 
-Result<bool> PlacementHost::has_data(std::string& reason) {
+Result<bool> PlacementHost::has_data(Incarnation& founder, std::string& reason) {
   if (local_.store.replicas_of(kPlacementGroup).empty()) return false;
-  if (placement::contains(local_.set_aside.unsettled(), kPlacementGroup)) return false;
+  if (placement::contains(local_.records.set_aside().unsettled(), kPlacementGroup)) return false;
   const std::unique_ptr<Storage> storage = local_.store.storage(kPlacementGroup);
   const auto state = storage->open();
   reason = storage->error_detail();
   if (state.error() == errc::corrupt_data || state.error() == errc::no_space) return true;  // the node repairs or waits
   if (!state) return state.error();
   if (!*state) return false;
+  if (const Result<protocol::Metadata> metadata = protocol::decode_metadata((*state)->memo))
+    founder = metadata->founder;
   const Identity& owner = (*state)->identity;
   const HostSetup& setup = local_.setup;
   if (owner.cluster == setup.cluster && owner.node == setup.id) return true;
@@ -65,11 +72,14 @@ Task<Outcome> PlacementHost::change_replicas(placement::Steps& steps) {
   for (const std::pair<GroupId, LogIndex>& hold : steps.holds)
     visit(hold.first, [&hold](node::Node& node) { node.hold_log(hold.second); });
   Outcome outcome = co_await local_.remove_placed(steps.removals);
-  if (const auto error = local_.foreign.erase(steps.admissions))
-    keep_first(outcome, failure_of(error, local_.setup.folder));
+  keep_first(outcome, local_.records.admit(steps.admissions));
   for (const std::pair<GroupId, Incarnation>& recovery : steps.recoveries) {
-    const Outcome failure = co_await local_.recover(recovery.first, recovery.second);
+    placement::Branch branch;
+    const Outcome failure = co_await local_.recover(recovery.first, recovery.second, branch);
     keep_first(outcome, failure);
+    // If this report gets lost, the old replicas only fail to count as redundant.
+    if (branch != placement::Branch{})
+      steps.commands.emplace_back(placement::ReportBranch{recovery.first, recovery.second, branch});
   }
   if (steps.creations.empty()) co_return outcome;
   const Outcome failure = co_await local_.create_placed(steps.creations);
@@ -80,39 +90,54 @@ Task<Outcome> PlacementHost::change_replicas(placement::Steps& steps) {
 
 // The node of the placement group.
 
-Task<Outcome> PlacementHost::open_placement(Opening opening, NodeOptions options,
-                                            std::unique_ptr<StateMachine> machine) {
+Task<Outcome> PlacementHost::open_placement(LifeStep step, NodeOptions options, std::unique_ptr<StateMachine> machine) {
   const Result<GroupTable::Claim> claim = co_await local_.table->claim(kPlacementGroup);
   if (!claim || is_stopped_) co_return stop_failure();
+  std::shared_ptr<const node::Node> before = node_;
   const Incarnation founder = co_await end_node(stop_at_once());
+  const bool is_outdated = step.needs_empty_log && before && before->status().log_last != LogId{};
+  before.reset();
+  if (is_outdated) step = {};
   local_.note_placement();
-  Outcome failure = prepare_data(opening, founder);
+  Outcome failure = prepare_data(step, founder);
   if (!failure) {
-    if (opening.kind == Opening::Kind::recover) options.preferred_leader = options.id;  // so that it campaigns at once
+    if (step.kind == LifeStep::Kind::recover) options.preferred_leader = options.id;  // so that it campaigns at once
     Process::Parts parts{std::move(options), {}};
     parts.components = {routing::Channel::placement_transport(channel_), local_.store.storage(kPlacementGroup),
                         std::move(machine), nullptr, local_.logger_of(kPlacementGroup)};
-    failure = co_await start_node(std::move(parts), opening.founder);
+    failure = co_await start_node(std::move(parts), step.founder);
   }
   opened_.set({});
-  co_return failure;
+  if (!failure && is_outdated) failure = Failure{errc::cancelled, "this host has joined another placement meanwhile"};
+  if (failure || step.kind == LifeStep::Kind::open) co_return failure;
+  // Only a node shows the history of its replica. One that does not start is judged as such.
+  const Outcome unstarted = co_await local_.resume_groups();
+  if (unstarted) log(LogLevel::warning, unstarted->reason);
+  co_return std::nullopt;
 }
 
-Outcome PlacementHost::prepare_data(const Opening& opening, Incarnation founder) {
-  SetAside& set_aside = local_.set_aside;
-  if (opening.kind == Opening::Kind::keep) return set_aside.settle(kPlacementGroup);
-  const bool abandons = opening.kind == Opening::Kind::abandon;
+Outcome PlacementHost::prepare_data(const LifeStep& step, Incarnation founder) {
+  ReplicaRecords& records = local_.records;
+  SetAsideRecord record{.group = kPlacementGroup, .founder = founder};
+  if (step.kind == LifeStep::Kind::open) return records.settle(kPlacementGroup);
+  if (step.kind == LifeStep::Kind::recover) {
+    placement::Branch unused;
+    if (Outcome failure = records.recover(std::move(record), step.founder, unused)) return failure;
+    log(LogLevel::warning, "recovered the placement group from this host alone");
+    return {};
+  }
+  if (step.kind == LifeStep::Kind::follow) {
+    record.reason = fmt::format("a recovery has replaced it by the placement of host {}", step.host.value);
+    return records.set_aside(std::move(record));
+  }
   // The marks come first, because nothing tells afterwards that the host has had another placement. A replica that is
   // still starting is not in the log yet, and would bootstrap its group in the other cluster.
   for (const std::vector<GroupId>& groups : {local_.table->groups(), local_.store.logs()->groups()}) {
-    if (const auto error = abandons ? local_.foreign.add(groups) : std::error_code{})
-      return failure_of(error, local_.setup.folder);
+    if (Outcome failure = records.mark_foreign(groups)) return failure;
   }
-  SetAsideRecord record{.group = kPlacementGroup, .founder = founder, .is_forked = abandons, .reason = opening.reason};
-  if (opening.kind != Opening::Kind::recover) return set_aside.add(std::move(record));
-  if (Outcome failure = set_aside.recover(std::move(record), opening.founder)) return failure;
-  log(LogLevel::warning, "recovered the placement group from this host alone");
-  return {};
+  record.is_forked = true;
+  record.reason = "this host has given way to another cluster";
+  return records.set_aside(std::move(record));
 }
 
 Task<Outcome> PlacementHost::start_node(Process::Parts parts, Incarnation founder) {
@@ -120,7 +145,7 @@ Task<Outcome> PlacementHost::start_node(Process::Parts parts, Incarnation founde
   const Result<Replica> replica = local_.process.make_node(std::move(parts), reason);
   if (!replica) co_return failure_of(replica.error(), "the placement group did not start", reason);
   const std::shared_ptr<node::Node>& node = replica->node;
-  node->set_provenance({.founder = founder, .judges_clusters = false});  // see placement/standing.hpp
+  node->set_provenance({.founder = founder, .judging = protocol::Judging::none});  // see placement/standing.hpp
   node->follow_placement({});
   node->detach_start_without_space();  // a stop of the host needs the claim
   const task::Future<std::error_code> started;
@@ -137,10 +162,32 @@ Task<Outcome> PlacementHost::start_node(Process::Parts parts, Incarnation founde
 }
 
 Task<Outcome> PlacementHost::retire() {
-  Outcome outcome = co_await local_.retire();
+  std::set<GroupId> groups;
+  for (const std::vector<GroupId>& some : {local_.table->groups(), local_.store.logs()->groups()})
+    groups.insert(some.begin(), some.end());
+  std::vector<placement::Removal> removals;
+  for (const GroupId group : groups) {
+    Status status;
+    visit(group, [&status](const node::Node& node) { status = node.status(); });
+    const placement::Verdict verdict = placement::verdict_after_removal(status);
+    removals.push_back({group, verdict.fate, verdict.reason, status.identity.incarnation});
+  }
+  Outcome outcome = co_await local_.remove_placed(removals);
+  const Outcome unstopped = co_await local_.stop_groups();
+  keep_first(outcome, unstopped);
   const Result<GroupTable::Claim> claim = co_await local_.table->claim(kPlacementGroup);
   if (claim) co_await end_node(stop_at_once());
-  co_return outcome;
+  if (!outcome && !local_.store.logs()->groups().empty())
+    outcome = Failure{errc::cancelled, "a replica has changed while this host was setting it aside"};
+  if (outcome) co_return outcome;
+  std::vector<SetAside::Item> kept = local_.records.set_aside().items();
+  std::erase_if(kept, [](const SetAside::Item& item) { return item.is_placement(); });
+  log(LogLevel::warning,
+      kept.empty() ? "the cluster has removed this host, which has no replica left. You may delete its folder"
+                   : fmt::format("the cluster has removed this host. Keep its folder: it has set {} aside, which may "
+                                 "have the only copies of writes. See `raftctl set-aside`",
+                                 base::counted(kept.size(), "replica")));
+  co_return std::nullopt;
 }
 
 Task<task::Done> PlacementHost::stop(StopOptions options) {

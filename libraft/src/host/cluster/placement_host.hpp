@@ -22,7 +22,8 @@ class LIBRAFT_EXPORT PlacementHost final : public placement::Host {
   PlacementHost& operator=(const PlacementHost&) = delete;
 
   /// Returns true if the host has run the placement group before, and `errc::identity_mismatch` if another host has.
-  [[nodiscard]] Result<bool> has_data(std::string& reason);
+  /// `founder` receives that of the placement, if the data know it.
+  [[nodiscard]] Result<bool> has_data(Incarnation& founder, std::string& reason);
   void use(std::shared_ptr<routing::Channel> channel) { channel_ = std::move(channel); }
   /// Gets its value when the first open_placement() has ended.
   [[nodiscard]] const task::Future<task::Done>& opened() const { return opened_; }
@@ -31,18 +32,19 @@ class LIBRAFT_EXPORT PlacementHost final : public placement::Host {
 
   bool visit(GroupId group, const std::function<void(node::Node&)>& use) override;
   [[nodiscard]] std::vector<GroupId> groups() override { return local_.table->groups(); }
-  [[nodiscard]] bool is_foreign(GroupId group) override { return local_.foreign.contains(group); }
-  [[nodiscard]] Result<bool> is_declined(GroupId group) override { return local_.is_declined(group); }
+  [[nodiscard]] bool is_foreign(GroupId group) override { return local_.records.foreign().contains(group); }
+  [[nodiscard]] Result<bool> is_declined(GroupId group) override { return local_.records.is_declined(group); }
   [[nodiscard]] placement::Measurement measure() override;
   [[nodiscard]] Task<Outcome> change_replicas(placement::Steps& steps) override;
-  [[nodiscard]] Task<Outcome> open_placement(placement::Opening opening, NodeOptions options,
+  [[nodiscard]] Task<Outcome> open_placement(placement::LifeStep step, NodeOptions options,
                                              std::unique_ptr<StateMachine> machine) override;
+  [[nodiscard]] Task<Outcome> stop_groups() override { return local_.stop_groups(); }
   [[nodiscard]] Task<Outcome> retire() override;
   void log(LogLevel level, const std::string& line) override { local_.log(level, line); }
 
  private:
   // Call these with the claim.
-  [[nodiscard]] Outcome prepare_data(const placement::Opening& opening, Incarnation founder);
+  [[nodiscard]] Outcome prepare_data(const placement::LifeStep& step, Incarnation founder);
   [[nodiscard]] Task<Outcome> start_node(Process::Parts parts, Incarnation founder);
   /// Returns the founder that the node knew.
   [[nodiscard]] Task<Incarnation> end_node(StopOptions options);

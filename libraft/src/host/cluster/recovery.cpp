@@ -187,7 +187,7 @@ Task<Outcome> recover_on_this_host(HostCluster& cluster, std::vector<GroupId> gr
     // it.
     const bool is_superseded = status.failure && status.failure->error == errc::identity_mismatch;
     const bool has_data = status.log_last != LogId{} || status.failure || !status.repair.empty();
-    if ((!has_data || is_superseded) && local.set_aside.items_of(group).empty()) co_return no_data(group);
+    if ((!has_data || is_superseded) && local.records.set_aside().items_of(group).empty()) co_return no_data(group);
   }
   const TimePoint deadline = node::deadline_after(local.process.now(), timeout);
   const bool is_for_placement = groups.empty();
@@ -204,6 +204,33 @@ Task<Outcome> recover_on_this_host(HostCluster& cluster, std::vector<GroupId> gr
                                                            each.reason.substr(0, each.reason.size() - 1))});
   }
   co_return planned.failure;
+}
+
+/// A copy on another host proves nothing, because the operator may discard that one at the same time. A quorum does.
+Task<Outcome> discard_unless_last(HostCluster& cluster, std::string id) {
+  LocalGroups& local = cluster.local();
+  const std::optional<SetAside::Item> item = local.records.set_aside().find(id);
+  if (item && !local.records.set_aside().is_needed_by_recovery(*item)) {
+    const GroupId group = item->record.group;
+    const bool is_log = !item->lost_log.empty();  // which may have any group
+    Inquiry inquiry{{is_log ? std::vector<GroupId>() : std::vector{group}, {}, Duration::zero()}};
+    if (!item->is_placement()) inquiry.known = {kPlacementGroup};
+    const Assessment found = co_await assess(cluster, inquiry);
+    const std::shared_ptr<const placement::ClusterMap> map = cluster.placer().map().copy();
+    const auto lacking = std::find_if(found.choices.begin(), found.choices.end(), [&](const Choice& each) {
+      const bool is_deleted = map->find(each.group) != nullptr && map->find(each.group)->is_gone();
+      return (is_log ? each.group != kPlacementGroup : each.group == group) && !is_deleted;
+    });
+    if (lacking != found.choices.end() || (found.failure && found.choices.empty())) {
+      const std::string why = lacking != found.choices.end() ? "shows no quorum" : "cannot be asked from this host";
+      co_return Failure{errc::invalid_argument,
+                        fmt::format("{} may be the last copy of {}, which {}. Save it, or recover the group. To lose "
+                                    "its writes, force the deletion",
+                                    id, name_of(lacking != found.choices.end() ? lacking->group : group), why)};
+    }
+  }
+  Outcome failure = co_await local.discard(std::move(id), LocalGroups::Discard::unless_needed);
+  co_return failure;
 }
 
 }  // namespace libraft::hosting

@@ -22,5 +22,7 @@ struct Planned {
 /// See Placement::recover_groups. `groups` is ascending.
 [[nodiscard]] LIBRAFT_EXPORT Task<Outcome> recover_on_this_host(HostCluster& cluster, std::vector<GroupId> groups,
                                                                 Duration timeout);
+/// See GroupHost::discard_set_aside.
+[[nodiscard]] LIBRAFT_EXPORT Task<Outcome> discard_unless_last(HostCluster& cluster, std::string id);
 
 }  // namespace libraft::hosting

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <functional>
 #include <span>
+#include <string_view>
 #include <utility>
 
 namespace libraft::hosting {
@@ -21,6 +22,9 @@ using placement::GroupEntry;
 constexpr std::size_t kRestoreWaveMax = 64;
 /// How long a restore in place waits for silent hosts and unknown logs, in election timeouts of the placement.
 constexpr int kSilenceTimeouts = 15;
+constexpr std::string_view kRestoredAlready =
+    "It was restored from this file, and may have taken writes since. To go back to the backup, delete the group, and "
+    "then restore it by name.";
 
 GroupId group_of(const BackupPart& part) {
   return part.info.source.group;
@@ -41,8 +45,17 @@ class Restore {
 
   Task<Outcome> run() {
     Outcome failure = read_parts();
-    if (!failure && (!options_.groups.empty() || !is_set_)) failure = co_await replace_lost_groups();
+    const placement::Operation refresh = placement::Refresh();
+    if (!failure) failure = co_await cluster_.run(refresh, left());
     if (failure) co_return failure;
+    is_repeat_ = is_repeat();
+    if (options_.groups.empty() && is_set_) {
+      failure = refuse_second_restore();
+    } else {
+      failure = co_await replace_lost_groups();
+    }
+    if (failure) co_return failure;
+    for (const BackupPart& part : parts_) cluster_.open_restores().begin(group_of(part), source_of(part));
     placement::Reserve reserve{{}, options_.replicas, local_.setup.id};
     for (const BackupPart& part : parts_) reserve.sources[group_of(part)] = source_of(part);
     failure = co_await cluster_.run(std::move(reserve), left());
@@ -61,6 +74,9 @@ class Restore {
     // The other groups of a running cluster stay where they are.
     const placement::Operation rebalance = placement::Rebalance();
     if (!failure && !is_in_place_) failure = co_await cluster_.run(rebalance, left());
+    // A refusal is not repeated either.
+    if (failure && failure->error != errc::invalid_argument) co_return failure;
+    for (const BackupPart& part : parts_) cluster_.open_restores().end(group_of(part));
     co_return failure;
   }
 
@@ -89,6 +105,30 @@ class Restore {
     return {};
   }
 
+  /// After a restart of this host, only a group that still waits for its data shows that.
+  [[nodiscard]] bool is_repeat() const {
+    const std::shared_ptr<const placement::ClusterMap> map = cluster_.placer().map().copy();
+    const auto is_open = [this](const BackupPart& part) {
+      return cluster_.open_restores().has(group_of(part), source_of(part));
+    };
+    const auto waits = [&map](const BackupPart& part) {
+      const GroupEntry* const entry = map->find(group_of(part));
+      return entry != nullptr && entry->state == GroupEntry::State::restoring && entry->source == source_of(part);
+    };
+    return std::all_of(parts_.begin(), parts_.end(), is_open) || std::any_of(parts_.begin(), parts_.end(), waits);
+  }
+
+  /// The reservation refuses the groups that have come from elsewhere.
+  [[nodiscard]] Outcome refuse_second_restore() const {
+    const std::shared_ptr<const placement::ClusterMap> map = cluster_.placer().map().copy();
+    for (const BackupPart& part : parts_) {
+      const GroupEntry* const entry = map->find(group_of(part));
+      if (!is_repeat_ && entry != nullptr && !entry->is_gone() && entry->source == source_of(part))
+        return refusal_of(part, std::string(kRestoredAlready));
+    }
+    return {};
+  }
+
   /// Returns the groups that the map has, unless they wait for this restore.
   [[nodiscard]] std::vector<GroupId> existing_groups() const {
     const std::shared_ptr<const placement::ClusterMap> map = cluster_.placer().map().copy();
@@ -104,15 +144,13 @@ class Restore {
     return groups;
   }
 
-  /// The reservation then refuses the groups that have a quorum, unless they have come from this backup.
+  /// Refuses the groups that have a quorum, unless the call that this one repeats has restored them.
   Task<Outcome> replace_lost_groups() {
-    const placement::Operation refresh = placement::Refresh();
-    Outcome failure = co_await cluster_.run(refresh, left());
     const std::shared_ptr<const placement::ClusterMap> map = cluster_.placer().map().copy();
     const auto is_replaced = [](const auto& each) { return !each.second.ancestors.empty(); };
     is_in_place_ = !options_.groups.empty() || std::any_of(map->groups.begin(), map->groups.end(), is_replaced);
     Inquiry inquiry{{existing_groups(), {}, std::min(left(), kSilenceTimeouts * cluster_.placer().timeout())}};
-    if (failure || inquiry.options.groups.empty()) co_return failure;
+    if (inquiry.options.groups.empty()) co_return std::nullopt;
     const Assessment found = co_await assess(cluster_, inquiry);
     if (found.failure) co_return found.failure;
     placement::Replace replace;
@@ -121,7 +159,8 @@ class Restore {
       const auto choice = std::find_if(found.choices.begin(), found.choices.end(), is_it);
       const GroupEntry* const entry = map->find(group_of(part));
       if (choice == found.choices.end()) {
-        if (entry == nullptr || entry->source == source_of(part)) continue;
+        if (entry == nullptr || (is_repeat_ && entry->source == source_of(part))) continue;
+        if (entry->source == source_of(part)) co_return refusal_of(part, std::string(kRestoredAlready));
         co_return refusal_of(
             part, "It has a quorum. To go back to the backup, delete the group, and then restore it by name.");
       }
@@ -134,7 +173,8 @@ class Restore {
           {group_of(part), choice->replaces, founder, local_.setup.id, source_of(part), options_.replicas});
     }
     is_in_place_ = is_in_place_ || !replace.groups.empty();
-    failure = co_await cluster_.run(std::move(replace), left());
+    for (const placement::ReplaceGroup& each : replace.groups) cluster_.open_restores().begin(each.group, each.source);
+    Outcome failure = co_await cluster_.run(std::move(replace), left());
     co_return failure;
   }
 
@@ -177,6 +217,7 @@ class Restore {
   const TimePoint deadline_;
   std::vector<BackupPart> parts_;
   bool is_set_ = false;
+  bool is_repeat_ = false;    // of a call that has not succeeded
   bool is_in_place_ = false;  // it goes into a cluster that has been running
 };
 

@@ -1,10 +1,12 @@
 #include "host/cluster/survey.hpp"
 
 #include "base/descent.hpp"
+#include "host/data/folders.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -23,7 +25,7 @@ constexpr int kRecoveryTimeouts = 30;
 /// Returns nullopt if the host has no node of the group, or one that another history has stopped.
 std::optional<Surveyed> show_node(HostCluster& cluster, GroupId group) {
   std::optional<Surveyed> shown;
-  cluster.nodes().visit(group, [&](const node::Node& node) {
+  cluster.nodes().visit(group, [&](node::Node& node) {
     const Status status = node.status();
     Surveyed replica;
     replica.group = group;
@@ -43,27 +45,59 @@ std::optional<Surveyed> show_node(HostCluster& cluster, GroupId group) {
       replica.condition = Surveyed::Condition::unreadable;
       replica.problem = status.failure->reason.substr(0, kProblemBytesMax);
     }
+    // A plan asks for several election timeouts, so a later answer has the result.
+    if (!replica.knows_leader && status.snapshot == LogId{} && status.log_last != LogId{}) node.probe_snapshots();
+    if (node.lacks_snapshots() && replica.problem.empty())
+      replica.problem = "its state machine has no snapshots. Implement begin_snapshot() and restore()";
     if (status.failure && status.failure->error == errc::identity_mismatch) replica = {.group = group};
     shown = std::move(replica);
   });
   return shown;
 }
 
-void show_group(HostCluster& cluster, GroupId group, bool has_quorum, std::vector<Surveyed>& replicas) {
+/// The space that recoveries on this host have, and need.
+class Room {
+ public:
+  explicit Room(const LocalGroups& local) : free_bytes_(local.store.files().free_bytes(local.setup.folder)) {
+    sizes_[kPlacementGroup] = bytes_in(local.store.files(), local.store.placement_folder());
+    for (const auto& [path, space] : local.store.logs()->spaces()) {
+      for (const auto& [group, usage] : space->usages()) sizes_[group] = usage.snapshot + usage.new_log;
+    }
+  }
+
+  /// A recovery copies the replica aside, and makes the new history from that copy. The shared log may not have freed
+  /// the old one by then.
+  [[nodiscard]] std::string lack_for(GroupId group) const {
+    return sizes_.contains(group) ? lack_for_bytes(2 * sizes_.at(group)) : "";
+  }
+  [[nodiscard]] std::string lack_for_bytes(std::uint64_t bytes) const {
+    if (!free_bytes_ || *free_bytes_ >= bytes) return {};
+    return fmt::format("that needs {} bytes, and its volume has {}. Make room there", bytes, *free_bytes_);
+  }
+
+ private:
+  const Result<std::uint64_t> free_bytes_;
+  std::map<GroupId, std::uint64_t> sizes_;
+};
+
+void show_group(HostCluster& cluster, GroupId group, bool has_quorum, const Room& room,
+                std::vector<Surveyed>& replicas) {
   const LocalGroups& local = cluster.local();
   // In this order, a replica that is being set aside appears at least once.
   std::optional<Surveyed> running = show_node(cluster, group);
   const bool is_stored = !local.store.replicas_of(group).empty();
-  if (running && !local.foreign.contains(group)) {
+  if (running && !local.records.foreign().contains(group)) {
     running->has_quorum = has_quorum;
+    if (running->problem.empty()) running->problem = room.lack_for(group);
     replicas.push_back(*std::move(running));
   } else if (!running && is_stored) {
     replicas.push_back({.group = group, .condition = Surveyed::Condition::starting});
   }
-  for (const SetAside::Item& item : local.set_aside.items_of(group)) {
+  for (const SetAside::Item& item : local.records.set_aside().items_of(group)) {
     if (item.record.step == SetAsideRecord::Step::discarded) continue;
     const auto condition = item.record.is_forked ? Surveyed::Condition::forked : Surveyed::Condition::set_aside;
-    replicas.push_back({group, condition, item.record.founder, item.record.last, false, false, {}, {}});
+    replicas.push_back(
+        {group, condition, item.record.founder, item.record.last, false, false, {}, room.lack_for_bytes(item.bytes)});
   }
 }
 
@@ -93,7 +127,8 @@ Task<Outcome> recover_one(HostCluster& cluster, host_rpc::RecoveryWanted::Group 
   }
   if (cluster.placer().is_in_use())
     co_return Failure{errc::cancelled, "the hosts have a placement by now. Make a new plan"};
-  failure = co_await cluster.local().recover(wanted.group, wanted.founder);
+  placement::Branch unused;
+  failure = co_await cluster.local().recover(wanted.group, wanted.founder, unused);
   if (failure) co_return failure;
   const task::Future<std::error_code> led;
   const Duration timeout = kRecoveryTimeouts * cluster.placer().timeout();
@@ -117,7 +152,7 @@ Task<Answer> survey(HostCluster& cluster, host_rpc::SurveyWanted wanted) {
   if (all.empty()) {
     for (const GroupId group : local.table->groups()) all.insert(group);
     for (const GroupId group : local.store.logs()->groups()) all.insert(group);
-    for (const SetAside::Item& item : local.set_aside.items()) all.insert(item.record.group);
+    for (const SetAside::Item& item : local.records.set_aside().items()) all.insert(item.record.group);
   }
   all.insert(kPlacementGroup);
   std::vector<GroupId> groups(all.lower_bound(wanted.first), all.end());
@@ -140,7 +175,8 @@ Task<Answer> survey(HostCluster& cluster, host_rpc::SurveyWanted wanted) {
     const std::error_code error = co_await read.get();
     errors.push_back(error);
   }
-  for (std::size_t i = 0; i < groups.size(); ++i) show_group(cluster, groups[i], !errors[i], answer.replicas);
+  const Room room(local);
+  for (std::size_t i = 0; i < groups.size(); ++i) show_group(cluster, groups[i], !errors[i], room, answer.replicas);
   co_return host_rpc::Body(std::move(answer));
 }
 

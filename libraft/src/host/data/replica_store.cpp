@@ -1,7 +1,6 @@
 #include "host/data/replica_store.hpp"
 
 #include "host/data/folders.hpp"
-#include "protocol/metadata.hpp"
 #include "routing/replicas.hpp"
 #include "storage/survivor.hpp"
 
@@ -40,7 +39,6 @@ Outcome ReplicaStore::open(const SharedLogOptions& options, std::string& remarks
   if (const std::error_code error = logs_->open())
     return failure_of(error, "the log could not be opened", logs_->error_detail());
   remarks = logs_->error_detail();
-  if (const auto error = tombstones_.open(*files_, founded_folder())) return failure_of(error, founded_folder());
   return finish_old_recoveries();
 }
 
@@ -75,27 +73,6 @@ Outcome ReplicaStore::recover(Storage& from, Storage& to, Incarnation founder) c
   std::string reason;
   const std::error_code error = storage::recover_as(founder, {from, to}, recovered, reason);
   return error ? Outcome(Failure{error, reason}) : Outcome();
-}
-
-Outcome ReplicaStore::write_tombstones(std::span<const GroupId> groups, bool are_forked) {
-  std::vector<Tombstones::OfGroup> tombstones;
-  for (const GroupId group : groups) {
-    for (const Incarnation replica : logs_->replicas_of(group)) {
-      const storage::shared::GroupSummary stored = logs_->summary_of(group, replica);
-      if (stored.term == Term{}) continue;
-      const Result<protocol::Metadata> metadata = protocol::decode_metadata(stored.memo);
-      core::Tombstone tombstone{stored.term, stored.last, metadata ? metadata->founder : Incarnation{}};
-      // The end of such a log does not tell what it has promised. An entry of a later term is above all of that
-      // (§3.6.3).
-      if (are_forked || stored.suspects_loss || (metadata && metadata->suspects_loss)) {
-        ++tombstone.term.value;
-        tombstone.last = {LogIndex{}, tombstone.term};
-      }
-      tombstones.emplace_back(group, tombstone);
-    }
-  }
-  const std::error_code error = tombstones_.add(tombstones);
-  return error ? Outcome(failure_of(error, "the host could not write to " + founded_folder())) : Outcome();
 }
 
 /// While release 0.11.0 had the file `recovery.ID`, the only whole copy of that group was in the folder `recovery`.

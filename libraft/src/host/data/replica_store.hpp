@@ -5,7 +5,6 @@
 #pragma once
 
 #include "host/data/log_folders.hpp"
-#include "host/data/tombstones.hpp"
 #include "host/outcome.hpp"
 #include "host/process.hpp"
 
@@ -14,7 +13,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <span>
 #include <string>
 #include <vector>
 
@@ -32,7 +30,6 @@ class LIBRAFT_EXPORT ReplicaStore {
   [[nodiscard]] FileSystem& files() const { return *files_; }
   [[nodiscard]] const std::shared_ptr<LogFolders>& logs() const { return logs_; }
   [[nodiscard]] std::string placement_folder() const { return setup_.folder + "/placement"; }
-  [[nodiscard]] std::string founded_folder() const { return setup_.folder + "/founded"; }
   /// Returns a wal_storage with small files, unless it will get about `bytes`.
   [[nodiscard]] std::unique_ptr<Storage> wal(std::string folder, std::uint64_t bytes = 0) const;
 
@@ -46,11 +43,6 @@ class LIBRAFT_EXPORT ReplicaStore {
   /// `founder`.
   [[nodiscard]] Outcome recover(Storage& from, Storage& to, Incarnation founder) const;
 
-  /// Call it before remove() for replicas that may have run. The placement group gets none, because a host gives it up
-  /// only for another history. `are_forked` is SetAsideRecord::is_forked.
-  [[nodiscard]] Outcome write_tombstones(std::span<const GroupId> groups, bool are_forked = false);
-  [[nodiscard]] core::Tombstone tombstone_of(GroupId group) const { return tombstones_.find(group); }
-
  private:
   [[nodiscard]] Outcome finish_old_recoveries() const;
 
@@ -59,7 +51,6 @@ class LIBRAFT_EXPORT ReplicaStore {
   FileSystem* files_ = nullptr;
   std::uint64_t segment_bytes_ = 0;
   std::shared_ptr<LogFolders> logs_;
-  Tombstones tombstones_;
 };
 
 /// Returns the address of this host in HostSetup::members.

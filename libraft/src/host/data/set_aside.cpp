@@ -5,7 +5,6 @@
 #include "base/printable.hpp"
 #include "host/data/folders.hpp"
 #include "host/data/replica_copy.hpp"
-#include "placement/map/cluster_map.hpp"
 #include "routing/replicas.hpp"
 
 #include <libraft/storage/recover_cluster.hpp>
@@ -159,7 +158,7 @@ Outcome SetAside::settle(Item item) {
   const SetAsideRecord& record = item.record;
   Outcome failure;
   if (record.step == Step::stopped) failure = copy(item);
-  if (failure && item.bytes == 0) {
+  if (failure && item.last_in_place == LogId{}) {
     // An operator who needs room must not take the replica for empty.
     const ReplicaExtent extent = measure_replica(store_, record);
     item.bytes = extent.bytes;
@@ -190,7 +189,7 @@ Outcome SetAside::copy(Item& item) {
   SetAsideRecord& record = item.record;
   // Its folder is missing. If that returns, the replica is judged again.
   if (!placement::contains(store_.replicas_of(record.group), record.occupant)) return write(item, Step::discarded);
-  if (Outcome failure = store_.write_tombstones({&record.group, 1}, record.is_forked)) return failure;
+  if (Outcome failure = tombstones_.add_for(*store_.logs(), {&record.group, 1}, log_of(record))) return failure;
   if (Outcome failure = write(item, Step::stopped)) return failure;
   if (const auto error = remove_folder(store_.files(), folder_of(item))) return failure_of(error, folder_of(item));
   if (Outcome failure = copy_replica(store_, folder_of(item), record)) {
@@ -232,15 +231,15 @@ void SetAside::show(const Item& item) {
 
 // Uses of a copy.
 
-Outcome SetAside::recover(SetAsideRecord record, Incarnation founder) {
+Outcome SetAside::recover(SetAsideRecord record, Incarnation founder, placement::Branch& branch) {
   const GroupId group = record.group;
   const Unlisted unlisted(*this, group);
   record.reason = kRecoveryReason;
   const Outcome failure = add(std::move(record));
-  return failure ? failure : recover(group, founder);
+  return failure ? failure : recover(group, founder, branch);
 }
 
-Outcome SetAside::recover(GroupId group, Incarnation founder) {
+Outcome SetAside::recover(GroupId group, Incarnation founder, placement::Branch& branch) {
   std::vector<Item> items = items_of(group);
   std::erase_if(items, [founder](const Item& each) {
     return each.record.last == LogId{} || !base::supersedes(founder, each.record.founder);
@@ -262,6 +261,7 @@ Outcome SetAside::recover(GroupId group, Incarnation founder) {
   }
   // From here on, the new history may be the only copy. A failure must not lead back to the step that undoes it.
   item.record.step = Step::recovered;
+  branch = {item.record.founder, item.record.last};
   if (item.record.is_damaged) item.record.reason = "it is damaged, and a recovery has taken only its intact beginning";
   show(item);
   return settle(std::move(item));

@@ -7,6 +7,8 @@
 
 #include "host/data/replica_store.hpp"
 #include "host/data/set_aside_record.hpp"
+#include "host/data/tombstones.hpp"
+#include "placement/map/cluster_map.hpp"
 
 #include <libraft/export.hpp>
 #include <libraft/group_host.hpp>
@@ -35,13 +37,18 @@ class LIBRAFT_EXPORT SetAside {
     std::string lost_log = {};  ///< the path of a whole log, which has no record on the disk
     LogId last_in_place = {};   ///< takes the place of `record.last` while the copy fails
 
+    [[nodiscard]] bool is_placement() const { return record.group == GroupId{} && lost_log.empty(); }
     [[nodiscard]] LogId last() const {
       return record.step == SetAsideRecord::Step::stopped ? last_in_place : record.last;
     }
   };
 
-  SetAside(const HostSetup& setup, Process& process, ReplicaStore& store)
-      : setup_(setup), process_(process), store_(store), folder_(setup.folder + "/set_aside") {}
+  SetAside(const HostSetup& setup, Process& process, ReplicaStore& store, Tombstones& tombstones)
+      : setup_(setup),
+        process_(process),
+        store_(store),
+        tombstones_(tombstones),
+        folder_(setup.folder + "/set_aside") {}
 
   /// Reads the records, and sets the outdated replicas of LogFolders::repeated() aside.
   [[nodiscard]] Outcome open();
@@ -51,8 +58,9 @@ class LIBRAFT_EXPORT SetAside {
   [[nodiscard]] Outcome add(SetAsideRecord record);
   /// Completes or undoes the steps that a crash or an error has interrupted.
   [[nodiscard]] Outcome settle(GroupId group);
-  /// Calls add(), and fills the place with a recovery from the newest copy of the parent of `founder`.
-  [[nodiscard]] Outcome recover(SetAsideRecord record, Incarnation founder);
+  /// Calls add(), and fills the place with a recovery from the newest copy of the parent of `founder`. `branch`
+  /// receives the end of that copy.
+  [[nodiscard]] Outcome recover(SetAsideRecord record, Incarnation founder, placement::Branch& branch);
   /// Returns a storage in which this host is the only voter of a copy, so that a node can apply all of its entries.
   [[nodiscard]] Result<std::unique_ptr<Storage>> replay(const std::string& id, std::string& reason);
   [[nodiscard]] Outcome discard(const std::string& id);
@@ -78,7 +86,7 @@ class LIBRAFT_EXPORT SetAside {
   [[nodiscard]] Outcome read(const std::string& name);
   [[nodiscard]] Outcome choose_among_repeated(GroupId group);
   [[nodiscard]] Outcome add_occupant(SetAsideRecord record);
-  [[nodiscard]] Outcome recover(GroupId group, Incarnation founder);
+  [[nodiscard]] Outcome recover(GroupId group, Incarnation founder, placement::Branch& branch);
   [[nodiscard]] Outcome settle(Item item);
   [[nodiscard]] Outcome copy(Item& item);
   [[nodiscard]] Outcome erase(const Item& item);
@@ -92,6 +100,7 @@ class LIBRAFT_EXPORT SetAside {
   const HostSetup& setup_;
   Process& process_;
   ReplicaStore& store_;
+  Tombstones& tombstones_;
   const std::string folder_;
   mutable std::mutex mutex_;
   // By mutex_:
@@ -100,6 +109,10 @@ class LIBRAFT_EXPORT SetAside {
   std::multimap<GroupId, std::uint64_t> unlisted_after_;  // a sequence
   std::uint64_t last_sequence_ = 0;
 };
+
+[[nodiscard]] inline Tombstones::Log log_of(const SetAsideRecord& record) {
+  return record.is_forked ? Tombstones::Log::forked : Tombstones::Log::plain;
+}
 
 /// Returns "group 7" or "the placement group".
 [[nodiscard]] std::string name_of(GroupId group);

@@ -2,6 +2,7 @@
 
 #include "core/input.hpp"
 #include "host/data/folders.hpp"
+#include "protocol/metadata.hpp"
 
 #include <fmt/format.h>
 
@@ -76,6 +77,27 @@ std::error_code Tombstones::add(std::span<const OfGroup> tombstones) {
     tombstones_[group] = after;
   }
   return files_->sync_directory(folder_);
+}
+
+Outcome Tombstones::add_for(const LogFolders& logs, std::span<const GroupId> groups, Log kind) {
+  std::vector<OfGroup> tombstones;
+  for (const GroupId group : groups) {
+    for (const Incarnation replica : logs.replicas_of(group)) {
+      const storage::shared::GroupSummary stored = logs.summary_of(group, replica);
+      if (stored.term == Term{}) continue;
+      const Result<protocol::Metadata> metadata = protocol::decode_metadata(stored.memo);
+      core::Tombstone tombstone{stored.term, stored.last, metadata ? metadata->founder : Incarnation{}};
+      // The end of such a log does not tell what it has promised. An entry of a later term is above all of that
+      // (§3.6.3).
+      if (kind == Log::forked || stored.suspects_loss || (metadata && metadata->suspects_loss)) {
+        ++tombstone.term.value;
+        tombstone.last = {LogIndex{}, tombstone.term};
+      }
+      tombstones.emplace_back(group, tombstone);
+    }
+  }
+  const std::error_code error = add(tombstones);
+  return error ? Outcome(failure_of(error, "the host could not write to " + folder_)) : Outcome();
 }
 
 std::string Tombstones::path_of(GroupId group, const core::Tombstone& tombstone) const {

@@ -4,10 +4,13 @@
 #pragma once
 
 #include "core/tombstone.hpp"
+#include "host/data/log_folders.hpp"
+#include "host/outcome.hpp"
 
 #include <libraft/export.hpp>
 #include <libraft/file_system.hpp>
 
+#include <cstdint>
 #include <map>
 #include <mutex>
 #include <span>
@@ -28,6 +31,11 @@ class LIBRAFT_EXPORT Tombstones {
   [[nodiscard]] core::Tombstone find(GroupId group) const;
   /// Stores them durably. Within one history, neither the term nor the end of the log falls.
   [[nodiscard]] std::error_code add(std::span<const OfGroup> tombstones);
+  /// See SetAsideRecord::is_forked.
+  enum class Log : std::uint8_t { plain, forked };
+  /// Adds those of stored replicas. Call it before they are removed. The placement group gets none, because a host
+  /// gives it up only for another history.
+  [[nodiscard]] Outcome add_for(const LogFolders& logs, std::span<const GroupId> groups, Log kind);
 
  private:
   [[nodiscard]] std::string path_of(GroupId group, const core::Tombstone& tombstone) const;

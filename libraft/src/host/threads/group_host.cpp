@@ -3,6 +3,7 @@
 
 #include "base/printable.hpp"
 #include "host/cluster/host_cluster.hpp"
+#include "host/cluster/recovery.hpp"
 #include "host/group_options.hpp"
 #include "host/host_summary.hpp"
 #include "host/local_groups.hpp"
@@ -75,6 +76,12 @@ class GroupHost::Impl {
     return hosting::wait_for(cluster.stop(options));
   }
 
+  /// Returns zero if the placement does not know the group.
+  [[nodiscard]] std::uint64_t voters_wanted(GroupId group) {
+    return cluster.placer().map().read(
+        [group](const placement::ClusterMap& map) { return map.find(group) != nullptr ? map.find(group)->factor : 0; });
+  }
+
   const std::shared_ptr<detail::ClientGate> clients;
   hosting::ThreadedProcess process;
   hosting::LocalGroups local;
@@ -125,13 +132,7 @@ std::error_code GroupHost::remove(std::vector<GroupId> groups, std::string* reas
 }
 
 std::vector<SetAsideReplica> GroupHost::set_aside() const {
-  std::vector<SetAsideReplica> replicas;
-  for (hosting::SetAside::Item& item : impl_->local.set_aside.listed()) {
-    const hosting::SetAsideRecord& record = item.record;
-    const LogId last = record.group != GroupId{} ? item.last() : LogId{};
-    replicas.push_back({std::move(item.id), record.group, record.reason, item.bytes, last, item.is_in_the_way});
-  }
-  return replicas;
+  return impl_->cluster.set_aside();
 }
 
 Result<Backup> GroupHost::back_up_set_aside(std::string_view id, std::string* reason) {
@@ -144,7 +145,7 @@ Result<Backup> GroupHost::back_up_set_aside(std::string_view id, std::string* re
 
 std::error_code GroupHost::discard_set_aside(std::string_view id, std::string* reason) {
   if (hosting::WorkerRuntime::is_any_needed_here()) return hosting::hand_out(hosting::deadlock_failure(), reason);
-  return wait_for_outcome(impl_->local.discard(std::string(id), hosting::LocalGroups::Discard::unless_needed), reason);
+  return wait_for_outcome(hosting::discard_unless_last(impl_->cluster, std::string(id)), reason);
 }
 
 std::error_code GroupHost::force_discard_set_aside(std::string_view id, std::string* reason) {
@@ -237,7 +238,7 @@ HostSummary GroupHost::summary() const {
   summary.transfers_waiting = impl_->local.budget->transfers.counts().waiting;
   summary.restores_waiting = impl_->local.budget->restores.counts().waiting;
   for (const hosting::Replica& replica : contents.replicas) {
-    hosting::add_status(replica.node->status(), summary);
+    hosting::add_status(replica.node->status(), summary, impl_->voters_wanted(replica.group));
     hosting::add_metrics(replica.node->metrics(), summary.metrics);
   }
   for (const DiskSpace& space : impl_->process.spaces()) hosting::add_space(space, summary);
@@ -255,7 +256,7 @@ HostSummary GroupHost::summary() const {
 std::vector<UnhealthyGroup> GroupHost::unhealthy() const {
   std::vector<UnhealthyGroup> found;
   for (const hosting::Replica& replica : impl_->local.table->contents().replicas) {
-    std::string problem = hosting::problem_of(replica.node->status()).text;
+    std::string problem = hosting::problem_of(replica.node->status(), impl_->voters_wanted(replica.group)).text;
     if (!problem.empty()) found.push_back({replica.group, std::move(problem)});
   }
   return found;

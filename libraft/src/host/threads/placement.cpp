@@ -95,6 +95,14 @@ Task<Outcome> own_recovery_task(HostCluster& cluster, std::vector<GroupId> group
   co_return failure;
 }
 
+Task<Outcome> giving_way_task(HostCluster& cluster, Incarnation other, Duration timeout) {
+  if (other == Incarnation{}) co_return Failure{errc::invalid_argument, "the id of a placement is never 0"};
+  const task::Future<Outcome> end;
+  cluster.placer().give_way(other, timeout, [end](Outcome outcome) { end.set(std::move(outcome)); });
+  Outcome failure = co_await end.get();
+  co_return failure;
+}
+
 // The two ways to run them.
 
 std::error_code block_on(Task<Outcome> task, std::string* reason) {
@@ -245,6 +253,13 @@ void Placement::begin_recover_groups(std::vector<GroupId> groups, PlacementOptio
   spawn_call(process_of(cluster_).calls(), own_recovery_task(cluster_, std::move(groups), options.timeout),
              std::move(done));
 }
+
+std::error_code Placement::give_way(Incarnation other, PlacementOptions options, std::string* reason) {
+  return block_on(giving_way_task(cluster_, other, options.timeout), reason);
+}
+void Placement::begin_give_way(Incarnation other, PlacementOptions options, Completion done) {
+  spawn_call(process_of(cluster_).calls(), giving_way_task(cluster_, other, options.timeout), std::move(done));
+}
 // NOLINTEND(performance-unnecessary-value-param)
 
 detail::HandlerQueue& Placement::handler_queue() const {
@@ -258,7 +273,7 @@ PlacementStatus Placement::status() const {
   PlacementStatus status{{}, {}, map->rebalance != LogIndex{}};
   const Status own = cluster_.placer().status_of(routing::kPlacementGroup).value_or(Status());
   status.log_last = own.log_last;
-  status.is_upgraded = own.versions.state_machine >= placement::kPlacementVersion;
+  status.is_upgraded = own.versions.state_machine >= placement::kConditionsPlacementVersion;
   for (const auto& [id, host] : map->hosts) {
     if (host.state == HostState::removed) continue;
     status.hosts.push_back({id, host.address, host.zone, host.has_joined, host.state == HostState::draining,

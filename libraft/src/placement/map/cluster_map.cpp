@@ -22,7 +22,7 @@ void add_ancestor(std::vector<Incarnation>& ancestors, Incarnation founder) {
 /// Applies the commands of one entry.
 class Change {
  public:
-  Change(ClusterMap& map, LogIndex at, std::uint32_t version) : map_(map), at_(at), checks_room_(version >= 1) {}
+  Change(ClusterMap& map, LogIndex at, std::uint32_t version) : map_(map), at_(at), version_(version) {}
 
   void apply(const Command& command) {
     if (!std::holds_alternative<WantGroup>(command) && !std::holds_alternative<SetFactor>(command)) demand_.reset();
@@ -51,7 +51,7 @@ class Change {
   void operator()(const DrainHost& command) {
     const auto is_other = [&](const auto& each) { return each.first != command.host && map_.is_active(each.first); };
     if (!map_.is_active(command.host) || std::none_of(map_.hosts.begin(), map_.hosts.end(), is_other)) return;
-    if (checks_room_ && refusal_of_drain(map_, command.host)) return;
+    if (version_ >= kConditionsPlacementVersion && refusal_of_drain(map_, command.host)) return;
     map_.hosts.at(command.host).state = HostState::draining;
   }
   void operator()(const ForgetHost& command) {
@@ -122,7 +122,11 @@ class Change {
     const bool is_adopted = group.state == GroupState::wanted;
     const bool is_by_hand = group.state == GroupState::running && !group.target && report.founder == group.founder &&
                             members.voters != group.members.voters;
-    if (is_adopted || is_by_hand) group.factor = members.voters.size();
+    // But a map that was recovered from an older copy cannot tell that from a group which was growing back.
+    const std::size_t voters = members.voters.size();
+    const bool grows_back = version_ >= kPlacementVersion && !group.is_gone() &&
+                            voters >= group.members.voters.size() && voters < group.factor;
+    if (is_adopted || (is_by_hand && !grows_back)) group.factor = voters;
     map_.has_adopted = map_.has_adopted || is_adopted;
     group.state = GroupState::running;
     group.founder = report.founder;
@@ -152,7 +156,12 @@ class Change {
     if (command.source != 0) group->source = command.source;
     if (command.factor != 0) group->factor = command.factor;
     group->seen_at = {};
+    group->branch = {};
     set_members(*group, {{command.host}});
+  }
+  void operator()(const ReportBranch& report) {
+    GroupEntry* const group = find(report.group);
+    if (group != nullptr && group->founder == report.founder) group->branch = report.branch;
   }
   void operator()(const NoteRecovery& command) {
     Lineage& lineage = map_.lineage;
@@ -253,7 +262,7 @@ class Change {
 
   /// Two operations may have passed their checks on the same map.
   [[nodiscard]] bool take_room(const Demand& more) {
-    if (!checks_room_) return true;
+    if (version_ < kConditionsPlacementVersion) return true;
     Demand& demand = demand_ ? *demand_ : demand_.emplace(demand_of(map_));
     if (refusal_of_growth(map_, demand, more)) return false;
     demand += more;
@@ -296,7 +305,7 @@ class Change {
 
   ClusterMap& map_;
   const LogIndex at_;
-  const bool checks_room_;
+  const std::uint32_t version_;
   std::optional<Demand> demand_;  // of the map, so that a run of new groups counts the others once
 };
 

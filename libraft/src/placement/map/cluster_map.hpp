@@ -21,7 +21,9 @@
 namespace libraft::placement {
 
 /// The state machine version of the placement group. Release 0.11.0 has version 0.
-inline constexpr std::uint32_t kPlacementVersion = 1;
+inline constexpr std::uint32_t kPlacementVersion = 2;
+/// That of release 0.12.0, from which the map knows the conditions of the hosts.
+inline constexpr std::uint32_t kConditionsPlacementVersion = 1;
 
 template <class Id>
 [[nodiscard]] bool contains(const std::vector<Id>& ids, Id id) {
@@ -74,6 +76,14 @@ struct HostEntry {
   friend bool operator==(const HostEntry&, const HostEntry&) = default;
 };
 
+/// Where a recovery has left the history that it was made from.
+struct Branch {
+  Incarnation parent;
+  LogId last;  ///< the last entry that both histories have
+
+  friend bool operator==(const Branch&, const Branch&) = default;
+};
+
 struct GroupEntry {
   enum class State : std::uint8_t {
     wanted,     ///< it has no hosts yet
@@ -103,6 +113,7 @@ struct GroupEntry {
   std::vector<NodeId> decliners = {};  ///< members on which the user has removed the replica
   LogIndex held_from = {};             ///< see GroupHost::hold_log; zero if that was never called
   LogIndex released_at = {};           ///< the `revision` of the last ReleaseLeavers
+  Branch branch = {};                  ///< of this history; zero if unknown
 
   /// Returns true if it was deleted, or if the user has removed all of its replicas.
   [[nodiscard]] bool is_gone() const {
@@ -252,16 +263,23 @@ struct ReleaseLeavers {
 struct CancelMoves {
   LogIndex after;  ///< ClusterMap::cancelled as the sender saw it
 };
+/// The survivor tells what it has kept.
+struct ReportBranch {
+  GroupId group;
+  Incarnation founder;
+  Branch branch;
+};
 
 /// The position of an alternative is its kind in the log. Release 0.11.0 cannot read those after EndRebalance.
 using Command = std::variant<AddHost, ReportHost, JoinHost, DrainHost, ForgetHost, WantGroup, PlaceGroup, RestoreGroup,
                              DeleteGroup, MoveGroup, ReportGroup, LeaveGroup, BeginRebalance, EndRebalance,
                              ReplaceGroup, NoteRecovery, ReportCondition, NoteHealth, SetMaintenance, ReportSize,
-                             SetFactor, DeclineGroup, HoldLog, ReleaseLeavers, CancelMoves>;
+                             SetFactor, DeclineGroup, HoldLog, ReleaseLeavers, CancelMoves, ReportBranch>;
 
-/// Returns true if the command must wait until the placement group has kPlacementVersion.
-[[nodiscard]] inline bool needs_upgrade(const Command& command) {
-  return command.index() > Command(NoteRecovery{}).index();
+/// Returns the version that the placement group must have before it gets the command.
+[[nodiscard]] inline std::uint32_t version_for(const Command& command) {
+  if (command.index() > Command(CancelMoves{}).index()) return kPlacementVersion;
+  return command.index() > Command(NoteRecovery{}).index() ? kConditionsPlacementVersion : 0;
 }
 
 /// Invariant: the id of a removed host or a deleted group stays, so that nothing else gets it. No leaver of a group is

@@ -15,8 +15,10 @@ using codec::MaybeConst;
 constexpr std::uint8_t kMapVersion = 1;
 /// Of a snapshot with ancestors. Others keep version 1, which release 0.11.0 reads.
 constexpr std::uint8_t kLineageVersion = 2;
-/// Of a snapshot with any effect of the commands of kPlacementVersion.
+/// Of a snapshot with any effect of the commands of kConditionsPlacementVersion.
 constexpr std::uint8_t kConditionsVersion = 3;
+/// Of a snapshot with a Branch.
+constexpr std::uint8_t kBranchesVersion = 4;
 constexpr std::size_t kAnyCount = std::numeric_limits<std::size_t>::max();
 constexpr CodecLimits kMapLimits{.bytes_max = kAnyCount};
 
@@ -44,6 +46,11 @@ void map_fields(auto& io, MaybeConst<HostCondition> auto& condition) {
   io.varint(condition.capacity_bytes);
   io.text(condition.problem, HostCondition::kProblemBytesMax);
   io.boolean(condition.has_handed_over);
+}
+
+void map_fields(auto& io, MaybeConst<Branch> auto& branch) {
+  io.fixed(branch.parent.value);
+  io.varint(branch.last.index.value, branch.last.term.value);
 }
 
 // Commands.
@@ -137,6 +144,11 @@ void map_fields(auto& io, MaybeConst<ReleaseLeavers> auto& command) {
 void map_fields(auto& io, MaybeConst<CancelMoves> auto& command) {
   io.varint(command.after.value);
 }
+void map_fields(auto& io, MaybeConst<ReportBranch> auto& command) {
+  io.varint(command.group.value);
+  io.fixed(command.founder.value);
+  map_fields(io, command.branch);
+}
 
 template <std::size_t kPosition = 0>
 void read_command(codec::Decoder& io, std::size_t kind, Command& command) {
@@ -209,6 +221,10 @@ void condition_fields(auto& io, MaybeConst<ClusterMap> auto& map) {
   }
 }
 
+void branch_fields(auto& io, MaybeConst<ClusterMap> auto& map) {
+  for (auto& [id, group] : map.groups) map_fields(io, group.branch);
+}
+
 bool has_lineage(const ClusterMap& map) {
   const auto has_ancestors = [](const auto& each) { return !each.second.ancestors.empty(); };
   return map.lineage != Lineage{} || std::any_of(map.groups.begin(), map.groups.end(), has_ancestors);
@@ -244,12 +260,15 @@ Bytes encode_map(const ClusterMap& map) {
   condition_fields(of_conditions, map);
   std::uint8_t version = has_lineage(map) ? kLineageVersion : kMapVersion;
   if (conditions.find_first_not_of('\0') != std::string::npos) version = kConditionsVersion;  // each default is zero
+  const auto has_branch = [](const auto& each) { return each.second.branch != Branch{}; };
+  if (std::any_of(map.groups.begin(), map.groups.end(), has_branch)) version = kBranchesVersion;
   std::string bytes;
   codec::Encoder io{codec::Writer(bytes)};
   io.out.byte(version);
   map_fields(io, map);
   if (version >= kLineageVersion) lineage_fields(io, map);
-  if (version >= kConditionsVersion) bytes += conditions;
+  if (version >= kConditionsVersion) condition_fields(io, map);
+  if (version >= kBranchesVersion) branch_fields(io, map);
   return Bytes(std::move(bytes));
 }
 
@@ -257,11 +276,12 @@ Result<ClusterMap> decode_map(const Bytes& bytes) {
   codec::Reader in(bytes, kMapLimits, nullptr);
   codec::Decoder io{in};
   const std::uint8_t version = in.byte("the version");
-  if (version < kMapVersion || version > kConditionsVersion) return errc::unsupported_version;
+  if (version < kMapVersion || version > kBranchesVersion) return errc::unsupported_version;
   ClusterMap map;
   map_fields(io, map);
   if (version >= kLineageVersion) lineage_fields(io, map);
   if (version >= kConditionsVersion) condition_fields(io, map);
+  if (version >= kBranchesVersion) branch_fields(io, map);
   in.finish();
   if (in.failed()) return in.error();
   return map;

@@ -62,7 +62,7 @@ class Advance {
         return refuse("group {} exists with {}. To change that number, use `set_replicas` or `raftctl set-replicas`",
                       id.value, base::counted(group->factor, "replica"));
       }
-      // Before kPlacementVersion, a removal and this operation may have passed their checks at the same time.
+      // Before kConditionsPlacementVersion, a removal and this operation may have passed their checks at the same time.
       if (group != nullptr && group->state == State::wanted && group->factor > active_)
         return check_room(1, group->factor);
       if (group == nullptr || group->state != State::running) waiting.push_back(id);
@@ -440,8 +440,8 @@ Progress advance(Operation& operation, const ClusterMap& map, const std::set<Nod
   if (map.hosts.empty()) return {"bootstrapping the placement group"};
   Progress progress = std::visit(Advance(map, unreachable), operation);
   const std::vector<Command>& commands = progress.commands;
-  if (version >= kPlacementVersion || progress.failure || std::none_of(commands.begin(), commands.end(), needs_upgrade))
-    return progress;
+  const auto needs_upgrade = [version](const Command& command) { return version_for(command) > version; };
+  if (progress.failure || std::none_of(commands.begin(), commands.end(), needs_upgrade)) return progress;
   return {"waiting until all hosts answer, with release 0.12.0 or later and without `hold_versions`" +
           Obstacles(map, unreachable).of_hosts()};
 }

@@ -1,0 +1,93 @@
+#include "host/data/replica_records.hpp"
+
+#include <utility>
+
+namespace libraft::hosting {
+namespace {
+
+Outcome outcome_of_write(std::error_code error, const std::string& folder) {
+  return error ? Outcome(failure_of(error, "the host could not write to " + folder)) : Outcome();
+}
+
+}  // namespace
+
+Outcome ReplicaRecords::open() {
+  FileSystem& files = store_.files();
+  founded_.emplace(files, setup_.folder + "/founded");
+  declined_.emplace(files, setup_.folder + "/declined");
+  if (const auto error = tombstones_.open(files, founded_->folder())) return failure_of(error, founded_->folder());
+  if (const auto error = foreign_.open(files, setup_.folder + "/foreign")) return failure_of(error, setup_.folder);
+  return set_aside_.open();
+}
+
+// A replica stays in its place.
+
+Outcome ReplicaRecords::note_founded(Groups groups) {
+  return outcome_of_write(founded_->add(groups), founded_->folder());
+}
+
+Outcome ReplicaRecords::decline(Groups groups) {
+  return outcome_of_write(declined_->add(groups), declined_->folder());
+}
+
+Outcome ReplicaRecords::end_decline(Groups groups) {
+  return outcome_of_write(declined_->erase(groups), declined_->folder());
+}
+
+Outcome ReplicaRecords::mark_foreign(Groups groups) {
+  return outcome_of_write(foreign_.add(groups), setup_.folder);
+}
+
+Outcome ReplicaRecords::admit(std::vector<GroupId> groups) {
+  return outcome_of_write(foreign_.erase(std::move(groups)), setup_.folder);
+}
+
+// A replica leaves its place.
+
+Outcome ReplicaRecords::prepare_deletion(std::vector<GroupId>& groups) {
+  std::erase_if(groups, [this](GroupId group) {
+    const Result<bool> is_noted = founded_->contains(group);
+    return !is_noted || !*is_noted;
+  });
+  return tombstones_.add_for(*store_.logs(), groups, Tombstones::Log::plain);
+}
+
+Outcome ReplicaRecords::delete_replica(GroupId group) {
+  // The place may have a part of a replica that is being set aside, and whose copy is not complete yet.
+  Outcome failure = set_aside_.settle(group);
+  if (failure) return failure;
+  for (const Incarnation replica : store_.replicas_of(group)) keep_first(failure, store_.remove(group, replica));
+  return failure;
+}
+
+Outcome ReplicaRecords::set_aside(SetAsideRecord record) {
+  const GroupId group = record.group;
+  const Outcome failure = set_aside_.add(std::move(record));
+  return failure ? failure : unmark_if_gone(group);
+}
+
+Outcome ReplicaRecords::settle(GroupId group) {
+  const Outcome failure = set_aside_.settle(group);
+  return failure ? failure : unmark_if_gone(group);
+}
+
+Outcome ReplicaRecords::unmark_if_gone(GroupId group) {
+  return foreign_.contains(group) && store_.replicas_of(group).empty() ? admit({group}) : Outcome();
+}
+
+// A replica is set aside.
+
+Outcome ReplicaRecords::recover(SetAsideRecord record, Incarnation founder, placement::Branch& branch) {
+  return set_aside_.recover(std::move(record), founder, branch);
+}
+
+Outcome ReplicaRecords::prepare_discard(const SetAside::Item& item) {
+  const SetAsideRecord& record = item.record;
+  if (record.step != SetAsideRecord::Step::stopped || record.group == GroupId{}) return settle(record.group);
+  // Without room for a tombstone, the replica counts as a lost disk.
+  const Outcome unwritten = tombstones_.add_for(*store_.logs(), {&record.group, 1}, log_of(record));
+  if (unwritten && unwritten->error != errc::no_space) return unwritten;
+  return store_.remove(record.group, record.occupant);
+}
+
+}  // namespace libraft::hosting
