@@ -197,19 +197,29 @@ tests:
           - {labels: '{alertname="LibraftLeaderUnstable"}', value: 1}
           - {labels: '{alertname="LibraftNodeUnreachable", instance="h3"}', value: 1}
 
-  - name: h1 keeps replicas aside, h2 has discarded its own, h3 has a rival, and h4 had one for a moment
+  - name: h1 keeps replicas aside, h2 has discarded its own, h3 meets a stranger, and h4 met one for a moment
     interval: 30s
     input_series:
       - {series: 'libraft_replicas_set_aside{job="shards", instance="h1"}', values: 0x4 60x15}
       - {series: 'libraft_replicas_set_aside{job="shards", instance="h2"}', values: 0x4 60x5 0x9}
-      - {series: 'libraft_rival_placement{job="shards", instance="h3"}', values: 0x4 1x15}
-      - {series: 'libraft_rival_placement{job="shards", instance="h4"}', values: 0x19 1}
+      - {series: 'libraft_stranger{job="shards", instance="h3", peer="1"}', values: _x5 1x15}
+      - {series: 'libraft_stranger{job="shards", instance="h4", peer="1"}', values: _x20 1}
     promql_expr_test:
       - eval_time: 10m
         expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         exp_samples:
           - {labels: '{alertname="LibraftReplicasSetAside", instance="h1"}', value: 1}
-          - {labels: '{alertname="LibraftRivalPlacement", instance="h3"}', value: 1}
+          - {labels: '{alertname="LibraftStranger", instance="h3"}', value: 1}
+
+  - name: n1 meets a stranger
+    interval: 30s
+    input_series:
+      - {series: 'libraft_stranger{job="kv", instance="n1", peer="n2"}', values: _x5 1x15}
+    promql_expr_test:
+      - eval_time: 10m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="LibraftStranger", instance="n1"}', value: 1}
 
   - name: h1 has trouble with its data, h2 with its volume, and h3 with its followers and its state machines
     interval: 30s

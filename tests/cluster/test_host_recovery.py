@@ -80,7 +80,7 @@ def test_a_plan_changes_nothing_and_is_refused_if_other_hosts_answer(shell):
     assert [len(replica["peers"]) for replica in first.replicas().values()] == [2, 2]
 
 
-def test_an_interrupted_recovery_yields_to_a_later_one(shell):
+def test_an_interrupted_recovery_gives_way_to_a_later_one(shell):
     first, second, third = start_hosts(shell, 3, "1-60")
     for key in KEYS.values():
         first.write(key, "before")
@@ -99,6 +99,7 @@ def test_an_interrupted_recovery_yields_to_a_later_one(shell):
     second.write("color", "after")
     first.start("sharded", "--join")
 
+    first.give_way()
     assert [first.wait_read(key) for key in KEYS.values()] == ["after", "before"]
     first.wait_set_aside(46)
     first.write("shape", "after")
@@ -128,13 +129,18 @@ def test_two_complete_recoveries_stay_apart_and_block_no_command(shell):
     wait_until(lambda: all(host.page("/raft/groups").get("rival") for host in hosts), "each host knows a rival")
     assert [host.wait_read("color") for host in hosts] == ["left", "left", "right", "right"]
     fourth.process.crash()
-    wait_until(lambda: "[-]history failed" in third.ask("GET", "/readyz").text, "the side without a quorum is unready")
     assert "libraft_rival_placement 1" in first.ask("GET", "/metrics").text
     assert "Host 1 reports: Host " in raftctl(hosts, "groups", status=1)
     assert "Host 3 at http://127.0.0.1:8033 is left out" in raftctl([third, first, second], "backup", "backup")
     assert values_in((shell.cwd / "backup").read_bytes()) == {"color": "left"}
     raftctl([third, first, second], "delete-groups", 50)
     assert [host.page("/raft/placement")["running"] for host in (first, third)] == ["46", "46,50"]
+
+    assert "different clusters" in raftctl([first, third], "give-way", "all", status=2)
+    third.give_way()
+    assert third.wait_read("color") == "left"
+    wait_until(lambda: {"color": "right"} in [third.saved_values(each) for each in third.set_aside(46)],
+               "the write of the other side can be saved")
 
 
 def test_a_group_without_a_replica_returns_from_a_backup_while_the_others_keep_their_writes(shell):

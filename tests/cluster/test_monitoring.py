@@ -14,11 +14,13 @@ SCENARIOS = Path(__file__).with_name("alerts_test.yml")
 ALERTS = re.findall("- alert: (.*)", (FOLDER / "alerts.yml").read_text())
 OF_NODES = {"LibraftNoLeader", "LibraftNodeFailed"}  # a host has alerts about its groups instead
 OF_HOSTS = {"LibraftGroupsWithoutLeader", "LibraftGroupsFailed", "LibraftGroupsUnhealthy", "LibraftPlacementNoLeader",
-            "LibraftReplicasSetAside", "LibraftRivalPlacement"}
+            "LibraftReplicasSetAside"}
+# The first needs TLS, and the second another cluster; see test_strangers.py.
+SOMETIMES = {"libraft_certificate_expiry_timestamp_seconds", "libraft_stranger"}
 
 
 def names_in(text):
-    return set(re.findall(r"libraft_\w+", text)) - {"libraft_certificate_expiry_timestamp_seconds"}  # needs TLS
+    return set(re.findall(r"libraft_\w+", text)) - SOMETIMES
 
 
 def alerts_that_can_fire(job, metrics):

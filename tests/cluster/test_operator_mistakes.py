@@ -176,6 +176,8 @@ class Trial:
         if disk:
             disk.rename(host.folder)
         self.bring_back(host)
+        if kind == "unwiped spare":
+            host.give_way()
 
     # The checks.
 

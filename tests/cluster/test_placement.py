@@ -109,8 +109,9 @@ def test_a_backup_of_all_groups_is_restored_in_a_cluster_of_another_size(hosts, 
         hosts[number].start("sharded", *addresses(1, 2, 3, 4), "--empty")
     hosts[2].raftctl("restore", "cut.backup", status=1)
     assert "regular file" in hosts[2].raftctl("restore", "missing", status=1)
-    for _ in range(2):
-        hosts[2].raftctl("restore", "all.backup")
+    hosts[2].raftctl("restore", "all.backup")
+    assert "may have taken writes since" in hosts[2].raftctl("restore", "all.backup", status=1)
+    assert "may have taken writes since" in hosts[1].raftctl("restore", "all.backup", "--groups", 46, status=1)
     wait_spread(hosts[1], dict.fromkeys((1, 2, 3, 4), (45, 15)))
     assert values_on(hosts[4]) == VALUES
 

@@ -61,6 +61,7 @@ def test_at_a_terminal_each_command_that_destroys_data_asks_first(shell):
         assert "the data of 2 groups on all hosts, for good: 1-2" in shown and "Nothing was changed." in shown
     at_terminal(first, "delete-groups", 2, answer="Y\n")
     at_terminal(first, "delete-groups", 3, "--yes")
+    assert "deletes 1 of the 2 copies" in at_terminal(first, "set-replicas", 4, 1, answer="n\n", status=1)
     first.raftctl("delete-groups", 4)
     assert first.page("/raft/placement")["running"] == "1,46"
 
@@ -94,7 +95,7 @@ def test_writes_that_a_recovery_has_left_behind_are_saved_restored_and_discarded
     replica = second.wait_set_aside(46)
     assert second.wait_read(next(iter(values))) is None
 
-    assert re.search(rf"(?m)^2 +{replica['id']} +46 +1\.\d MiB +\d+ +\w.*\.$", raftctl(hosts, "set-aside"))
+    assert re.search(rf"(?m)^2 +{replica['id']} +46 +1\.\d MiB +\d+ +possible +\w.*\.$", raftctl(hosts, "set-aside"))
     assert replica | {"host": "2"} in json.loads(raftctl(hosts, "set-aside", "-o", "json"))["replicas"]
     assert "Host 2 has set " in raftctl(hosts, "placement")
     assert "Host 2 has set " in shell.attempt("raftctl", "--endpoints", first.url, "groups").stdout
@@ -157,6 +158,7 @@ def test_a_spare_that_has_restored_a_backup_does_not_roll_the_cluster_back(shell
     first.start("sharded", "--join")
 
     assert "Groups running: 46,50" in raftctl(hosts, "placement")
+    first.give_way()
     replicas = [first.wait_set_aside(group) for group in KEYS]
 
     assert [host.wait_read(key) for host in hosts for key in KEYS.values()] == ["later"] * 6
@@ -179,6 +181,9 @@ def test_a_host_that_has_bootstrapped_its_groups_again_serves_those_of_the_clust
     assert second.wait_read("color") == "cluster"
     first.start("sharded", "--join")
 
+    first.process.wait_printed("bootstrapped by mistake. So this host has stopped serving")
+    assert first.put("color", "lost").status != 200 and not first.set_aside(46)
+    first.give_way()
     replica = first.wait_set_aside(46)
 
     assert first.wait_read("color") == "cluster"

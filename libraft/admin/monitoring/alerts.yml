@@ -210,10 +210,10 @@ groups:
           summary: "{{ $labels.instance }} of {{ $labels.job }} has set {{ $value }} replicas aside."
           description: "They may have acknowledged writes that the cluster lacks. 'raftctl set-aside' says why. Save what you need, and then discard them."
 
-      - alert: LibraftRivalPlacement
-        expr: libraft_rival_placement > 0
+      - alert: LibraftStranger
+        expr: libraft_stranger > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} has met a host whose placement has another history."
-          description: "Both sides may acknowledge writes. 'raftctl groups' names the host and says what to do."
+          summary: "{{ $labels.instance }} of {{ $labels.job }} meets {{ $labels.peer }}, which belongs to another cluster with the same id."
+          description: "Both sides may acknowledge writes. Choose the side that sets its data aside, and run 'raftctl give-way all' on its hosts, or 'kvserver --give-way' on its nodes."

@@ -269,6 +269,41 @@ Report report_of_set(const std::string& path, const BackupContents& contents, bo
   return {std::move(text), out.end_object().take().value_or("{}")};
 }
 
+/// One replica that cannot be saved must not keep the others from it.
+Report save_all_set_aside(const Cluster& cluster, const Arguments& given) {
+  if (!means_all(given.set_aside)) throw Failure(kUsage, "An id belongs to one host. Name that host.");
+  if (given.file.empty() || given.file == "-") throw Failure(kUsage, "Name a folder for the backups.");
+  std::string problems;
+  const std::vector<SetAside> hosts = means_all(given.node) ? find_all_set_aside(cluster, problems)
+                                                            : std::vector{find_set_aside(cluster, given.node, {})};
+  std::error_code error;
+  fs::create_directories(given.file, error);
+  check(error, given.file);
+  std::string text;
+  json::Writer out;
+  out.begin_object().member("ok", true).key("files").begin_array();
+  for (const auto& [host, replicas] : hosts) {
+    for (const json::Value& replica : replicas) {
+      const std::string id = text_in(replica, "id");
+      if (is_set_in(replica, "redundant") || (text_in(replica, "group") == "0" && id.starts_with("0-"))) continue;
+      // The names come from the cluster, and must not lead out of the folder.
+      std::string name = fmt::format("host-{}-{}", host.id, id);
+      std::replace(name.begin(), name.end(), '/', '_');
+      Arguments one = given;
+      one.file = (fs::path(given.file) / name).string();
+      try {
+        text += contents_of(one.file, Destination(one).save({cluster.renewed(), host, id}).parts.front().info);
+        out.string(one.file);
+      } catch (const Failure& failure) {
+        problems += fmt::format("Replica {} of host {} is not saved: {}\n", id, host.id, failure.what());
+      }
+    }
+  }
+  if (!problems.empty()) throw Failure(kNotDone, text + problems.substr(0, problems.size() - 1));
+  if (text.empty()) text = "No replica that is set aside has writes which the cluster lacks.\n";
+  return {std::move(text), out.end_array().end_object().take().value_or("{}")};
+}
+
 }  // namespace
 
 bool is_standard_output(const std::string& path) {
@@ -307,6 +342,7 @@ Report back_up(const Cluster& cluster, const Arguments& given) {
 }
 
 Report save_set_aside(const Cluster& cluster, const Arguments& given) {
+  if (means_all(given.node) || means_all(given.set_aside)) return save_all_set_aside(cluster, given);
   const Destination destination(given);
   const SetAside found =
       find_set_aside(cluster, given.node, {std::string(libraft::readable::unwrapped(given.set_aside))});

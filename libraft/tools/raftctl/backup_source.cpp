@@ -28,7 +28,7 @@ BackupSource::BackupSource(const Cluster& cluster, const HostView& host, const s
 
 void BackupSource::find_groups(const std::vector<HostView>& endpoints) {
   const Hosts hosts = find_hosts(cluster_, endpoints, 0);
-  write_text(stderr, remarks_on_rivals(hosts));
+  write_text(stderr, remarks_on_strangers(hosts));
   std::map<std::uint64_t, std::uint64_t> applied_max;
   bool is_placed = false;
   const HostView* silent = hosts.unknown.empty() ? nullptr : &hosts.unknown.front();

@@ -48,9 +48,10 @@ struct Arguments {
   std::array<std::optional<std::uint64_t>, kLiveOptions.size()> options = {};
   std::optional<std::string> chosen_groups = {};  ///< of a backup
   std::string set_aside = {};                     ///< the ids of replicas that are set aside
+  std::optional<std::string> placement = {};      ///< of another cluster
   bool is_dry_run = false;
   bool is_confirmed = false;  ///< the command asks no question
-  bool is_forced = false;     ///< the command also destroys data that a recovery needs
+  bool is_forced = false;     ///< the command also destroys the last copy of a group
 };
 
 /// The output of a command.
@@ -92,6 +93,7 @@ struct Report {
 [[nodiscard]] Report end_maintenance(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report restore(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report recover(const Cluster& cluster, const Arguments& given);
+[[nodiscard]] Report give_way(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report show_set_aside(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report save_set_aside(const Cluster& cluster, const Arguments& given);
 [[nodiscard]] Report discard_set_aside(const Cluster& cluster, const Arguments& given);

@@ -48,10 +48,10 @@ Report show_groups(const Cluster& cluster, const Arguments& given) {
     write_host(out, host);
   }
   out.end_array().key("rivalHosts").begin_array();
-  for (const HostView& host : hosts.rivals) write_host(out, host);
+  for (const HostView& host : hosts.strangers) write_host(out, host);
   write_unknown(out.end_array(), hosts);
   const std::string remarks = remarks_on_set_aside(hosts) + remarks_on_unknown(hosts);
-  const std::string problems = remarks_on_rivals(hosts) + problems_of_hosts(cluster, hosts.present, given.limit);
+  const std::string problems = remarks_on_strangers(hosts) + problems_of_hosts(cluster, hosts.present, given.limit);
   return {table(rows) + "\n" + (problems.empty() ? "All groups are healthy.\n" : problems) + remarks,
           out.end_object().take().value_or("{}"), problems.empty() ? kDone : kNotDone};
 }

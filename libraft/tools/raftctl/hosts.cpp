@@ -43,7 +43,13 @@ void require_an_answer(const std::vector<HostView>& endpoints) {
                               "Name the URL of a host that runs with --endpoints or RAFTCTL_ENDPOINTS.");
 }
 
+bool has_met(const HostView& host, const HostView& stranger) {
+  const std::string placement = text_in(host.summary, "strangerPlacement");
+  return !placement.empty() && placement == text_in(stranger.summary, "placement");
+}
+
 bool are_of_one_cluster(const HostView& one, const HostView& other) {
+  if (has_met(one, other) || has_met(other, one)) return false;
   ClusterIdentity theirs = other.cluster();
   if (number_in(one.summary, "firstGroup") != number_in(other.summary, "firstGroup")) theirs.founder.clear();
   return !one.cluster().differs_from(theirs);
@@ -79,13 +85,13 @@ class HostSearch {
   /// An endpoint of another cluster is a mistake of the user, unless the hosts have met each other.
   void end_at(const HostView& endpoint) {
     if (is_fellow(endpoint)) return;
-    for (HostView& rival : rivals_) {
-      if (rival.id != endpoint.id || !are_of_one_cluster(rival, endpoint)) continue;
-      rival.url = endpoint.url;
+    for (HostView& stranger : strangers_) {
+      if (stranger.id != endpoint.id || !are_of_one_cluster(stranger, endpoint)) continue;
+      stranger.url = endpoint.url;
       return;
     }
     const bool knows_it = endpoint.is_contradicted() || !text_in(endpoint.summary, "rival").empty();
-    if (knows_it && met_.insert(endpoint.id).second) return rivals_.push_back(endpoint);
+    if (knows_it && met_.insert(endpoint.id).second) return strangers_.push_back(endpoint);
     std::vector<HostView> all = present_;
     all.push_back(endpoint);
     require_one_cluster(all);
@@ -98,7 +104,7 @@ class HostSearch {
       if (const std::string mismatch = wrong_host(host, id); !mismatch.empty())
         host = {id, host.url, {0, "leads to another host", false}, {}, mismatch};
       if (!host.answers()) host.id = id;
-      std::vector<HostView>& side = is_fellow(host) ? present_ : rivals_;
+      std::vector<HostView>& side = is_fellow(host) ? present_ : strangers_;
       side.push_back(std::move(host));
     }
     return !asked.empty();
@@ -119,7 +125,7 @@ class HostSearch {
   }
 
   [[nodiscard]] Hosts result() const {
-    Hosts hosts{present_, {}, rivals_};
+    Hosts hosts{present_, {}, strangers_};
     const bool have_groups = std::any_of(present_.begin(), present_.end(),
                                          [](const HostView& host) { return number_in(host.summary, "groups") != 0; });
     const std::vector<std::string>& named = cluster_.urls();
@@ -163,7 +169,7 @@ class HostSearch {
   const Cluster& cluster_;
   const std::uint64_t limit_;
   std::vector<HostView> present_;
-  std::vector<HostView> rivals_;
+  std::vector<HostView> strangers_;
   std::vector<HostView> silent_;  // of the other members
   std::set<std::string> met_;
   std::set<std::string> listed_;  // by a group
@@ -196,7 +202,7 @@ std::vector<HostView> hosts_for_all_groups(const Cluster& cluster) {
   const std::vector<HostView> endpoints = look_at_hosts(cluster, cluster.urls(), 0);
   if (std::none_of(endpoints.begin(), endpoints.end(), [](const HostView& host) { return host.answers(); })) return {};
   Hosts hosts = find_hosts(cluster, endpoints, 0);
-  write_text(stderr, remarks_on_rivals(hosts));
+  write_text(stderr, remarks_on_strangers(hosts));
   return std::move(hosts.present);
 }
 
@@ -226,20 +232,19 @@ std::vector<HostView> hosts_with_placement(const Cluster& cluster, const Hosts& 
 
 std::vector<HostView> answering_hosts(const Hosts& hosts) {
   std::vector<HostView> all = hosts.present;
-  all.insert(all.end(), hosts.rivals.begin(), hosts.rivals.end());
+  all.insert(all.end(), hosts.strangers.begin(), hosts.strangers.end());
   std::erase_if(all, [](const HostView& host) { return !host.answers(); });
   sort_by_id(all);
   return all;
 }
 
-std::string remarks_on_rivals(const Hosts& hosts) {
+std::string remarks_on_strangers(const Hosts& hosts) {
   std::string text;
   for (const HostView& host : hosts.present) {
     if (!host.mismatch.empty()) text += host.mismatch + '\n';
   }
-  for (const HostView& host : hosts.rivals) {
-    text += fmt::format("Host {} at {} is left out, because its group {} belongs to another cluster, {}.\n", host.id,
-                        host.url, number_in(host.summary, "firstGroup"), host.cluster().text());
+  for (const HostView& host : hosts.strangers) {
+    text += fmt::format("Host {} at {} is left out, because it belongs to another cluster.\n", host.id, host.url);
   }
   for (const HostView& host : answering_hosts(hosts)) {
     if (host.is_contradicted())

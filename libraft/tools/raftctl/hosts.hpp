@@ -33,13 +33,13 @@ struct HostView {
                                                   std::uint64_t limit);
 /// The hosts of a cluster.
 struct Hosts {
-  std::vector<HostView> present;      ///< those that answer, and those that a group or the user names
-  std::vector<HostView> unknown;      ///< silent hosts that only the setup of a host names; they may have left
-  std::vector<HostView> rivals = {};  ///< the others name them, but their groups belong to another cluster
+  std::vector<HostView> present;         ///< those that answer, and those that a group or the user names
+  std::vector<HostView> unknown;         ///< silent hosts that only the setup of a host names; they may have left
+  std::vector<HostView> strangers = {};  ///< the others name them, but their groups belong to another cluster
 };
 
 /// Follows the members of the groups from the `endpoints` on, of which one must answer. Throws Failure otherwise.
-/// If the endpoints include rivals, the cluster is that of most of them.
+/// If the endpoints include strangers, the cluster is that of most of them.
 [[nodiscard]] Hosts find_hosts(const Cluster& cluster, const std::vector<HostView>& endpoints, std::uint64_t limit);
 /// Returns the hosts if the endpoints are hosts and no group is named, and otherwise nothing. Throws as find_hosts().
 [[nodiscard]] std::vector<HostView> hosts_for_all_groups(const Cluster& cluster);
@@ -47,12 +47,12 @@ struct Hosts {
 [[nodiscard]] std::vector<std::string> urls_of_hosts(const Cluster& cluster);
 /// Returns the hosts that answer and have a placement, the endpoints first. Throws Failure if there is none.
 [[nodiscard]] std::vector<HostView> hosts_with_placement(const Cluster& cluster, const Hosts& hosts);
-/// Returns a line for each of Hosts::rivals, for each host that reports a rival or is contradicted, and for each URL
-/// that leads to another host.
-[[nodiscard]] std::string remarks_on_rivals(const Hosts& hosts);
+/// Returns a line for each of Hosts::strangers, for each host that reports a stranger or is contradicted, and for each
+/// URL that leads to another host.
+[[nodiscard]] std::string remarks_on_strangers(const Hosts& hosts);
 /// Returns a line for each host that has set replicas aside.
 [[nodiscard]] std::string remarks_on_set_aside(const Hosts& hosts);
-/// Returns the hosts that answer, rivals too, in the order of their ids.
+/// Returns the hosts that answer, strangers too, in the order of their ids.
 [[nodiscard]] std::vector<HostView> answering_hosts(const Hosts& hosts);
 /// Returns a line for each of Hosts::unknown.
 [[nodiscard]] std::string remarks_on_unknown(const Hosts& hosts);

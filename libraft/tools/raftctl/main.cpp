@@ -99,6 +99,7 @@ const std::map<std::string, Action> kPlacementActions{
     {"end-maintenance", raftctl::end_maintenance},
     {"restore", raftctl::restore},
     {"recover", raftctl::recover},
+    {"give-way", raftctl::give_way},
     {"set-aside", raftctl::show_set_aside},
     {"save-set-aside", raftctl::save_set_aside},
     {"discard-set-aside", raftctl::discard_set_aside},
@@ -138,15 +139,21 @@ void declare_placement(CommandLine& line, Arguments& given) {
       line.command("recover", "Recover groups that have lost their majority for good; this can lose writes");
   recover.argument("groups", given.groups, "a list such as 1-64,70, or 'all'; groups with a quorum stay as they are");
   recover.flag("--dry-run", given.is_dry_run, "only show the plan");
+  CommandLine give_way = line.command("give-way", "Let hosts set their data aside, and join the cluster of a stranger");
+  give_way.argument("hosts", given.node,
+                    "their ids, separated by commas, or 'all' that share the cluster of the endpoints");
+  give_way.text("--to", given.placement, "the placement of the other cluster (default: that of the stranger)");
   (void)line.command("set-aside", "List the replicas that the hosts have set aside");
-  CommandLine save = line.command("save-set-aside", "Save a replica that is set aside as a backup, and verify it");
+  CommandLine save = line.command("save-set-aside", "Save replicas that are set aside as backups, and verify them");
   CommandLine discard = line.command("discard-set-aside", "Delete replicas that are set aside, for good");
-  for (CommandLine* const command : {&save, &discard}) command->argument("host", given.node, "the id of the host");
-  save.argument("replica", given.set_aside, "its id, as 'set-aside' shows it");
-  save.argument("file", given.file, "the file or the pipe to write, or - for the standard output");
+  save.argument("host", given.node, "the id of the host, or 'all'");
+  save.argument("replica", given.set_aside, "its id, or 'all' that may have writes which the cluster lacks");
+  save.argument("file", given.file,
+                "the file or the pipe to write, or - for the standard output; with 'all', a folder");
+  discard.argument("host", given.node, "the id of the host");
   discard.argument("replicas", given.set_aside, "their ids, separated by commas, or 'all'");
-  discard.flag("--force", given.is_forced, "also delete a replica that a recovery needs");
-  for (CommandLine* const command : {&erase, &recover, &discard}) {
+  discard.flag("--force", given.is_forced, "also delete a replica that may be the last copy of its group");
+  for (CommandLine* const command : {&erase, &resize, &recover, &give_way, &discard}) {
     command->flag("-y,--yes", given.is_confirmed, "do not ask at a terminal");
   }
 }

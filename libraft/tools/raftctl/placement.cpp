@@ -50,11 +50,11 @@ struct Operation {
 /// Returns the hosts that may carry an operation out.
 std::vector<HostView> hosts_of(const Cluster& cluster) {
   const Hosts found = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
-  write_text(stderr, remarks_on_rivals(found));
+  write_text(stderr, remarks_on_strangers(found));
   std::vector<HostView> hosts = hosts_with_placement(cluster, found);
-  // Among rivals, the next host may have the other placement, which the user has not meant.
-  const auto has_rival = [](const HostView& host) { return !text_in(host.summary, "rival").empty(); };
-  if (std::any_of(hosts.begin(), hosts.end(), has_rival)) {
+  // Among strangers, the next host may have the other placement, which the user has not meant.
+  const auto has_stranger = [](const HostView& host) { return !text_in(host.summary, "rival").empty(); };
+  if (std::any_of(hosts.begin(), hosts.end(), has_stranger)) {
     hosts.erase(hosts.begin() + 1, hosts.end());
     write_text(stderr, fmt::format("This command concerns the placement of host {}.\n", hosts.front().id));
   }
@@ -113,7 +113,7 @@ Report success(const std::string& sentence) {
 
 Report show_placement(const Cluster& cluster, const Arguments& /*given*/) {
   const Hosts hosts = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
-  std::string remarks = remarks_on_rivals(hosts) + remarks_on_set_aside(hosts);
+  std::string remarks = remarks_on_strangers(hosts) + remarks_on_set_aside(hosts);
   const std::string url = hosts_with_placement(cluster, hosts).front().url;
   const Answer answer = cluster.renewed().send(url, "GET", "/raft/placement");
   const json::Value placement = content_of(answer, url);
@@ -182,7 +182,8 @@ Report add_host(const Cluster& cluster, const Arguments& given) {
 
 Report remove_host(const Cluster& cluster, const Arguments& given) {
   carry_out(cluster, {"remove-host", {{"id", given.node}}}, hosts_of(cluster));
-  return success(fmt::format("Host {} is no longer in the cluster. Stop it, and delete its data.", given.node));
+  return success(
+      fmt::format("Host {} is no longer in the cluster. Its log says whether you may delete its folder.", given.node));
 }
 
 Report rebalance(const Cluster& cluster, const Arguments& /*given*/) {
@@ -196,6 +197,18 @@ Report set_replicas(const Cluster& cluster, const Arguments& given) {
   const std::vector<HostView> hosts = hosts_of(cluster);
   if (groups.empty()) groups = text_in(placement_of(cluster, hosts.front().url), "running");
   if (groups.empty()) throw Failure(kNotDone, fmt::format("Host {} knows no group that runs.", hosts.front().id));
+  const std::vector<GroupId> named = typed_groups(groups);
+  const json::Value placement = placement_of(cluster, hosts.front().url);
+  std::string losses;
+  for (const json::Value& alike : list_in(placement, "voters")) {
+    const std::uint64_t count = number_in(alike, "count");
+    std::vector<GroupId> losing = groups_in(alike, "groups");
+    std::erase_if(losing, [&named](GroupId id) { return !std::binary_search(named.begin(), named.end(), id); });
+    if (count <= given.replicas || losing.empty()) continue;
+    losses += fmt::format("{}This deletes {} of the {} copies of each of these groups: {}", losses.empty() ? "" : "\n",
+                          count - given.replicas, count, group_list_text(losing));
+  }
+  if (!losses.empty()) confirm(given, losses);
   carry_out(cluster,
             {.name = "set-replicas", .texts = {{"groups", groups}}, .replicas = given.replicas, .needs_upgrade = true},
             hosts);

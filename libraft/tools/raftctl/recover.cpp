@@ -147,7 +147,7 @@ struct Planned {
 /// Asks one host after the other, because a host that is cut off from a running one refuses.
 Planned ask_for_plan(const Cluster& cluster, const std::string& groups) {
   const Hosts found = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
-  write_text(stderr, remarks_on_rivals(found));
+  write_text(stderr, remarks_on_strangers(found));
   const std::string body = body_of_question(found, groups, cluster.timeout());
   std::string refusals;
   for (const HostView& host : hosts_with_placement(cluster, found)) {

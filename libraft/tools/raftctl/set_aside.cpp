@@ -31,7 +31,8 @@ SetAside set_aside_on(const Cluster& cluster, const HostView& host) {
 }
 
 std::string table_of_set_aside(const std::vector<SetAside>& hosts) {
-  std::vector<std::array<std::string, 6>> rows{{"HOST", "REPLICA", "GROUP", "SIZE", "LAST ENTRY", "REASON"}};
+  std::vector<std::array<std::string, 7>> rows{
+      {"HOST", "REPLICA", "GROUP", "SIZE", "LAST ENTRY", "LACKED WRITES", "REASON"}};
   for (const auto& [host, replicas] : hosts) {
     for (const json::Value& replica : replicas) {
       const std::string group = text_in(replica, "group");
@@ -40,6 +41,9 @@ std::string table_of_set_aside(const std::vector<SetAside>& hosts) {
       if (is_set_in(replica, "inTheWay")) reason += " Its durable state keeps the host from taking a new replica.";
       rows.push_back({host.id, text_in(replica, "id"), group == "0" ? "-" : group,
                       size_text(number_in(replica, "bytes")), last == 0 ? "-" : std::to_string(last),
+                      group == "0"                      ? "-"
+                      : is_set_in(replica, "redundant") ? "none"
+                                                        : "possible",
                       std::move(reason)});
     }
   }
@@ -52,7 +56,8 @@ void write_set_aside(json::Writer& out, const SetAside& found) {
     for (const char* const field : {"id", "group", "reason"}) out.member(field, text_in(replica, field));
     for (const char* const field : {"bytes", "lastLogIndex", "lastLogTerm"})
       out.member(field, number_in(replica, field));
-    out.member("inTheWay", is_set_in(replica, "inTheWay")).end_object();
+    out.member("inTheWay", is_set_in(replica, "inTheWay"));
+    out.member("redundant", is_set_in(replica, "redundant")).end_object();
   }
 }
 
@@ -80,6 +85,16 @@ SetAside find_set_aside(const Cluster& cluster, const std::string& host_id, cons
   if (missing.empty()) return {std::move(found.host), std::move(named)};
   throw Failure(kNotDone, fmt::format("Host {} has set no replica {} aside. See 'raftctl set-aside'.", host_id,
                                       libraft::readable::in_quotes(*missing.begin())));
+}
+
+std::vector<SetAside> find_all_set_aside(const Cluster& cluster, std::string& silent) {
+  const Hosts hosts = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
+  std::vector<SetAside> found;
+  for (const HostView& host : answering_hosts(hosts)) found.push_back(set_aside_on(cluster, host));
+  for (const HostView& host : hosts.present) {
+    if (!host.answers()) silent += fmt::format("Host {} does not answer at {}.\n", host.id, host.url);
+  }
+  return found;
 }
 
 Report show_set_aside(const Cluster& cluster, const Arguments& /*given*/) {

@@ -17,5 +17,7 @@ struct SetAside {
 /// Returns the replicas with these ids, or all for an empty list. Throws Failure if the host or a replica is unknown.
 [[nodiscard]] SetAside find_set_aside(const Cluster& cluster, const std::string& host_id,
                                       const std::vector<std::string>& ids);
+/// Returns those of all hosts that answer, and adds a line to `silent` for each other one.
+[[nodiscard]] std::vector<SetAside> find_all_set_aside(const Cluster& cluster, std::string& silent);
 
 }  // namespace raftctl

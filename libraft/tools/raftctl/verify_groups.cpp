@@ -105,7 +105,7 @@ void write_texts(json::Writer& out, const char* name, const std::vector<std::str
 
 Report verify_groups(const Cluster& cluster, const std::vector<HostView>& endpoints) {
   const Hosts hosts = find_hosts(cluster, endpoints, 0);
-  write_text(stderr, remarks_on_rivals(hosts));
+  write_text(stderr, remarks_on_strangers(hosts));
   std::vector<ComparedGroup> groups = groups_on(cluster, hosts.present);
   compare_groups(cluster, groups);
 

@@ -14,8 +14,8 @@ GROUPS = range(1, 61)
 KEYS = {46: "color", 50: "shape"}  # a key of each of these groups
 
 
-def addresses(*numbers: int) -> list[str]:
-    return [f"127.0.0.1:{7030 + number}" for number in numbers]
+def addresses(*numbers: int, ports: int = 7030) -> list[str]:
+    return [f"127.0.0.1:{ports + number}" for number in numbers]
 
 
 class Host:
@@ -67,6 +67,11 @@ class Host:
         """Waits until the host has copied the replica, and so knows its size."""
         return wait_until(lambda: [each for each in self.set_aside(group) if each["bytes"]],
                           f"{self.name} sets group {group} aside", interval_s=0.1)[0]
+
+    def give_way(self) -> str:
+        """Waits until the host meets a stranger, and lets it join the cluster of that one."""
+        wait_until(lambda: self.page("/raft/groups").get("stranger"), f"{self.name} meets a stranger", interval_s=0.1)
+        return self.raftctl("give-way", self.number)
 
     def saved_values(self, replica: dict[str, Any]) -> dict[str, str]:
         """Saves a replica that is set aside in the file HOST-ID, and returns its content."""

@@ -103,6 +103,15 @@ class Explanation {
         self());
   }
 
+  void describe_stranger() {
+    if (!status_.stranger) return;
+    say("{} belongs to another cluster with the id of that of {}. The two refuse each other, and both may acknowledge "
+        "writes.",
+        labels_.in_words(*status_.stranger), self());
+    say("Choose the side that gives way. Stop its nodes, and set their data aside with DataFolder::give_way or "
+        "'kvserver --give-way'.");
+  }
+
   void describe_founding_risk() {
     if (status_.founding_risk.empty()) return;
     say("Warning for {}: {}.", self(), status_.founding_risk);
@@ -325,6 +334,7 @@ std::string explain(const Status& status, const Labels& labels, std::optional<Lo
   explanation.describe_followers();
   explanation.describe_majority();
   explanation.describe_versions();
+  explanation.describe_stranger();
   explanation.describe_founding_risk();
   if (entry) explanation.describe_entry(*entry);
   return explanation.take();

@@ -50,14 +50,19 @@ void write_set_aside(HostWriter& out, std::span<const SetAsideReplica> replicas,
     out.begin_object().member("id", replica.id).member("group", std::to_string(replica.group.value));
     out.member("reason", sentence_of(replica.reason)).member("bytes", replica.bytes);
     out.member("lastLogIndex", replica.log_last.index.value).member("lastLogTerm", replica.log_last.term.value);
-    out.member("inTheWay", replica.is_in_the_way).end_object();
+    out.member("inTheWay", replica.is_in_the_way).member("redundant", replica.is_redundant).end_object();
   }
   out.end_array();
 }
 
 /// A host of release 0.11.0 has no field `setAside`, and raftctl knows it by that.
-void write_histories(HostWriter& out, const HostSummary& summary) {
+void write_histories(HostWriter& out, const HostSummary& summary, const Labels& labels) {
   out.member("setAside", summary.set_aside).member("setAsideBytes", summary.set_aside_bytes);
+  if (summary.placement != Incarnation{}) out.member("placement", fmt::format("{:016x}", summary.placement.value));
+  if (summary.stranger) {
+    out.member("stranger", labels.text(summary.stranger->host));
+    out.member("strangerPlacement", fmt::format("{:016x}", summary.stranger->placement.value));
+  }
   if (!summary.rival.empty()) out.member("rival", sentence_of(summary.rival));
   if (summary.is_contradicted) out.member("contradicted", true);
 }
@@ -91,7 +96,7 @@ std::string HostJson::summary(GroupId after, std::uint64_t limit) const {
   }
   out.end_array();
   write_identity(out);
-  write_histories(out, summary);
+  write_histories(out, summary, labels_);
   return out.end_object().take().value_or("{}");
 }
 
@@ -149,7 +154,7 @@ std::string HostJson::overview() const {
   for (const auto& [host, groups] : summary.unhealthy_because_of)
     out.begin_object().member("id", labels_.text(host)).member("groups", groups).end_object();
   out.end_array();
-  write_histories(out, summary);
+  write_histories(out, summary, labels_);
   if (summary.set_aside != 0) write_set_aside(out.key("setAsideReplicas"), host_.set_aside(), kSetAsideShownMax);
   return out.end_object().take().value_or("{}");
 }

@@ -117,6 +117,11 @@ void write_condition(Text& out, const Condition& condition) {
             condition.space->reserve_bytes);
 }
 
+void write_stranger(Text& out, NodeId stranger, const Labels& labels) {
+  out.begin("stranger", "1 while this node or host meets that one of another cluster with the same id.", "gauge");
+  out.labelled("stranger", "peer", labels.text(stranger), 1);
+}
+
 void write_state(Text& out, const Status& status) {
   out.gauge("running", "1 if the node takes part in the cluster.", status.state == NodeState::running ? 1 : 0);
   write_condition(out, {.is_repairing = !status.repair.empty(),
@@ -228,6 +233,7 @@ void write_counters(Text& out, const Metrics& metrics) {
 std::string metrics_text(const Status& status, const Metrics& metrics, const Labels& labels) {
   Text out;
   write_state(out, status);
+  if (status.stranger) write_stranger(out, *status.stranger, labels);
   write_followers(out, status, labels);
   write_versions(out, status, labels);
   write_counters(out, metrics);
@@ -248,6 +254,7 @@ std::string metrics_text(const HostSummary& summary, const Labels& labels) {
   out.gauge("set_aside_bytes", "The size of the replicas that are set aside.", summary.set_aside_bytes);
   out.gauge("rival_placement", "1 while another host has a placement with an unrelated history.",
             summary.rival.empty() ? 0 : 1);
+  if (summary.stranger) write_stranger(out, summary.stranger->host, labels);
   if (!summary.placement_voters.empty()) {
     out.gauge("placement_has_leader", "1 if the host knows the leader of the placement group.",
               summary.placement_leader ? 1 : 0);

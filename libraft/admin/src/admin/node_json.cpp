@@ -184,6 +184,7 @@ std::string status_json(const Status& status, const Metrics& metrics, const Labe
   if (!status.repair.empty()) out.bytes("repair", status.repair);
   if (!status.abstention.empty()) out.bytes("abstention", status.abstention);
   if (status.impairment != Impairment::none) out.member("impairment", to_string(status.impairment));
+  if (status.stranger) out.member("stranger", labels.text(*status.stranger));
   if (!status.founding_risk.empty()) out.bytes("foundingRisk", status.founding_risk);
   if (!status.divergences.empty()) write_divergences(out, status.divergences, labels);
   write_log(out, status);

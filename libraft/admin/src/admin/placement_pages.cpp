@@ -14,6 +14,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 #include <chrono>
 #include <filesystem>
 #include <map>
@@ -50,7 +51,7 @@ NodeId host_in(ChangeRequest& asked, std::string_view field) {
 
 }  // namespace
 
-const std::array<PlacementPages::Change, 14> PlacementPages::changes{{
+const std::array<PlacementPages::Change, 15> PlacementPages::changes{{
     {"/raft/placement/create-groups", &PlacementPages::create},
     {"/raft/placement/delete-groups", &PlacementPages::erase},
     {"/raft/placement/move", &PlacementPages::move},
@@ -65,6 +66,7 @@ const std::array<PlacementPages::Change, 14> PlacementPages::changes{{
     {"/raft/placement/recover", &PlacementPages::recover},
     {"/raft/placement/plan-recovery", &PlacementPages::plan_recovery},
     {"/raft/placement/apply-recovery", &PlacementPages::apply_recovery},
+    {"/raft/placement/give-way", &PlacementPages::give_way},
 }};
 
 HttpReply PlacementPages::answer(const HttpRequest& request) const {
@@ -87,9 +89,11 @@ std::string PlacementPages::status_json() const {
   std::vector<GroupId> waiting;
   std::vector<GroupId> moving;
   std::map<NodeId, std::size_t> replicas;
+  std::map<std::size_t, std::vector<GroupId>> by_voters;
   for (const PlacedGroup& group : status.groups) {
     (group.is_running ? running : waiting).push_back(group.id);
     if (!group.target.empty()) moving.push_back(group.id);
+    by_voters[group.voters.size()].push_back(group.id);
     for (const NodeId host : group.voters) ++replicas[host];
     for (const NodeId host : group.learners) ++replicas[host];
   }
@@ -104,7 +108,10 @@ std::string PlacementPages::status_json() const {
   out.end_array().member("running", placement::group_list_text(running));
   out.member("waiting", placement::group_list_text(waiting)).member("moving", placement::group_list_text(moving));
   out.member("lastLogIndex", status.log_last.index.value).member("lastLogTerm", status.log_last.term.value);
-  out.member("upgraded", status.is_upgraded);
+  out.member("upgraded", status.is_upgraded).key("voters").begin_array();
+  for (const auto& [count, groups] : by_voters)
+    out.begin_object().member("count", count).member("groups", placement::group_list_text(groups)).end_object();
+  out.end_array();
   return out.member("rebalancing", status.is_rebalancing).end_object().take().value_or("{}");
 }
 
@@ -270,6 +277,20 @@ std::error_code PlacementPages::apply_recovery(std::string_view body, Call& call
     call.reply = error_reply(409, "plan_outdated", "The plan is out of date. " + sentence_of(call.reason));
   }
   return done.error();
+}
+
+std::error_code PlacementPages::give_way(std::string_view body, Call& call) const {
+  constexpr std::size_t kIdDigits = 16;
+  call.asked.read_body(body, {"placement"});
+  const std::string typed = call.asked.text("placement", "bad_placement");
+  const std::string_view id = readable::unwrapped(typed);
+  Incarnation other;
+  // A part of an id would set the data aside for a cluster that does not exist.
+  if (id.size() != kIdDigits ||
+      std::from_chars(id.data(), id.data() + id.size(), other.value, 16).ptr != id.data() + id.size())
+    call.asked.refuse("bad_placement", "The field placement must have the 16 hexadecimal digits of the other cluster.");
+  if (call.asked.refusal()) return {};
+  return placement_.give_way(other, call.options, &call.reason);
 }
 
 }  // namespace libraft::admin

@@ -32,7 +32,7 @@ class PlacementPages {
     /// Does nothing if it refuses the request.
     std::error_code (PlacementPages::*run)(std::string_view body, Call& call) const;
   };
-  static const std::array<Change, 14> changes;
+  static const std::array<Change, 15> changes;
 
   /// The arguments must outlive this object.
   PlacementPages(GroupHost& host, const Labels& labels, const AdminOptions& options)
@@ -58,6 +58,7 @@ class PlacementPages {
   std::error_code restore(std::string_view body, Call& call) const;
   std::error_code recover(std::string_view body, Call& call) const;
   std::error_code plan_recovery(std::string_view body, Call& call) const;
+  std::error_code give_way(std::string_view body, Call& call) const;
   std::error_code apply_recovery(std::string_view body, Call& call) const;
 
   Placement& placement_;
