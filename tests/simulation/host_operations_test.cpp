@@ -96,7 +96,8 @@ TEST_CASE("a host takes nothing along when it leaves its own cluster for the rea
   REQUIRE(spare.local()->store.replicas_of({2}).empty());
   spare.machine.new_replicas_hang_until = {};
 
-  REQUIRE(scene.calls.complete(scene.calls.addition_of(spare.id())));
+  spare.give_way(fleet.host({1}).placement());
+  REQUIRE(scene.calls.complete(scene.calls.addition_of(spare.id()), spare.id()));
   fleet.run_for(10s);
   CHECK(ended == errc::cancelled);
   CHECK(fleet.host({1}).cluster()->placer().map().copy()->groups.size() == 1);

@@ -82,7 +82,7 @@ TEST_CASE("a power failure at any file call loses nothing while a host saves a r
     scene.recover_elsewhere();
     scene.victim().start();
     scene.fleet.run_until([&scene] { return scene.set_aside() == 2; }, kPatience);
-    scene.calls.save(scene.victim(), scene.victim().local()->set_aside.listed().back().id, false);
+    scene.calls.save(scene.victim(), scene.victim().local()->records.set_aside().listed().back().id, false);
   };
   CHECK(cut_each_call({3, begin, [](Scene& scene) { return scene.stage.marks.contains("placed_replica_saved"); }}) >
         50);

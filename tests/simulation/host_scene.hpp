@@ -44,7 +44,7 @@ struct Scene {
 
   [[nodiscard]] SimulatedHost& victim() { return fleet.host(voters.at(0)); }
   [[nodiscard]] std::size_t set_aside() {
-    return victim().local() != nullptr ? victim().local()->set_aside.listed().size() : 0;
+    return victim().local() != nullptr ? victim().local()->records.set_aside().listed().size() : 0;
   }
   [[nodiscard]] std::set<std::uint64_t> writes_of_victim() {
     return fleet.site.ledger.writes_in(fleet.replicas(victim().id()), kNever);

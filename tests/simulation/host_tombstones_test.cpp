@@ -29,7 +29,7 @@ TEST_CASE("a new replica begins in the term of the removed one and has no vote i
   host.crash();
   host.start();
   REQUIRE(scene.fleet.run_until([&host] { return host.local() != nullptr; }, kPatience));
-  CHECK(host.local()->store.tombstone_of(kCutGroup) ==
+  CHECK(host.local()->records.tombstone_of(kCutGroup) ==
         core::Tombstone{before.term, before.log_last, before.configuration.founder});
 
   complete(host.local()->create({kCutGroup}, {}));
@@ -56,8 +56,13 @@ TEST_CASE("the tombstone of a fork or a torn write demands an entry of the next 
   REQUIRE_FALSE(storage->write(batch));
   REQUIRE_FALSE(storage->write_memo(protocol::encode_metadata(metadata)));
 
-  REQUIRE_FALSE(store.write_tombstones(groups, is_forked).has_value());
-  CHECK(store.tombstone_of(groups.front()) == core::Tombstone{Term{4}, {LogIndex{}, Term{4}}});
+  using Log = hosting::Tombstones::Log;
+  FaultFileSystem files;
+  hosting::Tombstones tombstones;
+  REQUIRE_FALSE(files.create_directories("/founded"));
+  REQUIRE_FALSE(tombstones.open(files, "/founded"));
+  REQUIRE_FALSE(tombstones.add_for(*store.logs(), groups, is_forked ? Log::forked : Log::plain).has_value());
+  CHECK(tombstones.find(groups.front()) == core::Tombstone{Term{4}, {LogIndex{}, Term{4}}});
 }
 
 TEST_CASE("a move back to a host causes no election") {

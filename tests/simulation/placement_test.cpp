@@ -54,12 +54,26 @@ TEST_CASE("a state machine with a bug in its snapshots fails on hosts with a pla
   const testkit::SimulateReport report = simulate(service, options);
   REQUIRE(report.violations.size() == 1);
   CHECK(report.violations[0].invariant == "iS7");
-  CHECK(report.violations[0].replay == "sim --seed " + std::to_string(report.violations[0].seed) + " --placement");
+  CHECK(report.violations[0].replay.starts_with("sim --seed " + std::to_string(report.violations[0].seed) +
+                                                " --placement --seconds "));
+  CHECK(report.violations[0].replay.find("--faults none") != std::string::npos);
 
   options.first_seed = report.violations[0].seed;
   const testkit::RunRecord run = record(service, options);
   CHECK(run.trace.find("VIOLATION of iS7 (state machine safety): ") != std::string::npos);
   CHECK(run.html.find("Violation of iS7 (state machine safety): ") != std::string::npos);
+}
+
+TEST_CASE("a run with a placement has only the faults that its options name") {
+  testkit::SimulateOptions options = with_placement(2);
+  options.faults = {"process.pause", "operator.wrong_address"};
+  const testkit::SimulateReport report = simulate(routed_counter(), options);
+  CHECK(report.violations.empty());
+  CHECK(report.faults.at("operator.wrong_address") == 2);
+  CHECK(report.faults.contains("process.pause"));
+  CHECK(!report.faults.contains("process.crash"));
+  options.faults = {"request.membership"};
+  CHECK(validate(routed_counter(), options).starts_with("A run with a placement has no fault named"));
 }
 
 TEST_CASE("the odd seeds of hosts have a placement, unless the options or the service rule that out") {
@@ -69,7 +83,7 @@ TEST_CASE("the odd seeds of hosts have a placement, unless the options or the se
   testkit::Service service = routed_counter();
   testkit::SimulateOptions options = with_placement(1);
   options.nodes = 3;
-  CHECK(validate(service, options) == "A run with a placement draws its own faults and hosts.");
+  CHECK(validate(service, options) == "A run with a placement draws its own hosts.");
   options.placement.reset();
   options.seconds = 1;
   CHECK(!has_placement(service, options));

@@ -19,7 +19,7 @@ struct WaivedSearch {
     report.waivers["clients_stopped"] = waived;
   }
   [[nodiscard]] std::vector<libraft::testkit::FailedRun> judge() const {
-    return judge_waivers(service, options, report);
+    return judge_waivers(service, options, report, report.seeds);
   }
 
   libraft::testkit::Service service;

@@ -75,6 +75,16 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   /// Returns all marks of cores, nodes and checks in a fixed order, including those that were never hit.
   [[nodiscard]] std::vector<MarkCount> marks() const;
 
+  // For a group that has several histories, each with its own checks.
+
+  /// See LogHistory::inherit().
+  void inherit(const RecoveredState& state) { ledger_.history.inherit(state); }
+  void expect_strangers() { ledger_.may_meet_strangers = true; }
+  /// The node has a disk again that ledger() has shown before on_disk_lost().
+  void on_disk_returned(NodeId node, const DiskShadow& disk) { ledger_.disks[node] = disk; }
+  /// The node may have lost the record of its last start, and then takes its disk for an old copy.
+  void allow_new_incarnation(NodeId node) { repairs_.allow_new_incarnation(node); }
+
   /// Returns a watcher that judges nothing, and only counts the marks of the nodes. Use it instead of this one while
   /// there may be two clusters.
   [[nodiscard]] Watcher& mark_counter() { return mark_counter_; }

@@ -71,11 +71,12 @@ void ClientCheck::judge_write(const Open& open, NodeId node, const Applied& appl
            fmt::format("operation {} succeeded as entry {}, but entry {} was acknowledged before the operation began",
                        open.id, id.index.value, open.floor.value));
   }
-  if (acknowledged_.size() < id.index.value) acknowledged_.resize(id.index.value);
-  if (acknowledged_[id.index.value - 1] && !open.has_session) {
+  const std::uint64_t place = id.index.value - history.unknown().value - 1;
+  if (acknowledged_.size() <= place) acknowledged_.resize(place + 1);
+  if (acknowledged_[place] && !open.has_session) {
     report("iX1", node, fmt::format("two operations succeeded as entry {}", id.index.value));
   }
-  acknowledged_[id.index.value - 1] = true;
+  acknowledged_[place] = true;
   const auto possible = history.possible_configurations();
   const bool is_durable = std::any_of(possible.begin(), possible.end(), [&](const Configuration* members) {
     return ledger_.was_durable_on_quorum(*members, id);
@@ -117,7 +118,7 @@ void ClientCheck::judge_read(const Operation& operation, const Applied& applied)
 
 bool ClientCheck::saw_overlapping_write(const Open& read, LogIndex upto) const {
   const LogHistory& history = ledger_.history;
-  for (LogIndex index = next(read.floor); index <= upto; index = next(index)) {
+  for (LogIndex index = next(std::max(read.floor, history.unknown())); index <= upto; index = next(index)) {
     const LogHistory::Made* made = history.find({index, history.committed_at(index).term});
     if (made == nullptr || made->kind != EntryKind::command) continue;
     const auto uses = uses_.find(made->command);
@@ -158,6 +159,7 @@ void ClientCheck::judge_uses(const Uses& uses, NodeId node) {
 void ClientCheck::on_stepped(NodeId node, const Core& core) {
   judge_hint(node, core);
   const LogHistory& history = ledger_.history;
+  counted_ = std::max(counted_, history.unknown());
   while (counted_ < history.committed()) {
     counted_ = next(counted_);
     const LogHistory::Made* made = history.find({counted_, history.committed_at(counted_).term});

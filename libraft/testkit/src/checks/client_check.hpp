@@ -105,7 +105,7 @@ class ClientCheck final : public Watcher {
   std::unordered_map<std::uint64_t, Uses> uses_;  // by the hash of the command; never iterated
   LogIndex counted_;                              // committed entries up to here are in uses_
   std::unordered_set<std::uint64_t> submitted_;   // the requests among them; never iterated
-  std::vector<bool> acknowledged_;                // by index - 1
+  std::vector<bool> acknowledged_;                // by index, from the first known one
   std::deque<Command> commands_;                  // applied by a node, but not by the model yet
   LogIndex queued_;                               // the index of the last command that was added to commands_
   std::uint32_t queued_version_ = 0;              // of the state machine, at queued_

@@ -208,7 +208,7 @@ void DiskCheck::judge_hard_state(NodeId node, const DiskShadow& disk, const Hard
 
 void DiskCheck::judge_log(NodeId node, const DiskShadow& disk, const TermLog& found, LogIndex covered) {
   for (const LogId& run : found.runs()) {
-    if (ledger_.history.find(run) == nullptr) {
+    if (run.index > ledger_.history.unknown() && ledger_.history.find(run) == nullptr) {
       report("iS3", node, fmt::format("the storage recovered entry {}, which nobody wrote", text(run)));
     }
   }

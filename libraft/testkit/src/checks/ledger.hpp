@@ -87,6 +87,8 @@ struct Ledger {
   std::map<Term, Leadership> leaderships;
   /// Returns whether the node shares files with damage that opening its storage does not read. May be empty.
   std::function<bool(NodeId)> has_unread_damage;
+  /// The nodes and their clients may talk to another history.
+  bool may_meet_strangers = false;
 
   /// Returns whether `has(peer)` is true for a majority of the voters and, in joint consensus, of the outgoing voters.
   template <class Has>

@@ -1,6 +1,7 @@
 #include "checks/log_history.hpp"
 
 #include "base/digest.hpp"
+#include "checks/term_log.hpp"
 #include "protocol/envelope.hpp"
 
 #include <libraft/codec.hpp>
@@ -28,9 +29,27 @@ std::uint64_t content_hash(std::string_view bytes) {
   return base::digest64(bytes);
 }
 
+void LogHistory::inherit(const RecoveredState& state) {
+  TermLog log(state.start, state.term_runs);
+  if (state.snapshot && !log.covers(state.snapshot->last)) log = TermLog(state.snapshot->last, {});
+  has_inherited_ = true;
+  if (log.start().index != LogIndex{}) unknown_ = previous(log.start().index);
+  auto configuration = state.configurations.begin();
+  for (LogIndex index = next(unknown_); index <= log.last().index; index = next(index)) {
+    for (; configuration != state.configurations.end() && configuration->at.index <= index; ++configuration)
+      configurations_.push_back({*configuration, static_cast<std::uint32_t>(configurations_.size() - 1)});
+    Made& made = first_.emplace_back();
+    made.term = log.term_at(index).value_or(Term{});
+    made.configuration = static_cast<std::uint32_t>(configurations_.size() - 1);
+    made.is_inherited = true;
+    commit(made, made.term);
+  }
+}
+
 bool LogHistory::add(LogId before, const Entry& entry, bool& is_new) {
   is_new = false;
   if (entry.id.index.value != before.index.value + 1) return false;
+  if (const Made* const known = find(entry.id); known != nullptr && known->is_inherited) return true;
   std::uint64_t chain = 0x243f6a8885a308d3u;
   Made made;
   if (before.index != LogIndex{}) {
@@ -44,9 +63,8 @@ bool LogHistory::add(LogId before, const Entry& entry, bool& is_new) {
   made.kind = entry.kind;
   made.content = made.command = content_hash(entry.data.view());
   made.chain = mix(mix(mix(chain, made.term.value), static_cast<std::uint64_t>(made.kind)), made.content);
-  const std::size_t position = entry.id.index.value - 1;
-  if (first_.size() <= position) first_.resize(position + 1);
-  Made& first = first_[position];
+  if (first_.size() <= position(entry.id.index)) first_.resize(position(entry.id.index) + 1);
+  Made& first = first_[position(entry.id.index)];
   if (first.term == made.term) return first.chain == made.chain;
   if (first.term != Term{}) {
     const auto other = others_.find({entry.id.index, made.term});
@@ -79,8 +97,8 @@ bool LogHistory::add(LogId before, const Entry& entry, bool& is_new) {
 }
 
 const LogHistory::Made* LogHistory::find(LogId id) const {
-  if (id.index == LogIndex{} || id.index.value > first_.size()) return nullptr;
-  const Made& first = first_[id.index.value - 1];
+  if (id.index <= unknown_ || position(id.index) >= first_.size()) return nullptr;
+  const Made& first = first_[position(id.index)];
   if (first.term == id.term) return &first;
   const auto other = others_.find({id.index, id.term});
   return other == others_.end() ? nullptr : &other->second;
@@ -128,6 +146,7 @@ void LogHistory::commit(const Made& made, Term in) {
 
 bool LogHistory::is_next_command(LogIndex held, LogId id) const {
   const Made* const made = find(id);
+  if (made != nullptr && made->is_inherited) return true;
   const std::uint64_t before = held == LogIndex{} ? 0 : committed_at(held).commands;
   return committed_at(id.index).commands == before + (made != nullptr && made->request != 0 ? 0 : 1);
 }
@@ -135,17 +154,17 @@ bool LogHistory::is_next_command(LogIndex held, LogId id) const {
 LogIndex LogHistory::committed_before(Term term) const {
   const auto end = std::partition_point(committed_.begin(), committed_.end(),
                                         [term](const Committed& committed) { return committed.in < term; });
-  return {static_cast<std::uint64_t>(end - committed_.begin())};
+  return {end == committed_.begin() ? 0 : unknown_.value + static_cast<std::uint64_t>(end - committed_.begin())};
 }
 
 LogHistory::AppliedAt& LogHistory::applied_at(LogIndex index) {
-  if (applied_.size() < index.value) applied_.resize(index.value);
-  return applied_[index.value - 1];
+  if (applied_.size() <= position(index)) applied_.resize(position(index) + 1);
+  return applied_[position(index)];
 }
 
 const LogHistory::AppliedAt* LogHistory::find_applied(LogIndex index) const {
-  if (index == LogIndex{} || index.value > applied_.size()) return nullptr;
-  const AppliedAt& applied = applied_[index.value - 1];
+  if (index <= unknown_ || position(index) >= applied_.size()) return nullptr;
+  const AppliedAt& applied = applied_[position(index)];
   return applied.is_applied ? &applied : nullptr;
 }
 

@@ -9,8 +9,10 @@
 #include <libraft/configuration.hpp>
 #include <libraft/entry.hpp>
 #include <libraft/message.hpp>
+#include <libraft/storage.hpp>
 #include <libraft/types.hpp>
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -42,6 +44,7 @@ class LogHistory {
     bool is_ordered = false;          ///< it is of an ordered client
     std::uint64_t predecessor = 0;    ///< the `request` before it of that client, or zero
     WallTime time = {};               ///< the highest stamp up to this entry
+    bool is_inherited = false;        ///< only its term and its configuration are known; see inherit()
   };
   struct Committed {
     Term term;                   ///< of the entry
@@ -57,6 +60,12 @@ class LogHistory {
 
   // Entries.
 
+  /// Begins with the log of an only voter that another history has left. All its entries count as committed. Call it
+  /// before all other functions.
+  void inherit(const RecoveredState& state);
+  [[nodiscard]] bool has_inherited() const { return has_inherited_; }
+  /// Nothing is known about the entries up to this one. It is zero without inherit().
+  [[nodiscard]] LogIndex unknown() const { return unknown_; }
   /// Records that a log has `entry` after `before`. Returns false if another log has the same entry after different
   /// ones, or if `before` is unknown.
   [[nodiscard]] bool add(LogId before, const Entry& entry, bool& is_new);
@@ -88,9 +97,9 @@ class LogHistory {
 
   // Committed entries.
 
-  [[nodiscard]] LogIndex committed() const { return {committed_.size()}; }
+  [[nodiscard]] LogIndex committed() const { return {unknown_.value + committed_.size()}; }
   /// `index` must be from 1 to committed().
-  [[nodiscard]] const Committed& committed_at(LogIndex index) const { return committed_[index.value - 1]; }
+  [[nodiscard]] const Committed& committed_at(LogIndex index) const { return committed_[position(index)]; }
   /// Returns true if a state machine that holds the entry `held` misses no proposed command before the committed
   /// command `id`. SessionCheck judges the submitted ones.
   [[nodiscard]] bool is_next_command(LogIndex held, LogId id) const;
@@ -124,18 +133,23 @@ class LogHistory {
     std::uint32_t before = 0;  ///< the place in configurations_ of the one that was in force before
   };
 
+  [[nodiscard]] std::size_t position(LogIndex index) const {
+    return std::max(index, next(unknown_)).value - unknown_.value - 1;
+  }
   [[nodiscard]] std::uint32_t place_of(LogId last) const;
   /// Returns the place of the configuration that is in force from `entry` on.
   [[nodiscard]] std::uint32_t add_configuration(const Entry& entry, std::uint32_t before);
 
   std::vector<InLog> configurations_ = std::vector<InLog>(1);  // the first one has no entry
   std::uint32_t committed_configuration_ = 0;                  // its place in configurations_
-  std::vector<Made> first_;                                    // by index - 1
+  std::vector<Made> first_;                                    // by position()
   std::map<std::pair<LogIndex, Term>, Made> others_;           // entries of other terms at the same index
-  std::vector<Committed> committed_;                           // by index - 1
-  std::vector<AppliedAt> applied_;                             // by index - 1
+  std::vector<Committed> committed_;                           // by position()
+  std::vector<AppliedAt> applied_;                             // by position()
   std::vector<SnapshotAt> snapshots_;                          // ascending
   std::size_t configuration_bytes_max_ = 0;
+  LogIndex unknown_;
+  bool has_inherited_ = false;
   bool compares_snapshots_ = true;
 };
 

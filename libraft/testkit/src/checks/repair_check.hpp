@@ -33,6 +33,8 @@ class RepairCheck final : public Watcher {
   void on_damaged(NodeId node) override;
   void on_garbled(NodeId node) override { garbled_.insert(node); }
   void on_folder_deleted(NodeId node) override { ledger_.disks[node].is_deleted = true; }
+  /// The next core may have another incarnation.
+  void allow_new_incarnation(NodeId node) { without_memo_.insert(node); }
   void on_salvaged(NodeId node, const Damage& damage) override;
   void on_rebuilt(NodeId node, const Rebuilt& contents, std::error_code error) override;
   void on_recovered(NodeId node, const std::optional<RecoveredState>& state) override;

@@ -62,7 +62,7 @@ void SafetyCheck::on_disk_lost(NodeId node) {
 
 void SafetyCheck::on_core_step(NodeId node, const node::CoreStep& step) {
   const auto& refused = step.effects.refused;
-  if (!refused || refused->reason != PeerRefused::Reason::another_cluster) return;
+  if (!refused || refused->reason != PeerRefused::Reason::another_cluster || ledger_.may_meet_strangers) return;
   report("iS13", node, fmt::format("node {} is refused as a member of another cluster", refused->node.value));
 }
 
@@ -310,7 +310,7 @@ void SafetyCheck::on_applied(NodeId node, LogId id, const Bytes& command, const 
   const std::uint64_t command_hash = content_hash(command.view());
   const std::uint64_t reply_hash = content_hash(reply.view());
   const LogHistory::Made* made = history.find(id);
-  if (made != nullptr && made->command != command_hash) {
+  if (made != nullptr && !made->is_inherited && made->command != command_hash) {
     report("iS7", node, fmt::format("the applied command differs from the command in entry {}", text(id)));
   }
   LogHistory::AppliedAt& applied = ledger_.history.applied_at(id.index);

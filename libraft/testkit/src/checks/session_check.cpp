@@ -9,9 +9,11 @@ namespace libraft::testkit {
 void SessionCheck::on_batch(NodeId node, const ApplyBatch& batch) {
   const LogHistory& history = ledger_.history;
   if (batch.last().index > history.committed()) return;  // iS7 reports it
-  judge_times(node, batch);
+  // The stamps in an inherited log are unknown.
+  if (!history.has_inherited()) judge_times(node, batch);
   auto command = batch.begin();
   LogIndex& held = held_[node];
+  held = std::max(held, history.unknown());
   while (held < batch.last().index) {
     held = next(held);
     const bool is_executed = command != batch.end() && command->id().index == held;
@@ -48,7 +50,8 @@ void SessionCheck::judge(NodeId node, LogIndex index, const LogHistory::Made& ma
     return ledger_.marks.hit(CheckMark::clients_forgotten);
   }
   if (made.releases_sessions && !is_executed) return ledger_.marks.hit(CheckMark::sessions_released);
-  if (made.predecessor != 0) judge_order(node, index, made, is_executed);
+  // Another history may have executed and acknowledged the predecessor.
+  if (made.predecessor != 0 && !ledger_.may_meet_strangers) judge_order(node, index, made, is_executed);
   const std::uint64_t request = made.request;
   const auto first = executions_.find(request);
   const bool is_known = first != executions_.end();

@@ -172,6 +172,7 @@ void VersionCheck::on_sent(const Message& message) {
     std::vector<MemberVersions>& releases = answered_as_[{reply->term, from}];
     if (releases.empty() || releases.back() != nodes_[from].release) releases.push_back(nodes_[from].release);
   }
+  if (ledger_.may_meet_strangers) return;
   if (!message.note.empty()) judge_note(message);
   if (allowed_ == kNewestClusterVersion) return;
   std::string encoding;
@@ -213,6 +214,8 @@ void VersionCheck::on_published(NodeId node, const SnapshotMeta& meta) {
 
 void VersionCheck::judge_bytes(NodeId node, std::string_view encoding, std::string_view what) {
   const std::uint32_t version = encoding.empty() ? 0 : static_cast<std::uint8_t>(encoding.front());
+  const LogHistory& history = ledger_.history;
+  if (history.has_inherited()) allowed_ = std::max(allowed_, history.committed_configuration().value.versions.cluster);
   if (version <= allowed_) return;
   ledger_.verdicts.report("iV1", node,
                           fmt::format("{} in version {}, and the cluster has version {}", what, version, allowed_));
@@ -232,7 +235,7 @@ void VersionCheck::on_batch(NodeId node, const ApplyBatch& batch) {
   } else if (rises_here && batch.size() != 0) {
     ledger_.verdicts.report("iV3", node,
                             fmt::format("commands before entry {} are applied in its version", text(batch.last())));
-  } else if (version > nodes_[node].release.newest.state_machine) {
+  } else if (nodes_.contains(node) && version > nodes_[node].release.newest.state_machine) {
     ledger_.verdicts.report("iV3", node, fmt::format("a state machine gets version {}, which it lacks", version));
   }
 }

@@ -1,6 +1,5 @@
 #include "placed/ending.hpp"
 
-#include "host/data/group_set.hpp"
 #include "placed/operator/drill.hpp"
 #include "routing/replicas.hpp"
 
@@ -47,10 +46,12 @@ void Ending::run() {
   fleet_.run_for(2s);
   clients_.tend();
   fleet_.site.ledger.check_kept(fleet_.replicas());
+  calls_.delete_what_is_safe();
   clear_states();
   if (fleet_.placement_needs(needs_.moved_host)) announce_address();
   const bool may_lack_quorums = needs_.recovery || recoveries_.have_begun();
-  if (may_lack_quorums || !fleet_.site.watch(kPlacementGroup).is_checked()) unite_placements();
+  if (may_lack_quorums || !fleet_.site.watch(kPlacementGroup).has_one_history() || has_stopped_host())
+    unite_placements();
   if (needs_.moved_host != NodeId{} && !calls_.complete(calls_.addition_of(needs_.moved_host), needs_.moved_host))
     calls_.removed.insert(needs_.moved_host);
   for (const NodeId id : calls_.added) {
@@ -59,6 +60,7 @@ void Ending::run() {
   }
   if (may_lack_quorums || is_bootstrap_blocked(needs_.foreign_groups)) recover_groups();
   complete_operations();
+  calls_.delete_what_is_safe();
   if (!await_soundness()) return;
   if (needs_.drill) {
     Drill(actors_, active_).run();
@@ -130,7 +132,7 @@ void Ending::unite_placements() {
     if (best == nullptr) return;
     const bool leads = best->status(kPlacementGroup).role == Role::leader;
     const bool is_alone = std::none_of(fleet_.hosts.begin(), fleet_.hosts.end(), is_other);
-    if (leads && is_alone && round > 0) return;
+    if (leads && is_alone && round > 0 && !has_stopped_host()) return;
     if (chosen == Incarnation{} && !recoveries_.have_begun()) return;
     if (!leads && (needs_.recovery || recoveries_.have_begun())) {
       const hosting::Outcome failure = recover_on(*best).failure;
@@ -140,20 +142,27 @@ void Ending::unite_placements() {
       if (leads && !calls_.removed.contains(id)) calls_.ask(*best, calls_.addition_of(id));
     }
     fleet_.run_for(is_alone ? 1s : 4s);
-    if (round >= 1 && chosen_placement() == chosen) evict_rivals(chosen);
+    if (round >= 1 && chosen_placement() == chosen) end_meetings(chosen);
   }
 }
 
-void Ending::evict_rivals(Incarnation placement) {
+bool Ending::has_stopped_host() const {
+  const auto is_stopped = [](const SimulatedHost& each) {
+    return each.cluster() != nullptr && each.cluster()->placer().is_stopped();
+  };
+  return std::any_of(fleet_.hosts.begin(), fleet_.hosts.end(), is_stopped);
+}
+
+void Ending::end_meetings(Incarnation placement) {
   for (SimulatedHost& host : fleet_.hosts) {
     if (!host.is_member() || host.placement() == placement || host.placement() == Incarnation{}) continue;
-    stage_.waivers.insert(Waiver::rival_evicted);
-    stage_.strike("operator.evict", host.id());
-    fleet_.site.ledger.give_up_histories();
+    host.give_way(placement);
+  }
+  fleet_.run_for(1s);
+  for (SimulatedHost& host : fleet_.hosts) {
+    if (!host.is_member() || !host.cluster()->placer().is_stopped() || host.placement() != placement) continue;
+    stage_.strike("operator.resume", host.id());
     host.crash();
-    fleet_.shelf.push_back(host.machine.disk.image());
-    host.machine.disk.restore({});
-    host.setup.cluster_exists = true;
     host.start();
   }
 }
@@ -217,14 +226,14 @@ void Ending::replace_lost_group(SimulatedHost& host, GroupId group) {
 void Ending::clear_states() {
   for (SimulatedHost& host : fleet_.hosts) {
     if (host.local() == nullptr) continue;
-    for (const hosting::SetAside::Item& item : host.local()->set_aside.items()) {
+    for (const hosting::SetAside::Item& item : host.local()->records.set_aside().items()) {
       if (item.is_in_the_way && !host.is_busy()) calls_.save(host, item.id, true);
     }
     for (GroupId group{1}; group.value <= kGroups; ++group.value) {
       if (host.status(group).failure.value_or(Failure()).error != errc::state_machine_ahead) continue;
       stage_.waivers.insert(Waiver::state_deleted);
       host.crash();
-      fleet_.site.watch(group).of_nodes.on_damaged(host.id());
+      fleet_.site.watch(group).on(host.id()).watchers.on_damaged(host.id());
       fleet_.destroy_data([&] { host.machine.disk.delete_state(group); });
       host.start();
     }
@@ -251,7 +260,7 @@ void Ending::undo_tuning() {
 }
 
 /// The deletion of an unknown group waits for each host that has not joined. After a recovery, that may be one which
-/// has retired.
+/// has retired. It may also belong to another cluster.
 void Ending::complete_deletions() {
   const std::vector<GroupId> groups(calls_.deleted.begin(), calls_.deleted.end());
   if (const SimulatedHost* const leader = placement_leader()) {
@@ -259,7 +268,9 @@ void Ending::complete_deletions() {
     const bool has_unknown =
         std::any_of(groups.begin(), groups.end(), [&map](GroupId id) { return map->find(id) == nullptr; });
     for (const NodeId id : calls_.removed) {
-      const bool has_retired = fleet_.host(id).cluster() != nullptr && !fleet_.host(id).is_member();
+      const SimulatedHost& host = fleet_.host(id);
+      const bool has_retired = fleet_.scrapped.contains(id) || !fleet_.started.contains(id) ||
+                               (host.cluster() != nullptr && !host.is_member());
       if (has_unknown && has_retired && map->is_active(id) && !map->find(id)->has_joined)
         calls_.complete(placement::Remove{id});
     }
@@ -276,8 +287,7 @@ void Ending::create_forgotten_groups() {
     const auto has_had_it = [group](const SimulatedHost& each) {
       if (each.local() == nullptr) return false;
       // A replica that was removed in term 0 leaves this file too, but no tombstone.
-      const hosting::ReplicaStore& store = each.local()->store;
-      const Result<bool> is_noted = hosting::GroupSet(store.files(), store.founded_folder()).contains(group);
+      const Result<bool> is_noted = each.local()->records.is_founded(group);
       return is_noted && *is_noted;
     };
     if (map->find(group) != nullptr || std::none_of(fleet_.hosts.begin(), fleet_.hosts.end(), has_had_it)) continue;
@@ -303,8 +313,7 @@ void Ending::complete_operations() {
     if (calls_.complete(placement::Create{{group}, calls_.factor_of(group)})) continue;
     // The groups of a second founding have one voter. The operator may have kept them, or that call may have reached
     // the real cluster.
-    const bool resizes = calls_.factor_of(group) == kFactor && !stage_.waivers.contains(Waiver::rival_evicted) &&
-                         placement::contains(needs_.foreign_groups, group);
+    const bool resizes = calls_.factor_of(group) == kFactor && placement::contains(needs_.foreign_groups, group);
     if (!(resizes ? calls_.complete(placement::Resize{{group}, kFactor}) : calls_.complete(placement::Create{{group}})))
       stage_.fail("iM5", fmt::format("group {} is refused", group.value));
   }
@@ -343,9 +352,7 @@ std::string Ending::problem() {
   }
   for (const GroupId group : calls_.wanted) {
     const GroupEntry* const entry = map->find(group);
-    // The operator may have kept the groups of a second founding.
-    const std::size_t factor = stage_.waivers.contains(Waiver::rival_evicted) ? 1 : calls_.factor_of(group);
-    if (entry == nullptr || entry->members.voters.size() < factor)
+    if (entry == nullptr || entry->members.voters.size() < calls_.factor_of(group))
       return fmt::format("group {} lacks voters", group.value);
     if (entry->target) return fmt::format("the move of group {} does not end", group.value);
     for (const NodeId id : entry->members.voters) {
@@ -374,7 +381,9 @@ void Ending::check_service() {
       if (!last) return stage_.fail("iM6", fmt::format("host {} does not serve group {}", id.value, group.value));
     }
     fleet_.site.ledger.check_last(last.value_or(0));
-    if (Checks* const checks = fleet_.site.watch(group).checks()) checks->finish();
+    for (const NodeId id : active_) {
+      if (fleet_.host(id).status(group).role == Role::leader) fleet_.site.watch(group).check_durability(id);
+    }
   }
 }
 

@@ -36,8 +36,9 @@ class LIBRAFT_EXPORT Ending {
   void unite_placements();
   /// Returns the founder of the placement that the operator takes for the right one.
   [[nodiscard]] Incarnation chosen_placement();
-  /// Moves the disks of the hosts of other placements to the shelf.
-  void evict_rivals(Incarnation placement);
+  [[nodiscard]] bool has_stopped_host() const;
+  /// Tells the hosts of other placements to give way, and restarts those of this one that a stranger has stopped.
+  void end_meetings(Incarnation placement);
   /// Returns true if the voters of a new group wait for a history that they have met on a host of another cluster. They
   /// cannot tell it from a history of their own group, so only the operator may give it up.
   [[nodiscard]] bool is_bootstrap_blocked(const std::vector<GroupId>& groups);

@@ -23,11 +23,21 @@ std::string text_of(const std::vector<NodeId>& hosts) {
 
 }  // namespace
 
-Fleet::Fleet(Stage& of_run, std::uint64_t founders) : stage(of_run), founders_(founders) {
+Fleet::Fleet(Stage& of_run, std::uint64_t founders, const std::vector<NodeId>& neighbour_ids)
+    : stage(of_run),
+      network(stage.heap, faults_of_network, stage.seed, kHosts + neighbour_ids.size(), {}),
+      founders_(founders) {
   std::vector<const SimulatedRuntime*> machines;
   for (NodeId id{1}; id.value <= kHosts; ++id.value) {
     site.addresses[id] = fmt::format("host-{}:7000", id.value);
     machines.push_back(&hosts.emplace_back(site, id).machine.runtime);
+  }
+  for (const NodeId id : neighbour_ids) {
+    const NodeId machine{machines.size() + 1};
+    site.addresses[machine] = fmt::format("neighbour-{}:7000", id.value);
+    site.neighbours[machine] = id;
+    machines.push_back(&neighbours.emplace_back(site, machine).machine.runtime);
+    for (GroupWatch& watch : site.groups) watch.expect_strangers();
   }
   for (SimulatedHost& each : hosts) {
     each.setup.members = members_for(each.id());
@@ -39,8 +49,11 @@ Fleet::Fleet(Stage& of_run, std::uint64_t founders) : stage(of_run), founders_(f
 
 void Fleet::end() {
   stage.on_line = nullptr;
-  for (GroupWatch& watch : site.groups) watch.of_nodes.clear();
+  for (SimulatedHost& each : hosts) {
+    for (GroupWatch& watch : site.groups) watch.on(each.id()).watchers.clear();
+  }
   for (SimulatedHost& each : hosts) each.crash(Unsynced::lost);
+  for (SimulatedHost& each : neighbours) each.crash(Unsynced::lost);
 }
 
 bool Fleet::run_until(const std::function<bool()>& condition, Duration limit) {
@@ -48,13 +61,14 @@ bool Fleet::run_until(const std::function<bool()>& condition, Duration limit) {
   while (!stage.verdicts.has_violation()) {
     if (condition()) return true;
     const TimePoint next = std::min(stage.heap.next_time(), end);
-    for (const GroupWatch& watch : site.groups) watch.of_nodes.on_time(next);
+    for (GroupWatch& watch : site.groups) watch.on_time(next);
     if (stage.heap.next_time() > end) {
       stage.heap.move_to(end);
       break;
     }
     stage.heap.run_next();
     for (SimulatedHost& each : hosts) each.tend();
+    for (SimulatedHost& each : neighbours) each.tend();
   }
   return false;
 }
@@ -114,7 +128,7 @@ std::vector<StoredReplica> Fleet::replicas(NodeId only) {
   std::vector<StoredReplica> all;
   const auto add = [&](const HostImage& image, NodeId id) {
     for (StoredReplica& replica : replicas_in(image, id)) {
-      if (id == NodeId{}) replica.set_aside_as = "a disk on the shelf";
+      if (id == NodeId{}) replica.set_aside_as = "a disk outside the cluster";
       const bool is_discarded = replica.set_aside_as.empty()
                                     ? discarded_in_place.contains({id, replica.group, replica.incarnation})
                                     : discarded.contains({id, replica.set_aside_as});
@@ -123,6 +137,9 @@ std::vector<StoredReplica> Fleet::replicas(NodeId only) {
   };
   for (const SimulatedHost& each : hosts) {
     if (each.lives() != 0 && (only == NodeId{} || only == each.id())) add(each.machine.disk.image(), each.id());
+  }
+  for (const SimulatedHost& each : neighbours) {
+    if (each.lives() != 0 && only == NodeId{}) add(each.machine.disk.image(), {});
   }
   for (const HostImage& image : shelf) {
     if (only == NodeId{}) add(image, {});
@@ -137,7 +154,7 @@ void Fleet::destroy_data(const std::function<void()>& destroy) {
 }
 
 void Fleet::expect_histories(GroupId group) {
-  site.watch(group).end_checks();
+  site.watch(group).expect_histories();
   site.ledger.expect_histories(group);
 }
 

@@ -20,7 +20,8 @@ namespace libraft::testkit::placed {
 class LIBRAFT_EXPORT Fleet {
  public:
   /// No host runs yet. The first `founders` ones list each other, and each later one lists them and itself.
-  Fleet(Stage& of_run, std::uint64_t founders);
+  /// `neighbour_ids` has at most kNeighbours ids.
+  Fleet(Stage& of_run, std::uint64_t founders, const std::vector<NodeId>& neighbour_ids = {});
   ~Fleet() { end(); }
   Fleet(const Fleet&) = delete;
   Fleet& operator=(const Fleet&) = delete;
@@ -45,19 +46,21 @@ class LIBRAFT_EXPORT Fleet {
   /// Traces the state of each replica, and the map of each host that leads the placement group.
   void trace_situation() const;
 
-  /// Leaves out what an operator is discarding. Zero stands for all hosts, and the disks in `shelf`.
+  /// Leaves out what an operator is discarding. Zero stands for all machines, and the disks in `shelf`.
   [[nodiscard]] std::vector<StoredReplica> replicas(NodeId only = {});
   /// Checks that no write is lost, lets `destroy` take data away, and excuses the writes that had no other copy.
   void destroy_data(const std::function<void()>& destroy);
-  /// The group may get another history, which the checks of a single cluster cannot follow.
+  /// The group may get another history.
   void expect_histories(GroupId group);
   void expect_histories_everywhere();
 
   Stage& stage;
   Site site{stage};
   Watchers faults_of_network;
-  SimulatedNetwork network{stage.heap, faults_of_network, stage.seed, kHosts, {}};
+  SimulatedNetwork network;
   std::deque<SimulatedHost> hosts;
+  std::deque<SimulatedHost> neighbours;                ///< of a second cluster
+  std::set<NodeId> scrapped;                           ///< hosts whose folders are deleted, and that never start again
   std::set<NodeId> started;                            ///< the hosts that have ever been started for this cluster
   std::vector<HostImage> shelf;                        ///< disks that were taken out, and not destroyed
   std::set<std::pair<NodeId, std::string>> discarded;  ///< replicas that were set aside

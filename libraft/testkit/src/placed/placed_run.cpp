@@ -12,6 +12,7 @@
 #include <array>
 #include <chrono>
 #include <exception>
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -26,7 +27,10 @@ constexpr std::array kMarks{"placed_obstacle_named",       "placed_group_recover
                             "placed_group_restored",       "placed_placement_recovered",
                             "placed_replica_discarded",    "placed_replica_saved",
                             "placed_replica_set_aside",    "placed_write_lost_with_its_disks",
-                            "placed_write_only_set_aside", "placed_replica_moved_back"};
+                            "placed_write_only_set_aside", "placed_replica_moved_back",
+                            "placed_history_begun",        "placed_host_stopped",
+                            "placed_discard_refused",      "placed_redundant_discarded"};
+constexpr std::string_view kMistakes = "operator.recover";
 
 /// What the seed decides about a run as a whole.
 struct Draw {
@@ -34,17 +38,28 @@ struct Draw {
     // A third of the runs have no incident, so that the operator's mistakes meet a sound cluster.
     kind = random.below(3) == 0 ? Kind::none : static_cast<Kind>(1 + random.below(Incident::kKinds - 1));
     if (kind == Kind::wiped_founder && random.below(2) == 0) kind = Kind::old_image;
+    if (!stage.allows(name_of(kind))) kind = named_kind(stage);
     const Stamps stamps = stage.service.stamps_commands;
     if (kind == Kind::upgrade && stamps == Stamps::always) kind = Kind::none;  // the old release has no stamps
     const bool draws_stamps = kind != Kind::upgrade && stage.stream(Draws::order, 1).below(3) == 0;
     stamps_commands = stamps == Stamps::always || (stamps == Stamps::sometimes && draws_stamps);
     founders = 3 + random.below(2);
     has_mistakes = kind == Kind::none ? random.below(8) != 0 : kind != Kind::upgrade && random.below(8) == 0;
+    if (stage.only_faults) has_mistakes = kind != Kind::upgrade && stage.allows(kMistakes);
     moves_back = kind == Kind::none && founders == 4 && stage.stream(Draws::trial, 1).below(4) == 0;
     is_durable = random.below(5) == 0;
     read_group = {1 + random.below(3)};
     holds_log = random.below(2) == 0;
     ticks = options.seconds ? static_cast<std::uint64_t>(*options.seconds * (1s / kTick)) : has_mistakes ? 320 : 240;
+  }
+
+  /// Returns one of the incidents that the options name.
+  static Kind named_kind(const Stage& stage) {
+    std::vector<Kind> named;
+    for (std::uint64_t each = 1; each < Incident::kKinds; ++each) {
+      if (stage.allows(name_of(static_cast<Kind>(each)))) named.push_back(static_cast<Kind>(each));
+    }
+    return named.empty() ? Kind::none : named.at(stage.stream(Draws::trial, 2).below(named.size()));
   }
 
   RandomStream random;
@@ -61,7 +76,13 @@ struct Draw {
 
 class Run {
  public:
-  Run(Stage& stage, const Draw& draw) : draw_(draw), random_(draw.random), fleet_(stage, draw.founders) {}
+  /// `events` gets the numbers of the faults and mistakes that happen.
+  Run(Stage& stage, const Draw& draw, const SimulateOptions& options, std::vector<std::uint64_t>& events)
+      : draw_(draw),
+        options_(options),
+        events_(events),
+        random_(draw.random),
+        fleet_(stage, draw.founders, neighbours_for(draw.kind)) {}
   /// The tasks of the hosts refer to the other members.
   ~Run() { fleet_.end(); }
   Run(const Run&) = delete;
@@ -85,6 +106,7 @@ class Run {
       host.setup.replace_after = replace_after;
       if (has_zones) host.setup.zone = std::to_string(host.id().value % 3);
     }
+    incident_.set_up();
     faults_.draw_background();
     const bool is_old = incident_.kind == Kind::upgrade;
     for (NodeId id{1}; id.value <= draw_.founders; ++id.value) is_old ? faults_.start_old(id) : faults_.start(id);
@@ -109,14 +131,15 @@ class Run {
       if (tick > begin_at && tick < strike_at) incident_.prepare();
       if (tick == strike_at && !incident_.strike()) ++strike_at;
       if (tick == mistake_at) {
-        mistakes_.make_one();
+        happen(2 * tick + 1, [this] { mistakes_.make_one(); });
         mistake_at += 60 + random_.below(200);
       }
       mistakes_.tend();
-      if (random_.below(fault_pause) == 0) faults_.inject();
+      if (random_.below(fault_pause) == 0) happen(2 * tick + 2, [&] { faults_.inject(2 * tick + 2); });
       if (random_.below(6) == 0) faults_.end_some();
       if (random_.below(8) == 0) calls_.change_something();
       if (random_.below(40) == 0) mistakes_.clean_up();
+      calls_.delete_what_is_safe();
       if (random_.below(32) == 0) calls_.tune_something();
       clients_.tend();
       clients_.send_in_order();
@@ -128,9 +151,22 @@ class Run {
       fleet_.run_for(kTick);
     }
     if (strike_at >= draw_.ticks) incident_.give_up();
+    incident_.end();
+  }
+
+  void happen(std::uint64_t event, const std::function<void()>& act) {
+    const std::optional<std::vector<std::uint64_t>>& only = options_.only_events;
+    if (only && std::find(only->begin(), only->end(), event) == only->end()) return;
+    std::vector<std::string>& plan = fleet_.stage.plan;
+    const std::size_t before = plan.size();
+    act();
+    events_.push_back(event);
+    if (plan.size() > before) plan[before].insert(0, fmt::format("#{} ", event));
   }
 
   const Draw draw_;
+  const SimulateOptions& options_;
+  std::vector<std::uint64_t>& events_;
   RandomStream random_;
   Fleet fleet_;
   PassingFaults faults_{fleet_};
@@ -145,17 +181,11 @@ class Run {
 
 }  // namespace
 
-std::string replay_of(const SimulateOptions& options, std::uint64_t seed) {
-  const bool is_code = options.replay_command.empty();
-  std::string replay = is_code ? fmt::format(
-                                     "SimulateOptions options; options.first_seed = {}; options.hosts = true; "
-                                     "options.placement = true;",
-                                     seed)
-                               : fmt::format("{} --seed {} --placement", options.replay_command, seed);
-  if (!options.specification) replay += is_code ? " options.specification = false;" : " --no-specification";
-  if (options.seconds && is_code) replay += fmt::format(" options.seconds = {};", *options.seconds);
-  if (options.seconds && !is_code) replay += fmt::format(" --seconds {}", *options.seconds);
-  return replay;
+std::vector<std::string> fault_names() {
+  std::vector<std::string> names = PassingFaults::kinds();
+  for (std::uint64_t each = 1; each < Incident::kKinds; ++each) names.emplace_back(name_of(static_cast<Kind>(each)));
+  names.emplace_back(kMistakes);
+  return names;
 }
 
 bool has_placement(const Service& service, const SimulateOptions& options, std::uint64_t seed) {
@@ -166,7 +196,7 @@ bool has_placement(const Service& service, const SimulateOptions& options, std::
 
 RunResult run_seed(const Service& service, const SimulateOptions& options, std::uint64_t seed, Watcher* watcher,
                    std::function<void(std::string_view)> on_line) {
-  Stage stage{service, seed, options.specification, watcher, std::move(on_line)};
+  Stage stage{service, seed, options.specification, watcher, std::move(on_line), options.faults};
   const Draw draw(stage, options);
   if (draw.is_durable && service.handles_disk_errors) stage.service = with_stored_state(service, seed);
   if (draw.holds_log) stage.held_group = draw.read_group;
@@ -175,8 +205,13 @@ RunResult run_seed(const Service& service, const SimulateOptions& options, std::
   stage.trace(fmt::format("{} first hosts, incident {}, {} mistakes, {} states", draw.founders, name_of(draw.kind),
                           draw.has_mistakes ? "with" : "without", stage.service.machine ? "volatile" : "durable"));
   RunResult result;
+  result.seconds = std::chrono::duration<double>(kTick).count() * static_cast<double>(draw.ticks);
+  result.faults = PassingFaults::kinds();
+  std::erase_if(result.faults, [&stage](const std::string& name) { return !stage.allows(name); });
+  if (draw.kind != Kind::none) result.faults.emplace_back(name_of(draw.kind));
+  if (draw.has_mistakes) result.faults.emplace_back(kMistakes);
   try {
-    Run run(stage, draw);
+    Run run(stage, draw, options, result.events);
     run.run();
     result.trial.requests = run.requests();
     result.trial.crashes = stage.crashes;
@@ -191,16 +226,9 @@ RunResult run_seed(const Service& service, const SimulateOptions& options, std::
   trial.faults = std::move(stage.faults);
   trial.marks = std::move(stage.marks);
   trial.waivers = std::move(stage.waivers);
-  if (const std::optional<BrokenRule>& broken = stage.verdicts.first()) {
-    const double at = std::chrono::duration<double>(broken->time.time_since_epoch()).count();
-    const std::size_t faults = stage.plan.size();
-    result.violation = {seed,
-                        broken->invariant,
-                        fmt::format("at {:.6f} s: {}", at, broken->sentence),
-                        replay_of(options, seed),
-                        std::move(stage.plan),
-                        faults};
-  }
+  result.plan = std::move(stage.plan);
+  if (const std::optional<BrokenRule>& broken = stage.verdicts.first())
+    trial.finding = Finding{broken->invariant, broken->sentence, broken->time};
   return result;
 }
 

@@ -8,21 +8,26 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace libraft::testkit::placed {
 
 /// Returns true if the run of this seed has a placement.
 [[nodiscard]] bool has_placement(const Service& service, const SimulateOptions& options, std::uint64_t seed);
 
-/// See FailedRun::replay.
-[[nodiscard]] std::string replay_of(const SimulateOptions& options, std::uint64_t seed);
+/// Returns the names that SimulateOptions::faults may have.
+[[nodiscard]] std::vector<std::string> fault_names();
 
 struct RunResult {
   TrialResult trial;
-  std::optional<FailedRun> violation;
+  // What a smaller run may leave out.
+  std::vector<std::string> faults = {};
+  std::vector<std::uint64_t> events = {};
+  double seconds = 0;
+
+  std::vector<std::string> plan = {};  ///< see Stage
 };
 
 /// `watcher` and `on_line` may be null; see Stage. An exception from the service becomes a violation.

@@ -28,19 +28,21 @@ RoutedClients::RoutedClients(Fleet& fleet)
       ordered_group_{!service_.client && order_random_.below(3) == 0 ? order_random_.between(1, 3) : 0} {
   for (GroupId group{1}; group.value <= kGroups; ++group.value) {
     for (std::uint64_t id = 1; id <= kClientsOfGroup; ++id)
-      clients_.emplace(group, Client{service_.client ? service_.client(id) : nullptr});
+      clients_.emplace(std::pair(false, group), Client{service_.client ? service_.client(id) : nullptr});
+    if (!fleet.neighbours.empty())
+      clients_.emplace(std::pair(true, group), Client{service_.client ? service_.client(1) : nullptr});
   }
 }
 
-RoutedClients::Client* RoutedClients::idle_client(GroupId group) {
-  for (auto [client, last] = clients_.equal_range(group); client != last; ++client) {
+RoutedClients::Client* RoutedClients::idle_client(const SimulatedHost& through, GroupId group) {
+  for (auto [client, last] = clients_.equal_range({is_neighbour(through.id()), group}); client != last; ++client) {
     if (!client->second.waits) return &client->second;
   }
   return nullptr;
 }
 
 void RoutedClients::send(SimulatedHost& through, GroupId group) {
-  Client* const client = idle_client(group);
+  Client* const client = idle_client(through, group);
   if (client != nullptr && through.cluster() != nullptr) begin(through, group, *client, true);
 }
 
@@ -57,7 +59,7 @@ void RoutedClients::send_in_order() {
     routing::Router& router = ordered_at_->cluster()->router_of(ordered_group_);
     client.emplace(router.sequencer(ordered_group_, std::chrono::seconds(3)), [this](std::string sentence) {
       // A client cannot know that its group has gone back.
-      if (fleet_.site.watch(ordered_group_).is_checked()) fleet_.stage.fail("iU9", std::move(sentence));
+      if (fleet_.site.watch(ordered_group_).has_one_history()) fleet_.stage.fail("iU9", std::move(sentence));
     });
   }
   for (std::uint64_t left = order_random_.between(1, 4); left > 0 && client && client->open() < 16; --left)
@@ -66,17 +68,18 @@ void RoutedClients::send_in_order() {
 
 std::optional<std::uint64_t> RoutedClients::write(SimulatedHost& through, GroupId group) {
   tend();
-  if (!fleet_.run_until([&] { return idle_client(group) != nullptr; }, kResultPatience) || through.cluster() == nullptr)
+  if (!fleet_.run_until([&] { return idle_client(through, group) != nullptr; }, kResultPatience) ||
+      through.cluster() == nullptr)
     return std::nullopt;
   const std::uint64_t number = fleet_.site.ledger.next_write();
-  const std::uint64_t id = begin(through, group, *idle_client(group), false);
+  const std::uint64_t id = begin(through, group, *idle_client(through, group), false);
   fleet_.run_until([&] { return !requests_.contains(id) || !through.is_up(); }, kResultPatience);
   return last_acknowledged_ == id ? std::optional(number) : std::nullopt;
 }
 
 std::uint64_t RoutedClients::begin(SimulatedHost& through, GroupId group, Client& client, bool may_read) {
   const std::uint64_t id = ++operations_;
-  Request& request = requests_[id] = {group, &client, through.lives(), {}, {}};
+  Request& request = requests_[id] = {group, &client, &through, through.lives(), {}, {}};
   Operation& operation = request.operation;
   operation.id = operation.client = id;
   operation.at = through.id();
@@ -89,11 +92,11 @@ std::uint64_t RoutedClients::begin(SimulatedHost& through, GroupId group, Client
     operation.is_linearizable = !client.ordered || !service_.key_value || order_random_.below(2) == 0;
     request.given = Bytes(operation.query = *query);
   } else {
-    request.write = fleet_.site.ledger.begin(group);
+    request.write = fleet_.site.ledger.begin(group, {through.id(), through.placement()});
     request.given = client.own ? client.own->command(random_, id) : service_.command(random_, id);
     operation.command = tagged_command(request.write, request.given);
   }
-  if (Checks* const checks = fleet_.site.watch(group).checks()) checks->on_invoked(operation);
+  if (!is_neighbour(through.id())) fleet_.site.watch(group).on_invoked(operation);
   if (client.ordered) {
     client.ordered->send(operation, std::bind_front(&RoutedClients::end, this, id));
     return id;
@@ -115,28 +118,27 @@ void RoutedClients::end(std::uint64_t id, std::error_code error, const Applied& 
                                  error ? error.message() : fmt::format("entry {}", applied.index.value)));
   completed_ += error ? 0u : 1u;
   if (!error) last_acknowledged_ = id;
-  if (request.write != 0) fleet_.site.ledger.end(request.write, error, applied.index);
+  if (request.write != 0) fleet_.site.ledger.end(request.write, error, applied.index, request.host->placement());
   GroupWatch& watch = fleet_.site.watch(request.group);
-  if (error == errc::session_expired && watch.is_checked())
+  const bool is_watched = !is_neighbour(request.host->id());
+  if (error == errc::session_expired && is_watched && watch.has_one_history())
     fleet_.stage.fail("iU10", fmt::format("operation {} has lost its session, although its host runs", id));
   // That is how a router refuses a group that no host has.
   const testkit::Outcome outcome{error == errc::invalid_argument ? errc::no_leader : error, applied};
-  if (Checks* const checks = watch.checks()) checks->on_ended(request.operation, outcome);
-  watch.report();
+  if (is_watched) watch.on_ended(request.operation, outcome);
   if (!std::exchange(request.client->waits, false)) return;
   const bool is_write = request.write != 0;
   const std::string objection =
       request.client->own->on_result({request.given, !is_write, true, is_write, outcome.error, applied});
   // A client cannot know that its group has gone back.
-  if (!objection.empty() && watch.is_checked())
+  if (!objection.empty() && is_watched && watch.has_one_history())
     fleet_.stage.fail("iR4", fmt::format("group {}: {}", request.group.value, objection));
 }
 
 void RoutedClients::tend() {
   std::vector<std::uint64_t> orphans;
   for (const auto& [id, request] : requests_) {
-    const SimulatedHost& host = fleet_.host(request.operation.at);
-    if (!host.is_up() || host.lives() != request.life) orphans.push_back(id);
+    if (!request.host->is_up() || request.host->lives() != request.life) orphans.push_back(id);
   }
   for (const std::uint64_t id : orphans) end(id, errc::interrupted, {});
 }

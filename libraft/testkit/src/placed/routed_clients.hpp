@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <system_error>
+#include <utility>
 
 namespace libraft::testkit::placed {
 
@@ -38,13 +39,14 @@ class LIBRAFT_EXPORT RoutedClients {
   struct Request {
     GroupId group;
     Client* client = nullptr;
-    std::uint64_t life = 0;  ///< of its host
+    const SimulatedHost* host = nullptr;
+    std::uint64_t life = 0;  ///< of that host
     Operation operation;
     Bytes given;              ///< the command or query of the service
     std::uint64_t write = 0;  ///< zero for a query
   };
 
-  [[nodiscard]] Client* idle_client(GroupId group);
+  [[nodiscard]] Client* idle_client(const SimulatedHost& through, GroupId group);
   /// Returns the id of the operation.
   std::uint64_t begin(SimulatedHost& through, GroupId group, Client& client, bool may_read);
   void end(std::uint64_t id, std::error_code error, const Applied& applied);
@@ -56,9 +58,9 @@ class LIBRAFT_EXPORT RoutedClients {
   const GroupId ordered_group_;  // zero: this run has no ordered client
   Client ordered_;
   SimulatedHost* ordered_at_ = nullptr;
-  std::uint64_t ordered_life_ = 0;  // of that host
-  std::multimap<GroupId, Client> clients_;
-  std::map<std::uint64_t, Request> requests_;  // by operation
+  std::uint64_t ordered_life_ = 0;                           // of that host
+  std::multimap<std::pair<bool, GroupId>, Client> clients_;  // a second cluster has its own
+  std::map<std::uint64_t, Request> requests_;                // by operation
   std::uint64_t operations_ = 0;
   std::uint64_t completed_ = 0;
   std::uint64_t last_acknowledged_ = 0;  // an operation

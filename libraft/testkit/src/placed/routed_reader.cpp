@@ -62,12 +62,12 @@ std::shared_ptr<RoutedReader::Read> RoutedReader::begin(SimulatedHost& through) 
 void RoutedReader::take(const Read& read) {
   const WriteLedger& ledger = fleet_.site.ledger;
   // A reader cannot know that its group has got another history.
-  const bool has_one_history = fleet_.site.watch(group_).is_checked();
+  const bool has_one_history = fleet_.site.watch(group_).has_one_history();
   next_ = read.batch.next;
   for (const CommittedCommand& each : read.batch.commands) {
     if (!has_one_history) state_.reset();
-    Checks* const checks = fleet_.site.watch(group_).checks();
-    const LogHistory::Made* const made = checks != nullptr ? checks->ledger().history.find(each.id) : nullptr;
+    const LogHistory* const log = fleet_.site.watch(group_).only_log();
+    const LogHistory::Made* const made = log != nullptr ? log->find(each.id) : nullptr;
     if (made != nullptr && made->time != each.time)
       fleet_.stage.fail("iU6", fmt::format("the feed of group {} has a wrong time", group_.value));
     state_ = ledger.state_after(state_, write_in(each.command.view()).value_or(0), each.id);

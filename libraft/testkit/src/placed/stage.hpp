@@ -8,11 +8,13 @@
 
 #include <libraft/testkit/simulate.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,6 +23,11 @@
 namespace libraft::testkit::placed {
 
 inline constexpr std::uint64_t kHosts = 6;
+/// Some runs have the machines of a second cluster too. Their numbers follow those of the hosts, but their ids do not.
+inline constexpr std::uint64_t kNeighbours = 3;
+[[nodiscard]] inline bool is_neighbour(NodeId machine) {
+  return machine.value > kHosts;
+}
 /// The operator creates the groups from 1 to this one.
 inline constexpr std::uint64_t kGroups = 6;
 inline constexpr std::size_t kFactor = 3;
@@ -37,7 +44,8 @@ enum class Draws : std::uint64_t {
   ending,
   readers,
   drill,
-  order
+  order,
+  neighbours
 };
 
 struct Stage {
@@ -47,7 +55,8 @@ struct Stage {
   Watcher* watcher = nullptr;                          ///< of group 1; the others have Watcher::of_group
   std::function<void(std::string_view)> on_line = {};  ///< gets the logs of the hosts, and the steps of the run
 
-  GroupId held_group = {};  ///< its reader holds the log; may be zero
+  std::optional<std::vector<std::string>> only_faults = {};  ///< see SimulateOptions::faults
+  GroupId held_group = {};                                   ///< its reader holds the log; may be zero
   bool stamps_commands = false;
   EventHeap heap = {};
   Verdicts verdicts = {};
@@ -64,6 +73,9 @@ struct Stage {
   void fail(std::string_view invariant, std::string sentence) {
     verdicts.set_time(now());
     verdicts.report(invariant, {}, std::move(sentence));
+  }
+  [[nodiscard]] bool allows(std::string_view fault) const {
+    return !only_faults || std::find(only_faults->begin(), only_faults->end(), fault) != only_faults->end();
   }
   void trace(std::string_view line) const {
     if (on_line) on_line(line);

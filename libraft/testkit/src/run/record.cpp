@@ -72,7 +72,10 @@ RunRecord record_with_placement(const Service& service, const SimulateOptions& o
   Both both(trace, timeline);
   RunRecord record;
   const auto on_line = [&trace](std::string_view line) { trace.note(line); };
-  record.violation = placed::run_seed(service, options, options.first_seed, &both, on_line).violation;
+  placed::RunResult result = placed::run_seed(service, options, options.first_seed, &both, on_line);
+  SimulateOptions as_it_is = options;
+  as_it_is.shrink = false;
+  if (result.trial.finding) record.violation = explain(service, as_it_is, options.first_seed, std::move(result));
   const std::string verdict =
       record.violation ? with_invariant_name(record.violation->invariant) + ": " + record.violation->sentence + "\n"
                        : "";

@@ -1,12 +1,14 @@
 // Draws swarm configurations: each fault is on or off, and each option has any value that `validate` allows.
 #include "run/settings.hpp"
 
+#include "placed/placed_run.hpp"
 #include "run/faults/releases.hpp"
 #include "run/hosts/host_settings.hpp"
 
 #include <libraft/error.hpp>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -410,6 +412,11 @@ std::string validate(const Service& service, const SimulateOptions& options) {
   if (options.jobs > kJobsMax) return fmt::format("At most {} runs can be parallel.", kJobsMax);
   if (options.minutes && !(*options.minutes >= 0)) return "The number of minutes must not be negative.";
   for (const std::string& name : options.faults.value_or(std::vector<std::string>{})) {
+    if (options.placement == true) {
+      const std::vector<std::string> names = placed::fault_names();
+      if (std::find(names.begin(), names.end(), name) != names.end()) continue;
+      return fmt::format("A run with a placement has no fault named \"{}\". It has {}.", name, fmt::join(names, ", "));
+    }
     if (!fault_named(name))
       return fmt::format("There is no fault named \"{}\". See fault_kinds(), or {} --faults list.", name,
                          options.replay_command.empty() ? "raft_sim" : options.replay_command);
@@ -417,8 +424,7 @@ std::string validate(const Service& service, const SimulateOptions& options) {
   }
   if (options.placement == true && !options.hosts) return "A placement needs hosts.";
   if (options.placement == true && !has_snapshots(service)) return "A run with a placement needs snapshots.";
-  if (options.placement == true && (options.faults || options.only_events || options.nodes))
-    return "A run with a placement draws its own faults and hosts.";
+  if (options.placement == true && options.nodes) return "A run with a placement draws its own hosts.";
   if (options.hosts && options.fixed_profile) return "The fixed profile has no hosts.";
   return {};
 }

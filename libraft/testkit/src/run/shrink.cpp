@@ -18,15 +18,38 @@ Plan without(const Plan& plan, std::size_t begin, std::size_t end) {
   return rest;
 }
 
+/// A run that has failed, and what a smaller one may leave out.
+struct Failing {
+  Finding finding;
+  double seconds = 0;  ///< with faults
+  std::vector<std::string> faults;
+  Plan events;
+};
+
+Failing failing_of(const Settings& settings, const Plan& plan, const Finding& finding) {
+  Failing failing{finding, std::chrono::duration<double>(settings.under_faults).count(), {}, plan};
+  for (const Fault fault : settings.faults) failing.faults.emplace_back(name_of(fault));
+  return failing;
+}
+
+Failing failing_of(const placed::RunResult& result) {
+  Failing failing{result.trial.finding.value_or(Finding()), result.seconds, result.faults, {}};
+  for (const std::uint64_t number : result.events) failing.events.push_back({number});
+  return failing;
+}
+
 /// Searches for a smaller run that breaks the same rule.
 class Shrinker {
  public:
-  Shrinker(const Service& service, const SimulateOptions& options, std::uint64_t seed, Finding finding)
-      : service_(service), options_(options), seed_(seed), finding_(std::move(finding)) {
-    options_.nodes = settings_of(seed, options).simulation.nodes;
-  }
+  /// Returns nullopt if the run passes.
+  using Run = std::function<std::optional<Failing>(const SimulateOptions&)>;
+
+  Shrinker(SimulateOptions options, Failing failing, Run run)
+      : options_(std::move(options)), failing_(std::move(failing)), run_(std::move(run)) {}
 
   void shrink() {
+    // iT1 compares two runs of one seed, so a single run cannot show it.
+    if (!options_.shrink || failing_.finding.invariant == "iT1") return;
     shorten();
     drop_faults();
     drop_events();
@@ -34,25 +57,23 @@ class Shrinker {
   }
 
   [[nodiscard]] const SimulateOptions& options() const { return options_; }
-  [[nodiscard]] const Finding& finding() const { return finding_; }
+  [[nodiscard]] const Finding& finding() const { return failing_.finding; }
 
  private:
   bool fails(const SimulateOptions& options) {
     if (tries_left_ == 0) return false;
     --tries_left_;
-    const Settings settings = settings_of(seed_, options);
-    const TrialResult result = run_trial(service_, settings, plan_of(settings, options));
-    if (!result.finding || result.finding->invariant != finding_.invariant) return false;
-    finding_ = *result.finding;
+    std::optional<Failing> failing = run_(options);
+    if (!failing || failing->finding.invariant != finding().invariant) return false;
+    failing_ = *std::move(failing);
     options_ = options;
     return true;
   }
 
   /// Ends the phase of faults soon after the violation.
   void shorten() {
-    const Settings settings = settings_of(seed_, options_);
-    const double found_at = std::chrono::duration<double>(finding_.at - TimePoint{}).count();
-    const double now = std::chrono::duration<double>(settings.under_faults).count();
+    const double found_at = std::chrono::duration<double>(finding().at - TimePoint{}).count();
+    const double now = failing_.seconds;
     for (const double length : {1.0, std::ceil(now / 4), std::ceil(now / 2), std::ceil(found_at)}) {
       if (length >= now) continue;
       SimulateOptions shorter = options_;
@@ -62,9 +83,7 @@ class Shrinker {
   }
 
   void drop_faults() {
-    const Settings settings = settings_of(seed_, options_);
-    std::vector<std::string> names;
-    for (const Fault fault : settings.faults) names.emplace_back(name_of(fault));
+    std::vector<std::string> names = failing_.faults;
     for (std::size_t i = names.size(); i-- > 0;) {
       SimulateOptions fewer = options_;
       std::vector<std::string> rest = names;
@@ -80,10 +99,9 @@ class Shrinker {
       for (const FaultEvent& event : plan) all.push_back(event.number);
       return all;
     };
-    const Plan whole = plan_of(settings_of(seed_, options_), options_);
     std::size_t tries = tries_left_;
     static_cast<void>(shrink_plan(
-        whole,
+        failing_.events,
         [&](const Plan& plan) {
           SimulateOptions fewer = options_;
           fewer.only_events = numbers(plan);
@@ -92,10 +110,9 @@ class Shrinker {
         tries));
   }
 
-  const Service& service_;
   SimulateOptions options_;
-  std::uint64_t seed_;
-  Finding finding_;
+  Failing failing_;
+  const Run run_;
   std::size_t tries_left_ = kTriesMax;
 };
 
@@ -111,7 +128,11 @@ SimulateOptions without_drawn_nodes(const SimulateOptions& options, std::uint64_
 
 std::string replay_as_command(const SimulateOptions& options, std::uint64_t seed) {
   std::string command = fmt::format("{} --seed {}", options.replay_command, seed);
-  if (options.hosts) command += options.placement == false ? " --hosts --no-placement" : " --hosts";
+  if (options.placement == true) {
+    command += " --placement";
+  } else if (options.hosts) {
+    command += options.placement == false ? " --hosts --no-placement" : " --hosts";
+  }
   if (options.fixed_profile) command += " --profile fixed";
   if (!options.specification) command += " --no-specification";
   if (options.nodes) command += fmt::format(" --nodes {}", *options.nodes);
@@ -130,7 +151,7 @@ std::string replay_as_command(const SimulateOptions& options, std::uint64_t seed
 std::string replay_as_code(const SimulateOptions& options, std::uint64_t seed) {
   std::string code = fmt::format("SimulateOptions options; options.first_seed = {};", seed);
   if (options.hosts) code += " options.hosts = true;";
-  if (options.hosts && options.placement == false) code += " options.placement = false;";
+  if (options.hosts && options.placement) code += fmt::format(" options.placement = {};", *options.placement);
   if (options.fixed_profile) code += " options.fixed_profile = true;";
   if (!options.specification) code += " options.specification = false;";
   if (options.nodes) code += fmt::format(" options.nodes = {};", *options.nodes);
@@ -145,6 +166,15 @@ std::string replay_as_code(const SimulateOptions& options, std::uint64_t seed) {
         fmt::format(" options.only_events = std::vector<std::uint64_t>{{{}}};", fmt::join(*options.only_events, ", "));
   }
   return code;
+}
+
+FailedRun failed_run(const Finding& finding, const SimulateOptions& replay, std::uint64_t seed) {
+  const double at = std::chrono::duration<double>(finding.at.time_since_epoch()).count();
+  return {seed,
+          finding.invariant,
+          fmt::format("at {:.6f} s: {}", at, finding.sentence),
+          (replay.replay_command.empty() ? replay_as_code : replay_as_command)(replay, seed),
+          {}};
 }
 
 }  // namespace
@@ -175,23 +205,42 @@ Plan shrink_plan(Plan plan, const std::function<bool(const Plan&)>& fails, std::
 
 FailedRun explain(const Service& service, const SimulateOptions& options, const Settings& settings, const Plan& plan,
                   const Finding& finding) {
-  Shrinker shrinker(service, options, settings.seed, finding);
-  // iT1 compares two runs of one seed, so a single run cannot show it.
-  if (options.shrink && finding.invariant != "iT1") shrinker.shrink();
-  FailedRun violation;
-  violation.seed = settings.seed;
-  violation.invariant = shrinker.finding().invariant;
-  violation.sentence =
-      fmt::format("at {:.6f} s: {}", static_cast<double>(shrinker.finding().at.time_since_epoch().count()) / 1e9,
-                  shrinker.finding().sentence);
+  SimulateOptions sized = options;
+  sized.nodes = settings_of(settings.seed, options).simulation.nodes;
+  Shrinker shrinker(sized, failing_of(settings, plan, finding), [&](const SimulateOptions& fewer) {
+    const Settings smaller = settings_of(settings.seed, fewer);
+    const Plan events = plan_of(smaller, fewer);
+    const TrialResult result = run_trial(service, smaller, events);
+    return result.finding ? std::optional(failing_of(smaller, events, *result.finding)) : std::nullopt;
+  });
+  shrinker.shrink();
   const SimulateOptions replay =
       options.nodes ? shrinker.options() : without_drawn_nodes(shrinker.options(), settings.seed);
-  violation.replay = (options.replay_command.empty() ? replay_as_code : replay_as_command)(replay, settings.seed);
+  FailedRun violation = failed_run(shrinker.finding(), replay, settings.seed);
   violation.plan_before = plan.size();
   const Settings small = settings_of(settings.seed, shrinker.options());
   for (const FaultEvent& event : plan_of(small, shrinker.options())) {
     violation.plan.push_back(to_string(event, small.simulation.nodes));
   }
+  return violation;
+}
+
+FailedRun explain(const Service& service, const SimulateOptions& options, std::uint64_t seed,
+                  placed::RunResult result) {
+  SimulateOptions with_placement = options;
+  with_placement.placement = true;
+  const std::size_t plan_before = result.plan.size();
+  const Failing first = failing_of(result);
+  Shrinker shrinker(with_placement, first, [&](const SimulateOptions& fewer) -> std::optional<Failing> {
+    placed::RunResult smaller = placed::run_seed(service, fewer, seed);
+    if (!smaller.trial.finding || smaller.trial.finding->invariant != first.finding.invariant) return std::nullopt;
+    result = std::move(smaller);
+    return failing_of(result);
+  });
+  shrinker.shrink();
+  FailedRun violation = failed_run(shrinker.finding(), shrinker.options(), seed);
+  violation.plan = std::move(result.plan);
+  violation.plan_before = plan_before;
   return violation;
 }
 

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <mutex>
 #include <stdexcept>
@@ -40,6 +41,12 @@ class Sweep {
     for (std::thread& thread : threads) thread.join();
     std::sort(report_.violations.begin(), report_.violations.end(),
               [](const FailedRun& a, const FailedRun& b) { return a.seed < b.seed; });
+    // A waiver that only one kind of run can use must not hide behind the runs of the other kind.
+    for (SimulateReport& kind : kinds_) {
+      kind.first_seed = report_.first_seed;
+      for (FailedRun& violation : judge_waivers(service_, options_, kind, report_.seeds))
+        report_.violations.push_back(std::move(violation));
+    }
     report_.simulated_hours = std::chrono::duration<double, std::ratio<3600>>(simulated_).count();
     report_.real_seconds = seconds_so_far();
     return std::move(report_);
@@ -67,17 +74,19 @@ class Sweep {
     }
     std::optional<FailedRun> violation;
     if (result.finding) violation = explain(service_, options_, settings, plan, *result.finding);
-    add(result, is_twice, std::move(violation));
+    add(result, false, is_twice, std::move(violation));
   }
 
   void run_with_placement(std::uint64_t seed) {
     placed::RunResult result = placed::run_seed(service_, options_, seed);
     const bool is_twice = seed % kTwiceEvery == 1;
-    if (is_twice && !result.violation &&
+    if (is_twice && !result.trial.finding &&
         placed::run_seed(service_, options_, seed).trial.trace_hash != result.trial.trace_hash) {
-      result.violation = {seed, "iT1", "two runs of the same seed differ", placed::replay_of(options_, seed), {}};
+      result.trial.finding = Finding{"iT1", "two runs of the same seed differ", TimePoint{}};
     }
-    add(result.trial, is_twice, std::move(result.violation));
+    std::optional<FailedRun> violation;
+    if (result.trial.finding) violation = explain(service_, options_, seed, result);
+    add(result.trial, true, is_twice, std::move(violation));
   }
 
   std::optional<std::uint64_t> take_seed() {
@@ -89,7 +98,7 @@ class Sweep {
     return next_++;
   }
 
-  void add(const TrialResult& result, bool is_twice, std::optional<FailedRun> violation) {
+  void add(const TrialResult& result, bool has_placement, bool is_twice, std::optional<FailedRun> violation) {
     const std::lock_guard lock(mutex_);
     ++report_.seeds;
     simulated_ += result.simulated;
@@ -101,7 +110,11 @@ class Sweep {
     for (const auto& [effect, count] : result.effects) report_.effects[effect] += count;
     for (const auto& [mark, count] : result.marks) report_.marks[mark] += count;
     for (const auto& [pair, count] : result.pairs) report_.pairs[pair] += count;
-    for (const Waiver waiver : result.waivers) ++report_.waivers[std::string(kind_of(waiver).name)];
+    SimulateReport& of_kind = kinds_.at(has_placement ? 1 : 0);
+    ++of_kind.seeds;
+    for (const Waiver waiver : result.waivers) {
+      for (SimulateReport* each : {&report_, &of_kind}) ++each->waivers[std::string(kind_of(waiver).name)];
+    }
     if (violation) report_.violations.push_back(*std::move(violation));
   }
 
@@ -116,6 +129,7 @@ class Sweep {
   std::uint64_t next_;
   Duration simulated_{};
   SimulateReport report_;
+  std::array<SimulateReport, 2> kinds_;  // the runs and waivers without a placement, and with one
 };
 
 /// Sessions need submit(). No run has two nodes with the same id, or loses a majority of the disks. Only the fault
@@ -160,8 +174,6 @@ SimulateReport simulate(const Service& service, const SimulateOptions& options) 
   drop_impossible_marks(report, service);
   if (!has_snapshots(service)) drop_marks_of_snapshots(report);
   if (options.hosts) drop_marks_of_one_group(report);
-  for (FailedRun& violation : judge_waivers(service, options, report))
-    report.violations.push_back(std::move(violation));
   for (FailedRun& violation : judge_pairs(service, options, report)) report.violations.push_back(std::move(violation));
   return report;
 }

@@ -1,7 +1,7 @@
 // Waivers: the places where a run helps the cluster, or leaves out a check, because of what its faults have caused.
 // A bug could hide behind each of them, so a search counts the runs that use one, and bounds their share.
 //
-//   iT3  no waiver exceeds its share of the runs of a search
+//   iT3  no waiver exceeds its share of the runs of a search. Runs with a placement and without count apart
 #pragma once
 
 #include <libraft/testkit/simulate.hpp>
@@ -29,7 +29,7 @@
   ROW(group_abandoned, 1, "A further group is late, and is excused because of damage that was found since.") \
   ROW(group_excused, 30, "A further group need not make progress, because its healed nodes are no quorum.") \
   ROW(group_given_up, 3, "The operator deletes a group, because it has no replica to recover from and no backup.") \
-  ROW(history_unchecked, 40, "Only the rules iM apply to a group from now on, because it may get a second history.") \
+  ROW(history_unchecked, 4, "Only the rules iM apply to a history, because an old copy or a fork takes part in it.") \
   ROW(last_copy_skipped, 1, "No write is reduced to its last copy, because a node is still impaired.") \
   ROW(last_copy_spared, 1, "No write is reduced to its last copy, because a bare majority did not store it.") \
   ROW(leader_unreachable, 1, "The clients turn to the leader itself, because its stored address is wrong.") \
@@ -47,7 +47,6 @@
   ROW(renewal_skipped, 1, "No host rewrites its log, because the chosen one is still impaired.") \
   ROW(replacement_skipped, 2, "The broken nodes are not replaced, because a healed node is still impaired.") \
   ROW(restarted_to_find_damage, 7, "A node without a scrub is restarted, so that it finds its damage.") \
-  ROW(rival_evicted, 3, "The operator chooses one of two placements, and takes the disks of the other out.") \
   ROW(slow_leader_stopped, 1, "A leader with a slow disk is stopped, because the clients make no progress.") \
   ROW(small_log_kept, 1, "A group on a full volume keeps covered entries, because they are few for its host.") \
   ROW(state_deleted, 4, "A durable state is deleted, because it is ahead of its damaged log.") \
@@ -87,9 +86,9 @@ inline constexpr std::uint64_t kWaiverRunsMin = 200;
 inline constexpr std::uint64_t kWaiverMarginRuns = 5;
 
 /// Returns a violation for each waiver that exceeds its share. The shares hold only for a service that asks for them,
-/// and only if the seeds decide the runs.
+/// and only if the seeds decide the runs. `report` has the runs of one kind, out of a search of `seeds`.
 [[nodiscard]] std::vector<FailedRun> judge_waivers(const Service& service, const SimulateOptions& options,
-                                                   const SimulateReport& report);
+                                                   const SimulateReport& report, std::uint64_t seeds);
 /// Returns a violation for each pair of features that has never met. It applies to the same searches, without hosts.
 [[nodiscard]] std::vector<FailedRun> judge_pairs(const Service& service, const SimulateOptions& options,
                                                  const SimulateReport& report);

@@ -8,6 +8,7 @@
 #include <libraft/storage.hpp>
 #include <libraft/types.hpp>
 
+#include <cstddef>
 #include <memory>
 #include <vector>
 
@@ -18,6 +19,8 @@ class Watchers {
  public:
   void add(Watcher& watcher) { list_.push_back(&watcher); }
   void remove(Watcher& watcher) { std::erase(list_, &watcher); }
+  /// A watcher may call this. If `place` is a later one, `watcher` gets the present call.
+  void replace(std::size_t place, Watcher& watcher) { list_.at(place) = &watcher; }
   void clear() { list_.clear(); }
   [[nodiscard]] bool empty() const { return list_.empty(); }
 

@@ -207,10 +207,10 @@ struct SimulateOptions {
   /// docs/using/simulation.md.
   bool hosts = false;
   /// With `hosts`: whether a run has routing, a placement, and an operator who moves, recovers and restores groups.
-  /// Such a run draws its own faults and hosts, so it takes neither `faults`, `only_events` nor `nodes`, and is not
-  /// shrunk.
+  /// Such a run takes no `nodes`. It has its own kinds of `faults`, which `--placement --faults list` prints.
   ///
-  /// By default, each odd seed has a placement if Service::uses_submit is set, and neither these options nor `seconds`.
+  /// By default, each odd seed has a placement if Service::uses_submit is set, and none of `faults`, `only_events`,
+  /// `nodes` and `seconds`.
   std::optional<bool> placement = {};
 };
 

@@ -4,21 +4,106 @@
 #include "routing/replicas.hpp"
 #include "run/cluster.hpp"
 
+#include <libraft/error.hpp>
+
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <variant>
+
 namespace libraft::testkit::placed {
+namespace {
+
+/// The calls between hosts travel as messages of the placement group. No check follows the hosts of other clusters.
+bool is_between_nodes(const Message& message) {
+  return !host_rpc::is_carrier(message) && !is_neighbour(message.route.from) && !is_neighbour(message.route.to);
+}
+
+/// Returns true if the sender leads, votes or acknowledges entries.
+bool takes_part(const Message& message) {
+  const auto* const vote = std::get_if<RequestVoteReply>(&message.body);
+  const auto* const reply = std::get_if<AppendEntriesReply>(&message.body);
+  return std::holds_alternative<AppendEntries>(message.body) || (vote != nullptr && vote->granted) ||
+         (reply != nullptr && reply->accepted);
+}
+
+}  // namespace
 
 GroupWatch::GroupWatch(Stage& stage, GroupId group)
     : stage_(stage),
       group_(group),
-      model_(group == routing::kPlacementGroup ? nullptr
-                                               : for_tagged_commands(make_model(stage.service, model_files_))),
-      checks_({.model = model_.get(), .specification = stage.specification, .describe_state = describer()}) {
-  of_nodes.add(checks_);
+      trace_(stage.watcher == nullptr || group == GroupId{1} ? stage.watcher : stage.watcher->of_group(group)) {
+  History& first = add_history(true);
+  for (NodeId host{1}; host.value <= kHosts; ++host.value) replicas_.emplace_back(*this, host, first, trace_);
   of_network.add(*this);
-  Watcher* const trace =
-      stage.watcher == nullptr || group == GroupId{1} ? stage.watcher : stage.watcher->of_group(group);
-  if (trace != nullptr) of_nodes.add(*trace);
+}
+
+// Histories.
+
+void GroupWatch::expect_histories() {
+  has_one_history_ = false;
+  expect_strangers();
+}
+
+void GroupWatch::expect_strangers() {
+  for (History& history : histories_) history.checks.expect_strangers();
+}
+
+History& GroupWatch::add_history(bool has_model) {
+  const auto make = [this, has_model](FaultFileSystem& files) {
+    const bool is_of_user = group_ != routing::kPlacementGroup;
+    return has_model && is_of_user ? for_tagged_commands(make_model(stage_.service, files)) : nullptr;
+  };
+  History& history = histories_.emplace_back(
+      make, CheckOptions{.specification = false,
+                         .describe_state = describer(),
+                         .has_unread_damage = [this](NodeId host) { return on(host).is_damaged(); }});
+  if (!has_one_history_) history.checks.expect_strangers();
+  history.checks.on_time(stage_.now());
+  for (const auto& [id, operation] : open_) history.checks.on_invoked(operation);
+  return history;
+}
+
+History& GroupWatch::begin_history(const RecoveredState& state) {
+  History& history = add_history(false);
+  history.checks.inherit(state);
+  ++stage_.marks["placed_history_begun"];
+  return history;
+}
+
+/// A first voter that starts after the first commit gets a history of its own, until the leader reaches it.
+History& GroupWatch::history_to_found(const std::vector<Peer>& voters) {
+  const auto is_same = [](const Peer& a, const Peer& b) { return a.id == b.id; };
+  for (History& each : histories_) {
+    const auto has_it = [&each](const ReplicaWatch& replica) { return replica.history() == &each; };
+    if (each.checks.ledger().history.committed() == LogIndex{} &&
+        std::is_permutation(voters.begin(), voters.end(), each.first_voters.begin(), each.first_voters.end(),
+                            is_same) &&
+        std::any_of(replicas_.begin(), replicas_.end(), has_it)) {
+      return each;
+    }
+  }
+  History& history = add_history(true);
+  history.first_voters = voters;
+  return history;
+}
+
+History* GroupWatch::history_of(Incarnation member) const {
+  const auto found = members_.find(member);
+  return found != members_.end() ? found->second : nullptr;
+}
+
+void GroupWatch::give_up(History& history) {
+  if (!history.is_checked) return;
+  report();
+  history.is_checked = false;
+  stage_.trace(fmt::format("the checks of a history of group {} end", group_.value));
+  stage_.waivers.insert(Waiver::history_unchecked);
+  for (ReplicaWatch& replica : replicas_) replica.update_watchers();
+}
+
+void GroupWatch::give_up_all() {
+  for (History& history : histories_) give_up(history);
 }
 
 /// See state_describer().
@@ -34,39 +119,97 @@ DescribeState GroupWatch::describer() {
   };
 }
 
-// The calls between hosts travel as messages of the placement group.
+// Events.
+
+void GroupWatch::on_time(TimePoint now) {
+  for (History& history : histories_) history.checks.on_time(now);
+  if (trace_ != nullptr) trace_->on_time(now);
+}
 
 void GroupWatch::on_sent(const Message& message) {
-  if (!host_rpc::is_carrier(message)) of_nodes.on_sent(message);
+  if (!is_between_nodes(message)) return;
+  if (trace_ != nullptr) trace_->on_sent(message);
+  History* const history = on(message.route.from).history();
+  if (history == nullptr || !history->is_checked) return;
+  const History* const receiver = history_of(message.route.to_incarnation);
+  if (!is_request(message.body) && receiver != nullptr && receiver != history) return;
+  // An old copy is recognized only by members that have seen a later start of it.
+  const std::map<NodeId, DiskShadow>& disks = history->checks.ledger().disks;
+  const auto disk = disks.find(message.route.from);
+  if (disk != disks.end() && disk->second.is_old_copy && takes_part(message)) return give_up(*history);
+  history->checks.on_sent(message);
 }
 
 void GroupWatch::on_delivered(const Message& message) {
-  if (!host_rpc::is_carrier(message)) of_nodes.on_delivered(message);
+  if (is_between_nodes(message)) on(message.route.to).watchers.on_delivered(message);
 }
 
-void GroupWatch::report() {
-  if (!is_checked_ || !checks_.verdicts().has_violation()) return;
-  const BrokenRule broken = checks_.verdicts().first().value_or(BrokenRule());
-  const std::string place = broken.node == NodeId{} ? "" : fmt::format(" on host {}", broken.node.value);
-  stage_.fail(broken.invariant, fmt::format("group {}{}: {}", group_.value, place, broken.sentence));
-}
-
-void GroupWatch::finish() {
-  if (!is_checked_) return;
-  checks_.clients().finish();
-  report();
-  if (checks_.clients().reads_not_judged() != 0) stage_.waivers.insert(Waiver::read_unchecked);
-  if (checks_.space().has_excused()) stage_.waivers.insert(Waiver::small_log_kept);
-  for (const auto& [mark, times] : checks_.marks()) {
-    if (times != 0) stage_.marks[std::string(mark)] += times;
+void GroupWatch::on_invoked(const Operation& operation) {
+  open_.emplace(operation.id, operation);
+  for (History& history : histories_) {
+    if (history.is_checked) history.checks.on_invoked(operation);
   }
 }
 
-void GroupWatch::end_checks() {
-  finish();
-  stage_.waivers.insert(Waiver::history_unchecked);
-  of_nodes.remove(checks_);
-  is_checked_ = false;
+void GroupWatch::on_ended(const Operation& operation, const Outcome& outcome) {
+  open_.erase(operation.id);
+  const History* const source = outcome.error ? nullptr : source_of(operation, outcome.applied);
+  for (History& history : histories_) {
+    const bool is_told = outcome.error || &history == source;
+    if (history.is_checked) history.checks.on_ended(operation, is_told ? outcome : Outcome{errc::interrupted, {}});
+  }
+  report();
+}
+
+const History* GroupWatch::source_of(const Operation& operation, const Applied& applied) const {
+  if (histories_.size() == 1) return &histories_.front();
+  const History* source = nullptr;
+  for (const History& each : histories_) {
+    const LogHistory& log = each.checks.ledger().history;
+    const LogHistory::Made* const made = log.find({applied.index, applied.term});
+    const bool is_committed = applied.index > log.unknown() && applied.index <= log.committed();
+    const bool has_it = is_committed && (operation.kind != Operation::Kind::write ||
+                                         (made != nullptr && made->chain == log.committed_at(applied.index).chain &&
+                                          made->command == content_hash(operation.command.view())));
+    if (each.is_checked && !has_it) continue;
+    if (source != nullptr) return nullptr;
+    source = &each;
+  }
+  return source;
+}
+
+// Verdicts.
+
+void GroupWatch::fail(std::string_view invariant, NodeId host, std::string_view sentence) {
+  const std::string place = host == NodeId{} ? "" : fmt::format(" on host {}", host.value);
+  stage_.fail(invariant, fmt::format("group {}{}: {}", group_.value, place, sentence));
+}
+
+void GroupWatch::report() {
+  for (const History& history : histories_) {
+    const std::optional<BrokenRule>& broken = history.checks.verdicts().first();
+    if (broken && history.is_checked) fail(broken->invariant, broken->node, broken->sentence);
+  }
+}
+
+void GroupWatch::check_durability(NodeId host) {
+  History* const history = on(host).history();
+  if (history != nullptr && history->is_checked) history->checks.finish();
+}
+
+void GroupWatch::finish() {
+  for (History& history : histories_) finish(history);
+  report();
+}
+
+void GroupWatch::finish(History& history) {
+  Checks& checks = history.checks;
+  if (history.is_checked) checks.clients().finish();
+  if (checks.clients().reads_not_judged() != 0) stage_.waivers.insert(Waiver::read_unchecked);
+  if (checks.space().has_excused()) stage_.waivers.insert(Waiver::small_log_kept);
+  for (const auto& [mark, times] : checks.marks()) {
+    if (times != 0) stage_.marks[std::string(mark)] += times;
+  }
 }
 
 }  // namespace libraft::testkit::placed

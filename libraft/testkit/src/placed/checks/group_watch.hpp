@@ -1,51 +1,83 @@
-// GroupWatch: applies the checks of a single cluster to one group of the hosts, while its replicas come and go.
+// GroupWatch: applies the checks of a single cluster to each history of one group, while its replicas come and go.
 //
-// Those checks know one history. So they end when the group may get a second one, which counts as a waiver.
+// ReplicaWatch says which history a replica belongs to. The checks of a history end only if replicas of two histories
+// work together, which counts as a waiver.
 #pragma once
 
-#include "checks/checks.hpp"
+#include "placed/checks/history.hpp"
 #include "placed/checks/recorded_machine.hpp"
+#include "placed/checks/replica_watch.hpp"
 #include "placed/stage.hpp"
-#include "simulation/simulation_watchers.hpp"
 
+#include <cstdint>
+#include <deque>
 #include <map>
-#include <memory>
-#include <optional>
-#include <string>
+#include <string_view>
+#include <vector>
 
 namespace libraft::testkit::placed {
 
-class GroupWatch final : private Watcher {
+class GroupWatch final : public Watcher {
  public:
   GroupWatch(Stage& stage, GroupId group);
   GroupWatch(const GroupWatch&) = delete;
   GroupWatch& operator=(const GroupWatch&) = delete;
 
-  [[nodiscard]] bool is_checked() const { return is_checked_; }
-  /// Returns null after end_checks().
-  [[nodiscard]] Checks* checks() { return is_checked_ ? &checks_ : nullptr; }
-  /// Do not call it from a watcher.
-  void end_checks();
+  [[nodiscard]] ReplicaWatch& on(NodeId host) { return replicas_.at(host.value - 1); }
+  [[nodiscard]] bool has_one_history() const { return has_one_history_; }
+  /// Returns null unless has_one_history().
+  [[nodiscard]] const LogHistory* only_log() const {
+    return has_one_history_ ? &histories_.front().checks.ledger().history : nullptr;
+  }
+  /// The group may get further histories from now on.
+  void expect_histories();
+  /// Its nodes may meet those of another cluster.
+  void expect_strangers();
+
+  void on_time(TimePoint now) override;
+  void on_invoked(const Operation& operation) override;
+  void on_ended(const Operation& operation, const Outcome& outcome) override;
   /// Passes a violation on to the stage.
   void report();
+  /// Checks that a quorum has all that the history on this host has committed.
+  void check_durability(NodeId host);
   /// Call it at the end of a run.
   void finish();
 
-  Watchers of_nodes;
+  // For ReplicaWatch.
+
+  [[nodiscard]] const Stage& stage() const { return stage_; }
+  /// See LogHistory::inherit().
+  [[nodiscard]] History& begin_history(const RecoveredState& state);
+  /// Returns the history that these voters are about to bootstrap.
+  [[nodiscard]] History& history_to_found(const std::vector<Peer>& voters);
+  void note_member(Incarnation member, History& history) { members_[member] = &history; }
+  /// Returns null if the node has none.
+  [[nodiscard]] History* history_of(Incarnation member) const;
+  void give_up(History& history);
+  void give_up_all();
+  void fail(std::string_view invariant, NodeId host, std::string_view sentence);
+
   Watchers of_network;
   std::map<NodeId, const RecordedMachine*> machines;  ///< of the nodes that run
 
  private:
   void on_sent(const Message& message) override;
   void on_delivered(const Message& message) override;
+  [[nodiscard]] History& add_history(bool has_model);
+  /// Returns the history that has given this result, or null if that is unknown.
+  [[nodiscard]] const History* source_of(const Operation& operation, const Applied& applied) const;
+  void finish(History& history);
   [[nodiscard]] DescribeState describer();
 
   Stage& stage_;
   const GroupId group_;
-  FaultFileSystem model_files_;
-  const std::unique_ptr<Model> model_;
-  Checks checks_;
-  bool is_checked_ = true;
+  Watcher* const trace_;  // may be null
+  std::deque<History> histories_;
+  std::deque<ReplicaWatch> replicas_;  // by host
+  std::map<Incarnation, History*> members_;
+  std::map<std::uint64_t, Operation> open_;  // by id
+  bool has_one_history_ = true;
 };
 
 }  // namespace libraft::testkit::placed

@@ -32,8 +32,8 @@ bool WriteLedger::has(const StoredReplica& replica, std::uint64_t number) const 
   return std::any_of(write.states.begin(), write.states.end(), is_in_log) || has(replica.snapshot, write);
 }
 
-std::uint64_t WriteLedger::begin(GroupId group) {
-  writes_.push_back({group, groups_[group].newest});
+std::uint64_t WriteLedger::begin(GroupId group, Gateway gateway) {
+  writes_.push_back({group, gateway, groups_[group].newest});
   return writes_.size() - 1;
 }
 
@@ -63,7 +63,19 @@ void WriteLedger::note_history(GroupId group, const Origin& origin) {
   history.decided_at = history.maker != nullptr ? history.maker->begun_at : stage_.now();
 }
 
-void WriteLedger::end(std::uint64_t number, std::error_code error, LogIndex index) {
+/// A host may give way while a request is open, or may not have started its placement yet.
+bool WriteLedger::is_served_by_stranger(const Write& write, Incarnation placement) const {
+  const Origin& origin = states_[write.acknowledged].origin;
+  const Gateway& gateway = write.gateway;
+  if (is_neighbour(origin.host) || is_neighbour(gateway.host))
+    return is_neighbour(origin.host) != is_neighbour(gateway.host);
+  const auto is_other = [&](Incarnation own) {
+    return own != Incarnation{} && other_clusters_.contains(own) != other_clusters_.contains(origin.placement);
+  };
+  return origin.placement != Incarnation{} && !origin.is_foreign && is_other(gateway.placement) && is_other(placement);
+}
+
+void WriteLedger::end(std::uint64_t number, std::error_code error, LogIndex index, Incarnation placement) {
   Write& write = writes_[number];
   Group& group = groups_[write.group];
   const auto fail = [&](std::string_view invariant, std::string_view what) {
@@ -78,6 +90,8 @@ void WriteLedger::end(std::uint64_t number, std::error_code error, LogIndex inde
   }
   if (write.acknowledged == 0) return fail("iM3", "is acknowledged as an entry in which no replica has executed it");
   const State& state = states_[write.acknowledged];
+  if (is_served_by_stranger(write, placement))
+    fail("iM14", fmt::format("is sent to host {}, and executed by another cluster", write.gateway.host.value));
   const bool is_same_history = state.origin.founder == states_[write.floor].origin.founder;
   // The only voter of a group takes damage to its last write for a torn write, and goes on.
   const auto is_lost_floor = [&write](const Write& each) { return each.acknowledged == write.floor && each.is_lost; };
@@ -94,7 +108,7 @@ void WriteLedger::end(std::uint64_t number, std::error_code error, LogIndex inde
       fail("iM3", "is executed without one that was acknowledged before it began");
     }
   }
-  if (!descends(group.newest, write.acknowledged) && !other_clusters_.contains(state.origin.placement))
+  if (!descends(group.newest, write.acknowledged) && !is_beside(state.origin.host, state.origin.placement))
     group.newest = write.acknowledged;
 }
 
@@ -108,7 +122,8 @@ std::optional<StateId> WriteLedger::state_after(std::optional<StateId> before, s
 LogIndex WriteLedger::acknowledged_before(GroupId group, TimePoint time) const {
   LogIndex last;
   for (const Write& write : writes_) {
-    if (write.group == group && write.ended_at < time) last = std::max(last, states_[write.acknowledged].at.index);
+    if (write.group == group && write.ended_at < time && !is_neighbour(write.gateway.host))
+      last = std::max(last, states_[write.acknowledged].at.index);
   }
   return last;
 }
@@ -227,11 +242,11 @@ bool WriteLedger::is_given_up(std::uint64_t number, const Origin& last) {
   const Write& write = writes_[number];
   const Origin& origin = states_[write.acknowledged].origin;
   Group& group = groups_[write.group];
-  if (write.is_lost || group.may_be_deleted || number < given_up_until_) return true;
+  if (write.is_lost || group.may_be_deleted) return true;
   if (is_of_old_copy(write.acknowledged, group)) return true;
   if (origin.founder == last.founder) return false;
   const History& history = group.histories[origin.founder];
-  if (origin.is_foreign || other_clusters_.contains(history.placement)) return true;
+  if (origin.is_foreign || is_beside(origin.host, history.placement)) return true;
   return std::any_of(replacements_.begin(), replacements_.end(), [&](const Replacement& each) {
     const bool replaces_history =
         each.survivors.contains(write.group) && &each != history.maker && each.ended_at >= history.decided_at;

@@ -6,6 +6,7 @@
 //   iM4  a group keeps its number of voters, and no host takes the replica of a voter away
 //   iM7  each acknowledged write is in a replica that is in its place or set aside, unless all disks that had it are
 //        lost or its group was deleted
+//   iM14 a write is acknowledged only by the cluster of the host that it was sent to
 #pragma once
 
 #include "placed/checks/stored_replicas.hpp"
@@ -27,10 +28,16 @@ namespace libraft::testkit::placed {
 
 /// Where a write is applied.
 struct Origin {
-  NodeId host;
+  NodeId host;              ///< the number of its machine
   Incarnation founder;      ///< of the history of its group
   Incarnation placement;    ///< the founder of the placement group on that host
   bool is_foreign = false;  ///< the host has left the placement of this replica
+};
+
+/// The host that a write is sent to.
+struct Gateway {
+  NodeId host;
+  Incarnation placement;
 };
 
 /// A call of the operator that may replace histories: a recovery or a restore.
@@ -50,9 +57,10 @@ class WriteLedger {
   // From the clients and the replicas.
 
   /// Returns the number of the write.
-  [[nodiscard]] std::uint64_t begin(GroupId group);
+  [[nodiscard]] std::uint64_t begin(GroupId group, Gateway gateway);
   [[nodiscard]] std::uint64_t next_write() const { return writes_.size(); }
-  void end(std::uint64_t number, std::error_code error, LogIndex index);
+  /// `placement` is the one that the gateway has by now.
+  void end(std::uint64_t number, std::error_code error, LogIndex index, Incarnation placement);
   [[nodiscard]] StateId advance(StateId before, std::uint64_t number, LogId at, const Origin& origin);
   void on_committed(GroupId group, LogIndex commit, const Configuration& members);
   /// A replica has been deleted or set aside.
@@ -75,8 +83,6 @@ class WriteLedger {
   /// So must those of a cluster beside the real one.
   void expect_other_cluster(Incarnation placement) { other_clusters_.insert(placement); }
   [[nodiscard]] bool is_other_cluster(Incarnation placement) const { return other_clusters_.contains(placement); }
-  /// The operator chooses between two placements, so each group may lose the writes so far.
-  void give_up_histories() { given_up_until_ = writes_.size(); }
   /// The result stays valid.
   Replacement& add(Replacement replacement) { return replacements_.emplace_back(std::move(replacement)); }
   /// Returns the writes that were acknowledged before `time`, and that a recovery from `replicas` can keep.
@@ -99,6 +105,7 @@ class WriteLedger {
   };
   struct Write {
     GroupId group;
+    Gateway gateway = {};
     StateId floor = 0;                 ///< the newest acknowledged state when it began
     std::vector<StateId> states = {};  ///< that it has led to
     StateId acknowledged = 0;          ///< one of them
@@ -134,6 +141,11 @@ class WriteLedger {
   /// Returns true if a placement was recovered without the write, and has chosen the old copy that leads to `last`.
   [[nodiscard]] bool has_old_copy_prevailed(std::uint64_t number, StateId last) const;
   [[nodiscard]] bool is_given_up(std::uint64_t number, const Origin& last);
+  /// Returns true for a cluster beside the real one.
+  [[nodiscard]] bool is_beside(NodeId host, Incarnation placement) const {
+    return is_neighbour(host) || other_clusters_.contains(placement);
+  }
+  [[nodiscard]] bool is_served_by_stranger(const Write& write, Incarnation placement) const;
   void note_history(GroupId group, const Origin& origin);
 
   Stage& stage_;
@@ -142,7 +154,6 @@ class WriteLedger {
   std::map<GroupId, Group> groups_;
   std::deque<Replacement> replacements_;
   std::set<Incarnation> other_clusters_;
-  std::uint64_t given_up_until_ = 0;
 };
 
 }  // namespace libraft::testkit::placed

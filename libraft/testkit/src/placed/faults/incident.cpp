@@ -1,6 +1,7 @@
 #include "placed/faults/incident.hpp"
 
 #include "core/members.hpp"
+#include "placed/faults/lost_hosts.hpp"
 #include "simulation/log_folder.hpp"
 
 #include <fmt/format.h>
@@ -46,8 +47,17 @@ std::string_view name_of(Kind kind) {
                                                                   "operator.second_founding",
                                                                   "operator.unwiped_spare",
                                                                   "disk.lost_entries",
-                                                                  "disk.damage"};
+                                                                  "disk.damage",
+                                                                  "operator.wrong_address",
+                                                                  "operator.unwiped_machine",
+                                                                  "operator.second_bootstrap",
+                                                                  "operator.import"};
   return kNames.at(static_cast<std::size_t>(kind));
+}
+
+std::vector<NodeId> neighbours_for(Kind kind) {
+  if (kind < Kind::wrong_address) return {};
+  return {{1}, {2}, {kind == Kind::wrong_address ? kHosts : 3}};
 }
 
 Incident::Incident(Kind of_kind, const Actors& actors)
@@ -58,7 +68,7 @@ Incident::Incident(Kind of_kind, const Actors& actors)
       recoveries_(actors.recoveries),
       clients_(actors.clients),
       random_(fleet_.stage.stream(Draws::event)) {
-  if (kind == Kind::unwiped_spare) calls_.spared.insert(victim_ = {kHosts});
+  if (kind == Kind::unwiped_spare || kind == Kind::wrong_address) calls_.spared.insert(victim_ = {kHosts});
   if (kind == Kind::restore) group_ = {3};
   if (kind == Kind::restore || kind == Kind::old_image || random_.below(8) == 0) calls_.single_voters = {{3}};
   if (kind == Kind::old_image) calls_.single_voters.insert({{2}, {4}});
@@ -70,13 +80,22 @@ Incident::Incident(Kind of_kind, const Actors& actors)
   }
 }
 
+void Incident::set_up() {
+  if (kind == Kind::unwiped_machine) neighbours_.run_earlier_cluster();
+}
+
+void Incident::end() {
+  if (!fleet_.neighbours.empty()) neighbours_.end();
+}
+
 bool Incident::begin() {
   if (victim_ == NodeId{}) victim_ = fleet_.any_host(random_).id();
   switch (kind) {
     case Kind::restore:
     case Kind::unwiped_spare:
+    case Kind::import:
       calls_.back_up(fleet_.any_host(random_), group_);
-      return calls_.backups.contains(group_) && (kind == Kind::restore || begin_drill());
+      return calls_.backups.contains(group_) && (kind != Kind::unwiped_spare || begin_drill());
     case Kind::swapped_disk:
     case Kind::unmounted_folder:
       return swap_disk();
@@ -122,7 +141,7 @@ bool Incident::strike() {
     case Kind::restore:
       return restore_group();
     case Kind::disaster:
-      suffer_disaster();
+      lose_two_hosts({fleet_, faults_, calls_, recoveries_, clients_}, random_);
       return true;
     case Kind::new_address:
       relocate();
@@ -145,6 +164,16 @@ bool Incident::strike() {
       return true;
     case Kind::damage:
       return damage();
+    case Kind::wrong_address:
+      neighbours_.add_host_of_trial();
+      return true;
+    case Kind::unwiped_machine:
+      return neighbours_.start_unwiped_machine();
+    case Kind::second_bootstrap:
+      return neighbours_.bootstrap_beside_cluster();
+    case Kind::import:
+      if (calls_.backups.contains(group_)) neighbours_.bootstrap_beside_import(group_);
+      return true;
   }
   return true;
 }
@@ -163,6 +192,7 @@ void Incident::give_up() {
 bool Incident::may_lose_disk() {
   for (const NodeId id : fleet_.started) {
     const SimulatedHost& each = fleet_.host(id);
+    if (fleet_.scrapped.contains(id) && id != victim_) continue;
     if (each.local() == nullptr && !(id == victim_ && is_away_)) return false;
     for (GroupId group; group.value <= kGroups; ++group.value) {
       const Status status = each.status(group);
@@ -181,6 +211,8 @@ bool Incident::may_lose_disk() {
 void Incident::take_disk() {
   fleet_.stage.strike(name_of(kind), victim_);
   host().crash();
+  host().machine.may_be_wiped = false;
+  fleet_.site.meetings.allow_leaving(victim_);
   recoveries_.on_disk_struck(victim_);
   for (const GroupId group : calls_.single_voters) fleet_.expect_histories(group);
   needs_recovery_ = needs_recovery_ || !calls_.single_voters.empty() || fleet_.placement_needs(victim_);
@@ -239,6 +271,7 @@ bool Incident::roll_back() {
   fleet_.expect_histories_everywhere();
   for (const GroupId group : calls_.single_voters) fleet_.site.ledger.expect_fork(group, victim_);
   fleet_.destroy_data([this] { host().machine.disk.restore(image_.value_or(HostImage())); });
+  for (GroupWatch& watch : fleet_.site.groups) watch.on(victim_).on_rolled_back();
   if (random_.below(2) == 0) faults_.split({victim_}, random_.between(1s, 4s));
   faults_.start(victim_);
   // Its clients have waited for it.
@@ -256,7 +289,8 @@ bool Incident::damage() {
   recoveries_.on_disk_struck(victim_);
   for (const GroupId group : calls_.single_voters) fleet_.expect_histories(group);
   needs_recovery_ = needs_recovery_ || !calls_.single_voters.empty();
-  for (const GroupWatch& watch : fleet_.site.groups) watch.of_nodes.on_damaged(victim_);
+  fleet_.site.meetings.allow_leaving(victim_);
+  for (GroupWatch& watch : fleet_.site.groups) watch.on(victim_).watchers.on_damaged(victim_);
   fleet_.destroy_data([&] {
     for (std::uint64_t count = 1 + random_.below(3); count > 0; --count) {
       const Corruption done = disk.damage();
@@ -264,7 +298,7 @@ bool Incident::damage() {
           fmt::format("damage of kind {}: {} at {}", static_cast<int>(done.kind), done.path, done.offset));
       // No superblock may have the last start of a node yet, which then takes itself for an old copy.
       for (GroupWatch& watch : fleet_.site.groups) {
-        if (done.path.ends_with(".wal")) watch.end_checks();
+        if (done.path.ends_with(".wal")) watch.on(victim_).on_start_forgotten();
       }
       // A log fails if the file that it writes is deleted.
       if (done.kind == Corruption::Kind::removal && done.path.ends_with(".wal")) faults_.note_broken(victim_);
@@ -292,7 +326,7 @@ void Incident::lose_entries() {
     LogIndex committed;
     for (const SimulatedHost& each : fleet_.hosts) committed = std::max(committed, each.status(group).commit);
     if (const auto first = cut_log(*log->storage(group), committed))
-      fleet_.site.watch(group).of_nodes.on_entries_lost(victim_, *first);
+      fleet_.site.watch(group).on(victim_).watchers.on_entries_lost(victim_, *first);
   }
   log.reset();
   static_cast<void>(host().machine.disk.disk.crash(Unsynced::kept));
@@ -310,29 +344,6 @@ void Incident::relocate() {
   }
   calls_.added.insert(victim_);
   random_.below(2) == 0 ? faults_.start(victim_) : faults_.restart_all();
-}
-
-/// Two hosts are lost in the middle of whatever goes on. The operator waits, and recovers what lacks a quorum.
-void Incident::suffer_disaster() {
-  faults_.heal();
-  for (int i = 0; i < 3; ++i) calls_.change_something();
-  fleet_.run_for(random_.between(1ms, 300ms));
-  const Duration lasts = random_.below(2) == 0 ? 12s : 60s;
-  for (int i = 0; i < 2; ++i) {
-    const NodeId id = fleet_.any_host(random_).id();
-    fleet_.stage.strike(name_of(kind), id);
-    faults_.hold_down(id, lasts);
-  }
-  fleet_.run_for(3s);
-  const auto has_ended = std::make_shared<bool>();
-  for (SimulatedHost& each : fleet_.hosts) {
-    if (!each.is_member() || each.placement() == Incarnation{}) continue;
-    Recoveries::Call call;
-    call.done = [has_ended](const hosting::Planned& /*result*/) { *has_ended = true; };
-    recoveries_.begin(each, std::move(call));
-    fleet_.run_until([&] { return *has_ended; }, 10s);
-    return;
-  }
 }
 
 // Backups, and other clusters.
@@ -378,6 +389,7 @@ void Incident::found_alone() {
   take_disk();
   fleet_.expect_histories_everywhere();
   fleet_.destroy_data([this] { host().machine.disk.restore({}); });
+  host().forget_replicas(true);
   is_away_ = true;
   host().setup.members = {{victim_, fleet_.site.addresses.at(victim_)}};
   host().setup.cluster_exists = false;

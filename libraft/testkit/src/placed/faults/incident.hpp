@@ -2,6 +2,7 @@
 // three survives the loss of only one disk. It takes a first step, and later a second one.
 #pragma once
 
+#include "placed/faults/neighbours.hpp"
 #include "placed/operator/operator.hpp"
 #include "placed/operator/recoveries.hpp"
 #include "placed/routed_clients.hpp"
@@ -31,8 +32,13 @@ class Incident {
     unwiped_spare,    ///< a host tests a backup, and then joins
     lost_entries,
     damage,
+    // See Neighbours.
+    wrong_address,
+    unwiped_machine,
+    second_bootstrap,
+    import,
   };
-  static constexpr std::uint64_t kKinds = 15;
+  static constexpr std::uint64_t kKinds = 19;
 
   struct Actors {
     Fleet& fleet;
@@ -44,6 +50,8 @@ class Incident {
 
   Incident(Kind of_kind, const Actors& actors);
 
+  /// Call it before the first host starts.
+  void set_up();
   /// Each returns false if it must not happen now.
   [[nodiscard]] bool begin();
   [[nodiscard]] bool strike();
@@ -51,6 +59,8 @@ class Incident {
   void prepare();
   /// Takes back what strike() would have.
   void give_up();
+  /// Call it when the faults end.
+  void end();
 
   [[nodiscard]] NodeId victim() const { return victim_; }
   /// Returns true if a group may have lost its quorum for good.
@@ -75,7 +85,6 @@ class Incident {
   void found_alone();
   void note_own_placement();
   void rejoin();
-  void suffer_disaster();
   void relocate();
   [[nodiscard]] bool damage();
   void lose_entries();
@@ -85,6 +94,7 @@ class Incident {
   Operator& calls_;
   Recoveries& recoveries_;
   RoutedClients& clients_;
+  Neighbours neighbours_{fleet_, faults_, calls_, clients_};
   RandomStream random_;
   NodeId victim_;
   GroupId group_{1};  // of a backup, or with one voter
@@ -95,5 +105,7 @@ class Incident {
 };
 
 [[nodiscard]] std::string_view name_of(Incident::Kind kind);
+/// Returns the ids of the second cluster that this kind needs.
+[[nodiscard]] std::vector<NodeId> neighbours_for(Incident::Kind kind);
 
 }  // namespace libraft::testkit::placed

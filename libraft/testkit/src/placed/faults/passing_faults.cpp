@@ -6,6 +6,7 @@
 #include <array>
 #include <chrono>
 #include <string_view>
+#include <utility>
 
 namespace libraft::testkit::placed {
 namespace {
@@ -17,26 +18,39 @@ constexpr std::array<std::string_view, 12> kMachineFaults{
     "clock.jump",    "disk.slow",     "disk.no_space",          "disk.quota",    "disk.error", "process.stop"};
 constexpr std::array<std::string_view, 5> kLinkFaults{"network.one_way", "network.clog", "network.flap",
                                                       "network.isolation", "network.isolation"};
+constexpr std::array<std::string_view, 7> kBackgroundFaults{
+    "network.loss",  "network.burst_loss",  "network.corruption", "network.truncation",
+    "network.delay", "network.duplication", "clock.drift"};
 
 }  // namespace
 
+std::vector<std::string> PassingFaults::kinds() {
+  std::set<std::string_view> names(kMachineFaults.begin(), kMachineFaults.end());
+  names.insert(kLinkFaults.begin(), kLinkFaults.end());
+  names.insert(kBackgroundFaults.begin(), kBackgroundFaults.end());
+  return {names.begin(), names.end()};
+}
+
 void PassingFaults::draw_background() {
-  const auto sometimes = [this](std::uint32_t ppm) { return random_.below(2) == 0 ? 0 : ppm; };
+  const auto sometimes = [this](std::string_view kind, std::uint32_t ppm) {
+    return random_.below(2) != 0 && fleet_.stage.allows(kind) ? ppm : 0;
+  };
   LinkFaults faults;
-  faults.loss_ppm = sometimes(20'000);
-  faults.burst_ppm = sometimes(1000);
-  faults.corruption_ppm = sometimes(2000);
-  faults.truncation_ppm = sometimes(2000);
-  faults.tail_ppm = sometimes(10'000);
+  faults.loss_ppm = sometimes("network.loss", 20'000);
+  faults.burst_ppm = sometimes("network.burst_loss", 1000);
+  faults.corruption_ppm = sometimes("network.corruption", 2000);
+  faults.truncation_ppm = sometimes("network.truncation", 2000);
+  faults.tail_ppm = sometimes("network.delay", 10'000);
   faults.tail_max = 2s;
   fleet_.network.set_all(faults);
-  fleet_.site.duplication_ppm = sometimes(20'000);
+  fleet_.site.duplication_ppm = sometimes("network.duplication", 20'000);
+  if (!fleet_.stage.allows("clock.drift")) return;
   for (SimulatedHost& host : fleet_.hosts)
     host.machine.runtime.set_drift(static_cast<std::int32_t>(random_.below(2000)) - 1000);
 }
 
 void PassingFaults::start(NodeId id) {
-  if (is_held_down(id)) return;
+  if (is_held_down(id) || fleet_.scrapped.contains(id)) return;
   fleet_.started.insert(id);
   if (!fleet_.host(id).is_up() && random_.below(2) == 0) old_.erase(id);
   fleet_.host(id).start(old_.contains(id));
@@ -54,7 +68,15 @@ void PassingFaults::inject() {
   kind < kMachineFaults.size() ? disturb_machine(host, kind) : disturb_links(host.id(), kind - kMachineFaults.size());
 }
 
+void PassingFaults::inject(std::uint64_t event) {
+  RandomStream own = fleet_.stage.stream(Draws::nemesis, event);
+  std::swap(own, random_);
+  inject();
+  random_ = own;
+}
+
 void PassingFaults::disturb_machine(SimulatedHost& host, std::uint64_t kind) {
+  if (!fleet_.stage.allows(kMachineFaults.at(kind))) return;
   fleet_.stage.strike(kMachineFaults.at(kind), host.id());
   SimulatedDisk& disk = host.machine.disk.disk;
   SimulatedRuntime& runtime = host.machine.runtime;
@@ -80,6 +102,7 @@ void PassingFaults::disturb_machine(SimulatedHost& host, std::uint64_t kind) {
 }
 
 void PassingFaults::disturb_links(NodeId id, std::uint64_t kind) {
+  if (!fleet_.stage.allows(kLinkFaults.at(kind))) return;
   fleet_.stage.strike(kLinkFaults.at(kind), id);
   SimulatedNetwork& network = fleet_.network;
   const NodeId other = fleet_.any_host(random_).id();

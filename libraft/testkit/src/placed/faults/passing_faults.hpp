@@ -8,6 +8,8 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <string>
+#include <vector>
 
 namespace libraft::testkit::placed {
 
@@ -15,12 +17,16 @@ class LIBRAFT_EXPORT PassingFaults {
  public:
   explicit PassingFaults(Fleet& fleet) : fleet_(fleet), random_(fleet.stage.stream(Draws::nemesis)) {}
 
+  /// Returns the names of all kinds.
+  [[nodiscard]] static std::vector<std::string> kinds();
   /// Draws the faults of the links and the clocks that last until heal().
   void draw_background();
   void start(NodeId id);
   /// The host runs release 0.10.0 until some restart.
   void start_old(NodeId id);
   void inject();
+  /// Its kind and its victim do not depend on the faults before it, so that a run can leave those out.
+  void inject(std::uint64_t event);
   void end_some();
   /// Ends all faults, and starts all hosts that are not held down.
   void heal();

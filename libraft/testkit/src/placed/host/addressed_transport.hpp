@@ -1,7 +1,9 @@
 // AddressedTransport: lets a simulated endpoint reach a host only at the address that the host has now.
+//
+// The network numbers machines. That number is the id of the host, except for the machines of a second cluster.
 #pragma once
 
-#include "routing/host_rpc.hpp"
+#include "placed/stage.hpp"
 
 #include <libraft/transport.hpp>
 
@@ -14,14 +16,22 @@
 
 namespace libraft::testkit::placed {
 
-/// A host changes its address only while it is down. Replies need none, because they use the connection of the request.
+struct Directory {
+  [[nodiscard]] NodeId id_of(NodeId machine) const { return is_neighbour(machine) ? neighbours.at(machine) : machine; }
+  /// Returns the machine of a host with this id at this address, or zero. A neighbour hides the host of the cluster.
+  [[nodiscard]] NodeId find(NodeId id, const std::string& address) const;
+
+  std::map<NodeId, std::string> addresses;  ///< by machine; a host changes its address only while it is down
+  std::map<NodeId, NodeId> neighbours;      ///< their ids, by machine
+};
+
+/// Replies need no address, because they use the connection of the request.
 class AddressedTransport final : public Transport, private MessageSink {
  public:
-  using Addresses = std::map<NodeId, std::string>;
-
   /// `repeats` says whether to send a message of a group twice. Calls between hosts rely on TCP, which never does that.
-  AddressedTransport(std::unique_ptr<Transport> endpoint, const Addresses& present, std::function<bool()> repeats)
-      : endpoint_(std::move(endpoint)), present_(present), repeats_(std::move(repeats)) {}
+  AddressedTransport(std::unique_ptr<Transport> endpoint, NodeId machine, const Directory& directory,
+                     std::function<bool()> repeats)
+      : endpoint_(std::move(endpoint)), machine_(machine), directory_(directory), repeats_(std::move(repeats)) {}
 
   [[nodiscard]] TransportLimits limits() const override { return {}; }
   [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
@@ -29,39 +39,21 @@ class AddressedTransport final : public Transport, private MessageSink {
     sink_ = &sink;
     return endpoint_->start(self, *this);
   }
-  void set_peers(std::span<const Peer> peers) override {
-    const Addresses before = std::exchange(known_, {});
-    std::vector<Peer> unchanged;
-    for (const Peer& peer : peers) {
-      known_[peer.id] = peer.address;
-      if (before.contains(peer.id) && before.at(peer.id) == peer.address) unchanged.push_back(peer);
-    }
-    endpoint_->set_peers(unchanged);  // so that it reports on the others anew
-    endpoint_->set_peers(peers);
-  }
-  void send(std::span<Message> messages) override {
-    for (Message& message : messages) {
-      if (is_request(message.body) && !finds(message.route.to)) continue;
-      if (!host_rpc::is_carrier(message) && repeats_()) {
-        Message copy = message;
-        endpoint_->send({&copy, 1});
-      }
-      endpoint_->send({&message, 1});
-    }
-  }
+  void set_peers(std::span<const Peer> peers) override;
+  void send(std::span<Message> messages) override;
   void stop() noexcept override { endpoint_->stop(); }
 
  private:
-  [[nodiscard]] bool finds(NodeId host) const { return known_.contains(host) && known_.at(host) == present_.at(host); }
-  void receive(std::span<Message> messages) override { sink_->receive(messages); }
-  void peer_changed(NodeId peer, PeerEvent event) override {
-    sink_->peer_changed(peer, finds(peer) ? event : PeerEvent::unreachable);
-  }
+  /// Returns zero if no machine with this id has the known address.
+  [[nodiscard]] NodeId machine_of(NodeId host) const;
+  void receive(std::span<Message> messages) override;
+  void peer_changed(NodeId machine, PeerEvent event) override;
 
   const std::unique_ptr<Transport> endpoint_;
-  const Addresses& present_;
+  const NodeId machine_;
+  const Directory& directory_;
   const std::function<bool()> repeats_;
-  Addresses known_;
+  std::map<NodeId, std::string> known_;  // by id
   MessageSink* sink_ = nullptr;
 };
 

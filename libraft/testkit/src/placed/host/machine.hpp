@@ -2,6 +2,7 @@
 #pragma once
 
 #include "placed/checks/group_watch.hpp"
+#include "placed/checks/meetings.hpp"
 #include "placed/checks/write_ledger.hpp"
 #include "placed/host/addressed_transport.hpp"
 #include "placed/host/host_disk.hpp"
@@ -21,7 +22,7 @@
 namespace libraft::testkit::placed {
 
 /// What all machines share.
-struct Site {
+struct Site : Directory {
   explicit Site(Stage& of_run) : stage(of_run) {
     for (GroupId group; group.value <= kGroups; ++group.value) groups.emplace_back(stage, group);
   }
@@ -30,8 +31,8 @@ struct Site {
   Stage& stage;
   WriteLedger ledger{stage};
   std::deque<GroupWatch> groups;
-  AddressedTransport::Addresses addresses;
-  std::set<NodeId> listening;  ///< the hosts that have a process
+  Meetings meetings{stage, addresses};
+  std::set<NodeId> listening;  ///< the machines that have a process
   std::optional<SimulatedEndpoints> endpoints;
   std::uint32_t duplication_ppm = 0;
 };
@@ -81,18 +82,19 @@ class Machine final : private SimulatedRuntime::Host {
     return taken;
   }
   [[nodiscard]] std::unique_ptr<Transport> transport(GroupId group) {
-    return std::make_unique<AddressedTransport>(site.endpoints.value().transport(id, group), site.addresses,
+    return std::make_unique<AddressedTransport>(site.endpoints.value().transport(id, group), id, site,
                                                 [this] { return random.chance(site.duplication_ppm); });
   }
 
   Site& site;
-  const NodeId id;
+  const NodeId id;  ///< see Directory
   RandomStream random;
   SimulatedRuntime runtime;  ///< has the clock and the faults, and no jobs
   std::deque<Lanes> lanes;
   HostDisk disk;
   std::function<void()> after_job;
   std::uint64_t recoveries_until_power_cut = 0;  ///< the power fails just after that many; zero: never
+  bool may_be_wiped = false;                     ///< the host has told the operator so
   TimePoint new_replicas_hang_until;             ///< as if their snapshots were large
 
  private:

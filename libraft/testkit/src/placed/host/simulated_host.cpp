@@ -26,6 +26,7 @@ class HostLog final : public Logger {
     if (line.starts_with("set the replica of")) ++stage_.marks["placed_replica_set_aside"];
     if (line.starts_with("recovered group")) ++stage_.marks["placed_group_recovered"];
     if (line.starts_with("recovered the placement")) ++stage_.marks["placed_placement_recovered"];
+    if (line.ends_with("You may delete its folder")) machine_.may_be_wiped = true;
     std::uint64_t& until_cut = machine_.recoveries_until_power_cut;
     if (line.starts_with("recovered ") && until_cut != 0 && --until_cut == 0)
       machine_.disk.disk.power_off_at(machine_.random.below(20));
@@ -57,12 +58,9 @@ SimulatedHost::Life::Life(SimulatedHost& host, bool is_old)
       cluster(is_old ? nullptr : std::make_unique<hosting::HostCluster>(local)) {}
 
 SimulatedHost::SimulatedHost(Site& site, NodeId host) : machine(site, host), stage_(site.stage) {
-  machine.after_job = [this] {
-    life_->process.poll();
-    if (is_serving_) std::erase_if(life_->stopped, [this](GroupId group) { return notice_if_gone(group); });
-  };
+  machine.after_job = [this] { after_job(); };
   const auto places = [this]() -> std::size_t { return machine.random.chance(700'000) ? 1 : 3; };
-  setup.id = host;
+  setup.id = site.id_of(host);
   setup.folder = kFirstFolder;
   setup.logger = std::make_shared<HostLog>(machine);
   setup.make_state_machine = [this](GroupId group) { return make_machine(group); };
@@ -112,6 +110,20 @@ void SimulatedHost::on_thrown() {
   stage_.fail("iM5", fmt::format("a call of host {} throws: {}", id().value, base::exception_text()));
 }
 
+void SimulatedHost::after_job() {
+  life_->process.poll();
+  if (is_serving_) std::erase_if(life_->stopped, [this](GroupId group) { return notice_if_gone(group); });
+  const bool is_stopped = cluster() != nullptr && cluster()->placer().is_stopped();
+  if (std::exchange(life_->has_stopped_serving, is_stopped) != is_stopped && is_stopped)
+    machine.site.meetings.on_stopped_serving(id());
+}
+
+void SimulatedHost::give_way(Incarnation other) {
+  stage_.strike("operator.give_way", id());
+  machine.site.meetings.allow_leaving(id());
+  cluster()->placer().give_way(other, 1min, [](const Outcome& /*failure*/) {});
+}
+
 void SimulatedHost::stop() {
   if (cluster() == nullptr) return;
   is_serving_ = false;
@@ -146,23 +158,23 @@ std::unique_ptr<StateMachine> SimulatedHost::make_machine(GroupId group) {
       disk != nullptr ? service.durable_machine(disk->files) : service.machine(), disk,
       [this, group](StateId before, std::uint64_t write, LogId at) {
         const Incarnation under = life_->placement_at_stop.value_or(placement());
-        return machine.site.ledger.advance(before, write, at,
-                                           {id(), founder_of(group), under, life_->local.foreign.contains(group)});
+        return machine.site.ledger.advance(
+            before, write, at, {id(), founder_of(group), under, life_->local.records.foreign().contains(group)});
       });
 }
 
 bool SimulatedHost::notice_if_gone(GroupId group) {
   if (!life_->local.store.replicas_of(group).empty()) return false;
-  if (stored_.erase(group) == 0) return true;
+  if (stored_.erase(group) == 0 || is_neighbour(id())) return true;
   if (life_->stopped.contains(group)) machine.site.ledger.on_replica_gone(group, id());
-  machine.site.watch(group).of_nodes.on_disk_lost(id());
+  machine.site.watch(group).on(id()).watchers.on_disk_lost(id());
   return true;
 }
 
 void SimulatedHost::forget_replicas(bool with_placement) {
   for (GroupId group{with_placement ? 0u : 1u}; group.value <= kGroups; ++group.value) {
     stored_.erase(group);
-    machine.site.watch(group).of_nodes.on_disk_lost(id());
+    machine.site.watch(group).on(id()).watchers.on_disk_lost(id());
   }
 }
 

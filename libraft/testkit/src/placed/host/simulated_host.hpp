@@ -19,6 +19,7 @@ namespace libraft::testkit::placed {
 
 class LIBRAFT_EXPORT SimulatedHost {
  public:
+  /// `host` is the number of its machine; see Directory.
   SimulatedHost(Site& site, NodeId host);
   ~SimulatedHost();
   SimulatedHost(const SimulatedHost&) = delete;
@@ -63,6 +64,8 @@ class LIBRAFT_EXPORT SimulatedHost {
 
   /// Tells the checks that the disk has been replaced.
   void forget_replicas(bool with_placement);
+  /// The operator tells the host to leave its placement.
+  void give_way(Incarnation other);
 
   Machine machine;
   HostSetup setup;
@@ -77,6 +80,7 @@ class LIBRAFT_EXPORT SimulatedHost {
     std::unique_ptr<hosting::HostCluster> cluster;
     std::unique_ptr<task::Runner> runner = std::make_unique<task::Runner>(process.add_runtime());
     std::size_t calls = 0;
+    bool has_stopped_serving = false;
     std::set<GroupId> stopped;                     ///< groups whose data may be taken away next
     std::optional<Incarnation> placement_at_stop;  ///< the other groups outlast the placement group
   };
@@ -86,6 +90,7 @@ class LIBRAFT_EXPORT SimulatedHost {
   [[nodiscard]] std::unique_ptr<StateMachine> make_machine(GroupId group);
   void on_started(const hosting::Outcome& failure);
   void on_thrown();
+  void after_job();
   /// Tells the checks if a replica has been deleted or set aside. Returns true if its place is free.
   bool notice_if_gone(GroupId group);
 

@@ -1,5 +1,6 @@
 #include "placed/host/simulated_process.hpp"
 
+#include "core/state.hpp"
 #include "node/inspection.hpp"
 #include "routing/replicas.hpp"
 #include "simulation/log_folder.hpp"
@@ -29,16 +30,16 @@ void shorten_times(NodeOptions& options) {
 /// A node on lanes of its own, which reports to the watchers of its group.
 class SimulatedProcess::WatchedNode final : private node::CoreListener, private Observer {
  public:
-  /// `watch` is null for a node that only makes a backup.
-  WatchedNode(SimulatedProcess& process, Parts parts, GroupWatch* watch)
+  /// A node that is not in its place only makes a backup.
+  WatchedNode(SimulatedProcess& process, Parts parts, bool is_in_place)
       : process_(process),
         machine_(process.machine_),
         group_(parts.options.group),
-        watch_(watch),
+        watch_(is_in_place && !is_neighbour(machine_.id) ? &machine_.site.watch(group_) : nullptr),
         has_budget_(parts.budget != nullptr) {
     Components& components = parts.components;
     if (watch_ != nullptr) {
-      watch_->of_nodes.on_started(host(), machine_.draw());
+      watchers().on_started(host(), machine_.draw());
       watch_->machines[host()] = dynamic_cast<RecordedMachine*>(components.state_machine.get());
       components.storage = has_budget_ ? watched_with_begun_writes(std::move(components.storage), host(), watchers())
                                        : watched(std::move(components.storage), host(), watchers(), nullptr);
@@ -50,9 +51,8 @@ class SimulatedProcess::WatchedNode final : private node::CoreListener, private 
     if (has_budget_) node->share_budget(std::move(parts.budget), std::move(parts.space));
     if (has_budget_) lanes_.runtime.hang_until(machine_.new_replicas_hang_until);
     if (process.is_old_) node->act_as_release(kOldClusterVersion);
-    if (watch_ == nullptr) return;
-    node->listen(*this);
-    lanes_.after_protocol = [this] { after_protocol(*node); };
+    if (watch_ != nullptr) node->listen(*this);
+    if (is_in_place) lanes_.after_protocol = [this] { after_protocol(*node); };
   }
   ~WatchedNode() override {
     lanes_.runtime.end_life();
@@ -68,7 +68,7 @@ class SimulatedProcess::WatchedNode final : private node::CoreListener, private 
 
  private:
   [[nodiscard]] NodeId host() const { return machine_.id; }
-  [[nodiscard]] const Watchers& watchers() const { return watch_->of_nodes; }
+  [[nodiscard]] const Watchers& watchers() const { return watch_->on(host()).watchers; }
 
   void on_core_started(const CoreOptions& options, const CoreStart& start, const CoreStatus& status) override {
     process_.hooks_.on_stored(group_);
@@ -91,12 +91,15 @@ class SimulatedProcess::WatchedNode final : private node::CoreListener, private 
 
   void after_protocol(const node::Node& own) {
     Stage& stage = machine_.site.stage;
+    const Core* const core = own.core();
+    if (core != nullptr && group_ == routing::kPlacementGroup)
+      machine_.site.meetings.on_stepped(host(), *core, core::state_of(*core).incarnation);
+    if (watch_ == nullptr) return;
     if (has_budget_ && process_.budget_) {
       process_.budget_->note(group_, own.permits_held(), own.core());
       watchers().on_host_usage(host(), process_.budget_->mean_bytes());
       if (!process_.budget_->excess().empty()) stage.fail("iB7", process_.budget_->excess());
     }
-    const Core* const core = own.core();
     if (core == nullptr || has_stopped_) return;
     if (!has_failed_) watchers().on_stepped(host(), *core);
     watchers().on_gauges(host(), own.options(), own.gauges());
@@ -134,15 +137,15 @@ Result<hosting::Replica> SimulatedProcess::make_node(Parts parts, std::string& r
   if (is_of_user) parts.components.transport = machine_.transport(group);
   if (is_of_user && !budget_) budget_.emplace(parts.budget);
   if (is_in_place) hooks_.before_node(group);
-  const auto watched =
-      std::make_shared<WatchedNode>(*this, std::move(parts), is_in_place ? &machine_.site.watch(group) : nullptr);
+  const auto watched = std::make_shared<WatchedNode>(*this, std::move(parts), is_in_place);
   return hosting::Replica{group, {watched, &watched->node.value()}};
 }
 
 void SimulatedProcess::probe(const Peer& host, std::function<void(hosting::Outcome)> done) {
   for (const NodeId id : machine_.site.listening) {
     if (machine_.site.addresses.at(id) != host.address) continue;
-    return done(id == host.id ? hosting::Outcome() : Failure{errc::identity_mismatch, "another node has this address"});
+    return done(machine_.site.id_of(id) == host.id ? hosting::Outcome()
+                                                   : Failure{errc::identity_mismatch, "another node has this address"});
   }
 }
 

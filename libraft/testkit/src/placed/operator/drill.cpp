@@ -186,7 +186,7 @@ void Drill::check_obstacle(const std::string& reason, const std::set<NodeId>& tr
   // A durable state that is set aside may be in the way of a new replica.
   std::erase_if(blamed, [&](NodeId id) {
     if (troubled.contains(id)) return true;
-    const auto items = fleet_.host(id).local()->set_aside.items();
+    const auto items = fleet_.host(id).local()->records.set_aside().items();
     return std::any_of(items.begin(), items.end(), [](const auto& item) { return item.is_in_the_way; });
   });
   if (reason.starts_with("waiting for a majority"))

@@ -123,8 +123,11 @@ void Mistakes::interrupt(const RecoveryPlan& plan) {
 void Mistakes::clean_up() {
   SimulatedHost& host = any_member();
   if (host.local() == nullptr) return;
-  const std::vector<hosting::SetAside::Item> items = host.local()->set_aside.items();
-  if (!items.empty()) calls_.save(host, items.at(random_.below(items.size())).id, random_.below(3) == 0);
+  const std::vector<hosting::SetAside::Item> items = host.local()->records.set_aside().items();
+  if (items.empty()) return;
+  const std::string& id = items.at(random_.below(items.size())).id;
+  const std::uint64_t kind = random_.below(4);
+  kind == 0 ? calls_.discard_without_force(host, id) : calls_.save(host, id, kind == 1);
 }
 
 }  // namespace libraft::testkit::placed

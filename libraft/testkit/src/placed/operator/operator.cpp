@@ -1,11 +1,13 @@
 #include "placed/operator/operator.hpp"
 
+#include "host/cluster/recovery.hpp"
 #include "host/cluster/restore.hpp"
 
 #include <libraft/backup.hpp>
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <optional>
@@ -74,12 +76,48 @@ task::Task<task::Done> save_replica(Fleet& fleet, SimulatedHost& host, hosting::
   if (!discards) co_return task::Done();
   fleet.destroy_data([&] {
     fleet.discarded.emplace(host.id(), id);
-    const auto item = local.set_aside.find(id);
+    const auto item = local.records.set_aside().find(id);
     if (item && item->record.step == hosting::SetAsideRecord::Step::stopped)
       fleet.discarded_in_place.emplace(host.id(), item->record.group, item->record.occupant);
   });
   const Outcome failure = co_await local.discard(id, hosting::LocalGroups::Discard::forced);
   if (!failure) ++fleet.stage.marks["placed_replica_discarded"];
+  co_return task::Done();
+}
+
+/// Returns true if a host that runs has another replica of the group than the one that `host` lists as `id`.
+bool has_other_copy(Fleet& fleet, NodeId host, GroupId group, const std::string& id) {
+  const std::vector<StoredReplica> all = fleet.replicas();
+  return std::any_of(all.begin(), all.end(), [&](const StoredReplica& each) {
+    const bool is_it = each.host == host && (each.set_aside_as == id || each.set_aside_as.empty());
+    return each.group == group && each.host != NodeId{} && fleet.host(each.host).is_up() && !is_it;
+  });
+}
+
+/// With `is_safe`, the host has promised that no write is lost.
+task::Task<task::Done> discard_replica(Fleet& fleet, SimulatedHost& host, hosting::HostCluster& cluster,
+                                       SetAsideReplica replica, bool is_safe, bool is_wanted) {
+  const auto is_served = [&] {
+    return host.status(replica.group).log_last != LogId{} ||
+           has_other_copy(fleet, host.id(), replica.group, replica.id);
+  };
+  const bool was_served = !is_wanted || is_served();
+  if (!is_safe) {
+    fleet.destroy_data([&] { fleet.discarded.emplace(host.id(), replica.id); });
+    fleet.discarded.erase({host.id(), replica.id});
+  }
+  const Outcome failure = co_await hosting::discard_unless_last(cluster, replica.id);
+  fleet.stage.trace(
+      fmt::format("discard of {} on host {}: {}", replica.id, host.id().value, failure ? failure->reason : "done"));
+  ++fleet.stage.marks[failure   ? "placed_discard_refused"
+                      : is_safe ? "placed_redundant_discarded"
+                                : "placed_replica_discarded"];
+  if (failure) co_return task::Done();
+  fleet.site.ledger.check_kept(fleet.replicas());
+  if (!was_served && !is_served()) {
+    fleet.stage.fail("iM17", fmt::format("host {} has discarded {}, the last copy of group {}", host.id().value,
+                                         replica.id, replica.group.value));
+  }
   co_return task::Done();
 }
 
@@ -187,10 +225,10 @@ void Operator::restore(SimulatedHost& host, GroupId group, const std::function<v
   if (host.cluster() == nullptr || !backups.contains(group)) return;
   Stage& stage = fleet_.stage;
   stage.strike("operator.restore", host.id());
-  fleet_.expect_histories(group);
+  if (!is_neighbour(host.id())) fleet_.expect_histories(group);
   Replacement own{stage.now(), {{group, host.id()}}};
   // A copy beside the cluster replaces nothing.
-  const bool is_drill = spared.contains(host.id());
+  const bool is_drill = spared.contains(host.id()) || is_neighbour(host.id());
   if (is_drill) own.survivors.clear();
   const auto restoring = std::make_shared<Restoring>(stage, fleet_.site.ledger.add(std::move(own)));
   restoring->files.put("/backup", backups.at(group));
@@ -204,6 +242,34 @@ void Operator::restore(SimulatedHost& host, GroupId group, const std::function<v
 
 void Operator::save(SimulatedHost& host, const std::string& id, bool discards) {
   if (host.local() != nullptr) host.call(save_replica(fleet_, host, *host.local(), id, discards), [](task::Done) {});
+}
+
+void Operator::discard_without_force(SimulatedHost& host, const std::string& id) {
+  for (const SetAsideReplica& replica :
+       host.cluster() != nullptr ? host.cluster()->set_aside() : std::vector<SetAsideReplica>()) {
+    if (replica.id != id || replica.group == GroupId{}) continue;
+    const bool is_safe = replica.is_redundant || replica.bytes == 0;
+    host.call(discard_replica(fleet_, host, *host.cluster(), replica, is_safe, wanted.contains(replica.group)),
+              [](task::Done) {});
+  }
+}
+
+void Operator::delete_what_is_safe() {
+  for (SimulatedHost& host : fleet_.hosts) {
+    if (std::exchange(host.machine.may_be_wiped, false)) {
+      fleet_.stage.strike("operator.delete_folder", host.id());
+      host.crash();
+      host.machine.disk.restore({});
+      host.forget_replicas(true);
+      fleet_.scrapped.insert(host.id());
+      fleet_.site.ledger.check_kept(fleet_.replicas());
+    }
+    if (host.cluster() == nullptr) continue;
+    for (const SetAsideReplica& replica : host.cluster()->set_aside()) {
+      if ((replica.is_redundant || replica.bytes == 0) && tried_.emplace(host.id(), replica.id).second)
+        discard_without_force(host, replica.id);
+    }
+  }
 }
 
 }  // namespace libraft::testkit::placed

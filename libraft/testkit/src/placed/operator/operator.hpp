@@ -1,4 +1,6 @@
 // Operator: makes the calls of Placement on the simulated hosts, and remembers what the cluster should have.
+//
+//   iM17  without force, a host discards no replica of a group that no other running host has
 #pragma once
 
 #include "placed/faults/passing_faults.hpp"
@@ -13,6 +15,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 
 namespace libraft::testkit::placed {
 
@@ -38,6 +41,11 @@ class LIBRAFT_EXPORT Operator {
   void restore(SimulatedHost& host, GroupId group, const std::function<void(const hosting::Outcome&)>& done);
   /// Saves a replica that the host has set aside, checks the backup (iM9), and may then discard the replica.
   void save(SimulatedHost& host, const std::string& id, bool discards);
+  /// Discards a replica that is set aside, unless the host refuses.
+  void discard_without_force(SimulatedHost& host, const std::string& id);
+  /// Deletes the folders of the hosts that say so, and the replicas that they list as redundant or empty. That excuses
+  /// no loss of a write (iM7).
+  void delete_what_is_safe();
 
   /// Repeats the operation on any host but `except` until it ends. Returns false if the cluster refuses it.
   bool complete(const placement::Operation& operation, NodeId except = {});
@@ -58,6 +66,7 @@ class LIBRAFT_EXPORT Operator {
   Fleet& fleet_;
   PassingFaults& faults_;
   RandomStream random_;
+  std::set<std::pair<NodeId, std::string>> tried_;  // by delete_what_is_safe()
 };
 
 }  // namespace libraft::testkit::placed

@@ -38,6 +38,7 @@ class Recoveries::Attempt {
     for (const auto& [group, survivor] : replacement_.survivors) owner_.fleet_.expect_histories(group);
     if (!has_placement_) return;
     owner_.fleet_.expect_histories_everywhere();
+    owner_.fleet_.site.meetings.allow_leaving(replacement_.survivors.at(kPlacementGroup));
     owner_.decided_placement_ = {};
     number_ = ++owner_.placement_attempts_;
     is_alone_ = ++owner_.placement_attempts_open_ == 1;
@@ -122,7 +123,8 @@ Recoveries::Leaderships Recoveries::leaderships() {
   for (const SimulatedHost& host : fleet_.hosts) {
     for (GroupId group; host.is_member() && group.value <= kGroups; ++group.value) {
       const Status status = host.status(group);
-      if (status.role == Role::leader && status.state == NodeState::running && !host.local()->foreign.contains(group))
+      if (status.role == Role::leader && status.state == NodeState::running &&
+          !host.local()->records.foreign().contains(group))
         found[{host.id(), group}] = {host.lives(), status.term};
     }
   }
@@ -149,13 +151,14 @@ void Recoveries::judge_survivor(const RecoveryPlan& plan, const GroupRecovery& c
   const SimulatedHost& survivor = fleet_.host(choice.survivor);
   const Status chosen = survivor.status(choice.group);
   if (survivor.local() == nullptr || chosen.log_last == LogId{}) return;
-  if (!survivor.local()->set_aside.items_of(choice.group).empty()) return;  // it may have been chosen for one of them
+  if (!survivor.local()->records.set_aside().items_of(choice.group).empty())
+    return;  // it may have been chosen for one of them
   for (const StoredReplica& had : before) {
     if (had.group != choice.group || !had.set_aside_as.empty() || had.founder != chosen.configuration.founder) continue;
     if (had.writes.empty() || had.writes.rbegin()->first <= chosen.log_last) continue;
     const SimulatedHost& host = fleet_.host(had.host);
     if (!placement::contains(plan.answering, had.host) || !host.is_member()) continue;
-    if (host.status(had.group).failure || host.local()->foreign.contains(had.group)) continue;
+    if (host.status(had.group).failure || host.local()->records.foreign().contains(had.group)) continue;
     for (const StoredReplica& has : readable_replicas(fleet_, had.host)) {
       if (has.group != had.group || !has.set_aside_as.empty() || has.writes != had.writes) continue;
       fleet_.stage.fail("iM8", fmt::format("a plan recovers group {} from host {}, although host {} has a newer log",

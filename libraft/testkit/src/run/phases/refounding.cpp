@@ -66,6 +66,13 @@ std::optional<BrokenRule> Refounding::run() {
            is_in_second_cluster(id) ? "the node still serves a second cluster, although the older one lists it"
                                     : "the node did not join the older cluster in time");
   }
+  // The second cluster lists the first members, so it reaches one that has data even if that has no leader.
+  const auto still_serves = [this](NodeId id) { return cluster_.is_running(id) && is_in_second_cluster(id); };
+  const auto has_stopped = [&] { return std::none_of(victims_.begin(), victims_.end(), still_serves); };
+  if (has_witness_ && !simulation.run_until(has_stopped, 6 * times_.timeout)) {
+    report("iS17", *std::find_if(victims_.begin(), victims_.end(), still_serves),
+           "the node still serves a second cluster, although one of its first members has other data");
+  }
   judge_survivors();
   judge_failures();
   return verdicts_.first();

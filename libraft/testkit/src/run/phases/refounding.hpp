@@ -2,8 +2,8 @@
 // original options, so that they could found a second cluster.
 //
 //   iS16  they found none if they are told that the cluster exists, or if one of the first members is reachable
-//   iS17  a second cluster leaves the older one unharmed. Its nodes stop serving once the older one reaches them. They
-//         join it if they have served nothing, and fail otherwise.
+//   iS17  a second cluster leaves the older one unharmed. Its nodes stop serving once the older one reaches them, or
+//         once they reach a first member of it. They join it if they have served nothing, and fail otherwise.
 //
 // The other checks know only one cluster, so they must not watch this phase. It judges by the status of the nodes.
 #pragma once

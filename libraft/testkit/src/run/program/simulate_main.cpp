@@ -1,4 +1,5 @@
 // simulate_main(): the whole program around simulate(). docs/using/simulation.md is the guide.
+#include "placed/placed_run.hpp"
 #include "run/program/arguments.hpp"
 #include "run/program/seed_note.hpp"
 
@@ -72,6 +73,8 @@ int simulate_main(int argc, const char* const* argv, const Service& service, con
   } else if (!error.empty()) {
     fmt::print(stderr, "{}\nRun with --help for more information.\n", error);
     return kWrongUsage;
+  } else if (arguments.faults == "list" && arguments.placement) {
+    for (const std::string& kind : placed::fault_names()) fmt::print("{}\n", kind);
   } else if (arguments.faults == "list") {
     for (const FaultKind& kind : fault_kinds()) fmt::print("{:<24} {}\n", kind.name, kind.description);
   } else {

@@ -1,0 +1,95 @@
+#include "placed/faults/lost_hosts.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <set>
+#include <utility>
+
+namespace libraft::testkit::placed {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// An operator who needs room discards what the host lists.
+void run_out_of_space(const Incident::Actors& actors, SimulatedHost& host, RandomStream& random) {
+  Fleet& fleet = actors.fleet;
+  fleet.stage.strike("disk.no_space", host.id());
+  host.machine.disk.disk.fill(random.below(64u << 10));
+  fleet.run_for(1s);
+  if (host.cluster() == nullptr) return;
+  for (const SetAsideReplica& replica : host.cluster()->set_aside())
+    actors.calls.discard_without_force(host, replica.id);
+  fleet.run_for(1s);
+  host.machine.disk.disk.free();
+}
+
+/// Returns true if it has succeeded.
+bool recover_lost(const Incident::Actors& actors, SimulatedHost& host, RandomStream& random) {
+  const auto result = std::make_shared<std::optional<bool>>();
+  const auto has_plan = std::make_shared<bool>();
+  Recoveries::Call call;
+  call.on_plan = [has_plan](const RecoveryPlan& /*plan*/) { *has_plan = true; };
+  call.done = [result](const hosting::Planned& planned) { *result = !planned.failure; };
+  actors.recoveries.begin(host, std::move(call));
+  if (random.below(3) == 0 && actors.fleet.run_until([&] { return *has_plan; }, 10s)) {
+    // The plan is made again first, and checks the room. So the volume fills when the first data are recovered.
+    const std::uint64_t before = actors.fleet.stage.marks["placed_placement_recovered"];
+    actors.fleet.run_until(
+        [&] { return result->has_value() || actors.fleet.stage.marks["placed_placement_recovered"] != before; }, 10s);
+    run_out_of_space(actors, host, random);
+  }
+  actors.fleet.run_until([&] { return result->has_value(); }, 10s);
+  return result->value_or(false);
+}
+
+void replace_lost(const Incident::Actors& actors, SimulatedHost& caller, const std::set<NodeId>& lost) {
+  Fleet& fleet = actors.fleet;
+  Operator& calls = actors.calls;
+  for (const NodeId id : lost) {
+    const auto spare = std::find_if(fleet.hosts.begin(), fleet.hosts.end(),
+                                    [&](const SimulatedHost& each) { return !fleet.started.contains(each.id()); });
+    if (spare == fleet.hosts.end()) break;
+    actors.faults.start(spare->id());
+    calls.added.insert(spare->id());
+    calls.ask(caller, calls.addition_of(spare->id()));
+    fleet.run_for(1s);
+    fleet.stage.strike("operator.remove_lost_host", id);
+    calls.removed.insert(id);
+    calls.ask(caller, placement::Remove{id});
+  }
+  fleet.run_for(4s);
+  for (const NodeId id : lost) actors.faults.release(id);
+}
+
+}  // namespace
+
+void lose_two_hosts(const Incident::Actors& actors, RandomStream& random) {
+  Fleet& fleet = actors.fleet;
+  actors.faults.heal();
+  for (int i = 0; i < 3; ++i) actors.calls.change_something();
+  fleet.run_for(random.between(1ms, 300ms));
+  const Duration lasts = random.below(2) == 0 ? 12s : 60s;
+  const std::set<NodeId> lost{fleet.any_host(random).id(), fleet.any_host(random).id()};
+  // Where they are a quorum, only they get the last writes.
+  if (random.below(2) == 0) {
+    actors.faults.split(lost, {});
+    for (int tick = 0; tick < 30; ++tick) {
+      actors.clients.send(fleet.host(*lost.begin()), {1 + random.below(3)});
+      fleet.run_for(50ms);
+    }
+  }
+  for (const NodeId id : lost) {
+    fleet.stage.strike(name_of(Incident::Kind::disaster), id);
+    actors.faults.hold_down(id, lasts);
+  }
+  fleet.run_for(3s);
+  for (SimulatedHost& each : fleet.hosts) {
+    if (!each.is_member() || each.placement() == Incarnation{}) continue;
+    if (recover_lost(actors, each, random) && lasts > 12s) replace_lost(actors, each, lost);
+    return;
+  }
+}
+
+}  // namespace libraft::testkit::placed

@@ -1,0 +1,153 @@
+#include "placed/faults/neighbours.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <utility>
+
+namespace libraft::testkit::placed {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr GroupId kGroupOfNeighbours{1};
+/// Many greetings of the placement, also after a pause of a host.
+constexpr Duration kMeetingTime = 10s;
+
+}  // namespace
+
+std::vector<Peer> Neighbours::own_members() const {
+  std::vector<Peer> members;
+  for (const auto& [machine, id] : fleet_.site.neighbours) members.push_back({id, fleet_.site.addresses.at(machine)});
+  return members;
+}
+
+void Neighbours::start(SimulatedHost& host, const std::vector<Peer>& members) {
+  host.setup.members = members;
+  host.start();
+  fleet_.run_until([&host] { return host.is_member(); }, kPatience);
+}
+
+void Neighbours::found(std::size_t count, const std::vector<Peer>& members) {
+  for (std::size_t i = 0; i < count; ++i) start(fleet_.neighbours.at(i), members);
+  SimulatedHost& first = fleet_.neighbours.front();
+  const auto has_ended = std::make_shared<bool>();
+  if (first.cluster() == nullptr) return;
+  first.cluster()->placer().run(placement::Create{{kGroupOfNeighbours}, count}, kPatience,
+                                [has_ended](const hosting::Outcome& /*failure*/) { *has_ended = true; });
+  fleet_.run_until([&] { return *has_ended; }, kPatience);
+  fleet_.site.ledger.expect_other_cluster(first.placement());
+  clients_.write(first, kGroupOfNeighbours);
+  fleet_.run_for(1s);
+}
+
+void Neighbours::cut_off(NodeId machine, bool is_cut) {
+  for (const SimulatedHost& each : is_neighbour(machine) ? fleet_.hosts : fleet_.neighbours) {
+    fleet_.network.cut(machine, each.id(), is_cut);
+    fleet_.network.cut(each.id(), machine, is_cut);
+  }
+}
+
+void Neighbours::switch_off() {
+  for (SimulatedHost& each : fleet_.neighbours) each.crash();
+  fleet_.run_for(100ms);  // so that the others notice it at these addresses
+  for (const auto& [machine, id] : fleet_.site.neighbours) fleet_.site.addresses[machine] = "switched-off";
+}
+
+// The mistakes.
+
+void Neighbours::add_host_of_trial() {
+  const std::vector<Peer> members = own_members();
+  found(members.size(), members);
+  SimulatedHost& caller = fleet_.any_host(random_);
+  misadded_ = members.back().id;
+  fleet_.stage.strike("operator.wrong_address", caller.id());
+  if (random_.below(4) != 0) cut_off(fleet_.neighbours.back().id(), true);
+  if (caller.cluster() != nullptr)
+    caller.call(caller.cluster()->add(members.back(), 3s), [](const hosting::Outcome&) {});
+  fleet_.run_for(1s);
+  cut_off(fleet_.neighbours.back().id(), false);
+  for (int i = 0; i < 4; ++i) clients_.write(fleet_.neighbours.back(), kGroupOfNeighbours);
+}
+
+void Neighbours::run_earlier_cluster() {
+  for (const auto& [machine, id] : fleet_.site.neighbours)
+    fleet_.site.addresses[machine] = fleet_.site.addresses.at(id);
+  found(kNeighbours, own_members());
+  switch_off();
+  fleet_.run_for(3s);  // no message of it is on its way any more
+}
+
+bool Neighbours::start_unwiped_machine() {
+  const auto has_begun = [](const SimulatedHost& each) { return each.status({}).commit != LogIndex{}; };
+  if (std::none_of(fleet_.hosts.begin(), fleet_.hosts.end(), has_begun)) return false;
+  SimulatedHost& machine = fleet_.neighbours.at(random_.below(kNeighbours));
+  displaced_ = machine.setup.id;
+  fleet_.stage.strike("operator.unwiped_machine", displaced_);
+  faults_.hold_down(displaced_, 1h);
+  fleet_.run_for(100ms);
+  fleet_.site.addresses[machine.id()] = fleet_.site.addresses.at(displaced_);
+  machine.start();
+  return true;
+}
+
+bool Neighbours::bootstrap_beside_cluster() {
+  faults_.heal();
+  SimulatedHost& real = fleet_.host(fleet_.neighbours.back().setup.id);
+  const auto has_placement = [&real] { return real.is_member() && real.status({}).commit != LogIndex{}; };
+  if (!fleet_.run_until(has_placement, 1s) || calls_.removed.contains(real.id())) return false;
+  fleet_.stage.strike("operator.second_bootstrap", real.id());
+  std::vector<Peer> members = own_members();
+  members.back().address = fleet_.site.addresses.at(real.id());
+  cut_off(real.id(), true);
+  found(2, members);
+  cut_off(real.id(), false);
+  if (has_placement()) expect_stop();
+  return true;
+}
+
+void Neighbours::bootstrap_beside_import(GroupId group) {
+  const std::vector<Peer> members = own_members();
+  SimulatedHost& survivor = fleet_.neighbours.back();
+  fleet_.stage.strike("operator.import", survivor.id());
+  for (SimulatedHost& each : fleet_.neighbours) start(each, members);
+  const auto has_ended = std::make_shared<bool>();
+  calls_.restore(survivor, group, [has_ended](const hosting::Outcome& /*failure*/) { *has_ended = true; });
+  fleet_.run_until([&] { return *has_ended && survivor.status({}).commit != LogIndex{}; }, kPatience);
+  const Incarnation imported = survivor.placement();
+  fleet_.site.ledger.expect_other_cluster(imported);
+  clients_.write(survivor, group);
+  fleet_.run_for(1s);
+  for (SimulatedHost& each : fleet_.neighbours) each.crash();
+  fleet_.run_for(3s);  // a late message would tell the empty hosts of their cluster
+  fleet_.destroy_data([this] {
+    for (std::size_t i = 0; i < 2; ++i) {
+      fleet_.neighbours.at(i).machine.disk.restore({});
+      fleet_.site.meetings.allow_leaving(fleet_.neighbours.at(i).id());
+    }
+  });
+  found(2, members);
+  start(survivor, members);
+  expect_stop();
+  for (std::size_t i = 0; i < 2 && !fleet_.stage.verdicts.has_violation(); ++i)
+    fleet_.neighbours.at(i).give_way(imported);
+}
+
+void Neighbours::expect_stop() {
+  const auto serves = [](const SimulatedHost& each) {
+    return each.cluster() != nullptr && !each.cluster()->placer().is_stopped();
+  };
+  const auto founders = fleet_.neighbours.begin();
+  if (!fleet_.run_until([&] { return std::none_of(founders, founders + 2, serves); }, kMeetingTime))
+    fleet_.stage.fail("iM16", "two hosts have bootstrapped beside a first member with data, and go on serving");
+}
+
+void Neighbours::end() {
+  if (displaced_ != NodeId{} || random_.below(2) == 0) switch_off();
+  faults_.release(std::exchange(displaced_, {}));
+  if (misadded_ != NodeId{}) calls_.removed.insert(misadded_);
+}
+
+}  // namespace libraft::testkit::placed

@@ -1,0 +1,57 @@
+// Neighbours: a second cluster with the same ids, whose addresses and machines the operator mixes up with the real
+// ones. Only the rules iM watch its hosts.
+//
+//   iM16  a cluster that was bootstrapped by mistake stops serving when it meets the real one
+#pragma once
+
+#include "placed/operator/operator.hpp"
+#include "placed/routed_clients.hpp"
+
+#include <cstddef>
+#include <vector>
+
+namespace libraft::testkit::placed {
+
+class Neighbours {
+ public:
+  Neighbours(Fleet& fleet, PassingFaults& faults, Operator& calls, RoutedClients& clients)
+      : fleet_(fleet),
+        faults_(faults),
+        calls_(calls),
+        clients_(clients),
+        random_(fleet.stage.stream(Draws::neighbours)) {}
+
+  /// They run a trial cluster. The operator adds its last host to the real one, perhaps while the link is down.
+  void add_host_of_trial();
+  /// Call it before the real cluster starts. They run an earlier cluster at its addresses, and are switched off.
+  void run_earlier_cluster();
+  /// One of these machines starts instead of the host with its id. Returns false if the real cluster has not begun
+  /// yet: it would rightly take the machine for a first member with data, and wait.
+  [[nodiscard]] bool start_unwiped_machine();
+  /// Two of them start empty, list the real host 3 as the third, and bootstrap without it. Returns false if that host
+  /// has no placement.
+  [[nodiscard]] bool bootstrap_beside_cluster();
+  /// They begin from a backup of the real cluster. Two of them lose their disks and bootstrap again.
+  void bootstrap_beside_import(GroupId group);
+  /// Undoes the mistake. The second cluster may go on.
+  void end();
+
+ private:
+  /// Starts the first `count` of them with this list, and waits until they serve a new group.
+  void found(std::size_t count, const std::vector<Peer>& members);
+  void start(SimulatedHost& host, const std::vector<Peer>& members);
+  void cut_off(NodeId machine, bool is_cut);
+  void expect_stop();
+  void switch_off();
+  [[nodiscard]] std::vector<Peer> own_members() const;
+
+  Fleet& fleet_;
+  PassingFaults& faults_;
+  Operator& calls_;
+  RoutedClients& clients_;
+  RandomStream random_;
+  NodeId misadded_;
+  NodeId displaced_;
+};
+
+}  // namespace libraft::testkit::placed
