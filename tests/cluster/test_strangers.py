@@ -179,4 +179,4 @@ def test_a_node_that_a_stranger_has_stopped_resumes_when_that_is_gone(cluster):
     for node in founders:
         assert node.run("--resume").returncode == 0
     cluster.start_nodes(founders)
-    cluster.check_keys(values, among=founders)
+    assert {key: cluster.leader(founders).read(key, "linearizable") for key in values} == values
