@@ -67,7 +67,8 @@ TEST_CASE("a volume that fills during a recovery shows the last copy with its si
   CHECK(outcome_of_discard(scene, survivor, listed.id) != "done");
   survivor.machine.disk.disk.free();
   CHECK(scene.clients.write(survivor, kCutGroup));
-  CHECK(std::ranges::includes(scene.writes_of_victim(), writes));
+  const std::set<std::uint64_t> kept = scene.writes_of_victim();
+  CHECK(std::includes(kept.begin(), kept.end(), writes.begin(), writes.end()));
 }
 
 TEST_CASE("a replica with writes that the recovery lacks is not redundant, and stays while its group has no quorum") {

@@ -8,7 +8,8 @@ Life::Life(Start start)
              : start.has_left ? Stage::waiting
                               : Stage::unused),
       may_found_(start.may_found),
-      given_up_(start.given_up) {}
+      given_up_(start.given_up),
+      left_(start.left) {}
 
 void Life::on_asked() {
   if (stage_ == Stage::unused) stage_ = may_found_ ? Stage::founding : Stage::waiting;
@@ -21,7 +22,7 @@ void Life::on_founding_seen() {
 void Life::on_told_of(Incarnation founder) {
   if (!serves() || leaving_ || (founder == given_up_ && founder != Incarnation{})) return;
   stage_ = Stage::member;
-  awaited_ = founder;
+  awaited_ = may_join({founder, {}}) ? founder : left_;
 }
 
 void Life::on_entry() {
@@ -37,8 +38,12 @@ Reaction Life::on_meeting(const Meeting& meeting) {
   if (stage_ == Stage::removed || leaving_) return Reaction::none;
   // The operator has decided against that placement, which still knows the earlier disk of this host.
   if (meeting.other.founder == given_up_) return reaction > Reaction::follow ? Reaction::refuse : Reaction::none;
-  if (reaction == Reaction::follow)
-    leave({LifeStep::Kind::follow, meeting.other.founder, meeting.host, meeting.own.standing.is_empty});
+  if (reaction == Reaction::follow) {
+    const bool is_empty = meeting.own.standing.is_empty;
+    if (is_empty && !may_join(meeting.other) && !descends(meeting.other, meeting.own)) return Reaction::refuse;
+    if (!is_empty) left_ = meeting.own.founder;
+    leave({LifeStep::Kind::follow, meeting.other.founder, meeting.host, is_empty});
+  }
   if (reaction == Reaction::stop) stage_ = Stage::stopped;
   return reaction;
 }
@@ -46,7 +51,12 @@ Reaction Life::on_meeting(const Meeting& meeting) {
 void Life::give_way(Incarnation own, Incarnation other) {
   if (stage_ == Stage::removed) return;
   given_up_ = own;
+  left_ = {};
   leave({LifeStep::Kind::give_way, other});
+}
+
+bool Life::may_join(const Side& other) const {
+  return left_ == Incarnation{} || other.founder == left_ || descends(other, {left_, {}});
 }
 
 /// A host that has stopped serves again only when it has left its placement.

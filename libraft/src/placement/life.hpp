@@ -49,6 +49,7 @@ class LIBRAFT_EXPORT Life {
     bool has_left = false;      ///< it has set a replica of the placement group aside
     bool may_found = false;     ///< according to its setup
     Incarnation given_up = {};  ///< the last placement from which it has given way, if its replica is still set aside
+    Incarnation left = {};      ///< the last one that it has left for a recovery of it, likewise
   };
   /// The node of the placement group.
   enum class Node : std::uint8_t { absent, running };
@@ -83,12 +84,15 @@ class LIBRAFT_EXPORT Life {
 
  private:
   void leave(LifeStep step);
+  /// A host that has set its placement aside has no entry, but its groups still belong to that cluster.
+  [[nodiscard]] bool may_join(const Side& other) const;
 
   Stage stage_;
   bool may_found_;
   std::optional<LifeStep> leaving_;  // decided, and not carried out yet
   Incarnation awaited_;              // the history that an empty node follows
   Incarnation given_up_;             // its other hosts may go on, and must neither win this one back nor stop it
+  Incarnation left_;                 // see Start
   std::optional<Stage> settled_;     // the stage whose stop_groups or retire has succeeded
 };
 

@@ -8,13 +8,10 @@
 #include <fmt/format.h>
 
 namespace libraft::placement {
-namespace {
 
 bool descends(const Side& child, const Side& ancestor) {
   return base::supersedes(child.founder, ancestor.founder) || contains(child.standing.ancestors, ancestor.founder);
 }
-
-}  // namespace
 
 bool knows_leader(const Status& status) {
   return status.role == Role::leader || (status.leader && core::is_member(status.configuration, status.identity.node));

@@ -28,6 +28,9 @@ struct Side {
   host_rpc::Standing standing;  ///< as told to the other side
 };
 
+/// Returns true if a recovery, or a series of them, has made `child` from `ancestor`.
+[[nodiscard]] bool descends(const Side& child, const Side& ancestor);
+
 /// A message from a host with another placement.
 struct Meeting {
   NodeId host;

@@ -180,6 +180,18 @@ TEST_CASE("a host leaves its placement only on a proof or an order, and stops on
   CHECK(search.stages.size() == 6);
 }
 
+TEST_CASE("a host that waits for a recovery of its placement is won by no stranger") {
+  Life life({.has_data = true});
+  Meeting meeting{{2}, {kParent, {}}, {child(), {{}, true, false, true, {}, {}}}};
+  REQUIRE(life.on_meeting(meeting) == Reaction::follow);
+  life.on_step_ended(life.next_step(Life::Node::running).value_or(LifeStep()), true);
+  meeting.own = {child(), {{}, false, true, false, {}, {}}};
+  meeting.other.founder = kStranger;
+  CHECK(life.on_meeting(meeting) == Reaction::refuse);
+  meeting.other.founder = base::child_of(kParent, base::Descent::recovery, {8});
+  CHECK(life.on_meeting(meeting) == Reaction::follow);
+}
+
 TEST_CASE("of two hosts that meet, at most one follows the other") {
   for (const Incarnation own : {kParent, child(), kStranger}) {
     for (const bool has_entries : {false, true}) {

@@ -82,6 +82,7 @@ Outcome HostCluster::join(bool has_placement_data, Incarnation founder) {
   for (const SetAside::Item& item : local_.records.set_aside().items_of(routing::kPlacementGroup)) {
     start.has_left = true;
     if (item.record.is_forked) start.given_up = item.record.founder;
+    start.left = item.record.is_forked ? Incarnation{} : item.record.founder;
   }
   placer_ = std::make_unique<placement::Placer>(
       placement::Placer::Setup{
@@ -228,7 +229,10 @@ void HostCluster::on_rpc(const Routing& route, bool is_request, host_rpc::Body&&
   const bool is_of_stranger = placement::are_strangers(route.founder, channel_->founder_for(body));
   std::visit(base::Overloaded{
                  [&](host_rpc::Calls& calls) {
-                   if (is_of_stranger) return serve(route, refuse(std::move(calls)));
+                   // A new host could only pass the calls on, and does not know yet to which cluster.
+                   const bool is_new = channel_->founder() == Incarnation{} && route.founder != Incarnation{} &&
+                                       local_.table->groups().empty();
+                   if (is_of_stranger || is_new) return serve(route, refuse(std::move(calls)));
                    // The routers of different hosts are spread over the workers too.
                    routers_[(calls.router + route.from.value) % routers_.size()]->take(route, std::move(calls));
                  },

@@ -22,6 +22,14 @@ using routing::kPlacementGroup;
 constexpr Duration kHandoverPatience = 90s;
 constexpr int kRoundsMax = 6;
 
+/// A host without an entry belongs elsewhere if it says that it meets a stranger.
+bool belongs_elsewhere(const SimulatedHost& host, Incarnation chosen) {
+  if (!host.is_member() || host.placement() == chosen) return false;
+  const auto is_it = [chosen](const auto& met) { return met.placement == chosen; };
+  const std::vector<placement::Placer::Met> strangers = host.cluster()->placer().strangers();
+  return host.placement() != Incarnation{} || std::any_of(strangers.begin(), strangers.end(), is_it);
+}
+
 }  // namespace
 
 Ending::Ending(const Incident::Actors& actors, Needs needs)
@@ -119,9 +127,7 @@ void Ending::unite_placements() {
   std::map<NodeId, int> refusals;
   for (int round = 0; round < kRoundsMax && !stage_.verdicts.has_violation(); ++round) {
     const Incarnation chosen = chosen_placement();
-    const auto is_other = [chosen](const SimulatedHost& each) {
-      return each.is_member() && each.placement() != chosen && each.placement() != Incarnation{};
-    };
+    const auto is_other = [chosen](const SimulatedHost& each) { return belongs_elsewhere(each, chosen); };
     SimulatedHost* best = nullptr;
     for (SimulatedHost& host : fleet_.hosts) {
       if (!host.is_member() || host.placement() != chosen) continue;
@@ -155,8 +161,7 @@ bool Ending::has_stopped_host() const {
 
 void Ending::end_meetings(Incarnation placement) {
   for (SimulatedHost& host : fleet_.hosts) {
-    if (!host.is_member() || host.placement() == placement || host.placement() == Incarnation{}) continue;
-    host.give_way(placement);
+    if (belongs_elsewhere(host, placement)) host.give_way(placement);
   }
   fleet_.run_for(1s);
   for (SimulatedHost& host : fleet_.hosts) {

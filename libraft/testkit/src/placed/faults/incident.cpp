@@ -198,7 +198,8 @@ bool Incident::may_lose_disk() {
       const Status status = each.status(group);
       const Peer* const member = core::find(status.configuration.voters, victim_);
       if (status.state == NodeState::starting) return false;
-      if (id == victim_ || member == nullptr || host().status(group).term == Term{}) continue;
+      const bool may_have_voted = host().local() == nullptr || host().status(group).term != Term{};
+      if (id == victim_ || member == nullptr || !may_have_voted) continue;
       if (calls_.single_voters.contains(group)) continue;
       if (status.configuration.voters.size() < kFactor || member->incarnation == Incarnation{} ||
           status.configuration_at.index > std::min(status.commit, each.durable_index(group)))

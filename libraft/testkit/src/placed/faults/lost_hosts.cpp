@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 void run_out_of_space(const Incident::Actors& actors, SimulatedHost& host, RandomStream& random) {
   Fleet& fleet = actors.fleet;
   fleet.stage.strike("disk.no_space", host.id());
-  host.machine.disk.disk.fill(random.below(64u << 10));
+  host.machine.disk.disk.fill(random.below(32u << 10));
   fleet.run_for(1s);
   if (host.cluster() == nullptr) return;
   for (const SetAsideReplica& replica : host.cluster()->set_aside())
@@ -28,18 +28,23 @@ void run_out_of_space(const Incident::Actors& actors, SimulatedHost& host, Rando
 /// Returns true if it has succeeded.
 bool recover_lost(const Incident::Actors& actors, SimulatedHost& host, RandomStream& random) {
   const auto result = std::make_shared<std::optional<bool>>();
-  const auto has_plan = std::make_shared<bool>();
+  const auto first = std::make_shared<GroupRecovery>();
   Recoveries::Call call;
-  call.on_plan = [has_plan](const RecoveryPlan& /*plan*/) { *has_plan = true; };
+  call.on_plan = [first](const RecoveryPlan& plan) {
+    for (const GroupRecovery& each : plan.groups) {
+      if (first->survivor == NodeId{} && each.group != GroupId{}) *first = each;
+    }
+  };
   call.done = [result](const hosting::Planned& planned) { *result = !planned.failure; };
   actors.recoveries.begin(host, std::move(call));
-  if (random.below(3) == 0 && actors.fleet.run_until([&] { return *has_plan; }, 10s)) {
-    // The plan is made again first, and checks the room. So the volume fills when the first data are recovered.
-    const std::uint64_t before = actors.fleet.stage.marks["placed_placement_recovered"];
-    actors.fleet.run_until(
-        [&] { return result->has_value() || actors.fleet.stage.marks["placed_placement_recovered"] != before; }, 10s);
-    run_out_of_space(actors, host, random);
-  }
+  // The plan has checked the room, so the volume fills only when the survivor stops its replica.
+  const auto is_stopping = [&] {
+    return first->survivor != NodeId{} &&
+           actors.fleet.host(first->survivor).status(first->group).state > NodeState::running;
+  };
+  const auto is_due = [&] { return result->has_value() || is_stopping(); };
+  if (random.below(2) == 0 && actors.fleet.run_until(is_due, 10s) && is_stopping())
+    run_out_of_space(actors, actors.fleet.host(first->survivor), random);
   actors.fleet.run_until([&] { return result->has_value(); }, 10s);
   return result->value_or(false);
 }
