@@ -39,9 +39,12 @@ def test_add_host_refuses_a_host_of_another_cluster_until_that_gives_way(shell):
     assert "belongs to another cluster" in refusal and f"raftctl give-way 3 --to {placement}" in refusal
     assert [host.read("color") for host in live + trial] == ["live"] * 2 + ["trial"] * 3
     assert "meets a stranger" in trial[2].raftctl("give-way", 3, status=1)
+    assert "name the hosts" in trial[2].raftctl("give-way", "all", "--to", placement, status=1)
+    assert "16 hex digits" in trial[2].raftctl("give-way", 3, "--to", "zz", status=2)
     trial[2].process.crash()
     trial[2].start("sharded", *addresses(1, 2), *addresses(3, ports=TRIAL_PORTS), "--join")
     trial[2].raftctl("give-way", 3, "--to", placement)
+    assert "Keep its folder" in trial[2].raftctl("save-set-aside", 3, "all", "saved", status=1)
     raftctl(live, "add-host", 3, trial[2].url)
     assert trial[2].saved_values(trial[2].wait_set_aside(46)) == {"color": "trial"}
     assert [host.wait_read("color") for host in (trial[2], trial[0])] == ["live", "trial"]

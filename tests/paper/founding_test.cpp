@@ -78,6 +78,17 @@ TEST_CASE("a node names the founder once it is committed, also in replies and af
   CHECK(leader.core->status() == before);
 }
 
+TEST_CASE("an only voter that does not know of its first commit follows no other founder") {
+  CoreCluster cluster(3, {}, 1);
+  CoreNode& node = cluster.node(3);
+  std::string data;
+  encode(Configuration{peers({3}), {}, {}, {}, kOwnFounder}, data);
+  node.disk.hard_state.term = {1};
+  node.disk.entries = {{{{1}, {1}}, EntryKind::configuration, Bytes(std::move(data))}};
+  reboot(cluster, node);
+  CHECK(refuses(cluster, node, snapshot_of_other_cluster(7, {{50}, {7}})));
+}
+
 TEST_CASE("no message of another cluster changes a node that knows its founder only from its start") {
   for (const bool is_empty : {true, false}) {
     CoreCluster cluster(3, {}, 1);

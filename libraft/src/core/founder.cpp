@@ -25,6 +25,9 @@ bool is_shared(const State& state, LogId id) {
 /// A leader of this cluster replaces a founder that was never committed, but only in a later term, with other entries.
 bool cannot_replace_founder(const State& state, const MessageBody& body) {
   if (state.configurations.committed(state.applying.commit).value.founder != Incarnation{}) return true;
+  // An only voter needs nobody to commit its founder. After a crash, it may just not know of that commit yet.
+  const std::vector<Peer>& voters = state.configuration().voters;
+  if (voters.size() == 1 && voters.front().id == state.self) return true;
   if (term_of(body) <= state.log.last().term) return true;
   if (const auto* snapshot = std::get_if<InstallSnapshot>(&body)) return is_shared(state, snapshot->meta.last);
   const auto* append = std::get_if<AppendEntries>(&body);

@@ -110,6 +110,12 @@ routing::Whereabouts Placer::whereabouts(GroupId group) const {
   });
 }
 
+bool Placer::is_founding(GroupId group) const {
+  return may_be_founding_ && map_->read([group](const ClusterMap& map) {
+    return map.find(group) != nullptr && map.find(group)->state == GroupEntry::State::founding;
+  });
+}
+
 // Inputs.
 
 void Placer::on_posted() noexcept {
@@ -255,6 +261,8 @@ task::Task<Outcome> Placer::reconcile() {
   Steps steps =
       agent_.decide(*map, {groups, [this](GroupId group) { return look_at(group); },
                            [this](GroupId group) { return host_.is_declined(group); }, round_->begun_at, &own});
+  may_be_founding_ = std::any_of(map->groups.begin(), map->groups.end(),
+                                 [](const auto& each) { return each.second.state == GroupEntry::State::founding; });
   const std::size_t creations = steps.creations.size();
   Outcome failure = co_await host_.change_replicas(steps);
   for (const Removal& removal : steps.removals) {

@@ -87,6 +87,9 @@ class LIBRAFT_EXPORT Placer {
   [[nodiscard]] const SharedMap& map() const { return *map_; }
   [[nodiscard]] std::optional<Status> status_of(GroupId group) const;
   [[nodiscard]] routing::Whereabouts whereabouts(GroupId group) const;
+  /// Returns true if the map names no history of this new group yet. Its empty replica follows any leader that reaches
+  /// it, even that of a stranger, and so must not serve.
+  [[nodiscard]] bool is_founding(GroupId group) const;
   /// Returns true if the host has started empty, and has yet to create the replicas that the map lists for it.
   [[nodiscard]] bool lacks_groups() const { return is_in_use() && !has_synced_ && !setup_.has_groups; }
   [[nodiscard]] bool is_in_use() const { return stage_ != Life::Stage::unused; }
@@ -195,6 +198,7 @@ class LIBRAFT_EXPORT Placer {
   Life life_{setup_.start};
   std::atomic<Life::Stage> stage_{life_.stage()};  // for other threads
   std::atomic<bool> has_synced_ = false;           // a round has created all replicas that the map lists
+  std::atomic<bool> may_be_founding_ = false;      // the last round has seen such a group; spares requests a look
   std::atomic<std::size_t> operations_open_ = 0;
   mutable std::mutex strangers_mutex_;
   std::map<NodeId, Met> strangers_;  // by strangers_mutex_

@@ -283,6 +283,7 @@ Report save_all_set_aside(const Cluster& cluster, const Arguments& given) {
   json::Writer out;
   out.begin_object().member("ok", true).key("files").begin_array();
   for (const auto& [host, replicas] : hosts) {
+    problems += remark_on_pending(host);
     for (const json::Value& replica : replicas) {
       const std::string id = text_in(replica, "id");
       if (is_set_in(replica, "redundant") || (text_in(replica, "group") == "0" && id.starts_with("0-"))) continue;

@@ -33,14 +33,24 @@ std::vector<HostView> side_of_endpoints(const Cluster& cluster) {
 }
 
 std::string other_placement(const std::vector<HostView>& side, const Arguments& given) {
-  if (given.placement) return libraft::readable::in_lower_case(libraft::readable::unwrapped(*given.placement));
   std::set<std::string> met;
   for (const HostView& host : side) met.insert(text_in(host.summary, "strangerPlacement"));
   met.erase("");
+  if (given.placement) {
+    std::string named = libraft::readable::in_lower_case(libraft::readable::unwrapped(*given.placement));
+    if (named.size() != 16 || named.find_first_not_of("0123456789abcdef") != std::string::npos)
+      throw Failure(kUsage, "--to takes the 16 hex digits of a placement, as 'raftctl add-host' prints them.");
+    // One wrong digit would take a sound cluster down.
+    if (means_all(given.node) && !met.contains(named))
+      throw Failure(kNotDone,
+                    "No host of this cluster meets that one. If you are sure, name the hosts instead of 'all'.");
+    return named;
+  }
   if (met.size() == 1) return *met.begin();
-  throw Failure(kNotDone, met.empty() ? "No host of this cluster meets a stranger. Name the other cluster with --to."
-                                      : fmt::format("This cluster meets several others: {}. Name one with --to.",
-                                                    fmt::join(met, ", ")));
+  throw Failure(kNotDone,
+                met.empty()
+                    ? "No host of this cluster meets a stranger. Name the hosts, and the other cluster with --to."
+                    : fmt::format("This cluster meets several others: {}. Name one with --to.", fmt::join(met, ", ")));
 }
 
 std::vector<HostView> named_hosts(std::vector<HostView> side, const std::string& typed) {
@@ -87,13 +97,24 @@ Report give_way(const Cluster& cluster, const Arguments& given) {
   std::string text;
   bool is_done = true;
   for (const HostView& host : hosts) {
+    if (host.answers() && placement_id_of(host) == other) {
+      text += fmt::format("Host {} belongs to that cluster already.\n", host.id);
+      continue;
+    }
     const std::string problem = ask_to_give_way(cluster, host, *body);
     text +=
         fmt::format("Host {} {}\n", host.id, problem.empty() ? "has given way." : "may not have given way. " + problem);
     is_done = is_done && problem.empty();
   }
-  if (!is_done) throw Failure(kUnknown, text + "Repeat the command for these hosts, with --to " + other + '.');
-  return {text + "If the other cluster does not list a host yet, run 'raftctl add-host' there.\n", R"({"ok":true})"};
+  if (!is_done) {
+    throw Failure(
+        kUnknown,
+        text + "Repeat the command for each of these hosts, with it as the endpoint and with --to " + other + '.');
+  }
+  text +=
+      "A host joins when the other cluster reaches it. If that does not list it, restart it with the members of that "
+      "cluster, and run 'raftctl add-host' there.\n";
+  return {std::move(text), R"({"ok":true})"};
 }
 
 }  // namespace raftctl

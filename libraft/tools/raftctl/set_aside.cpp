@@ -87,6 +87,14 @@ SetAside find_set_aside(const Cluster& cluster, const std::string& host_id, cons
                                       libraft::readable::in_quotes(*missing.begin())));
 }
 
+std::string remark_on_pending(const HostView& host) {
+  if (!host.is_contradicted()) return {};
+  return fmt::format(
+      "Host {} has further replicas, which it sets aside only when it has joined the other cluster. Keep "
+      "its folder.\n",
+      host.id);
+}
+
 std::vector<SetAside> find_all_set_aside(const Cluster& cluster, std::string& silent) {
   const Hosts hosts = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
   std::vector<SetAside> found;
@@ -94,6 +102,7 @@ std::vector<SetAside> find_all_set_aside(const Cluster& cluster, std::string& si
   for (const HostView& host : hosts.present) {
     if (!host.answers()) silent += fmt::format("Host {} does not answer at {}.\n", host.id, host.url);
   }
+  for (const HostView& host : hosts.strangers) silent += remark_on_pending(host);
   return found;
 }
 

@@ -19,5 +19,7 @@ struct SetAside {
                                       const std::vector<std::string>& ids);
 /// Returns those of all hosts that answer, and adds a line to `silent` for each other one.
 [[nodiscard]] std::vector<SetAside> find_all_set_aside(const Cluster& cluster, std::string& silent);
+/// Returns a line if the host has replicas of another history that it has not set aside yet.
+[[nodiscard]] std::string remark_on_pending(const HostView& host);
 
 }  // namespace raftctl

@@ -214,7 +214,7 @@ std::vector<SetAsideReplica> HostCluster::set_aside() const {
 }
 
 bool HostCluster::visit(GroupId group, const std::function<void(node::Node&)>& use) {
-  if (placer_->is_stopped() || local_.records.foreign().contains(group)) return false;
+  if (placer_->is_stopped() || placer_->is_founding(group) || local_.records.foreign().contains(group)) return false;
   bool serves = false;
   local_.table->visit(group, [&](const Replica& replica) {
     serves = !replica.node->is_quarantined() || local_.process.now() >= quarantine_serves_at_;

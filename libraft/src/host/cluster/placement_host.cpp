@@ -27,6 +27,10 @@ Result<bool> PlacementHost::has_data(Incarnation& founder, std::string& reason) 
   if (!*state) return false;
   if (const Result<protocol::Metadata> metadata = protocol::decode_metadata((*state)->memo))
     founder = metadata->founder;
+  // A crash may have come before the metadata. The founder of an only voter is committed all the same.
+  const std::vector<ConfigurationAt>& members = (*state)->configurations;
+  if (founder == Incarnation{} && !members.empty() && members.back().value.voters.size() == 1)
+    founder = members.back().value.founder;
   const Identity& owner = (*state)->identity;
   const HostSetup& setup = local_.setup;
   if (owner.cluster == setup.cluster && owner.node == setup.id) return true;

@@ -85,7 +85,7 @@ Outcome ReplicaRecords::prepare_discard(const SetAside::Item& item) {
   const SetAsideRecord& record = item.record;
   if (record.step != SetAsideRecord::Step::stopped || record.group == GroupId{}) return settle(record.group);
   // Without room for a tombstone, the replica counts as a lost disk.
-  const Outcome unwritten = tombstones_.add_for(*store_.logs(), {&record.group, 1}, log_of(record));
+  Outcome unwritten = tombstones_.add_for(*store_.logs(), {&record.group, 1}, log_of(record));
   if (unwritten && unwritten->error != errc::no_space) return unwritten;
   return store_.remove(record.group, record.occupant);
 }

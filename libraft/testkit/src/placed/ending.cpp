@@ -9,6 +9,7 @@
 #include <chrono>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 namespace libraft::testkit::placed {
@@ -124,14 +125,16 @@ void Ending::unite_placements() {
   if (decided != Incarnation{} && chosen_placement() != decided)
     return stage_.fail("iM10", "the last recovery of the placement has ended, and an earlier one has replaced it");
   // A host at a new address, or with an old map, does not reach all others. Its error says to ask another one.
-  std::map<NodeId, int> refusals;
+  std::multiset<NodeId> refusals;
   for (int round = 0; round < kRoundsMax && !stage_.verdicts.has_violation(); ++round) {
     const Incarnation chosen = chosen_placement();
     const auto is_other = [chosen](const SimulatedHost& each) { return belongs_elsewhere(each, chosen); };
     SimulatedHost* best = nullptr;
     for (SimulatedHost& host : fleet_.hosts) {
-      if (!host.is_member() || host.placement() != chosen) continue;
-      const bool is_next = best != nullptr && refusals[host.id()] < refusals[best->id()] &&
+      // A host without an entry may know hosts that the others lack.
+      const bool may_plan = host.placement() == chosen || (host.placement() == Incarnation{} && !refusals.empty());
+      if (!host.is_member() || !may_plan) continue;
+      const bool is_next = best != nullptr && refusals.count(host.id()) < refusals.count(best->id()) &&
                            best->status(kPlacementGroup).role != Role::leader;
       if (best == nullptr || is_next || host.status(kPlacementGroup).role == Role::leader) best = &host;
     }
@@ -142,7 +145,7 @@ void Ending::unite_placements() {
     if (chosen == Incarnation{} && !recoveries_.have_begun()) return;
     if (!leads && (needs_.recovery || recoveries_.have_begun())) {
       const hosting::Outcome failure = recover_on(*best).failure;
-      if (failure && failure->error == errc::no_majority) ++refusals[best->id()];
+      if (failure && failure->error == errc::no_majority) refusals.insert(best->id());
     }
     for (const NodeId id : fleet_.started) {
       if (leads && !calls_.removed.contains(id)) calls_.ask(*best, calls_.addition_of(id));

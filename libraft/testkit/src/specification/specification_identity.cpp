@@ -35,7 +35,7 @@ Incarnation Specification::founder_named(const Message& message) {
 /// A message of a cluster that started anew with the same id changes nothing and gets no reply. A leader whose term is
 /// over may have named a founder that was never committed, so it gets the usual answer. A node without a committed
 /// founder knows another cluster by what Raft rules out within one: two leaders in a term (§3.4), or an entry that
-/// follows different ones in two logs (§3.5).
+/// follows different ones in two logs (§3.5). The founder of an only voter cannot fail to be committed.
 bool Specification::is_foreign(const Message& message) const {
   const Incarnation theirs = founder_named(message);
   const Term term = term_of(message.body);
@@ -45,6 +45,7 @@ bool Specification::is_foreign(const Message& message) const {
   if (are_different(theirs, committed_members().founder)) return true;
   if (role_ == Role::follower && leader_ && term == term_ && are_different(theirs, leader_route_.founder)) return true;
   if (!are_different(theirs, members().founder)) return false;
+  if (members().voters.size() == 1 && members().voters.front().id == self_.node) return true;
   std::vector<LogId> named;
   if (const auto* install = std::get_if<InstallSnapshot>(&message.body)) named.push_back(install->meta.last);
   if (const auto* append = std::get_if<AppendEntries>(&message.body)) {

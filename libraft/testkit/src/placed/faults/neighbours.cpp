@@ -20,6 +20,7 @@ constexpr Duration kMeetingTime = 10s;
 
 std::vector<Peer> Neighbours::own_members() const {
   std::vector<Peer> members;
+  members.reserve(kNeighbours);
   for (const auto& [machine, id] : fleet_.site.neighbours) members.push_back({id, fleet_.site.addresses.at(machine)});
   return members;
 }
