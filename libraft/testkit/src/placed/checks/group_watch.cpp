@@ -193,8 +193,9 @@ void GroupWatch::report() {
 }
 
 void GroupWatch::check_durability(NodeId host) {
-  History* const history = on(host).history();
-  if (history != nullptr && history->is_checked) history->checks.finish();
+  const History* const history = on(host).history();
+  if (history != nullptr && history->is_checked && !history->checks.ledger().is_committed_durable())
+    fail("iD8", {}, "a committed entry is not durable on a quorum");
 }
 
 void GroupWatch::finish() {

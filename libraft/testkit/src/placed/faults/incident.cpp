@@ -376,6 +376,7 @@ bool Incident::begin_drill() {
   host().setup.cluster_exists = false;
   host().start();
   fleet_.run_until([this] { return host().is_member(); }, kPatience);
+  foreign_groups_ = {group_};
   const auto has_ended = std::make_shared<bool>();
   calls_.restore(host(), group_, [has_ended](const hosting::Outcome& failure) { *has_ended = !failure; });
   if (!fleet_.run_until([&] { return *has_ended; }, kPatience)) fleet_.stage.fail("iM5", "a spare restores no backup");

@@ -65,7 +65,7 @@ class Incident {
   [[nodiscard]] NodeId victim() const { return victim_; }
   /// Returns true if a group may have lost its quorum for good.
   [[nodiscard]] bool needs_recovery() const { return needs_recovery_; }
-  /// Returns the groups that the victim has bootstrapped in a cluster of its own.
+  /// Returns the groups that the victim has had in a cluster of its own.
   [[nodiscard]] const std::vector<GroupId>& foreign_groups() const { return foreign_groups_; }
 
   const Kind kind;
