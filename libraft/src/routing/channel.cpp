@@ -101,6 +101,13 @@ Hosts Channel::hosts() {
 }
 
 void Channel::request(NodeId to, const host_rpc::Body& body) {
+  // The node tells of its peers a moment before the founder is set. A stranger among them would serve calls without
+  // one.
+  const auto is_it = [to](const Peer& peer) { return peer.id == to; };
+  if (founder() == Incarnation{} && std::holds_alternative<host_rpc::Calls>(body) &&
+      std::none_of(first_hosts_.begin(), first_hosts_.end(), is_it)) {
+    return;
+  }
   Message message = host_rpc::pack({self_.cluster, self_.group, self_.node, to, {}, {}, founder_for(body)}, body, true);
   send({&message, 1});
 }

@@ -169,7 +169,8 @@ const History* GroupWatch::source_of(const Operation& operation, const Applied& 
     const LogHistory::Made* const made = log.find({applied.index, applied.term});
     const bool is_committed = applied.index > log.unknown() && applied.index <= log.committed();
     const bool has_it = is_committed && (operation.kind != Operation::Kind::write ||
-                                         (made != nullptr && made->chain == log.committed_at(applied.index).chain &&
+                                         (made != nullptr && log.find_applied(applied.index) != nullptr &&
+                                          made->chain == log.committed_at(applied.index).chain &&
                                           made->command == content_hash(operation.command.view())));
     if (each.is_checked && !has_it) continue;
     if (source != nullptr) return nullptr;

@@ -98,7 +98,8 @@ bool has_other_copy(Fleet& fleet, NodeId host, GroupId group, const std::string&
 task::Task<task::Done> discard_replica(Fleet& fleet, SimulatedHost& host, hosting::HostCluster& cluster,
                                        SetAsideReplica replica, bool is_safe, bool is_wanted) {
   const auto is_served = [&] {
-    return host.status(replica.group).log_last != LogId{} ||
+    const Status own = host.status(replica.group);
+    return (own.state == NodeState::running && own.log_last != LogId{}) ||
            has_other_copy(fleet, host.id(), replica.group, replica.id);
   };
   const bool was_served = !is_wanted || is_served();
