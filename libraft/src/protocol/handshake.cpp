@@ -37,6 +37,7 @@ bool is_superseded(const Context& context, const Routing& route) {
 
 /// A second founding begins at index 1. A restored copy of this cluster is younger than it, whatever it has recorded.
 bool is_bootstrapped(const Context& context, const Routing& stranger) {
+  if (context.status.log_last == LogId{}) return false;  // it only waits for its cluster
   return !base::is_bumped(context.status.log_last.index) &&
          !base::is_child(stranger.founder, context.status.founder, base::Descent::restore);
 }

@@ -17,7 +17,7 @@ Refounding::Refounding(const Service& service, Cluster& cluster, const Ledger& l
       election_timeout_(settings.simulation.core.election_timeout),
       random_(stream(settings.seed, Purpose::refounding)) {
   const SimulationOptions& options = settings.simulation;
-  const std::size_t first = options.first_voters == 0 ? options.nodes : options.first_voters;
+  const std::size_t first = first_voters_ = options.first_voters == 0 ? options.nodes : options.first_voters;
   std::vector<NodeId> left(cluster.ids().begin(), cluster.ids().begin() + static_cast<std::ptrdiff_t>(first));
   while (victims_.size() <= first / 2 || (!left.empty() && random_.chance(100000))) {
     const auto at = left.begin() + static_cast<std::ptrdiff_t>(random_.below(left.size()));
@@ -68,10 +68,13 @@ std::optional<BrokenRule> Refounding::run() {
   }
   // The second cluster lists the first members, so it reaches one that has data even if that has no leader.
   const auto still_serves = [this](NodeId id) { return cluster_.is_running(id) && is_in_second_cluster(id); };
-  const auto has_stopped = [&] { return std::none_of(victims_.begin(), victims_.end(), still_serves); };
+  const auto has_stopped = [&] {
+    const auto serving = static_cast<std::size_t>(std::count_if(victims_.begin(), victims_.end(), still_serves));
+    return serving <= first_voters_ / 2;
+  };
   if (has_witness_ && !simulation.run_until(has_stopped, 6 * times_.timeout)) {
     report("iS17", *std::find_if(victims_.begin(), victims_.end(), still_serves),
-           "the node still serves a second cluster, although one of its first members has other data");
+           "a second cluster keeps its quorum, although one of its first members has other data");
   }
   judge_survivors();
   judge_failures();

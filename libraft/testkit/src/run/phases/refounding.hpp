@@ -2,8 +2,9 @@
 // original options, so that they could found a second cluster.
 //
 //   iS16  they found none if they are told that the cluster exists, or if one of the first members is reachable
-//   iS17  a second cluster leaves the older one unharmed. Its nodes stop serving once the older one reaches them, or
-//         once they reach a first member of it. They join it if they have served nothing, and fail otherwise.
+//   iS17  a second cluster leaves the older one unharmed. Its nodes stop serving once the older one reaches them. They
+//         join it if they have served nothing, and fail otherwise. It loses its quorum once it reaches a first member
+//         that has kept its data.
 //
 // The other checks know only one cluster, so they must not watch this phase. It judges by the status of the nodes.
 #pragma once
@@ -12,6 +13,7 @@
 #include "run/cluster.hpp"
 #include "run/settings.hpp"
 
+#include <cstddef>
 #include <optional>
 #include <set>
 #include <vector>
@@ -53,6 +55,7 @@ class Refounding {
   const Times times_;
   const Duration election_timeout_;  // the shortest one
   Random random_;
+  std::size_t first_voters_ = 0;
   std::vector<NodeId> victims_;
   std::set<NodeId> survivors_;  // the members that keep their disks
   bool has_witness_ = false;    // one of the survivors is a first member
