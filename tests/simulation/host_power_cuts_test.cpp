@@ -109,4 +109,25 @@ TEST_CASE("a power failure at any file call loses nothing while a host recovers 
   CHECK(cut_each_call({3, begin, [](Scene& scene) { return scene.has_ended; }}) > 100);
 }
 
+TEST_CASE("a power failure does not undo a record that a killed process has left, and that the next one has used") {
+  const std::uint64_t stride = test::is_full_run() ? 1 : test::kIsSlowBuild ? 47 : 7;
+  for (std::uint64_t call = 0;; call += stride) {
+    Scene scene(3);
+    SimulatedHost& victim = scene.victim();
+    scene.recover_elsewhere();
+    victim.start();
+    victim.machine.disk.disk.power_off_at(call);
+    // Before the fleet can end the process in another way.
+    while (!victim.machine.disk.disk.has_lost_power() && scene.set_aside() != 2) scene.stage.heap.run_next();
+    if (!victim.machine.disk.disk.has_lost_power()) break;
+    victim.crash(Unsynced::kept);
+    victim.start();
+    REQUIRE(scene.fleet.run_until([&victim] { return victim.is_member(); }, kPatience));
+    for (const PendingChange& change : victim.machine.disk.disk.files().pending()) {
+      CAPTURE(call, change.path);
+      CHECK_FALSE(change.path.ends_with(".record"));
+    }
+  }
+}
+
 }  // namespace libraft::testkit::placed

@@ -13,6 +13,12 @@ Outcome outcome_of_write(std::error_code error, const std::string& folder) {
 
 Outcome ReplicaRecords::open() {
   FileSystem& files = store_.files();
+  // A process that was killed leaves changes that a power failure could still undo. An earlier step of a record would
+  // then take the next replica in that place for the one that it is about.
+  for (const char* const name : {"/founded", "/declined", "/foreign", "/set_aside"}) {
+    const std::error_code error = files.sync_directory(setup_.folder + name);
+    if (error != std::errc::no_such_file_or_directory && error) return outcome_of_write(error, setup_.folder + name);
+  }
   founded_.emplace(files, setup_.folder + "/founded");
   declined_.emplace(files, setup_.folder + "/declined");
   if (const auto error = tombstones_.open(files, founded_->folder())) return failure_of(error, founded_->folder());
