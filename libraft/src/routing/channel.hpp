@@ -49,6 +49,11 @@ class LIBRAFT_EXPORT Channel final : private MessageSink {
 
   /// From now on, the route of each RPC names this founder of the placement group.
   void set_founder(Incarnation founder) { founder_ = founder.value; }
+  /// Does nothing if there is a founder already.
+  void set_first_founder(Incarnation founder) {
+    std::uint64_t none = 0;
+    founder_.compare_exchange_strong(none, founder.value);
+  }
   [[nodiscard]] Incarnation founder() const { return {founder_}; }
   /// A host without an entry only waits for that placement. It has no history yet, so it takes part in the recovery of
   /// any cluster that lists it: the RPCs of a recovery then name no founder.

@@ -214,6 +214,9 @@ std::vector<SetAsideReplica> HostCluster::set_aside() const {
 }
 
 bool HostCluster::visit(GroupId group, const std::function<void(node::Node&)>& use) {
+  // Each attempt of a router begins here. It must name the placement to other hosts, even if no round has seen that.
+  if (channel_->founder() == Incarnation{} && placer_->is_in_use())
+    host_.visit(routing::kPlacementGroup, [this](node::Node& node) { channel_->set_first_founder(node.founder()); });
   if (placer_->is_stopped() || placer_->is_founding(group) || local_.records.foreign().contains(group)) return false;
   bool serves = false;
   local_.table->visit(group, [&](const Replica& replica) {
@@ -229,9 +232,8 @@ void HostCluster::on_rpc(const Routing& route, bool is_request, host_rpc::Body&&
   const bool is_of_stranger = placement::are_strangers(route.founder, channel_->founder_for(body));
   std::visit(base::Overloaded{
                  [&](host_rpc::Calls& calls) {
-                   // A new host could only pass the calls on, and does not know yet to which cluster.
-                   const bool is_new = channel_->founder() == Incarnation{} && route.founder != Incarnation{} &&
-                                       local_.table->groups().empty();
+                   // A host that does not know its own placement yet cannot tell whether the sender is a stranger.
+                   const bool is_new = channel_->founder() == Incarnation{} && route.founder != Incarnation{};
                    if (is_of_stranger || is_new) return serve(route, refuse(std::move(calls)));
                    // The routers of different hosts are spread over the workers too.
                    routers_[(calls.router + route.from.value) % routers_.size()]->take(route, std::move(calls));
