@@ -124,6 +124,7 @@ class LIBRAFT_EXPORT Checks final : public Watcher {
   void on_state_found(NodeId node, LogIndex durable) override {
     safety_.on_state_found(node, durable);
     sessions_.on_state_found(node, durable);
+    states_.on_state_found(node, durable);
   }
   void on_capture(NodeId node) override { states_.on_capture(node); }
   void on_restored(NodeId node, const SnapshotMeta& meta) override;

@@ -26,6 +26,7 @@ class StateCheck final : public Watcher {
   void on_core_started(NodeId node, const CoreOptions&, const CoreStart& start, const CoreStatus&) override {
     held_[node] = start.applied;
   }
+  void on_state_found(NodeId node, LogIndex durable) override { held_[node] = durable; }
   void on_batch(NodeId node, const ApplyBatch& batch) override { held_[node] = batch.last().index; }
   void on_restored(NodeId node, const SnapshotMeta& meta) override {
     held_[node] = meta.last.index;

@@ -288,7 +288,8 @@ void Ending::complete_deletions() {
 
 void Ending::create_forgotten_groups() {
   SimulatedHost* const leader = placement_leader();
-  if (leader == nullptr || !recoveries_.have_begun()) return;
+  // A recovered placement may lack a group, and a host that has given way may have had one with the same id.
+  if (leader == nullptr || (!recoveries_.have_begun() && fleet_.site.watch(kPlacementGroup).has_one_history())) return;
   const std::shared_ptr<const placement::ClusterMap> map = leader->cluster()->placer().map().copy();
   std::vector<GroupId> forgotten;
   for (const GroupId group : calls_.wanted) {

@@ -96,13 +96,14 @@ bool has_other_copy(Fleet& fleet, NodeId host, GroupId group, const std::string&
 
 /// With `is_safe`, the host has promised that no write is lost.
 task::Task<task::Done> discard_replica(Fleet& fleet, SimulatedHost& host, hosting::HostCluster& cluster,
-                                       SetAsideReplica replica, bool is_safe, bool is_wanted) {
+                                       SetAsideReplica replica, bool is_safe, const std::set<GroupId>& wanted) {
   const auto is_served = [&] {
     const Status own = host.status(replica.group);
     return (own.state == NodeState::running && own.log_last != LogId{}) ||
            has_other_copy(fleet, host.id(), replica.group, replica.id);
   };
-  const bool was_served = !is_wanted || is_served();
+  const bool was_wanted = wanted.contains(replica.group);
+  const bool was_served = is_served();
   if (!is_safe) {
     fleet.destroy_data([&] { fleet.discarded.emplace(host.id(), replica.id); });
     fleet.discarded.erase({host.id(), replica.id});
@@ -115,7 +116,7 @@ task::Task<task::Done> discard_replica(Fleet& fleet, SimulatedHost& host, hostin
                                 : "placed_replica_discarded"];
   if (failure) co_return task::Done();
   fleet.site.ledger.check_kept(fleet.replicas());
-  if (!was_served && !is_served()) {
+  if (!was_served && !is_served() && was_wanted && wanted.contains(replica.group)) {
     fleet.stage.fail("iM17", fmt::format("host {} has discarded {}, the last copy of group {}", host.id().value,
                                          replica.id, replica.group.value));
   }
@@ -250,8 +251,7 @@ void Operator::discard_without_force(SimulatedHost& host, const std::string& id)
        host.cluster() != nullptr ? host.cluster()->set_aside() : std::vector<SetAsideReplica>()) {
     if (replica.id != id || replica.group == GroupId{}) continue;
     const bool is_safe = replica.is_redundant || replica.bytes == 0;
-    host.call(discard_replica(fleet_, host, *host.cluster(), replica, is_safe, wanted.contains(replica.group)),
-              [](task::Done) {});
+    host.call(discard_replica(fleet_, host, *host.cluster(), replica, is_safe, wanted), [](task::Done) {});
   }
 }
 
