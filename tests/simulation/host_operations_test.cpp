@@ -104,6 +104,31 @@ TEST_CASE("a host takes nothing along when it leaves its own cluster for the rea
   CHECK(spare.status({2}).state == NodeState::created);
 }
 
+TEST_CASE("the empty replica of a new group gets nothing from a stranger that lists its host") {
+  Scene scene(3);
+  Fleet& fleet = scene.fleet;
+  fleet.expect_histories_everywhere();
+  const Incarnation real = scene.victim().status(kCutGroup).configuration.founder;
+  SimulatedHost& wiped = scene.victim();
+  wiped.crash();
+  fleet.site.meetings.allow_leaving(wiped.id());
+  fleet.destroy_data([&wiped] { wiped.machine.disk.restore({}); });
+  wiped.forget_replicas(true);
+  wiped.setup.members = {{wiped.id(), fleet.site.addresses.at(wiped.id())}};
+  scene.faults.split({wiped.id()}, kLongOutage);
+  wiped.start();
+  fleet.run_for(2s);
+  scene.calls.ask(wiped, placement::Create{{kCutGroup}, 1});
+  REQUIRE(fleet.run_until([&wiped] { return wiped.status(kCutGroup).state == NodeState::running; }, kPatience));
+  fleet.site.ledger.expect_other_cluster(wiped.placement());
+  wiped.crash();
+  fleet.network.heal();
+  wiped.start();
+  const auto has_joined = [&] { return wiped.status(kCutGroup).configuration.founder == real; };
+  CHECK_FALSE(fleet.run_until(has_joined, 5s));
+  CHECK_FALSE(scene.stage.verdicts.has_violation());
+}
+
 TEST_CASE("the replica of a leader has stopped leading when its move begins, and takes no request while it leaves") {
   Scene scene(4);
   SimulatedHost& from = scene.fleet.host(scene.victim().status(kCutGroup).leader.value());

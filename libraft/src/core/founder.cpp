@@ -74,6 +74,12 @@ bool is_of_another_cluster(const State& state, const SnapshotMeta& meta) {
   return differ(state.founder, other) || (has_other_founder(state, other) && is_shared(state, meta.last));
 }
 
+bool brings_committed_history(const Message& message) {
+  const auto* append = std::get_if<AppendEntries>(&message.body);
+  return append != nullptr ? !append->entries.empty() && append->commit != LogIndex{}
+                           : std::holds_alternative<InstallSnapshot>(message.body);
+}
+
 void learn_of_cluster(State& state, const Message& message) {
   if (state.log.last() != LogId{} || founder_in(message) == Incarnation{}) return;
   // A majority that never committed anything must still be able to found the cluster.

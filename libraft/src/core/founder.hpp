@@ -21,6 +21,8 @@ namespace libraft::core {
 [[nodiscard]] bool is_of_another_cluster(const State& state, const Message& message);
 /// Returns the same for a snapshot.
 [[nodiscard]] bool is_of_another_cluster(const State& state, const SnapshotMeta& meta);
+/// Returns true if the message could fill an empty log from a history that has committed an entry.
+[[nodiscard]] bool brings_committed_history(const Message& message);
 /// Notes on an empty node that the cluster exists, if the message proves it.
 void learn_of_cluster(State& state, const Message& message);
 

@@ -282,6 +282,7 @@ Task<Outcome> LocalGroups::start(GroupId group, Batch batch, const placement::Ne
   if (parts.options.hold_versions) holds_versions_ = true;
   node::Provenance provenance{placed != nullptr ? placed->founder : Incarnation{}, is_opening_ && is_placed_,
                               is_placed_ ? protocol::Judging::proofs : protocol::Judging::all};
+  if (placed != nullptr || (is_opening_ && is_placed_)) provenance.allowed_history.founder.reset();
   // An operator who has deleted the file of the group in `founded` wants to bootstrap it anew.
   if (parts.options.cluster_exists) provenance.tombstone = records.tombstone_of(group).within(provenance.founder);
   std::string reason;

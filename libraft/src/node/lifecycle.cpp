@@ -148,7 +148,8 @@ void Node::begin_to_run(const Recovered& recovered) {
                                 provenance_.is_unverified ? &is_quarantined_ : nullptr,
                                 provenance_.judging,
                                 provenance_.tombstone.within(start.founder),
-                                name};
+                                name,
+                                provenance_.allowed_history};
   driver_ = std::make_unique<Driver>(environment, *this, start, recovered.metadata, core_listener_);
   if (!recovered.repair.empty()) reporter_.log(LogLevel::warning, "{}", recovered.repair);
   reporter_.on_recovered(driver_->status(), identity_);

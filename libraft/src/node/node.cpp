@@ -85,6 +85,10 @@ void Node::end_quarantine() {
   inbox_.put(PlacementRequest{{}, detail::make_completion<std::error_code>([](std::error_code) {}), true});
 }
 
+void Node::allow_history(Incarnation founder) {
+  inbox_.put(PlacementRequest{{}, detail::make_completion<std::error_code>([](std::error_code) {}), false, founder});
+}
+
 void Node::submit(Bytes command, SubmitOptions options, Completion<Applied> done) {
   submit_call({std::move(command), std::move(options.client), options.sequence, options.since, {}}, options.timeout,
               std::move(done));
@@ -388,6 +392,10 @@ void Node::on_placement(const PlacementRequest& request) {
     // The learners may have fallen silent, and the leader may have quiesced without them.
     const std::vector<Peer> learners = driver_->core().configuration().value.learners;
     for (const Peer& peer : learners) take(PeerNotice{peer.id, PeerEvent::reachable});
+  }
+  if (request.allowed_history) {
+    provenance_.allowed_history = {request.allowed_history};
+    if (driver_) driver_->deliver(provenance_.allowed_history);
   }
   if (!request.preferred_leader) return;
   {

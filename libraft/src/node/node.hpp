@@ -67,6 +67,7 @@ struct Provenance {
   /// that on its learners. So such a replica exchanges no messages until Node::end_quarantine().
   bool is_unverified = false;
   protocol::Judging judging = protocol::Judging::all;
+  protocol::AllowedHistory allowed_history = {};
   core::Tombstone tombstone = {};  ///< of the replica that the host had before
 };
 
@@ -96,6 +97,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void follow_placement(std::optional<NodeId> preferred_leader);
   /// See Provenance::is_unverified.
   void end_quarantine();
+  /// Replaces Provenance::allowed_history.
+  void allow_history(Incarnation founder);
 
   void submit(Bytes command, SubmitOptions options, Completion<Applied> done);
   /// For the sessions that the library names. `call` gets its deadline here.

@@ -43,6 +43,7 @@ struct PlacementRequest {
   std::optional<NodeId> preferred_leader;
   Completion<> done;
   bool ends_quarantine = false;
+  std::optional<Incarnation> allowed_history = {};
 };
 struct OptionsRequest {
   std::unique_ptr<LiveOptions> change;  ///< apart, because each request is as large as the largest kind

@@ -47,6 +47,7 @@ struct Environment {
   protocol::Judging judging = protocol::Judging::all;  ///< see Provenance
   core::Tombstone tombstone = {};                      ///< see Provenance
   std::optional<protocol::SessionName> name = {};      ///< see Protocol::Setup
+  protocol::AllowedHistory allowed_history = {};       ///< see Provenance
 };
 
 /// All that a subsystem may use.

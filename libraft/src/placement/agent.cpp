@@ -152,6 +152,10 @@ class Agent::Round {
           {group, verdict->fate, std::move(verdict->reason), status.identity.incarnation, revision});
     }
     if (seen.is_quarantined || seen.is_foreign) steps_.admissions.push_back(group);
+    if (status.log_last == LogId{} && seen.founder == Incarnation{} &&
+        (entry == nullptr || entry->founder != Incarnation{})) {
+      steps_.histories.emplace_back(group, entry != nullptr ? entry->founder : Incarnation{});
+    }
     if (entry == nullptr) return adopt(status);
     if (has_lacked_space(status) && may_restart_) {
       agent_.restart_at_ = local_.now + agent_.patience_;

@@ -51,6 +51,7 @@ struct Steps {
   std::vector<Removal> removals;
   std::vector<std::pair<GroupId, Incarnation>> recoveries;  ///< become the only voter of a history with this founder
   std::vector<GroupId> admissions;                          ///< these are neither quarantined nor foreign any more
+  std::vector<std::pair<GroupId, Incarnation>> histories;   ///< see Node::allow_history()
   std::vector<NewReplica> creations;
   std::vector<std::pair<GroupId, NodeId>> preferences;  ///< see Node::follow_placement()
   std::vector<GroupId> confirmations;                   ///< get a read index, and then call Agent::on_confirmed()

@@ -31,8 +31,8 @@ struct Host : routing::Replicas {
   [[nodiscard]] virtual Result<bool> is_declined(GroupId group) = 0;
   /// It may block.
   [[nodiscard]] virtual Measurement measure() = 0;
-  /// Carries out the removals, recoveries, admissions, creations, preferences and holds. Keeps the removals that are
-  /// complete, and drops the creations if any has failed.
+  /// Carries out the removals, recoveries, admissions, histories, creations, preferences and holds. Keeps the removals
+  /// that are complete, and drops the creations if any has failed.
   [[nodiscard]] virtual task::Task<Outcome> change_replicas(Steps& steps) = 0;
   /// Ends the node of the placement group, if there is one, and starts another. Unless `step` only opens it, the groups
   /// that stop_groups() has stopped start again.

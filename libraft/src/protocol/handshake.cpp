@@ -3,6 +3,7 @@
 #include "base/descent.hpp"
 #include "base/index_bump.hpp"
 #include "codec/rpc_codec.hpp"
+#include "core/founder.hpp"
 #include "core/members.hpp"
 #include "core/strangers.hpp"
 #include "protocol/relay.hpp"
@@ -145,6 +146,7 @@ bool Handshake::on_message(const Context& context, const Message& message) {
     led_stranger_ = message.route.founder;
   if (append != nullptr && append->term == refused_term_ && was_refused(context, message.route)) return false;
   const bool is_of_leader = append != nullptr || std::holds_alternative<InstallSnapshot>(message.body);
+  if (is_of_leader && !is_allowed(context, message)) return false;
   if (!is_of_leader || metadata_.starts.size() < 2 || witnesses_.contains(peer)) return true;
   // A rolled-back disk has forgotten the terms that deposed this leader (§3.3), and must not help it to commit. Only a
   // committed version proves that the leader answers a handshake.
@@ -152,6 +154,12 @@ bool Handshake::on_message(const Context& context, const Message& message) {
   const std::uint32_t version = std::max(metadata_.members.value.versions.cluster, committed.versions.cluster);
   return version < kNotesClusterVersion || !has_rpcs(context) || !core::is_member(context.members(), peer) ||
          core::is_of_other_cluster(message.route, context.status.founder);
+}
+
+bool Handshake::is_allowed(const Context& context, const Message& message) const {
+  if (context.status.founder != Incarnation{} || context.status.log_last != LogId{}) return true;
+  if (allowed_.founder == Incarnation{} || allowed_.founder == core::founder_in(message)) return true;
+  return core::is_member(context.members(), message.route.from) && !core::brings_committed_history(message);
 }
 
 /// A late handshake may be older than the start that a rolled-back disk has forgotten. The disk could then vote or win

@@ -10,6 +10,7 @@
 #pragma once
 
 #include "protocol/context.hpp"
+#include "protocol/input.hpp"
 #include "protocol/metadata.hpp"
 #include "protocol/recovery/restore_check.hpp"
 
@@ -51,6 +52,7 @@ class Handshake {
   [[nodiscard]] bool have_all_answered(const Context& context) const;
   /// Asks the sender of a request at once if it has not answered, because it has probably started after this node.
   void ask_latecomer(const Context& context, NodeId peer);
+  void allow(AllowedHistory history) { allowed_ = history; }
   /// See Metadata::plain_snapshot. Ignores zero.
   void set_plain_snapshot(const Context& context, std::uint64_t digest);
   [[nodiscard]] const Metadata& metadata() const { return metadata_; }
@@ -62,6 +64,8 @@ class Handshake {
  private:
   /// Takes the handshake of another cluster. Returns true if this node must leave its own.
   [[nodiscard]] bool meet(const Context& context, const rpc::Rpc& rpc, const rpc::Handshake& handshake) const;
+  /// See AllowedHistory. `message` is from a leader.
+  [[nodiscard]] bool is_allowed(const Context& context, const Message& message) const;
   /// Returns true if only a refusal of the core has shown that the sender belongs to another cluster.
   [[nodiscard]] bool was_refused(const Context& context, const Routing& route) const;
   [[nodiscard]] bool has_rpcs(const Context& context) const;
@@ -75,6 +79,7 @@ class Handshake {
 
   Metadata metadata_;
   Judging judging_;
+  AllowedHistory allowed_;
   std::optional<LogIndex> caught_up_at_;  // the end of the log when the core stopped suspecting a loss
   bool supports_rpcs_;
   bool has_new_members_ = false;

@@ -116,6 +116,12 @@ struct CheckpointTaken {
 struct PlainSnapshotSaved {
   std::uint64_t digest = 0;
 };
+/// The history that an empty node may get, unless it has a founder already. The leader of a stranger may list a host
+/// too. So the replica of a new group takes part in its founding, and otherwise waits until the placement names one.
+struct AllowedHistory {
+  std::optional<Incarnation> founder = Incarnation{};  ///< zero allows each one
+  friend bool operator==(const AllowedHistory&, const AllowedHistory&) = default;
+};
 /// Answers FindSnapshot.
 struct SnapshotFound {
   FindSnapshot result;
@@ -126,8 +132,8 @@ struct Supplied {
   rpc::Body reply;
 };
 
-using Input =
-    std::variant<core::Input, Tick, Flush, Submitted, BatchAppended, CommitRead, CommandsSettled, StateRestored,
-                 PeerLost, ChangeWanted, VerifyWanted, CheckpointTaken, PlainSnapshotSaved, SnapshotFound, Supplied>;
+using Input = std::variant<core::Input, Tick, Flush, Submitted, BatchAppended, CommitRead, CommandsSettled,
+                           StateRestored, PeerLost, ChangeWanted, VerifyWanted, CheckpointTaken, PlainSnapshotSaved,
+                           AllowedHistory, SnapshotFound, Supplied>;
 
 }  // namespace libraft::protocol

@@ -56,6 +56,7 @@ Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup set
       joining_(options, status_),
       addresses_(self_.node, options.bootstrap.value_or(Configuration{})),
       comparison_(setup.origin, setup.rpc_bytes_max, start.now) {
+  handshake_.allow(setup.allowed_history);
   follow_members();
 }
 
@@ -76,6 +77,7 @@ const Event* Protocol::step(TimePoint now, Input& input, Effects& effects, Outpu
                  [&](VerifyWanted& request) { comparison_.take(context, request); },
                  [&](CheckpointTaken& taken) { comparison_.take(context, std::move(taken)); },
                  [&](PlainSnapshotSaved& saved) { handshake_.set_plain_snapshot(context, saved.digest); },
+                 [&](AllowedHistory& allowed) { handshake_.allow(allowed); },
                  [&](SnapshotFound& found) { repair_source_.on_found(context, found.result); },
                  [&](Supplied& data) { RepairSource::on_supplied(context, data.route, std::move(data.reply)); },
              },

@@ -34,6 +34,7 @@ class LIBRAFT_EXPORT Protocol {
     bool omits_replies = false;  ///< see core::Policy
     core::Tombstone tombstone = {};
     std::optional<SessionName> name = {};  ///< of the session of this core; `origin` is then its origin
+    AllowedHistory allowed_history = {};
   };
 
   /// `options` outlive the protocol and its copies.

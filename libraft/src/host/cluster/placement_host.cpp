@@ -72,6 +72,8 @@ placement::Measurement PlacementHost::measure() {
 
 Task<Outcome> PlacementHost::change_replicas(placement::Steps& steps) {
   for (const GroupId group : steps.admissions) visit(group, &node::Node::end_quarantine);
+  for (const std::pair<GroupId, Incarnation>& history : steps.histories)
+    visit(history.first, [&history](node::Node& node) { node.allow_history(history.second); });
   for (const auto& [group, leader] : steps.preferences) local_.prefer(group, leader, steps.in_maintenance);
   for (const std::pair<GroupId, LogIndex>& hold : steps.holds)
     visit(hold.first, [&hold](node::Node& node) { node.hold_log(hold.second); });
