@@ -4,6 +4,7 @@
 
 #include "base/assert.hpp"
 #include "base/overloaded.hpp"
+#include "core/admission.hpp"
 #include "core/availability.hpp"
 #include "core/campaign_gate.hpp"
 #include "core/cluster_version.hpp"
@@ -166,6 +167,7 @@ void on_time_advanced(Context& context) {
     return become_follower(context, context.state.term, std::nullopt);
   }
   if ((timers.heartbeat <= context.now || is_last_heartbeat_due(context)) && context.leader() != nullptr) {
+    adjust_admission(context);
     judge_leadership(context);
     if (context.leader() != nullptr) {
       send_heartbeats(context);

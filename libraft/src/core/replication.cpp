@@ -1,6 +1,7 @@
 #include "core/replication.hpp"
 
 #include "base/assert.hpp"
+#include "core/admission.hpp"
 #include "core/announcement.hpp"
 #include "core/availability.hpp"
 #include "core/cluster_version.hpp"
@@ -33,8 +34,7 @@ std::error_code refusal(const Context& context, const Propose& request, std::siz
     if (command.size() > state.options.command_bytes_max) return errc::command_too_large;
   }
   if (leader->founding) return errc::overloaded;
-  // A single request is always accepted. Otherwise, one that is larger than the bound would never be.
-  if (leader->proposals.bytes() > 0 && leader->proposals.bytes() + bytes > state.options.uncommitted_bytes_max) {
+  if (!admits(state, *leader, bytes)) {
     context.mark(Mark::proposal_overloaded);
     return errc::overloaded;
   }
@@ -194,6 +194,7 @@ void on_propose(Context& context, const Propose& request) {
     }
     append_entries(context, Entries(std::move(entries)));
     context.leader()->proposals.add(state.log.last().index, bytes);
+    context.leader()->admission.admitted += bytes;
   }
   context.effects.proposal = outcome;
 }
@@ -310,7 +311,12 @@ void announce_commit(Context& context) {
 void send_read_round(Context& context) {
   // These messages may overtake appends, so they name only what the follower has for certain. They do not replace
   // heartbeats, or a steady stream of reads would hide the loss of the last append.
-  for (auto& [id, progress] : context.leader()->followers) send_empty_append(context, id, progress, progress.match());
+  const Configuration& members = context.state.configuration();
+  for (auto& [id, progress] : context.leader()->followers) {
+    // A learner confirms nothing. If each of many reads, the messages would grow with the square of their number.
+    if (find(members.voters, id) != nullptr || find(members.outgoing_voters, id) != nullptr)
+      send_empty_append(context, id, progress, progress.match());
+  }
 }
 
 void send_heartbeats(Context& context) {

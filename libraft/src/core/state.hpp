@@ -127,6 +127,15 @@ struct CommitWatch {
   friend bool operator==(const CommitWatch&, const CommitWatch&) = default;
 };
 
+/// See admission.hpp.
+struct Admission {
+  TimePoint since;                   ///< the beginning of the present interval
+  std::size_t backlog = 0;           ///< the bytes of the proposals in progress at that time
+  std::size_t admitted = 0;          ///< since then
+  std::size_t bytes_max = SIZE_MAX;  ///< of the proposals in progress, besides CoreOptions::uncommitted_bytes_max
+  friend bool operator==(const Admission&, const Admission&) = default;
+};
+
 /// The leader of a new cluster asks the members for their versions, which its first entry needs.
 struct Founding {
   Configuration first;                  ///< that entry, without the versions
@@ -146,7 +155,8 @@ struct Leader {
   CommitWatch commit_watch;
   TimePoint next_offer;              ///< an impaired leader begins no transfer earlier
   std::optional<Founding> founding;  ///< exactly while the log is empty
-  TimePoint handover_at = kNever;    ///< to a voter of a higher rank, if one stays fit; on the clock of the driver
+  Admission admission = {};
+  TimePoint handover_at = kNever;  ///< to a voter of a higher rank, if one stays fit; on the clock of the driver
   friend bool operator==(const Leader&, const Leader&) = default;
 };
 
@@ -164,6 +174,7 @@ struct Timers {
   unsigned hurried_rounds = 0;  ///< how many pre-votes can still follow soon, because the leader's connection was lost
   TimePoint leader_lost;        ///< when the connection of a leader was lost last,
   Term lost_term;               ///< and its term
+  TimePoint last_words_until;   ///< see is_last_word()
   TimePoint snapshot_retry;     ///< no snapshot is taken earlier; on the clock of the driver, like the next
   TimePoint install_retry;      ///< and none is accepted earlier, because the disk was full
   TimePoint rest_until;         ///< the node does not campaign earlier, because its entries did not come through
