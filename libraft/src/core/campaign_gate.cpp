@@ -1,6 +1,7 @@
 #include "core/campaign_gate.hpp"
 
 #include "core/attributes.hpp"
+#include "core/timers.hpp"
 
 namespace libraft::core {
 namespace {
@@ -83,8 +84,7 @@ bool is_rival_pre_vote(const Context& context, const Message& message) {
   const State& state = context.state;
   const auto* const request = std::get_if<PreVote>(&message.body);
   if (request == nullptr || !std::holds_alternative<PreCandidate>(state.role)) return false;
-  const bool is_recent = context.now - state.timers.leader_lost < state.options.election_timeout / 2;
-  const bool is_hurried = state.may_quiesce() && state.timers.lost_term == state.term && is_recent;
+  const bool is_hurried = state.may_quiesce() && is_failover(context);
   if (!is_hurried && state.gate.phase != Phase::campaigning) return false;
   if (request->last > state.log.last() || state.loss() != LogLoss{}) return false;
   return campaigns_before(state.configuration(), state.self, message.route.from) &&

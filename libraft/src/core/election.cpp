@@ -1,6 +1,7 @@
 #include "core/election.hpp"
 
 #include "base/assert.hpp"
+#include "core/attributes.hpp"
 #include "core/campaign_gate.hpp"
 #include "core/founder.hpp"
 #include "core/grace_period.hpp"
@@ -18,6 +19,17 @@ namespace {
 /// Others may still believe in the leader when the first pre-vote arrives. After so many attempts, the node waits for
 /// an election timeout as usual.
 constexpr unsigned kHurriedRoundsMax = 3;
+
+/// If a round trip is longer than a turn, two voters grant each other's pre-vote, and split the vote (§9.2). But the
+/// request of the earlier one arrives before the answers to the later one, however long the link is. So the later one
+/// gives its attempt up, and waits for the request for its vote.
+void yield_turn(Context& context, NodeId candidate) {
+  State& state = context.state;
+  if (!is_failover(context) || state.timers.election == kNever) return;
+  if (!campaigns_before(state.configuration(), candidate, state.self)) return;
+  if (std::holds_alternative<PreCandidate>(state.role)) become_follower(context, state.term, std::nullopt);
+  state.timers.election = std::max(state.timers.election, context.now + state.options.election_timeout / 4);
+}
 
 template <class Body>
 void ask_voters(Context& context, const Body& request, Rests rests) {
@@ -165,9 +177,7 @@ void on_connection_lost(Context& context, NodeId peer) {
   // Connections that close again and again must not cause an election each time.
   if (context.now - state.timers.leader_lost < state.options.election_timeout / 4) return;
   context.mark(Mark::leader_connection_lost);
-  state.timers.leader_lost = context.now;
-  state.timers.lost_term = state.term;
-  state.timers.has_heard_leader = false;
+  note_leader_lost(context);
   state.timers.hurried_rounds = kHurriedRoundsMax;
   hurry_election(context);
 }
@@ -189,12 +199,16 @@ void on_pre_vote(Context& context, const Routing& route, const PreVote& request)
   if (!is_up_to_date(context, request.last)) context.mark(Mark::pre_vote_denied_by_newer_log);
   const bool removed = was_removed(state, route, request.last);
   reply(context, route, PreVoteReply{state.term, request.term, is_granted && !is_unfit, removed}, Rests::on_term_write);
-  if (is_granted && !is_unfit) yield_to_candidate(context);
+  if (is_granted && !is_unfit) {
+    yield_turn(context, route.from);
+    yield_to_candidate(context);
+  }
   note_refusal(context, request.last);
 }
 
 void on_pre_vote_reply(Context& context, const Routing& route, const PreVoteReply& answer) {
   if (answer.proposed == Term{}) return;  // answers a probe
+  note_round_trip(context);
   auto* candidate = std::get_if<PreCandidate>(&context.state.role);
   const bool is_asking = candidate != nullptr && answer.proposed.value == context.state.term.value + 1;
   // A refusal carries the term that caused it. Otherwise, a node with an old term would be refused forever. A node

@@ -46,8 +46,8 @@ Duration in_share_of_range(const Context& context, Duration drawn) {
   return (higher * state.options.election_timeout + equal * drawn) / all;
 }
 
-/// After the loss of a leader, the voters campaign one after the other. An election takes a few round trips and writes,
-/// which fit into such a turn.
+/// After the loss of a leader, the voters campaign one after the other. In a local network, an election fits into such
+/// a turn. On longer links, the turns overlap, and yield_turn() keeps their order.
 Duration turn(const CoreOptions& options) {
   return options.heartbeat_interval / 5;
 }
@@ -61,6 +61,26 @@ void arm_election(Context& context) {
   Duration extra(static_cast<Duration::rep>(draw(state.random) % static_cast<std::uint64_t>(least.count())));
   if (!state.configuration().attributes.empty()) extra = in_share_of_range(context, extra);
   state.timers.election = context.now + least + extra;
+}
+
+void note_leader_lost(Context& context) {
+  Timers& timers = context.state.timers;
+  timers.leader_lost = context.now;
+  timers.lost_term = context.state.term;
+  timers.last_words_until = context.now + context.state.options.election_timeout / 4;
+  timers.has_heard_leader = false;
+}
+
+void note_round_trip(Context& context) {
+  Timers& timers = context.state.timers;
+  timers.last_words_until =
+      std::min(timers.last_words_until, std::max(context.now, timers.leader_lost + turn(context.state.options)));
+}
+
+bool is_failover(const Context& context) {
+  const State& state = context.state;
+  return state.timers.lost_term == state.term &&
+         context.now - state.timers.leader_lost < state.options.election_timeout / 2;
 }
 
 void hurry_election(Context& context) {
@@ -120,7 +140,7 @@ void leader_heard(Context& context) {
 
 bool is_last_word(const Context& context) {
   const State& state = context.state;
-  return state.timers.lost_term == state.term && context.now - state.timers.leader_lost < turn(state.options);
+  return state.timers.lost_term == state.term && context.now < state.timers.last_words_until;
 }
 
 bool is_leader_recent(const Context& context) {

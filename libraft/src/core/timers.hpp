@@ -9,6 +9,11 @@ namespace libraft::core {
 [[nodiscard]] std::uint64_t draw(RandomState& random);
 /// Draws a new election timeout, uniform in [1x, 2x) (thesis §3.4).
 void arm_election(Context& context);
+void note_leader_lost(Context& context);
+/// A voter has answered a pre-vote.
+void note_round_trip(Context& context);
+/// Returns true shortly after the connection of this term's leader was lost.
+[[nodiscard]] bool is_failover(const Context& context);
 /// If the leader's connection was lost, begins the next election soon. The voters take turns in the order of their
 /// priorities, so that they do not split the votes.
 void hurry_election(Context& context);
@@ -23,7 +28,7 @@ void stop_timers(Context& context);
 /// Notes that the leader of this term has sent a message.
 void leader_heard(Context& context);
 /// Returns true if a message of this term's leader may be from before the end of its process, because its connection
-/// was lost a moment ago.
+/// was lost less than a round trip ago. The first pre-vote measures that.
 [[nodiscard]] bool is_last_word(const Context& context);
 /// Returns true if a message from the leader arrived within the minimum election timeout. The node then ignores
 /// candidates (§4.2.3).

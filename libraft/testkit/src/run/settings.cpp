@@ -204,6 +204,9 @@ void draw_network(Random& random, Settings& settings) {
     links.tail_max = drawn.tail_max;
   }
   links.delay_max = is_on(Fault::delay) ? drawn.delay_max : quick;
+  // Links between regions are long, but steady.
+  if (is_on(Fault::delay) && drawn.delay_max <= milliseconds(100) && random.below(2) == 0)
+    links.delay_min = drawn.delay_max * 9 / 10;
   settings.simulation.message_delay_max = quick;
   settings.simulation.work_delay_max = is_on(Fault::slow_work) ? slow_work : work;
 }

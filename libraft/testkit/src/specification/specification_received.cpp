@@ -71,6 +71,8 @@ void Specification::receive(const CoreStep& step, const Routing& route, const Pr
   if (asked.last < loss_.loss().last || (awaits_cluster() && asked.last == LogId{})) return;
   const bool is_free = asked.term == term_ || leader_;
   turn_.grant = is_free ? Verdict::free : Verdict::yes;
+  // A pre-vote promises nothing (§9.6), so a node may give its own up for one that it can grant.
+  if (role_ == Role::pre_candidate && step.after.role == Role::follower) role_ = Role::follower;
 }
 
 void Specification::receive(const CoreStep& step, const Routing& route, const PreVoteReply& reply) {

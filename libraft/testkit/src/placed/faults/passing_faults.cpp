@@ -42,6 +42,11 @@ void PassingFaults::draw_background() {
   faults.truncation_ppm = sometimes("network.truncation", 2000);
   faults.tail_ppm = sometimes("network.delay", 10'000);
   faults.tail_max = 2s;
+  // Links between regions, with a round trip of up to 200 ms.
+  if (const Duration delay = random_.between(2ms, 100ms); faults.tail_ppm != 0 && random_.below(4) == 0) {
+    faults.delay_min = delay * 9 / 10;
+    faults.delay_max = delay;
+  }
   fleet_.network.set_all(faults);
   fleet_.site.duplication_ppm = sometimes("network.duplication", 20'000);
   if (!fleet_.stage.allows("clock.drift")) return;
