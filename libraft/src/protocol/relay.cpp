@@ -13,6 +13,9 @@ namespace {
 
 /// The pause between two probes of a member that is simply down grows to eight election timeouts.
 constexpr std::uint8_t kProbeDoublingsMax = 3;
+/// All others in a group of five. In a larger one, the probes take the members in turn, so that the loss of many
+/// members does not cost the square of their number.
+constexpr std::size_t kRelaysProbed = 3;
 /// A node that has just started may answer on a detour first. So the log names one when a direct probe has failed.
 constexpr std::uint8_t kQuietProbes = 2;
 /// As many as a leader has messages in flight by default. Beyond it, the oldest carrier gets no reply.
@@ -33,15 +36,19 @@ Message wrapped(const Context& context, Message message, NodeId via) {
 
 }  // namespace
 
+std::vector<Relay::Link>::iterator Relay::position_of(NodeId peer) {
+  return std::partition_point(links_.begin(), links_.end(), [peer](const Link& link) { return link.peer < peer; });
+}
+
 Relay::Link* Relay::find(NodeId peer) {
-  const auto found = std::find_if(links_.begin(), links_.end(), [peer](const Link& link) { return link.peer == peer; });
-  return found == links_.end() ? nullptr : &*found;
+  const auto found = position_of(peer);
+  return found == links_.end() || found->peer != peer ? nullptr : &*found;
 }
 
 void Relay::follow(const Configuration& members, NodeId self) {
   std::erase_if(links_, [&members](const Link& link) { return !core::is_member(members, link.peer); });
   for (const NodeId id : core::members(members)) {
-    if (id != self && find(id) == nullptr) links_.push_back({id});
+    if (id != self && find(id) == nullptr) links_.insert(position_of(id), {id});
   }
   for (Link& link : links_) link.is_relayed = link.is_relayed && find(link.via) != nullptr;
 }
@@ -102,7 +109,8 @@ void Relay::probe(const Context& context, Link& link, const Routing& route, std:
   // A member of an older release could not read the RPC.
   if (context.core.committed_configuration().value.versions.cluster < kRelayClusterVersion) return;
   const std::size_t before = probes.size();
-  for (const Link& other : links_) {
+  for (std::size_t tried = 0; tried < links_.size() && probes.size() < before + kRelaysProbed; ++tried) {
+    const Link& other = links_[link.next_relay++ % links_.size()];
     const bool answers = other.direct_reply_at != TimePoint::min() && other.unanswered_since > context.now - timeout;
     if (answers && !other.is_relayed) probes.push_back(wrapped(context, probe, other.peer));
   }

@@ -20,7 +20,7 @@ inline constexpr std::uint32_t kRelayClusterVersion = 7;
 /// The Routing::exchange of a relayed message, and so of its reply.
 inline constexpr std::uint64_t kRelayedExchange = std::numeric_limits<std::uint64_t>::max();
 
-/// If a member does not answer for an election timeout, the node probes it through those that do. Once a message of it
+/// If a member does not answer for an election timeout, the node probes it through some that do. Once a message of it
 /// arrives that way, requests take the same way, until a direct probe is answered or the detour is silent too.
 ///
 /// Invariant: a message passes at most one other member, and a reply takes the way of its request.
@@ -49,6 +49,7 @@ class Relay {
     TimePoint unanswered_since = kNever;           ///< the first request after the last reply
     TimePoint direct_reply_at = TimePoint::min();  ///< the last one
     TimePoint probe_at = TimePoint::min();         ///< the next one leaves no earlier
+    std::uint32_t next_relay = 0;                  ///< modulo the number of links, the first that the next probe tries
     std::uint8_t probe_doublings = 0;
     std::uint8_t direct_probes = 0;  ///< on the present detour
     bool is_relayed = false;         ///< requests go through `via`
@@ -61,6 +62,7 @@ class Relay {
     Routing route;
   };
 
+  [[nodiscard]] std::vector<Link>::iterator position_of(NodeId peer);
   [[nodiscard]] Link* find(NodeId peer);
   /// Returns false if no carrier waits for a reply to the receiver of `message`.
   [[nodiscard]] bool answer_carrier(const Context& context, Message& message);
@@ -72,7 +74,7 @@ class Relay {
   static void tell_core(const Context& context, const Link& link);
 
   bool is_supported_;
-  std::vector<Link> links_;        // one for each other member
+  std::vector<Link> links_;        // one for each other member, ascending
   std::vector<Carrier> carriers_;  // the oldest first
 };
 
