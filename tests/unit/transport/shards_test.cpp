@@ -74,8 +74,12 @@ TEST_CASE("the shards of an endpoint log an outage once, and count as one node t
   std::deque<SharedGroup> there;
   for (std::uint64_t group = 1; group <= 4; ++group) there.emplace_back(second, GroupId{group}, NodeId{1});
   CHECK(std::all_of(groups.begin(), groups.end(), [](SharedGroup& group) { return group.learns(kReached); }));
+  // Node 1 is a member, so the whole limit is left for one other node.
   SharedHost third(3);
-  const SharedGroup refused(third, {1}, {2});
+  SharedGroup admitted(third, {1}, {2});
+  CHECK(admitted.learns(kReached));
+  SharedHost fourth(4);
+  const SharedGroup refused(fourth, {1}, {2});
   CHECK(second.logs("`incoming_connections_max` connections are in use"));
 }
 

@@ -57,8 +57,8 @@ struct TcpOptions {
   ///
   /// 64 MiB has room for all entries that a leader has in flight to one follower.
   std::size_t queue_bytes_max = 64u << 20;
-  /// The maximum number of connections that other nodes can open to this node. Each node opens two. The
-  /// further ones of a host with several workers do not count.
+  /// The maximum number of connections that other nodes can open to this node. Each node opens two. Those of
+  /// the members that this node knows do not count, nor do the further ones of a host with several workers.
   std::size_t incoming_connections_max = 256;
 
   /// Decides about a peer whose certificate lacks the name that `certificate_name` returns. It gets each DNS name of

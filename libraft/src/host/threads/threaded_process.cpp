@@ -59,6 +59,10 @@ Outcome ThreadedProcess::listen() {
   const std::size_t peers = std::max<std::size_t>(setup_.members.size() - 1, 1);
   auto connected = workers_.all();
   connected.resize(std::clamp<std::size_t>(options.incoming_connections_max / (4 * peers), 1, connected.size()));
+  // A host with an empty folder knows few members yet, and all others must not keep their leader from telling it more.
+  constexpr std::size_t kConnectionsMax = 4096;
+  if (options.incoming_connections_max == TcpOptions().incoming_connections_max)
+    options.incoming_connections_max = kConnectionsMax;
   tcp_ = transport::sharded_tcp(std::move(options), std::move(connected));
   const std::error_code error = tcp_->start(setup_.cluster, setup_.id, setup_.logger);
   if (!error) return {};

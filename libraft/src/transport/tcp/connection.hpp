@@ -5,6 +5,7 @@
 #include "threads/thread_pool.hpp"
 #include "transport/tcp/frame.hpp"
 #include "transport/tcp/stream.hpp"
+#include "transport/tcp/visitors.hpp"
 
 #include <libraft/transport.hpp>
 #include <libraft/transport/tcp_transport.hpp>
@@ -46,7 +47,8 @@ struct Shared {
   MessageSink& sink;
   std::shared_ptr<Streams> streams;
   std::shared_ptr<void> in_use;  ///< everything that uses this object has a copy; gone when the transport has ended
-  Multiplexer* multiplexer = nullptr;  ///< only in a shared endpoint
+  Multiplexer* multiplexer = nullptr;       ///< only in a shared endpoint
+  std::shared_ptr<Visitors> visitors = {};  ///< of its Port
 
   /// Calls `part`, and logs what it throws.
   template <class Part>

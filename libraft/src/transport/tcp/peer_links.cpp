@@ -31,9 +31,11 @@ PeerLinks::PeerLinks(Shared& shared, const Peer& peer, std::function<void(PeerEv
       bulk_(std::make_shared<Link>(shared, *this, name_, peer)) {
   urgent_->start();
   bulk_->start();
+  shared_.visitors->note_member(peer_.id);
 }
 
 PeerLinks::~PeerLinks() {
+  shared_.visitors->forget_member(peer_.id);
   urgent_->stop();
   bulk_->stop();
 }

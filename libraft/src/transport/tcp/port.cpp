@@ -35,7 +35,9 @@ Port::Port(Shared& shared, std::function<void(NodeId)> on_visit, Sharing sharing
       sharing_(std::move(sharing)),
       acceptor_(shared.executor),
       accept_again_(shared.executor),
-      tend_again_(shared.executor) {}
+      tend_again_(shared.executor) {
+  shared.visitors = sharing_.visitors;
+}
 
 Connection* Port::connection_for(const Message& message, PeerLinks* links) const {
   const Routing& route = message.route;

@@ -1,9 +1,21 @@
 #include "transport/tcp/visitors.hpp"
 
+#include "base/memory/retry.hpp"
+
 #include <algorithm>
 #include <utility>
 
 namespace libraft::transport {
+
+void Visitors::note_member(NodeId member) {
+  const std::lock_guard lock(mutex_);
+  base::with_retries([&] { members_.insert(member); });
+}
+
+void Visitors::forget_member(NodeId member) {
+  const std::lock_guard lock(mutex_);
+  members_.erase(members_.find(member));
+}
 
 bool Visitors::add(std::uint64_t number) {
   const std::lock_guard lock(mutex_);
@@ -36,9 +48,11 @@ std::size_t Visitors::counted() const {
   std::map<std::pair<NodeId, Incarnation>, std::size_t> processes;
   for (const auto& [number, visitor] : visitors_) ++processes[{visitor.peer, visitor.incarnation}];
   std::size_t sum = 0;
+  NodeId last;
   for (const auto& [process, count] : processes) {
     const std::size_t first = process.first == NodeId{} ? 0 : std::min<std::size_t>(count, 2);
     sum += count - std::min(count - first, uncounted_max_);
+    if (std::exchange(last, process.first) != process.first && members_.contains(process.first)) sum -= first;
   }
   return sum;
 }

@@ -10,11 +10,13 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 
 namespace libraft::transport {
 
 /// The limit allows each node two connections. A shared endpoint has two for each of its shards, so its further ones do
-/// not count, and neither do some that have not said hello yet. Thread-safe.
+/// not count, and neither do some that have not said hello yet. One process of each member counts for nothing, so the
+/// limit follows the size of the cluster. Thread-safe.
 class Visitors {
  public:
   struct Verdict {
@@ -26,6 +28,9 @@ class Visitors {
   Visitors(std::size_t count_max, bool are_sharded)
       : count_max_(count_max), uncounted_max_(are_sharded ? kUncountedMax : 0) {}
 
+  /// A group names this node as a member, until the same number of calls of forget_member().
+  void note_member(NodeId member);
+  void forget_member(NodeId member);
   /// Returns false if there is no room.
   [[nodiscard]] bool add(std::uint64_t number);
   void remove(std::uint64_t number);
@@ -50,6 +55,7 @@ class Visitors {
   const std::size_t uncounted_max_;
   std::mutex mutex_;
   std::map<std::uint64_t, Visitor> visitors_;  // by mutex_
+  std::multiset<NodeId> members_;              // by mutex_
 };
 
 }  // namespace libraft::transport
