@@ -26,6 +26,7 @@ struct Policy {
   /// EntriesApplied in time.
   bool reports_readiness = false;
   bool omits_replies = false;  ///< the transport waits for none; see is_reply_needless()
+  bool shares_log = false;     ///< with many groups, so the entries behind a snapshot are bounded in bytes too
   friend bool operator==(const Policy&, const Policy&) = default;
 };
 

@@ -93,6 +93,11 @@ LogIndex compaction_point(Context& context, const SnapshotMeta& snapshot) {
   };
   const LogIndex lowest = context.state.log.sizes().lowest_within(covered, trailing_bytes_max(context.state));
   LogIndex trailing = behind(options.trailing_entries);
+  if (context.state.policy.shares_log) {
+    constexpr std::uint64_t kTrailingEntryBytes = 1024;
+    const std::uint64_t bytes_max = std::min<std::uint64_t>(options.trailing_entries, UINT32_MAX) * kTrailingEntryBytes;
+    trailing = std::max(trailing, context.state.log.sizes().lowest_within(covered, bytes_max));
+  }
   if (options.snapshot_bytes_per_trailing_entry != 0 && snapshot.size > kSmallSnapshotBytes) {
     // With large commands, that many entries would cost more than the snapshot that they spare.
     const LogIndex affordable = context.state.log.sizes().lowest_within(covered, snapshot.size / 2);

@@ -33,7 +33,7 @@ Driver::Driver(const Environment& environment, Host& host, const CoreStart& star
       protocol_(environment.options, start,
                 {std::move(metadata), environment.origin, environment.transport.limits().message_bytes_max,
                  environment.budget != nullptr, environment.judging, environment.budget != nullptr,
-                 environment.tombstone, environment.name, environment.allowed_history}),
+                 environment.tombstone, environment.name, environment.allowed_history, environment.budget != nullptr}),
       sender_(environment.transport, protocol_.self(), environment.reporter.metrics(),
               [this, is_quarantined = environment.is_quarantined](std::vector<Message>& messages) {
                 if (is_quarantined != nullptr && *is_quarantined) messages.clear();

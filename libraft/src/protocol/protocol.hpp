@@ -35,6 +35,7 @@ class LIBRAFT_EXPORT Protocol {
     core::Tombstone tombstone = {};
     std::optional<SessionName> name = {};  ///< of the session of this core; `origin` is then its origin
     AllowedHistory allowed_history = {};
+    bool shares_log = false;  ///< see core::Policy
   };
 
   /// `options` outlive the protocol and its copies.

@@ -31,7 +31,8 @@ struct SharedLogOptions {
   /// Names a group whose entries keep an old file alive, so that you can ask it for a snapshot. It runs on a thread of
   /// the log and must not block.
   std::function<void(GroupId)> on_snapshot_wanted = {};
-  /// While the log has more bytes than this, it calls `on_snapshot_wanted` with each new file.
+  /// While the log has more bytes than this, it calls `on_snapshot_wanted` with each new file. If the snapshots of all
+  /// groups have more than a quarter of it, the goal is four times their size instead, unless space is short.
   ///
   /// The size of the log decides how long `open` takes and how much memory its index needs. 1 GiB is read in seconds.
   std::uint64_t log_bytes_goal = 1u << 30;

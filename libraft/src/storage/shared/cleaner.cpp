@@ -16,6 +16,11 @@ constexpr std::uint64_t kShortSpaceEffort = 8;
 /// Entries are cheaper to copy than to replace by a snapshot if they take less than this part of a segment.
 constexpr std::uint64_t kSmallPartOfSegment = 1024;
 constexpr std::uint64_t kSmallBytesMin = 1u << 10;
+/// Each group takes a snapshot whenever the log has been written anew. So the snapshots add a quarter to the writes, as
+/// with the default of CoreOptions::snapshot_growth_factor.
+constexpr std::uint64_t kLogBytesOfSnapshotByte = 4;
+/// The oldest segment of a long log is emptied once at most this part of it is live.
+constexpr std::uint64_t kMostlyDeadPart = 4;
 
 }  // namespace
 
@@ -31,8 +36,26 @@ bool Cleaner::has_work() const {
     live += segment->live;
     garbage += segment->end - std::min(segment->end, segment->live + padding);
   }
+  // The states of idle groups and the entries behind snapshots stay there, however many snapshots follow.
+  const SegmentUse& oldest = segments.front();
+  if ((oldest.live + padding) * kMostlyDeadPart <= oldest.end && last_surplus_segment() != 0) return true;
   return garbage > (is_short_of_space_ ? std::max(live / kShortSpaceEffort, kGarbageBytesMin)
                                        : std::max(live, journal_.segment_bytes()));
+}
+
+std::uint64_t Cleaner::goal() const {
+  return is_short_of_space_ ? log_bytes_goal_ : std::max(log_bytes_goal_, kLogBytesOfSnapshotByte * snapshots_.bytes());
+}
+
+std::uint64_t Cleaner::last_surplus_segment() const {
+  const std::deque<SegmentUse>& segments = journal_.index().segments();
+  const std::uint64_t bytes_max = goal();
+  std::uint64_t bytes = segments.back().end;
+  for (auto segment = segments.rbegin() + 1; segment != segments.rend(); ++segment) {
+    bytes += segment->end;
+    if (bytes > bytes_max) return segment->number;
+  }
+  return 0;
 }
 
 void Cleaner::add_copies(Draft& draft, std::uint64_t bytes) {
@@ -90,16 +113,22 @@ void Cleaner::ask_for_snapshots() {
   const std::uint64_t oldest = segments.front().number;
   const std::uint64_t ends = oldest + segments.back().number;
   if (!on_snapshot_wanted_ || segments.size() == 1 || (asked_for_ == ends && newcomers.empty())) return;
-  std::uint64_t bytes = 0;
-  for (const SegmentUse& segment : segments) bytes += segment.end;
-  if (bytes <= log_bytes_goal_ && !has_work()) return;
-  const bool asks_all = std::exchange(asked_for_, ends) != ends;
+  // The requests must not wait for the oldest segment to go: a group there may never take its snapshot.
+  const std::uint64_t last = std::max(last_surplus_segment(), has_work() ? oldest : 0);
+  if (last == 0) return;
+  std::vector<GroupId> groups(newcomers.begin(), newcomers.end());
+  if (std::exchange(asked_for_, ends) != ends) {
+    groups.clear();
+    for (const auto& [id, group] : journal_.index().groups()) groups.push_back(id);
+    std::sort(groups.begin(), groups.end());
+  }
   const std::uint64_t small = std::max(journal_.segment_bytes() / kSmallPartOfSegment, kSmallBytesMin);
-  const auto is_there = [oldest](const Extent& extent) { return extent.segment == oldest; };
-  for (const GroupId id : asks_all ? groups_in(oldest) : std::vector(newcomers.begin(), newcomers.end())) {
+  const auto is_there = [last](const Extent& extent) { return extent.segment <= last; };
+  for (const GroupId id : groups) {
     const Group* const group = journal_.index().find(id);
-    if (group == nullptr || entry_bytes(*group) < small) continue;
-    if (std::any_of(group->extents.begin(), group->extents.end(), is_there)) on_snapshot_wanted_(id);
+    if (group == nullptr || std::none_of(group->extents.begin(), group->extents.end(), is_there)) continue;
+    if (entry_bytes(*group) >= std::max(small, snapshots_.files_of({id, group->generation}).bytes))
+      on_snapshot_wanted_(id);
   }
 }
 

@@ -15,18 +15,21 @@
 #include <vector>
 
 #include "storage/shared/extent_reader.hpp"
+#include "storage/shared/group_snapshots.hpp"
 #include "storage/shared/journal.hpp"
 
 namespace libraft::storage::shared {
 
-/// Invariant: the cleaner works only while the old segments contain more garbage than live records. So on average, it
-/// copies at most one byte for each byte that it frees. Damage and a shortage of space are exceptions.
+/// Invariant: the cleaner works only while the old segments contain more garbage than live records, or the oldest one
+/// of a long log does. So on average, it copies at most one byte for each byte that it frees. Damage and a shortage of
+/// space are exceptions.
 ///
 /// Threads: the one that writes the log, except for the last three functions.
 class Cleaner {
  public:
-  Cleaner(const Journal& journal, Faults& faults, const SharedLogOptions& options)
+  Cleaner(const Journal& journal, const SnapshotDirectory& snapshots, Faults& faults, const SharedLogOptions& options)
       : journal_(journal),
+        snapshots_(snapshots),
         faults_(faults),
         log_bytes_goal_(options.log_bytes_goal),
         on_snapshot_wanted_(options.on_snapshot_wanted) {}
@@ -37,7 +40,8 @@ class Cleaner {
   [[nodiscard]] bool needs_new_segment() const { return !is_paused_ && damaged_ == journal_.index().end().segment; }
   /// Adds about `bytes` of records to an empty draft. If it is not written, call pause().
   void add_copies(Draft& draft, std::uint64_t bytes);
-  /// Names the groups with many entries in the oldest segment, if the log is too long. Call it after each write.
+  /// Names the groups whose entries are in the segments beyond the goal, unless a snapshot would cost more than they
+  /// do. Call it after each write.
   void ask_for_snapshots();
 
   /// Stops the work until resume(), because it cannot succeed now.
@@ -52,11 +56,15 @@ class Cleaner {
 
  private:
   [[nodiscard]] bool has_work() const;
+  [[nodiscard]] std::uint64_t goal() const;
+  /// Returns the newest segment that the log must lose to reach its goal, or zero.
+  [[nodiscard]] std::uint64_t last_surplus_segment() const;
   [[nodiscard]] std::vector<GroupId> groups_in(std::uint64_t segment) const;
   /// Returns false if the draft reached `bytes` first.
   [[nodiscard]] bool copy_group(GroupId id, ExtentReader& reader, Draft& draft, std::uint64_t bytes);
 
   const Journal& journal_;
+  const SnapshotDirectory& snapshots_;
   Faults& faults_;
   const std::uint64_t log_bytes_goal_;
   const std::function<void(GroupId)> on_snapshot_wanted_;

@@ -93,6 +93,7 @@ void SnapshotDirectory::remove(const Owner& owner) {
   const auto removed = groups_.extract(owner);
   lock.unlock();
   if (removed.empty()) return;
+  bytes_ -= removed.mapped().bytes;
   directory_.discard(snapshot_name(owner));
   if (!removed.mapped().part.empty()) directory_.discard(removed.mapped().part);
 }
@@ -135,7 +136,10 @@ Outcome<std::optional<SnapshotMeta>> GroupSnapshots::open(const Owner& owner, co
   identity_ = identity;
   auto meta = all_.verify(owner, identity, opening);
   newest_ = meta && *meta ? std::optional((*meta)->last) : std::nullopt;
-  if (newest_) remove_parts(newest_->index);
+  if (newest_) {
+    note_bytes((*meta)->size);
+    remove_parts(newest_->index);
+  }
   return meta;
 }
 
@@ -168,7 +172,10 @@ Fault GroupSnapshots::publish(SnapshotWriter& writer) {
   }
   reader_.reset();
   const auto file = install(writer);
-  if (file) newest_ = file->meta.last;
+  if (file) {
+    newest_ = file->meta.last;
+    note_bytes(file->meta.size);
+  }
   return note_version(++all_.numbers_, file.fault());
 }
 
@@ -182,6 +189,11 @@ Fault GroupSnapshots::note_version(std::uint64_t version, Fault change) {
   const std::lock_guard lock(all_.mutex_);
   if (!change) all_.groups_[owner_].version = version;
   return change;
+}
+
+void GroupSnapshots::note_bytes(std::uint64_t bytes) {
+  const std::lock_guard lock(all_.mutex_);
+  all_.bytes_ += bytes - std::exchange(all_.groups_[owner_].bytes, bytes);
 }
 
 void GroupSnapshots::note_part(const std::string& part) {

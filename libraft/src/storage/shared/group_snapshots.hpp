@@ -24,6 +24,7 @@ class SnapshotDirectory {
  public:
   struct Files {
     std::uint64_t version = 0;  ///< zero without a snapshot; each new one gets another number
+    std::uint64_t bytes = 0;    ///< of the snapshot; zero until its group has been opened
     std::string part;           ///< the name of an unfinished snapshot of a leader; the file may be gone
   };
 
@@ -35,6 +36,8 @@ class SnapshotDirectory {
   [[nodiscard]] Fault resume();
 
   [[nodiscard]] Files files_of(const Owner& owner) const;
+  /// Returns the sum of Files::bytes.
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
   /// Returns the next group after `owner` that has a snapshot.
   [[nodiscard]] std::optional<Owner> next_with_snapshot(const Owner& owner) const;
   /// Returns the description of the group's snapshot, if it has one. Changes nothing.
@@ -50,6 +53,7 @@ class SnapshotDirectory {
   const Directory directory_;
   std::vector<std::string> leftovers_;     // from survey() to resume()
   std::atomic<std::uint64_t> numbers_{0};  // for versions and temporary files
+  std::atomic<std::uint64_t> bytes_{0};
 
   mutable std::mutex mutex_;  // guards groups_
   std::map<Owner, Files> groups_;
@@ -80,6 +84,7 @@ class GroupSnapshots final : public Snapshots {
   std::uint64_t begin_writer() override { return ++all_.numbers_; }
   [[nodiscard]] std::vector<std::string> list_parts() const override { return {all_.files_of(owner_).part}; }
   void note_part(const std::string& part) override;
+  void note_bytes(std::uint64_t bytes);
   [[nodiscard]] Fault note_version(std::uint64_t version, Fault change);
 
   SnapshotDirectory& all_;

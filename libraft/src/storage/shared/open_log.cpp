@@ -17,7 +17,7 @@ OpenLog::OpenLog(const std::string& folder, const SharedLogOptions& options)
     : directory_(options.files, folder),
       journal_(directory_, std::clamp(options.segment_bytes, kFileBytesMin, kFileBytesMax), options.may_open_lazily),
       snapshots_(directory_),
-      cleaner_(journal_, faults_, options),
+      cleaner_(journal_, snapshots_, faults_, options),
       commit_(journal_, cleaner_, faults_, options),
       queue_(commit_, options),
       scrub_(journal_, snapshots_, cleaner_, faults_) {}

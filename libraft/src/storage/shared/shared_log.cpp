@@ -123,6 +123,10 @@ class SharedLogOnFiles final : public DrivenLog {
     const auto log = opened();
     return log ? log->queue().busy_for() : Duration::zero();
   }
+  [[nodiscard]] bool has_failed() const override {
+    const auto log = opened();
+    return log && log->faults().of_log();
+  }
 
   [[nodiscard]] bool has_work() const override { return log_ && log_->queue().has_work(); }
   [[nodiscard]] std::size_t waiting() const override { return log_ ? log_->queue().waiting() : 0; }

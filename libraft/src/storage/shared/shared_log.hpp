@@ -29,6 +29,8 @@ struct HostedLog : SharedLog {
   [[nodiscard]] virtual GroupSummary summary_of(GroupId group) const = 0;
   /// Returns how long the present turn of the writer has taken; zero between turns. It never waits for the disk.
   [[nodiscard]] virtual Duration busy_for() const = 0;
+  /// Returns true after a final error.
+  [[nodiscard]] virtual bool has_failed() const = 0;
 };
 
 [[nodiscard]] std::unique_ptr<HostedLog> hosted_log(std::string folder, SharedLogOptions options);
