@@ -80,11 +80,13 @@ void GroupTable::add(Replica replica) {
   const std::lock_guard lock(mutex_);
   reserved_.erase(group);
   replicas_.emplace(group, std::move(replica));
+  note_change(group);
 }
 
 void GroupTable::erase(const Replica& replica) {
   const std::lock_guard lock(mutex_);
   if (replicas_.erase(replica.group) == 0) return;
+  note_change(replica.group);
   if (claimed_.contains(replica.group)) reserved_.insert(replica.group);  // a restart must find its room again
   add_metrics(replica.node->metrics(), erased_);
   erased_.requests_waiting = 0;
@@ -112,6 +114,17 @@ std::vector<GroupId> GroupTable::groups() const {
   ids.reserve(replicas_.size());
   for (const auto& [group, replica] : replicas_) ids.push_back(group);
   return ids;
+}
+
+void GroupTable::note_change(GroupId group) {
+  if (changes_.size() < kChangesMax) changes_.push_back(group);
+}
+
+std::vector<GroupId> GroupTable::take_changes() {
+  const std::lock_guard lock(mutex_);
+  std::vector<GroupId> taken = changes_;
+  changes_.clear();
+  return taken;
 }
 
 void GroupTable::request_snapshot(GroupId group) {

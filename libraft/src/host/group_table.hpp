@@ -38,7 +38,7 @@ class LIBRAFT_EXPORT GroupTable : public std::enable_shared_from_this<GroupTable
     Metrics erased;                 ///< the sums over all former replicas
   };
 
-  explicit GroupTable(const HostBudget& budget) : budget_(budget) {}
+  explicit GroupTable(const HostBudget& budget) : budget_(budget) { changes_.reserve(kChangesMax); }
 
   /// Keeps other calls from working on some groups, until it is destroyed.
   class Claim {
@@ -83,11 +83,18 @@ class LIBRAFT_EXPORT GroupTable : public std::enable_shared_from_this<GroupTable
   /// Returns the ids in ascending order.
   [[nodiscard]] std::vector<GroupId> groups() const;
 
+  /// Returns groups that were added or erased since the last call, but only a few hundred.
+  [[nodiscard]] std::vector<GroupId> take_changes();
+
   /// Asks `group` for a snapshot when its turn has come. It never blocks.
   void request_snapshot(GroupId group);
 
  private:
+  /// Without a placement, nobody takes them.
+  static constexpr std::size_t kChangesMax = 256;
+
   void release(std::span<const GroupId> groups);
+  void note_change(GroupId group);
   void begin_snapshots();
 
   const HostBudget budget_;
@@ -96,6 +103,7 @@ class LIBRAFT_EXPORT GroupTable : public std::enable_shared_from_this<GroupTable
   // Guarded by mutex_:
   std::map<GroupId, Replica> replicas_;
   Metrics erased_;
+  std::vector<GroupId> changes_;  // never outgrows its first capacity
   std::set<GroupId> claimed_;
   std::set<GroupId> reserved_;  // claimed groups that will get a replica
   bool is_closed_ = false;

@@ -88,25 +88,35 @@ Outcome LocalGroups::open() {
   return process.listen();
 }
 
-Task<Outcome> LocalGroups::start_stored() {
+std::vector<GroupId> LocalGroups::stored_groups() const {
   std::vector<GroupId> groups = store.logs()->groups();
   for (const GroupId group : records.set_aside().unsettled()) std::erase(groups, group);
+  return groups;
+}
+
+Task<Outcome> LocalGroups::start_stored() {
+  const std::vector<GroupId> groups = stored_groups();
   if (groups.size() > setup.budget.groups_max) {
     co_return Failure{errc::invalid_options,
                       fmt::format("the log has {} groups. Raise `groups_max` of the budget, which is {}", groups.size(),
                                   setup.budget.groups_max)};
   }
   process.watch(table, store.logs());
-  const Batch batch = window_->begin_batch();
+  stored_count_ = groups.size();
   for (const GroupId group : groups) {
-    Outcome failure = co_await start(group, batch, nullptr);
+    Outcome failure = co_await start(group, stored_, nullptr);
     if (failure) co_return failure;
   }
   is_opening_ = false;
-  const Outcome failure = co_await window_->finish(*batch, setup.start_timeout, process);
+  const Outcome failure = co_await window_->finish(*stored_, setup.start_timeout, process);
   if (failure) log(LogLevel::warning, failure->reason);
   log(LogLevel::info, fmt::format("node {} hosts {}", setup.id.value, base::counted(groups.size(), "group")));
   co_return std::nullopt;
+}
+
+std::optional<std::size_t> LocalGroups::loaded() const {
+  const std::size_t started = window_->started(*stored_);
+  return started < stored_count_ ? std::optional(started) : std::nullopt;
 }
 
 Task<task::Done> LocalGroups::close() {
@@ -279,7 +289,6 @@ Task<Outcome> LocalGroups::start(GroupId group, Batch batch, const placement::Ne
   base::overlay(changed_options_, parts.options);
   const Duration leader_patience = parts.options.core.election_timeout / 2;
   const NodeId first_leader = parts.options.preferred_leader.value_or(NodeId{});
-  if (parts.options.hold_versions) holds_versions_ = true;
   node::Provenance provenance{placed != nullptr ? placed->founder : Incarnation{}, is_opening_ && is_placed_,
                               is_placed_ ? protocol::Judging::proofs : protocol::Judging::all};
   if (placed != nullptr || (is_opening_ && is_placed_)) provenance.allowed_history.founder.reset();
@@ -306,6 +315,17 @@ void LocalGroups::prefer(GroupId group, NodeId leader, const std::vector<NodeId>
 }
 
 // Options.
+
+bool LocalGroups::holds_versions() const {
+  const std::vector<GroupId> groups = stored_groups();
+  return std::any_of(groups.begin(), groups.end(), [this](GroupId group) {
+    try {
+      return options_of(group, setup, {.is_founded = true}).node.hold_versions;
+    } catch (...) {
+      return false;  // the start of the group reports that
+    }
+  });
+}
 
 Task<Outcome> LocalGroups::check_options(std::vector<GroupId> groups) {
   std::unique_lock lock(options_mutex_);

@@ -47,8 +47,12 @@ class LIBRAFT_EXPORT LocalGroups {
 
   /// Opens the data and the port.
   [[nodiscard]] Outcome open();
-  /// Starts the groups that the log has.
+  /// Returns the groups that the log has, and that no record holds back.
+  [[nodiscard]] std::vector<GroupId> stored_groups() const;
+  /// Starts those.
   [[nodiscard]] Task<Outcome> start_stored();
+  /// See placement::Host::loaded().
+  [[nodiscard]] std::optional<std::size_t> loaded() const;
   /// Refuses further tasks, and waits for those that work on groups.
   [[nodiscard]] Task<task::Done> close();
   /// Call it after close().
@@ -65,8 +69,8 @@ class LIBRAFT_EXPORT LocalGroups {
   /// Checks the change, keeps it for the groups that start later, and calls `apply` for each replica.
   [[nodiscard]] Outcome set_options(const LiveOptions& change, const std::function<void(const Replica&)>& apply);
   void prefer(GroupId group, NodeId leader, const std::vector<NodeId>& in_maintenance);
-  /// Returns true if any group has started with NodeOptions::hold_versions.
-  [[nodiscard]] bool holds_versions() const { return holds_versions_; }
+  /// Returns true if any stored group will start with NodeOptions::hold_versions.
+  [[nodiscard]] bool holds_versions() const;
   [[nodiscard]] bool is_closed() const { return is_closed_; }
   /// Says that the host runs the placement group.
   void note_placement() { is_placed_ = true; }
@@ -125,9 +129,10 @@ class LIBRAFT_EXPORT LocalGroups {
 
   const std::shared_ptr<GroupLog> lines_ = std::make_shared<GroupLog>(setup.logger);
   const std::shared_ptr<StartWindow> window_ = std::make_shared<StartWindow>(setup.budget);
+  const Batch stored_ = window_->begin_batch();
+  std::atomic<std::size_t> stored_count_ = 0;
   std::atomic<bool> is_placed_ = false;
   std::atomic<bool> are_groups_stopped_ = false;
-  std::atomic<bool> holds_versions_ = false;
   std::mutex options_mutex_;     // a new node is in the table before a change that it lacks looks there
   LiveOptions changed_options_;  // by options_mutex_
   std::mutex replays_mutex_;

@@ -9,6 +9,7 @@ namespace libraft::hosting {
 struct StartWindow::Batch {
   std::uint64_t timeouts_before = 0;
   std::size_t starting = 0;
+  std::size_t started = 0;
   std::optional<Failure> failure;
 };
 
@@ -63,6 +64,11 @@ task::Task<Outcome> StartWindow::finish(const Batch& batch, Duration timeout, co
   co_return Failure{errc::timeout, fmt::format("{} of the groups are still starting", batch.starting)};
 }
 
+std::size_t StartWindow::started(const Batch& batch) {
+  const std::lock_guard lock(mutex_);
+  return batch.started;
+}
+
 void StartWindow::close() {
   const std::lock_guard lock(mutex_);
   is_closed_ = true;
@@ -79,6 +85,7 @@ void StartWindow::on_started(const node::Node& node, std::error_code error, Batc
   }
   --starting_;
   --batch.starting;
+  ++batch.started;
   changed_.notify();
 }
 

@@ -33,6 +33,8 @@ class StartWindow : public std::enable_shared_from_this<StartWindow> {
   [[nodiscard]] task::Task<bool> start(node::Node& node, Duration leader_patience, std::shared_ptr<Batch> batch);
   /// Waits until the nodes of `batch` have started. Returns the first failure.
   [[nodiscard]] task::Task<Outcome> finish(const Batch& batch, Duration timeout, const Process& clock);
+  /// Returns how many nodes of `batch` have ended their start.
+  [[nodiscard]] std::size_t started(const Batch& batch);
   /// Ends all waiting.
   void close();
 

@@ -9,6 +9,7 @@
 #include <libraft/error.hpp>
 
 #include <algorithm>
+#include <tuple>
 
 namespace libraft::placement {
 namespace {
@@ -62,6 +63,13 @@ bool is_held_for_reader(const Status& status, const GroupEntry& entry, const Clu
          (self != entry.leavers.end() && std::any_of(entry.leavers.begin(), self, lives));
 }
 
+/// Counts the steps that may fail, or that the map must confirm.
+std::size_t count_of(const Steps& steps) {
+  return steps.removals.size() + steps.recoveries.size() + steps.admissions.size() + steps.histories.size() +
+         steps.creations.size() + steps.confirmations.size() + steps.changes.size() + steps.transfers.size() +
+         steps.commands.size();
+}
+
 ReportGroup report_of(const Status& status, LogIndex commit, LogIndex revision = {}) {
   const Configuration& members = status.configuration;
   return {status.identity.group, members.voters, members.learners, members.founder, commit, revision};
@@ -77,9 +85,8 @@ class Agent::Round {
         local_(local),
         self_(agent.self_.host),
         may_restart_(local.now >= agent.restart_at_),
-        orphaned_before_(std::exchange(agent.orphaned_since_, {})),
-        moves_before_(std::exchange(agent.moves_, {})),
-        told_before_(std::exchange(agent.told_, {})) {}
+        orphaned_before_(agent.orphaned_since_),
+        moves_before_(agent.moves_) {}
 
   Steps run() {
     for (const auto& [id, host] : map_.hosts) {
@@ -88,23 +95,58 @@ class Agent::Round {
     std::erase_if(agent_.next_handovers_at_, [this](const auto& each) { return each.second <= local_.now; });
     if (local_.placement != nullptr && local_.placement->role == Role::leader)
       hand_over_for_maintenance(*local_.placement, {});
-    for (const GroupId group : local_.groups) {
-      if (const std::optional<Seen> seen = local_.look_at(group)) look_at(group, *seen);
-    }
-    for (const auto& [group, entry] : map_.groups) {
-      if (!std::binary_search(local_.groups.begin(), local_.groups.end(), group)) look_at_absent(group, entry);
+    agent_.voters_.begin_round(map_, local_.now);
+    std::vector<GroupId> pending;
+    for (const GroupId group : groups_to_look_at()) {
+      if (look_at(group)) pending.push_back(group);
     }
     // No group is placed before the hosts have joined, so none gets the id of one that they have.
-    const HostEntry* const own = map_.find(self_);
-    const JoinHost& join = agent_.self_;
-    const bool is_known =
-        own == nullptr || (own->has_joined && own->zone == join.zone && own->groups_max == join.groups_max);
-    if (!is_known && !has_unreported_) steps_.commands.emplace_back(join);
+    if (!agent_.is_known_to(map_) && !has_unreported_ && local_.is_sweep) steps_.commands.emplace_back(agent_.self_);
+    // These come last, so that the next round repeats one that an exception has ended.
     agent_.in_maintenance_ = steps_.in_maintenance;
+    agent_.pending_ = std::move(pending);
+    agent_.map_ = ClusterMap(map_);
     return std::move(steps_);
   }
 
  private:
+  [[nodiscard]] std::vector<GroupId> groups_to_look_at() const {
+    std::vector<GroupId> groups = map_.groups.changes_since(agent_.map_.groups);
+    groups.insert(groups.end(), agent_.pending_.begin(), agent_.pending_.end());
+    groups.insert(groups.end(), local_.groups.begin(), local_.groups.end());
+    if (local_.is_sweep) {
+      for (const auto& [group, told] : agent_.told_) groups.push_back(group);  // the replica may be gone
+    }
+    std::sort(groups.begin(), groups.end());
+    groups.erase(std::unique(groups.begin(), groups.end()), groups.end());
+    return groups;
+  }
+
+  /// Returns true if the next round must look at the group again.
+  [[nodiscard]] bool look_at(GroupId group) {
+    const std::size_t steps_before = count_of(steps_);
+    const std::size_t led_before = steps_.led.size();
+    const bool was_waiting = std::exchange(steps_.is_waiting, false);
+    agent_.orphaned_since_.erase(group);
+    agent_.moves_.erase(group);
+    const GroupEntry* const entry = map_.find(group);
+    const std::optional<Seen> seen = local_.look_at(group);
+    if (!seen || seen->status.state != NodeState::running) agent_.told_.erase(group);
+    if (seen) {
+      look_at_present(group, *seen);
+    } else if (entry != nullptr) {
+      look_at_absent(group, *entry);
+      if (map_.groups.find(group) == nullptr) steps_.forgotten.push_back(group);
+    }
+    if (steps_.led.size() == led_before) agent_.voters_.forget(group);
+    const bool is_open =
+        seen ? entry == nullptr || seen->status.state != NodeState::running : entry != nullptr && entry->needs(self_);
+    const bool is_pending =
+        is_open || steps_.is_waiting || count_of(steps_) != steps_before || agent_.orphaned_since_.contains(group);
+    steps_.is_waiting = steps_.is_waiting || was_waiting;
+    return is_pending;
+  }
+
   void look_at_absent(GroupId group, const GroupEntry& entry) {
     if (must_leave(entry, self_)) {
       return steps_.removals.push_back({group,
@@ -127,7 +169,7 @@ class Agent::Round {
         {group, founds ? peers_of(entry.members.voters, {}) : std::vector<Peer>(), entry.leader, entry.founder});
   }
 
-  void look_at(GroupId group, const Seen& seen) {
+  void look_at_present(GroupId group, const Seen& seen) {
     const Status& status = seen.status;
     const GroupEntry* entry = map_.find(group);
     if (entry != nullptr && entry->state == State::wanted) entry = nullptr;
@@ -152,8 +194,7 @@ class Agent::Round {
           {group, verdict->fate, std::move(verdict->reason), status.identity.incarnation, revision});
     }
     if (seen.is_quarantined || seen.is_foreign) steps_.admissions.push_back(group);
-    if (status.log_last == LogId{} && seen.founder == Incarnation{} &&
-        (entry == nullptr || entry->founder != Incarnation{})) {
+    if (seen.founder == Incarnation{} && (entry == nullptr || entry->founder != Incarnation{})) {
       steps_.histories.emplace_back(group, entry != nullptr ? entry->founder : Incarnation{});
     }
     if (entry == nullptr) return adopt(status);
@@ -192,13 +233,12 @@ class Agent::Round {
 
   void tell(GroupId group, const Status& status, const GroupEntry& entry) {
     const Told told{status.identity.incarnation, entry.leader, entry.held_from};
-    agent_.told_.emplace_hint(agent_.told_.end(), group, told);
-    const auto before = told_before_.find(group);
-    const bool is_new = before == told_before_.end() || before->second.node != told.node;
-    if (is_new || before->second.leader != told.leader || steps_.in_maintenance != agent_.in_maintenance_)
+    Told& before = agent_.told_[group];
+    const bool is_new = before.node != told.node;
+    if (is_new || before.leader != told.leader || steps_.in_maintenance != agent_.in_maintenance_)
       steps_.preferences.emplace_back(group, told.leader);
-    if (told.held_from != (is_new ? LogIndex{} : before->second.held_from))
-      steps_.holds.emplace_back(group, told.held_from);
+    if (told.held_from != (is_new ? LogIndex{} : before.held_from)) steps_.holds.emplace_back(group, told.held_from);
+    before = told;
   }
 
   /// Returns true if it begins a transfer. One that fails holds the writes up, so the next one waits.
@@ -223,8 +263,9 @@ class Agent::Round {
   void lead(GroupId group, const Status& status, const GroupEntry& entry) {
     const Configuration& members = status.configuration;
     steps_.led.push_back(group);
-    if (hand_over_for_maintenance(status, entry.leader)) return;
     const bool is_of_entry = entry.state == State::running && members.founder == entry.founder;
+    if (is_of_entry) agent_.voters_.look(map_, entry, status, steps_.commands);
+    if (hand_over_for_maintenance(status, entry.leader)) return;
     if (is_of_entry && entry.target) return move(group, status, entry);
     if (members.goal) return cancel_if_forgotten(group, status, entry);
     if (!is_settled(status)) return;
@@ -327,10 +368,25 @@ class Agent::Round {
   const bool may_restart_;
   const std::map<GroupId, TimePoint> orphaned_before_;
   const std::map<GroupId, Move> moves_before_;
-  const std::map<GroupId, Told> told_before_;
   Steps steps_;
   bool has_unreported_ = false;
 };
+
+bool Agent::is_known_to(const ClusterMap& map) const {
+  const HostEntry* const own = map.find(self_.host);
+  return own == nullptr || (own->has_joined && own->zone == self_.zone && own->groups_max == self_.groups_max);
+}
+
+/// A host in maintenance reports that it leads no group.
+bool Agent::needs_sweep(const ClusterMap& map) const {
+  const auto facts_of = [](const auto& each) {
+    const HostEntry& host = each.second;
+    return std::tie(each.first, host.address, host.state, host.has_moved, host.is_dead, host.is_in_maintenance);
+  };
+  const auto is_same = [&facts_of](const auto& a, const auto& b) { return facts_of(a) == facts_of(b); };
+  return !is_known_to(map) || map.is_in_maintenance(self_.host) || map.lineage != map_.lineage ||
+         !std::equal(map.hosts.begin(), map.hosts.end(), map_.hosts.begin(), map_.hosts.end(), is_same);
+}
 
 Steps Agent::decide(const ClusterMap& map, const Local& local) {
   return Round(*this, map, local).run();

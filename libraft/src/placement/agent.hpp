@@ -1,9 +1,12 @@
 // Agent: decides what one host must do so that its replicas agree with the cluster map.
 //
 // It keeps no plan. Each round looks at the map and the replicas anew, so any step may fail or be cut off by a crash.
+// A round looks at the groups that have changed, and at those that needed a step the last time. Only a sweep looks at
+// all replicas, and finds what no change of the map tells, such as a new leader or a failure.
 #pragma once
 
 #include "placement/map/cluster_map.hpp"
+#include "placement/voter_watch.hpp"
 
 #include <libraft/export.hpp>
 #include <libraft/result.hpp>
@@ -60,9 +63,10 @@ struct Steps {
   std::vector<Change> changes;
   std::vector<std::pair<GroupId, NodeId>> transfers;
   std::vector<Command> commands;
-  std::vector<GroupId> led;     ///< by this host
-  bool must_hand_over = false;  ///< this host is in maintenance, and leads a group that another one may lead
-  bool is_waiting = false;      ///< for a replica, so the next round should follow soon
+  std::vector<GroupId> forgotten;  ///< by the map, so the host needs only their ids
+  std::vector<GroupId> led;        ///< by this host, among those that the round has looked at
+  bool must_hand_over = false;     ///< this host is in maintenance, and leads a group that another one may lead
+  bool is_waiting = false;         ///< for a replica, so the next round should follow soon
 };
 
 class LIBRAFT_EXPORT Agent {
@@ -76,18 +80,24 @@ class LIBRAFT_EXPORT Agent {
   };
   /// What a round knows about the host.
   struct Local {
-    std::span<const GroupId> groups;  ///< ascending
+    std::span<const GroupId> groups;  ///< those that it has gained or lost since the last round; in a sweep, all
     std::function<std::optional<Seen>(GroupId)> look_at;
     /// Returns true if the user has removed the replica, and has not created it again.
     std::function<Result<bool>(GroupId)> is_declined;
     TimePoint now;
     const Status* placement = nullptr;  ///< of the node of the placement group
+    bool is_sweep = true;
   };
 
   /// A replica that the map does not list is set aside when it has heard of no leader for `patience`. One that has
   /// failed on a full volume starts again at that interval.
-  Agent(JoinHost self, Duration patience) : self_(std::move(self)), patience_(patience) {}
+  Agent(JoinHost self, Duration patience, std::optional<Duration> replace_after = {})
+      : self_(std::move(self)), patience_(patience), voters_({replace_after, patience, patience / 2}) {}
 
+  /// Returns true if a change of `map` may concern any replica.
+  [[nodiscard]] bool needs_sweep(const ClusterMap& map) const;
+  /// See VoterWatch::has_suspects().
+  [[nodiscard]] bool has_suspects() const { return voters_.has_suspects(); }
   /// `map` has all commands that were committed when the last round ended. The statuses are newer still.
   [[nodiscard]] Steps decide(const ClusterMap& map, const Local& local);
   void on_confirmed(GroupId group);
@@ -108,8 +118,13 @@ class LIBRAFT_EXPORT Agent {
   };
   class Round;
 
+  [[nodiscard]] bool is_known_to(const ClusterMap& map) const;
+
   const JoinHost self_;
   const Duration patience_;
+  VoterWatch voters_;
+  ClusterMap map_;                // of the last round
+  std::vector<GroupId> pending_;  // the next round looks at them again
   TimePoint restart_at_ = TimePoint::min();
   std::map<GroupId, TimePoint> orphaned_since_;
   std::map<GroupId, Move> moves_;

@@ -36,13 +36,18 @@ Placer::Placer(Setup setup, Runtime& runtime, task::TaskGroup& tasks, Host& host
       channel_(channel),
       postbox_(std::make_shared<routing::Postbox<Input>>(runtime, posted_job_)),
       map_(std::make_shared<SharedMap>([postbox = postbox_] { postbox->put(MapChanged{}); })),
-      agent_(setup_.self, kDownTimeouts * timeout_),
+      agent_(setup_.self, kDownTimeouts * timeout_, setup_.replace_after),
       watch_({timeout_, kDownTimeouts * timeout_, setup_.replace_after}) {}
 
 // Any thread.
 
 void Placer::start() {
   if (is_in_use()) postbox_->put(MapChanged{});
+}
+
+void Placer::on_groups_opened() {
+  are_groups_open_ = true;
+  start();
 }
 
 void Placer::run(Operation operation, Duration timeout, Done done) {
@@ -195,6 +200,12 @@ void Placer::begin_round() {
   publish_founder();
   const std::optional<Status> own = status_of(routing::kPlacementGroup);
   Round round{runtime_.now(), step_for(own)};
+  if (round.step && round.step->kind != LifeStep::Kind::open && !are_groups_open_) {
+    round_at_ = kNever;  // until on_groups_opened()
+    return;
+  }
+  if (round.step) sweep_at_ = TimePoint::min();
+  round.is_sweep_due = round.begun_at >= sweep_at_;
   if (round.step) round.options = own_options();
   if (round.step && round.step->kind != LifeStep::Kind::open) read_at_ = TimePoint::min();
   if (life_.stage() != Life::Stage::removed) greet(own);
@@ -254,28 +265,45 @@ std::optional<Agent::Seen> Placer::look_at(GroupId group) const {
   return seen;
 }
 
+Steps Placer::decide(const ClusterMap& map) {
+  const bool is_first = !std::exchange(has_decided_, true);
+  round_->has_swept = is_first || round_->is_sweep_due || agent_.needs_sweep(map);
+  std::vector<GroupId> groups = host_.take_changes();
+  if (round_->has_swept) groups = host_.groups();
+  if (is_first) {  // the map may have forgotten groups while this host was down
+    const std::vector<GroupId> recorded = host_.recorded();
+    groups.insert(groups.end(), recorded.begin(), recorded.end());
+  }
+  const Status own = status_of(routing::kPlacementGroup).value_or(Status());
+  return agent_.decide(
+      map, {groups, [this](GroupId group) { return look_at(group); },
+            [this](GroupId group) { return host_.is_declined(group); }, round_->begun_at, &own, round_->has_swept});
+}
+
 task::Task<Outcome> Placer::reconcile() {
   const std::shared_ptr<const ClusterMap> map = map_->copy();
-  const std::vector<GroupId> groups = host_.groups();
-  Status own = status_of(routing::kPlacementGroup).value_or(Status());
-  Steps steps =
-      agent_.decide(*map, {groups, [this](GroupId group) { return look_at(group); },
-                           [this](GroupId group) { return host_.is_declined(group); }, round_->begun_at, &own});
-  may_be_founding_ = std::any_of(map->groups.begin(), map->groups.end(),
-                                 [](const auto& each) { return each.second.state == GroupEntry::State::founding; });
+  const bool are_groups_open = are_groups_open_;
+  Steps steps = are_groups_open ? decide(*map) : Steps();
+  const std::vector<GroupId> unsettled = map->groups.unsettled();
+  may_be_founding_ = std::any_of(unsettled.begin(), unsettled.end(),
+                                 [&map](GroupId id) { return map->find(id)->state == GroupEntry::State::founding; });
   const std::size_t creations = steps.creations.size();
-  Outcome failure = co_await host_.change_replicas(steps);
+  Outcome failure;
+  if (are_groups_open) failure = co_await host_.change_replicas(steps);
   for (const Removal& removal : steps.removals) {
     if (removal.revision != LogIndex{})
       steps.commands.emplace_back(LeaveGroup{removal.group, removal.revision, setup_.self.host});
   }
-  if (steps.creations.size() == creations && !map->hosts.empty()) has_synced_ = true;
+  if (are_groups_open && steps.creations.size() == creations && !map->hosts.empty()) has_synced_ = true;
   if (!steps.removals.empty() || !steps.creations.empty() || (!failure && !steps.recoveries.empty()))
     steps.is_waiting = true;
 
-  own = status_of(routing::kPlacementGroup).value_or(Status());
+  const Status own = status_of(routing::kPlacementGroup).value_or(Status());
   if (own.role == Role::leader) lead(*map, own, steps);
-  reports_.add_to(steps, *map, host_.measure(), failure ? failure->reason : "", round_->begun_at);
+  const Measurement measured = round_->has_swept ? host_.measure() : Measurement{capacity_bytes_, {}};
+  capacity_bytes_ = measured.capacity_bytes;
+  if (are_groups_open) reports_.add_to(steps, *map, measured, failure ? failure->reason : "", round_->begun_at);
+  reports_.add_loading(steps, *map, host_.loaded(), round_->begun_at);
   round_->version = own.versions.state_machine;
   std::erase_if(steps.commands, [this](const Command& command) { return version_for(command) > round_->version; });
   round_->map = map;
@@ -407,6 +435,9 @@ void Placer::end_round() {
   if (!round_->steps.commands.empty()) rest_until_ = std::max(rest_until_, round_->begun_at + timeout_ / kBusyRounds);
   // No change of the map tells of a new version, or of an election that a host in maintenance has won.
   const bool is_watchful = !asked_.empty() || contains(round_->steps.in_maintenance, setup_.self.host);
+  if (round_->has_swept)
+    sweep_at_ = round_->begun_at + (agent_.has_suspects() ? timeout_ / 2 : kIdleTimeouts * timeout_);
+  if (round_->map && sweep_at_ != TimePoint::min()) round_at_ = std::min(round_at_, sweep_at_);
   round_.reset();
   hurry(is_watchful ? timeout_ / 2 : kIdleTimeouts * timeout_);
 }

@@ -66,8 +66,11 @@ class LIBRAFT_EXPORT Placer {
   Placer(const Placer&) = delete;
   Placer& operator=(const Placer&) = delete;
 
-  /// Call it when the channel has started.
+  /// Call it when the channel has started. The node of the placement group then runs, so that a host which needs long
+  /// for its groups does not count as dead.
   void start();
+  /// The host has made the nodes of its groups. No round touches them before.
+  void on_groups_opened();
   /// `done` may run inside the call.
   void run(Operation operation, Duration timeout, Done done);
   /// Makes this host the only voter of the placement group, in a history with this founder.
@@ -144,6 +147,8 @@ class LIBRAFT_EXPORT Placer {
     std::set<NodeId> unreachable = {};
     Steps steps = {};
     std::optional<Failure> failure = {};
+    bool is_sweep_due = false;
+    bool has_swept = false;
     std::size_t steps_open = 0;
   };
 
@@ -160,6 +165,7 @@ class LIBRAFT_EXPORT Placer {
   void begin_work();
   [[nodiscard]] task::Task<Outcome> work();
   [[nodiscard]] task::Task<Outcome> reconcile();
+  [[nodiscard]] Steps decide(const ClusterMap& map);
   void lead(const ClusterMap& map, const Status& own, Steps& steps);
   [[nodiscard]] std::optional<Agent::Seen> look_at(GroupId group) const;
   void on_worked(Outcome failure);
@@ -197,14 +203,16 @@ class LIBRAFT_EXPORT Placer {
   const std::shared_ptr<SharedMap> map_;
   Life life_{setup_.start};
   std::atomic<Life::Stage> stage_{life_.stage()};  // for other threads
-  std::atomic<bool> has_synced_ = false;           // a round has created all replicas that the map lists
-  std::atomic<bool> may_be_founding_ = false;      // the last round has seen such a group; spares requests a look
+  std::atomic<bool> are_groups_open_ = false;
+  std::atomic<bool> has_synced_ = false;       // a round has created all replicas that the map lists
+  std::atomic<bool> may_be_founding_ = false;  // the last round has seen such a group; spares requests a look
   std::atomic<std::size_t> operations_open_ = 0;
   mutable std::mutex strangers_mutex_;
   std::map<NodeId, Met> strangers_;  // by strangers_mutex_
 
   Agent agent_;
-  Reports reports_{setup_.self.host, timeout_ / 2};
+  Reports reports_{setup_.self.host, timeout_ / 2, setup_.replace_after};
+  std::uint64_t capacity_bytes_ = 0;  // as of the last sweep
   HostWatch watch_;
   std::set<NodeId> dead_;  // so that each is logged once
   std::list<Asked> asked_;
@@ -212,10 +220,13 @@ class LIBRAFT_EXPORT Placer {
   std::optional<Round> round_;
   TimePoint round_at_ = kNever;              // the next one
   TimePoint rest_until_ = TimePoint::min();  // no round begins earlier
+  TimePoint sweep_at_ = TimePoint::min();    // the next one; see Agent
   TimePoint greet_at_ = TimePoint::min();
+  NodeId greeted_;                        // the last host that had its turn
   TimePoint open_at_ = TimePoint::min();  // a node that has failed starts again no earlier
   TimePoint read_at_ = TimePoint::min();  // the last success
   std::string last_problem_;              // so that it is logged once
+  bool has_decided_ = false;
   bool is_closed_ = false;
 };
 

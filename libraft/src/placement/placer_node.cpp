@@ -19,6 +19,8 @@ namespace {
 constexpr int kStrangerTimeouts = 5;
 /// A node that has failed starts again after this pause.
 constexpr int kReopenTimeouts = 10;
+/// With the voters, these are all hosts of a small cluster.
+constexpr std::size_t kGreetedInTurn = 5;
 /// Anybody can send, so the host remembers only so many strangers that it does not list.
 constexpr std::size_t kStrangersMax = 16;
 
@@ -105,17 +107,33 @@ host_rpc::Hello Placer::hello_for(NodeId host, const std::optional<Status>& own)
   return hello;
 }
 
-/// The leader greets all hosts, because any of them may have lost its disk. So does a host without a leader. The others
-/// greet the first members that have never joined, whose answers may show a mistaken bootstrap.
+/// The leader greets the hosts that do not answer it, because any of them may have lost its disk. A host without a
+/// leader greets the voters. Both also greet some others in turn: if each host greeted all, a large cluster that has
+/// lost its leader would be too busy to elect one. The others greet the first members that have never joined, whose
+/// answers may show a mistaken bootstrap.
 void Placer::greet(const std::optional<Status>& own) {
   const TimePoint now = runtime_.now();
   if (now < greet_at_) return;
   greet_at_ = now + timeout_ / 4;
   if (!own) channel_.connect();
+  std::set<NodeId> chosen;
   const bool follows = own && own->leader && own->role != Role::leader && !own->is_removed;
-  for (const auto& [host, is_reachable] : hosts_) {
-    if (is_reachable && (!follows || core::has_never_joined(own->configuration, host)))
-      channel_.request(host, hello_for(host, own));
+  if (own) {
+    for (const Peer& voter : own->configuration.voters) {
+      if (!follows || voter.incarnation == Incarnation{}) chosen.insert(voter.id);
+    }
+    for (const PeerProgress& follower : own->progress) {
+      if (!follower.is_active || !follower.versions) chosen.insert(follower.id);
+    }
+  }
+  auto next = hosts_.upper_bound(greeted_);
+  for (std::size_t tried = 0, left = follows ? 0 : kGreetedInTurn; tried < hosts_.size() && left > 0; ++tried, ++next) {
+    if (next == hosts_.end()) next = hosts_.begin();
+    greeted_ = next->first;
+    if (next->second && chosen.insert(greeted_).second) --left;
+  }
+  for (const NodeId host : chosen) {
+    if (hosts_.contains(host) && hosts_.at(host)) channel_.request(host, hello_for(host, own));
   }
 }
 

@@ -1,6 +1,7 @@
 #include "placement/reports.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace libraft::placement {
 namespace {
@@ -51,6 +52,13 @@ void Reports::add_to(Steps& steps, const ClusterMap& map, const Measurement& mea
       steps.commands.emplace_back(ReportSize{id, size->second});
   }
   if (is_due && steps.commands.size() != before) due_at_ = now + interval_;
+}
+
+void Reports::add_loading(Steps& steps, const ClusterMap& map, std::optional<std::size_t> loaded, TimePoint now) {
+  if (std::exchange(loaded_, loaded) != loaded) loaded_at_ = now;
+  const bool is_loading = loaded && now - loaded_at_ < replace_after_.value_or(Duration::max());
+  const HostEntry* const own = map.find(self_);
+  if (own != nullptr && own->is_loading != is_loading) steps.commands.emplace_back(ReportLoading{self_, is_loading});
 }
 
 }  // namespace libraft::placement

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <string>
 
 namespace libraft::placement {
@@ -25,17 +26,24 @@ struct Measurement {
 /// Any thread may call hold(). One round at a time calls the rest.
 class LIBRAFT_EXPORT Reports {
  public:
-  Reports(NodeId self, Duration interval) : self_(self), interval_(interval) {}
+  /// See HostSetup::replace_after.
+  Reports(NodeId self, Duration interval, std::optional<Duration> replace_after = {})
+      : self_(self), interval_(interval), replace_after_(replace_after) {}
 
   /// See GroupHost::hold_log.
   void hold(GroupId group, LogIndex from);
   /// Adds commands to the steps of a round. `problem` says why those have failed.
   void add_to(Steps& steps, const ClusterMap& map, const Measurement& measured, const std::string& problem,
               TimePoint now);
+  /// Reports whether the host makes progress with its start. See Host::loaded().
+  void add_loading(Steps& steps, const ClusterMap& map, std::optional<std::size_t> loaded, TimePoint now);
 
  private:
   const NodeId self_;
   const Duration interval_;
+  const std::optional<Duration> replace_after_;
+  std::optional<std::size_t> loaded_;
+  TimePoint loaded_at_;  // when that number has last changed
   TimePoint due_at_ = TimePoint::min();
   std::mutex mutex_;
   std::map<GroupId, LogIndex> holds_;  // that the map may lack; by mutex_

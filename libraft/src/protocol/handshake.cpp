@@ -121,7 +121,7 @@ bool Handshake::meet(const Context& context, const rpc::Rpc& rpc, const rpc::Han
   // An empty replica has only been told by its host which history to follow.
   if (context.status.log_last == LogId{} && context.status.awaits_cluster) return false;
   // This node has seen nothing committed, and its first entry conflicts with that of a leader which lists it.
-  if (context.status.founder == Incarnation{}) return handshake.is_member;
+  if (context.status.founder == Incarnation{}) return handshake.is_member && allowed_.has(route.founder);
   if (judging_ != Judging::all) return false;
   const core::Encounter met{
       .is_bootstrapped = is_bootstrapped(context, route),
@@ -158,7 +158,7 @@ bool Handshake::on_message(const Context& context, const Message& message) {
 
 bool Handshake::is_allowed(const Context& context, const Message& message) const {
   if (context.status.founder != Incarnation{} || context.status.log_last != LogId{}) return true;
-  if (allowed_.founder == Incarnation{} || allowed_.founder == core::founder_in(message)) return true;
+  if (allowed_.has(core::founder_in(message))) return true;
   return core::is_member(context.members(), message.route.from) && !core::brings_committed_history(message);
 }
 

@@ -116,10 +116,12 @@ struct CheckpointTaken {
 struct PlainSnapshotSaved {
   std::uint64_t digest = 0;
 };
-/// The history that an empty node may get, unless it has a founder already. The leader of a stranger may list a host
+/// The history that a node may join while it knows of no committed founder. The leader of a stranger may list a host
 /// too. So the replica of a new group takes part in its founding, and otherwise waits until the placement names one.
 struct AllowedHistory {
   std::optional<Incarnation> founder = Incarnation{};  ///< zero allows each one
+
+  [[nodiscard]] bool has(Incarnation history) const { return founder == Incarnation{} || founder == history; }
   friend bool operator==(const AllowedHistory&, const AllowedHistory&) = default;
 };
 /// Answers FindSnapshot.

@@ -31,6 +31,7 @@ struct OneReplica {
 
   Steps round(Duration later = {}) {
     now += later;
+    map.groups.put({1}, entry);
     const std::array groups{GroupId{1}};
     const auto look_at = [this](GroupId) { return Agent::Seen{replica, replica.configuration.founder}; };
     return agent.decide(map, {groups, look_at, [](GroupId) { return false; }, now});
@@ -38,7 +39,7 @@ struct OneReplica {
 
   Agent agent{JoinHost{{1}, {}, 10}, kAgentPatience};
   ClusterMap map;
-  GroupEntry& entry = map.groups[{1}];
+  GroupEntry entry;  // each round puts it into the map
   Status replica;
   TimePoint now;
 };
@@ -193,6 +194,7 @@ TEST_CASE_METHOD(OneReplica, "the map adopts a group that runs elsewhere than it
     entry.ancestors = {{6}};
   }
   for (const Command& command : round().commands) map.apply(command, {2});
+  entry = *map.find(GroupId{1});
   CHECK(entry.state == State::running);
   CHECK(entry.founder == replica.configuration.founder);
   CHECK(entry.members.voters == std::vector<NodeId>{{1}, {2}, {3}});

@@ -27,12 +27,20 @@ Incarnation recovery_of(Incarnation parent, std::uint64_t random) {
 struct MappedGroup {
   MappedGroup() {
     for (std::uint64_t id = 1; id <= 3; ++id) map.hosts[{id}] = {"host"};
-    map.groups[{1}] = {GroupEntry::State::running, 3, {{{1}, {2}, {3}}}};
-    entry().founder = kFirstHistory;
-    entry().seen_at = {10};
+    map.groups.put({1}, {.state = GroupEntry::State::running,
+                         .factor = 3,
+                         .members = {{{1}, {2}, {3}}},
+                         .founder = kFirstHistory,
+                         .seen_at = {10}});
   }
 
-  [[nodiscard]] GroupEntry& entry() { return map.groups.at({1}); }
+  [[nodiscard]] const GroupEntry& entry() const { return *map.find(GroupId{1}); }
+  template <class Field>
+  void set(Field GroupEntry::*field, std::type_identity_t<Field> value) {
+    GroupEntry changed = entry();
+    changed.*field = std::move(value);
+    map.groups.put({1}, std::move(changed));
+  }
   Shown& show(std::uint64_t host, std::uint64_t last, Shown::Condition condition = Shown::Condition::intact) {
     return findings.replicas[{host}].emplace_back(Shown{{1}, condition, kFirstHistory, {{last}, {2}}});
   }
@@ -82,8 +90,8 @@ TEST_CASE_METHOD(MappedGroup, "a host deletes a replica only if its own history 
   CHECK(!fate_of(kFirstHistory));
   CHECK(fate_of(other) == Fate::set_aside);
   SECTION("after a move") {
-    entry().members = {{{2}, {3}, {4}}};
-    entry().leavers = {{1}};
+    set(&GroupEntry::members, {{{2}, {3}, {4}}});
+    set(&GroupEntry::leavers, {{1}});
     CHECK(fate_of(kFirstHistory) == Fate::deleted);
     CHECK(fate_of(other) == Fate::set_aside);
   }
@@ -141,7 +149,7 @@ TEST_CASE_METHOD(MappedGroup, "a recovery is under way only while its host can e
 }
 
 TEST_CASE_METHOD(MappedGroup, "a map that has missed a step of a growing group keeps its number of voters") {
-  entry().members = {{{1}}};
+  set(&GroupEntry::members, {{{1}}});
   map.apply(ReportGroup{{1}, {{{1}, "a"}, {{2}, "b"}}, {}, kFirstHistory, {11}, {}}, {20});
   CHECK(entry().factor == 3);
   map.apply(ReportGroup{{1}, {{{1}, "a"}}, {}, kFirstHistory, {12}, {}}, {21});
@@ -159,8 +167,8 @@ TEST_CASE_METHOD(MappedGroup, "a replica is redundant only if it is a prefix of 
   const LogId last{{9}, {2}};
   const Incarnation child = recovery_of(kFirstHistory, 1);
   CHECK(!is_redundant(kFirstHistory, last, entry()));
-  entry().founder = child;
-  entry().branch = {kFirstHistory, last};
+  set(&GroupEntry::founder, child);
+  set(&GroupEntry::branch, {kFirstHistory, last});
   CHECK(is_redundant(kFirstHistory, last, entry()));
   CHECK(is_redundant(kFirstHistory, {{8}, {2}}, entry()));
   CHECK(!is_redundant(kFirstHistory, {{10}, {2}}, entry()));

@@ -23,7 +23,7 @@ struct SixHosts : Planned {
                          [host](const auto& each) { return each.second.needs({host}); });
   }
   void set_sizes(std::uint64_t bytes) {
-    for (const auto& [id, group] : map.groups) apply(ReportSize{id, bytes});
+    for (const auto& [id, group] : GroupMap(map.groups)) apply(ReportSize{id, bytes});
   }
   /// Applies the commands of the operation, and lets it look again.
   Progress begin(Operation& operation) {
@@ -174,13 +174,13 @@ TEST_CASE_METHOD(SixHosts, "a new number of voters holds if it overtakes a plan 
   const std::vector<Command> overtaken = plan(map, hosts, {});
   apply(SetFactor{id, 3});
   for (const Command& command : overtaken) apply(command);
-  const GroupEntry& group = *map.find(id);
+  const GroupEntry group = *map.find(id);
   std::vector<Peer> voters;
   for (const NodeId host : group.future().voters) voters.push_back({host, map.find(host)->address});
   REQUIRE(voters.size() != 3);
   apply(ReportGroup{id, voters, {}, {7}, {at}, group.revision});
   settle();
-  CHECK(group.members.voters.size() == 3);
+  CHECK(map.find(id)->members.voters.size() == 3);
 }
 
 TEST_CASE_METHOD(SixHosts, "after a recovery of the placement, a creation that waits tells of forgotten groups") {
@@ -240,14 +240,13 @@ TEST_CASE_METHOD(SixHosts, "a group that shrinks chooses anew if a voter that st
 }
 
 TEST_CASE_METHOD(SixHosts, "an old replica stays for a reader only until its host must replace a dead voter") {
-  GroupEntry& group = map.groups.at({1});
-  group.leavers = {{4}, {5}, {6}};
+  edit({1}, [](GroupEntry& group) { group.leavers = {{4}, {5}, {6}}; });
   apply(HoldLog{{1}, {1}});
-  CHECK((plan(map, hosts, {}).empty() && group.awaits_reader()));
+  CHECK((plan(map, hosts, {}).empty() && first().awaits_reader()));
   hosts.up.erase({1});
   hosts.down = hosts.dead = {{1}};
   for (const Command& command : plan(map, hosts, {})) apply(command);
-  CHECK(!group.awaits_reader());
+  CHECK(!first().awaits_reader());
 }
 
 TEST_CASE_METHOD(SixHosts, "a rebalance leaves hosts in maintenance alone") {
@@ -258,15 +257,14 @@ TEST_CASE_METHOD(SixHosts, "a rebalance leaves hosts in maintenance alone") {
 }
 
 TEST_CASE_METHOD(SixHosts, "a group whose members were all removed by hand is gone until a leader reports it") {
-  const GroupEntry& group = *map.find(GroupId{1});
   for (const std::uint64_t host : {1u, 2u}) apply(DeclineGroup{{1}, {host}, true});
   Operation removal = Remove{{3}};
   CHECK(begin(removal).waits_for.ends_with("Group 1 has no quorum without the hosts 1, 2, where `remove` was called"));
   apply(DeclineGroup{{1}, {3}, true});
-  CHECK((group.is_gone() && group.leavers.empty()));
+  CHECK((first().is_gone() && first().leavers.empty()));
   CHECK(error_of(Create{{{1}}}) == errc::invalid_argument);
-  apply(ReportGroup{{1}, {{{4}, "host:4"}}, {}, group.founder, next(group.seen_at), {}});
-  CHECK((!group.is_gone() && group.factor == 1));
+  apply(ReportGroup{{1}, {{{4}, "host:4"}}, {}, first().founder, next(first().seen_at), {}});
+  CHECK((!first().is_gone() && first().factor == 1));
 }
 
 }  // namespace libraft::placement

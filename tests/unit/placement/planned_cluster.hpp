@@ -6,6 +6,7 @@
 #include "support/catch.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -17,6 +18,14 @@ struct Planned {
   void apply(const Command& command) {
     map.apply(decode_commands(encode_commands({&command, 1})).value().at(0), {++at});
   }
+
+  /// Changes an entry in a way that no command does.
+  void edit(GroupId id, const std::function<void(GroupEntry&)>& change) {
+    GroupEntry group = *map.find(id);
+    change(group);
+    map.groups.put(id, std::move(group));
+  }
+  [[nodiscard]] const GroupEntry& first() const { return *map.find(GroupId{1}); }
 
   void add_host(std::uint64_t id, std::string zone = {}) {
     apply(AddHost{{id}, "host:" + std::to_string(id)});
@@ -34,7 +43,8 @@ struct Planned {
       before = at;
       for (const Command& command : plan(map, hosts, {})) apply(command);
       std::map<NodeId, std::size_t> incoming;
-      for (const auto& [id, group] : ClusterMap(map).groups) {
+      const GroupMap planned = map.groups;
+      for (const auto& [id, group] : planned) {
         for (const NodeId host : group.leavers) apply(LeaveGroup{id, group.revision, host});
         if (!group.target && group.state != GroupEntry::State::founding) continue;
         std::vector<Peer> voters;

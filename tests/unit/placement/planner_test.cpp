@@ -36,9 +36,10 @@ TEST_CASE_METHOD(Planned,
   create(1);
   for (std::uint64_t id = 4; id <= 5; ++id) add_host(id);
   for (std::uint64_t id = 1; id <= 2; ++id) apply(DrainHost{{id}});
-  GroupEntry& group = map.groups.at({1});
-  group.target = ReplicaSet{{{2}, {3}, {4}}};
-  group.leavers = {{5}};
+  edit({1}, [](GroupEntry& group) {
+    group.target = ReplicaSet{{{2}, {3}, {4}}};
+    group.leavers = {{5}};
+  });
   hosts.up.erase({2});
   hosts.down.insert({2});
   for (const Command& command : plan(map, hosts, {})) apply(command);
@@ -217,7 +218,7 @@ TEST_CASE("the commands of the placement keep their encoding") {
   const Bytes bytes = encode_commands({&command, 1});
   CHECK(bytes.view() == std::string_view("\x01\x01\x09\xac\x02\x05\x02\x02\x01\x02\x00", 11));
   for (std::size_t size = 1; size < bytes.size(); ++size) CHECK(!decode_commands(bytes.slice(0, size)));
-  CHECK(decode_map(Bytes("\x05")).error() == errc::unsupported_version);
+  CHECK(decode_map(Bytes("\x06")).error() == errc::unsupported_version);
 }
 
 TEST_CASE("a list of groups has numbers and ranges") {

@@ -56,11 +56,14 @@ Task<Outcome> HostCluster::start() {
   if (!has_data) co_return failure_of(has_data.error(), "the data of the placement group could not be opened", reason);
   if (*has_data || !local_.records.set_aside().items_of(routing::kPlacementGroup).empty()) local_.note_placement();
   is_on_lost_disk_ = local_.setup.cluster_exists || local_.records.set_aside().has_lost_log();
-  failure = co_await local_.start_stored();
-  if (!failure) failure = join(*has_data, founder);
+  failure = join(*has_data, founder);
+  if (!failure) failure = co_await local_.start_stored();
+  if (failure) co_return failure;
+  is_serving_ = true;
+  placer_->on_groups_opened();
   // Otherwise a recovery could take this host for one without a copy of the placement.
-  if (!failure && *has_data) co_await host_.opened().within(local_.setup.start_timeout);
-  co_return failure;
+  if (*has_data) co_await host_.opened().within(local_.setup.start_timeout);
+  co_return std::nullopt;
 }
 
 Outcome HostCluster::join(bool has_placement_data, Incarnation founder) {
@@ -76,7 +79,7 @@ Outcome HostCluster::join(bool has_placement_data, Incarnation founder) {
   const Duration timeout = options.core.election_timeout;
   quarantine_serves_at_ = process.now() + kQuarantineTimeouts * timeout;
   tasks_ = std::make_unique<task::TaskGroup>(process.add_runtime());
-  const bool has_groups = !local_.table->groups().empty();
+  const bool has_groups = !local_.stored_groups().empty();
   // A cluster from before the placement has `cluster_exists`, and yet no placement group.
   placement::Life::Start start{.has_data = has_placement_data, .may_found = !is_on_lost_disk_ || has_groups};
   for (const SetAside::Item& item : local_.records.set_aside().items_of(routing::kPlacementGroup)) {
@@ -234,7 +237,7 @@ void HostCluster::on_rpc(const Routing& route, bool is_request, host_rpc::Body&&
                  [&](host_rpc::Calls& calls) {
                    // A host that does not know its own placement yet cannot tell whether the sender is a stranger.
                    const bool is_new = channel_->founder() == Incarnation{} && route.founder != Incarnation{};
-                   if (is_of_stranger || is_new) return serve(route, refuse(std::move(calls)));
+                   if (is_of_stranger || is_new || !is_serving_) return serve(route, refuse(std::move(calls)));
                    // The routers of different hosts are spread over the workers too.
                    routers_[(calls.router + route.from.value) % routers_.size()]->take(route, std::move(calls));
                  },
@@ -242,7 +245,7 @@ void HostCluster::on_rpc(const Routing& route, bool is_request, host_rpc::Body&&
                    if (answers.router < routers_.size()) routers_[answers.router]->take(route, std::move(answers));
                  },
                  [&](host_rpc::Poll& poll) {
-                   if (!is_of_stranger)
+                   if (!is_of_stranger && is_serving_)
                      routers_[(poll.router + route.from.value) % routers_.size()]->take(route, std::move(poll));
                  },
                  [&](host_rpc::PollResult& result) {
@@ -253,10 +256,10 @@ void HostCluster::on_rpc(const Routing& route, bool is_request, host_rpc::Body&&
                  [&](host_rpc::SurveyWanted& wanted) {
                    // A stranger learns only which placement this host has.
                    if (is_of_stranger) wanted = {wanted.id, {}, {routing::kPlacementGroup}};
-                   serve(route, survey(*this, std::move(wanted)));
+                   if (is_serving_) serve(route, survey(*this, std::move(wanted)));
                  },
                  [&](host_rpc::RecoveryWanted& wanted) {
-                   if (!is_of_stranger) serve(route, recover_here(*this, std::move(wanted)));
+                   if (!is_of_stranger && is_serving_) serve(route, recover_here(*this, std::move(wanted)));
                  },
                  [&](host_rpc::Survey& answer) { on_answer(answer.id, answer, is_of_stranger); },
                  // It answers an own request, which may have given the sender another placement.

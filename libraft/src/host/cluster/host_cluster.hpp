@@ -12,6 +12,7 @@
 #include <libraft/export.hpp>
 #include <libraft/placement.hpp>
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -94,6 +95,7 @@ class LIBRAFT_EXPORT HostCluster final : private routing::Channel::Listener, pri
   LocalGroups& local_;
   PlacementHost host_;
   bool is_on_lost_disk_ = false;
+  std::atomic<bool> is_serving_ = false;  // each stored group has a node, so that one without is absent
   TimePoint quarantine_serves_at_ = kNever;
   std::shared_ptr<routing::Channel> channel_;
   std::unique_ptr<placement::Placer> placer_;

@@ -32,6 +32,9 @@ class LIBRAFT_EXPORT PlacementHost final : public placement::Host {
 
   bool visit(GroupId group, const std::function<void(node::Node&)>& use) override;
   [[nodiscard]] std::vector<GroupId> groups() override { return local_.table->groups(); }
+  [[nodiscard]] std::vector<GroupId> take_changes() override { return local_.table->take_changes(); }
+  [[nodiscard]] std::optional<std::size_t> loaded() override { return local_.loaded(); }
+  [[nodiscard]] std::vector<GroupId> recorded() override { return local_.records.founded_groups(); }
   [[nodiscard]] bool is_foreign(GroupId group) override { return local_.records.foreign().contains(group); }
   [[nodiscard]] Result<bool> is_declined(GroupId group) override { return local_.records.is_declined(group); }
   [[nodiscard]] placement::Measurement measure() override;

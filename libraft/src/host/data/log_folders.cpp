@@ -272,8 +272,18 @@ std::vector<GroupId> LogFolders::groups() const {
 
 std::unique_ptr<Storage> LogFolders::storage(GroupId group) {
   const std::lock_guard lock(mutex_);
-  const auto emptiest = std::min_element(folders_.begin(), folders_.end(),
-                                         [](const Folder& a, const Folder& b) { return a.groups < b.groups; });
+  const auto is_better = [](const Folder& a, const Folder& b) {
+    return std::pair(a.log->has_failed(), a.groups) < std::pair(b.log->has_failed(), b.groups);
+  };
+  const auto emptiest = std::min_element(folders_.begin(), folders_.end(), is_better);
+  // A replica that has stored nothing need not stay with a log that has failed.
+  if (const auto home = homes_.find(group); home != homes_.end()) {
+    Folder& folder = folders_[home->second];
+    if (folder.log->has_failed() && !folder.log->identity_of(group)) {
+      --folder.groups;
+      homes_.erase(home);
+    }
+  }
   const auto [home, is_new] = homes_.try_emplace(group, static_cast<std::size_t>(emptiest - folders_.begin()));
   if (is_new) ++emptiest->groups;
   return folders_[home->second].log->storage(group);

@@ -22,13 +22,27 @@ Outcome ReplicaRecords::open() {
   founded_.emplace(files, setup_.folder + "/founded");
   declined_.emplace(files, setup_.folder + "/declined");
   if (const auto error = tombstones_.open(files, founded_->folder())) return failure_of(error, founded_->folder());
+  if (const auto error = deleted_.open(files, founded_->folder())) return failure_of(error, founded_->folder());
   if (const auto error = foreign_.open(files, setup_.folder + "/foreign")) return failure_of(error, setup_.folder);
   return set_aside_.open();
+}
+
+/// In this order, because forget() may run at the same time.
+Result<bool> ReplicaRecords::is_founded(GroupId group) const {
+  Result<bool> is_noted = founded_->contains(group);
+  if (!is_noted || *is_noted) return is_noted;
+  return deleted_.contains(group);
+}
+
+std::vector<GroupId> ReplicaRecords::founded_groups() const {
+  Result<std::vector<GroupId>> groups = founded_->all();
+  return groups ? *std::move(groups) : std::vector<GroupId>();
 }
 
 // A replica stays in its place.
 
 Outcome ReplicaRecords::note_founded(Groups groups) {
+  deleted_.withdraw(groups);
   return outcome_of_write(founded_->add(groups), founded_->folder());
 }
 
@@ -52,7 +66,7 @@ Outcome ReplicaRecords::admit(std::vector<GroupId> groups) {
 
 Outcome ReplicaRecords::prepare_deletion(std::vector<GroupId>& groups) {
   std::erase_if(groups, [this](GroupId group) {
-    const Result<bool> is_noted = founded_->contains(group);
+    const Result<bool> is_noted = is_founded(group);
     return !is_noted || !*is_noted;
   });
   return tombstones_.add_for(*store_.logs(), groups, Tombstones::Log::plain);
@@ -75,6 +89,16 @@ Outcome ReplicaRecords::set_aside(SetAsideRecord record) {
 Outcome ReplicaRecords::settle(GroupId group) {
   const Outcome failure = set_aside_.settle(group);
   return failure ? failure : unmark_if_gone(group);
+}
+
+void ReplicaRecords::forget(std::vector<GroupId> groups) {
+  std::erase_if(groups, [this](GroupId group) {
+    const Result<bool> is_noted = founded_->contains(group);
+    return !is_noted || !*is_noted;
+  });
+  const std::vector<GroupId> stored = deleted_.add(groups);
+  if (tombstones_.erase(stored) || declined_->erase(stored)) return;
+  static_cast<void>(founded_->erase(stored));
 }
 
 Outcome ReplicaRecords::unmark_if_gone(GroupId group) {

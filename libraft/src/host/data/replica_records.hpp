@@ -2,8 +2,9 @@
 // that. placement/verdict.cpp decides the fate of a replica, and this class carries it out.
 //
 //   record      folder      it says                                                 it ends
-//   founded     founded/    the group exists, so this host never bootstraps it      never
-//   tombstone   founded/    what the last replica has promised                      never
+//   founded     founded/    the group exists, so this host never bootstraps it      when it is deleted
+//   tombstone   founded/    what the last replica has promised                      when it is deleted
+//   deleted     founded/    like founded, and no host has a replica any more        never
 //   declined    declined/   the user has removed the replica                        when the user creates it again
 //   foreign     foreign/    the replica comes from a cluster that the host has left when it is admitted, or is gone
 //   set aside   set_aside/  see SetAside                                            when the operator discards it
@@ -12,6 +13,7 @@
 // still in its place, which does no harm, but no replica is gone without its records.
 #pragma once
 
+#include "host/data/deleted_groups.hpp"
 #include "host/data/foreign_marks.hpp"
 #include "host/data/group_set.hpp"
 #include "host/data/replica_store.hpp"
@@ -40,7 +42,9 @@ class LIBRAFT_EXPORT ReplicaRecords {
   /// Call it when the store is open.
   [[nodiscard]] Outcome open();
 
-  [[nodiscard]] Result<bool> is_founded(GroupId group) const { return founded_->contains(group); }
+  [[nodiscard]] Result<bool> is_founded(GroupId group) const;
+  /// Leaves out the deleted ones, and all after an error.
+  [[nodiscard]] std::vector<GroupId> founded_groups() const;
   [[nodiscard]] Result<bool> is_declined(GroupId group) const { return declined_->contains(group); }
   [[nodiscard]] core::Tombstone tombstone_of(GroupId group) const { return tombstones_.find(group); }
   [[nodiscard]] const ForeignMarks& foreign() const { return foreign_; }
@@ -71,6 +75,10 @@ class LIBRAFT_EXPORT ReplicaRecords {
   /// Completes or undoes what a crash or an error has interrupted. Call it before a node starts in that place.
   [[nodiscard]] Outcome settle(GroupId group);
 
+  /// No host has a replica of these groups, so none needs a promise. Keeps only their ids. What an error leaves does no
+  /// harm, and goes after the next start.
+  void forget(std::vector<GroupId> groups);
+
   // A replica is set aside.
 
   /// See SetAside::recover().
@@ -91,6 +99,7 @@ class LIBRAFT_EXPORT ReplicaRecords {
   ReplicaStore& store_;
   std::optional<GroupSet> founded_;
   std::optional<GroupSet> declined_;
+  DeletedGroups deleted_;
   ForeignMarks foreign_;
   Tombstones tombstones_;
   SetAside set_aside_;

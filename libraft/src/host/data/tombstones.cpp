@@ -79,6 +79,15 @@ std::error_code Tombstones::add(std::span<const OfGroup> tombstones) {
   return files_->sync_directory(folder_);
 }
 
+std::error_code Tombstones::erase(std::span<const GroupId> groups) {
+  for (const GroupId group : groups) {
+    if (const auto error = files_->remove(path_of(group, find(group)))) return error;
+    const std::lock_guard lock(mutex_);
+    tombstones_.erase(group);
+  }
+  return {};
+}
+
 Outcome Tombstones::add_for(const LogFolders& logs, std::span<const GroupId> groups, Log kind) {
   std::vector<OfGroup> tombstones;
   for (const GroupId group : groups) {

@@ -31,6 +31,8 @@ class LIBRAFT_EXPORT Tombstones {
   [[nodiscard]] core::Tombstone find(GroupId group) const;
   /// Stores them durably. Within one history, neither the term nor the end of the log falls.
   [[nodiscard]] std::error_code add(std::span<const OfGroup> tombstones);
+  /// The caller syncs the folder.
+  [[nodiscard]] std::error_code erase(std::span<const GroupId> groups);
   /// See SetAsideRecord::is_forked.
   enum class Log : std::uint8_t { plain, forked };
   /// Adds those of stored replicas. Call it before they are removed. The placement group gets none, because a host

@@ -3,6 +3,8 @@
 #include "base/index_bump.hpp"
 #include "placement/map/room.hpp"
 
+#include <algorithm>
+#include <functional>
 #include <utility>
 
 namespace libraft::placement {
@@ -25,8 +27,9 @@ class Change {
   Change(ClusterMap& map, LogIndex at, std::uint32_t version) : map_(map), at_(at), version_(version) {}
 
   void apply(const Command& command) {
-    if (!std::holds_alternative<WantGroup>(command) && !std::holds_alternative<SetFactor>(command)) demand_.reset();
     std::visit(*this, command);
+    if (edited_) store(edited_->first, std::move(edited_->second));
+    edited_.reset();
   }
 
   void operator()(const AddHost& command) {
@@ -56,16 +59,20 @@ class Change {
   }
   void operator()(const ForgetHost& command) {
     const HostEntry* const host = map_.find(command.host);
-    const auto needs_it = [&](const auto& each) { return each.second.needs(command.host); };
-    if (host == nullptr || host->state != HostState::draining) return;
-    if (std::any_of(map_.groups.begin(), map_.groups.end(), needs_it)) return;
+    if (host == nullptr || host->state != HostState::draining || is_needed(map_, command.host)) return;
     map_.hosts.at(command.host).state = HostState::removed;
-    for (auto& [id, group] : map_.groups) std::erase(group.leavers, command.host);
+    const auto lists_it = [&](const GroupEntry& group) {
+      return contains(group.leavers, command.host) || contains(group.useless, command.host);
+    };
+    edit_each(lists_it, [&](GroupEntry& group) {
+      std::erase(group.leavers, command.host);
+      std::erase(group.useless, command.host);
+    });
   }
 
   void operator()(const WantGroup& command) {
-    if (find(command.group) != nullptr || !take_room({1, command.factor, command.factor})) return;
-    map_.groups.try_emplace(command.group, GroupEntry{.factor = command.factor, .revision = at_});
+    if (find(command.group) != nullptr || !has_room_for({1, command.factor, command.factor})) return;
+    map_.groups.put(command.group, GroupEntry{.factor = command.factor, .revision = at_});
   }
   void operator()(const PlaceGroup& command) {
     GroupEntry* const group = find(command.group);
@@ -80,8 +87,8 @@ class Change {
   /// Another host may take a restore over from one that is leaving.
   void operator()(const RestoreGroup& command) {
     if (!map_.is_active(command.host)) return;
-    const auto [found, is_new] = map_.groups.try_emplace(command.group);
-    GroupEntry& group = found->second;
+    const bool is_new = map_.find(command.group) == nullptr;
+    GroupEntry& group = find_or_add(command.group);
     const bool is_abandoned = group.state == GroupState::restoring && group.source == command.source &&
                               group.ancestors.empty() && !map_.is_active(group.members.voters.front()) &&
                               !contains(group.leavers, command.host);
@@ -106,14 +113,14 @@ class Change {
       if (!group->needs(host) && (!map_.is_active(host) || contains(group->leavers, host))) return;
     }
     group->leader = command.leader;
+    std::erase_if(group->useless, [&](NodeId host) { return command.target.has(host) && !group->needs(host); });
     note_excess(*group, command.target.voters.size());
     set_target(*group, command.target);
   }
 
   void operator()(const ReportGroup& report) {
     const ReplicaSet members = replica_set_of(report.voters, report.learners);
-    const auto [found, is_new] = map_.groups.try_emplace(report.group);
-    GroupEntry& group = found->second;
+    GroupEntry& group = find_or_add(report.group);
     if (!is_news(group, report, members)) return;
     for (const auto* peers : {&report.voters, &report.learners}) {
       for (const Peer& peer : *peers) map_.hosts.try_emplace(peer.id, HostEntry{peer.address});
@@ -139,7 +146,12 @@ class Change {
   }
 
   void operator()(const BeginRebalance& /*command*/) {
-    if (map_.rebalance == LogIndex{}) map_.rebalance = at_;
+    if (map_.rebalance != LogIndex{}) return;
+    map_.rebalance = at_;
+    // The obstacle may be gone, so each rebalance tries once more.
+    const auto has_useless = [](const GroupEntry& group) { return !group.useless.empty(); };
+    edit_each(has_useless,
+              [](GroupEntry& group) { std::erase_if(group.useless, [&](NodeId host) { return !group.needs(host); }); });
   }
   void operator()(const EndRebalance& command) {
     if (map_.rebalance == command.begun_at) map_.rebalanced = std::exchange(map_.rebalance, {});
@@ -157,6 +169,7 @@ class Change {
     if (command.factor != 0) group->factor = command.factor;
     group->seen_at = {};
     group->branch = {};
+    group->useless.clear();
     set_members(*group, {{command.host}});
   }
   void operator()(const ReportBranch& report) {
@@ -194,8 +207,7 @@ class Change {
   void operator()(const SetFactor& command) {
     GroupEntry* const group = find(command.group);
     if (group == nullptr || group->is_gone() || command.factor == 0) return;
-    if (command.factor > group->factor && !take_room({0, command.factor - group->factor, command.factor})) return;
-    if (command.factor < group->factor) demand_.reset();
+    if (command.factor > group->factor && !has_room_for({0, command.factor - group->factor, command.factor})) return;
     group->factor = command.factor;
     group->is_shrinking = std::max(group->members.voters.size(), group->future().voters.size()) > command.factor;
   }
@@ -226,16 +238,33 @@ class Change {
     for (auto& [id, host] : map_.hosts) {
       if (host.state == HostState::draining) host.state = HostState::active;
     }
-    for (auto& [id, group] : map_.groups) {
-      const auto can_stay = [this, &future = group.future()](NodeId host) {
-        return future.has(host) || (map_.is_active(host) && map_.find(host)->health == HostEntry::Health::well);
+    const auto moves = [](const GroupEntry& group) { return group.future() != group.members; };
+    edit_each(moves, [this](GroupEntry& group) {
+      const auto can_stay = [this, &group](NodeId host) {
+        return group.future().has(host) || (map_.is_active(host) && !contains(group.useless, host) &&
+                                            map_.find(host)->health == HostEntry::Health::well);
       };
       const std::vector<NodeId>& voters = group.members.voters;
-      if (group.future() == group.members || group.future().voters.size() != voters.size()) continue;
-      if (!group.decliners.empty() || !std::all_of(voters.begin(), voters.end(), can_stay)) continue;
+      if (group.future().voters.size() != voters.size()) return;
+      if (!group.decliners.empty() || !std::all_of(voters.begin(), voters.end(), can_stay)) return;
       if (!contains(voters, group.leader)) group.leader = voters.front();
       set_target(group, group.members);
-    }
+    });
+  }
+  void operator()(const JudgeVoter& verdict) {
+    GroupEntry* const group = find(verdict.group);
+    if (group == nullptr || group->revision != verdict.revision || !group->needs(verdict.host)) return;
+    if (!verdict.is_useless) std::erase(group->useless, verdict.host);
+    if (verdict.is_useless && !contains(group->useless, verdict.host)) group->useless.push_back(verdict.host);
+  }
+  void operator()(const ReportLoading& report) {
+    if (HostEntry* const host = find(report.host)) host->is_loading = report.is_loading;
+  }
+  void operator()(const ForgetGroup& command) {
+    const GroupEntry* const group = map_.groups.find(command.group);
+    if (group == nullptr || group->state != GroupState::deleted || !group->leavers.empty()) return;
+    map_.groups.erase(command.group);
+    map_.forgotten.add(command.group);
   }
 
  private:
@@ -243,9 +272,27 @@ class Change {
     const auto found = map_.hosts.find(id);
     return found == map_.hosts.end() ? nullptr : &found->second;
   }
+  /// Returns a copy of the entry, which takes its place at the end of the command.
   [[nodiscard]] GroupEntry* find(GroupId id) {
-    const auto found = map_.groups.find(id);
-    return found == map_.groups.end() ? nullptr : &found->second;
+    const GroupEntry* const group = map_.find(id);
+    return group == nullptr ? nullptr : &edited_.emplace(id, *group).second;
+  }
+  [[nodiscard]] GroupEntry& find_or_add(GroupId id) {
+    GroupEntry* const group = find(id);
+    return group != nullptr ? *group : edited_.emplace(id, GroupEntry()).second;
+  }
+  void store(GroupId id, GroupEntry group) {
+    if (map_.find(id) == nullptr || *map_.find(id) != group) map_.groups.put(id, std::move(group));
+  }
+  /// Takes time for each group, so only rare commands may use it.
+  void edit_each(const std::function<bool(const GroupEntry&)>& is_meant, const std::function<void(GroupEntry&)>& edit) {
+    const GroupMap before = map_.groups;
+    for (const auto& [id, group] : before) {
+      if (!is_meant(group)) continue;
+      GroupEntry edited = group;
+      edit(edited);
+      store(id, std::move(edited));
+    }
   }
 
   [[nodiscard]] static bool is_news(const GroupEntry& group, const ReportGroup& report, const ReplicaSet& members) {
@@ -261,12 +308,8 @@ class Change {
   }
 
   /// Two operations may have passed their checks on the same map.
-  [[nodiscard]] bool take_room(const Demand& more) {
-    if (version_ < kConditionsPlacementVersion) return true;
-    Demand& demand = demand_ ? *demand_ : demand_.emplace(demand_of(map_));
-    if (refusal_of_growth(map_, demand, more)) return false;
-    demand += more;
-    return true;
+  [[nodiscard]] bool has_room_for(const Demand& more) const {
+    return version_ < kConditionsPlacementVersion || !refusal_of_growth(map_, more);
   }
 
   /// A SetFactor may have overtaken the plan. The group then shrinks as if the two had come in order. This needs no
@@ -284,6 +327,7 @@ class Change {
 
   void set_members(GroupEntry& group, ReplicaSet members) {
     std::vector<NodeId> before = group.members.all();
+    std::erase_if(group.useless, [&](NodeId host) { return group.members.has(host) != members.has(host); });
     for (const NodeId host : group.future().all()) before.push_back(host);
     group.members = std::move(members);
     group.target.reset();
@@ -306,33 +350,10 @@ class Change {
   ClusterMap& map_;
   const LogIndex at_;
   const std::uint32_t version_;
-  std::optional<Demand> demand_;  // of the map, so that a run of new groups counts the others once
+  std::optional<std::pair<GroupId, GroupEntry>> edited_;  // by the present command
 };
 
 }  // namespace
-
-std::vector<NodeId> ReplicaSet::all() const {
-  std::vector<NodeId> hosts = voters;
-  hosts.insert(hosts.end(), learners.begin(), learners.end());
-  return hosts;
-}
-
-void ReplicaSet::replace(NodeId from, NodeId to) {
-  for (std::vector<NodeId>* hosts : {&voters, &learners}) {
-    std::replace(hosts->begin(), hosts->end(), from, to);
-    std::sort(hosts->begin(), hosts->end());
-  }
-}
-
-ReplicaSet replica_set_of(const std::vector<Peer>& voters, const std::vector<Peer>& learners) {
-  const auto ids_of = [](const std::vector<Peer>& peers) {
-    std::vector<NodeId> ids(peers.size());
-    std::transform(peers.begin(), peers.end(), ids.begin(), [](const Peer& peer) { return peer.id; });
-    std::sort(ids.begin(), ids.end());
-    return ids;
-  };
-  return {ids_of(voters), ids_of(learners)};
-}
 
 void ClusterMap::apply(std::span<const Command> commands, LogIndex at, std::uint32_t version) {
   Change change(*this, at, version);
@@ -345,8 +366,9 @@ const HostEntry* ClusterMap::find(NodeId host) const {
 }
 
 const GroupEntry* ClusterMap::find(GroupId group) const {
-  const auto found = groups.find(group);
-  return found == groups.end() ? nullptr : &found->second;
+  static const GroupEntry kForgotten{.state = GroupState::deleted};
+  const GroupEntry* const found = groups.find(group);
+  return found == nullptr && forgotten.contains(group) ? &kForgotten : found;
 }
 
 bool ClusterMap::is_active(NodeId host) const {

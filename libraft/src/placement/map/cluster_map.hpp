@@ -5,11 +5,14 @@
 // ignored. So a command may be late or repeated, and its sender looks at the map to learn the outcome.
 #pragma once
 
+#include "placement/map/entries.hpp"
+#include "placement/map/group_map.hpp"
+#include "placement/map/group_ranges.hpp"
+
 #include <libraft/configuration.hpp>
 #include <libraft/export.hpp>
 #include <libraft/types.hpp>
 
-#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -24,110 +27,6 @@ namespace libraft::placement {
 inline constexpr std::uint32_t kPlacementVersion = 2;
 /// That of release 0.12.0, from which the map knows the conditions of the hosts.
 inline constexpr std::uint32_t kConditionsPlacementVersion = 1;
-
-template <class Id>
-[[nodiscard]] bool contains(const std::vector<Id>& ids, Id id) {
-  return std::find(ids.begin(), ids.end(), id) != ids.end();
-}
-
-/// The hosts of the replicas of a group. Both lists are ascending.
-struct LIBRAFT_EXPORT ReplicaSet {
-  std::vector<NodeId> voters;
-  std::vector<NodeId> learners = {};
-
-  [[nodiscard]] bool has(NodeId host) const { return contains(voters, host) || contains(learners, host); }
-  [[nodiscard]] std::vector<NodeId> all() const;
-  void replace(NodeId from, NodeId to);
-  friend bool operator==(const ReplicaSet&, const ReplicaSet&) = default;
-};
-
-[[nodiscard]] LIBRAFT_EXPORT ReplicaSet replica_set_of(const std::vector<Peer>& voters,
-                                                       const std::vector<Peer>& learners);
-
-/// What a host says about itself.
-struct HostCondition {
-  static constexpr std::size_t kProblemBytesMax = 1024;
-
-  /// Its free space plus the size of its replicas, so that a move does not change it. Zero if unknown.
-  std::uint64_t capacity_bytes = 0;
-  std::string problem = {};      ///< why it cannot make its replicas agree with the map; mostly empty
-  bool has_handed_over = false;  ///< it is in maintenance, and leads no group that another host may lead
-
-  friend bool operator==(const HostCondition&, const HostCondition&) = default;
-};
-
-struct HostEntry {
-  enum class State : std::uint8_t { active, draining, removed };
-  /// As the leader of the placement group sees it.
-  enum class Health : std::uint8_t { well, impaired, silent };
-
-  std::string address;
-  State state = State::active;
-  bool has_moved = false;   ///< `address` replaces the one that the groups have
-  bool is_moving = false;   ///< and the placement group does not have it yet
-  bool has_joined = false;  ///< the host has reported its groups, and the next two fields
-  std::string zone = {};
-  std::uint64_t groups_max = 0;
-  HostCondition condition = {};
-  Health health = Health::well;
-  bool is_dead = false;  ///< it has been silent for HostSetup::replace_after, and has not been up for as long since
-  bool is_in_maintenance = false;
-
-  friend bool operator==(const HostEntry&, const HostEntry&) = default;
-};
-
-/// Where a recovery has left the history that it was made from.
-struct Branch {
-  Incarnation parent;
-  LogId last;  ///< the last entry that both histories have
-
-  friend bool operator==(const Branch&, const Branch&) = default;
-};
-
-struct GroupEntry {
-  enum class State : std::uint8_t {
-    wanted,     ///< it has no hosts yet
-    founding,   ///< its members found it
-    restoring,  ///< its only member reads it from a backup
-    running,    ///< it has had a leader, so no host founds it
-    deleted,
-    recovering,  ///< its only member makes it from its data of an ancestor
-  };
-
-  State state = State::wanted;
-  std::uint64_t factor = 0;  ///< the number of voters that it should have
-  ReplicaSet members = {};
-  std::optional<ReplicaSet> target = {};  ///< during a move; it equals `members` if only the leader moves
-  /// Hosts that may still have data of the group. They delete them while there is no target.
-  std::vector<NodeId> leavers = {};
-  NodeId leader = {};        ///< the preferred one; may be zero
-  Incarnation founder = {};  ///< see Configuration::founder
-  LogIndex seen_at = {};     ///< the commit index of the group at which a leader saw `members`; zero if none has
-  std::uint64_t source = 0;  ///< the digest of the backup that it came from, or zero
-  LogIndex revision = {};    ///< the entry of the map that changed `members` or `target` last
-  /// The founders of the histories that this one has replaced, the oldest first. If there is any, only ReplaceGroup
-  /// changes `founder`.
-  std::vector<Incarnation> ancestors = {};
-  std::uint64_t bytes = 0;             ///< the space that a replica needs; zero if unknown
-  bool is_shrinking = false;           ///< the user has asked for fewer voters than it has
-  std::vector<NodeId> decliners = {};  ///< members on which the user has removed the replica
-  LogIndex held_from = {};             ///< see GroupHost::hold_log; zero if that was never called
-  LogIndex released_at = {};           ///< the `revision` of the last ReleaseLeavers
-  Branch branch = {};                  ///< of this history; zero if unknown
-
-  /// Returns true if it was deleted, or if the user has removed all of its replicas.
-  [[nodiscard]] bool is_gone() const {
-    return state == State::deleted || (state == State::running && members.voters.empty());
-  }
-  /// Returns true if only leavers may have entries that the reader of the feed holds.
-  [[nodiscard]] bool awaits_reader() const {
-    return !is_gone() && !leavers.empty() && held_from != LogIndex{} && held_from <= seen_at && released_at != revision;
-  }
-  [[nodiscard]] const ReplicaSet& future() const { return target ? *target : members; }
-  /// Returns true if `host` must have a replica.
-  [[nodiscard]] bool needs(NodeId host) const { return members.has(host) || future().has(host); }
-  friend bool operator==(const GroupEntry&, const GroupEntry&) = default;
-};
 
 /// What the placement group knows about its own recoveries.
 struct Lineage {
@@ -269,12 +168,28 @@ struct ReportBranch {
   Incarnation founder;
   Branch branch;
 };
+/// The leader of the group judges a voter, or a host that is to become one. See GroupEntry::useless.
+struct JudgeVoter {
+  GroupId group;
+  LogIndex revision;
+  NodeId host;
+  bool is_useless = false;
+};
+struct ReportLoading {
+  NodeId host;
+  bool is_loading = false;
+};
+/// Keeps only the id of a deleted group whose hosts have all deleted their replicas.
+struct ForgetGroup {
+  GroupId group;
+};
 
 /// The position of an alternative is its kind in the log. Release 0.11.0 cannot read those after EndRebalance.
-using Command = std::variant<AddHost, ReportHost, JoinHost, DrainHost, ForgetHost, WantGroup, PlaceGroup, RestoreGroup,
-                             DeleteGroup, MoveGroup, ReportGroup, LeaveGroup, BeginRebalance, EndRebalance,
-                             ReplaceGroup, NoteRecovery, ReportCondition, NoteHealth, SetMaintenance, ReportSize,
-                             SetFactor, DeclineGroup, HoldLog, ReleaseLeavers, CancelMoves, ReportBranch>;
+using Command =
+    std::variant<AddHost, ReportHost, JoinHost, DrainHost, ForgetHost, WantGroup, PlaceGroup, RestoreGroup, DeleteGroup,
+                 MoveGroup, ReportGroup, LeaveGroup, BeginRebalance, EndRebalance, ReplaceGroup, NoteRecovery,
+                 ReportCondition, NoteHealth, SetMaintenance, ReportSize, SetFactor, DeclineGroup, HoldLog,
+                 ReleaseLeavers, CancelMoves, ReportBranch, JudgeVoter, ReportLoading, ForgetGroup>;
 
 /// Returns the version that the placement group must have before it gets the command.
 [[nodiscard]] inline std::uint32_t version_for(const Command& command) {
@@ -283,10 +198,11 @@ using Command = std::variant<AddHost, ReportHost, JoinHost, DrainHost, ForgetHos
 }
 
 /// Invariant: the id of a removed host or a deleted group stays, so that nothing else gets it. No leaver of a group is
-/// needed by it.
+/// needed by it. A copy takes time for the hosts only.
 struct LIBRAFT_EXPORT ClusterMap {
   std::map<NodeId, HostEntry> hosts;
-  std::map<GroupId, GroupEntry> groups;
+  GroupMap groups;
+  GroupRanges forgotten;     ///< see ForgetGroup. If `groups` has one of them again, a restore has brought it back.
   LogIndex rebalance;        ///< the entry that began the rebalance under way, or zero
   LogIndex rebalanced;       ///< the same for the last one that has ended
   bool has_adopted = false;  ///< the cluster has groups that the placement has not created
@@ -297,7 +213,7 @@ struct LIBRAFT_EXPORT ClusterMap {
   void apply(std::span<const Command> commands, LogIndex at, std::uint32_t version);
   void apply(const Command& command, LogIndex at) { apply({&command, 1}, at, kPlacementVersion); }
 
-  /// These return null if there is none.
+  /// These return null if there is none. A forgotten group has an entry that says only that it was deleted.
   [[nodiscard]] const HostEntry* find(NodeId host) const;
   [[nodiscard]] const GroupEntry* find(GroupId group) const;
   [[nodiscard]] bool is_active(NodeId host) const;

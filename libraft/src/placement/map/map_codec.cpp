@@ -3,6 +3,7 @@
 #include "codec/fields.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <string>
 #include <utility>
@@ -19,6 +20,8 @@ constexpr std::uint8_t kLineageVersion = 2;
 constexpr std::uint8_t kConditionsVersion = 3;
 /// Of a snapshot with a Branch.
 constexpr std::uint8_t kBranchesVersion = 4;
+/// Of a snapshot with an effect of JudgeVoter, ReportLoading or ForgetGroup.
+constexpr std::uint8_t kVerdictsVersion = 5;
 constexpr std::size_t kAnyCount = std::numeric_limits<std::size_t>::max();
 constexpr CodecLimits kMapLimits{.bytes_max = kAnyCount};
 
@@ -149,6 +152,17 @@ void map_fields(auto& io, MaybeConst<ReportBranch> auto& command) {
   io.fixed(command.founder.value);
   map_fields(io, command.branch);
 }
+void map_fields(auto& io, MaybeConst<JudgeVoter> auto& command) {
+  io.varint(command.group.value, command.revision.value, command.host.value);
+  io.boolean(command.is_useless);
+}
+void map_fields(auto& io, MaybeConst<ReportLoading> auto& command) {
+  io.varint(command.host.value);
+  io.boolean(command.is_loading);
+}
+void map_fields(auto& io, MaybeConst<ForgetGroup> auto& command) {
+  io.varint(command.group.value);
+}
 
 template <std::size_t kPosition = 0>
 void read_command(codec::Decoder& io, std::size_t kind, Command& command) {
@@ -178,8 +192,7 @@ void map_fields(auto& io, MaybeConst<GroupEntry> auto& group) {
   if (io.presence(group.target)) map_fields(io, *group.target);
 }
 
-template <class Id, class Value>
-void entries(codec::Encoder& io, const std::map<Id, Value>& all) {
+void entries(codec::Encoder& io, const auto& all) {
   for (const auto& [id, entry] : io.count(all, kAnyCount, 1)) {
     io.varint(id.value);
     map_fields(io, entry);
@@ -193,41 +206,94 @@ void entries(codec::Decoder& io, std::map<Id, Value>& all) {
   }
 }
 
-void map_fields(auto& io, MaybeConst<ClusterMap> auto& map) {
+/// Each version adds fields to all groups. So a decoder collects them in a `groups` of its own, whose entries can
+/// change.
+void first_fields(auto& io, MaybeConst<ClusterMap> auto& map, auto& groups) {
   io.varint(map.rebalance.value, map.rebalanced.value);
   io.boolean(map.has_adopted);
   entries(io, map.hosts);
-  entries(io, map.groups);
+  entries(io, groups);
 }
 
-void lineage_fields(auto& io, MaybeConst<ClusterMap> auto& map) {
+void lineage_fields(auto& io, MaybeConst<ClusterMap> auto& map, auto& groups) {
   io.fixed(map.lineage.founder.value);
   io.boolean(map.lineage.is_complete);
   map_fields(io, map.lineage.ancestors);
-  for (auto& [id, group] : map.groups) map_fields(io, group.ancestors);
+  for (auto& [id, group] : groups) map_fields(io, group.ancestors);
 }
 
-void condition_fields(auto& io, MaybeConst<ClusterMap> auto& map) {
+void condition_fields(auto& io, MaybeConst<ClusterMap> auto& map, auto& groups) {
   io.varint(map.cancelled.value);
   for (auto& [id, host] : map.hosts) {
     map_fields(io, host.condition);
     io.choice(host.health, HostEntry::Health::silent);
     io.boolean(host.is_dead, host.is_in_maintenance);
   }
-  for (auto& [id, group] : map.groups) {
+  for (auto& [id, group] : groups) {
     io.varint(group.bytes, group.held_from.value, group.released_at.value);
     io.boolean(group.is_shrinking);
     map_fields(io, group.decliners);
   }
 }
 
-void branch_fields(auto& io, MaybeConst<ClusterMap> auto& map) {
-  for (auto& [id, group] : map.groups) map_fields(io, group.branch);
+/// Each range has its distance from the end of the last one, and its length minus one.
+void range_fields(codec::Encoder& io, const GroupRanges& all) {
+  std::uint64_t end = 0;
+  for (const auto& [first, last] : io.count(all.ranges(), kAnyCount, 2)) {
+    const std::uint64_t distance = first.value - std::exchange(end, last.value);
+    const std::uint64_t more = last.value - first.value;
+    io.varint(distance, more);
+  }
+}
+
+void range_fields(codec::Decoder& io, GroupRanges& all) {
+  std::uint64_t end = 0;
+  for (std::size_t left = io.in.count("a count", kAnyCount, 2); left > 0 && !io.in.failed(); --left) {
+    const std::uint64_t first = end + io.in.varint("a distance");
+    const std::uint64_t last = first + io.in.varint("a length");
+    if (first < std::exchange(end, last) || last < first)
+      return io.in.fail(errc::malformed, "a range that ends too high");
+    all.add({first}, {last});
+  }
+}
+
+void verdict_fields(auto& io, MaybeConst<ClusterMap> auto& map, auto& groups) {
+  for (auto& [id, host] : map.hosts) io.boolean(host.is_loading);
+  for (auto& [id, group] : groups) map_fields(io, group.useless);
+  range_fields(io, map.forgotten);
+}
+
+void fields_of_version(auto& io, std::uint8_t version, MaybeConst<ClusterMap> auto& map, auto& groups) {
+  first_fields(io, map, groups);
+  if (version >= kLineageVersion) lineage_fields(io, map, groups);
+  if (version >= kConditionsVersion) condition_fields(io, map, groups);
+  if (version >= kBranchesVersion) {
+    for (auto& [id, group] : groups) map_fields(io, group.branch);
+  }
+  if (version >= kVerdictsVersion) verdict_fields(io, map, groups);
+}
+
+/// The default of each field is zero.
+bool are_all_defaults(const std::function<void(codec::Encoder&)>& write) {
+  std::string bytes;
+  codec::Encoder io{codec::Writer(bytes)};
+  write(io);
+  return bytes.find_first_not_of('\0') == std::string::npos;
 }
 
 bool has_lineage(const ClusterMap& map) {
   const auto has_ancestors = [](const auto& each) { return !each.second.ancestors.empty(); };
   return map.lineage != Lineage{} || std::any_of(map.groups.begin(), map.groups.end(), has_ancestors);
+}
+
+/// Returns the oldest version that has room for the map.
+std::uint8_t version_of(const ClusterMap& map) {
+  const auto has_branch = [](const auto& each) { return each.second.branch != Branch{}; };
+  if (!are_all_defaults([&map](codec::Encoder& io) { verdict_fields(io, map, map.groups); })) return kVerdictsVersion;
+  if (std::any_of(map.groups.begin(), map.groups.end(), has_branch)) return kBranchesVersion;
+  if (!are_all_defaults([&map](codec::Encoder& io) { condition_fields(io, map, map.groups); }))
+    return kConditionsVersion;
+  return has_lineage(map) ? kLineageVersion : kMapVersion;
 }
 
 }  // namespace
@@ -255,20 +321,11 @@ Result<std::vector<Command>> decode_commands(const Bytes& bytes) {
 }
 
 Bytes encode_map(const ClusterMap& map) {
-  std::string conditions;
-  codec::Encoder of_conditions{codec::Writer(conditions)};
-  condition_fields(of_conditions, map);
-  std::uint8_t version = has_lineage(map) ? kLineageVersion : kMapVersion;
-  if (conditions.find_first_not_of('\0') != std::string::npos) version = kConditionsVersion;  // each default is zero
-  const auto has_branch = [](const auto& each) { return each.second.branch != Branch{}; };
-  if (std::any_of(map.groups.begin(), map.groups.end(), has_branch)) version = kBranchesVersion;
+  const std::uint8_t version = version_of(map);
   std::string bytes;
   codec::Encoder io{codec::Writer(bytes)};
   io.out.byte(version);
-  map_fields(io, map);
-  if (version >= kLineageVersion) lineage_fields(io, map);
-  if (version >= kConditionsVersion) condition_fields(io, map);
-  if (version >= kBranchesVersion) branch_fields(io, map);
+  fields_of_version(io, version, map, map.groups);
   return Bytes(std::move(bytes));
 }
 
@@ -276,15 +333,31 @@ Result<ClusterMap> decode_map(const Bytes& bytes) {
   codec::Reader in(bytes, kMapLimits, nullptr);
   codec::Decoder io{in};
   const std::uint8_t version = in.byte("the version");
-  if (version < kMapVersion || version > kBranchesVersion) return errc::unsupported_version;
+  if (version < kMapVersion || version > kVerdictsVersion) return errc::unsupported_version;
   ClusterMap map;
-  map_fields(io, map);
-  if (version >= kLineageVersion) lineage_fields(io, map);
-  if (version >= kConditionsVersion) condition_fields(io, map);
-  if (version >= kBranchesVersion) branch_fields(io, map);
+  std::map<GroupId, GroupEntry> groups;
+  fields_of_version(io, version, map, groups);
   in.finish();
   if (in.failed()) return in.error();
+  for (auto& [id, group] : groups) map.groups.put(id, std::move(group));
   return map;
+}
+
+Bytes encode_ranges(const GroupRanges& groups) {
+  std::string bytes;
+  codec::Encoder io{codec::Writer(bytes)};
+  range_fields(io, groups);
+  return Bytes(std::move(bytes));
+}
+
+Result<GroupRanges> decode_ranges(const Bytes& bytes) {
+  codec::Reader in(bytes, kMapLimits, nullptr);
+  codec::Decoder io{in};
+  GroupRanges groups;
+  range_fields(io, groups);
+  in.finish();
+  if (in.failed()) return in.error();
+  return groups;
 }
 
 }  // namespace libraft::placement

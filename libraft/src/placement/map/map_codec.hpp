@@ -16,5 +16,7 @@ namespace libraft::placement {
 [[nodiscard]] LIBRAFT_EXPORT Result<std::vector<Command>> decode_commands(const Bytes& bytes);
 [[nodiscard]] LIBRAFT_EXPORT Bytes encode_map(const ClusterMap& map);
 [[nodiscard]] LIBRAFT_EXPORT Result<ClusterMap> decode_map(const Bytes& bytes);
+[[nodiscard]] Bytes encode_ranges(const GroupRanges& groups);
+[[nodiscard]] Result<GroupRanges> decode_ranges(const Bytes& bytes);
 
 }  // namespace libraft::placement

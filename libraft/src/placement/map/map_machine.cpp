@@ -9,6 +9,15 @@
 namespace libraft::placement {
 namespace {
 
+/// Encodes the map on the background lane.
+struct MapSnapshot final : SnapshotTask {
+  explicit MapSnapshot(std::shared_ptr<const ClusterMap> captured) : map(std::move(captured)) {}
+  std::error_code save(SnapshotSink& sink, const StopFlag& /*stop*/) override {
+    return sink.write(encode_map(*map).view());
+  }
+  const std::shared_ptr<const ClusterMap> map;
+};
+
 class MapMachine final : public StateMachine {
  public:
   explicit MapMachine(std::shared_ptr<SharedMap> map) : map_(std::move(map)) {
@@ -16,13 +25,16 @@ class MapMachine final : public StateMachine {
   }
 
   void apply(ApplyBatch& batch) override {
-    for (const AppliedCommand& entry : batch) {
-      const Result<std::vector<Command>> commands = decode_commands(entry.bytes());
-      if (!commands) throw std::system_error(commands.error(), "a command of the placement cannot be read");
-      map_->change([&](ClusterMap& map) { map.apply(*commands, entry.id().index, batch.state_machine_version()); });
-    }
+    if (batch.begin() == batch.end()) return;
+    map_->change([&batch](ClusterMap& map) {
+      for (const AppliedCommand& entry : batch) {
+        const Result<std::vector<Command>> commands = decode_commands(entry.bytes());
+        if (!commands) throw std::system_error(commands.error(), "a command of the placement cannot be read");
+        map.apply(*commands, entry.id().index, batch.state_machine_version());
+      }
+    });
   }
-  std::unique_ptr<SnapshotTask> begin_snapshot() override { return snapshot_of(encode_map(*map_->copy())); }
+  std::unique_ptr<SnapshotTask> begin_snapshot() override { return std::make_unique<MapSnapshot>(map_->copy()); }
   std::error_code restore(SnapshotReader& snapshot) override {
     const Result<Bytes> bytes = read_all(snapshot, std::numeric_limits<std::size_t>::max());
     Result<ClusterMap> restored = bytes ? decode_map(*bytes) : bytes.error();
@@ -39,15 +51,16 @@ class MapMachine final : public StateMachine {
 
 std::shared_ptr<const ClusterMap> SharedMap::copy() const {
   const std::lock_guard lock(mutex_);
-  if (!copy_) copy_ = std::make_shared<const ClusterMap>(map_);
-  return copy_;
+  return map_;
 }
 
 void SharedMap::change(const std::function<void(ClusterMap&)>& work) {
+  ClusterMap changed = *copy();
+  work(changed);
+  auto version = std::make_shared<const ClusterMap>(std::move(changed));
   {
     const std::lock_guard lock(mutex_);
-    copy_.reset();
-    work(map_);
+    map_.swap(version);
   }
   on_changed_();
 }

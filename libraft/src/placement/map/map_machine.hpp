@@ -18,22 +18,20 @@ class LIBRAFT_EXPORT SharedMap {
   /// `on_changed` runs after each change, on the thread of the state machine.
   explicit SharedMap(std::function<void()> on_changed) : on_changed_(std::move(on_changed)) {}
 
-  /// Returns a copy, which all callers share until the next change.
+  /// Returns the present version, which never changes.
   [[nodiscard]] std::shared_ptr<const ClusterMap> copy() const;
-  /// Returns what `look` makes of the map, without a copy. It must be short.
+  /// Returns what `look` makes of the present version.
   template <class Look>
   [[nodiscard]] auto read(const Look& look) const {
-    const std::lock_guard lock(mutex_);
-    return look(map_);
+    return look(*copy());
   }
+  /// One thread at a time may call it. The readers do not wait for `work`.
   void change(const std::function<void(ClusterMap&)>& work);
 
  private:
   const std::function<void()> on_changed_;
   mutable std::mutex mutex_;
-  // By mutex_:
-  ClusterMap map_;
-  mutable std::shared_ptr<const ClusterMap> copy_;  // null after a change
+  std::shared_ptr<const ClusterMap> map_ = std::make_shared<const ClusterMap>();  // by mutex_
 };
 
 /// Returns a state machine that empties `map`, and then keeps it up to date.

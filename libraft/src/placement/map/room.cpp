@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 namespace libraft::placement {
 namespace {
 
@@ -18,12 +20,10 @@ bool is_any_budget_below(const ClusterMap& map, std::uint64_t groups, NodeId wit
 
 }  // namespace
 
-Demand demand_of(const ClusterMap& map) {
-  Demand demand;
-  for (const auto& [id, group] : map.groups) {
-    if (!group.is_gone()) demand += {1, group.factor, group.factor};
-  }
-  return demand;
+bool is_needed(const ClusterMap& map, NodeId host) {
+  const std::vector<GroupId> unsettled = map.groups.unsettled();
+  return map.groups.use_of(host).planned != 0 ||
+         std::any_of(unsettled.begin(), unsettled.end(), [&](GroupId id) { return map.find(id)->needs(host); });
 }
 
 std::uint64_t active_hosts_of(const ClusterMap& map) {
@@ -47,24 +47,24 @@ std::optional<Failure> lack_of_room(const ClusterMap& map, const Demand& demand,
 }
 
 /// Other groups may have too few hosts already. That is no reason to refuse these.
-std::optional<Failure> refusal_of_growth(const ClusterMap& map, Demand present, const Demand& more) {
+std::optional<Failure> refusal_of_growth(const ClusterMap& map, const Demand& more) {
   if (const std::uint64_t active = active_hosts_of(map); more.factor_max > active) {
     return Failure{errc::invalid_argument, fmt::format("the groups need {}, and the cluster has {}",
                                                        base::counted(more.factor_max, "host"), active)};
   }
+  Demand present = map.groups.demand();
   present += more;
   return is_any_budget_below(map, present.groups, {}) ? lack_of_room(map, present) : std::nullopt;
 }
 
 std::optional<Failure> refusal_of_drain(const ClusterMap& map, NodeId host) {
-  const Demand demand = demand_of(map);
+  const Demand demand = map.groups.demand();
   if (active_hosts_of(map) <= demand.factor_max) {
     return Failure{errc::invalid_argument,
                    fmt::format("without host {}, too few would be left: the groups need {}. Add a host first",
                                host.value, demand.factor_max)};
   }
-  const auto needs_it = [host](const auto& each) { return each.second.needs(host); };
-  if (std::none_of(map.groups.begin(), map.groups.end(), needs_it)) return std::nullopt;
+  if (!is_needed(map, host)) return std::nullopt;
   std::optional<Failure> lack = lack_of_room(map, demand, host);
   if (lack) lack->reason = fmt::format("without host {}, {}", host.value, lack->reason);
   return lack;

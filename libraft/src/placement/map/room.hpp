@@ -7,29 +7,18 @@
 
 #include <libraft/status.hpp>
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
 
 namespace libraft::placement {
 
-/// What some groups ask of the hosts.
-struct Demand {
-  std::uint64_t groups = 0;
-  std::uint64_t replicas = 0;
-  std::uint64_t factor_max = 1;
-
-  Demand& operator+=(const Demand& more) {
-    return *this = {groups + more.groups, replicas + more.replicas, std::max(factor_max, more.factor_max)};
-  }
-};
-
-[[nodiscard]] Demand demand_of(const ClusterMap& map);
 [[nodiscard]] std::uint64_t active_hosts_of(const ClusterMap& map);
+/// Returns true if some group needs a replica on the host.
+[[nodiscard]] bool is_needed(const ClusterMap& map, NodeId host);
 
 // These return nullopt if there is room. A host that has not joined counts as unlimited.
 [[nodiscard]] std::optional<Failure> lack_of_room(const ClusterMap& map, const Demand& demand, NodeId without = {});
-[[nodiscard]] std::optional<Failure> refusal_of_growth(const ClusterMap& map, Demand present, const Demand& more);
+[[nodiscard]] std::optional<Failure> refusal_of_growth(const ClusterMap& map, const Demand& more);
 [[nodiscard]] std::optional<Failure> refusal_of_drain(const ClusterMap& map, NodeId host);
 
 }  // namespace libraft::placement

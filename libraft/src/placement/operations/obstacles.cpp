@@ -15,12 +15,11 @@ constexpr std::size_t kNamedHostsMax = 5;
 }  // namespace
 
 std::string Obstacles::of_groups(const std::vector<GroupId>& groups) const {
-  const Occupancy occupancy(map_);
   for (const GroupId id : groups) {
     const GroupEntry* const group = map_.find(id);
     if (group == nullptr) continue;
     std::string found = of_quorum(id, *group);
-    if (found.empty()) found = of_successor(id, *group, occupancy);
+    if (found.empty()) found = of_successor(id, *group);
     if (found.empty()) found = of_replicas(id, *group);
     if (!found.empty()) return found;
   }
@@ -45,7 +44,8 @@ std::string Obstacles::of_hosts(NodeId first) const {
 
 std::string Obstacles::of_leaver(NodeId host) const {
   std::vector<GroupId> groups;
-  for (const auto& [id, group] : map_.groups) {
+  for (const GroupId id : map_.groups.unsettled()) {
+    const GroupEntry& group = *map_.find(id);
     if (!contains(group.leavers, host)) continue;
     groups.push_back(id);
     if (group.target || !group.awaits_reader() || is_missing(host)) continue;
@@ -66,6 +66,7 @@ std::string Obstacles::trouble_of(NodeId host) const {
   const HostEntry* const entry = map_.find(host);
   if (entry == nullptr) return {};
   if (is_missing(host)) return "cannot be reached";
+  if (entry->is_loading) return "is starting its groups";
   if (!entry->condition.problem.empty()) return "is held up: " + entry->condition.problem;
   return entry->health == HostEntry::Health::impaired ? "is impaired, as by a full or a stalled disk" : "";
 }
@@ -96,6 +97,8 @@ std::string Obstacles::of_replicas(GroupId id, const GroupEntry& group) const {
   for (const NodeId host : group.future().all()) {
     if (!group.members.has(host) && !trouble_of(host).empty())
       return fmt::format(". Group {} moves to host {}, which {}", id.value, host.value, trouble_of(host));
+    if (!group.members.has(host) && contains(group.useless, host))
+      return fmt::format(". Group {} moves to host {}, whose replica does not answer", id.value, host.value);
   }
   for (const std::vector<NodeId>* const hosts : {&group.members.voters, &group.leavers}) {
     for (const NodeId host : *hosts) {
@@ -106,7 +109,7 @@ std::string Obstacles::of_replicas(GroupId id, const GroupEntry& group) const {
   return {};
 }
 
-std::string Obstacles::of_successor(GroupId id, const GroupEntry& group, const Occupancy& occupancy) const {
+std::string Obstacles::of_successor(GroupId id, const GroupEntry& group) const {
   const std::vector<NodeId>& voters = group.future().voters;
   const bool do_all_stay =
       std::all_of(voters.begin(), voters.end(), [this](NodeId host) { return map_.is_active(host); });
@@ -115,13 +118,13 @@ std::string Obstacles::of_successor(GroupId id, const GroupEntry& group, const O
   std::vector<std::string> reasons;
   for (const auto& [host, entry] : map_.hosts) {
     if (!map_.is_active(host) || group.future().has(host)) continue;
-    const Occupancy::Lack lack = occupancy.lack_for(host, group);
+    const Lack lack = lack_for(map_, host, group);
     std::string why = trouble_of(host);
     if (why.empty() && !entry.has_joined) why = "has not joined";
     if (why.empty() && contains(group.leavers, host))
       why = group.awaits_reader() ? "keeps an old replica for the reader of the feed" : "still has an old replica";
-    if (why.empty() && lack == Occupancy::Lack::none) return {};
-    if (why.empty()) why = lack == Occupancy::Lack::space ? "lacks the space" : "has reached its `groups_max`";
+    if (why.empty() && lack == Lack::none) return {};
+    if (why.empty()) why = lack == Lack::space ? "lacks the space" : "has reached its `groups_max`";
     if (reasons.size() < kNamedHostsMax) reasons.push_back(fmt::format("host {} {}", host.value, why));
   }
   if (reasons.empty()) reasons.emplace_back("each one has one already. Add a host");

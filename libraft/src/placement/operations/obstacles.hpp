@@ -29,7 +29,7 @@ class Obstacles {
   [[nodiscard]] std::string trouble_of(NodeId host) const;
   [[nodiscard]] std::string of_quorum(GroupId id, const GroupEntry& group) const;
   [[nodiscard]] std::string of_replicas(GroupId id, const GroupEntry& group) const;
-  [[nodiscard]] std::string of_successor(GroupId id, const GroupEntry& group, const Occupancy& occupancy) const;
+  [[nodiscard]] std::string of_successor(GroupId id, const GroupEntry& group) const;
 
   const ClusterMap& map_;
   const std::set<NodeId>& unreachable_;

@@ -74,7 +74,7 @@ class Advance {
     progress.waits_for = fmt::format("waiting for a first leader of {}", groups_text(waiting.size()));
     if (silent_ != NodeId{}) progress.waits_for += ", and " + for_silent().waits_for;
     progress.waits_for += obstacles_.of_groups(waiting);
-    if (const auto lack = lack_of_room(map_, demand_of(map_)); has_unplaced && lack)
+    if (const auto lack = lack_of_room(map_, map_.groups.demand()); has_unplaced && lack)
       progress.waits_for += ", but " + lack->reason;
     return progress;
   }
@@ -109,7 +109,7 @@ class Advance {
     if (move.has_begun) {
       return cancelled(
           fmt::format("the move was cancelled or redirected, or the cluster has given it up because host {} "
-                      "is down, full or being removed",
+                      "is down, full, being removed, or cannot start the replica",
                       move.to.value));
     }
     // A former target deletes its replica only after the move. So that goes back first, unless its source is gone.
@@ -172,7 +172,7 @@ class Advance {
     if (host->state == HostEntry::State::draining) {
       removal.has_begun = true;
       // A host may have lowered its budget since.
-      if (const auto lack = lack_of_room(map_, demand_of(map_), id); lack && !left.empty())
+      if (const auto lack = lack_of_room(map_, map_.groups.demand(), id); lack && !left.empty())
         progress.waits_for += fmt::format(". Without it, {}. To end the removal, add it again", lack->reason);
       return progress;
     }
@@ -191,7 +191,8 @@ class Advance {
     rebalance.has_begun = map_.rebalance != LogIndex{};
     std::vector<GroupId> moving;
     std::vector<GroupId> unsettled;
-    for (const auto& [id, group] : map_.groups) {
+    for (const GroupId id : map_.groups.unsettled()) {
+      const GroupEntry& group = *map_.find(id);
       if (group.target) moving.push_back(id);
       if (group.state == State::founding || !group.leavers.empty()) unsettled.push_back(id);
     }
@@ -231,7 +232,7 @@ class Advance {
     }
     resize.has_asked = true;
     resize.has_begun = progress.commands.empty();
-    if (!growing.empty()) progress.failure = refusal_of_growth(map_, demand_of(map_), more);
+    if (!growing.empty()) progress.failure = refusal_of_growth(map_, more);
     if (!progress.failure) progress.failure = lack_of_space(growing);
     if (!waiting.empty())
       progress.waits_for =
@@ -300,8 +301,10 @@ class Advance {
 
   Progress operator()(const Replace& replace) const {
     Progress progress;
-    for (const ReplaceGroup& command : replace.groups) {
+    for (ReplaceGroup command : replace.groups) {
       const GroupEntry* const group = map_.find(command.group);
+      // The map may have forgotten the history of a deleted group since the plan.
+      if (group != nullptr && group->state == State::deleted && group->founder == Incarnation{}) command.replaces = {};
       const bool is_restore = command.source != 0;
       if (group == nullptr || (group->state == State::deleted && !is_restore)) continue;
       if (group->founder != command.replaces) {
@@ -342,9 +345,9 @@ class Advance {
   /// The map takes the groups one by one, so the first one must fit too.
   [[nodiscard]] Progress check_room(std::uint64_t groups, std::uint64_t factor) const {
     if (groups == 0) return {};
-    Demand demand = demand_of(map_);
+    Demand demand = map_.groups.demand();
     for (const std::uint64_t count : {groups, std::uint64_t{1}}) {
-      if (auto refusal = refusal_of_growth(map_, demand, {count, count * factor, factor}))
+      if (auto refusal = refusal_of_growth(map_, {count, count * factor, factor}))
         return {.failure = std::move(refusal)};
     }
     demand += {groups, groups * factor, factor};
@@ -377,9 +380,9 @@ class Advance {
         if (map_.is_active(host) && !group.needs(host)) offered[host] += group.bytes;
       }
     }
-    const Occupancy occupancy(map_);
     std::uint64_t spare = 0;
-    for (const auto& [host, bytes] : offered) spare += std::min(bytes, occupancy.spare_bytes(host));
+    for (const auto& [host, bytes] : offered)
+      spare += std::min(bytes, spare_bytes(*map_.find(host), map_.groups.use_of(host)));
     if (spare >= needed) return std::nullopt;
     return Failure{errc::overloaded,
                    fmt::format("the new replicas need {} bytes, and the hosts that could take them can "
@@ -389,15 +392,11 @@ class Advance {
 
   /// Estimates how many moves a rebalance has yet to begin.
   [[nodiscard]] std::string later_moves() const {
-    std::map<NodeId, std::size_t> replicas;
-    std::size_t all = 0;
-    for (const auto& [id, group] : map_.groups) {
-      for (const NodeId host : group.future().voters) ++replicas[host];
-      all += group.future().voters.size();
-    }
-    const std::size_t share = all / std::max<std::size_t>(active_, 1) + 1;
-    std::size_t surplus = 0;
-    for (const auto& [host, count] : replicas) surplus += count - std::min(count, share);
+    std::uint64_t all = 0;
+    for (const auto& [host, use] : map_.groups.uses()) all += use.planned;
+    const std::uint64_t share = all / std::max<std::size_t>(active_, 1) + 1;
+    std::uint64_t surplus = 0;
+    for (const auto& [host, use] : map_.groups.uses()) surplus += use.planned - std::min(use.planned, share);
     return surplus == 0 ? "" : fmt::format(", and then about {} more", surplus);
   }
 
@@ -415,9 +414,8 @@ class Advance {
     if (group.members.has(move.to))
       return refuse("host {} has a replica of group {} already", move.to.value, move.group.value);
     if (!map_.is_active(move.to)) return refuse("host {} is not an active host of the cluster", move.to.value);
-    if (const Occupancy::Lack lack = Occupancy(map_).lack_for(move.to, group); lack != Occupancy::Lack::none) {
-      const char* const what =
-          lack == Occupancy::Lack::space ? "too little space for this group" : "no room for another group";
+    if (const Lack lack = lack_for(map_, move.to, group); lack != Lack::none) {
+      const char* const what = lack == Lack::space ? "too little space for this group" : "no room for another group";
       return {.failure = Failure{errc::overloaded, fmt::format("host {} has {}", move.to.value, what)}};
     }
     ReplicaSet target = group.members;

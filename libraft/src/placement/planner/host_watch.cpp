@@ -42,6 +42,7 @@ Liveness HostWatch::look(const ClusterMap& map, const Status& leader, TimePoint 
   if (std::exchange(term_, leader.term) != leader.term) times_.clear();
   Liveness hosts = liveness_of(leader, delays_.down);
   const bool is_suspended = is_half_silent(map, hosts);
+  hosts.may_replace = delays_.dead && !is_suspended;
   for (const auto& [id, host] : map.hosts) {
     if (host.state == HostEntry::State::removed) continue;
     Times& times = times_.try_emplace(id, Times{now, now}).first->second;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <unordered_map>
 #include <utility>
 
 namespace libraft::placement {
@@ -9,70 +10,83 @@ namespace {
 
 class LeaderBalance {
  public:
-  LeaderBalance(const ClusterMap& map, const std::vector<GroupId>& movable, std::map<NodeId, std::size_t> leads)
-      : map_(map), movable_(movable), leads_(std::move(leads)) {}
+  LeaderBalance(const std::vector<MovableGroup>& movable, const std::map<NodeId, HostUse>& uses) : movable_(movable) {
+    for (const auto& [id, use] : uses) {
+      hosts_[id].leads = use.leads;
+      open_.push_back(id);
+    }
+    for (const MovableGroup& group : movable) leaders_.push_back(group.entry->leader);
+  }
 
   std::map<GroupId, NodeId> run(std::size_t changes_max) {
-    for (const GroupId group : movable_) {
-      if (changes_.size() >= changes_max) break;
-      const std::vector<NodeId>& voters = map_.find(group)->members.voters;
-      const NodeId least =
-          *std::min_element(voters.begin(), voters.end(), [this](NodeId a, NodeId b) { return leads_[a] < leads_[b]; });
-      const NodeId leader = leader_of(group);
-      if (leader == NodeId{} || leads_[leader] >= leads_[least] + 2) change(group, least);
+    const auto leads_fewer = [this](NodeId a, NodeId b) { return hosts_.at(a).leads < hosts_.at(b).leads; };
+    for (std::size_t group = 0; group < movable_.size() && changes_.size() < changes_max; ++group) {
+      const std::vector<NodeId>& voters = movable_[group].entry->members.voters;
+      const NodeId least = *std::min_element(voters.begin(), voters.end(), leads_fewer);
+      const NodeId leader = leaders_[group];
+      if (leader == NodeId{} || hosts_.at(leader).leads >= hosts_.at(least).leads + 2) change(group, least);
     }
-    const auto has_chain = [this](const auto& host) { return shift_from(host.first); };
-    while (changes_.size() < changes_max && std::any_of(leads_.begin(), leads_.end(), has_chain)) continue;
+    if (changes_.size() >= changes_max) return std::move(changes_);
+    for (std::size_t group = 0; group < movable_.size(); ++group) hosts_.at(leaders_[group]).led.push_back(group);
+    while (changes_.size() < changes_max) {
+      std::erase_if(open_, [this](NodeId host) { return hosts_.at(host).is_closed; });
+      if (open_.empty()) break;
+      shift_from(*std::max_element(open_.begin(), open_.end(), leads_fewer));
+    }
     return std::move(changes_);
   }
 
  private:
-  [[nodiscard]] NodeId leader_of(GroupId group) const {
-    const auto changed = changes_.find(group);
-    return changed != changes_.end() ? changed->second : map_.find(group)->leader;
-  }
+  struct Host {
+    std::uint64_t leads = 0;
+    std::vector<std::size_t> led;  ///< positions in `movable_`
+    bool is_closed = false;        ///< no path from here ends at a host that leads two fewer than one that is open
+  };
 
-  void change(GroupId group, NodeId leader) {
-    if (const NodeId before = leader_of(group); before != NodeId{}) --leads_[before];
-    ++leads_[leader];
-    changes_[group] = leader;
+  void change(std::size_t group, NodeId leader) {
+    if (const NodeId before = std::exchange(leaders_[group], leader); before != NodeId{}) --hosts_.at(before).leads;
+    ++hosts_.at(leader).leads;
+    changes_[movable_[group].id] = leader;
   }
 
   /// Looks for an augmenting path: hosts of which each hands a group to the next, the last one leading two fewer than
-  /// `first`. Returns false if there is none.
-  bool shift_from(NodeId first) {
-    std::map<NodeId, std::vector<GroupId>> led;
-    for (const GroupId group : movable_) led[leader_of(group)].push_back(group);
-    std::map<NodeId, GroupId> gets{{first, {}}};
+  /// `first`. That one leads the most of the open hosts. So after a search in vain, no later one needs these hosts.
+  void shift_from(NodeId first) {
+    std::unordered_map<NodeId, std::size_t> gets{{first, 0}};
     for (std::deque<NodeId> queue{first}; !queue.empty(); queue.pop_front()) {
-      for (const GroupId group : led[queue.front()]) {
-        for (NodeId host : map_.find(group)->members.voters) {
-          if (!gets.try_emplace(host, group).second) continue;
+      for (const std::size_t group : hosts_.at(queue.front()).led) {
+        for (const NodeId host : movable_[group].entry->members.voters) {
+          if (hosts_.at(host).is_closed || !gets.try_emplace(host, group).second) continue;
+          if (hosts_.at(host).leads + 2 <= hosts_.at(first).leads) return hand_along(first, host, gets);
           queue.push_back(host);
-          if (leads_.at(host) + 2 > leads_.at(first)) continue;
-          while (host != first) {
-            const NodeId giver = leader_of(gets.at(host));
-            change(gets.at(host), host);
-            host = giver;
-          }
-          return true;
         }
       }
     }
-    return false;
+    for (const auto& each : gets) hosts_.at(each.first).is_closed = true;
   }
 
-  const ClusterMap& map_;
-  const std::vector<GroupId>& movable_;
-  std::map<NodeId, std::size_t> leads_;
+  void hand_along(NodeId first, NodeId last, const std::unordered_map<NodeId, std::size_t>& gets) {
+    for (NodeId host = last; host != first;) {
+      const std::size_t group = gets.at(host);
+      const NodeId giver = leaders_[group];
+      std::erase(hosts_.at(giver).led, group);
+      hosts_.at(host).led.push_back(group);
+      change(group, std::exchange(host, giver));
+    }
+  }
+
+  const std::vector<MovableGroup>& movable_;
+  std::vector<NodeId> leaders_;  // of each of `movable_`
+  std::unordered_map<NodeId, Host> hosts_;
+  std::vector<NodeId> open_;
   std::map<GroupId, NodeId> changes_;
 };
 
 }  // namespace
 
-std::map<GroupId, NodeId> balance_leaders(const ClusterMap& map, const std::vector<GroupId>& movable,
-                                          std::map<NodeId, std::size_t> leads, std::size_t changes_max) {
-  return LeaderBalance(map, movable, std::move(leads)).run(changes_max);
+std::map<GroupId, NodeId> balance_leaders(const std::vector<MovableGroup>& movable,
+                                          const std::map<NodeId, HostUse>& uses, std::size_t changes_max) {
+  return LeaderBalance(movable, uses).run(changes_max);
 }
 
 }  // namespace libraft::placement

@@ -33,11 +33,12 @@ struct Liveness {
   std::set<NodeId> dead = {};         ///< those of `down` that the planner replaces
   std::set<NodeId> unreachable = {};  ///< a crash shows here at once, but so does a single broken link
   std::set<NodeId> strangers = {};    ///< a host of another cluster answers in their place
+  bool may_replace = false;           ///< the voters of GroupEntry::useless
 };
 
 /// Returns the next commands: for new groups, for drains and dead hosts, for groups with too few voters, and for a
 /// rebalance. `own` has the members of the placement group. No move takes a voter away without adding one, unless the
-/// user has asked for fewer.
+/// user has asked for fewer. It looks at settled groups only during a rebalance, or while it relieves a host.
 [[nodiscard]] LIBRAFT_EXPORT std::vector<Command> plan(const ClusterMap& map, const Liveness& hosts,
                                                        const Configuration& own);
 
