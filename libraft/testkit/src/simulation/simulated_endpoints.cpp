@@ -23,7 +23,7 @@ class SimulatedEndpoints::GroupTransport final : public Transport {
   [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
   std::error_code start(const Identity&, MessageSink& sink) override {
     group_ = &(endpoint_.groups[id_] = {&sink, ++all_.starts_, {}});
-    all_.notify_soon();
+    all_.notify_soon(id_);
     return {};
   }
   void set_peers(std::span<const Peer> peers) override {
@@ -33,7 +33,7 @@ class SimulatedEndpoints::GroupTransport final : public Transport {
       if (peer.id != endpoint_.id) named[peer.id] = group_->peers[peer.id];
     }
     group_->peers = std::move(named);
-    all_.notify_soon();
+    all_.notify_soon(id_);
   }
   void send(std::span<Message> messages) override {
     endpoint_.sender = group_;
@@ -43,7 +43,7 @@ class SimulatedEndpoints::GroupTransport final : public Transport {
   void stop() noexcept override {
     if (std::exchange(group_, nullptr) == nullptr) return;
     endpoint_.groups.erase(id_);
-    all_.notify_soon();
+    all_.notify_soon(id_);
   }
 
  private:
@@ -94,50 +94,50 @@ void SimulatedEndpoints::Endpoint::peer_changed(NodeId peer, PeerEvent event) {
   }
 }
 
-void SimulatedEndpoints::notify_soon() {
-  if (!std::exchange(is_notice_due_, true)) heap_.at(heap_.now() + kNoticeDelay, *this, kNoticeEvent);
+void SimulatedEndpoints::notify_soon(GroupId group) {
+  if (changed_.empty()) heap_.at(heap_.now() + kNoticeDelay, *this, kNoticeEvent);
+  changed_.insert(group);
 }
 
 void SimulatedEndpoints::on_event(std::uint64_t what) {
   if (what == kBeatEvent) {
     heap_.at(heap_.now() + beat_, *this, kBeatEvent);
-  } else {
-    is_notice_due_ = false;
+    for (Endpoint& from : endpoints_) beat(from);
+    return;
   }
-  for (Endpoint& from : endpoints_) {
-    for (const Endpoint& to : endpoints_) {
-      if (from.id == to.id) continue;
-      if (what == kBeatEvent) beat(from, to);
-      notify(from, to);
+  for (const GroupId id : std::exchange(changed_, {})) {
+    for (Endpoint& from : endpoints_) {
+      if (const auto group = from.groups.find(id); group != from.groups.end()) notify(from, id, group->second);
     }
   }
 }
 
-void SimulatedEndpoints::beat(Endpoint& from, const Endpoint& to) {
-  int& silent_beats = from.silent_beats[to.id.value - 1];
-  silent_beats = is_silent(from, to) ? silent_beats + 1 : 0;
+void SimulatedEndpoints::beat(Endpoint& from) {
+  for (const Endpoint& to : endpoints_) {
+    int& silent_beats = from.silent_beats[to.id.value - 1];
+    silent_beats = from.id != to.id && is_silent(from, to) ? silent_beats + 1 : 0;
+  }
   for (auto& [id, group] : from.groups) {
-    const auto found = group.peers.find(to.id);
-    if (found == group.peers.end()) continue;
-    Known& known = found->second;
-    if (std::exchange(known.has_dropped, false) && known.start != std::uint64_t{0}) {
-      group.sink->peer_changed(to.id, PeerEvent::dropped);
+    for (auto& [peer, known] : group.peers) {
+      if (std::exchange(known.has_dropped, false) && known.start != std::uint64_t{0})
+        group.sink->peer_changed(peer, PeerEvent::dropped);
     }
+    notify(from, id, group);
   }
 }
 
-void SimulatedEndpoints::notify(Endpoint& from, const Endpoint& to) {
-  const bool is_cut_off = is_silent(from, to);
-  if (is_cut_off && from.silent_beats[to.id.value - 1] < kSilentBeatsMax) return;
-  for (auto& [id, group] : from.groups) {
-    const auto known = group.peers.find(to.id);
-    if (known == group.peers.end()) continue;
+void SimulatedEndpoints::notify(const Endpoint& from, GroupId id, Group& group) {
+  for (auto& [peer, known] : group.peers) {
+    if (peer == NodeId{} || peer.value > endpoints_.size()) continue;
+    const Endpoint& to = endpoints_[peer.value - 1];
+    const bool is_cut_off = is_silent(from, to);
+    if (is_cut_off && from.silent_beats[peer.value - 1] < kSilentBeatsMax) continue;
     const auto there = to.groups.find(id);
     const std::uint64_t start = is_cut_off || there == to.groups.end() ? 0 : there->second.start;
-    const std::optional<std::uint64_t> told = std::exchange(known->second.start, start);
+    const std::optional<std::uint64_t> told = std::exchange(known.start, start);
     if (told == start) continue;
-    if (start == 0 || told.value_or(0) != 0) group.sink->peer_changed(to.id, PeerEvent::unreachable);
-    if (start != 0) group.sink->peer_changed(to.id, PeerEvent::reachable);
+    if (start == 0 || told.value_or(0) != 0) group.sink->peer_changed(peer, PeerEvent::unreachable);
+    if (start != 0) group.sink->peer_changed(peer, PeerEvent::reachable);
   }
 }
 

@@ -16,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -55,9 +56,9 @@ class SimulatedEndpoints final : private EventTarget {
   };
 
   void on_event(std::uint64_t what) override;
-  void notify_soon();
-  void beat(Endpoint& from, const Endpoint& to);
-  void notify(Endpoint& from, const Endpoint& to);
+  void notify_soon(GroupId group);
+  void beat(Endpoint& from);
+  void notify(const Endpoint& from, GroupId id, Group& group);
   [[nodiscard]] bool is_silent(const Endpoint& from, const Endpoint& to) const;
 
   EventHeap& heap_;
@@ -65,7 +66,7 @@ class SimulatedEndpoints final : private EventTarget {
   const Duration beat_;
   std::vector<Endpoint> endpoints_;  // by id
   std::uint64_t starts_ = 0;
-  bool is_notice_due_ = false;
+  std::set<GroupId> changed_;  // until the next notice
 };
 
 }  // namespace libraft::testkit
