@@ -1,6 +1,7 @@
 // Hosts whose replicas fail, which start slowly, and which grow old.
 #include "host_scene.hpp"
 #include "large/large_cluster.hpp"
+#include "node/client/sequencer.hpp"
 #include "support/catch.hpp"
 
 #include <algorithm>
@@ -65,6 +66,10 @@ std::vector<GroupId> groups_between(std::uint64_t first, std::uint64_t last) {
   return groups;
 }
 
+bool is_first(const Peer& host) {
+  return host.id == NodeId{1};
+}
+
 struct Weighty final : StateMachine {
   Weighty(std::size_t bytes, std::uint64_t& saved) : bytes_(bytes), saved_(saved) {}
   void apply(ApplyBatch& /*batch*/) override {}
@@ -90,7 +95,7 @@ TEST_CASE("replicas that have failed are replaced while their host runs") {
     replica.node->abort({errc::io_error, "its disk is gone"});
   const auto is_relieved = [&hosts] { return hosts.map()->groups.use_of({4}).stored == 0; };
   CHECK_FALSE(hosts.simulated.run_until(is_relieved, 10s));
-  CHECK(hosts.simulated.run_until(is_relieved, 30s));
+  CHECK(hosts.simulated.run_until(is_relieved, 90s));  // a leader may sleep for a minute
   hosts.simulated.kill({3});
   hosts.simulated.run_for(5s);
   hosts.submit(groups, Bytes("up"));
@@ -165,6 +170,35 @@ TEST_CASE("deleted groups leave one file on a host, which never bootstraps them 
     CHECK(hosts.first().local().records.is_founded({id}).value() == (id <= 100));
 }
 
+TEST_CASE("a router forgets unused groups, and executes each command once if it calls one of them again") {
+  Hosts hosts(2, [](HostSetup& setup) {
+    setup.spreads_leaders = false;
+    setup.adjust = [](NodeOptions& node) { std::erase_if(node.bootstrap.value().voters, is_first); };
+  });
+  hosts.simulated.create({2}, groups_between(1, 41));
+  hosts.simulated.run_for(10s);
+  routing::Router& router = hosts.first().router_of({1});
+  std::vector<std::string> replies;
+  const auto call_in_both_ways = [&](GroupId group) {
+    const auto keep = [&replies](std::error_code error, const Applied& done) {
+      replies.push_back(error ? error.message() : std::string(done.reply.view()));
+    };
+    router.submit(group, Bytes("up"), {}, detail::make_completion<std::error_code, Applied>(keep));
+    hosts.simulated.run_for(100ms);
+    const std::shared_ptr<node::Sequencer> client = router.sequencer(group, 3s);
+    client->submit(Bytes("up"), detail::make_completion<std::error_code, Applied>(keep));
+    hosts.simulated.run_for(100ms);
+    client->close();
+  };
+  call_in_both_ways({1});
+  hosts.simulated.run_for(1min);
+  for (const GroupId group : groups_between(2, 41)) call_in_both_ways(group);
+  CHECK_FALSE(router.has_route_to({1}));
+  replies.clear();
+  call_in_both_ways({1});
+  CHECK(replies == std::vector<std::string>{"3", "4"});
+}
+
 TEST_CASE("the shared log of a host stays within twice its goal, and its snapshots add at most half to its writes") {
   constexpr std::uint64_t kGoal = 1u << 20;
   const auto [command_bytes, state_bytes] =
@@ -173,6 +207,7 @@ TEST_CASE("the shared log of a host stays within twice its goal, and its snapsho
   Hosts hosts(1, [&saved, bytes = state_bytes](HostSetup& setup) {
     setup.make_state_machine = [&saved, bytes](GroupId) { return std::make_unique<Weighty>(bytes, saved); };
     setup.adjust_log = [](SharedLogOptions& log) { log.log_bytes_goal = kGoal; };
+    setup.adjust = [](NodeOptions& node) { node.core.trailing_entries = 16; };  // in the default ratio to the goal
   });
   const std::vector<GroupId> busy = groups_between(1, 16);
   REQUIRE(hosts.run(placement::Create{groups_between(1, 20)}) == "done");

@@ -56,10 +56,13 @@ std::shared_ptr<node::Sequencer> Router::sequencer(GroupId group, Duration timeo
 std::shared_ptr<node::OwnSessions> Router::own_sessions(GroupId group) {
   const std::lock_guard lock(own_mutex_);
   if (const auto known = own_.find(group); known != own_.end()) return known->second;
-  // Callers may ask for any number of groups that do not exist.
+  // Callers may ask for any number of groups that do not exist, or no longer.
   if (own_.size() > 2 * own_after_sweep_) {
-    std::erase_if(own_,
-                  [](const auto& each) { return each.second.use_count() == 1 && !each.second->has_had_clients(); });
+    std::erase_if(own_, [this](const auto& each) {
+      if (each.second.use_count() != 1) return false;
+      used_clients_ = std::max(used_clients_, each.second->last_client());
+      return true;
+    });
     own_after_sweep_ = own_.size();
   }
   const auto request_of = [this, group](Duration timeout, node::Completion<Applied> done) {
@@ -89,7 +92,7 @@ std::shared_ptr<node::OwnSessions> Router::own_sessions(GroupId group) {
   };
   node::OwnSessions::Target target{
       runtime_, busy_clients_, std::bind_front(&Router::submit_in_order, this, group), read, locate, pause, release};
-  auto made = std::make_shared<node::OwnSessions>(std::move(target), setup_.origin, setup_.self, true);
+  auto made = std::make_shared<node::OwnSessions>(std::move(target), setup_.origin, setup_.self, true, used_clients_);
   return own_.emplace(group, std::move(made)).first->second;
 }
 
@@ -237,10 +240,26 @@ void Router::end_turn() {
   }
   if (requests_.size() == 0) timers_.clear();
   requests_.shrink();
+  if (routes_.size() > 2 * routes_after_sweep_) base::with_retries([this] { forget_unused_routes(); });
   base::with_retries([this] { outbox_.flush(static_cast<std::uint64_t>(time_of_polls().time_since_epoch().count())); });
   timers_.tidy(requests_.size(), [this](std::uint64_t id, TimePoint at) { return is_due_at(id, at); });
   const TimePoint due = std::min(timers_.next(), commands_due_);
   if (due < armed_) runtime_.arm(armed_ = due, timer_job_);
+}
+
+/// Without a placement, nobody tells that a group is gone. So the router may forget one that exists, and its later
+/// commands continue above all numbers that it has forgotten. Otherwise, the group would take them for repeats.
+void Router::forget_unused_routes() {
+  std::erase_if(routes_, [this](const auto& each) {
+    const auto& [group, route] = each;
+    const bool has_clients = route.own.use_count() > 2;  // besides the route and `own_`
+    const bool is_busy = !route.sessions.are_idle() || route.ordered_bytes != 0 || !route.ordered_waiting.empty();
+    if (has_clients || is_busy || route.answered_at > now_ - kSinceAgeMax * setup_.patience) return false;
+    if (!setup_.whereabouts(group).hosts.empty() || replicas_.visit(group, [](node::Node&) {})) return false;
+    used_sequence_ = std::max(used_sequence_, route.sessions.highest_sequence());
+    return true;
+  });
+  routes_after_sweep_ = routes_.size();
 }
 
 /// The calls for a host that is lost, and their answers, are lost too.

@@ -90,6 +90,9 @@ class LIBRAFT_EXPORT Router {
   /// Ends all requests, and refuses further ones.
   void close();
 
+  /// Only on the protocol lane.
+  [[nodiscard]] bool has_route_to(GroupId group) const { return routes_.contains(group); }
+
  private:
   using Kind = host_rpc::Call::Kind;
 
@@ -98,6 +101,8 @@ class LIBRAFT_EXPORT Router {
   /// The election timeout of a group. For so long, a silent host or a slow follower may just be busy, and another host
   /// would only pass a copy on to the same leader.
   static constexpr int kPatiencesInElection = 4;
+  /// A session that expires within this many times the patience after the last answer of its group fails a command.
+  static constexpr int kSinceAgeMax = 10;
 
   /// A request of a user, or a call that this host relays.
   struct Request {
@@ -135,6 +140,7 @@ class LIBRAFT_EXPORT Router {
     bool is_relayed = false;  ///< `host` passes the calls on
     LogIndex since;           ///< a committed index; see SubmitOptions::since
     TimePoint since_at = TimePoint::min();
+    TimePoint answered_at = TimePoint::min();
     Sessions sessions;
     /// Null until a replica has said that the group has kReleaseClusterVersion.
     std::shared_ptr<node::OwnSessions> own;
@@ -182,6 +188,7 @@ class LIBRAFT_EXPORT Router {
   void on_timer() noexcept;
   [[nodiscard]] bool is_due_at(std::uint64_t id, TimePoint at);
   void end_turn();
+  void forget_unused_routes();
   void handle(Input& input);
   void on_hosts(Hosts hosts);
 
@@ -236,6 +243,7 @@ class LIBRAFT_EXPORT Router {
   // By own_mutex_:
   std::unordered_map<GroupId, std::shared_ptr<node::OwnSessions>> own_;
   std::size_t own_after_sweep_ = 0;
+  std::uint64_t used_clients_ = 0;  // the highest number of a client in a forgotten group
 
   base::Retrying<std::vector, Input> taken_;
   base::Retrying<std::vector, Served> answers_;
@@ -244,6 +252,8 @@ class LIBRAFT_EXPORT Router {
   SlotMap<Request> requests_;
   base::Deadlines<std::uint64_t> timers_;
   std::unordered_map<GroupId, Route> routes_;
+  std::size_t routes_after_sweep_ = 0;
+  std::uint64_t used_sequence_ = 0;                // the highest one in a forgotten route
   base::Retrying<std::vector, GroupId> relieved_;  // groups whose ordered commands may have room again
   Hosts hosts_;
   std::map<NodeId, Link> links_;

@@ -15,8 +15,6 @@ constexpr unsigned kPatienceDoublingsMax = 3;
 /// The pause after a pass begins at this part of the patience, and doubles up to half of it.
 constexpr int kFirstPausesInPatience = 64;
 constexpr unsigned kPauseDoublingsMax = 5;
-/// A session that expires within this many times the patience after the last answer of its group fails a command.
-constexpr int kSinceAgeMax = 10;
 
 }  // namespace
 
@@ -128,7 +126,7 @@ void Router::name(Request& request) {
   Route& route = routes_[request.call.group];
   // A group of an older version is asked more often, so that the router learns of its rise.
   if (route.since_at < now_ - (route.own ? kSinceAgeMax : 1) * setup_.patience) return;
-  if (!request.name) request.name = route.sessions.begin();
+  if (!request.name) request.name = route.sessions.begin(used_sequence_);
   host_rpc::Call& call = request.call;
   call.sequence = request.name->sequence;
   call.since = route.since;
@@ -163,6 +161,7 @@ void Router::on_answer(NodeId host, host_rpc::Answer& answer) {
   if (answer.kind == Kind::feed) return on_batch(request, answer);
   Route& route = routes_[request.call.group];
   route.host = is_reachable(answer.leader) ? answer.leader : host;
+  route.answered_at = now_;
   route.is_relayed = answer.is_relayed && route.host == host;
   if (answer.kind == Kind::locate && answer.result.term.value >= kReleaseClusterVersion && !route.own)
     route.own = own_sessions(request.call.group);

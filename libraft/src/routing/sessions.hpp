@@ -1,6 +1,7 @@
 // Sessions: names the commands that a router submits to one group, so that any replica recognizes a repeat (§6.3).
 #pragma once
 
+#include <algorithm>
 #include <bit>
 #include <cstddef>
 #include <cstdint>
@@ -26,12 +27,13 @@ class Sessions {
     std::size_t kept_bytes = 0;  ///< of the replies that no command has acknowledged
   };
 
-  [[nodiscard]] Name begin() {
+  /// A new session continues after the sequence number `used`.
+  [[nodiscard]] Name begin(std::uint64_t used = 0) {
     for (std::size_t tried = 0; tried < windows_.size() && windows_[current_].is_full(); ++tried) {
       current_ = (current_ + 1) % windows_.size();
     }
     if (windows_.empty() || windows_[current_].is_full()) {
-      windows_.emplace_back();
+      windows_.push_back({.last = used});
       current_ = windows_.size() - 1;
     }
     Window& window = windows_[current_];
@@ -47,6 +49,15 @@ class Sessions {
     window.kept_bytes += reply_bytes;
     window.is_reported = window.open == 0 && window.kept_bytes >= idle_bytes_min;
     return window.is_reported ? std::optional(Idle{window.last, window.kept_bytes}) : std::nullopt;
+  }
+
+  [[nodiscard]] bool are_idle() const {
+    return std::all_of(windows_.begin(), windows_.end(), [](const Window& each) { return each.open == 0; });
+  }
+  [[nodiscard]] std::uint64_t highest_sequence() const {
+    std::uint64_t highest = 0;
+    for (const Window& window : windows_) highest = std::max(highest, window.last);
+    return highest;
   }
 
  private:

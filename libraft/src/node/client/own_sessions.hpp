@@ -43,13 +43,13 @@ class OwnSessions : public std::enable_shared_from_this<OwnSessions> {
   /// Smaller replies take about as much memory as their session.
   static constexpr std::size_t kIdleBytesMin = 512;
 
-  /// No other start has drawn `start`.
-  OwnSessions(Target to, std::uint64_t start, NodeId node, bool is_router)
-      : target(std::move(to)), owner_{start, is_router, node} {}
+  /// No other start has drawn `start`, and this one has given no client of the group a number above `clients`.
+  OwnSessions(Target to, std::uint64_t start, NodeId node, bool is_router, std::uint64_t clients = 0)
+      : target(std::move(to)), owner_{start, is_router, node}, clients_(clients) {}
 
   /// Returns the number of a new ordered client, which must be closed in the end.
   [[nodiscard]] std::uint64_t open() { return ++clients_; }
-  [[nodiscard]] bool has_had_clients() const { return clients_ != 0; }
+  [[nodiscard]] std::uint64_t last_client() const { return clients_; }
   [[nodiscard]] std::string id_of(std::uint64_t number) const { return protocol::id_of({owner_, number}); }
   /// The ordered client has no open calls, and will make none.
   void close(std::uint64_t number) { note({Kind::ordered, number}, {}); }
@@ -83,7 +83,7 @@ class OwnSessions : public std::enable_shared_from_this<OwnSessions> {
   void on_failed(const Notes& sent, std::error_code error);
 
   const protocol::Owner owner_;
-  std::atomic<std::uint64_t> clients_ = 0;
+  std::atomic<std::uint64_t> clients_;
 
   std::mutex mutex_;
   // By mutex_:

@@ -37,6 +37,10 @@ void LargeCluster::kill(NodeId host) {
   hosts_.at(host.value - 1)->kill();
 }
 
+void LargeCluster::create(NodeId host, std::vector<GroupId> groups) {
+  hosts_.at(host.value - 1)->spawn(cluster(host)->local().create(std::move(groups), {}));
+}
+
 hosting::HostCluster* LargeCluster::cluster(NodeId host) const {
   return hosts_.at(host.value - 1)->cluster();
 }

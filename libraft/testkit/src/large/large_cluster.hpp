@@ -37,6 +37,8 @@ class LIBRAFT_EXPORT LargeCluster {
   void start(NodeId host);
   /// Ends the process, and keeps its disk.
   void kill(NodeId host);
+  /// Begins GroupHost::create on a host that runs.
+  void create(NodeId host, std::vector<GroupId> groups);
   /// Returns null unless start_host would have returned.
   [[nodiscard]] hosting::HostCluster* cluster(NodeId host) const;
   [[nodiscard]] Sent sent(NodeId host) const;

@@ -145,6 +145,11 @@ void LargeHost::start(SimulatedEndpoints& endpoints) {
       life_->cluster->start(), [this](const hosting::Outcome& failure) { life_->is_serving = !failure; }, [] {});
 }
 
+void LargeHost::spawn(task::Task<hosting::Outcome> task) {
+  life_->runner->spawn(
+      std::move(task), [](const hosting::Outcome&) {}, [] {});
+}
+
 void LargeHost::kill() {
   if (!life_) return;
   files_.power_off();

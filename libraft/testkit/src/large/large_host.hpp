@@ -22,6 +22,8 @@ class LargeHost final : private SimulatedRuntime::Host {
   /// If the start fails, cluster() stays null.
   void start(SimulatedEndpoints& endpoints);
   void kill();
+  /// Only while it runs. It ignores the outcome.
+  void spawn(task::Task<hosting::Outcome> task);
   [[nodiscard]] hosting::HostCluster* cluster() const;
 
   SimulatedRuntime machine;  ///< has the clock, and no jobs
