@@ -27,9 +27,9 @@ void adjust_admission(Context& context) {
   const std::size_t backlog = leader.proposals.bytes();
   const std::size_t completed = admission.backlog + admission.admitted - backlog;
   std::size_t bytes_max = admission.bytes_max;
-  if (completed >= admission.backlog) {
+  if (completed >= std::max(admission.backlog, backlog)) {
     bytes_max = bytes_max >= context.state.options.uncommitted_bytes_max / 2 ? SIZE_MAX : 2 * bytes_max;
-  } else if (completed != 0) {  // a standstill says nothing about the speed
+  } else if (completed != 0 && completed < admission.backlog) {  // a standstill says nothing about the speed
     bytes_max = std::max(completed, kAdmittedBytesMin);
   }
   admission = {context.now, backlog, 0, bytes_max};

@@ -35,13 +35,13 @@ TEST_CASE("a leader on a slow link admits the work of about a second, and all ag
     return reply == nullptr || !reply->accepted || reply->match <= passed;
   };
   const auto acknowledge = [&] {
+    cluster.run_for(100ms);
     ++passed.value;
     const Term term = leader.core->status().term;
     for (std::uint64_t id = 1; id <= 3; ++id) {
       if (id != leader.id.value)
         cluster.step(leader, received(id, leader.id.value, AppendEntriesReply{term, true, passed, {}, {}, 0}));
     }
-    cluster.run_for(100ms);
     return fill();
   };
   for (int tenth = 0; tenth < 300; ++tenth) acknowledge();
