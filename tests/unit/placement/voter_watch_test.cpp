@@ -21,7 +21,7 @@ struct WatchedVoters : Planned {
     leader.identity.node = {1};
   }
 
-  /// The leader sees `suspect` in this way for some seconds, and all others as available.
+  /// The leader sees `suspect` and `lost` in this way for some seconds, and all others as available.
   void pass(int seconds, std::uint64_t suspect, Availability availability) {
     for (; seconds > 0; --seconds) {
       leader.progress.clear();
@@ -29,7 +29,7 @@ struct WatchedVoters : Planned {
         PeerProgress& each = leader.progress.emplace_back();
         each.id = {id};
         each.versions.emplace();
-        each.availability = id == suspect ? availability : Availability::available;
+        each.availability = id == suspect || id == lost ? availability : Availability::available;
       }
       std::vector<Command> verdicts;
       watch.begin_round(map, now += std::chrono::seconds(1));
@@ -42,6 +42,7 @@ struct WatchedVoters : Planned {
   VoterWatch watch{{std::chrono::seconds(10), std::chrono::seconds(5), std::chrono::seconds(2)}};
   Status leader;
   TimePoint now;
+  std::uint64_t lost = 0;
 };
 
 }  // namespace
@@ -89,6 +90,7 @@ TEST_CASE_METHOD(WatchedVoters,
   pass(11, 3, Availability::silent);
   const NodeId blocked = first().future().voters.back();
   REQUIRE(blocked > NodeId{3});
+  lost = 3;
   pass(6, blocked.value, Availability::silent);
   CHECK(first().future().voters == std::vector<NodeId>{{1}, {2}, {4 + 5 - blocked.value}});
   settle();

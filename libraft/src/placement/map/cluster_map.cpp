@@ -131,7 +131,7 @@ class Change {
                             members.voters != group.members.voters;
     // But a map that was recovered from an older copy cannot tell that from a group which was growing back.
     const std::size_t voters = members.voters.size();
-    const bool grows_back = version_ >= kPlacementVersion && !group.is_gone() &&
+    const bool grows_back = version_ >= kBranchesPlacementVersion && !group.is_gone() &&
                             voters >= group.members.voters.size() && voters < group.factor;
     if (is_adopted || (is_by_hand && !grows_back)) group.factor = voters;
     map_.has_adopted = map_.has_adopted || is_adopted;

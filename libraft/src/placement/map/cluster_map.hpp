@@ -24,7 +24,9 @@
 namespace libraft::placement {
 
 /// The state machine version of the placement group. Release 0.11.0 has version 0.
-inline constexpr std::uint32_t kPlacementVersion = 2;
+inline constexpr std::uint32_t kPlacementVersion = 3;
+/// From this one on, the map knows where a recovery has left its history.
+inline constexpr std::uint32_t kBranchesPlacementVersion = 2;
 /// That of release 0.12.0, from which the map knows the conditions of the hosts.
 inline constexpr std::uint32_t kConditionsPlacementVersion = 1;
 
@@ -193,7 +195,8 @@ using Command =
 
 /// Returns the version that the placement group must have before it gets the command.
 [[nodiscard]] inline std::uint32_t version_for(const Command& command) {
-  if (command.index() > Command(CancelMoves{}).index()) return kPlacementVersion;
+  if (command.index() > Command(ReportBranch{}).index()) return kPlacementVersion;
+  if (command.index() > Command(CancelMoves{}).index()) return kBranchesPlacementVersion;
   return command.index() > Command(NoteRecovery{}).index() ? kConditionsPlacementVersion : 0;
 }
 
