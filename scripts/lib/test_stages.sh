@@ -2,9 +2,9 @@
 # The stages of scripts/test.sh. The function of the stage "build-asan" is stage_build_asan.
 
 # In the order in which they run.
-all_stages=(setup build test seeds failover build-release test-release combinations rocksdb simulate explore build-tsan
-  test-tsan build-asan test-asan process-sanitized calls lint docs build-old upgrade old-programs portability
-  compile-alone mutants simulate-asan fuzz packages package-managers platforms other-release)
+all_stages=(setup build test seeds failover build-release test-release combinations rocksdb soak simulate explore
+  build-tsan test-tsan build-asan test-asan process-sanitized calls lint docs build-old upgrade old-programs
+  portability compile-alone mutants simulate-asan fuzz packages package-managers platforms other-release)
 
 # stages_of MODE: prints its stages. No mode has the last four, which build libraft again with other toolchains.
 stages_of() {
@@ -286,6 +286,8 @@ stage_rocksdb() {
   configure release && build release rocksdb_test shared_store_test && build/release/bin/shared_store_test &&
     build/release/bin/rocksdb_test build/rocksdb-data 5120
 }
+
+stage_soak() { configure release && build release soak && build/release/bin/soak; }
 
 stage_build_old() { bash scripts/old-release.sh servers; }
 

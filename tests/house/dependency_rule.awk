@@ -121,7 +121,7 @@ function group_of(target, quote,   dir) {
     if (target ~ /^host\/threads\//) return "src:host_threads"
     if (dir == "json") return "src:http"
     if (dir ~ /^(http_transport|json_storage|schema)$/) return "src:readable"
-    return "src:" (layer == "src:testkit" && dir ~ /^(checks|conformance|disk|linearizability|placed|run|simulation|specification)$/ ? "testkit" : dir)
+    return "src:" (layer == "src:testkit" && dir ~ /^(checks|conformance|disk|large|linearizability|placed|run|simulation|specification)$/ ? "testkit" : dir)
   }
   if (target ~ /^libraft\//) return header_group(substr(target, 9))
   if (target ~ /^asio(\/|\.hpp)/) return "asio"

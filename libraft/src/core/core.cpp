@@ -22,6 +22,7 @@
 #include "core/membership.hpp"
 #include "core/notices.hpp"
 #include "core/preferred_leader.hpp"
+#include "core/queries.hpp"
 #include "core/quiescence.hpp"
 #include "core/read_index.hpp"
 #include "core/replication.hpp"

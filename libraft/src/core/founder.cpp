@@ -1,5 +1,7 @@
 #include "core/founder.hpp"
 
+#include "core/queries.hpp"
+
 #include <algorithm>
 
 namespace libraft::core {

@@ -15,14 +15,10 @@ namespace libraft::core {
 /// Returns true if the log names a founder, and `other` is another one.
 [[nodiscard]] bool has_other_founder(const State& state, Incarnation other);
 
-/// Returns the founder that a message names, or zero.
-[[nodiscard]] Incarnation founder_in(const Message& message);
 /// Returns true if the message is certainly from another cluster. It must then change nothing.
 [[nodiscard]] bool is_of_another_cluster(const State& state, const Message& message);
 /// Returns the same for a snapshot.
 [[nodiscard]] bool is_of_another_cluster(const State& state, const SnapshotMeta& meta);
-/// Returns true if the message could fill an empty log from a history that has committed an entry.
-[[nodiscard]] bool brings_committed_history(const Message& message);
 /// Notes on an empty node that the cluster exists, if the message proves it.
 void learn_of_cluster(State& state, const Message& message);
 

@@ -21,6 +21,11 @@ namespace libraft::core {
 /// Returns true if the node leads and has applied all entries of earlier terms.
 [[nodiscard]] LIBRAFT_EXPORT bool is_settled_leader(const Core& core);
 
+/// Returns the founder that a message names, or zero.
+[[nodiscard]] LIBRAFT_EXPORT Incarnation founder_in(const Message& message);
+/// Returns true if the message could fill an empty log from a history that has committed an entry.
+[[nodiscard]] LIBRAFT_EXPORT bool brings_committed_history(const Message& message);
+
 /// Returns the member that the last Detour has named for `peer`, or zero.
 [[nodiscard]] LIBRAFT_EXPORT NodeId relay_of(const Core& core, NodeId peer);
 

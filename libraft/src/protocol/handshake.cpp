@@ -3,8 +3,8 @@
 #include "base/descent.hpp"
 #include "base/index_bump.hpp"
 #include "codec/rpc_codec.hpp"
-#include "core/founder.hpp"
 #include "core/members.hpp"
+#include "core/queries.hpp"
 #include "core/strangers.hpp"
 #include "protocol/relay.hpp"
 

@@ -152,13 +152,8 @@ bool may_tell_removal(const Scene& scene) {
 }
 
 const Choice kMemberChoices[] = {
-    // A change to the present members is in the log already.
-    {"change accepted",
-     [](const Scene& s) {
-       const auto* const asked = std::get_if<ChangeRequested>(&s.step.event);
-       const Configuration& now = s.members_after.value;
-       return asked != nullptr && ids_of(asked->goal.voters) == ids_of(now.goal ? now.goal->voters : now.voters);
-     }},
+    // A change that waits may ask for the present members, which are in the log already.
+    {"change accepted", steps_down},
     // A joint configuration that replaces a disk could also drop the voter that the goal lacks.
     {"voter removed",
      [](const Scene& s) {
