@@ -163,6 +163,7 @@ void ReplicaWatch::on_written(NodeId /*host*/, const WriteBatch& batch, std::err
 void ReplicaWatch::on_core_step(NodeId /*host*/, const node::CoreStep& step) {
   if (const auto objection = specification_ ? specification_->judge(step) : std::nullopt)
     group_.fail("iS11", host_, *objection);
+  if (founds_alone(step)) return follow(group_.history_to_found(stored_.configurations.back().value.voters));
   const Message* const message = group_.has_one_history() ? nullptr : followed_in(step);
   History* const other = message != nullptr ? group_.history_of(message->route.from_incarnation) : history_;
   if (other == history_) return;
@@ -173,6 +174,13 @@ void ReplicaWatch::on_core_step(NodeId /*host*/, const node::CoreStep& step) {
   }
 }
 
+/// A leader that has sent no entry yet does not keep an only voter from founding a cluster of its own.
+bool ReplicaWatch::founds_alone(const node::CoreStep& step) const {
+  return !group_.has_one_history() && history_ != nullptr && step.before.log_last == LogId{} &&
+         step.before.role == Role::follower && step.after.role != Role::follower && is_only_voter(stored_) &&
+         history_->checks.ledger().history.committed() != LogIndex{};
+}
+
 void ReplicaWatch::follow(History& other) {
   leave();
   absent_.erase(stored_.identity.incarnation);
@@ -181,7 +189,8 @@ void ReplicaWatch::follow(History& other) {
   group_.note_member(core_->start.recovered.identity.incarnation, other);
   if (checks() == nullptr) return;
   RecoveredState state = stored_;
-  state.configurations.clear();
+  if (!is_only_voter(state) || other.first_voters != state.configurations.back().value.voters)
+    state.configurations.clear();
   checks()->on_recovered(host_, state);
   if (core_->start.recovered.identity.incarnation != state.identity.incarnation) checks()->allow_new_incarnation(host_);
   checks()->on_core_started(host_, core_->options, core_->start, core_->status);
