@@ -1,4 +1,10 @@
 cmake_minimum_required(VERSION 3.22)
+# Inside another project, libraft sets no global property, no global target, and no variable of CMake in the cache.
+if(NOT CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
+  foreach(part IN ITEMS "" _MAJOR _MINOR _PATCH _TWEAK)  # project() would give a parent without a version this one
+    set(CMAKE_PROJECT_VERSION${part} "${CMAKE_PROJECT_VERSION${part}}")
+  endforeach()
+endif()
 project(libraft VERSION 0.13.0 LANGUAGES CXX
         DESCRIPTION "Raft consensus for C++20: embeddable, durable, tested by simulation")
 
@@ -17,7 +23,9 @@ option(LIBRAFT_CORE_ONLY "Build nothing but libraft::core, which needs neither A
 option(LIBRAFT_UNITY_BUILD "Compile many sources of libraft as one, which makes a whole build several times faster" ON)
 option(LIBRAFT_PRECOMPILE_HEADERS "Precompile common headers, which makes builds faster" ON)
 option(LIBRAFT_WERROR "Treat warnings as errors" OFF)
-option(BUILD_SHARED_LIBS "Build shared libraries" OFF)
+if(PROJECT_IS_TOP_LEVEL)
+  option(BUILD_SHARED_LIBS "Build shared libraries" OFF)
+endif()
 set(LIBRAFT_SANITIZE "" CACHE STRING "Sanitizers: address (with undefined behaviour), thread, or empty for none")
 
 if(LIBRAFT_CORE_ONLY)
@@ -32,12 +40,26 @@ elseif(NOT LIBRAFT_BUILD_TESTKIT)
   endforeach()
 endif()
 
-list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
-include(GNUInstallDirs)
+list(PREPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)  # a parent may have modules with the same names
+if(PROJECT_IS_TOP_LEVEL OR LIBRAFT_INSTALL)
+  include(GNUInstallDirs)
+endif()
 include(platform)
 include(warnings)
 include(sanitizers)
 include(compile_time)
+include(dependencies)
+
+# All folders of libraft see the targets of these packages, and a parent project can still define its own.
+if(NOT LIBRAFT_CORE_ONLY)
+  libraft_find(Threads::Threads Threads REQUIRED)
+  libraft_find_asio()
+  libraft_find(fmt::fmt fmt REQUIRED)
+  libraft_find(OpenSSL::SSL OpenSSL 1.1.1 QUIET)
+endif()
+if(LIBRAFT_BUILD_READABLE OR (LIBRAFT_BUILD_HTTP AND LIBRAFT_BUILD_TOOLS AND NOT WIN32))
+  libraft_find(httplib::httplib httplib REQUIRED)
+endif()
 
 if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

@@ -7,8 +7,9 @@ if(LIBRAFT_UNITY_BUILD)
     set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
   endif()
 
-  # Ninja starts more compilers than the machine has cores, and each can take 2 GiB.
-  if(NOT CMAKE_JOB_POOLS AND NOT CMAKE_JOB_POOL_COMPILE)
+  # Ninja starts more compilers than the machine has cores, and each can take 2 GiB. The pools are global, so a parent
+  # project keeps them to itself.
+  if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_JOB_POOLS AND NOT CMAKE_JOB_POOL_COMPILE)
     cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
     math(EXPR compilers_max "${memory_mib} / 2048")
     if(compilers_max EQUAL 0)

@@ -1,9 +1,7 @@
-# libraft_find_global(target package [version]): like find_package, but makes the target visible in all folders. Every
-# target that links libraft needs it, also in a parent project.
-macro(libraft_find_global target)
+# libraft_find(target package argument...): calls find_package, unless a parent project has defined the target.
+macro(libraft_find target)
   if(NOT TARGET ${target})
-    find_package(${ARGN} REQUIRED)
-    set_target_properties(${target} PROPERTIES IMPORTED_GLOBAL TRUE)
+    find_package(${ARGN})
   endif()
 endmacro()
 
@@ -17,7 +15,6 @@ macro(libraft_find_asio)
       message(FATAL_ERROR "libraft needs standalone Asio 1.22 or newer. Install it (Debian: libasio-dev), or set "
                           "LIBRAFT_CORE_ONLY=ON if you use only libraft::core.")
     endif()
-    set_target_properties(Asio::Asio PROPERTIES IMPORTED_GLOBAL TRUE)
   endif()
 endmacro()
 
@@ -41,15 +38,4 @@ function(libraft_find_rapidjson)
   add_library(libraft_rapidjson INTERFACE)
   target_include_directories(libraft_rapidjson SYSTEM INTERFACE ${RAPIDJSON_INCLUDE_DIRS} ${RapidJSON_INCLUDE_DIRS})
   target_compile_definitions(libraft_rapidjson INTERFACE RAPIDJSON_HAS_STDSTRING=1)
-endfunction()
-
-# Finds OpenSSL, if it is installed, and makes its targets visible in all folders.
-function(libraft_find_openssl)
-  if(TARGET OpenSSL::SSL)
-    return()
-  endif()
-  find_package(OpenSSL 1.1.1 QUIET)
-  if(TARGET OpenSSL::SSL)
-    set_target_properties(OpenSSL::SSL OpenSSL::Crypto PROPERTIES IMPORTED_GLOBAL TRUE)
-  endif()
 endfunction()

@@ -1,7 +1,6 @@
 # The library consists of two parts:
 #   libraft_core  the protocol and the message codec, without dependencies
 #   libraft       the node, which needs Asio, and the storages and transports
-include(dependencies)
 libraft_find_xxhash()
 
 # libraft_sources(variable folder...): sets the variable to all sources in these folders of src.
@@ -71,11 +70,6 @@ if(LIBRAFT_CORE_ONLY)
   include(${PROJECT_SOURCE_DIR}/cmake/install.cmake)
   return()
 endif()
-
-libraft_find_global(Threads::Threads Threads)
-libraft_find_asio()
-libraft_find_global(fmt::fmt fmt)
-libraft_find_openssl()
 
 if(TARGET OpenSSL::SSL)
   option(LIBRAFT_TLS "Build TLS for tcp_transport (needs OpenSSL)" ON)

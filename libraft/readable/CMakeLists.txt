@@ -1,6 +1,5 @@
 # Adapters with human-readable files and messages, for learning and debugging: a storage on JSON files and a transport
 # over HTTP. ClusterSearch is here too, because it needs the same HTTP client.
-libraft_find_global(httplib::httplib httplib)
 libraft_optimize(2)
 
 libraft_library(libraft_readable OUTPUT_NAME raft-cpp-readable EXPORT_NAME readable

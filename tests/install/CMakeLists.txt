@@ -32,6 +32,7 @@ function(install_test name)
 endfunction()
 
 install_test("add_subdirectory builds only the library by default" configure ${CMAKE_CURRENT_BINARY_DIR}/only_library)
+install_test("add_subdirectory changes no global state" parent ${CMAKE_CURRENT_BINARY_DIR}/parent_build)
 # Static and shared libraries consist of the same objects. With the settings of this build, the second build reuses them.
 set(same_settings -DREUSE_OBJECTS_OF=${PROJECT_BINARY_DIR})
 foreach(setting IN ITEMS CMAKE_BUILD_TYPE CMAKE_CXX_FLAGS LIBRAFT_UNITY_BUILD LIBRAFT_PRECOMPILE_HEADERS LIBRAFT_WERROR)

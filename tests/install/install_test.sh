@@ -3,6 +3,7 @@
 #
 #   subdirectory BUILD OPTION...  build and run a project that contains libraft as a folder
 #   configure BUILD               only configure the same project, without options
+#   parent BUILD                  configure a project that has job pools, modules and other global settings of its own
 #   prefix KIND BUILD             install libraft from BUILD and move it to WORK/KIND
 #   tools KIND NAME...            run the installed tools in WORK/KIND
 #   package KIND                  build and run a project that finds libraft in WORK/KIND
@@ -32,6 +33,19 @@ subdirectory() {
 configure() {
   "$CMAKE" -G "$GENERATOR" -S "$SOURCE/tests/install/subdirectory" -B "$1" -DCMAKE_CXX_COMPILER="$CXX" \
     -DLIBRAFT_SOURCE="$SOURCE" "${@:2}"
+}
+
+parent() {
+  local pools commands
+  for pools in property variable; do
+    rm -rf "$1"
+    "$CMAKE" -G "$GENERATOR" -S "$SOURCE/tests/install/parent" -B "$1" -DCMAKE_CXX_COMPILER="$CXX" \
+      -DLIBRAFT_SOURCE="$SOURCE" -DLIBRAFT_BUILD_READABLE=ON -DPOOLS=$pools
+    [ "$GENERATOR" = Ninja ] || continue
+    # Ninja refuses a pool that nobody defines. The program still gets the packages that libraft has found.
+    commands=$(ninja -C "$1" -t commands service)
+    grep -q -- '-o service .*fmt' <<<"$commands"
+  done
 }
 
 install_component() { "$CMAKE" --install "$build" --prefix "$first" --component "$1" >>"$WORK/install-$kind.log"; }

@@ -1,5 +1,3 @@
-libraft_find_global(httplib::httplib httplib)
-
 add_library(raftctl_lib STATIC attributes.cpp backup.cpp backup_source.cpp changes.cpp cluster.cpp commands.cpp
                                download.cpp forget_clients.cpp give_way.cpp groups.cpp host_problems.cpp hosts.cpp
                                options.cpp output.cpp placement.cpp recover.cpp set_aside.cpp survey.cpp verify.cpp
