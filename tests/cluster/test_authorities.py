@@ -21,6 +21,7 @@ ENCODINGS = {
     "UTF-16 without a byte order mark": lambda pem: pem.encode("utf-16-be"),
     "UTF-8 with a byte order mark": lambda pem: pem.encode("utf-8-sig"),
     "indented": lambda pem: textwrap.indent(pem, " \t").encode(),
+    "carriage returns": lambda pem: f"Bag Attributes\n{pem}".replace("\n", "\r").encode(),
     "no line feed at the end": lambda pem: pem.strip().encode(),
     "comments": lambda pem: f"Főtanúsítvány\n{'=' * 70}\n{textwrap.indent(pem, '# ')}{pem}0 more\n\x1a".encode(),
 }

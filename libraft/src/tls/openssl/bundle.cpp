@@ -41,10 +41,11 @@ std::string decode_pem_body(std::string text) {
   return size <= 0 ? std::string() : std::string(bytes.begin(), bytes.begin() + (size - static_cast<int>(padding)));
 }
 
+/// Also turns each kind of line end into a line feed (RFC 7468, §3), because OpenSSL knows no lone carriage return.
 std::string without_indentation(std::string_view lines) {
   std::string text = "\n";
   for (const char c : lines) {
-    if (text.back() != '\n' || !is_pem_blank(c)) text += c;
+    if (text.back() != '\n' || !is_pem_blank(c)) text += c == '\r' ? '\n' : c;
   }
   return text;
 }
@@ -87,8 +88,8 @@ class BundleReader {
     while (skip_blanks()) {
       part_offset_ = bytes_.size() - rest_.size();
       if (take_der(rest_, &d2i_X509, bundle_.certificates) || take_der(rest_, &d2i_X509_CRL, bundle_.lists)) continue;
-      const std::string line =
-          take_text([](std::string_view text) { return text.ends_with('\n') || text == kPemBegin; });
+      const std::string line = take_text(
+          [](std::string_view text) { return text.ends_with('\n') || text.ends_with('\r') || text == kPemBegin; });
       if (line == kPemBegin) {
         read_block();
       } else if (const std::string_view why = why_no_comment(line); !why.empty()) {
