@@ -168,6 +168,52 @@ def test_a_file_with_an_unreadable_list_is_refused_with_the_cause(site, shell):
         assert cause in raftctl(site, "n1/ca.pem", status=2, who=None)
 
 
+def indirect_list(shell, ca, entries):
+    """Returns a list of the CA with this common name, in DER and without a valid signature. Each entry is the common
+    name of the CA that it names, or None."""
+    text = f"""asn1=SEQUENCE:list
+        [list]\nbody=SEQUENCE:body\nalgorithm=SEQUENCE:algorithm\nsignature=BITSTRING:none
+        [algorithm]\nid=OID:ecdsa-with-SHA256
+        [body]\nversion=INT:1\nalgorithm=SEQUENCE:algorithm\nissuer=SEQUENCE:name_{ca}\ntime=UTC:250101000000Z
+        entries=SEQUENCE:entries
+        [entries]\n""" + "".join(f"e{serial}=SEQUENCE:entry{serial}\n" for serial in range(len(entries)))
+    for serial, name in enumerate(entries):
+        text += f"[entry{serial}]\nserial=INT:{serial + 1}\ntime=UTC:250101000000Z\n"
+        text += f"extensions=SEQUENCE:extensions_{name}\n" if name else ""
+    for name in {ca, *entries} - {None}:
+        text += f"""[extensions_{name}]\nfirst=SEQUENCE:extension_{name}
+            [extension_{name}]\nid=OID:certificateIssuer\ncritical=BOOL:true\nvalue=OCTWRAP,SEQUENCE:names_{name}
+            [names_{name}]\nfirst=EXPLICIT:4,SEQUENCE:name_{name}
+            [name_{name}]\nfirst=SETWRAP,SEQUENCE:common_{name}
+            [common_{name}]\nid=OID:commonName\nvalue=UTF8:{name}\n"""
+    (shell.cwd / "list.conf").write_text(text)
+    shell.run("openssl", "asn1parse", "-genconf", "list.conf", "-out", "list.der")
+    return (shell.cwd / "list.der").read_bytes()
+
+
+def test_an_indirect_list_is_refused_and_its_entries_are_not_counted(site, shell):
+    [node] = site.nodes
+    cause = "an indirect revocation list names certificates of another CA"
+    site.start()
+    trust(site, "ca", indirect_list(shell, "signer", [None, "signer", None]))
+    assert admitted(site, "admin") == ["admin"]
+    node.wait_logged("which revoke 3 certificates")
+    assert node.run("--check-config").returncode == 0
+
+    trust(site, "ca", indirect_list(shell, "signer", [None, "other", None, "signer"]))
+    assert admitted(site, "admin") == ["admin"]
+    node.wait_logged(f"the old ones stay in use: KV_TLS_CA is .*{cause}")
+    assert cause in node.run("--check-config").stderr
+    assert cause in raftctl(site, "n1/ca.pem", status=2, who=None)
+
+    node.kill()
+    site.start()
+    node.wait_logged(f"error n1 KV_TLS_CA is .*{cause}")
+    trust(site, "ca", indirect_list(shell, "signer", ["other", None, "signer"]))
+    assert admitted(site, "admin") == ["admin"]
+    node.wait_logged("which revoke 1 certificate")
+
+
 def test_a_node_starts_with_parts_that_have_no_effect_and_names_them(site, shell):
     [node] = site.nodes
     shell.script("make-certificates.sh", "--revoke", site.keys, "admin")

@@ -7,6 +7,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include <fmt/format.h>
 
@@ -56,6 +57,29 @@ X509* false_issuer_of(X509_CRL* list, const Bundle& bundle) {
     named = each.get();
   }
   return named;
+}
+
+/// Counts the entries of an indirect list that concern another authority than its issuer. An entry that names an
+/// authority does so for the following ones too (RFC 5280, §5.3.3), so the list must not be sorted yet.
+std::size_t count_indirect_entries(X509_CRL* list) {
+  STACK_OF(X509_REVOKED)* const entries = X509_CRL_get_REVOKED(list);
+  std::size_t count = 0;
+  bool is_own = true;
+  for (int i = 0; i < sk_X509_REVOKED_num(entries); ++i) {
+    const std::unique_ptr<GENERAL_NAMES, decltype(&GENERAL_NAMES_free)> names(
+        static_cast<GENERAL_NAMES*>(
+            X509_REVOKED_get_ext_d2i(sk_X509_REVOKED_value(entries, i), NID_certificate_issuer, nullptr, nullptr)),
+        &GENERAL_NAMES_free);
+    if (names) is_own = false;
+    for (int k = 0; k < sk_GENERAL_NAME_num(names.get()) && !is_own; ++k) {
+      int type = 0;
+      const void* const name = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names.get(), k), &type);
+      is_own =
+          type == GEN_DIRNAME && X509_NAME_cmp(static_cast<const X509_NAME*>(name), X509_CRL_get_issuer(list)) == 0;
+    }
+    if (!is_own) ++count;
+  }
+  return count;
 }
 
 std::string load_key(SSL_CTX* context, const Bundle& bundle) {
@@ -114,14 +138,21 @@ std::string load_authorities(SSL_CTX* context, const TlsFiles& files, const Pem&
   // The lists come first, so that no authority is trusted without them after a failure.
   for (const auto& list : bundle.lists) {
     if (X509_STORE_add_crl(store, list.get()) != 1) return cannot_use("ca", files.ca, last_reason_of_openssl());
-    if (X509* const issuer = false_issuer_of(list.get(), bundle)) {
+    X509* const issuer = false_issuer_of(list.get(), bundle);
+    if (issuer != nullptr) {
       findings.warnings.push_back(
           partly_used("ca", files.ca,
                       fmt::format("a revocation list of \"{}\" lacks the signature of that CA", holder_of(issuer))));
     }
+    const std::size_t indirect = count_indirect_entries(list.get());
+    if (indirect != 0) {
+      findings.unread = partly_used("ca", files.ca,
+                                    "an indirect revocation list names certificates of another CA than its issuer, "
+                                    "which stay valid. Use a list that their own CA has signed");
+    }
     if (STACK_OF(X509_REVOKED)* const entries = X509_CRL_get_REVOKED(list.get())) {
       sk_X509_REVOKED_sort(entries);  // otherwise the first look-up would, on any thread
-      findings.revocations += static_cast<std::size_t>(sk_X509_REVOKED_num(entries));
+      if (issuer == nullptr) findings.revocations += static_cast<std::size_t>(sk_X509_REVOKED_num(entries)) - indirect;
     }
   }
   for (const auto& each : bundle.certificates) {

@@ -19,7 +19,7 @@ struct Pem {
 };
 
 struct Findings {
-  std::size_t revocations = 0;        ///< the entries of the lists in `ca`
+  std::size_t revocations = 0;        ///< the entries of the lists in `ca` that have an effect
   std::string unread;                 ///< a sentence on a part of `ca` that may hide revocations, or empty
   std::vector<std::string> warnings;  ///< sentences on the other parts that have no effect
 };
