@@ -166,7 +166,7 @@ def test_groups_are_created_moved_and_deleted_and_mistakes_change_nothing(hosts)
             (["create-groups", "100-9000"], 1, "Raise `groups_max`"), (["move", 6, 1, 2], 1, "has a replica"),
             (["move", 80, 1, 4], 1, "no group 80"), (["move", "6-7", 1, 4], 1, "one group"),
             (["move", 6, 9, 2], 1, "no host 9"),
-            (["move", 6, "x", 4], 1, "must be a number"), (["remove-host", 9], 1, "no host 9"),
+            (["move", 6, "x", 4], 1, "is not a number"), (["remove-host", 9], 1, "no host 9"),
             (["add-host", 5, hosts[4].url], 1, "leads to host 4"), (["add-host", 5, "ftp://x"], 1, "http://host:port"),
             (["recover", 80], 1, "No survivor for group 80"), (["rebalance", "--group", 1], 2, "takes no --group")]:
         assert sentence in first.raftctl(*words, status=status)

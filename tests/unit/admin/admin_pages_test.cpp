@@ -215,7 +215,7 @@ TEST_CASE("the pages refuse a change that they could misread") {
              contains_text(R"("changed":false,"message":"\"n9\" is no member, so nothing has changed.")"));
   CHECK(node.status().configuration.voters.size() == 3);
 
-  const char* const added = R"({"id":"4","raftUrl":"host-4:7000","role":"Learner","replaces":null,"note":1})";
+  const char* const added = R"({"id":"4","raftUrl":"host-4:7000","role":"Learner","replaces":null})";
   CHECK(pages.respond("POST", "/raft/members", "", added).status == 200);
   CHECK(node.status().configuration.learners == std::vector<Peer>{{{4}, "host-4:7000"}});
 }

@@ -40,8 +40,9 @@ TEST_CASE("a plan that could be misread is refused") {
   for (const std::string& body :
        {std::string("{}"), std::string("["), std::string(R"({"answering":[1],"lost":[],"groups":"","recoveries":[]})"),
         with("7"), with("[7]"), with(R"([{"survivor":"1"}])"), with(R"([{"placement":true,"groups":"1"}])"),
-        with(R"([{"groups":"1,024"}])"), with(R"([{"groups":"1","survivor":1}])"),
-        with(R"([{"groups":"1-3"},{"groups":"3"}])"), with(R"([{"groups":"1"},{"groups":"2-1000001"}])")}) {
+        with(R"([{"groups":"1,024"}])"), with(R"([{"groups":"1","survivors":"1"}])"),
+        with(R"([{"groups":"1","survivor":1}])"), with(R"([{"groups":"1-3"},{"groups":"3"}])"),
+        with(R"([{"groups":"1"},{"groups":"2-1000001"}])")}) {
     CAPTURE(body);
     ChangeRequest asked(labels, {});
     static_cast<void>(read_plan(body, asked));

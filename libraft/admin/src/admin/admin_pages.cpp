@@ -2,6 +2,7 @@
 
 #include "admin/attribute_pages.hpp"
 #include "admin/audit.hpp"
+#include "admin/change_request.hpp"
 #include "admin/downloads.hpp"
 #include "admin/explain.hpp"
 #include "admin/health.hpp"
@@ -46,6 +47,8 @@ class AdminPages::Impl {
     std::string_view method;
     std::string_view path;
     HttpReply (Impl::*answer)(const HttpRequest&) const;
+    admin::Body body = admin::Body::none;
+    const char* parameters = "group, cluster";  ///< of the query; a GET may have any
   };
   static constexpr std::size_t kPages = 20;
   static const std::array<Page, kPages> pages;
@@ -63,8 +66,10 @@ class AdminPages::Impl {
   [[nodiscard]] HttpReply answer_if_allowed(const Page& page, const HttpRequest& request) const {
     downloads_.end_idle();
     if (auto refused = refusal_of_others(request)) return *std::move(refused);
-    if (page.method == "GET" || may_change(request)) return (this->*page.answer)(request);
-    return admin::refusal_of_change(options_, request);
+    if (page.method == "GET") return (this->*page.answer)(request);
+    if (!may_change(request)) return admin::refusal_of_change(options_, request);
+    if (auto refused = admin::refusal_of_unknown(request, page.parameters, page.body)) return *std::move(refused);
+    return (this->*page.answer)(request);
   }
 
   /// As readyz(), but needs no thread while it waits.
@@ -221,19 +226,19 @@ const std::array<AdminPages::Impl::Page, AdminPages::Impl::kPages> AdminPages::I
     {"GET", "/ui", &Impl::ui},
     {"GET", "/raft/status", &Impl::status},
     {"GET", "/raft/members", &Impl::members},
-    {"POST", "/raft/members", &Impl::add},
-    {"DELETE", "/raft/members", &Impl::remove},
+    {"POST", "/raft/members", &Impl::add, admin::Body::fields},
+    {"DELETE", "/raft/members", &Impl::remove, admin::Body::none, "id, group, cluster"},
     {"POST", "/raft/cancel", &Impl::cancel},
-    {"POST", "/raft/transfer", &Impl::transfer},
-    {"POST", "/raft/attributes", &Impl::update},
+    {"POST", "/raft/transfer", &Impl::transfer, admin::Body::fields},
+    {"POST", "/raft/attributes", &Impl::update, admin::Body::fields},
     {"GET", "/raft/options", &Impl::options},
-    {"POST", "/raft/options", &Impl::set_options},
+    {"POST", "/raft/options", &Impl::set_options, admin::Body::fields},
     {"POST", "/raft/snapshot", &Impl::snapshot},
     {"POST", "/raft/verify", &Impl::verify},
     {"POST", "/raft/forget-clients", &Impl::forget_clients},
-    {"POST", "/raft/backup", &Impl::begin_backup},
-    {"POST", "/raft/backup/piece", &Impl::backup_piece},
-    {"DELETE", "/raft/backup", &Impl::end_backup},
+    {"POST", "/raft/backup", &Impl::begin_backup, admin::Body::none, "consistency, group, cluster"},
+    {"POST", "/raft/backup/piece", &Impl::backup_piece, admin::Body::none, "id, offset, group, cluster"},
+    {"DELETE", "/raft/backup", &Impl::end_backup, admin::Body::none, "id, group, cluster"},
 }};
 
 AdminPages::AdminPages(RaftNode& node, AdminOptions options)

@@ -5,14 +5,32 @@
 #include <libraft/http/typed_input.hpp>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace libraft::admin {
 
 using readable::in_lower_case;
 using readable::in_quotes;
+
+std::optional<readable::HttpReply> refusal_of_unknown(const readable::HttpRequest& request, std::string_view parameters,
+                                                      Body body) {
+  const std::vector<std::string> known = readable::split_list(parameters);
+  for (const auto& [name, value] : request.query) {
+    if (std::find(known.begin(), known.end(), name) != known.end()) continue;
+    return readable::error_reply(
+        400, "bad_query",
+        fmt::format("The parameter {} is unknown. The known ones are: {}.", in_quotes(name), fmt::join(known, ", ")));
+  }
+  if (body == Body::fields || readable::unwrapped(request.body).empty()) return std::nullopt;
+  const Labels labels(nullptr);
+  ChangeRequest asked(labels, {});
+  asked.read_body(request.body, {});
+  return asked.refusal();
+}
 
 ChangeRequest::ChangeRequest(const Labels& labels, const Configuration& members) : labels_(labels) {
   const Membership goal = members.goal.value_or(Membership{});
@@ -22,17 +40,24 @@ ChangeRequest::ChangeRequest(const Labels& labels, const Configuration& members)
   }
 }
 
-void ChangeRequest::read_body(std::string_view body, std::initializer_list<std::string_view> fields) {
+void ChangeRequest::read_body(std::string_view body, std::initializer_list<std::string_view> fields,
+                              const readable::json::ReadLimits& limits) {
   std::string problem;
-  auto value = readable::json::parse_members(body, fields, problem);
+  auto value = readable::json::parse(body, problem, limits);
   if (!value) return refuse("bad_json", "The body is " + problem + ".");
   if (value->object() == nullptr) return refuse("bad_json", "The body is not a JSON object.");
-  for (const readable::json::Member& member : *value->object()) {
-    const auto is_meant = [&](std::string_view field) { return in_lower_case(field) == in_lower_case(member.name); };
-    const std::string_view field = *std::find_if(fields.begin(), fields.end(), is_meant);
-    if (field != member.name) refuse("bad_json", fmt::format("Write the field {} as {}.", member.name, field));
-  }
+  allow_only(*value, fields);
   body_ = *std::move(value);
+}
+
+void ChangeRequest::allow_only(const readable::json::Value& object, std::initializer_list<std::string_view> fields) {
+  if (object.object() == nullptr) return;
+  for (const readable::json::Member& member : *object.object()) {
+    if (std::find(fields.begin(), fields.end(), member.name) != fields.end()) continue;
+    const std::string known = fields.size() == 0 ? "This request has no fields."
+                                                 : fmt::format("The known ones are: {}.", fmt::join(fields, ", "));
+    return refuse("bad_json", fmt::format("The field {} is unknown. {}", in_quotes(member.name), known));
+  }
 }
 
 bool ChangeRequest::has(std::string_view field) const {
@@ -68,7 +93,7 @@ ChangeRequest::Node ChangeRequest::node(const std::string& name) {
     if (labels_.text(member) == name) return {member, true};
   }
   const auto id = labels_.id(name, members_);
-  if (!id) refuse("bad_id", "The id must be a number in quotes, such as \"4\".");
+  if (!id) refuse("bad_id", fmt::format("The id {} is not a number from 1 on. {}", in_quotes(name), known_ids()));
   if (id && std::find(members_.begin(), members_.end(), *id) != members_.end()) return {*id, true};
   const std::string plain = in_lower_case(readable::unwrapped(name));
   for (const NodeId member : members_) {
@@ -77,6 +102,12 @@ ChangeRequest::Node ChangeRequest::node(const std::string& name) {
                                  in_quotes(labels_.text(member))));
   }
   return {id.value_or(NodeId{}), false};
+}
+
+std::string ChangeRequest::known_ids() const {
+  std::string list;
+  for (const NodeId member : std::set<NodeId>(members_.begin(), members_.end())) list += ", " + labels_.text(member);
+  return list.empty() ? "This node knows no members." : fmt::format("The known ids are: {}.", list.substr(2));
 }
 
 Peer ChangeRequest::new_node(const AdminOptions& options) {

@@ -8,6 +8,7 @@
 #include <libraft/http/http_server.hpp>
 #include <libraft/http/json.hpp>
 
+#include <cstddef>
 #include <cstdint>
 #include <initializer_list>
 #include <optional>
@@ -16,6 +17,14 @@
 #include <vector>
 
 namespace libraft::admin {
+
+/// Whether an endpoint reads fields from the body of a request.
+enum class Body { none, fields };
+
+/// Refuses a request whose query has another parameter than `parameters`, a list such as "id, offset". With
+/// Body::none, it also refuses each field of the body. The caller would believe that these had an effect.
+[[nodiscard]] std::optional<readable::HttpReply> refusal_of_unknown(const readable::HttpRequest& request,
+                                                                    std::string_view parameters, Body body);
 
 /// The first mistake is kept as refusal(), and later results are then meaningless.
 class ChangeRequest {
@@ -28,8 +37,12 @@ class ChangeRequest {
 
   ChangeRequest(const Labels& labels, const Configuration& members);
 
-  /// Reads a JSON object that may have these fields. Ignores others, unless only their letter case differs.
-  void read_body(std::string_view body, std::initializer_list<std::string_view> fields);
+  /// Reads a JSON object that may have these fields, and refuses any other.
+  void read_body(std::string_view body, std::initializer_list<std::string_view> fields,
+                 const readable::json::ReadLimits& limits = {.values_max = kValuesMax});
+  [[nodiscard]] const readable::json::Value& body() const { return body_; }
+  /// Refuses the request if an object within its body has another field than these.
+  void allow_only(const readable::json::Value& object, std::initializer_list<std::string_view> fields);
   /// Returns false if the field is missing or null.
   [[nodiscard]] bool has(std::string_view field) const;
   /// Returns a field. Empty if it is missing or null. `word` names the error.
@@ -39,6 +52,8 @@ class ChangeRequest {
   /// Returns the groups of a list such as "1-64,70", which may be empty.
   [[nodiscard]] std::vector<GroupId> groups(std::string_view list);
   [[nodiscard]] Node node(const std::string& name);
+  /// Returns a sentence that lists the members.
+  [[nodiscard]] std::string known_ids() const;
   /// Returns the node of the fields `id` and `raftUrl`, and remembers its name. Read all other fields before.
   [[nodiscard]] Peer new_node(const AdminOptions& options);
 
@@ -46,6 +61,9 @@ class ChangeRequest {
   [[nodiscard]] const std::optional<readable::HttpReply>& refusal() const { return refusal_; }
 
  private:
+  /// Far more than a flat object needs. It bounds the memory for a body that has something else.
+  static constexpr std::size_t kValuesMax = 1024;
+
   const Labels& labels_;
   std::vector<NodeId> members_;  // also those that are joining or leaving
   readable::json::Value body_;

@@ -2,6 +2,7 @@
 
 #include "admin/attribute_pages.hpp"
 #include "admin/audit.hpp"
+#include "admin/change_request.hpp"
 #include "admin/host_json.hpp"
 #include "admin/labels.hpp"
 #include "admin/metrics_text.hpp"
@@ -153,6 +154,7 @@ class HostPages::Impl {
   }
 
   [[nodiscard]] Reply change_all_groups(const Request& request) const {
+    if (auto refused = admin::refusal_of_unknown(request, "group", admin::Body::fields)) return *std::move(refused);
     if (request.path == "/raft/attributes") return admin::update_member(host_, labels_, options_, request);
     return admin::change_options(
         request, [this](const LiveOptions& change, std::string* reason) { return host_.set_options(change, reason); },

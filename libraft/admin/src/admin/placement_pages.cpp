@@ -43,10 +43,12 @@ std::vector<GroupId> some_groups_in(ChangeRequest& asked) {
   return groups;
 }
 
-NodeId host_in(ChangeRequest& asked, std::string_view field) {
-  const std::string name = asked.text(field, "bad_id");
-  if (name.empty()) asked.refuse("bad_id", fmt::format("The field {} is missing.", field));
-  return asked.node(name).id;
+NodeId host_in(PlacementPages::Call& call, std::string_view field) {
+  const std::string name = call.asked.text(field, "bad_id");
+  if (name.empty()) call.asked.refuse("bad_id", fmt::format("The field {} is missing.", field));
+  const ChangeRequest::Node host = call.asked.node(name);
+  call.names_unknown_host = call.names_unknown_host || !host.is_member;  // the placement may know it by now
+  return host.id;
 }
 
 }  // namespace
@@ -116,6 +118,9 @@ std::string PlacementPages::status_json() const {
 }
 
 HttpReply PlacementPages::carry_out(const Change& change, const HttpRequest& request) const {
+  if (auto refused = refusal_of_unknown(request, "waitMs, begun", Body::fields)) return *std::move(refused);
+  const std::string begun = request.parameter("begun", "false");
+  if (begun != "true" && begun != "false") return error_reply(400, "bad_query", "`begun` must be true or false.");
   Configuration hosts;
   hosts.voters = host_.members();
   for (const PlacedHost& host : placement_.status().hosts) hosts.voters.push_back({host.id, host.address});
@@ -123,7 +128,7 @@ HttpReply PlacementPages::carry_out(const Change& change, const HttpRequest& req
   if (!wait_ms) return error_reply(400, "bad_query", "The parameter waitMs must be a whole number.");
   const std::chrono::milliseconds wait(static_cast<std::int64_t>(std::min(*wait_ms, kWaitMaxMs)));
   Call call{{labels_, hosts}, {.timeout = std::min(options_.timeout, wait)}};
-  call.options.only_waits = request.parameter("begun") == "true";
+  call.options.only_waits = begun == "true";
   const std::error_code error = (this->*change.run)(request.body.empty() ? "{}" : request.body, call);
   if (call.asked.refusal()) return *call.asked.refusal();
   if (call.reply) return *std::move(call.reply);
@@ -138,7 +143,8 @@ HttpReply PlacementPages::carry_out(const Change& change, const HttpRequest& req
   }
   if (error == errc::stopped || error == errc::interrupted) return error_reply(503, "unavailable", message);
   if (error == errc::no_majority) return error_reply(503, "no_majority", message);
-  return error_reply(409, error == errc::cancelled ? "cancelled" : "impossible", message);
+  if (error == errc::cancelled) return error_reply(409, "cancelled", message);
+  return error_reply(409, "impossible", call.names_unknown_host ? message + ' ' + call.asked.known_ids() : message);
 }
 
 std::error_code PlacementPages::create(std::string_view body, Call& call) const {
@@ -160,8 +166,8 @@ std::error_code PlacementPages::move(std::string_view body, Call& call) const {
   call.asked.read_body(body, {"groups", "from", "to"});
   const std::vector<GroupId> groups = some_groups_in(call.asked);
   if (groups.size() > 1) call.asked.refuse("bad_groups", "A move concerns one group.");
-  const NodeId from = host_in(call.asked, "from");
-  const NodeId to = host_in(call.asked, "to");
+  const NodeId from = host_in(call, "from");
+  const NodeId to = host_in(call, "to");
   if (call.asked.refusal()) return {};
   const std::error_code error = placement_.move_replica({groups.front(), from, to}, call.options, &call.reason);
   for (const PlacedGroup& each : placement_.status().groups) {
@@ -180,7 +186,7 @@ std::error_code PlacementPages::add_host(std::string_view body, Call& call) cons
 
 std::error_code PlacementPages::remove_host(std::string_view body, Call& call) const {
   call.asked.read_body(body, {"id"});
-  const NodeId host = host_in(call.asked, "id");
+  const NodeId host = host_in(call, "id");
   if (call.asked.refusal()) return {};
   const std::error_code error = placement_.remove_host(host, call.options, &call.reason);
   for (const PlacedHost& each : placement_.status().hosts) {
@@ -220,14 +226,14 @@ std::error_code PlacementPages::cancel(std::string_view body, Call& call) const 
 
 std::error_code PlacementPages::begin_maintenance(std::string_view body, Call& call) const {
   call.asked.read_body(body, {"id"});
-  const NodeId host = host_in(call.asked, "id");
+  const NodeId host = host_in(call, "id");
   if (call.asked.refusal()) return {};
   return placement_.begin_maintenance(host, call.options, &call.reason);
 }
 
 std::error_code PlacementPages::end_maintenance(std::string_view body, Call& call) const {
   call.asked.read_body(body, {"id"});
-  const NodeId host = host_in(call.asked, "id");
+  const NodeId host = host_in(call, "id");
   if (call.asked.refusal()) return {};
   return placement_.end_maintenance(host, call.options, &call.reason);
 }

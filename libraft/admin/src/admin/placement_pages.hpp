@@ -26,6 +26,7 @@ class PlacementPages {
     std::string reason = {};
     std::optional<readable::HttpReply> reply = {};  ///< replaces the usual one
     bool has_begun = false;                         ///< the placement shows the operation, so a repeat only has to wait
+    bool names_unknown_host = false;
   };
   struct Change {
     std::string_view path;

@@ -46,14 +46,6 @@ void write_recoveries(readable::json::Writer& out, const RecoveryPlan& plan, con
   out.end_array();
 }
 
-/// ChangeRequest keeps no arrays.
-Value with_arrays(std::string_view body, ChangeRequest& asked) {
-  std::string problem;
-  auto value = readable::json::parse(body, problem);
-  if (!value) asked.refuse("bad_json", "The body is " + problem + ".");
-  return std::move(value).value_or(Value());
-}
-
 const readable::json::Array& array_in(const Value& object, std::string_view field, ChangeRequest& asked) {
   static const readable::json::Array kEmpty;
   const Value* const value = object.find(field);
@@ -86,6 +78,7 @@ RecoveryOptions recovery_options_in(const Value& object, ChangeRequest& asked) {
 }
 
 void read_recovery(const Value& element, ChangeRequest& asked, std::vector<GroupRecovery>& into) {
+  asked.allow_only(element, {"placement", "groups", "survivor", "reason"});
   const Value* const flag = element.find("placement");
   const bool is_placement = flag != nullptr && flag->boolean() != nullptr && *flag->boolean();
   const std::string* const list = element.find_string("groups");
@@ -121,17 +114,18 @@ std::string plan_json(const RecoveryPlan& plan, const Labels& labels) {
 }
 
 RecoveryOptions read_recovery_options(std::string_view body, ChangeRequest& asked) {
-  asked.read_body(body, {"groups", "alive", "timeoutMs"});
-  return recovery_options_in(with_arrays(body, asked), asked);
+  asked.read_body(body, {"groups", "alive", "timeoutMs"}, readable::json::ReadLimits());
+  return recovery_options_in(asked.body(), asked);
 }
 
 RecoveryPlan read_plan(std::string_view body, ChangeRequest& asked) {
-  asked.read_body(body, {"answering", "lost", "recoveries", "groups", "alive", "timeoutMs"});
+  asked.read_body(body, {"ok", "answering", "lost", "recoveries", "groups", "alive", "timeoutMs"},
+                  readable::json::ReadLimits());
   for (const char* const field : {"answering", "lost", "recoveries", "groups"}) {
     if (asked.has(field)) continue;
     asked.refuse("bad_plan", fmt::format("The field {} is missing. Send the answer of plan-recovery.", field));
   }
-  const Value object = with_arrays(body, asked);
+  const Value& object = asked.body();
   RecoveryPlan plan{
       hosts_in(object, "answering", asked), hosts_in(object, "lost", asked), {}, recovery_options_in(object, asked)};
   for (const Value& element : array_in(object, "recoveries", asked)) {

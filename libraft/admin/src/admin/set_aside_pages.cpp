@@ -1,6 +1,7 @@
 #include "admin/set_aside_pages.hpp"
 
 #include "admin/audit.hpp"
+#include "admin/change_request.hpp"
 #include "admin/host_json.hpp"
 #include "admin/replies.hpp"
 
@@ -23,10 +24,10 @@ using readable::HttpRequest;
 
 const std::array<SetAsidePages::Page, 5> SetAsidePages::pages{{
     {"GET", kListPath, &SetAsidePages::list, false},
-    {"POST", "/raft/set-aside/backup", &SetAsidePages::begin_backup, true},
-    {"POST", "/raft/set-aside/backup/piece", &SetAsidePages::backup_piece, false},
-    {"DELETE", "/raft/set-aside/backup", &SetAsidePages::end_backup, false},
-    {"POST", "/raft/set-aside/discard", &SetAsidePages::discard, true},
+    {"POST", "/raft/set-aside/backup", &SetAsidePages::begin_backup, true, "replica"},
+    {"POST", "/raft/set-aside/backup/piece", &SetAsidePages::backup_piece, false, "id, offset"},
+    {"DELETE", "/raft/set-aside/backup", &SetAsidePages::end_backup, false, "id"},
+    {"POST", "/raft/set-aside/discard", &SetAsidePages::discard, true, "replica, force"},
 }};
 
 HttpReply SetAsidePages::answer(const HttpRequest& request) {
@@ -35,13 +36,18 @@ HttpReply SetAsidePages::answer(const HttpRequest& request) {
     is_path = is_path || page.path == request.path;
     if (page.path != request.path || page.method != request.method) continue;
     const bool is_allowed = request.method == "GET" || may_change(options_, request);
-    if (is_allowed && !page.is_audited) return (this->*page.answer)(request);
+    if (is_allowed && !page.is_audited) return answer_if_understood(page, request);
     const AuditedAction action(options_.audit_logger, request);
-    HttpReply reply = is_allowed ? (this->*page.answer)(request) : refusal_of_change(options_, request);
+    HttpReply reply = is_allowed ? answer_if_understood(page, request) : refusal_of_change(options_, request);
     action.end(reply);
     return reply;
   }
   return no_page_reply(is_path);
+}
+
+HttpReply SetAsidePages::answer_if_understood(const Page& page, const HttpRequest& request) {
+  auto refused = request.method == "GET" ? std::nullopt : refusal_of_unknown(request, page.parameters, Body::none);
+  return refused ? *std::move(refused) : (this->*page.answer)(request);
 }
 
 HttpReply SetAsidePages::list(const HttpRequest& request) {

@@ -21,7 +21,8 @@ class SetAsidePages {
     const char* method;
     std::string_view path;
     readable::HttpReply (SetAsidePages::*answer)(const readable::HttpRequest& request);
-    bool is_audited;  ///< the request that begins a backup stands for its pieces
+    bool is_audited;              ///< the request that begins a backup stands for its pieces
+    const char* parameters = "";  ///< of the query; a GET may have any
   };
   static const std::array<Page, 5> pages;
 
@@ -34,6 +35,7 @@ class SetAsidePages {
   void end_idle_backups() { downloads_.end_idle(); }
 
  private:
+  readable::HttpReply answer_if_understood(const Page& page, const readable::HttpRequest& request);
   readable::HttpReply list(const readable::HttpRequest& request);
   readable::HttpReply begin_backup(const readable::HttpRequest& request);
   readable::HttpReply backup_piece(const readable::HttpRequest& request) { return downloads_.piece(request); }
