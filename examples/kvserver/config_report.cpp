@@ -5,7 +5,6 @@
 #include <libraft/tls.hpp>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 namespace kvserver {
 namespace {
@@ -25,15 +24,15 @@ void print_line(fmt::format_string<Args...> line, Args&&... args) {
 }  // namespace
 
 std::string peers_text(const Config& config) {
-  if (config.peers.empty()) return "none";
-  std::vector<std::string> shown;
-  shown.reserve(config.peers.size());
-  for (const Member& peer : config.peers) shown.push_back(fmt::format("{} ({})", peer.name, peer.raft_url));
-  return fmt::format("{}", fmt::join(shown, ", "));
+  std::string text;
+  for (const Member& peer : config.peers) text += fmt::format(", {} ({})", peer.name, peer.raft_url);
+  return text.empty() ? "none" : text.substr(2);
 }
 
 std::vector<std::string> warnings_of(const Config& config) {
   std::vector<std::string> warnings = unknown_variables();
+  const char* const source = config.is_cluster_named ? "KV_CLUSTER" : "NODE_ID or PEER_IDS";
+  if (const auto found = libraft::readable::lookalike_warning(source, config.cluster)) warnings.push_back(*found);
   if (config.is_bound_elsewhere() && !config.tls) {
     warnings.push_back(fmt::format(
         "KV_BIND is {}: anyone who can connect to the {} port {} controls the cluster. Allow only the other "

@@ -164,3 +164,21 @@ def test_the_log_says_who_the_node_is_and_what_it_found(cluster):
     cluster.start_nodes([node])
     node.wait_logged(" warning n1 KV_BIND is ")
     assert not re.search(" (debug|info) n1 ", node.log())
+
+
+def test_a_cluster_name_that_looks_like_another_one_gets_a_warning_and_keeps_its_id(cluster, server):
+    for name, cause, cluster_id in [("my shop", None, "de99dc891f2321d2"),
+                                    ("caf\xe9", None, "4c83dbd5f29d367f"),
+                                    ("my\xa0shop", "a no-break space (U+00A0)", "0467bfcac9b411a0"),
+                                    ("cafe\u0301", "a decomposed accent (U+0301)", "8096ed5108ffb3a1"),
+                                    ("my\u2009shop", "an unusual space (U+2009)", "bd22f68353bb0985"),
+                                    ("\ufeffshop", "an invisible character (U+FEFF)", "096ea7492b9a750b"),
+                                    ("caf\udce9", r"invalid UTF-8 (\xe9)", "f8ff58fcba2a97c3")]:
+        report = server(0, "--check-config", KV_CLUSTER=name).stdout
+        assert re.findall("KV_CLUSTER contains (.*?), so", report) == ([cause] if cause else []), name
+        assert f"cluster   {cluster_id} " in report, name
+    assert "NODE_ID or PEER_IDS contains a no-break" in server(0, "--check-config", NODE_ID="n\xa01", PEER_IDS="n2",
+                                                               PEERS="localhost:1").stdout
+    assert "contains" not in server(0, "--check-config").stdout
+    [node] = cluster.start(1, env=QUICK | {"KV_CLUSTER": "my\xa0shop"})
+    node.wait_logged("warning .*KV_CLUSTER contains a no-break space")

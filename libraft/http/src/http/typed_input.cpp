@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdint>
 
 namespace libraft::readable {
 namespace {
@@ -21,6 +22,20 @@ std::string_view without_space(std::string_view text) {
 
 bool is_ascii_control(char c) {
   return static_cast<unsigned char>(c) < 0x20 || c == 0x7f;
+}
+
+/// Returns an empty text for a character that people see for what it is.
+std::string_view kind_of_lookalike(char32_t code) {
+  const auto is_in = [code](char32_t first, char32_t last) { return code >= first && code <= last; };
+  if (code == 0xa0 || code == 0x2007 || code == 0x202f) return "a no-break space";
+  if (code == '\t' || code == 0x1680 || is_in(0x2000, 0x200a) || code == 0x205f || code == 0x3000)
+    return "an unusual space";
+  // The combining diacritical marks, and the voicing marks of kana.
+  if (is_in(0x300, 0x36f) || is_in(0x3099, 0x309a)) return "a decomposed accent";
+  if (is_in(0x1100, 0x11ff)) return "a decomposed Hangul syllable";
+  // The soft hyphen, the joiners and the variation selectors.
+  const bool is_invisible = code == 0xad || is_in(0x200c, 0x200d) || is_in(0xfe00, 0xfe0f);
+  return is_invisible || (code != '\n' && base::is_control(code)) ? "an invisible character" : "";
 }
 
 }  // namespace
@@ -80,6 +95,22 @@ std::string node_name_problem(std::string_view name) {
   if (std::any_of(name.begin(), name.end(), is_ascii_control)) return problem("contains a control character");
   if (!json::is_valid_utf8(name)) return problem("is not valid UTF-8");
   return {};
+}
+
+std::optional<std::string> lookalike_warning(std::string_view setting, std::string_view value) {
+  while (!value.empty()) {
+    const base::Character character = base::first_character(value);
+    const std::string_view kind = character.is_valid ? kind_of_lookalike(character.code) : "invalid UTF-8";
+    if (!kind.empty()) {
+      const std::string which = character.is_valid ? fmt::format("U+{:04X}", static_cast<std::uint32_t>(character.code))
+                                                   : printable(value.substr(0, 1));
+      return fmt::format(
+          "{} contains {} ({}), so it gives another id than a text that looks the same. All nodes need the same bytes.",
+          setting, kind, which);
+    }
+    value.remove_prefix(character.bytes);
+  }
+  return std::nullopt;
 }
 
 }  // namespace libraft::readable

@@ -41,6 +41,13 @@ namespace libraft::readable {
 /// A name has 1 to 128 bytes of UTF-8 without the control characters of ASCII, and can name a folder.
 [[nodiscard]] LIBRAFT_EXPORT std::string node_name_problem(std::string_view name);
 
+/// Returns a sentence about the first character of `value` that makes it look like another text: an unusual space, an
+/// invisible character, an accent that is a character of its own, or invalid UTF-8. The sentence begins with `setting`.
+///
+/// Use it for a text whose hash is an id, as with cluster_id_of(). Line feeds do not count.
+[[nodiscard]] LIBRAFT_EXPORT std::optional<std::string> lookalike_warning(std::string_view setting,
+                                                                          std::string_view value);
+
 /// @}
 
 }  // namespace libraft::readable
