@@ -9,6 +9,8 @@
 #include <string>
 #include <utility>
 
+inline constexpr int kRowBytesMax = 10'000'000;
+
 // Returns the name and the number of arguments of each function that is not known to be deterministic. The clock is
 // that of the command, and the counters begin anew with each connection.
 inline std::set<std::pair<std::string, int>> unsafe_functions() {
@@ -52,6 +54,6 @@ inline void guard(sqlite3* database) {
   sqlite3_drop_modules(database, virtual_tables.data());
   sqlite3_progress_handler(
       database, 10'000'000, [](void*) { return 1; }, nullptr);
-  sqlite3_limit(database, SQLITE_LIMIT_LENGTH, 10'000'000);
+  sqlite3_limit(database, SQLITE_LIMIT_LENGTH, kRowBytesMax);
   sqlite3_db_config(database, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);  // nobody can damage the file
 }

@@ -1,5 +1,6 @@
 // A replicated SQLite database. docs/using/examples.md explains it, and shows how to run and use it.
 #include "guard.hpp"
+#include "import_check.hpp"
 
 #include <libraft/admin/admin_pages.hpp>
 #include <libraft/http/http_server.hpp>
@@ -95,7 +96,8 @@ std::error_code copy(const Database& from, const Database& to) {
   throw std::runtime_error(sqlite3_errmsg(to.get()));
 }
 
-// The state that the cluster replicates. The table "raft" contains the last executed entry of the log.
+// The state that the cluster replicates. The table "raft" contains the last executed entry of the log. After an
+// import, it also has the column "foreign_keys", so that all nodes enforce those from the same entry on.
 class ReplicatedDatabase final : public libraft::StateMachine, private libraft::DurableState {
  public:
   explicit ReplicatedDatabase(const std::string& file) : file_(file), database_(open(file)) {
@@ -104,6 +106,8 @@ class ReplicatedDatabase final : public libraft::StateMachine, private libraft::
   void apply(libraft::ApplyBatch& batch) override {
     static CommandClock clock;
     const std::string set_applied = "UPDATE raft SET applied = ";
+    const int enforces_keys =
+        std::stoi(run(database_, "SELECT sum(name = 'foreign_keys') FROM pragma_table_info('raft')"));
     for (auto& command : batch) {
       std::string sql(command.command());
       clock.unix_time = command.time().time_since_epoch() / std::chrono::seconds(1);
@@ -115,6 +119,8 @@ class ReplicatedDatabase final : public libraft::StateMachine, private libraft::
       // In a new connection, nothing depends on earlier commands, which a restarted node does not execute again.
       const Database database = open(file_, clock.zName);
       run(database, "BEGIN; " + set_applied + std::to_string(command.id().index.value));
+      // Not earlier, because a key of a client that refers to the table "raft" would fail that update.
+      sqlite3_db_config(database.get(), SQLITE_DBCONFIG_ENABLE_FKEY, enforces_keys, nullptr);
       command.reply(execute(database, sql));
     }
     run(database_, set_applied + std::to_string(batch.last().index.value));
@@ -173,8 +179,21 @@ void import_database(const std::string& file) {
   }
   std::filesystem::remove_all("sqlite-1.tmp");  // an earlier attempt may have left it
   std::filesystem::create_directory("sqlite-1.tmp");
+  // A connection that only reads skips the CHECK constraints. The search would miss them, and VACUUM could fail.
+  const std::string writable = "sqlite-1.tmp/copy";
+  if (const auto error = copy(original, open(writable))) throw std::system_error(error, writable);
+  const std::string parts = unusable_parts(open(writable).get(), open(writable).get());
+  if (!parts.empty()) {
+    std::filesystem::remove_all("sqlite-1.tmp");
+    throw std::runtime_error("The service cannot use these parts of " + file + ":\n" + parts +
+                             "It has no pragmas, and only built-in functions that give the same result on each node. "
+                             "Change a copy of the file, and import that.");
+  }
   // A node can restore only a database with the default page size.
-  run(original, "PRAGMA page_size = " + run(open(":memory:"), "PRAGMA page_size") + "; VACUUM INTO 'sqlite-1.tmp/db'");
+  const std::string page_size = run(open(":memory:"), "PRAGMA page_size");
+  run(open(writable), "PRAGMA page_size = " + page_size + "; VACUUM INTO 'sqlite-1.tmp/db'");
+  std::filesystem::remove(writable);
+  run(open("sqlite-1.tmp/db"), "CREATE TABLE raft AS SELECT 0 AS applied, 1 AS foreign_keys");
 
   ReplicatedDatabase filled("sqlite-1.tmp/db");
   std::string reason;

@@ -182,6 +182,64 @@ def test_the_database_starts_from_an_ordinary_file_and_leaves_it_unchanged(shell
     wait_until(lambda: all_have("7|old\n8|new\n"), "all nodes have both rows")
 
 
+def test_the_import_names_each_part_that_would_not_work_as_in_sqlite(shell):
+    shell.need("replicated_sqlite")
+    for number, (sql, problem) in enumerate([
+            ("CREATE TABLE t (i INTEGER PRIMARY KEY AUTOINCREMENT)", "t: it has AUTOINCREMENT"),
+            ("CREATE VIRTUAL TABLE t USING fts5 (x)", "t: it is a virtual table"),
+            ("CREATE TABLE t (x DEFAULT (hex(randomblob(8))))", "t: .*randomblob"),
+            ("CREATE TABLE t (x CHECK (x != random()))", "t: .*random"),
+            ("CREATE TABLE t (x CHECK (own(x)))", "own"),
+            ("CREATE TABLE t (x COLLATE own)", "collation sequence: own"),
+            ("CREATE TABLE t (x, y); CREATE TRIGGER g AFTER UPDATE OF y ON t BEGIN SELECT own(1); END", "t: .*own"),
+            ("CREATE VIEW v AS SELECT sqlite_version()", "v: .*sqlite_version"),
+            ("CREATE VIEW v AS SELECT * FROM dbstat", "v: .*dbstat"),
+            ("CREATE VIEW v AS SELECT * FROM pragma_database_list", "v: not authorized"),
+            ('CREATE TABLE "a ""b" (raft)', 'a "b: .*raft is prohibited'),
+            ("CREATE TABLE t (x REFERENCES gone)", "t: .*gone"),
+            ("CREATE TABLE p (x PRIMARY KEY); CREATE TABLE t (x REFERENCES p); INSERT INTO t VALUES (1)",
+             "t: a row violates a foreign key"),
+            (f"CREATE TABLE t (x); INSERT INTO t (rowid) VALUES ({2**63 - 1})", "t: a row has the highest id"),
+            ("CREATE TABLE t AS SELECT zeroblob(6000000), zeroblob(4000000)", "t: a row has 10000000 bytes or more"),
+            ("CREATE TABLE t (x, y); CREATE INDEX i ON t (x); INSERT INTO t VALUES (1, 2); PRAGMA writable_schema = ON;"
+             "UPDATE sqlite_master SET sql = 'CREATE INDEX i ON t (y)' WHERE name = 'i'", "missing from index i")]):
+        with closing(sqlite3.connect(shell.cwd / f"{number}.db")) as old:
+            old.create_function("own", 1, abs)
+            old.create_collation("own", lambda *_: 0)
+            old.executescript(sql)
+        assert re.search(problem, shell.run("replicated_sqlite", "--import", f"{number}.db", status=1)), sql
+        assert not (shell.cwd / "sqlite-1").exists()
+
+
+def test_the_triggers_and_foreign_keys_of_an_imported_file_work_on_all_nodes(shell):
+    def execute(statement):
+        return service.post(2, "execute", statement)
+
+    shell.need("replicated_sqlite")
+    with closing(sqlite3.connect(shell.cwd / "old.db")) as old:
+        old.executescript("""
+            CREATE TABLE ships (name TEXT PRIMARY KEY, built DEFAULT CURRENT_TIMESTAMP) WITHOUT ROWID;
+            CREATE TABLE crew (name COLLATE NOCASE CHECK (name != ''), ship REFERENCES ships ON DELETE CASCADE,
+                               initial AS (substr(name, 1, 1)));
+            CREATE TABLE cargo (ship REFERENCES ships DEFERRABLE INITIALLY DEFERRED);
+            CREATE VIEW roll AS SELECT name, ship FROM crew;
+            CREATE TRIGGER hire INSTEAD OF INSERT ON roll BEGIN
+              INSERT OR IGNORE INTO ships (name) VALUES (new.ship); INSERT INTO crew VALUES (new.name, new.ship); END;
+            INSERT INTO roll VALUES ('luffy', 'merry'); UPDATE crew SET rowid = 7;
+            CREATE TABLE former (i INTEGER PRIMARY KEY AUTOINCREMENT); DROP TABLE former; ANALYZE""")
+    shell.run("replicated_sqlite", "--import", "old.db")
+    service = Service(shell, "replicated_sqlite", 8020, "--join")
+    wait_until(lambda: service.status(1).get("mayFail") == 1, "the other nodes are voters")
+    assert execute("INSERT INTO roll VALUES ('nami', 'sunny'); DELETE FROM ships WHERE name = 'merry'").status == 200
+    for statement in ("INSERT INTO crew VALUES ('zoro', 'lost')", "INSERT INTO cargo VALUES ('lost')"):
+        assert execute(statement).text == "FOREIGN KEY constraint failed\n"
+    assert "not authorized" in execute("CREATE TABLE u (i INTEGER PRIMARY KEY AUTOINCREMENT)").text
+    assert execute("CREATE TABLE t (x REFERENCES raft (applied))").status == 200
+    assert execute("INSERT INTO cargo VALUES ('sunny')").status == 200, "that key stops no node"
+    for number in NUMBERS:
+        assert service.post(number, "query", "SELECT rowid, * FROM crew").text == "8|nami|sunny|n\n"
+
+
 def test_empty_nodes_that_start_before_the_imported_one_join_it(shell):
     with closing(sqlite3.connect(shell.cwd / "old.db")) as old:
         old.executescript("CREATE TABLE t (x); INSERT INTO t VALUES ('old')")
