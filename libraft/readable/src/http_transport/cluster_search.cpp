@@ -38,9 +38,10 @@ std::unique_ptr<httplib::ClientImpl> client_of([[maybe_unused]] const SearchOpti
 }
 
 /// The command for an administrator, because with TLS only requests from the machine of a member are accepted.
-std::string command_of(const std::string& url, const NamedMember& self) {
-  return fmt::format("curl -X POST {}/raft/members -d '{{\"id\":\"{}\",\"raftUrl\":\"{}\"}}'", url, self.name,
-                     self.raft_url);
+std::string command_of(const std::string& url, std::string_view body) {
+  std::string quoted;  // an apostrophe of a name would end the quotes of the shell
+  for (const char c : body) quoted += c == '\'' ? std::string("\\u0027") : std::string(1, c);
+  return fmt::format("curl -X POST {}/raft/members -d '{}'", url, quoted);
 }
 
 std::optional<Sighting> look_at(const SearchOptions& options, const std::string& url) {
@@ -116,7 +117,7 @@ void ClusterSearch::ask_to_join(const NamedMember& self, const std::function<boo
     if (reply && (reply->status == 200 || reply->status == 202)) return;
     std::string problem = reply ? reply->body : to_string(reply.error());
     if (reply && reply->status == 403) {
-      problem += ". Run this command on the machine of a member: " + command_of(options_.join, self);
+      problem += ". Run this command on the machine of a member: " + command_of(options_.join, request);
     }
     std::string ignored;
     const auto body = reply && reply->status == 409 ? json::parse(reply->body, ignored) : std::nullopt;
