@@ -1,5 +1,6 @@
 #include <libraft/http/settings.hpp>
 
+#include "base/text/edit_distance.hpp"
 #include "platform/process.hpp"
 
 #include <libraft/http/http_server.hpp>
@@ -10,24 +11,9 @@
 
 #include <algorithm>
 #include <charconv>
-#include <numeric>
 
 namespace libraft::readable {
 namespace {
-
-/// Returns the Levenshtein distance.
-std::size_t edit_distance(std::string_view from, std::string_view to) {
-  std::vector<std::size_t> row(to.size() + 1);
-  std::iota(row.begin(), row.end(), std::size_t{0});
-  for (const char letter : from) {
-    std::size_t diagonal = row[0]++;
-    for (std::size_t i = 1; i < row.size(); ++i) {
-      const std::size_t replaced = diagonal + (letter == to[i - 1] ? 0 : 1);
-      diagonal = std::exchange(row[i], std::min({replaced, row[i] + 1, row[i - 1] + 1}));
-    }
-  }
-  return row.back();
-}
 
 /// Returns the name in lower case and without its prefix, because people also confuse the prefixes.
 std::string stem_of(std::string_view name, const std::vector<std::string_view>& prefixes) {
@@ -131,7 +117,7 @@ std::vector<std::string> unknown_variables(const char* const* environment, const
     const std::string stem = stem_of(name, prefixes);
     const bool is_set = name.size() < variable.size() && !unwrapped(variable.substr(name.size() + 1)).empty();
     if (!is_set || stem.size() == name.size() || std::find(known.begin(), known.end(), name) != known.end()) continue;
-    const auto distance = [&](std::string_view to) { return edit_distance(stem, stem_of(to, prefixes)); };
+    const auto distance = [&](std::string_view to) { return base::edit_distance(stem, stem_of(to, prefixes)); };
     const auto nearest = std::min_element(known.begin(), known.end(),
                                           [&](auto one, auto other) { return distance(one) < distance(other); });
     sentences.push_back(fmt::format("{} is unknown, and has no effect. Did you mean {}?", printable(name), *nearest));
