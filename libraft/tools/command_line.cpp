@@ -2,6 +2,7 @@
 
 #include "base/parse_number.hpp"
 #include "base/printable.hpp"
+#include "base/text/edit_distance.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -19,12 +20,19 @@ namespace {
 
 constexpr int kUsage = 2;
 
+/// The name of an option has its unit. Returns a sentence that tells it, or an empty text.
+std::string unit_advice(std::string_view name) {
+  if (name.ends_with("-ms")) return " Give milliseconds, without a unit.";
+  if (name.find("-bytes-per-second") != std::string_view::npos) return " Give bytes per second, without a unit.";
+  return name.find("-bytes") != std::string_view::npos ? " Give bytes, without a unit." : "";
+}
+
 // CLI11 accepts -1 as a large unsigned number, truncates numbers that are too large, and accepts "nan".
-CLI::Validator whole_number_from(std::uint64_t least) {
-  const auto judge = [least](const std::string& text) -> std::string {
+CLI::Validator whole_number_from(std::uint64_t least, const std::string& advice) {
+  const auto judge = [least, advice](const std::string& text) -> std::string {
     const auto number = base::parse_number<std::uint64_t>(text);
     if (number && *number >= least) return {};
-    return fmt::format("\"{}\" is not a whole number from {} to {}.", text, least, ~std::uint64_t{0});
+    return fmt::format("\"{}\" is not a whole number from {} to {}.{}", text, least, ~std::uint64_t{0}, advice);
   };
   return CLI::Validator(judge, "", "whole_number");
 }
@@ -84,6 +92,7 @@ std::vector<std::string> with_empty_values(const CLI::App* command, std::vector<
     if (option_in(command, word) == nullptr) {
       const auto named = command->get_subcommands([&word](const CLI::App* one) { return one->check_name(word); });
       if (!named.empty()) command = named.front();
+      if (command->get_require_subcommand_min() > 0 && CLI::detail::to_lower(word) == "help") words[i] = "--help";
     } else if (word.find('=') == word.size() - 1) {
       words[i].pop_back();
       if (value_after(command, words[i]).empty()) throw CLI::ArgumentMismatch(words[i] + " takes no empty value.");
@@ -98,10 +107,55 @@ std::vector<std::string> with_empty_values(const CLI::App* command, std::vector<
   return words;
 }
 
+/// Returns a question that names the commands which the user may have meant.
+std::string nearest_commands(const CLI::App& program, const std::string& typed) {
+  const std::string word = CLI::detail::to_lower(typed);
+  std::string nearest;
+  std::vector<std::string> containing;
+  for (const CLI::App* command : program.get_subcommands({})) {
+    const std::string& name = command->get_name();
+    if (nearest.empty() || base::edit_distance(word, name) < base::edit_distance(word, nearest)) nearest = name;
+    if (word.size() > 2 && name.find(word) != std::string::npos) containing.push_back(name);
+  }
+  if (containing.empty() || base::edit_distance(word, nearest) <= 1) containing = {nearest};
+  return fmt::format("Did you mean '{}'?", fmt::join(containing, "' or '"));
+}
+
+/// Returns the message of an error, with the help of the argument that is missing.
+std::string message_of(const CLI::ParseError& error, const CLI::App& program) {
+  for (const CLI::App* command : program.get_subcommands()) {
+    for (const CLI::Option* option : command->get_options()) {
+      if (error.what() == option->get_name() + " is required")
+        return fmt::format("{}: {}.", error.what(), option->get_description());
+    }
+  }
+  return error.what();
+}
+
 }  // namespace
 
 struct CommandLine::App : CLI::App {
   using CLI::App::App;
+
+  /// Throws if one of the words is an option that the program or its command refuses.
+  void check_refusals(const std::vector<std::string>& words) const {
+    const App* command = this;
+    std::vector<std::string> names;
+    for (std::size_t i = 1; i < words.size() && words[i] != "--"; ++i) {
+      const auto named = command->get_subcommands([&](const CLI::App* one) { return one->check_name(words[i]); });
+      if (!named.empty()) command = static_cast<const App*>(named.front());
+      names.push_back(words[i].substr(0, words[i].find('=')));
+      if (!value_after(command, words[i]).empty()) ++i;
+    }
+    for (const std::string& name : names) {
+      for (const App* const owner : {command, this}) {
+        const auto found = owner->refusals.find(name);
+        if (found != owner->refusals.end()) throw CLI::ArgumentMismatch(found->second);
+      }
+    }
+  }
+
+  std::map<std::string, std::string> refusals;  ///< the advice for each option
 };
 
 CommandLine::CommandLine(const std::string& about) : app_(std::make_shared<App>(about)) {
@@ -115,6 +169,11 @@ CommandLine::~CommandLine() = default;
 
 void CommandLine::flag(const char* name, bool& is_set, const std::string& help) {
   app_->add_flag(name, is_set, help);
+}
+
+void CommandLine::file(const char* name, std::string& value, const std::string& help) {
+  text(name, value, help, Empty::allowed);
+  app_->get_option(name)->type_name("FILE");
 }
 
 void CommandLine::choice(const char* name, std::string& value, const std::vector<std::string>& choices,
@@ -137,6 +196,14 @@ void CommandLine::duration(const char* name, double& value_s, const std::string&
 
 void CommandLine::argument(const char* name, std::string& value, const std::string& help) {
   app_->add_option(name, value, help)->required()->check(not_empty());
+}
+
+void CommandLine::require(const char* name) {
+  app_->get_option(name)->required();
+}
+
+void CommandLine::refuse(const char* name, const std::string& advice) {
+  app_->refusals[name] = advice;
 }
 
 CommandLine CommandLine::command(const char* name, const std::string& help) {
@@ -162,7 +229,9 @@ void CommandLine::take_whole_number(const char* name, const std::string& help, s
   const auto take_text = [take = std::move(take)](const std::string& text) {
     take(*base::parse_number<std::uint64_t>(text));
   };
-  app_->add_option_function<std::string>(name, take_text, help)->check(whole_number_from(least))->type_name("N");
+  app_->add_option_function<std::string>(name, take_text, help)
+      ->check(whole_number_from(least, unit_advice(name)))
+      ->type_name("N");
 }
 
 void CommandLine::take_number(const char* name, const std::string& help, double least,
@@ -174,6 +243,7 @@ void CommandLine::take_number(const char* name, const std::string& help, double 
 std::optional<int> CommandLine::parse(int argc, const char* const* argv) {
   try {
     const std::vector<std::string> words = with_empty_values(app_.get(), {argv, argv + argc});
+    app_->check_refusals(words);
     std::vector<const char*> pointers(words.size());
     std::transform(words.begin(), words.end(), pointers.begin(), [](const std::string& word) { return word.c_str(); });
     app_->parse(static_cast<int>(pointers.size()), pointers.data());
@@ -182,9 +252,11 @@ std::optional<int> CommandLine::parse(int argc, const char* const* argv) {
         app_->parsed() && app_->get_require_subcommand_min() > 0 && app_->get_subcommands().empty();
     if (error.get_exit_code() == 0) return app_->exit(error);
     const std::vector<std::string> rest = app_->remaining();
-    mistake_ = escaped(!lacks_command ? std::string(error.what())
+    mistake_ = escaped(!lacks_command ? message_of(error, *app_)
                        : rest.empty() ? "A command is missing."
                                       : fmt::format("'{}' is not a command.", rest.front()));
+    if (lacks_command && !rest.empty() && !rest.front().starts_with('-'))
+      mistake_ += ' ' + nearest_commands(*app_, rest.front());
     fmt::print(stderr, "{}\nRun with --help {}.\n", mistake_,
                lacks_command ? "to see the commands" : "for more information");
     return kUsage;

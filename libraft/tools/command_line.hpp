@@ -32,6 +32,9 @@ class CommandLine {
     take_text(name, help, empty, [&value](const std::string& given) { value = given; });
   }
 
+  /// Takes the name of a file, which may be empty. The help shows the type FILE.
+  void file(const char* name, std::string& value, const std::string& help);
+
   /// Takes one of `choices`, in any letter case.
   void choice(const char* name, std::string& value, const std::vector<std::string>& choices, const std::string& help);
 
@@ -53,11 +56,17 @@ class CommandLine {
   /// A required argument without an option name. For an optional one, call text() with a name without dashes.
   void argument(const char* name, std::string& value, const std::string& help);
 
+  /// Makes an argument that was declared before a required one.
+  void require(const char* name);
+
+  /// Answers an option that people expect here with `advice`. A command may refuse an option of the program.
+  void refuse(const char* name, const std::string& advice);
+
   /// Adds a command, such as `status` in `raftctl status`. Use the result to declare its own options and arguments.
   [[nodiscard]] CommandLine command(const char* name, const std::string& help);
 
   /// Fills in the values. If this returns a number, the program must exit with it: 0 after --help, 2 after an error.
-  /// The message was printed already.
+  /// The message was printed already. In the place of a command, `help` means --help.
   [[nodiscard]] std::optional<int> parse(int argc, const char* const* argv);
 
   /// Returns the message of the error that parse() has printed.

@@ -1,4 +1,4 @@
-"""Empty values and times with units in the arguments of the tools and in the parameters of a read."""
+"""Empty values, units and mistakes in the arguments of the tools and in the parameters of a read."""
 
 import json
 import shlex
@@ -7,6 +7,7 @@ import time
 import pytest
 
 from harness import QUICK, wait_until
+from harness.sharded import start_hosts
 
 
 @pytest.fixture
@@ -61,3 +62,46 @@ def test_a_maximum_age_in_another_unit_is_refused(cluster):
         assert (reply.status, reply.json["error"]) == (400, "bad_max_age"), name
     for name in ("maxAgeMs", "maxAgents"):
         assert node.request("GET", f"/get?key=a&{name}=5").json["value"] == "value"
+
+
+@pytest.mark.label("unit")
+def test_the_answer_to_a_wrong_word_names_the_right_one(shell):
+    shell.need("raftctl")
+    for line, advice in [
+            ("status --json", "Use -o json."), ("--json", "Use -o json."),
+            ("maintenance", "Did you mean 'begin-maintenance' or 'end-maintenance'?"),
+            ("set_aside", "Did you mean 'set-aside'?"), ("member list", "Did you mean 'members'?"),
+            ("stauts", "Did you mean 'status'?"),
+            ("set-replicas 1-3 --replicas 3", "as in 'raftctl set-replicas 1-3 5'"),
+            ("set-replicas 1-3", "count is required: the voters of each group."),
+            ("restore file --group 46", "name them with --groups"), ("--group=46 restore file", "with --groups"),
+            ("recover --group 5", "Name the groups in its first argument."),
+            ("delete-groups --groups 5", "Name the groups in its first argument."),
+            ("set-options --election-timeout-ms 2s", "Give milliseconds, without a unit."),
+            ("set-options --snapshot-after-bytes 64MiB", "Give bytes, without a unit."),
+            ("set-options --scrub-bytes-per-second 1M", "Give bytes per second, without a unit.")]:
+        assert advice in shell.run("raftctl", *line.split(), status=2), line
+    assert "set-replicas [OPTIONS] groups count\n" in shell.run("raftctl", "set-replicas", "--help")
+    assert shell.run("raftctl", "help") == shell.run("raftctl", "--help")
+    assert shell.run("raftctl", "help", "recover") == shell.run("raftctl", "recover", "--help")
+
+
+def test_a_command_for_hosts_names_its_counterpart_for_a_single_group(raftctl):
+    for line, advice in [("restore file", "'kvserver --restore FILE'"), ("restore -", "'kvserver --restore FILE'"),
+                         ("recover all", "'kvserver --recover'"), ("give-way all", "'kvserver --give-way'"),
+                         ("add-host 2 localhost:1", "'raftctl add'"), ("remove-host 2", "'raftctl remove'")]:
+        assert advice in raftctl(line, 1), line
+    assert "help is not a member" in raftctl("remove help", 1)
+    assert "the new metadata" in raftctl("set-member n1 --metadata --json")
+
+
+def test_hosts_answer_a_wrong_command_or_id_with_the_right_one(sandbox, shell):
+    host = start_hosts(shell, 2, 1)[0]
+    for line, status, advice in [
+            ("remove 2", 1, "'raftctl remove-host'"), ("add 3 localhost:1", 1, "'raftctl add-host'"),
+            ("replace 2 3 localhost:1", 1, "'raftctl add-host', and then 'raftctl remove-host'"),
+            ("end-maintenance host2", 1, 'The id "host2" is not a number from 1 on. The known ids are: 1, 2.'),
+            ("begin-maintenance 9", 1, "The known ids are: 1, 2."),
+            ("end-maintenance ' 2 '", 0, "Host 2 is not in maintenance."),
+            ("restore - --groups 46", 2, "Hosts read no pipe."), ("restore /dev/stdin", 2, "Hosts read no pipe.")]:
+        assert advice in host.raftctl(*shlex.split(line), status=status), line

@@ -69,12 +69,14 @@ def test_a_plan_changes_nothing_and_is_refused_if_other_hosts_answer(shell):
     for host in (second, third):
         host.process.crash()
 
-    shown = json.loads(first.raftctl("recover", "all", "--dry-run", "-o", "json"))
+    output, notice = first.raftctl("recover", "all", "--dry-run", "-o", "json").splitlines()
+    assert "It takes three election timeouts" in notice
+    shown = json.loads(output)
     assert (shown["ok"], shown["withoutSurvivor"], shown["lost"]) == (True, "", ["2", "3"])
     assert [(each.get("groups"), each["survivor"]) for each in shown["recoveries"]] == [(None, "1"), ("46,50", "1")]
 
-    plan = json.dumps(shown | {"groups": "", "answering": ["1", "2"], "lost": ["3"]}).encode()
-    assert first.ask("POST", "/raft/placement/apply-recovery", plan).is_error(409, "plan_outdated")
+    plan = json.dumps({"recoveries": shown["recoveries"], "groups": "", "answering": ["1", "2"], "lost": ["3"]})
+    assert first.ask("POST", "/raft/placement/apply-recovery", plan.encode()).is_error(409, "plan_outdated")
     second.start("sharded", "--join")
     assert second.wait_read("color") == "before"
     assert [len(replica["peers"]) for replica in first.replicas().values()] == [2, 2]

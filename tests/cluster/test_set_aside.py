@@ -51,6 +51,8 @@ def test_a_list_with_a_thousands_separator_deletes_no_group(shell):
             assert "Write 1024 for one group" in host.raftctl(command, typed, status=2)
     assert host.ask("POST", "/raft/placement/delete-groups", b'{"groups": "1,024"}').is_error(400, "bad_groups")
     assert host.page("/raft/placement")["running"] == "1,24,1024"
+    assert "2 groups on all hosts, for good: 1, 234" in at_terminal(host, "delete-groups", "1,234", answer="n\n",
+                                                                    status=1)
 
 
 def test_at_a_terminal_each_command_that_destroys_data_asks_first(shell):
@@ -68,6 +70,7 @@ def test_at_a_terminal_each_command_that_destroys_data_asks_first(shell):
     second.process.crash()
     plan, _, result = at_terminal(first, "recover", "all", answer="yes\n").partition("[y/N]")
     assert "taken for lost: 2" in plan and "will lack the acknowledged writes" in plan and "has recovered" in result
+    assert re.findall(r"'raftctl ([a-z-]+)'", result) == ["add-host", "remove-host", "rebalance"]
 
     second.start("sharded", *addresses(1, 2), "--join")
     replica = second.wait_set_aside(46)["id"]

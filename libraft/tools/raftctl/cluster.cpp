@@ -1,6 +1,7 @@
 #include "cluster.hpp"
 
 #include "base/printable.hpp"
+#include "json/base64.hpp"
 #include "output.hpp"
 #include "platform/signals.hpp"
 #include "tls/client.hpp"
@@ -163,7 +164,14 @@ bool Node::is_foreign_to(const Node& other) const {
 std::string text_in(const json::Value& object, std::string_view name) {
   const json::Value* const member = object.find(name);
   const std::string* const text = member == nullptr ? nullptr : member->string();
-  return text == nullptr ? std::string() : libraft::base::printable(*text);
+  if (text == nullptr) return {};
+  // Writer::bytes() marks a text that is not UTF-8 with the member that follows it.
+  const json::Object& members = *object.object();
+  const auto is_marked = [name](const json::Member& one, const json::Member& next) {
+    return one.name == name && next.name == "encoding";
+  };
+  const bool is_encoded = std::adjacent_find(members.begin(), members.end(), is_marked) != members.end();
+  return libraft::base::printable(is_encoded ? libraft::readable::base64_decode(*text).value_or(*text) : *text);
 }
 
 std::uint64_t number_in(const json::Value& object, std::string_view name) {

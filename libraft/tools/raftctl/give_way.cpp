@@ -57,7 +57,8 @@ std::vector<HostView> named_hosts(std::vector<HostView> side, const std::string&
   if (means_all(typed)) return side;
   std::vector<HostView> named;
   for (const std::string& id : libraft::readable::split_list(typed, ", \t\r\n")) {
-    const auto found = std::find_if(side.begin(), side.end(), [&id](const HostView& host) { return host.id == id; });
+    const auto found =
+        std::find_if(side.begin(), side.end(), [&id](const HostView& host) { return host.is_named(id); });
     if (found == side.end())
       throw Failure(kNotDone,
                     fmt::format("The cluster of the endpoints has no host {}.", libraft::readable::in_quotes(id)));

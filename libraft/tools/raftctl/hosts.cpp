@@ -39,8 +39,11 @@ void require_an_answer(const std::vector<HostView>& endpoints) {
     problems +=
         fmt::format("  {} {}\n", host.url, host.answer.status == 0 ? host.answer.body : "is not a host of groups");
   }
-  throw Failure(kNotDone, "No host answers:\n" + problems +
-                              "Name the URL of a host that runs with --endpoints or RAFTCTL_ENDPOINTS.");
+  const std::string text =
+      "No host answers:\n" + problems + "Name the URL of a host that runs with --endpoints or RAFTCTL_ENDPOINTS.";
+  const auto is_node = [](const HostView& host) { return host.answer.status == 404; };
+  if (std::any_of(endpoints.begin(), endpoints.end(), is_node)) throw NeedsHosts(kNotDone, text);
+  throw Failure(kNotDone, text);
 }
 
 bool has_met(const HostView& host, const HostView& stranger) {
@@ -177,6 +180,15 @@ class HostSearch {
 
 }  // namespace
 
+bool HostView::is_named(const std::string& typed) const {
+  const auto is_own_number = [&](const json::Value& member) {
+    return text_in(member, "id") == id && member.find("number") != nullptr &&
+           std::to_string(number_in(member, "number")) == typed;
+  };
+  const json::Array& members = list_in(summary, "members");
+  return id == typed || std::any_of(members.begin(), members.end(), is_own_number);
+}
+
 std::vector<HostView> look_at_hosts(const Cluster& cluster, const std::vector<std::string>& urls, std::uint64_t limit) {
   std::vector<std::future<HostView>> asked(urls.size());
   std::transform(urls.begin(), urls.end(), asked.begin(), [&cluster, limit](const std::string& url) {
@@ -204,6 +216,17 @@ std::vector<HostView> hosts_for_all_groups(const Cluster& cluster) {
   Hosts hosts = find_hosts(cluster, endpoints, 0);
   write_text(stderr, remarks_on_strangers(hosts));
   return std::move(hosts.present);
+}
+
+std::vector<std::string> host_ids(const Cluster& cluster) {
+  std::set<std::string> ids;
+  for (const HostView& host : look_at_hosts(cluster, cluster.urls(), 0)) {
+    if (!host.answers()) continue;
+    for (const json::Value& member : list_in(host.summary, "members")) ids.insert(text_in(member, "id"));
+    const json::Value placement = placement_of(cluster, host.url);
+    for (const json::Value& placed : list_in(placement, "hosts")) ids.insert(text_in(placed, "id"));
+  }
+  return {ids.begin(), ids.end()};
 }
 
 std::vector<std::string> urls_of_hosts(const Cluster& cluster) {

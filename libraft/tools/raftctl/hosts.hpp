@@ -23,8 +23,15 @@ struct HostView {
   [[nodiscard]] bool answers() const { return summary.find("groups") != nullptr; }
   /// Returns true for a host of release 0.11.0 or earlier, which plans no recovery and sets nothing aside.
   [[nodiscard]] bool is_old() const { return summary.find("setAside") == nullptr; }
+  /// Returns true if `typed` is the id of the host, or the number of a host whose id is a name.
+  [[nodiscard]] bool is_named(const std::string& typed) const;
   [[nodiscard]] bool is_contradicted() const { return is_set_in(summary, "contradicted"); }
   [[nodiscard]] ClusterIdentity cluster() const { return {text_in(summary, "cluster"), text_in(summary, "founder")}; }
+};
+
+/// An endpoint answers, but none is a host of many groups.
+struct NeedsHosts : Failure {
+  using Failure::Failure;
 };
 
 /// Asks all URLs at the same time, because each host that is down costs some seconds. Each host lists at most `limit`
@@ -38,11 +45,13 @@ struct Hosts {
   std::vector<HostView> strangers = {};  ///< the others name them, but their groups belong to another cluster
 };
 
-/// Follows the members of the groups from the `endpoints` on, of which one must answer. Throws Failure otherwise.
-/// If the endpoints include strangers, the cluster is that of most of them.
+/// Follows the members of the groups from the `endpoints` on, of which one must answer. Throws NeedsHosts or Failure
+/// otherwise. If the endpoints include strangers, the cluster is that of most of them.
 [[nodiscard]] Hosts find_hosts(const Cluster& cluster, const std::vector<HostView>& endpoints, std::uint64_t limit);
 /// Returns the hosts if the endpoints are hosts and no group is named, and otherwise nothing. Throws as find_hosts().
 [[nodiscard]] std::vector<HostView> hosts_for_all_groups(const Cluster& cluster);
+/// Returns the ids of the hosts that the endpoints know, silent ones too. It asks no other host.
+[[nodiscard]] std::vector<std::string> host_ids(const Cluster& cluster);
 /// Returns the URLs of all hosts that answer. It is empty if no endpoint is a host.
 [[nodiscard]] std::vector<std::string> urls_of_hosts(const Cluster& cluster);
 /// Returns the hosts that answer and have a placement, the endpoints first. Throws Failure if there is none.

@@ -17,7 +17,9 @@
 //     cluster   finds the leader and sends requests
 #include "command_line.hpp"
 #include "commands.hpp"
+#include "hosts.hpp"
 #include "output.hpp"
+#include "survey.hpp"
 
 #include <libraft/http/settings.hpp>
 #include <libraft/http/typed_input.hpp>
@@ -48,6 +50,8 @@ using raftctl::write_text;
 
 constexpr std::chrono::seconds kWatchInterval{1};
 constexpr std::chrono::duration<double> kCompletionTimeout{1};
+/// The exit status of `__complete` that lets the shell offer files. No name in the output can imitate it.
+constexpr int kCompleteFiles = 4;
 
 struct Settings {
   std::string endpoints = "localhost:9080,localhost:9081,localhost:9082,localhost:9083";
@@ -105,6 +109,18 @@ const std::map<std::string, Action> kPlacementActions{
     {"discard-set-aside", raftctl::discard_set_aside},
 };
 
+/// What to do if a command for a single group meets hosts, or one for hosts meets a single group.
+const std::map<std::string, std::string> kCounterparts{
+    {"add", "To add a host to the cluster, use 'raftctl add-host'."},
+    {"remove", "To remove a host from the cluster, use 'raftctl remove-host'."},
+    {"replace", "To replace a host, use 'raftctl add-host', and then 'raftctl remove-host'."},
+    {"add-host", "To add a node to a single group, use 'raftctl add'."},
+    {"remove-host", "To remove a node from a single group, use 'raftctl remove'."},
+    {"restore", "The program of a node restores a single group, as in 'kvserver --restore FILE'."},
+    {"recover", "The program of a node recovers a single group, as in 'kvserver --recover'."},
+    {"give-way", "The program of a node lets it leave a single group, as in 'kvserver --give-way'."},
+};
+
 void declare_placement(CommandLine& line, Arguments& given) {
   (void)line.command("placement", "Show the hosts and the groups that the placement knows, and its moves");
   CommandLine create = line.command("create-groups", "Create groups on the hosts with the fewest replicas");
@@ -124,6 +140,8 @@ void declare_placement(CommandLine& line, Arguments& given) {
   CommandLine resize = line.command("set-replicas", "Change the number of voters of groups");
   resize.argument("groups", given.groups, "a list such as 1-64,70, or 'all'");
   resize.whole_number("count", given.replicas, "the voters of each group", 1);
+  resize.require("count");
+  resize.refuse("--replicas", "'set-replicas' takes the count as an argument, as in 'raftctl set-replicas 1-3 5'.");
   (void)line.command("cancel-moves", "End the rebalance and all removals of hosts, and take their moves back");
   line.command("begin-maintenance", "Keep leaders and new replicas away from a host, and never replace it")
       .argument("host", given.node, "the id of the host");
@@ -132,6 +150,7 @@ void declare_placement(CommandLine& line, Arguments& given) {
   restore.argument("file", given.file, "the backup, on the machine of the first endpoint");
   restore.text("--groups", given.chosen_groups,
                "restore only these groups, also if they have no quorum or were deleted");
+  restore.refuse("--group", "'restore' takes no --group. To restore only some groups, name them with --groups.");
   for (CommandLine* const command : {&create, &restore}) {
     command->whole_number("--replicas", given.replicas, "the voters of each group (default: 3)", 1);
   }
@@ -139,6 +158,11 @@ void declare_placement(CommandLine& line, Arguments& given) {
       line.command("recover", "Recover groups that have lost their majority for good; this can lose writes");
   recover.argument("groups", given.groups, "a list such as 1-64,70, or 'all'; groups with a quorum stay as they are");
   recover.flag("--dry-run", given.is_dry_run, "only show the plan");
+  for (CommandLine* const command : {&create, &erase, &move, &resize, &recover}) {
+    for (const char* const name : {"--group", "--groups"}) {
+      command->refuse(name, fmt::format("This command takes no {}. Name the groups in its first argument.", name));
+    }
+  }
   CommandLine give_way = line.command("give-way", "Let hosts set their data aside, and join the cluster of a stranger");
   give_way.argument("hosts", given.node,
                     "their ids, separated by commas, or 'all' that share the cluster of the endpoints");
@@ -179,15 +203,13 @@ void declare(CommandLine& line, Settings& settings) {
       "URLs of one or more nodes, separated by commas (default: the variable RAFTCTL_ENDPOINTS, or the ports 9080 "
       "to 9083 of this machine)",
       CommandLine::Empty::allowed);
-  line.text("--cacert", settings.tls.ca,
-            "use TLS, and trust the CAs in this file (default: the variable RAFTCTL_CACERT)",
-            CommandLine::Empty::allowed);
-  line.text("--cert", settings.tls.certificate, "use TLS with this certificate (default: the variable RAFTCTL_CERT)",
-            CommandLine::Empty::allowed);
-  line.text("--key", settings.tls.key, "the private key of the certificate (default: the variable RAFTCTL_KEY)",
-            CommandLine::Empty::allowed);
+  line.file("--cacert", settings.tls.ca,
+            "use TLS, and trust the CAs in this file (default: the variable RAFTCTL_CACERT)");
+  line.file("--cert", settings.tls.certificate, "use TLS with this certificate (default: the variable RAFTCTL_CERT)");
+  line.file("--key", settings.tls.key, "the private key of the certificate (default: the variable RAFTCTL_KEY)");
   line.whole_number("--group", settings.group, "on hosts of many groups, the group to show or change", 1);
   line.choice("-o,--output", settings.output, {"table", "json"}, "print text for people, or JSON (default: table)");
+  line.refuse("--json", "There is no option --json. Use -o json.");
   line.duration("--timeout", settings.timeout_s, "give up after this time, such as 10, 10s or 2m (default: 30 seconds)",
                 0.1);
 
@@ -228,8 +250,21 @@ void declare(CommandLine& line, Settings& settings) {
   declare_placement(line, given);
 }
 
-/// Prints what a shell can offer for the last word.
-void complete(const CommandLine& line, Settings settings, const std::vector<std::string>& words) {
+/// Returns the nodes or the hosts that an argument with this name can stand for.
+std::vector<std::string> ids_for(const std::string& argument, const Settings& settings) {
+  if (argument == "node") {
+    try {
+      return raftctl::member_names(settings.cluster());
+    } catch (const raftctl::NeedsGroup&) {
+      return raftctl::host_ids(settings.cluster());
+    }
+  }
+  const bool is_host = argument == "host" || argument == "hosts" || argument == "from" || argument == "to";
+  return is_host ? raftctl::host_ids(settings.cluster()) : std::vector<std::string>();
+}
+
+/// Prints what a shell can offer for the last word. Returns the exit status.
+int complete(const CommandLine& line, Settings settings, const std::vector<std::string>& words) {
   const auto take = [&words](const char* name, std::string& value) {
     const auto option = std::find(words.begin(), words.end(), name);
     if (words.end() - option > 1) value = option[1];
@@ -239,10 +274,13 @@ void complete(const CommandLine& line, Settings settings, const std::vector<std:
   take("--cert", settings.tls.certificate);
   take("--key", settings.tls.key);
   settings.timeout_s = kCompletionTimeout.count();
-  const auto values_of = [&settings](const std::string& what) {
-    return what == "node" ? raftctl::member_names(settings.cluster()) : std::vector<std::string>();
+  bool is_file = false;
+  const auto values_of = [&](const std::string& what) {
+    is_file = what == "file" || what == "FILE";
+    return ids_for(what, settings);
   };
   for (const std::string& offer : line.completions(words, values_of)) fmt::print("{}\n", offer);
+  return is_file ? kCompleteFiles : raftctl::kDone;
 }
 
 /// Finds -o json before the parser does, so that a mistake in the other options gives JSON too.
@@ -293,6 +331,13 @@ int watch(const Settings& settings) {
   }
 }
 
+void trim_hosts(Arguments& given) {
+  for (std::string* const id : {&given.node, &given.new_node}) {
+    const std::string trimmed(libraft::readable::unwrapped(*id));
+    if (!trimmed.empty()) *id = trimmed;
+  }
+}
+
 /// The pages show a name with escapes, and take it in that spelling.
 void escape_names(Arguments& given) {
   given.node = libraft::readable::printable(given.node);
@@ -308,6 +353,21 @@ void read_variable(const char* name, std::string& value) {
   if (!text.empty()) value = text;
 }
 
+Report act(const std::string& command, const Settings& settings) {
+  const auto with_counterpart = [&command](const Failure& failure) {
+    const auto found = kCounterparts.find(command);
+    return found == kCounterparts.end() ? failure : Failure(failure.exit_code, failure.what() + ('\n' + found->second));
+  };
+  const Action action = (kPlacementActions.contains(command) ? kPlacementActions : kActions).at(command);
+  try {
+    return action(settings.cluster(), settings.arguments);
+  } catch (const raftctl::NeedsGroup& failure) {
+    throw with_counterpart(failure);
+  } catch (const raftctl::NeedsHosts& failure) {
+    throw with_counterpart(failure);
+  }
+}
+
 int run(int argc, const char* const* argv, Settings& settings) {
   read_variable("RAFTCTL_ENDPOINTS", settings.endpoints);
   read_variable("RAFTCTL_CACERT", settings.tls.ca);
@@ -318,10 +378,7 @@ int run(int argc, const char* const* argv, Settings& settings) {
       "\n"
       "Exit status: 0 done, 1 not done, 2 wrong options, 3 perhaps done, or not complete yet.");
   declare(line, settings);
-  if (argc > 1 && std::string_view(argv[1]) == "__complete") {
-    complete(line, settings, {argv + 2, argv + argc});
-    return raftctl::kDone;
-  }
+  if (argc > 1 && std::string_view(argv[1]) == "__complete") return complete(line, settings, {argv + 2, argv + argc});
   const std::vector<std::string_view> known{"RAFTCTL_ENDPOINTS", "RAFTCTL_CACERT", "RAFTCTL_CERT", "RAFTCTL_KEY"};
   for (const std::string& sentence : libraft::readable::unknown_variables(known, {"RAFTCTL_"})) {
     write_text(stderr, fmt::format("Warning: {}\n", sentence));
@@ -333,17 +390,17 @@ int run(int argc, const char* const* argv, Settings& settings) {
   }
   const bool saves = line.chosen() == "backup" || line.chosen() == "save-set-aside";
   if (saves && raftctl::is_standard_output(settings.arguments.file)) settings.report_stream = stderr;
+  const bool is_of_placement = kPlacementActions.contains(line.chosen());
+  if (is_of_placement) trim_hosts(settings.arguments);
   escape_names(settings.arguments);
   if (settings.group && line.chosen() == "groups") {
     throw Failure(raftctl::kUsage, "'groups' shows all groups. For one of them, use 'status' with --group.");
   }
   if (settings.arguments.is_watching) return watch(settings);
-  const bool is_of_placement = kPlacementActions.contains(line.chosen());
   if (settings.group && is_of_placement) {
     throw Failure(raftctl::kUsage, fmt::format("'{}' takes no --group. See its --help.", line.chosen()));
   }
-  const Action action = (is_of_placement ? kPlacementActions : kActions).at(line.chosen());
-  return print_report(action(settings.cluster(), settings.arguments), settings);
+  return print_report(act(line.chosen(), settings), settings);
 }
 
 }  // namespace

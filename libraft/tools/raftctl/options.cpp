@@ -26,7 +26,7 @@ std::vector<OptionOwner> owners_of_options(const Cluster& cluster, const std::st
   std::vector<OptionOwner> owners;
   const std::vector<HostView> hosts = hosts_for_all_groups(cluster);
   for (const HostView& host : hosts) {
-    if (name.empty() || host.id == name) owners.push_back({host.id, host.url, host.answers()});
+    if (name.empty() || host.is_named(name)) owners.push_back({host.id, host.url, host.answers()});
   }
   if (!hosts.empty() && owners.empty()) throw Failure(kNotDone, fmt::format("{} is no host of this cluster.", name));
   if (!hosts.empty()) return owners;

@@ -8,6 +8,7 @@
 #include <libraft/http/typed_input.hpp>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -105,6 +106,11 @@ void require_named_host(const Cluster& cluster, const Arguments& given) {
   if (!id.empty()) require_id(host, id);
 }
 
+/// In a question, the groups "1,234" must not look like one number.
+std::string spaced_list(const std::vector<GroupId>& groups) {
+  return fmt::format("{}", fmt::join(libraft::readable::split_list(group_list_text(groups)), ", "));
+}
+
 Report success(const std::string& sentence) {
   return {sentence + '\n', R"({"ok":true})"};
 }
@@ -161,7 +167,7 @@ Report delete_groups(const Cluster& cluster, const Arguments& given) {
   const std::string groups = group_list_text(doomed);
   const std::vector<HostView> hosts = hosts_of(cluster);
   confirm(given, fmt::format("This deletes the data of {} on all hosts, for good: {}", counted(doomed.size(), "group"),
-                             groups));
+                             spaced_list(doomed)));
   carry_out(cluster, {"delete-groups", {{"groups", groups}}}, hosts);
   return success(fmt::format("The cluster no longer has any of the groups {}.", groups));
 }
@@ -193,7 +199,6 @@ Report rebalance(const Cluster& cluster, const Arguments& /*given*/) {
 
 Report set_replicas(const Cluster& cluster, const Arguments& given) {
   std::string groups = means_all(given.groups) ? "" : group_list_text(typed_groups(given.groups));
-  if (given.replicas == 0) throw Failure(kUsage, "Give the number of voters, as in 'raftctl set-replicas 1-64 5'.");
   const std::vector<HostView> hosts = hosts_of(cluster);
   if (groups.empty()) groups = text_in(placement_of(cluster, hosts.front().url), "running");
   if (groups.empty()) throw Failure(kNotDone, fmt::format("Host {} knows no group that runs.", hosts.front().id));
@@ -206,7 +211,7 @@ Report set_replicas(const Cluster& cluster, const Arguments& given) {
     std::erase_if(losing, [&named](GroupId id) { return !std::binary_search(named.begin(), named.end(), id); });
     if (count <= given.replicas || losing.empty()) continue;
     losses += fmt::format("{}This deletes {} of the {} copies of each of these groups: {}", losses.empty() ? "" : "\n",
-                          count - given.replicas, count, group_list_text(losing));
+                          count - given.replicas, count, spaced_list(losing));
   }
   if (!losses.empty()) confirm(given, losses);
   carry_out(cluster,
@@ -236,6 +241,11 @@ Report restore(const Cluster& cluster, const Arguments& given) {
   if (given.file.empty()) throw Failure(kUsage, "The name of the file is empty.");
   const std::string groups = given.chosen_groups ? group_list_text(typed_groups(*given.chosen_groups)) : "";
   const HostView host = hosts_of(cluster).front();
+  std::error_code ignored;
+  if (given.file == "-" || std::filesystem::is_fifo(given.file, ignored)) {
+    throw Failure(kUsage,
+                  fmt::format("Hosts read no pipe. Save the backup in a file on host {}, and name that.", host.id));
+  }
   Operation operation{"restore", {{"file", std::filesystem::absolute(given.file).string()}}, given.replicas, true};
   if (!groups.empty()) {
     // It would ignore the field, and restore all groups.

@@ -76,7 +76,11 @@ std::string result_text(const json::Value& result) {
   for (const auto& [survivor, share] : shares_of(result)) {
     if (!survivor.empty()) text += fmt::format("Host {} has recovered {}.\n", survivor, share.text());
   }
-  if (!text.empty() && !list_in(result, "lost").empty()) text += "Remove each lost host with 'raftctl remove-host'.\n";
+  if (!text.empty() && !list_in(result, "lost").empty()) {
+    text +=
+        "Next, add a new host for each lost one with 'raftctl add-host'. Then remove each lost host with "
+        "'raftctl remove-host', and run 'raftctl rebalance'.\n";
+  }
   for (const json::Value& recovery : list_in(result, "recoveries")) {
     if (text_in(recovery, "survivor").empty()) text += line_of_recovery(recovery);
   }
@@ -149,6 +153,7 @@ Planned ask_for_plan(const Cluster& cluster, const std::string& groups) {
   const Hosts found = find_hosts(cluster, look_at_hosts(cluster, cluster.urls(), 0), 0);
   write_text(stderr, remarks_on_strangers(found));
   const std::string body = body_of_question(found, groups, cluster.timeout());
+  write_text(stderr, "Making the plan. It takes three election timeouts if a group has no quorum.\n");
   std::string refusals;
   for (const HostView& host : hosts_with_placement(cluster, found)) {
     if (host.is_old()) {

@@ -64,7 +64,7 @@ void write_set_aside(json::Writer& out, const SetAside& found) {
 /// An endpoint needs no search, so that it can be a host that no cluster knows.
 HostView host_with_id(const Cluster& cluster, const std::string& id) {
   std::vector<HostView> hosts = look_at_hosts(cluster, cluster.urls(), 0);
-  const auto is_meant = [&id](const HostView& host) { return host.answers() && host.id == id; };
+  const auto is_meant = [&id](const HostView& host) { return host.answers() && host.is_named(id); };
   // Two clusters may both have a host with this id.
   if (std::count_if(hosts.begin(), hosts.end(), is_meant) != 1) hosts = answering_hosts(find_hosts(cluster, hosts, 0));
   const auto found = std::find_if(hosts.begin(), hosts.end(), is_meant);

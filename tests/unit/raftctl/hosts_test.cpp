@@ -168,4 +168,30 @@ TEST_CASE("a URL that leads to another host fails only the commands that need th
   CHECK_THAT(output_of(raftctl::take_snapshots, url, 1), contains_text(" leads to 2, and not to 3.\n"));
 }
 
+TEST_CASE_METHOD(HostCluster, "a host with a name also has its number, and a zone that is not UTF-8 gets escapes") {
+  HostSetup setup = setup_alone();
+  setup.zone = "z\xfcrich";
+  GroupHost& host = start(std::move(setup));
+  REQUIRE_FALSE(host.placement().create_groups(range(1, 1)));
+  AdminOptions options;
+  options.names = std::make_shared<readable::NodeNames>();
+  options.names->add({1}, "east");
+  options.changes = AdminChanges::everyone;
+  HostPages pages(host, options);
+  const std::string url = "http://127.0.0.1:" + std::to_string(pages.serve({}).value());
+  CHECK_THAT(output_of(raftctl::show_placement, url, {}), contains_text(R"( z\xfcrich )"));
+
+  raftctl::Arguments given;
+  given.set_aside = "all";
+  for (const char* const id : {"east", "1"}) {
+    given.node = id;
+    CHECK(output_of(raftctl::discard_set_aside, url, {}, given) == "Host east has discarded 0 replicas.\n");
+    CHECK_THAT(output_of(raftctl::show_options, url, {}, given), contains_text("east  election-timeout-ms"));
+  }
+  given.node = "2";
+  CHECK_THAT(output_of(raftctl::discard_set_aside, url, {}, given), contains_text("No host 2 answers."));
+  given.node = "west";
+  CHECK_THAT(output_of(raftctl::begin_maintenance, url, {}, given), contains_text("The known ids are: east."));
+}
+
 }  // namespace libraft::test::hosts
