@@ -86,7 +86,7 @@ else()
   set(tls tls/none transport/tcp/no_tls)
 endif()
 libraft_library(libraft OUTPUT_NAME raft-cpp EXPORT_NAME libraft
-  DIRS protocol protocol/recovery protocol/sessions
+  DIRS protocol protocol/agreement protocol/recovery protocol/sessions
        node node/apply node/budget node/space node/client node/feed node/health node/lanes node/log node/recovery
        node/snapshot node/state ${LIBRAFT_PLATFORM_DIRS} task routing placement placement/map placement/operations
        placement/planner host host/cluster host/data host/threads

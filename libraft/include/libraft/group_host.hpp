@@ -198,6 +198,9 @@ struct HostSummary {
   bool is_stuck = false;       ///< true if a worker is stuck; see Status::is_stuck
   Incarnation placement = {};  ///< identifies the cluster of this host; zero until its Placement is first used
   std::optional<Stranger> stranger = {};  ///< the one with the lowest id, or the one that has stopped this host
+  std::chrono::seconds clock_error = {};  ///< the Status::clock_error of its groups that is furthest from zero
+  /// The Status::option_differences of the groups that this host leads, once for each follower and option.
+  std::vector<OptionDifference> option_differences = {};
 };
 
 /// A replica that has had to stop, but may have acknowledged writes that no other one has. The host keeps it until you

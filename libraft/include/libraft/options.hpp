@@ -21,7 +21,7 @@ namespace libraft {
 ///
 /// Give all members the same `election_timeout`, `heartbeat_interval`, `pre_vote`, `check_quorum` and
 /// `command_bytes_max`. A difference does not affect safety, but it can cause needless elections, or commands that only
-/// some members accept. If the first two differ, the leader logs a warning, and uses the shortest heartbeat interval.
+/// some members accept. The leader names it in Status::option_differences, and uses the shortest heartbeat interval.
 /// The other options may differ between members.
 ///
 /// Section numbers such as §3.4 refer to the thesis of Diego Ongaro, "Consensus: Bridging Theory and Practice".
@@ -259,7 +259,8 @@ struct NodeOptions {
   /// Another leader hands over to it, also after RaftNode::transfer_leadership. See docs/using/leadership.md.
   std::optional<NodeId> preferred_leader;
 
-  /// The leader stamps each command with its wall clock, for AppliedCommand::time(). Use the same value on all members.
+  /// The leader stamps each command for AppliedCommand::time(), with a time that the wall clocks of a majority of the
+  /// voters confirm. Use the same value on all members; see Status::option_differences.
   ///
   /// Before kCommandTimeClusterVersion, commands then end with `errc::cluster_too_old`. A new cluster begins with that
   /// version. See docs/using/time.md.

@@ -48,7 +48,7 @@ struct Runtime {
   /// There is one timer, so a call replaces the previous deadline. kNever stops the timer.
   virtual void arm(TimePoint deadline, Job& job) = 0;
   /// Returns a monotonic time that, unlike now(), also passes while the machine is suspended. ReadOptions::max_age
-  /// depends on it. Only the protocol lane may call this function.
+  /// and the time of commands depend on it. Only the protocol lane may call this function.
   [[nodiscard]] virtual TimePoint boot_time() const noexcept { return now(); }
   /// Returns the time for NodeOptions::stamps_commands. It may go back. Only the protocol lane may call this function.
   [[nodiscard]] virtual WallTime wall_time() const noexcept {

@@ -114,6 +114,18 @@ struct PeerProgress {
   friend bool operator==(const PeerProgress&, const PeerProgress&) = default;
 };
 
+/// An option that must be equal on all members, and in which a follower differs from its leader.
+struct OptionDifference {
+  NodeId follower;           ///< the follower
+  std::string option;        ///< the name of the option, such as "stamps_commands"
+  std::string value;         ///< that of the follower, such as "true" or "100 ms"
+  std::string leader_value;  ///< that of the leader
+
+  friend bool operator==(const OptionDifference&, const OptionDifference&) = default;
+};
+/// Returns the end of a sentence about the follower: "has pre_vote = false, but its leader has true".
+[[nodiscard]] LIBRAFT_EXPORT std::string to_string(const OptionDifference& difference);
+
 /// The reason why a node failed.
 struct Failure {
   std::error_code error;  ///< the error of the step that failed
@@ -168,6 +180,11 @@ struct Status {
   /// A node of another cluster with the same ClusterId, if one of the two clusters lists the node of the other. They
   /// refuse each other until one gives way; see DataFolder::give_way.
   std::optional<NodeId> stranger = {};
+  /// How far the wall clock of this node is ahead of the rest of the cluster; negative if it is behind. It is zero
+  /// while a majority of the voters agrees with it within 2 s, and without NodeOptions::stamps_commands.
+  std::chrono::seconds clock_error = {};
+  /// The options in which followers that answer differ from this node; empty unless it leads.
+  std::vector<OptionDifference> option_differences = {};
 };
 
 /// Returns how many more voters may stop or fail while the cluster keeps serving. Pass the status of the leader; for

@@ -7,6 +7,7 @@
 #include <libraft/message.hpp>
 #include <libraft/salvage.hpp>
 
+#include <chrono>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -227,10 +228,32 @@ struct Recovered {
   friend bool operator==(const Recovered&, const Recovered&) = default;
 };
 
-/// Up to Recovered, the position of an alternative is its kind on the wire.
-using Body = std::variant<Declined, Handshake, EntriesWanted, EntriesOffer, SnapshotWanted, SnapshotPart,
-                          AddressesWanted, AddressesInUse, Forwarded, ForwardResult, JoinWanted, JoinReply,
-                          CheckpointWanted, CheckpointOffer, Relayed, Recovered, Probe, ProbeReply>;
+// The clocks and options of the followers.
+
+/// Attached to an AppendEntries.
+struct ProfileWanted {
+  TimePoint asked_at;                               ///< on a clock of the leader; the answer repeats it
+  std::optional<std::chrono::seconds> clock_error;  ///< of the receiver; nullopt if the leader cannot tell yet
+
+  friend bool operator==(const ProfileWanted&, const ProfileWanted&) = default;
+};
+
+/// Answers ProfileWanted, attached to the AppendEntriesReply.
+struct Profile {
+  static constexpr std::size_t kOptionsMax = 64;
+
+  TimePoint asked_at;
+  WallTime clock;
+  std::vector<std::uint64_t> options;  ///< see protocol::shared_values()
+
+  friend bool operator==(const Profile&, const Profile&) = default;
+};
+
+/// Up to Profile, the position of an alternative is its kind on the wire.
+using Body =
+    std::variant<Declined, Handshake, EntriesWanted, EntriesOffer, SnapshotWanted, SnapshotPart, AddressesWanted,
+                 AddressesInUse, Forwarded, ForwardResult, JoinWanted, JoinReply, CheckpointWanted, CheckpointOffer,
+                 Relayed, Recovered, ProfileWanted, Profile, Probe, ProbeReply>;
 
 /// A request or a reply. Each request that is not attached gets exactly one reply.
 struct Rpc {

@@ -104,6 +104,37 @@ void fields(auto& io, MaybeConst<Recovered> auto& recovered) {
   io.varint(recovered.commit.value);
 }
 
+/// A duration or a point in time, as its ticks in two's complement.
+template <class Rep, class Period>
+void ticks(Encoder& io, std::chrono::duration<Rep, Period> duration) {
+  io.fixed(static_cast<std::uint64_t>(duration.count()));
+}
+template <class Clock, class Ticks>
+void ticks(Encoder& io, std::chrono::time_point<Clock, Ticks> time) {
+  ticks(io, time.time_since_epoch());
+}
+template <class Rep, class Period>
+void ticks(Decoder& io, std::chrono::duration<Rep, Period>& duration) {
+  duration = std::chrono::duration<Rep, Period>(static_cast<Rep>(io.in.fixed("a time")));
+}
+template <class Clock, class Ticks>
+void ticks(Decoder& io, std::chrono::time_point<Clock, Ticks>& time) {
+  Ticks count{};
+  ticks(io, count);
+  time = std::chrono::time_point<Clock, Ticks>(count);
+}
+
+void fields(auto& io, MaybeConst<ProfileWanted> auto& wanted) {
+  ticks(io, wanted.asked_at);
+  if (io.presence(wanted.clock_error)) ticks(io, *wanted.clock_error);
+}
+
+void fields(auto& io, MaybeConst<Profile> auto& profile) {
+  ticks(io, profile.asked_at);
+  ticks(io, profile.clock);
+  for (auto& value : io.count(profile.options, Profile::kOptionsMax, 1)) io.varint(value);
+}
+
 Bytes to_note(const Body& note) {
   std::string bytes;
   Encoder io{Writer(bytes)};
@@ -163,8 +194,8 @@ Message pack(const Rpc& rpc) {
   return {rpc.route, rpc.is_request ? MessageBody(ReadIndex{}) : MessageBody(ReadIndexReply{}), to_note(rpc.body)};
 }
 
-void attach(const Handshake& handshake, Message& message) {
-  message.note = to_note(handshake);
+void attach(const Body& body, Message& message) {
+  message.note = to_note(body);
 }
 
 }  // namespace libraft::codec

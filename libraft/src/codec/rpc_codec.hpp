@@ -23,7 +23,7 @@ struct Unpacked {
 /// Returns what a message contains. A release before kNotesClusterVersion does not read notes.
 [[nodiscard]] LIBRAFT_EXPORT Unpacked unpack(const Message& message, bool reads_notes = true);
 [[nodiscard]] LIBRAFT_EXPORT Message pack(const rpc::Rpc& rpc);
-/// Lets a handshake travel with a message of Raft.
-LIBRAFT_EXPORT void attach(const rpc::Handshake& handshake, Message& message);
+/// Lets a handshake, a profile or the question for one travel with a message of Raft.
+LIBRAFT_EXPORT void attach(const rpc::Body& body, Message& message);
 
 }  // namespace libraft::codec

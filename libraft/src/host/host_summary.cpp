@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <utility>
 
 namespace libraft::hosting {
@@ -39,6 +40,19 @@ void add_troubles(const Status& status, HostSummary& summary, std::uint64_t vote
     if (follower.availability == Availability::silent) ++groups.silent;
     if (follower.relayed_by != NodeId{}) ++groups.relayed;
     if (follower.is_behind && votes(follower.id)) ++groups.behind;
+  }
+}
+
+/// These make no group unhealthy, because they cost no fault tolerance, and a rolling restart must pass them.
+void add_disagreements(const Status& status, HostSummary& summary) {
+  if (std::chrono::abs(status.clock_error) > std::chrono::abs(summary.clock_error))
+    summary.clock_error = status.clock_error;
+  std::vector<OptionDifference>& all = summary.option_differences;
+  for (const OptionDifference& difference : status.option_differences) {
+    const auto is_it = [&difference](const OptionDifference& known) {
+      return known.follower == difference.follower && known.option == difference.option;
+    };
+    if (std::none_of(all.begin(), all.end(), is_it)) all.push_back(difference);
   }
 }
 
@@ -84,6 +98,7 @@ void add_status(const Status& status, HostSummary& summary, std::uint64_t voters
   ++(status.leader ? summary.leaders[*status.leader] : summary.without_leader);
   if (status.is_asleep) ++summary.asleep;
   add_troubles(status, summary, voters_wanted);
+  add_disagreements(status, summary);
   // A sleeping group may not have noticed a renewal yet.
   if (status.certificate_expiry > summary.certificate_expiry) summary.certificate_expiry = status.certificate_expiry;
 }

@@ -203,7 +203,8 @@ void Driver::step(protocol::Input& input) {
   if (is_closed_) return;
   Effects& effects = results_->effects;
   protocol::Output& output = results_->output;
-  if (const Event* const event = protocol_.step(now_, input, effects, output)) {
+  if (const Event* const event =
+          protocol_.step(now_, input, effects, output, [this] { return services_.read_clocks(); })) {
     const CoreStatus& before = protocol_.status_before();
     if (listener_ != nullptr)
       listener_->on_core_step({*event, effects, before, status(), services_.budget != nullptr, services_.tombstone});
@@ -265,6 +266,7 @@ void Driver::describe(RoundStatus& status) const {
   }
   status.revision = protocol_.revision();
   status.progress_revision = progress_revision_;
+  status.clock_error = protocol_.profiles().clock_error();
   status.is_quiescent = core::is_quiescent(core());
   subsystems_.each([&](const auto& subsystem) { subsystem.describe(status); });
 }

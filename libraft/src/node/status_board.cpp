@@ -81,6 +81,8 @@ Status StatusBoard::status() const {
     if (repair_.empty()) status.abstention = abstention_of(core_, members_.value, life_.identity);
     status.founding_risk = round_.founding_risk;
     status.stranger = round_.stranger;
+    status.clock_error = round_.clock_error;
+    if (core_.role == Role::leader) status.option_differences = round_.option_differences;
     status.impairment = round_.impairment;
     status.is_asleep = round_.is_quiescent;
     status.space = round_.space;

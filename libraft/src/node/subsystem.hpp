@@ -48,6 +48,10 @@ struct Environment {
   core::Tombstone tombstone = {};                      ///< see Provenance
   std::optional<protocol::SessionName> name = {};      ///< see Protocol::Setup
   protocol::AllowedHistory allowed_history = {};       ///< see Provenance
+
+  [[nodiscard]] protocol::Clocks read_clocks() const {
+    return {runtime.wall_time(), runtime.boot_time(), machine.time()};
+  }
 };
 
 /// All that a subsystem may use.
@@ -78,6 +82,8 @@ struct RoundStatus {
   std::vector<Divergence> divergences;
   std::string founding_risk;
   std::optional<NodeId> stranger;
+  std::chrono::seconds clock_error = {};
+  std::vector<OptionDifference> option_differences;
   bool is_quiescent = false;
   bool lacks_snapshots = false;  ///< see Node::probe_snapshots()
   Impairment impairment = Impairment::none;

@@ -38,6 +38,9 @@ struct StrangerMet {
   Incarnation incarnation;
 };
 
+/// Profiles::differences() may have changed.
+struct OptionsReported {};
+
 /// See core::Output::permit.
 struct CampaignPermit {
   core::Output::Permit wish;
@@ -91,7 +94,7 @@ struct Verified {
 using Action =
     std::variant<Report, Mark, Failure, RpcUnreadable, PeersChanged, CampaignPermit, HandOver, AppendBatch, ReadCommit,
                  CallsApplied, CallFailed, ChangeJudged, ChangeHandedOver, TakeCheckpoint, Verified, StoreMetadata,
-                 Revelation, FindSnapshot, SupplyEntries, SupplySnapshot, CopyGivenUp, StrangerMet>;
+                 Revelation, FindSnapshot, SupplyEntries, SupplySnapshot, CopyGivenUp, StrangerMet, OptionsReported>;
 
 struct Output {
   std::vector<Outgoing> messages;

@@ -51,6 +51,7 @@ Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup set
       awaits_voters_(core::awaits_voters(core_)),
       relay_(start.versions),
       forwarding_(setup.origin, setup.name),
+      profiles_(self_.node, setup.shares_log),
       restore_check_(options, start, reads_rpcs_ && setup.judging == Judging::all && setup.metadata.starts.size() <= 1),
       handshake_(options.core, start, std::move(setup.metadata), setup.judging),
       joining_(options, status_),
@@ -60,7 +61,7 @@ Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup set
   follow_members();
 }
 
-const Event* Protocol::step(TimePoint now, Input& input, Effects& effects, Output& out) {
+const Event* Protocol::step(TimePoint now, Input& input, Effects& effects, Output& out, const ReadClocks& read_clocks) {
   const Context context{*options_, self_, core_, status_, now, out};
   const Event* handled = nullptr;
   std::visit(base::Overloaded{
@@ -82,6 +83,7 @@ const Event* Protocol::step(TimePoint now, Input& input, Effects& effects, Outpu
                  [&](Supplied& data) { RepairSource::on_supplied(context, data.route, std::move(data.reply)); },
              },
              input);
+  if (handled != nullptr && read_clocks) profiles_.on_step(context, *handled, status_before_, effects, read_clocks);
   if (!is_one_of<core::Input, Flush, Submitted, BatchAppended, CommandsSettled>(input)) revise();
   for (core::Notice& notice : out.notices) pass_on(core::step(core_, now, std::move(notice), effects), out);
   out.notices.clear();
@@ -138,7 +140,7 @@ bool Protocol::on_message(const Context& context, const Message& message) {
   for (const rpc::Rpc& rpc : unpacked.rpcs) {
     if (!restore_check_.on_rpc(context, rpc) || !handshake_.on_rpc(context, rpc)) return false;
     if (rpc.is_attached && !handshake_.on_vote(context, message)) return false;
-    // Only a handshake is attached, and the core answers a probe.
+    // An attached profile counts only after the step of the core, and the core answers a probe.
     if (!rpc.is_attached && !is_one_of<rpc::Probe>(rpc.body)) on_rpc(context, rpc);
   }
   return unpacked.is_for_core;
@@ -156,6 +158,7 @@ void Protocol::on_rpc(const Context& context, const rpc::Rpc& rpc) {
   // An answer through another member does not prove an address.
   if (rpc.route.exchange != kRelayedExchange || !is_one_of<rpc::ProbeReply>(rpc.body)) addresses_.on_rpc(context, rpc);
   comparison_.on_rpc(context, rpc);
+  profiles_.on_rpc(context, rpc);
   relay_.on_rpc(context, rpc, [this](NodeId peer) { return addresses_.is_certain(peer); });
   revise();
 }

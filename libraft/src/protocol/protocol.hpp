@@ -5,6 +5,7 @@
 #pragma once
 
 #include "protocol/addresses.hpp"
+#include "protocol/agreement/profiles.hpp"
 #include "protocol/comparison.hpp"
 #include "protocol/context.hpp"
 #include "protocol/forwarding.hpp"
@@ -43,7 +44,8 @@ class LIBRAFT_EXPORT Protocol {
 
   /// Handles one input, whose data it may take, and adds to `out`. If the core has handled an event, it replaces the
   /// contents of `effects` and returns the event, which lies in `input`. Otherwise it returns null.
-  const Event* step(TimePoint now, Input& input, Effects& effects, Output& out);
+  /// Without `read_clocks`, the node exchanges no profiles.
+  const Event* step(TimePoint now, Input& input, Effects& effects, Output& out, const ReadClocks& read_clocks = {});
   /// Chooses the ways of the messages that leave now; see Relay::on_sending().
   void route(TimePoint now, std::vector<Message>& messages);
   /// Returns false if a Flush would do nothing.
@@ -62,6 +64,7 @@ class LIBRAFT_EXPORT Protocol {
   [[nodiscard]] const Comparison& comparison() const { return comparison_; }
   [[nodiscard]] const Forwarding& forwarding() const { return forwarding_; }
   [[nodiscard]] const Handshake& handshake() const { return handshake_; }
+  [[nodiscard]] const Profiles& profiles() const { return profiles_; }
   /// Changes with each step that may change the addresses, the comparison or the joining. Most steps do not.
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
 
@@ -93,6 +96,7 @@ class LIBRAFT_EXPORT Protocol {
 
   Relay relay_;
   Forwarding forwarding_;
+  Profiles profiles_;
   RestoreCheck restore_check_;
   Handshake handshake_;
   RepairSource repair_source_;

@@ -53,21 +53,22 @@ TEST_CASE_METHOD(Explained, "a new leader does not count followers that have not
         "2 of 3 voters are available. If one of them fails, the cluster stops serving requests.\n");
 }
 
-TEST_CASE_METHOD(Explained, "a relay, other timers and a priority that has to wait are explained") {
+TEST_CASE_METHOD(Explained, "a wrong clock, a relay, other options and a priority that has to wait are explained") {
   lead();
-  status.options.election_timeout = 10s;
-  status.options.heartbeat_interval = 3s;
+  status.option_differences = {{id("n3"), "election_timeout", "1000 ms", "10000 ms"},
+                               {id("n3"), "stamps_commands", "true", "false"}};
+  status.clock_error = -30s;
   status.configuration.attributes = {{id("n3"), 9}};
   PeerProgress& remote = status.progress[1];
   remote.availability = Availability::relayed;
   remote.relayed_by = id("n2");
-  remote.election_timeout = 1s;
-  remote.heartbeat_interval = 100ms;
   CHECK(text() ==
         "n1 leads in term 5.\n"
+        "The clock of n1 is 30 s behind the rest of the cluster. Check the clocks of all members.\n"
         "n3 answers only through n2, so it fails with n2. Check the network between n3 and n1.\n"
-        "n3 has an election timeout of 1000 ms and a heartbeat interval of 100 ms, but its leader has 10000 ms and "
-        "3000 ms. Give all members the same values, also for their next start.\n"
+        "n3 has election_timeout = 1000 ms, but its leader has 10000 ms.\n"
+        "n3 has stamps_commands = true, but its leader has false.\n"
+        "Give all members the same values, also for their next start.\n"
         "n3 has a higher priority than n1, and gets leadership when it has been available for a while.\n"
         "2 of 3 voters are available. If one of them fails, the cluster stops serving requests.\n");
 }

@@ -26,6 +26,8 @@ TEST_CASE("each kind of RPC survives its encoding, and no part of its note is an
       CheckpointOffer{{{3}, 7}, false, Checkpoint{77, {1, 2}, 99, 4}},
       Relayed{{{{1}, {2}, {3}, {4}, {33}, {}}, TimeoutNow{{5}}}},
       Recovered{{1u << 20}},
+      ProfileWanted{TimePoint(Duration(7)), std::chrono::seconds(-30)},
+      Profile{TimePoint(Duration(-7)), WallTime(std::chrono::hours(1000)), {1, 0, 1u << 20}},
       Probe{},
       ProbeReply{{5}}};
   REQUIRE(bodies.size() == std::variant_size_v<Body>);
@@ -43,7 +45,7 @@ TEST_CASE("each kind of RPC survives its encoding, and no part of its note is an
 }
 
 TEST_CASE("a request of an unknown kind is an error, and stands for one that is declined") {
-  const codec::Unpacked unpacked = codec::unpack({{}, ReadIndex{}, Bytes("\x10")});
+  const codec::Unpacked unpacked = codec::unpack({{}, ReadIndex{}, Bytes("\x12")});
   CHECK(unpacked.error == errc::unknown_kind);
   CHECK((unpacked.rpcs == std::vector{Rpc{{}, Declined{}}}));
   CHECK_FALSE(unpacked.is_for_core);

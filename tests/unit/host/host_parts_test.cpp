@@ -91,6 +91,21 @@ TEST_CASE("a summary charges each problem to the host that causes it") {
   CHECK(std::vector{summary.repairing, summary.abstaining, summary.divergences} == std::vector<std::size_t>{1, 1, 2});
 }
 
+TEST_CASE("a summary has the largest error of the clock, and each difference of options once") {
+  const OptionDifference stamps{{2}, "stamps_commands", "true", "false"};
+  const OptionDifference sessions{{2}, "sessions_max", "1", "2"};
+  HostSummary summary;
+  Status status;
+  status.option_differences = {stamps};
+  for (const int error : {3, -30, 0}) {
+    status.clock_error = std::chrono::seconds(error);
+    hosting::add_status(status, summary, 0);
+    status.option_differences = {stamps, sessions};
+  }
+  CHECK(summary.clock_error == std::chrono::seconds(-30));
+  CHECK(summary.option_differences == std::vector{stamps, sessions});
+}
+
 TEST_CASE("a summary has the space of the folder with the least room for its reserve") {
   HostSummary summary;
   for (const DiskSpace& space : {DiskSpace{100, 10}, DiskSpace{900, 300}, DiskSpace{50, 0}})

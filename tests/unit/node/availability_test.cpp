@@ -265,9 +265,9 @@ TEST_CASE("a follower that restarts with shorter timers keeps serving, and its l
     world.pass(700ms);
     REQUIRE(world[3].status().leader == NodeId{1});
   }
-  CHECK(world[1].logger->count("election timeout") == 1);
-  CHECK(world[1].logger->count("node 3 has an election timeout of 1000 ms and a heartbeat interval of 100 ms, but its "
-                               "leader has 10000 ms and 3000 ms") == 1);
+  CHECK(world[1].logger->count("but its leader has") == 2);
+  CHECK(world[1].logger->count("node 3 has election_timeout = 1000 ms, but its leader has 10000 ms") == 1);
+  CHECK(world[1].logger->count("node 3 has heartbeat_interval = 100 ms, but its leader has 3000 ms") == 1);
 }
 
 TEST_CASE("a follower that does not sleep keeps its group awake") {

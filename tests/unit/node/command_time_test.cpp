@@ -1,4 +1,4 @@
-// The time of commands: the stamps of the leader, their correction, and the warning about clocks.
+// The time of commands: the stamps of the leader, and their correction.
 #include "node_world.hpp"
 #include "protocol/envelope.hpp"
 #include "support/catch.hpp"
@@ -122,21 +122,6 @@ TEST_CASE("the time counts toward the size of a command") {
   CHECK_FALSE(error_of(world, leader.propose(std::string(85, 'x'))));
   CHECK(error_of(world, leader.propose(std::string(86, 'x'))) == errc::command_too_large);
   CHECK_FALSE(error_of(world, leader.submit(std::string(100 - SubmitOptions::kOverheadBytes, 'x'))));
-}
-
-TEST_CASE("a member warns once while its clock is far from that of the leader") {
-  NodeWorld world(3, stamp);
-  world.create_and_start_all();
-  Member& leader = world.elect();
-  Member& follower = world.follower_of(leader);
-  const std::chrono::seconds error(GENERATE(-30, 30));
-  follower.runtime->wall_start += error;
-  for (int i = 0; i < 40; ++i) CHECK_FALSE(error_of(world, leader.propose("a")));
-  CHECK(follower.logger->count(error < 0s ? "is 30 s ahead of the clock" : "is 30 s behind the clock") == 1);
-  CHECK(leader.logger->count("the clock of this node") == 0);
-  follower.runtime->wall_start -= error;
-  CHECK_FALSE(error_of(world, leader.propose("a")));
-  CHECK(follower.logger->count("agrees with the clock of this node again") == 1);
 }
 
 }  // namespace libraft::test::command_time

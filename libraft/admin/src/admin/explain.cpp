@@ -103,6 +103,13 @@ class Explanation {
         self());
   }
 
+  void describe_clock() {
+    const std::chrono::seconds error = status_.clock_error;
+    if (error == std::chrono::seconds::zero()) return;
+    say("The clock of {} is {} s {} the rest of the cluster. Check the clocks of all members.", self(),
+        std::chrono::abs(error).count(), error.count() > 0 ? "ahead of" : "behind");
+  }
+
   void describe_stranger() {
     if (!status_.stranger) return;
     say("{} belongs to another cluster with the id of that of {}. The two refuse each other, and both may acknowledge "
@@ -145,7 +152,7 @@ class Explanation {
         say("{0} answers only through {1}, so it fails with {1}. Check the network between {0} and {2}.", name,
             labels_.in_words(follower.relayed_by), self());
       }
-      describe_timers(name, follower);
+      describe_options(name, follower);
       describe_priority(name, follower);
     }
   }
@@ -254,11 +261,14 @@ class Explanation {
     }
   }
 
-  void describe_timers(const std::string& name, const PeerProgress& follower) {
-    const LiveOptions& own = status_.options;
-    if (!own.election_timeout || !own.heartbeat_interval) return;
-    const std::string words = base::timers_that_differ(follower, *own.election_timeout, *own.heartbeat_interval);
-    if (!words.empty()) say("{} {}. Give all members the same values, also for their next start.", name, words);
+  void describe_options(const std::string& name, const PeerProgress& follower) {
+    bool differs = false;
+    for (const OptionDifference& difference : status_.option_differences) {
+      if (difference.follower != follower.id) continue;
+      say("{} {}.", name, to_string(difference));
+      differs = true;
+    }
+    if (differs) say("Give all members the same values, also for their next start.");
   }
 
   void describe_priority(const std::string& name, const PeerProgress& follower) {
@@ -331,6 +341,7 @@ std::string explain(const Status& status, const Labels& labels, std::optional<Lo
   explanation.describe_impairment();
   explanation.describe_divergences();
   explanation.describe_certificate();
+  explanation.describe_clock();
   explanation.describe_followers();
   explanation.describe_majority();
   explanation.describe_versions();

@@ -1,7 +1,6 @@
 #include "base/api/availability.hpp"
 
 #include <algorithm>
-#include <chrono>
 
 namespace libraft {
 
@@ -73,17 +72,8 @@ std::string_view base::in_words(Availability availability) {
   return {};
 }
 
-std::string base::timers_that_differ(const PeerProgress& follower, Duration election_timeout,
-                                     Duration heartbeat_interval) {
-  if (!follower.is_active || follower.heartbeat_interval == Duration::zero()) return {};
-  const auto ms = [](Duration duration) { return std::chrono::ceil<std::chrono::milliseconds>(duration).count(); };
-  if (ms(follower.election_timeout) == ms(election_timeout) &&
-      ms(follower.heartbeat_interval) == ms(heartbeat_interval))
-    return {};
-  const auto text = [&ms](Duration duration) { return std::to_string(ms(duration)) + " ms"; };
-  return "has an election timeout of " + text(follower.election_timeout) + " and a heartbeat interval of " +
-         text(follower.heartbeat_interval) + ", but its leader has " + text(election_timeout) + " and " +
-         text(heartbeat_interval);
+std::string to_string(const OptionDifference& difference) {
+  return "has " + difference.option + " = " + difference.value + ", but its leader has " + difference.leader_value;
 }
 
 }  // namespace libraft

@@ -5,7 +5,6 @@
 #include <libraft/status.hpp>
 
 #include <cstddef>
-#include <string>
 #include <string_view>
 #include <vector>
 
@@ -19,8 +18,5 @@ namespace libraft::base {
 [[nodiscard]] LIBRAFT_EXPORT std::size_t count_available(const Status& leader, const std::vector<Peer>& voters);
 /// Returns the end of a sentence that begins with the name of a follower, such as "does not answer".
 [[nodiscard]] LIBRAFT_EXPORT std::string_view in_words(Availability availability);
-/// Returns such words if a follower that answers has other timers than these of its leader, and otherwise nothing.
-[[nodiscard]] LIBRAFT_EXPORT std::string timers_that_differ(const PeerProgress& follower, Duration election_timeout,
-                                                            Duration heartbeat_interval);
 
 }  // namespace libraft::base

@@ -191,14 +191,7 @@ bool Requests::has_event() const {
 }
 
 std::optional<Event> Requests::next_event() {
-  while (can_propose()) {
-    Event event = propose();
-    // The core refuses the proposals of a node that does not lead, or has not founded its cluster yet.
-    if (!clock_ || allows_time_ || !is_leader() || status_.log_last == LogId{}) return event;
-    ProposalOutcome refusal;
-    refusal.error = errc::cluster_too_old;
-    on_proposal_outcome(refusal);
-  }
+  if (std::optional<Event> proposals = next_proposals()) return proposals;
   if (read_group_) return ReadIndexRequested{*std::exchange(read_group_, std::nullopt)};
   if (!transfers_.empty()) {
     const TransferRequested event = transfers_.front();
@@ -214,7 +207,37 @@ std::optional<Event> Requests::next_event() {
   return std::nullopt;
 }
 
-Event Requests::propose() {
+std::optional<Event> Requests::next_proposals() {
+  while (can_propose()) {
+    // The core refuses the proposals of a node that does not lead, or has not founded its cluster yet.
+    if (!clock_ || !is_leader() || status_.log_last == LogId{}) return propose();
+    if (!allows_time_) {
+      refuse_proposals(errc::cluster_too_old);
+    } else if (const std::optional<WallTime> time = clock_()) {
+      // The CommandClock corrects a stamp that goes back. But each correction takes memory, so a leader avoids them.
+      stamp_ = std::max(stamp_, *time);
+      awaits_time_ = false;
+      Propose event = propose();
+      protocol::add_time(stamp_, event.commands);
+      return event;
+    } else if (std::exchange(awaits_time_, true)) {
+      refuse_proposals(errc::overloaded);  // the deadline of one of them has ended the pause, as during the founding
+    } else {
+      pause(kNever);
+    }
+  }
+  awaits_time_ = awaits_time_ && paused_until_;
+  return std::nullopt;
+}
+
+void Requests::refuse_proposals(std::error_code error) {
+  static_cast<void>(propose());
+  ProposalOutcome refusal;
+  refusal.error = error;
+  on_proposal_outcome(refusal);
+}
+
+Propose Requests::propose() {
   RAFT_ASSERT(proposed_.empty(), "the core answers a Propose in the same step");
   ProposalGroup& group = gathered_.front();
   Propose event;
@@ -227,20 +250,12 @@ Event Requests::propose() {
   for (SubmittedBatch& batch : group.batches) {
     std::move(batch.entries.begin(), batch.entries.end(), std::back_inserter(event.commands));
   }
-  if (clock_) stamp(event.commands);
   submitted_ = std::move(group.batches);
   proposed_ = std::move(group.requests);
   gathered_size_ -= proposed_.size();
   gathered_.pop_front();
   if (gathered_.empty()) is_holding_ = false;
   return event;
-}
-
-/// The CommandClock corrects a stamp that goes back. But each correction takes memory, so a leader avoids them.
-void Requests::stamp(std::span<Bytes> entries) {
-  if (!is_leader()) return;
-  stamp_ = std::max(stamp_, clock_());
-  protocol::add_time(stamp_, entries);
 }
 
 // From the core to the caller.
@@ -272,6 +287,10 @@ void Requests::on_step(const Event& event, const Effects& effects, const CoreSta
     if (pending_.has_proposals()) reporter_.marks().hit(Mark::proposals_lost_with_leadership);
     pending_.on_leadership_lost(before.commit);
     stamp_ = kFirstStamp;  // a wrong one may never be committed
+  }
+  if (awaits_time_ && (!is_leader() || clock_())) {
+    awaits_time_ = false;
+    resume();
   }
   if (status_.leader) pending_.on_leader_known(*status_.leader, self_);
 }

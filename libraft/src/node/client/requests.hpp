@@ -17,7 +17,6 @@
 #include <functional>
 #include <list>
 #include <optional>
-#include <span>
 #include <system_error>
 #include <vector>
 
@@ -38,14 +37,14 @@ struct SubmittedBatch {
 /// While proposals are in flight, new ones gather for a moment. When those in flight are answered, their callers often
 /// propose again, and all of them share the next write. Otherwise, two halves would take turns at the disk. Larger
 /// groups do not wait. The moment is longer while the process is too busy to gain anything from two batches in flight.
-/// Proposals also wait while a snapshot may free the space for them.
+/// Proposals also wait while a snapshot may free the space for them, and while the leader has no time for their stamps.
 class Requests {
  public:
   struct Parts {
     PendingRequests& pending;
     Reporter& reporter;
-    const CoreStatus& status;              ///< after the last step
-    std::function<WallTime()> clock = {};  ///< for NodeOptions::stamps_commands
+    const CoreStatus& status;                             ///< after the last step
+    std::function<std::optional<WallTime>()> clock = {};  ///< see protocol::Profiles::stamp()
   };
 
   /// Whether a read of bounded age asks for the next read index early, so that later ones need not wait for it.
@@ -67,6 +66,7 @@ class Requests {
   /// Holds proposals back until resume(), but at most until `end` or the deadline of one of them.
   void pause(TimePoint end);
   void resume() { paused_until_.reset(); }
+  [[nodiscard]] bool awaits_time() const { return awaits_time_; }
   /// Returns true if proposals wait for the next turn, although none are in flight.
   [[nodiscard]] bool needs_turn() const { return is_holding_ && !pending_.has_proposals(); }
   /// Returns what gathered, as one event at a time; nullopt when nothing is left.
@@ -119,8 +119,9 @@ class Requests {
   [[nodiscard]] bool is_holding() const;
   [[nodiscard]] bool can_propose() const { return !gathered_.empty() && !paused_until_ && !is_holding(); }
   [[nodiscard]] RequestId read_group();
-  [[nodiscard]] Event propose();
-  void stamp(std::span<Bytes> entries);
+  [[nodiscard]] std::optional<Event> next_proposals();
+  [[nodiscard]] Propose propose();
+  void refuse_proposals(std::error_code error);
   void on_proposal_outcome(const ProposalOutcome& outcome);
   [[nodiscard]] bool is_leader() const { return status_.role == Role::leader; }
 
@@ -129,8 +130,8 @@ class Requests {
   PendingRequests& pending_;
   Reporter& reporter_;
   const CoreStatus& status_;
-  const std::function<WallTime()> clock_;  // empty unless this node stamps commands
-  WallTime stamp_ = kFirstStamp;           // the last one of this term
+  const std::function<std::optional<WallTime>()> clock_;  // empty unless this node stamps commands
+  WallTime stamp_ = kFirstStamp;                          // the last one of this term
 
   base::Queue<ProposalGroup> gathered_;
   std::size_t gathered_size_ = 0;               // proposals in gathered_
@@ -138,6 +139,7 @@ class Requests {
   TimePoint hold_until_;                        // but not longer than this
   TimePoint backlog_until_ = TimePoint::min();  // proposals in flight probably take until then
   std::optional<TimePoint> paused_until_;
+  bool awaits_time_ = false;               // that is the reason of the pause
   std::vector<ProposeRequest> proposed_;   // given to the core, which answers in the same step
   std::vector<SubmittedBatch> submitted_;  // likewise
   bool has_envelopes_ = false;             // the next entry may have one

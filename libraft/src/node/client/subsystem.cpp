@@ -24,7 +24,10 @@ ClientSubsystem::ClientSubsystem(const Services& node)
       }),
       requests_(node.options, node.protocol.self().node,
                 {pending_, node.reporter, node.status,
-                 [&node] { return std::max(node.runtime.wall_time(), node.machine.time()); }}),
+                 [&node] {
+                   return node.protocol.profiles().stamp(node.options, node.core.configuration().value,
+                                                         node.read_clocks());
+                 }}),
       submissions_(node.options) {}
 
 // From the users to the protocol.

@@ -47,6 +47,8 @@ class ClientSubsystem : public Subsystem {
   void on_time(TimePoint now) { requests_.on_time(now); }
   void end_round();
   [[nodiscard]] TimePoint next_deadline() const { return requests_.next_deadline(); }
+  /// The heartbeats of a leader that is awake fetch the clocks.
+  [[nodiscard]] bool is_idle() const { return !requests_.awaits_time(); }
   void inspect(Gauges& gauges) const {
     gauges.requests_waiting = requests_.size();
     gauges.queries = pending_.queries();

@@ -27,7 +27,7 @@ HealthSubsystem::HealthSubsystem(const Services& node)
            }}),
       peers_(node.protocol.self().node, kSilentElectionTimeouts * node.options.core.election_timeout, node.reporter),
       versions_(node.versions.announced, node.reporter),
-      timers_(node.reporter) {}
+      options_(node.reporter) {}
 
 void HealthSubsystem::begin() {
   watch_members();
@@ -41,7 +41,6 @@ void HealthSubsystem::begin() {
 void HealthSubsystem::on_step(Step& step) {
   watch_space(step);
   watch_peers(step);
-  if (step.effects.persist && node_.options.stamps_commands) watch_clocks(step);
   watch_members();
   const auto* const saved = std::get_if<SnapshotSaved>(&step.event);
   if (saved != nullptr && !saved->error && node_.verified_plain && node_.machine.are_snapshots_plain()) {
@@ -72,7 +71,7 @@ void HealthSubsystem::on_notice(Notice& notice) {
 void HealthSubsystem::on_time(TimePoint now) {
   const std::vector<PeerProgress> followers = node_.core.progress();
   versions_.on_time(node_.core.committed_configuration().value.versions, followers);
-  timers_.on_time(now, node_.options.core, followers);
+  watch_options(now, followers);
   peers_.on_time(core::awake_time(node_.core, now), node_.status, node_.protocol.addresses().in_use());
   report_lost_peers(now);
   if (now >= stranger_until_) stranger_.reset();
@@ -97,6 +96,7 @@ void HealthSubsystem::describe(RoundStatus& status) const {
   status.impairment = is_stalled ? Impairment::stalled_replication : own;
   status.space = health_.space().space();
   status.stranger = stranger_;
+  if (status.option_differences != options_.differences()) status.option_differences = options_.differences();
   status.certificate_expiry = certificate_expiry_;
 }
 
@@ -179,15 +179,8 @@ void HealthSubsystem::watch_peers(const Step& step) {
   }
 }
 
-/// An entry that is committed already, or of an earlier term, may have any age.
-void HealthSubsystem::watch_clocks(const Step& step) {
-  if (!step.effects.persist || step.effects.persist->entries.empty() || !node_.status.leader) return;
-  const Entry& entry = step.effects.persist->entries.back();
-  if (entry.kind != EntryKind::command || entry.id.term != node_.status.term || entry.id.index <= node_.status.commit)
-    return;
-  const std::optional<protocol::Envelope> envelope = protocol::open_envelope(entry.data);
-  if (!envelope || envelope->time == WallTime{}) return;
-  clocks_.on_stamp(step.now, envelope->time - node_.runtime.wall_time(), *node_.status.leader, node_.reporter);
+void HealthSubsystem::watch_options(TimePoint now, const std::vector<PeerProgress>& followers) {
+  options_.update(now, node_.protocol.profiles().differences(node_.options, followers));
 }
 
 void HealthSubsystem::report_lost_peers(TimePoint now) {

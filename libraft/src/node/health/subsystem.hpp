@@ -1,12 +1,11 @@
 // HealthSubsystem: watches the lanes, the volume, the peers and the members, and maintains the storage.
 #pragma once
 
-#include "node/health/clock_watch.hpp"
 #include "node/health/health_watch.hpp"
 #include "node/health/maintenance.hpp"
+#include "node/health/option_watch.hpp"
 #include "node/health/peer_watch.hpp"
 #include "node/health/round_trips.hpp"
-#include "node/health/timer_watch.hpp"
 #include "node/health/version_watch.hpp"
 #include "node/subsystem.hpp"
 
@@ -14,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace libraft::node {
 
@@ -26,6 +26,8 @@ class HealthSubsystem : public Subsystem {
   void on_action(protocol::Action& action) {
     if (auto* metadata = std::get_if<protocol::StoreMetadata>(&action)) maintenance_.store(std::move(metadata->bytes));
     if (const auto* met = std::get_if<protocol::StrangerMet>(&action)) on_stranger(*met);
+    if (std::holds_alternative<protocol::OptionsReported>(action))
+      watch_options(node_.runtime.now(), node_.core.progress());
   }
   void on_notice(Notice& notice);
   void on_time(TimePoint now);
@@ -48,7 +50,7 @@ class HealthSubsystem : public Subsystem {
   void report_lost_peers(TimePoint now);
   void watch_members();
   void on_stranger(const protocol::StrangerMet& met);
-  void watch_clocks(const Step& step);
+  void watch_options(TimePoint now, const std::vector<PeerProgress>& followers);
   void on_measured(std::optional<std::uint64_t> free_bytes);
   [[nodiscard]] bool on_appended(std::uint64_t bytes);
   [[nodiscard]] SpaceUsage usage() const;
@@ -63,8 +65,7 @@ class HealthSubsystem : public Subsystem {
   PeerWatch peers_;
   RoundTrips round_trips_;
   VersionWatch versions_;
-  TimerWatch timers_;
-  ClockWatch clocks_;
+  OptionWatch options_;
   std::optional<LogId> members_at_;  // the entry with the members that were reported last
   std::string founding_risk_;
   std::optional<NodeId> stranger_;

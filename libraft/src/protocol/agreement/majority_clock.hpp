@@ -1,0 +1,75 @@
+// MajorityClock: the time with which a leader stamps commands (Ongaro's thesis, §6.3). See decision 67.
+//
+// The time runs on the monotonic clock of the leader, and stays between two limits: a quorum of the wall clocks has
+// reached the lower one, and a quorum has not passed the upper one. Each quorum contains a right clock if only a
+// minority is wrong, as in the fault-tolerant averages of Lundelius and Lynch (1984). With all readings of an odd
+// number of voters, both limits are the median. If the readings decide nothing, the limits are far apart, and the time
+// keeps its pace.
+#pragma once
+
+#include <libraft/configuration.hpp>
+#include <libraft/export.hpp>
+#include <libraft/types.hpp>
+
+#include <chrono>
+#include <optional>
+#include <vector>
+
+namespace libraft::protocol {
+
+/// What the clocks of this node show at one moment.
+struct Clocks {
+  WallTime wall;
+  TimePoint boot;     ///< Runtime::boot_time()
+  WallTime commands;  ///< the time of the last applied command
+};
+
+/// Belongs to one term of one leader. Invariant: the time is never later than all clocks have shown.
+class LIBRAFT_EXPORT MajorityClock {
+ public:
+  /// A clock that is further from the others is off. It is far more than the error of NTP.
+  static constexpr std::chrono::seconds kErrorMax{2};
+
+  explicit MajorityClock(NodeId self) : self_(self) {}
+
+  /// An answer of `member` with the time `shown` has arrived at `boot`.
+  void note(NodeId member, WallTime shown, TimePoint boot, Duration round_trip);
+  /// Lets a member that cannot tell its time count with the clock of this node, until it does.
+  void presume(NodeId member);
+  /// Drops what a member has shown. Returns false if there was nothing.
+  bool forget(NodeId member);
+  /// Moves the time within its limits. The time begins with the readings of a quorum. If these disagree, it waits up to
+  /// `patience` for the other voters, so that a slow clock does not decide merely by answering first.
+  void adjust(const Configuration& members, const Clocks& clocks, Duration patience);
+
+  /// Returns nullopt before the time has begun, and while it is more than `lag_max` beyond all that clocks have shown.
+  /// New readings end both.
+  [[nodiscard]] std::optional<WallTime> time(const Configuration& members, const Clocks& clocks,
+                                             Duration lag_max) const;
+  /// Returns how far the clock of `member` is ahead of the lower limit, or behind the upper one or the commands. It is
+  /// zero within kErrorMax, or half of that if the clock `was_off`. Returns nullopt if readings are missing.
+  [[nodiscard]] std::optional<std::chrono::seconds> error_of(NodeId member, const Configuration& members,
+                                                             const Clocks& clocks, bool was_off) const;
+
+ private:
+  struct Reading {
+    NodeId member;
+    std::optional<WallTime> shown;  ///< nullopt if it is presumed
+    TimePoint boot = {};
+    Duration round_trip = {};
+  };
+  struct Limits {
+    WallTime lower;
+    WallTime upper;
+  };
+
+  [[nodiscard]] std::optional<WallTime> estimate(NodeId member, const Clocks& clocks) const;
+  [[nodiscard]] std::optional<Limits> limits(const Configuration& members, const Clocks& clocks) const;
+
+  NodeId self_;
+  std::vector<Reading> readings_;
+  std::optional<WallTime> at_boot_;  // the time when Clocks::boot was zero
+  TimePoint has_quorum_since_ = kNever;
+};
+
+}  // namespace libraft::protocol
