@@ -211,6 +211,32 @@ tests:
           - {labels: '{alertname="LibraftReplicasSetAside", instance="h1"}', value: 1}
           - {labels: '{alertname="LibraftStranger", instance="h3"}', value: 1}
 
+  - name: the clock of n1 is behind, that of n2 was ahead for a moment, and one option differs for longer than a restart
+    interval: 30s
+    input_series:
+      - {series: 'libraft_clock_error_seconds{job="kv", instance="n1"}', values: 0x5 -30x35}
+      - {series: 'libraft_clock_error_seconds{job="kv", instance="n2"}', values: 0x29 30 0x10}
+      - {series: 'libraft_option_differs{job="kv", instance="n3", follower="n1", option="stamps_commands"}', values: 1x40}
+      - {series: 'libraft_option_differs{job="kv", instance="n3", follower="n2", option="pre_vote"}', values: _x20 1x20}
+    promql_expr_test:
+      - eval_time: 15m
+        expr: count by (alertname, instance, option) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="LibraftClockOff", instance="n1"}', value: 1}
+          - {labels: '{alertname="LibraftOptionsDiffer", option="stamps_commands"}', value: 1}
+
+  - name: the clock of h1 is ahead, and h2 leads groups whose follower has another option
+    interval: 30s
+    input_series:
+      - {series: 'libraft_clock_error_seconds{job="shards", instance="h1"}', values: 315360000x40}
+      - {series: 'libraft_option_differs{job="shards", instance="h2", follower="3", option="sleep_interval"}', values: 1x40}
+    promql_expr_test:
+      - eval_time: 15m
+        expr: count by (alertname, instance, option) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="LibraftClockOff", instance="h1"}', value: 1}
+          - {labels: '{alertname="LibraftOptionsDiffer", option="sleep_interval"}', value: 1}
+
   - name: n1 meets a stranger
     interval: 30s
     input_series:

@@ -15,8 +15,8 @@ ALERTS = re.findall("- alert: (.*)", (FOLDER / "alerts.yml").read_text())
 OF_NODES = {"LibraftNoLeader", "LibraftNodeFailed"}  # a host has alerts about its groups instead
 OF_HOSTS = {"LibraftGroupsWithoutLeader", "LibraftGroupsFailed", "LibraftGroupsUnhealthy", "LibraftPlacementNoLeader",
             "LibraftReplicasSetAside"}
-# The first needs TLS, and the second another cluster; see test_strangers.py.
-SOMETIMES = {"libraft_certificate_expiry_timestamp_seconds", "libraft_stranger"}
+# The first needs TLS, the second another cluster (see test_strangers.py), and the third has a test of its own.
+SOMETIMES = {"libraft_certificate_expiry_timestamp_seconds", "libraft_stranger", "libraft_option_differs"}
 
 
 def names_in(text):
@@ -44,6 +44,20 @@ def test_the_metrics_of_a_node_are_valid_and_serve_the_dashboard_and_each_alert(
     assert alerts_that_can_fire("kv", metrics) == set(ALERTS) - OF_HOSTS
 
 
+def test_the_leader_names_an_option_that_differs_in_its_metrics_and_its_status(cluster, shell):
+    nodes = cluster.create(3)
+    nodes[2].env["KV_ELECTION_TIMEOUT_MS"] = "1234"
+    cluster.start_nodes(nodes)
+
+    def metrics():
+        text = cluster.leader().admin("GET", "/metrics").text
+        return re.search(r'\nlibraft_option_differs{follower="\w+",option="election_timeout"} 1\n', text) and text
+
+    shell.run(shell.promtool(), "check", "metrics", stdin=wait_until(metrics, "the leader names the option"))
+    differences = wait_until(lambda: cluster.leader().status().get("optionDifferences"), "its status names it too")
+    assert "1234 ms" in {each[key] for each in differences for key in ("value", "leaderValue")}
+
+
 def test_the_metrics_of_a_host_are_valid_and_serve_each_alert(sandbox, shell):
     promtool = shell.promtool()
     first, second, third = start_hosts(shell, 3, "1-6")
@@ -58,6 +72,8 @@ def test_the_metrics_of_a_host_are_valid_and_serve_each_alert(sandbox, shell):
     metrics = wait_for('follower_answers{follower="3"} 1', "placement_has_leader 1", "out_of_space 0")
     shell.run(promtool, "check", "metrics", stdin=metrics)
     assert alerts_that_can_fire("shards", metrics) == set(ALERTS) - OF_NODES
+
+    assert "libraft_option_differs" not in metrics
 
     third.process.crash()
     wait_for('follower_answers{follower="2"} 1', 'follower_answers{follower="3"} 0', "placement_has_leader 1")

@@ -87,6 +87,23 @@ groups:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} runs, but makes no progress."
           description: "The endpoint /explain of the node says whether its disk, its state machine or its network is the cause."
 
+      - alert: LibraftClockOff
+        expr: libraft_clock_error_seconds != 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} of {{ $labels.job }} is {{ $value }} s from the rest of the cluster."
+          description: "Check the clocks of all members. If a majority of them is ahead, the time of commands jumps for good."
+
+      # A rolling restart that changes an option ends earlier.
+      - alert: LibraftOptionsDiffer
+        expr: max by (job, option) (libraft_option_differs) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The members of {{ $labels.job }} have different values of {{ $labels.option }}."
+          description: "The endpoint /explain of the leader names the members and the values. Give all members the same one."
+
       - alert: LibraftOutOfSpace
         expr: libraft_out_of_space == 1
         for: 30s

@@ -106,6 +106,10 @@ TEST_CASE("the metrics of a host have the names of a node for each trouble of an
     CHECK(admin::metrics_text(summary, labels).find(name) == std::string::npos);
 
   summary.repairing = summary.abstaining = summary.divergences = 2;
+  check({"clock_error_seconds 0"});
+  summary.clock_error = -30s;
+  summary.option_differences = {{{2}, "stamps_commands", "true", "false"}};
+  check({"clock_error_seconds -30", R"(option_differs{follower="2",option="stamps_commands"} 1)"});
   summary.entries_to_apply = 9;
   summary.impairments[Impairment::no_space] = 5;
   summary.space = DiskSpace{500, 70};

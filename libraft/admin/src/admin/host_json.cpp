@@ -97,6 +97,7 @@ std::string HostJson::summary(GroupId after, std::uint64_t limit) const {
   out.end_array();
   write_identity(out);
   write_histories(out, summary, labels_);
+  write_disagreements(out, summary.clock_error, summary.option_differences, labels_);
   return out.end_object().take().value_or("{}");
 }
 

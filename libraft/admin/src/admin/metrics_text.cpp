@@ -63,6 +63,13 @@ class Text {
   void labelled(std::string_view name, std::string_view label, std::string_view text, std::uint64_t value) {
     write("libraft_{}{{{}=\"{}\"}} {}\n", name, label, escaped(text), value);
   }
+  void seconds(std::string_view name, std::string_view help, std::chrono::seconds value) {
+    begin(name, help, "gauge");
+    write("libraft_{} {}\n", name, value.count());
+  }
+  void of_option(std::string_view name, const std::string& follower, std::string_view option) {
+    write("libraft_{}{{follower=\"{}\",option=\"{}\"}} 1\n", name, escaped(follower), escaped(option));
+  }
   [[nodiscard]] std::string take() { return std::move(text_); }
 
  private:
@@ -120,6 +127,16 @@ void write_condition(Text& out, const Condition& condition) {
 void write_stranger(Text& out, NodeId stranger, const Labels& labels) {
   out.begin("stranger", "1 while this node or host meets that one of another cluster with the same id.", "gauge");
   out.labelled("stranger", "peer", labels.text(stranger), 1);
+}
+
+void write_disagreements(Text& out, std::chrono::seconds clock_error, const std::vector<OptionDifference>& differences,
+                         const Labels& labels) {
+  out.seconds("clock_error_seconds", "How far the wall clock is ahead of the rest of the cluster; 0 if it agrees.",
+              clock_error);
+  if (differences.empty()) return;
+  out.begin("option_differs", "1 if the follower has another value of this option than its leader.", "gauge");
+  for (const OptionDifference& each : differences)
+    out.of_option("option_differs", labels.text(each.follower), each.option);
 }
 
 void write_state(Text& out, const Status& status) {
@@ -234,6 +251,7 @@ std::string metrics_text(const Status& status, const Metrics& metrics, const Lab
   Text out;
   write_state(out, status);
   if (status.stranger) write_stranger(out, *status.stranger, labels);
+  write_disagreements(out, status.clock_error, status.option_differences, labels);
   write_followers(out, status, labels);
   write_versions(out, status, labels);
   write_counters(out, metrics);
@@ -269,6 +287,7 @@ std::string metrics_text(const HostSummary& summary, const Labels& labels) {
                         .space = summary.space});
   out.gauge("entries_to_apply", "Committed entries that the state machines have yet to apply.",
             summary.entries_to_apply);
+  write_disagreements(out, summary.clock_error, summary.option_differences, labels);
   write_followers(out, summary, labels);
   out.begin("groups_by_state", "The number of groups in each state.", "gauge");
   for (const NodeState state : {NodeState::created, NodeState::starting, NodeState::running, NodeState::stopping,

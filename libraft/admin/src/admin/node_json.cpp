@@ -105,6 +105,19 @@ void write_names(json::Writer& out, std::string_view key, const std::vector<Node
 
 }  // namespace
 
+void write_disagreements(json::Writer& out, std::chrono::seconds clock_error,
+                         const std::vector<OptionDifference>& differences, const Labels& labels) {
+  const auto seconds = static_cast<std::uint64_t>(std::chrono::abs(clock_error).count());
+  if (seconds != 0) out.member(clock_error.count() > 0 ? "clockAheadSeconds" : "clockBehindSeconds", seconds);
+  if (differences.empty()) return;
+  out.key("optionDifferences").begin_array();
+  for (const OptionDifference& difference : differences) {
+    out.begin_object().member("id", labels.text(difference.follower)).member("option", difference.option);
+    out.member("value", difference.value).member("leaderValue", difference.leader_value).end_object();
+  }
+  out.end_array();
+}
+
 std::string hex_text(std::uint64_t id) {
   return fmt::format("{:016x}", id);
 }
@@ -185,6 +198,7 @@ std::string status_json(const Status& status, const Metrics& metrics, const Labe
   if (!status.abstention.empty()) out.bytes("abstention", status.abstention);
   if (status.impairment != Impairment::none) out.member("impairment", to_string(status.impairment));
   if (status.stranger) out.member("stranger", labels.text(*status.stranger));
+  write_disagreements(out, status.clock_error, status.option_differences, labels);
   if (!status.founding_risk.empty()) out.bytes("foundingRisk", status.founding_risk);
   if (!status.divergences.empty()) write_divergences(out, status.divergences, labels);
   write_log(out, status);

@@ -7,9 +7,11 @@
 #include <libraft/http/json.hpp>
 #include <libraft/status.hpp>
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 namespace libraft::admin {
 
@@ -30,6 +32,9 @@ using UrlOf = std::function<std::string(const Peer&)>;
 
 /// Writes the members of an element of /raft/replicas: a part of the status, and why the node is not ready.
 void write_replica(readable::json::Writer& out, const Status& status, const Labels& labels, const UrlOf& url_of);
+/// Writes the members about the clock and about options that differ, if there is anything to say.
+void write_disagreements(readable::json::Writer& out, std::chrono::seconds clock_error,
+                         const std::vector<OptionDifference>& differences, const Labels& labels);
 /// Returns an id in 16 hexadecimal digits.
 [[nodiscard]] std::string hex_text(std::uint64_t id);
 /// Writes the members `cluster` and, once it is known to be committed, `founder`.
