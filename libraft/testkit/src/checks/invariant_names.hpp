@@ -73,6 +73,7 @@ inline constexpr auto kInvariantNames = std::to_array<InvariantName>({
     {"iU8", "commands execute in client order"},
     {"iU9", "results arrive in client order"},
     {"iU10", "running hosts keep their sessions"},
+    {"iU11", "command time follows a majority"},
     {"iY1", "no false divergence"},
     {"iY2", "divergence is reported accurately"},
     {"iY3", "divergence is detected"},

@@ -107,7 +107,7 @@ constexpr std::array<KindOfFault, kFaults> kKinds{{
     {"operator.maintenance", "at the end, an operator stops or removes a node, or hands over, as the nodes advise",
      300000, false},
     {"request.order", "ordered clients have many commands and queries in flight", 200000, false},
-    {"clock.wall", "wall clocks are set forward and back, while leaders may stamp commands", 200000, false},
+    {"clock.wall", "wall clocks are set wrong, a minority by years, while leaders may stamp commands", 200000, false},
 }};
 
 constexpr const KindOfFault& kind_of(Fault fault) {

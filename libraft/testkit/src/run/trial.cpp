@@ -7,7 +7,6 @@
 #include "run/workloads/options_workload.hpp"
 #include "run/workloads/order_workload.hpp"
 #include "run/workloads/priority_workload.hpp"
-#include "run/workloads/time_workload.hpp"
 
 #include <libraft/error.hpp>
 #include <libraft/status.hpp>
@@ -95,8 +94,11 @@ void Trial::add_workloads() {
   if (is_on(Fault::bounded_reads)) workloads_.push_back(std::make_unique<BoundedReadWorkload>(parts));
   const bool has_order = is_on(Fault::order) && service_.uses_submit && service_.command && !service_.client;
   if (has_order) workloads_.push_back(std::make_unique<OrderWorkload>(parts, clients_));
-  if (is_on(Fault::wall_clock) && settings_.stamps_commands)
-    workloads_.push_back(std::make_unique<TimeWorkload>(parts));
+  if (is_on(Fault::wall_clock) && settings_.stamps_commands) {
+    auto time = std::make_unique<TimeWorkload>(parts, service_.stamps_commands == Stamps::sometimes);
+    time_ = time.get();
+    workloads_.push_back(std::move(time));
+  }
   pairs_.set_workloads(is_on(Fault::feed), has_order, settings_.stamps_commands);
   for (const auto& workload : workloads_) watch(cluster_.simulation(), *workload);
   cluster_.adjust_last = [this](NodeOptions& options) {

@@ -18,6 +18,7 @@
 #include "run/settings.hpp"
 #include "run/waivers.hpp"
 #include "run/workloads/backups.hpp"
+#include "run/workloads/time_workload.hpp"
 #include "run/workloads/workload.hpp"
 #include "simulation/watcher.hpp"
 
@@ -85,6 +86,10 @@ class Trial final : private Watcher {
   /// Lets the further groups of hosts recover on these nodes, beside the first group.
   void demand_of_guests(const std::set<NodeId>& nodes, GuestGroup::Goal goal);
   void await_guests();
+  /// Restarts the nodes that do not stamp yet, one after the other.
+  void turn_stamps_on();
+  /// Lets the clients of the healed cluster write, while its clocks are still wrong (iU11).
+  void keep_time();
   /// See Relocation. Only in some runs.
   void relocate();
   /// See LastCopy. Only in some runs.
@@ -161,6 +166,7 @@ class Trial final : private Watcher {
   Disaster disaster_;
   Clients clients_;
   std::vector<std::unique_ptr<Workload>> workloads_;
+  TimeWorkload* time_ = nullptr;      // one of them, or null
   std::optional<HostGroups> guests_;  // only on hosts
   std::optional<Finding> finding_;
   std::string state_;

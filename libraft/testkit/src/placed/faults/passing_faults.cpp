@@ -95,7 +95,8 @@ void PassingFaults::disturb_machine(SimulatedHost& host, std::uint64_t kind) {
     if (kind == 5 && random_.below(2) == 0) lanes.runtime.hang_until(until);
   }
   if (kind == 6) runtime.jump(lasts);
-  runtime.set_wall_offset(kind % 2 == 0 ? lasts : -lasts);
+  const Duration error = host.id() == NodeId{1} && kind % 3 == 0 ? lasts + std::chrono::hours(10 * 365 * 24) : lasts;
+  runtime.set_wall_offset(kind % 2 == 0 ? error : -error);
   if (kind == 7) runtime.slow_disk(30);
   if (kind == 8) disk.fill(random_.below(2) * random_.below(32u << 10));
   if (kind == 9) disk.fill_quota(random_.below(32u << 10));

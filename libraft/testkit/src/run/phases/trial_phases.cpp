@@ -27,6 +27,7 @@ void Trial::go_through_phases() {
   be_faulty();
   if (!finding_) recover_core();
   if (!finding_ && !is_beyond_limits_) heal_all();
+  if (!finding_ && !is_beyond_limits_ && time_ != nullptr) keep_time();
   if (is_beyond_limits_) {
     checks_.finish(limits_.without_superblocks());  // safety still holds
     return take_verdict();
@@ -222,6 +223,8 @@ void Trial::heal_all() {
   const std::vector<NodeId>& ids = cluster_.ids();
   run_to(nemesis_.healed_at() + timeout_max());  // a returning node may campaign first
   const std::set<NodeId> all(ids.begin(), ids.end());
+  if (time_ != nullptr) turn_stamps_on();
+  if (is_beyond_limits_) return;
   if (guests_) renew_log();
   demand_of_guests(all, GuestGroup::Goal::rest);
   if (!await_repairs(all)) return;
@@ -275,6 +278,31 @@ void Trial::renew_log() {
   cluster_.crash(host);
   cluster_.start(host);
   run_to(agenda_.now() + timeout_max());
+}
+
+void Trial::turn_stamps_on() {
+  const std::set<NodeId> all(cluster_.ids().begin(), cluster_.ids().end());
+  for (const NodeId id : time_->turn_stamps_on()) {
+    demand_of_guests(all, GuestGroup::Goal::repair);
+    if (!await_repairs(all)) return;
+    await_guests();
+    if (finding_) return;
+    cluster_.crash(id);
+    cluster_.start(id);
+    run_to(agenda_.now() + timeout_max());
+  }
+}
+
+void Trial::keep_time() {
+  const std::set<NodeId> all(cluster_.ids().begin(), cluster_.ids().end());
+  time_->demand_pace(agenda_.now() + timeout_max());
+  clients_.begin();
+  run_to(agenda_.now() + 4 * timeout_max());
+  clients_.stop();
+  time_->demand_pace(kNever);
+  run_to(agenda_.now() + std::max(settings_.clients.patience, settings_.clients.timeout) * 5 / 4 + timeout_max());
+  checks_.liveness().begin(cluster_.ids(), timeout_max());
+  await_even(all, {});
 }
 
 void Trial::lose_host() {

@@ -1,11 +1,16 @@
 #include "run/workloads/time_workload.hpp"
 
+#include "core/queries.hpp"
+#include "core/quorum.hpp"
+#include "protocol/agreement/profiles.hpp"
+#include "protocol/envelope.hpp"
 #include "simulation/node_access.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 namespace libraft::testkit {
 
@@ -21,25 +26,146 @@ Settings with_stamps(Settings settings, const Service& service) {
   return settings;
 }
 
+TimeWorkload::TimeWorkload(Parts parts, bool may_begin_late) : Workload(std::move(parts), Purpose::wall_clock) {
+  while (far_off_.size() < (run_.cluster.ids().size() - 1) / 2) far_off_.insert(any_node());
+  has_option_ = !may_begin_late || !random_.chance(300000);
+  option_at_ = TimePoint(random_.between(Duration::zero(), run_.settings.under_faults));
+  if (has_option_) timed_after_ = LogIndex{};
+}
+
+// The clocks and the option.
+
 void TimeWorkload::begin() {
+  read_clocks();
+  for (const NodeId id : far_off_) {
+    if (random_.chance(250000)) set_clock(id);
+  }
+  set_clocks();
+}
+
+void TimeWorkload::stop() {
+  Workload::stop();
+  strayed_ = {};
+}
+
+void TimeWorkload::set_clocks() {
   after(std::chrono::seconds(1), [this] {
-    begin();
-    set_a_clock();
+    set_clocks();
+    if (!has_option_ && simulation().now() >= option_at_) static_cast<void>(turn_stamps_on());
+    set_clock(any_node());
   });
 }
 
-void TimeWorkload::set_a_clock() {
+void TimeWorkload::set_clock(NodeId node) {
+  constexpr Duration kYear = std::chrono::hours(24 * 365);
   for (const NodeId id : run_.cluster.ids()) shown_ = std::max(shown_, wall_time_of(simulation(), id));
   if (applied_ > shown_) run_.find("iU7", "a command has a time that no clock has reached");
-  const Duration error = random_.log_between(std::chrono::milliseconds(1), std::chrono::minutes(1));
-  const NodeId node = any_node();
-  set_wall_offset(simulation(), node, random_.chance(500000) ? error : -error);
+  const Duration error = far_off_.contains(node) && random_.chance(500000)
+                             ? random_.between(kYear, 20 * kYear)
+                             : random_.log_between(std::chrono::milliseconds(1), std::chrono::minutes(1));
+  read_clocks();
+  Micros& set_by = clocks_[node].set_by;
+  set_by = std::chrono::floor<Micros>(random_.chance(500000) ? error : -error);
+  set_wall_offset(simulation(), node, set_by);
+  read_clocks();
+}
+
+std::vector<NodeId> TimeWorkload::turn_stamps_on() {
+  std::vector<NodeId> left;
+  for (const NodeId id : run_.cluster.ids()) {
+    if (run_.cluster.is_up(id) && simulation().status(id).versions.cluster >= kCommandTimeClusterVersion)
+      has_option_ = true;
+    if (!clocks_[id].stamps) left.push_back(id);
+  }
+  return has_option_ ? left : std::vector<NodeId>();
+}
+
+void TimeWorkload::on_started(NodeId node, std::uint64_t) {
+  clocks_[node].stamps = has_option_;
+}
+
+void TimeWorkload::demand_pace(TimePoint from) {
+  paced_from_ = from;
+  const auto stamps = [](const auto& each) { return each.second.stamps; };
+  if (timed_after_ || !std::all_of(clocks_.begin(), clocks_.end(), stamps)) return;
+  timed_after_ = LogIndex{};
+  for (const NodeId id : run_.cluster.ids())
+    timed_after_ = std::max(*timed_after_, simulation().status(id).log_last.index);
+}
+
+// The checks.
+
+void TimeWorkload::on_time(TimePoint now) {
+  if (now - read_at_ >= std::chrono::milliseconds(5)) read_clocks();
+}
+
+TimeWorkload::Micros TimeWorkload::distance_of(WallTime time) const {
+  return time.time_since_epoch() - std::chrono::floor<Micros>(simulation().now().time_since_epoch());
+}
+
+void TimeWorkload::read_clocks() {
+  read_at_ = simulation().now();
+  for (const NodeId id : run_.cluster.ids()) {
+    Clock& clock = clocks_[id];
+    const Micros distance = distance_of(wall_time_of(simulation(), id));
+    const Micros own = distance - clock.set_by;
+    const Micros change = own - clock.own.value_or(own);
+    gained_ += std::max(change, Micros{});
+    strayed_ += std::chrono::abs(change);
+    clock.own = own;
+    clock.highest = std::max(clock.highest, distance);
+  }
+}
+
+void TimeWorkload::on_core_step(NodeId node, const node::CoreStep& step) {
+  if (step.after.role != Role::leader) return;
+  const Core& core = *node_of(simulation(), node).core();
+  configurations_.try_emplace(core.configuration().at, core.configuration().value);
+  if (step.after.term > term_) {
+    term_ = step.after.term;
+    led_since_ = simulation().now();
+  }
+  const auto* const proposal = std::get_if<Propose>(&step.event);
+  if (proposal == nullptr || proposal->commands.empty() || !clocks_[node].stamps || step.effects.proposal->error)
+    return;
+  const auto envelope = protocol::open_envelope(proposal->commands.front());
+  judge_stamp(node, envelope ? envelope->time : WallTime{},
+              core::configuration_at(core, step.effects.proposal->first.index).value);
+}
+
+void TimeWorkload::judge_stamp(NodeId leader, WallTime stamp, const Configuration& members) {
+  constexpr std::chrono::milliseconds kReadingError{50};  // of read_clocks()
+  read_clocks();
+  const Micros distance = distance_of(stamp);
+  if (members.versions.cluster < protocol::kProfilesClusterVersion) {
+    unchecked_ = std::max(unchecked_, distance);
+    return;
+  }
+  const auto complain = [&](Micros by, const char* side) {
+    run_.find("iU11", fmt::format("node {} stamps a time that is {} ms {} the clocks of a majority", leader.value,
+                                  by / std::chrono::milliseconds(1), side));
+  };
+  // The time never goes back, so each clock counts with the most that it has ever been ahead.
+  Micros ceiling = unchecked_;
+  const auto highest = [this](const Peer& voter) { return clocks_[voter.id].highest; };
+  for (const auto& [at, earlier] : configurations_)
+    ceiling = std::max(ceiling, core::quorum_value(earlier, Micros::min(), highest));
+  if (distance > ceiling + gained_ + kReadingError) complain(distance - ceiling, "ahead of");
+
+  const Duration lag_max = 4 * run_.settings.simulation.core.election_timeout;
+  if (simulation().now() < std::max(paced_from_, led_since_ + lag_max)) return;
+  const auto present = [this](const Peer& voter) {
+    const Clock& clock = clocks_[voter.id];
+    return clock.own.value_or(Micros{}) + clock.set_by;
+  };
+  const Micros floor = core::quorum_value(members, distance, present);
+  if (distance < floor - strayed_ - std::chrono::ceil<Micros>(lag_max)) complain(floor - distance, "behind");
 }
 
 void TimeWorkload::on_batch(NodeId node, const ApplyBatch& batch) {
   for (const AppliedCommand& each : batch) {
     applied_ = std::max(applied_, each.time());
-    if (each.time() == WallTime{})
+    if (each.time() == WallTime{} && timed_after_ && each.id().index > *timed_after_)
       run_.find("iU7", fmt::format("node {} applies entry {} without a time", node.value, each.id().index.value));
   }
 }
