@@ -1,5 +1,4 @@
-// A service of one node: exactly-once and ordered writes, a digest, the time of commands, and work that only the leader
-// does.
+// A service of one node: exactly-once and ordered writes, a digest, and work that only the leader does.
 #include <libraft/libraft.hpp>
 
 #include <asio/use_future.hpp>
@@ -36,21 +35,6 @@ struct Accounts : libraft::StateMachine {
 
   std::unordered_map<std::string, std::uint64_t> balances;
   std::uint64_t digest = 0;  // restore() computes it anew
-};
-// end of sample
-
-// sample: lease
-struct Lease : libraft::StateMachine {
-  void apply(libraft::ApplyBatch& batch) override {
-    for (auto& command : batch) {  // each command is the name of a client that wants the lease
-      if (command.time() >= until) holder = command.command();
-      if (holder == command.command()) until = command.time() + 30s;
-      command.reply(holder);
-    }
-  }
-
-  std::string holder;  // both belong into the snapshot
-  libraft::WallTime until;
 };
 // end of sample
 

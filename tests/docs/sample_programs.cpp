@@ -39,6 +39,10 @@ std::string address_command(const Fields& it) {
   return it.key + '=' + it.value;
 }
 
+std::string lease_command(const Fields& it) {
+  return "acquire " + it.key;
+}
+
 std::string note_command(const Fields& it) {
   return it.number % 4 == 0 ? "remove " + it.key : "put " + it.key + ' ' + it.value;
 }
@@ -117,6 +121,7 @@ Subject subject_named(const std::string& name) {
   if (name == "coroutine::Count") return subject_with<coroutine::Count>(any_command);
   if (name == "embedding::AddressBook") return subject_with<embedding::AddressBook>(address_command);
   if (name == "existing_data::Ledger") return subject_with<existing_data::Ledger>(any_command);
+  if (name == "expiry::Lease") return subject_with<expiry::Lease>(lease_command);
   if (name == "feed::Journal") return subject_with<feed::Journal>(any_command);
   if (name == "groups::Shard") return subject_with<groups::Shard>(any_command);
   if (name == "local_cluster::Counter") return subject_with<local_cluster::Counter>(counter_command);
