@@ -4,6 +4,7 @@
 #include "codec/rpc_codec.hpp"
 #include "core/members.hpp"
 #include "core/queries.hpp"
+#include "core/strangers.hpp"
 
 #include <algorithm>
 #include <type_traits>

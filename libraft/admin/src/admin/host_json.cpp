@@ -4,6 +4,8 @@
 
 #include <libraft/http/json.hpp>
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <map>
