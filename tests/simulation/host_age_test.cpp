@@ -154,6 +154,20 @@ TEST_CASE("a host keeps its replicas while it starts them one by one, but not if
   CHECK_FALSE(scene.stage.verdicts.has_violation());
 }
 
+TEST_CASE("the leader of the placement names a host with another replace_after") {
+  Hosts hosts(2, [](HostSetup& setup) {
+    if (setup.id == NodeId{2}) setup.replace_after = 1min;
+  });
+  REQUIRE(hosts.run(placement::Create{{{1}}, 2}) == "done");
+  hosts.simulated.run_for(10s);
+  HostSummary summary;
+  for (const std::uint64_t id : {1u, 2u}) hosts.simulated.cluster({id})->describe(summary);
+  const std::vector expected{summary.placement_leader == NodeId{1}
+                                 ? OptionDifference{{2}, "replace_after", "60000 ms", "none"}
+                                 : OptionDifference{{1}, "replace_after", "none", "60000 ms"}};
+  CHECK(summary.option_differences == expected);
+}
+
 TEST_CASE("deleted groups leave one file on a host, which never bootstraps them again") {
   Hosts hosts(3, [](HostSetup&) {});
   for (std::uint64_t first = 1; first < 100; first += 20) {

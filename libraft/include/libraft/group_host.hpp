@@ -124,7 +124,8 @@ struct HostSetup {
   /// memory needs none.
   std::function<void(GroupId)> delete_state = {};
   /// If a host has been silent for this long, the Placement gives its groups new voters on the other hosts. When it has
-  /// been back for as long, a rebalance begins. Choose more than a reboot takes, and the same value on all hosts.
+  /// been back for as long, a rebalance begins. It also replaces a single replica that has been of no use to its leader
+  /// for this long, as on a failed disk. Choose more than a reboot takes, and the same value on all hosts.
   ///
   /// By default, only Placement::remove_host replaces a host.
   std::optional<Duration> replace_after = {};

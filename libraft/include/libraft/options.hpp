@@ -56,7 +56,7 @@ struct CoreOptions {
   /// The maximum size of a command in bytes. The transport must be able to carry it in one message.
   std::size_t command_bytes_max = 1u << 20;
   /// The maximum size in bytes of the commands in progress on the leader. Beyond it, proposals end with
-  /// `errc::overloaded`.
+  /// `errc::overloaded`. On a slow link or disk, the leader admits only what it completes in about two seconds.
   std::size_t uncommitted_bytes_max = 64u << 20;
   /// The newest entries stay in memory for followers and the state machine, up to this size in bytes. The node reads
   /// older entries from the storage. Entries that are applied and that no follower needs use at most a

@@ -2,7 +2,7 @@
 //
 // CoreOptions::uncommitted_bytes_max bounds the memory. On a slow link, that is the work of half a minute, behind which
 // each later call would time out. So if a backlog outlasts an interval, the bound falls to what that interval has
-// completed. It doubles again with each interval that completes its backlog, like the congestion window of TCP
+// completed. It doubles again with each interval that leaves less than it completes, like the congestion window of TCP
 // (RFC 5681, section 3.1). A refusal changes nothing, so safety does not depend on it.
 #pragma once
 

@@ -43,19 +43,6 @@ void add_troubles(const Status& status, HostSummary& summary, std::uint64_t vote
   }
 }
 
-/// These make no group unhealthy, because they cost no fault tolerance, and a rolling restart must pass them.
-void add_disagreements(const Status& status, HostSummary& summary) {
-  if (std::chrono::abs(status.clock_error) > std::chrono::abs(summary.clock_error))
-    summary.clock_error = status.clock_error;
-  std::vector<OptionDifference>& all = summary.option_differences;
-  for (const OptionDifference& difference : status.option_differences) {
-    const auto is_it = [&difference](const OptionDifference& known) {
-      return known.follower == difference.follower && known.option == difference.option;
-    };
-    if (std::none_of(all.begin(), all.end(), is_it)) all.push_back(difference);
-  }
-}
-
 std::string own_problem_of(const Status& status) {
   if (status.failure) return "it has failed: " + status.failure->reason;
   const bool has_no_core = status.state == NodeState::starting || !status.repair.empty();
@@ -84,6 +71,18 @@ Problem problem_of(const Status& status, std::uint64_t voters_wanted) {
   }
   const std::size_t voters = status.configuration.voters.size();
   return {voters < voters_wanted ? fmt::format("it has only {} of its {} voters", voters, voters_wanted) : ""};
+}
+
+void add_disagreements(const Status& status, HostSummary& summary) {
+  if (std::chrono::abs(status.clock_error) > std::chrono::abs(summary.clock_error))
+    summary.clock_error = status.clock_error;
+  std::vector<OptionDifference>& all = summary.option_differences;
+  for (const OptionDifference& difference : status.option_differences) {
+    const auto is_it = [&difference](const OptionDifference& known) {
+      return known.follower == difference.follower && known.option == difference.option;
+    };
+    if (std::none_of(all.begin(), all.end(), is_it)) all.push_back(difference);
+  }
 }
 
 void add_status(const Status& status, HostSummary& summary, std::uint64_t voters_wanted) {

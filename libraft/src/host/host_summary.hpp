@@ -17,6 +17,9 @@ struct Problem {
 [[nodiscard]] Problem problem_of(const Status& status, std::uint64_t voters_wanted);
 /// Counts one group.
 void add_status(const Status& status, HostSummary& summary, std::uint64_t voters_wanted = 0);
+/// A part of add_status(). Clocks and options make no group unhealthy, because they cost no fault tolerance, and a
+/// rolling restart must pass them.
+void add_disagreements(const Status& status, HostSummary& summary);
 /// Keeps the space of a folder if no other one has less room for its reserve.
 void add_space(const DiskSpace& space, HostSummary& summary);
 void add_metrics(const Metrics& metrics, Metrics& sum);

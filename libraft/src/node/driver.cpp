@@ -30,10 +30,11 @@ Driver::Driver(const Environment& environment, Host& host, const CoreStart& star
                CoreListener* listener)
     : host_(host),
       listener_(listener),
-      protocol_(environment.options, start,
-                {std::move(metadata), environment.origin, environment.transport.limits().message_bytes_max,
-                 environment.budget != nullptr, environment.judging, environment.budget != nullptr,
-                 environment.tombstone, environment.name, environment.allowed_history, environment.budget != nullptr}),
+      protocol_(
+          environment.options, start,
+          {std::move(metadata), environment.origin, environment.transport.limits().message_bytes_max,
+           environment.budget != nullptr, environment.judging, environment.budget != nullptr, environment.tombstone,
+           environment.name, environment.allowed_history, environment.budget != nullptr, environment.replace_after}),
       sender_(environment.transport, protocol_.self(), environment.reporter.metrics(),
               [this, is_quarantined = environment.is_quarantined](std::vector<Message>& messages) {
                 if (is_quarantined != nullptr && *is_quarantined) messages.clear();

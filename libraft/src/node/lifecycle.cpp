@@ -149,7 +149,8 @@ void Node::begin_to_run(const Recovered& recovered) {
                                 provenance_.judging,
                                 provenance_.tombstone.within(start.founder),
                                 name,
-                                provenance_.allowed_history};
+                                provenance_.allowed_history,
+                                provenance_.replace_after};
   driver_ = std::make_unique<Driver>(environment, *this, start, recovered.metadata, core_listener_);
   if (!recovered.repair.empty()) reporter_.log(LogLevel::warning, "{}", recovered.repair);
   reporter_.on_recovered(driver_->status(), identity_);

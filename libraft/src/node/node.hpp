@@ -68,7 +68,8 @@ struct Provenance {
   bool is_unverified = false;
   protocol::Judging judging = protocol::Judging::all;
   protocol::AllowedHistory allowed_history = {};
-  core::Tombstone tombstone = {};  ///< of the replica that the host had before
+  core::Tombstone tombstone = {};              ///< of the replica that the host had before
+  std::optional<Duration> replace_after = {};  ///< of the host, which the placement group compares with the others
 };
 
 // Exported for the testkit, which runs nodes in virtual time.

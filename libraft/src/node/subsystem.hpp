@@ -48,6 +48,7 @@ struct Environment {
   core::Tombstone tombstone = {};                      ///< see Provenance
   std::optional<protocol::SessionName> name = {};      ///< see Protocol::Setup
   protocol::AllowedHistory allowed_history = {};       ///< see Provenance
+  std::optional<Duration> replace_after = {};          ///< see Provenance
 
   [[nodiscard]] protocol::Clocks read_clocks() const {
     return {runtime.wall_time(), runtime.boot_time(), machine.time()};

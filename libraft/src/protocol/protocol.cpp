@@ -52,7 +52,7 @@ Protocol::Protocol(const NodeOptions& options, const CoreStart& start, Setup set
       awaits_voters_(core::awaits_voters(core_)),
       relay_(start.versions),
       forwarding_(setup.origin, setup.name),
-      profiles_(self_.node, setup.shares_log),
+      profiles_(self_.node, {setup.shares_log, setup.rpc_bytes_max, setup.replace_after}),
       restore_check_(options, start, reads_rpcs_ && setup.judging == Judging::all && setup.metadata.starts.size() <= 1),
       handshake_(options.core, start, std::move(setup.metadata), setup.judging),
       joining_(options, status_),

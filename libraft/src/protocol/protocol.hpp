@@ -36,7 +36,8 @@ class LIBRAFT_EXPORT Protocol {
     core::Tombstone tombstone = {};
     std::optional<SessionName> name = {};  ///< of the session of this core; `origin` is then its origin
     AllowedHistory allowed_history = {};
-    bool shares_log = false;  ///< see core::Policy
+    bool shares_log = false;                     ///< see core::Policy
+    std::optional<Duration> replace_after = {};  ///< see Surroundings
   };
 
   /// `options` outlive the protocol and its copies.

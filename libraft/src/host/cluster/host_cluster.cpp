@@ -3,6 +3,7 @@
 #include "base/overloaded.hpp"
 #include "host/cluster/newcomer.hpp"
 #include "host/cluster/survey.hpp"
+#include "host/host_summary.hpp"
 #include "placement/verdict.hpp"
 
 #include <fmt/format.h>
@@ -188,6 +189,7 @@ void HostCluster::describe(HostSummary& summary) const {
   if (const std::optional<Status> own = placer_->status_of(routing::kPlacementGroup)) {
     summary.placement_voters = placement::replica_set_of(own->configuration.voters, {}).voters;
     if (placement::knows_leader(*own)) summary.placement_leader = own->leader;
+    add_disagreements(*own, summary);
   }
   summary.placement = channel_->founder();
   if (const std::vector<placement::Placer::Met> met = placer_->strangers(); !met.empty()) {

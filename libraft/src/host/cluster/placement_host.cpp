@@ -152,7 +152,9 @@ Task<Outcome> PlacementHost::start_node(Process::Parts parts, Incarnation founde
   const Result<Replica> replica = local_.process.make_node(std::move(parts), reason);
   if (!replica) co_return failure_of(replica.error(), "the placement group did not start", reason);
   const std::shared_ptr<node::Node>& node = replica->node;
-  node->set_provenance({.founder = founder, .judging = protocol::Judging::none});  // see placement/standing.hpp
+  // placement/standing.hpp judges instead of the node.
+  node->set_provenance(
+      {.founder = founder, .judging = protocol::Judging::none, .replace_after = local_.setup.replace_after});
   node->follow_placement({});
   node->detach_start_without_space();  // a stop of the host needs the claim
   const task::Future<std::error_code> started;

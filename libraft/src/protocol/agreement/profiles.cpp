@@ -4,7 +4,6 @@
 #include "core/announcement.hpp"
 #include "core/members.hpp"
 #include "core/queries.hpp"
-#include "protocol/agreement/shared_options.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -61,7 +60,7 @@ void Profiles::answer(const Context& context, const Message& request, Effects& e
   if (wanted->clock_error) set_clock_error(context, std::clamp(*wanted->clock_error, -kClockMax, kClockMax));
   for (Outgoing& reply : effects.messages) {
     if (!std::holds_alternative<AppendEntriesReply>(reply.message.body)) continue;
-    const rpc::Profile profile{wanted->asked_at, read_clocks().wall, shared_values(context.options, is_on_host_)};
+    const rpc::Profile profile{wanted->asked_at, read_clocks().wall, shared_values(context.options, around_)};
     codec::attach(profile, reply.message);
   }
 }
@@ -144,7 +143,7 @@ void Profiles::take_profile(const Context& context, Link& link, rpc::Profile pro
   link.has_answered = true;
   link.cannot_answer = false;
   link.pause_doublings = 0;
-  if (profile.options == shared_values(context.options, is_on_host_)) profile.options = std::vector<std::uint64_t>();
+  if (profile.options == shared_values(context.options, around_)) profile.options = std::vector<std::uint64_t>();
   if (link.options == profile.options) return;
   link.options = std::move(profile.options);
   context.out.actions.emplace_back(OptionsReported{});
@@ -225,7 +224,7 @@ std::vector<OptionDifference> Profiles::differences(const NodeOptions& options,
     while (link != links_.end() && link->peer < follower.id) ++link;
     const bool is_known = link != links_.end() && link->peer == follower.id;
     const auto values = is_known ? std::span(link->options) : std::span<const std::uint64_t>();
-    add_differences(follower, values, options, is_on_host_, all);
+    add_differences(follower, values, options, around_, all);
   }
   return all;
 }

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "protocol/agreement/majority_clock.hpp"
+#include "protocol/agreement/shared_options.hpp"
 #include "protocol/context.hpp"
 
 #include <chrono>
@@ -25,7 +26,7 @@ using ReadClocks = std::function<Clocks()>;
 /// Invariant: `links_` is empty unless this node leads in `term_`, and ascends by id.
 class Profiles {
  public:
-  Profiles(NodeId self, bool is_on_host) : is_on_host_(is_on_host), clock_(self) {}
+  Profiles(NodeId self, const Surroundings& around) : around_(around), clock_(self) {}
 
   /// The core has handled `event`. Attaches questions and answers to the messages in `effects`.
   void on_step(const Context& context, const Event& event, const CoreStatus& before, Effects& effects,
@@ -69,7 +70,7 @@ class Profiles {
   void set_clock_error(const Context& context, std::chrono::seconds error);
   [[nodiscard]] Link* find(NodeId peer);
 
-  bool is_on_host_;
+  Surroundings around_;
   bool has_questions_ = false;  // false lets the steps of a leader that does not stamp pass at no cost
   Term term_;                   // zero unless this node leads
   std::chrono::seconds clock_error_{};

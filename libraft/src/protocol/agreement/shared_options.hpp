@@ -4,19 +4,28 @@
 #include <libraft/options.hpp>
 #include <libraft/status.hpp>
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <vector>
 
 namespace libraft::protocol {
 
-/// Returns the values for rpc::Profile::options. A host sets the preferred leader of its groups by itself, at other
-/// times than its peers, so that option does not count there.
-[[nodiscard]] std::vector<std::uint64_t> shared_values(const NodeOptions& options, bool is_on_host);
+/// What counts besides NodeOptions.
+struct Surroundings {
+  /// A host sets the preferred leader of its groups by itself, at other times than its peers, so that does not count.
+  bool is_on_host = false;
+  std::size_t message_bytes_max = 0;           ///< of the transport
+  std::optional<Duration> replace_after = {};  ///< of the host; only in the placement group
+};
+
+/// Returns the values for rpc::Profile::options.
+[[nodiscard]] std::vector<std::uint64_t> shared_values(const NodeOptions& options, const Surroundings& around);
 
 /// Adds the options in which `follower` differs from its leader, whose options are `own`. `values` are those that the
 /// follower has told, and may be empty. The timers can change at any time, so they come with each acceptance instead.
 void add_differences(const PeerProgress& follower, std::span<const std::uint64_t> values, const NodeOptions& own,
-                     bool is_on_host, std::vector<OptionDifference>& differences);
+                     const Surroundings& around, std::vector<OptionDifference>& differences);
 
 }  // namespace libraft::protocol
