@@ -1,5 +1,6 @@
 """Fifty real hosts with their default options."""
 
+import contextlib
 import os
 import time
 
@@ -10,7 +11,14 @@ from harness.sharded import start_hosts
 pytestmark = [pytest.mark.usefixtures("sandbox"), pytest.mark.full, pytest.mark.serial]
 
 STARVATION_S = 60
-BUSY_LOOPS = 300
+BUSY_LOOPS = 100
+
+
+def lower_priority(host):
+    """Otherwise, the scheduler would prefer the hosts to the loops, because they mostly sleep."""
+    for thread in os.listdir(f"/proc/{host.process.pid}/task"):
+        with contextlib.suppress(ProcessLookupError):
+            os.setpriority(os.PRIO_PROCESS, int(thread), 19)
 
 
 def test_fifty_hosts_serve_again_after_other_work_has_starved_them(shell):
@@ -21,9 +29,12 @@ def test_fifty_hosts_serve_again_after_other_work_has_starved_them(shell):
         keys = [f"key{number}" for number in range(200)]
         for key in keys:
             hosts[0].write(key, "before")
+        for host in hosts:
+            lower_priority(host)
         loops = shell.start("bash", "-c", f"for _ in $(seq {BUSY_LOOPS}); do "
                             f"timeout {STARVATION_S} sh -c 'while :; do :; done' & done; wait")
         assert loops.wait(5 * STARVATION_S) == 0
+        assert any("has not answered" in host.process.output() for host in hosts), "no host was starved"
 
         relieved_at = time.monotonic()
         for number, key in enumerate(keys):
