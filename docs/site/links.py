@@ -11,7 +11,13 @@ import shutil
 import sys
 import urllib.parse
 
-MERGED_PAGES = {"repair.html": "failures.html", "availability.html": "failures.html#failures_impaired-nodes"}
+MERGED_PAGES = {
+    "repair.html": "failures.html",
+    "availability.html": "failures.html#failures_impaired-nodes",
+    "platforms.html": "packages.html#packages_platforms",
+    "compatibility.html": "packages.html#packages_compatibility",
+    "migrating.html": "comparison.html#comparison_coming-from-nuraft-or-braft",
+}
 
 
 def main():

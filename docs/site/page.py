@@ -4,6 +4,7 @@ The guides are written for GitHub. This gives each page and each heading an id, 
 between pages. Pictures and links to other files of the repository lead to copies in the folder `source` of the site,
 which links.py makes. Links to folders become plain text.
 """
+import collections
 import html
 import os
 import re
@@ -17,12 +18,12 @@ def page_id(path):
         return "index"
     if path == "docs/index.md":
         return "contents"
-    if path in ("README.md", "CONTRIBUTING.md"):
+    if path in ("README.md", "CHANGELOG.md", "CONTRIBUTING.md"):
         return path[:-3].lower()
     if path == "docs/decisions/README.md":
         return "decisions"
     # The id leaves out the part of the manual, so a page keeps its URL if it moves to another part.
-    name = re.fullmatch(r"docs/(?:using/|operating/|internals/)?((?:decisions/)?[^/]+)\.md", path)
+    name = re.fullmatch(r"docs/(?:using/|operating/|reference/|internals/)?((?:decisions/)?[^/]+)\.md", path)
     if name and os.path.exists(path):
         return re.sub(r"\W", "_", name[1])
     return None
@@ -31,6 +32,18 @@ def page_id(path):
 def slug(heading):
     """The id that GitHub gives to a heading."""
     return re.sub(r"[^\w\- ]", "", heading.lower()).strip().replace(" ", "-")
+
+
+def number_repeated_ids(text):
+    """Appends -1, -2 and so on to the id of a heading that has occurred before, as GitHub does."""
+    seen = collections.Counter()
+
+    def number(match):
+        count = seen[match[1]]
+        seen[match[1]] += 1
+        return f"{{#{match[1]}-{count}}}" if count else match[0]
+
+    return re.sub(r"\{#([\w-]+)\}$", number, text, flags=re.M)
 
 
 def convert_link(match, page, folder):
@@ -56,6 +69,8 @@ def convert_text(text, page, folder):
     text = re.sub(r"!\[([^\[\]]*)\]\(([^()\s]+)\)", lambda m: convert_picture(m, folder), text)
     text = re.sub(r"\[([^\[\]]*)\]\(([^()\s]+|@ref \w+)\)", lambda m: convert_link(m, page, folder), text)
     text = re.sub(r"^(##+ )(.+)$", lambda m: f"{m[1]}{m[2]} {{#{page}_{slug(m[2])}}}", text, flags=re.M)
+    if page == "changelog":  # each release has the same headings
+        text = number_repeated_ids(text)
     if page == "index":  # Doxygen knows the start page by its name
         return text
     if page == "readme":
