@@ -1,4 +1,4 @@
-"""raftctl does what its guide shows, explains mistakes, and is documented and completed."""
+"""raftctl does what raftctl_session.md shows, explains mistakes, and is documented and completed."""
 
 import re
 
@@ -17,7 +17,7 @@ COMPLETERS = {
 }
 
 
-def test_the_guide_is_true_and_mistakes_are_explained(cluster, shell):
+def test_the_commands_report_their_results_and_mistakes_are_explained(cluster, shell):
     shell.need("raftctl")
     n1, n2, _ = cluster.start(3)
     cluster.wait_converged()
@@ -30,7 +30,7 @@ def test_the_guide_is_true_and_mistakes_are_explained(cluster, shell):
     def run(commands):
         for node in (n4, n5):
             if f" {node.name} http" in commands:
-                node.spawn()  # the guide says to start a new node first
+                node.spawn()  # the command waits for it
         if "--watch" in commands:
             watch = shell.start(*commands.split())
             watch.wait_printed(r"(?ms)^NODE .*^NODE ")
@@ -38,7 +38,7 @@ def test_the_guide_is_true_and_mistakes_are_explained(cluster, shell):
             return ""
         return shell.bash(commands)
 
-    assert documents.follow(documents.read("operating/raftctl.md", addresses), run) >= 15
+    assert documents.follow(documents.read("../tests/cluster/raftctl_session.md", addresses), run) >= 15
 
     def says(status, arguments):
         return shell.run("raftctl", *arguments.split(), status=status)
@@ -66,7 +66,7 @@ def test_the_guide_is_true_and_mistakes_are_explained(cluster, shell):
 
 
 @pytest.mark.label("unit")
-def test_the_manual_the_guide_and_all_shells_know_each_command_and_option(shell):
+def test_the_man_page_and_all_shells_know_each_command_and_option(shell):
     def options_of(*command):
         return set(re.findall(r"(?m)^ +(?:-[a-z],)?(--[a-z-]+)", shell.run("raftctl", *command, "--help")))
 
@@ -78,13 +78,12 @@ def test_the_manual_the_guide_and_all_shells_know_each_command_and_option(shell)
     shell.need("raftctl")
     manual = shell.run("groff", "-man", "-Tascii", "-P-cbou", "-ww", SOURCE / "raftctl.1")
     assert "raftctl.1:" not in manual, "groff warns"
-    guide = documents.read("operating/raftctl.md")
     commands = re.findall(r"(?m)^ *(\S+)", shell.run("raftctl", "--help").partition("\nCommands:\n")[2])
     assert "status" in commands
     for command in commands:
         options = options_of() | options_of(command)
         for word in (command, *options):
-            assert word in manual and (word in guide or word == "--help"), word
+            assert word in manual, word
         check_completions(f"raftctl {command} --", options)
     check_completions("raftctl ", commands)
     check_completions("raftctl --endpoints http://h:1 --output ", ["json", "table"])

@@ -11,7 +11,7 @@ complain() {
 }
 
 declare -A page_of
-for page in docs/glossary.md docs/{using,operating,internals}/*.md; do
+for page in docs/glossary.md docs/{using,operating,reference,internals}/*.md; do
   name=$(basename "$page" .md)
   [[ ! -v "page_of[$name]" ]] || complain "$page has the same name as ${page_of[$name]}"
   page_of[$name]=$page

@@ -1,4 +1,4 @@
-# Compares docs/using/errors.md with the code. Usage: awk -f errors.awk error.hpp error.cpp errors.md
+# Compares docs/reference/errors.md with the code. Usage: awk -f errors.awk error.hpp error.cpp errors.md
 #
 # The first columns of the tables "errc" and "condition" must list each errc and each condition once. If a table has a
 # column "conditions", it must name the same conditions as the code.
@@ -43,14 +43,14 @@ file == 3 && /^\|/ {
   count = split(cell[2], part, "`")
   for (i = 2; i <= count; i += 2) {
     name = part[i]
-    if (!((table, name) in in_code)) complain("docs/using/errors.md:" FNR ": there is no " table "::" name)
-    if (++listed[table, name] > 1) complain("docs/using/errors.md:" FNR ": " table "::" name " is listed twice")
+    if (!((table, name) in in_code)) complain("docs/reference/errors.md:" FNR ": there is no " table "::" name)
+    if (++listed[table, name] > 1) complain("docs/reference/errors.md:" FNR ": " table "::" name " is listed twice")
     if (!has_conditions) continue
     for (key in in_code) {
       split(key, of, SUBSEP)
       if (of[1] != "condition") continue
       if (((name, of[2]) in has) != (index(cell[columns], "`" of[2] "`") > 0))
-        complain("docs/using/errors.md:" FNR ": the code and this table disagree whether errc::" name " is condition::" of[2])
+        complain("docs/reference/errors.md:" FNR ": the code and this table disagree whether errc::" name " is condition::" of[2])
       if (((name, of[2]) in has) && name != "") ++compared
     }
     checked[name] = 1
@@ -60,13 +60,13 @@ file == 3 && /^\|/ {
 END {
   for (key in in_code) {
     split(key, of, SUBSEP)
-    if (!(key in listed)) complain("docs/using/errors.md: does not list " of[1] "::" of[2])
+    if (!(key in listed)) complain("docs/reference/errors.md: does not list " of[1] "::" of[2])
     ++names
   }
   # An errc with a condition must be in a table with a column "conditions".
   for (key in has) {
     split(key, of, SUBSEP)
-    if (!(of[1] in checked)) complain("docs/using/errors.md: does not say that errc::" of[1] " is condition::" of[2])
+    if (!(of[1] in checked)) complain("docs/reference/errors.md: does not say that errc::" of[1] " is condition::" of[2])
   }
   if (names < 20 || compared < 10) complain("cannot parse error.hpp and error.cpp: found only " names + 0 " names and " compared + 0 " conditions")
   if (!failed) print names " names, " compared " conditions"

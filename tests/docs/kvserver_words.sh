@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # kvserver_words.sh ROOT: checks that the documents list the error codes of the kvserver with their HTTP statuses:
-# kvserver.md, admin_pages.md and http_server.md those for people, formats.md those for messages between nodes.
+# kvserver_details.md, admin_endpoints.md and http_server.md those for people, formats.md those for messages between nodes.
 set -euo pipefail
 cd "${1:?the root of the project}"
 shopt -s extglob
@@ -9,8 +9,8 @@ sources=(examples/kvserver/api/*.cpp libraft/http/src/http/!(error_reply).cpp li
   libraft/admin/src/admin/*.cpp)
 
 # Lines "STATUS CODE" from the table of errors.
-documented=$(awk -F'|' '/^\| [0-9]+ \| `[a-z_]+` \|/ { gsub(/[ `]/, ""); print $2, $3 }' docs/operating/kvserver.md \
-  docs/operating/admin_pages.md docs/using/http_server.md)
+documented=$(awk -F'|' '/^\| [0-9]+ \| `[a-z_]+` \|/ { gsub(/[ `]/, ""); print $2, $3 }' \
+  docs/reference/{kvserver_details,admin_endpoints,http_server}.md)
 written=$(grep -ohE 'error_reply\([0-9]+, "[a-z_]+"' "${sources[@]}" | sed -E 's/error_reply\(([0-9]+), "(.*)"/\1 \2/')
 
 failures=0
@@ -26,7 +26,7 @@ while read -r status word; do
 done <<<"$documented"
 while read -r twice; do
   complain "the documents list $twice twice"
-done < <(sort <<<"$documented" | uniq -d)
+done < <(sort <<<"$documented" | uniq -d | grep -vx '400 bad_consistency') # of a read, and of a backup
 
 # The error codes of the Raft port. A row may list several.
 of_raft_port=$(awk -F'|' '/^\| [45][0-9][0-9] \| `[a-z_]+`/ {
@@ -41,6 +41,6 @@ of_transport=$({
   complain "docs/internals/formats.md and the sources differ: $(diff <(echo "$of_raft_port") <(echo "$of_transport"))"
 
 count=$(wc -l <<<"$documented")
-if [[ $count -lt 10 ]]; then complain "docs/operating/kvserver.md: cannot parse the table of errors"; fi
+if [[ $count -lt 10 ]]; then complain "docs/reference/kvserver_details.md: cannot parse the table of errors"; fi
 echo "$count error codes, $failures errors"
 [[ $failures -eq 0 ]]

@@ -59,7 +59,6 @@ block_of() {
 run_document ../README.md
 run_document ../CONTRIBUTING.md
 run_document operating/kvserver.md
-run_document operating/raftctl.md
 run_document using/examples.md
 run 'cmake --preset release && cmake --build build/release' # the guides leave out the tests
 # scripts/test.sh runs the fuzzers, the mutants and the platforms.
@@ -80,7 +79,7 @@ make_project() {
 }
 make_project installed README.md find_package
 run "cd $scratch/installed && cmake -B build && cmake --build build"
-make_project contained docs/using/packages.md add_subdirectory
+make_project contained docs/reference/packages.md add_subdirectory
 mkdir "$scratch/contained/third_party"
 ln -s "$project_root" "$scratch/contained/third_party/libraft"
 run "cd $scratch/contained && cmake -B build && cmake --build build"

@@ -33,7 +33,7 @@ step_fetch() {
   cp "$checkout/docs/samples/local_cluster.cpp" "$project"
   {
     printf 'cmake_minimum_required(VERSION 3.22)\nproject(user LANGUAGES CXX)\nadd_executable(my_service local_cluster.cpp)\n'
-    awk '/^include\(FetchContent\)/, /^```/ { if (!/^```/) print }' "$checkout/docs/using/packages.md" |
+    awk '/^include\(FetchContent\)/, /^```/ { if (!/^```/) print }' "$checkout/README.md" |
       sed -E "s,(GIT_REPOSITORY) [^ )]+,\1 file://$checkout,; s,(GIT_TAG) [^ )]+,\1 $(git -C "$checkout" rev-parse HEAD),"
   } >"$project/CMakeLists.txt"
   cmake -S "$project" -B "$project/build" -G Ninja

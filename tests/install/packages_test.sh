@@ -23,7 +23,7 @@ on_exit remove_root
 remove_root
 cp -a --reflink=auto "$base" "$root"
 mkdir "$root/test"
-cp "$packages"/*.deb "$here/packages_inside.sh" "$project_root"/docs/{using/packages.md,samples/local_cluster.cpp} "$root/test"
+cp "$packages"/*.deb "$here/packages_inside.sh" "$project_root"/docs/{reference/packages.md,samples/local_cluster.cpp} "$root/test"
 printf '127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n' >"$root/etc/hosts" # as Debian's installer does
 cat >"$root/etc/systemd/system/packages-test.service" <<'END'
 [Unit]

@@ -12,6 +12,7 @@ from .node import INHERITED_VARIABLES
 from .waiting import TIMEOUT_S, wait_until
 
 PROJECT_ROOT = Path(__file__).resolve().parents[3]
+INSTALLED_NAMES = Path(__file__).resolve().with_name("bin")  # scripts under the names that an installation gives them
 SEED = int(os.environ.get("SEED") or 1)
 # The parent-death signal ends a program even if ctest kills pytest after a timeout.
 LAUNCHER = ("setpriv", "--pdeathsig", "KILL")
@@ -62,8 +63,8 @@ class Shell:
     def __init__(self, kvserver: Path, folder: Path) -> None:
         self.cwd = folder
         self.env = {name: os.environ[name] for name in INHERITED_VARIABLES if name in os.environ} | {
-            "PATH": f"{kvserver.parent}:{os.environ['PATH']}", "KVSERVER": str(kvserver), "SEED": str(SEED),
-            "HOME": str(folder), "TMPDIR": str(folder)}
+            "PATH": f"{kvserver.parent}:{INSTALLED_NAMES}:{os.environ['PATH']}", "KVSERVER": str(kvserver),
+            "SEED": str(SEED), "HOME": str(folder), "TMPDIR": str(folder)}
         self._folder = folder
         self._programs = kvserver.parent
         self._started: list[Background] = []
