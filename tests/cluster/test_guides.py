@@ -132,7 +132,8 @@ def test_the_guide_to_operations_is_true(cluster, shell):
         return next((procedures.pop(words) for words in list(procedures) if words in commands), shell.bash)(commands)
 
     addresses = {f"http://10.0.0.{number}:9080": node.raft_url for number, node in enumerate(cluster.nodes, 1)}
-    guides = documents.read("operating/operations.md", addresses) + documents.read("operating/upgrading.md")
+    guides = "".join(documents.read(f"operating/{name}.md", addresses)
+                     for name in ("on_call", "operations", "upgrading"))
     assert documents.follow(guides, run) >= 9
     assert not procedures
 
@@ -173,7 +174,7 @@ def test_the_guide_to_the_kvserver_is_true(cluster, shell):
     def run(commands):
         if commands.startswith("scripts/run-cluster.sh"):
             start_local_cluster(shell, commands, local)
-        elif commands.startswith("scripts/make-certificates.sh"):
+        elif commands.startswith("raft-make-certificates"):
             shell.bash(commands)
             shutil.copytree(shell.cwd / "certificates", etc, ignore=shutil.ignore_patterns("ca.key", "admin.*"))
             shutil.copy(shell.cwd / "clients/ca.pem", etc / "clients.pem")
@@ -201,10 +202,10 @@ def test_the_guide_to_the_kvserver_is_true(cluster, shell):
     places = {"10.0.0.": machines[0].removesuffix("1"), "localhost:808": f"{local}:808",
               "localhost:908": f"{local}:908", "/etc/kvserver/": f"{etc}/"}
     assert documents.follow(documents.read("operating/kvserver.md", places), run) >= 9
-    assert documents.follow(documents.read("operating/admin_pages.md", places), run) >= 2
+    assert documents.follow(documents.read("reference/admin_endpoints.md", places), run) >= 2
     assert not ask_n1("clients/app", "9080/raft/status"), "a data client is no administrator"
 
-    service = next(step for step in documents.steps(documents.read("using/packages.md", places))
+    service = next(step for step in documents.steps(documents.read("reference/packages.md", places))
                    if "KV_BIND" in step.commands)
     shell.run("bash", "-aeuc", f"{service.commands}\nNODE_ID=n1 kvserver --check-config")
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from harness import PROJECT_ROOT, documents, wait_until
+from harness import PROJECT_ROOT, wait_until
 from harness.sharded import start_hosts
 
 FOLDER = PROJECT_ROOT / "libraft/admin/monitoring"
@@ -83,12 +83,10 @@ def test_the_metrics_of_a_host_are_valid_and_serve_each_alert(sandbox, shell):
 
 
 @pytest.mark.label("docs")
-def test_the_alerts_fire_when_they_should_and_are_explained(shell):
+def test_the_alerts_fire_when_they_should(shell):
     promtool = shell.promtool()
     shell.run(promtool, "check", "config", FOLDER / "prometheus.yml")  # this includes alerts.yml
     shell.run(promtool, "test", "rules", SCENARIOS)
-    guide = documents.read("operating/operations.md")
-    assert sorted(ALERTS) == sorted(re.findall(r"(?m)^\| `(Libraft[A-Za-z]*)`", guide))
 
     # The queries of the dashboard, in the form of recording rules.
     panels = json.loads((FOLDER / "dashboard.json").read_text())["panels"]

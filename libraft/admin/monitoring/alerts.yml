@@ -1,6 +1,6 @@
 # Prometheus alerts for any service that serves the /metrics endpoint of libraft. Each cluster needs a job of its own.
-# docs/operating/operations.md explains the alerts. On a host, /raft/groups takes the place of /explain: it names the
-# groups that have a problem.
+# docs/operating/on_call.md has the same advice, with links to the procedures; a test compares the two. On a host,
+# 'raftctl groups' takes the place of /explain: it names the groups that have a problem.
 groups:
   - name: libraft
     rules:
@@ -10,7 +10,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has no leader and accepts no writes."
-          description: "Start the nodes that are down. The endpoint /explain of any node says which ones do not answer."
+          description: "'raftctl explain' names the nodes that do not answer. Start them. If all run, check the network between them. If a majority is lost for good, recover."
 
       - alert: LibraftNodeFailed
         expr: libraft_running == 0
@@ -18,7 +18,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} does not run, although its process does."
-          description: "The endpoint /livez?verbose of the node gives the reason. Repair the cause and restart the process."
+          description: "'/livez?verbose' of the node gives the reason. Remove the cause, and restart the process. If the disk is broken, start the node empty."
 
       # The alert itself remembers that the target was a node, so it lasts until the target is up or removed.
       - alert: LibraftNodeUnreachable
@@ -30,7 +30,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Prometheus cannot reach {{ $labels.instance }} of {{ $labels.job }}."
-          description: "Check the process, its machine and the network. If all nodes of the job are unreachable, no other alert can fire."
+          description: "Check the process, the machine and the network. Look at this alert first. If no node can be reached, the others cannot fire."
 
       # Not increase(): a node finds most damage while it starts, so the counter is never seen at zero.
       - alert: LibraftDamageFound
@@ -38,7 +38,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} has found damaged, lost or outdated data since it started."
-          description: "Its log names the damage. Check its disk. Keep its data: the node repairs them from its peers."
+          description: "Its log names the damage. Keep its data, because the node repairs them. Replace the disk if this repeats. The alert ends when the process restarts."
 
       # Not increase(), for the same reason.
       - alert: LibraftPossibleDataLoss
@@ -46,7 +46,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} has gone on without entries that may have been acknowledged."
-          description: "Its log has an error that names the entries. Keep the data of all nodes, and check the writes from that time."
+          description: "Its log has an error for each time. Keep the data of all nodes, also of those that are down. Check the writes from that time, and repeat the missing ones or restore a backup. The alert ends when the process restarts."
 
       # A new client is refused with the seventh power of this ratio: 1 in 78,000 here, and 1 in 128 at 0.5.
       - alert: LibraftSessionFilterFilling
@@ -54,7 +54,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "So many clients of {{ $labels.job }} have expired that new ones begin to get session_expired."
-          description: "Let clients keep their ids, or send 'since'. 'raftctl forget-clients' clears the filter; read docs/using/sessions.md first."
+          description: "On a host, the log names the group. Let clients keep their ids or give 'since'. Otherwise, read how to clear the filter in the manual."
 
       - alert: LibraftReplicasDiverged
         expr: max by (job) (libraft_divergences) > 0
@@ -69,7 +69,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} has been repairing its data for 5 minutes."
-          description: "The endpoint /explain of the node says what it waits for. Start the nodes that are down, and delete no data."
+          description: "'/explain' of the node says what it waits for. Start the nodes that are down, and delete no folder. If no node has an intact copy, restore a backup or accept the loss."
 
       - alert: LibraftNodeAbstains
         expr: libraft_abstaining == 1
@@ -77,7 +77,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} has not counted as a full voter for 10 minutes."
-          description: "The cluster tolerates fewer failures. The endpoint /explain of the node gives the reason."
+          description: "'/explain' of the node gives the reason. If it is receiving a large snapshot, wait. Otherwise, start the nodes that are down."
 
       - alert: LibraftNodeStalled
         expr: libraft_stalled == 1
@@ -85,7 +85,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Node {{ $labels.instance }} of {{ $labels.job }} runs, but makes no progress."
-          description: "The endpoint /explain of the node says whether its disk, its state machine or its network is the cause."
+          description: "'/explain' of the node names the part that stalls. Repair the disk, the state machine or the network."
 
       - alert: LibraftClockOff
         expr: libraft_clock_error_seconds != 0
@@ -93,7 +93,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} of {{ $labels.job }} is {{ $value }} s from the rest of the cluster."
-          description: "Check the clocks of all members. If a majority of them is ahead, the time of commands jumps for good."
+          description: "Compare the clocks of all members with a true one. Repair NTP. If a majority is ahead, the time of commands jumps for good."
 
       # A rolling restart that changes an option ends earlier.
       - alert: LibraftOptionsDiffer
@@ -102,7 +102,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The members of {{ $labels.job }} have different values of {{ $labels.option }}."
-          description: "The endpoint /explain of the leader names the members and the values. Give all members the same one."
+          description: "'/explain' of the leader, or '/raft/groups' of its host, has both values. Give all members the same one."
 
       - alert: LibraftOutOfSpace
         expr: libraft_out_of_space == 1
@@ -110,7 +110,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The volume of {{ $labels.instance }} of {{ $labels.job }} has no room for more commands."
-          description: "Enlarge the volume, or remove other files from it. The node then resumes by itself."
+          description: "'libraft_free_bytes' and 'libraft_reserve_bytes' show the room. Enlarge the volume, or remove other files from it. The node resumes by itself."
 
       # The reserve is smallest just after a snapshot.
       - alert: LibraftSpaceLow
@@ -119,7 +119,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The volume of {{ $labels.instance }} of {{ $labels.job }} has little more room than its next snapshot needs."
-          description: "The node compacts more often, and refuses commands when the room is used up. Enlarge the volume."
+          description: "'libraft_free_bytes' and 'libraft_reserve_bytes' show the room. Enlarge the volume before it is full."
 
       # A certificate that ends soon must also be older than a day, because short-lived ones always end soon.
       - alert: LibraftCertificateExpires
@@ -130,7 +130,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} of {{ $labels.job }} expires within a week, or has expired."
-          description: "Renew its files. After the end, open connections continue, but no new one succeeds."
+          description: "The node warns in its log. Renew it. No restart is needed."
 
       - alert: LibraftFollowerSilent
         expr: libraft_follower_answers == 0
@@ -138,7 +138,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.follower }} of {{ $labels.job }} does not answer the leader."
-          description: "The cluster tolerates fewer failures until it returns. The endpoint /explain of the leader says how many."
+          description: "'raftctl explain' says how many more may fail. Start it. If it is lost, replace the node or the host."
 
       - alert: LibraftFollowerRelayed
         expr: libraft_follower_relayed == 1
@@ -146,7 +146,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.follower }} of {{ $labels.job }} answers the leader only through another member."
-          description: "It fails with that member, which the endpoint /explain of the leader names. Check the network between it and the leader."
+          description: "'/explain' of the leader names that member. Repair the network between the follower and the leader. Until then, do not stop that member."
 
       - alert: LibraftFollowerBehind
         expr: >-
@@ -156,7 +156,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.follower }} of {{ $labels.job }} has lagged behind its leader for 10 minutes."
-          description: "It may be receiving a large snapshot. Otherwise, its disk or its network is too slow for the load."
+          description: "'raftctl status' shows how far it is. If it is receiving a large snapshot, wait. Otherwise, look for a slow disk or network on its machine."
 
       - alert: LibraftStateMachineBehind
         # A host has no single index. It is behind if it has more to apply than it has applied in a minute.
@@ -167,7 +167,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The state machine of {{ $labels.instance }} is more than a minute behind the log."
-          description: "Reads on this node wait or are outdated. libraft_apply_seconds shows how long each batch takes."
+          description: "'libraft_apply_seconds' shows how long each batch takes. Make the slow commands faster."
 
       - alert: LibraftLeaderUnstable
         # A host adds up the changes of its groups, so its count is divided by their number.
@@ -177,7 +177,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} has changed its leader several times in 15 minutes."
-          description: "Look for a slow disk, an overloaded machine or a bad network. If messages take long, use a longer election timeout."
+          description: "Look for a node that keeps restarting, an overloaded machine or a bad network. If messages take long, use a longer election timeout."
 
       - alert: LibraftSlowDisk
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(libraft_write_seconds_bucket[5m]))) > 0.1
@@ -185,7 +185,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} needs {{ $value | humanizeDuration }} for some writes."
-          description: "Commands wait for the disks of a majority. Check the disk, and which other programs use it."
+          description: "Find out which other programs use this disk. Move them away, or replace the disk."
 
       # The rest is for hosts of many groups. The counts do not say whether the same groups are affected all the time.
       - alert: LibraftGroupsWithoutLeader
@@ -194,7 +194,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} groups on {{ $labels.instance }} of {{ $labels.job }} know no leader, and accept no writes there."
-          description: "Start the hosts that are down, and create each group on all of its members. 'raftctl groups' names the groups."
+          description: "'raftctl groups' names them. Start the hosts that are down. If they are lost for good, recover."
 
       - alert: LibraftGroupsFailed
         expr: libraft_groups_by_state{state="failed"} > 0
@@ -202,7 +202,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} groups on {{ $labels.instance }} of {{ $labels.job }} have failed."
-          description: "The endpoint /raft/groups of the host gives the reasons. Repair the cause, and create the groups again or restart the process."
+          description: "'raftctl groups' gives the reasons. Remove the cause, and restart the host."
 
       - alert: LibraftGroupsUnhealthy
         expr: libraft_groups_unhealthy > 0
@@ -210,7 +210,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} groups on {{ $labels.instance }} of {{ $labels.job }} have a problem."
-          description: "They may tolerate fewer failures. The endpoint /raft/groups of the host names each group and its problem."
+          description: "'raftctl groups' names each group and its problem. Start the hosts that are down, and replace those that are lost."
 
       - alert: LibraftPlacementNoLeader
         expr: max by (job) (libraft_placement_has_leader) == 0
@@ -218,14 +218,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The placement group of {{ $labels.job }} has no leader, so no group can be created or moved."
-          description: "The other groups do not need it. Start the hosts that are down. The endpoint /ui of any host names the voters."
+          description: "'/ui' of any host names the voters of the placement group. Start them. If most of them are lost for good, recover."
 
       - alert: LibraftReplicasSetAside
         expr: libraft_replicas_set_aside > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} has set {{ $value }} replicas aside."
-          description: "They may have acknowledged writes that the cluster lacks. 'raftctl set-aside' says why. Save what you need, and then discard them."
+          description: "'raftctl set-aside' says why. Save what you need, and then discard them."
 
       - alert: LibraftStranger
         expr: libraft_stranger > 0
@@ -233,4 +233,4 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} meets {{ $labels.peer }}, which belongs to another cluster with the same id."
-          description: "Both sides may acknowledge writes. Choose the side that sets its data aside, and run 'raftctl give-way all' on its hosts, or 'kvserver --give-way' on its nodes."
+          description: "The label 'peer' names the stranger. Choose the side that gives way. Run 'kvserver --give-way' on its nodes, or 'raftctl give-way all' on its hosts."
