@@ -169,7 +169,7 @@ TEST_CASE("the leader of the placement names a host with another replace_after")
 }
 
 TEST_CASE("deleted groups leave one file on a host, which never bootstraps them again") {
-  Hosts hosts(3, [](HostSetup&) {});
+  Hosts hosts(5, [](HostSetup&) {});  // so that each has only some of the groups
   for (std::uint64_t first = 1; first < 100; first += 20) {
     REQUIRE(hosts.run(placement::Create{groups_between(first, first + 19)}) == "done");
     REQUIRE(hosts.run(placement::Delete{groups_between(first, first + 19)}) == "done");
@@ -180,7 +180,7 @@ TEST_CASE("deleted groups leave one file on a host, which never bootstraps them 
   hosts.simulated.kill({1});
   hosts.simulated.start({1});
   REQUIRE(hosts.simulated.run_until([&hosts] { return hosts.simulated.cluster({1}) != nullptr; }, 10s));
-  for (const std::uint64_t id : {1u, 100u, 101u})
+  for (const std::uint64_t id : {1u, 2u, 3u, 4u, 5u, 101u})
     CHECK(hosts.first().local().records.is_founded({id}).value() == (id <= 100));
 }
 

@@ -100,6 +100,7 @@ class Agent::Round {
     for (const GroupId group : groups_to_look_at()) {
       if (look_at(group)) pending.push_back(group);
     }
+    steps_.all_forgotten = map_.forgotten;
     // No group is placed before the hosts have joined, so none gets the id of one that they have.
     if (!agent_.is_known_to(map_) && !has_unreported_ && local_.is_sweep) steps_.commands.emplace_back(agent_.self_);
     // These come last, so that the next round repeats one that an exception has ended.

@@ -64,9 +64,10 @@ struct Steps {
   std::vector<std::pair<GroupId, NodeId>> transfers;
   std::vector<Command> commands;
   std::vector<GroupId> forgotten;  ///< by the map, so the host needs only their ids
-  std::vector<GroupId> led;        ///< by this host, among those that the round has looked at
-  bool must_hand_over = false;     ///< this host is in maintenance, and leads a group that another one may lead
-  bool is_waiting = false;         ///< for a replica, so the next round should follow soon
+  GroupRanges all_forgotten;
+  std::vector<GroupId> led;     ///< by this host, among those that the round has looked at
+  bool must_hand_over = false;  ///< this host is in maintenance, and leads a group that another one may lead
+  bool is_waiting = false;      ///< for a replica, so the next round should follow soon
 };
 
 class LIBRAFT_EXPORT Agent {

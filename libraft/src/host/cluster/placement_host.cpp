@@ -79,7 +79,7 @@ Task<Outcome> PlacementHost::change_replicas(placement::Steps& steps) {
     visit(hold.first, [&hold](node::Node& node) { node.hold_log(hold.second); });
   Outcome outcome = co_await local_.remove_placed(steps.removals);
   keep_first(outcome, local_.records.admit(steps.admissions));
-  local_.records.forget(steps.forgotten);
+  local_.records.forget(steps.forgotten, steps.all_forgotten);
   for (const std::pair<GroupId, Incarnation>& recovery : steps.recoveries) {
     placement::Branch branch;
     const Outcome failure = co_await local_.recover(recovery.first, recovery.second, branch);

@@ -38,14 +38,17 @@ bool DeletedGroups::contains(GroupId group) const {
   return stored_.contains(group);
 }
 
-std::vector<GroupId> DeletedGroups::add(std::span<const GroupId> groups) {
+std::vector<GroupId> DeletedGroups::add(std::span<const GroupId> groups, const placement::GroupRanges& all_forgotten) {
   std::unique_lock lock(mutex_);
   waiting_.insert(groups.begin(), groups.end());
   if (groups.empty() || waiting_.size() <= stored_.ranges().size() / kRangesOfWaitingGroup) return {};
   std::vector<GroupId> added(waiting_.begin(), waiting_.end());
   lock.unlock();
   placement::GroupRanges all = stored_;
-  for (const GroupId group : added) all.add(group);
+  for (const GroupId group : added) {
+    all.add(group);
+    if (const auto* const range = all_forgotten.ranges().floor(group)) all.add(range->first, range->second);
+  }
   const Bytes ranges = placement::encode_ranges(all);
   std::string bytes(kDigestBytes, '\0');
   base::put_number(bytes.data(), base::digest64(ranges.view()));

@@ -1,4 +1,4 @@
-// DeletedGroups: the ids of the groups that this host has had, and that the placement has deleted on all hosts.
+// DeletedGroups: the ids of groups that the placement has deleted on all hosts, with all that this host has had.
 #pragma once
 
 #include "placement/map/group_ranges.hpp"
@@ -23,8 +23,9 @@ class DeletedGroups {
   [[nodiscard]] std::error_code open(FileSystem& files, std::string folder);
   [[nodiscard]] bool contains(GroupId group) const;
   /// Returns the groups that have become durable. It collects them until they are worth writing the file again. Those
-  /// of a write that fails wait for the next one.
-  [[nodiscard]] std::vector<GroupId> add(std::span<const GroupId> groups);
+  /// of a write that fails wait for the next one. Each brings its whole range of `all_forgotten`, or else the groups
+  /// of other hosts would leave gaps, and the file would grow for ever.
+  [[nodiscard]] std::vector<GroupId> add(std::span<const GroupId> groups, const placement::GroupRanges& all_forgotten);
   /// These groups wait no longer, because a restore has brought them back.
   void withdraw(std::span<const GroupId> groups);
 

@@ -91,12 +91,12 @@ Outcome ReplicaRecords::settle(GroupId group) {
   return failure ? failure : unmark_if_gone(group);
 }
 
-void ReplicaRecords::forget(std::vector<GroupId> groups) {
+void ReplicaRecords::forget(std::vector<GroupId> groups, const placement::GroupRanges& all_forgotten) {
   std::erase_if(groups, [this](GroupId group) {
     const Result<bool> is_noted = founded_->contains(group);
     return !is_noted || !*is_noted;
   });
-  const std::vector<GroupId> stored = deleted_.add(groups);
+  const std::vector<GroupId> stored = deleted_.add(groups, all_forgotten);
   if (tombstones_.erase(stored) || declined_->erase(stored)) return;
   static_cast<void>(founded_->erase(stored));
 }

@@ -77,7 +77,7 @@ class LIBRAFT_EXPORT ReplicaRecords {
 
   /// No host has a replica of these groups, so none needs a promise. Keeps only their ids. What an error leaves does no
   /// harm, and goes after the next start.
-  void forget(std::vector<GroupId> groups);
+  void forget(std::vector<GroupId> groups, const placement::GroupRanges& all_forgotten);
 
   // A replica is set aside.
 
