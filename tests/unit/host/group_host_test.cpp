@@ -394,7 +394,9 @@ TEST_CASE_METHOD(HostCluster, "a host that has missed the logs of many groups ge
       REQUIRE(running[id]->group({group})->snapshot(60s));
     }
   }
-  start_host_of(3);
+  // Appends may still wait in the queue of a connection to host 3, and would spare it a snapshot.
+  for (std::size_t id = 1; id <= 2; ++id) running[id].reset();
+  for (std::size_t id = 1; id <= 3; ++id) start_host_of(id);
   CHECK(comes_true([&] { return running[3]->summary().metrics.snapshots_installed == 12; }));
   for (std::uint64_t group = 1; group <= 12; ++group) CHECK(count_up(*running[3], group) == "4");
 }
