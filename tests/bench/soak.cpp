@@ -5,6 +5,9 @@
 // Each cycle does the same work, and ends with as many groups and hosts as it began with. So the last third of the run
 // must need no more memory, files, disk space or processor time than the second one, and each group must have counted
 // each acknowledged command. All hosts share this process. The first two never restart, so that their leaks stay.
+//
+// One new host a minute stays within the noise, although groups remember their former members up to a bound; see
+// docs/internals/costs.md.
 #include "support/counter.hpp"
 #include "support/temporary_directory.hpp"
 
@@ -43,8 +46,9 @@ constexpr std::uint64_t kFirstHosts = 4;
 constexpr std::uint64_t kLastingGroups = 40;
 constexpr std::uint64_t kPassingGroups = 20;
 constexpr int kWritesOfPhase = 5;
+constexpr std::uint64_t kRoundsOfCycle = 10;
 /// Leaves the processors to other work.
-constexpr auto kCycleMin = 6s;
+constexpr auto kRoundMin = 5s;
 constexpr auto kCallTimeout = 2min;
 
 struct Measure {
@@ -65,25 +69,25 @@ class Soak {
   }
 
   void cycle() {
-    const std::vector<GroupId> passing = create(kPassingGroups);
-    write();
     // The ids of the hosts rise for ever, like those of the groups.
     const std::uint64_t guest = kFirstHosts + ++cycles_;
     start(guest);
     call("add_host", [&](std::string* why) { return placement().add_host(peer_of(guest), options(), why); });
     call("rebalance", [&](std::string* why) { return placement().rebalance(options(), why); });
-    write();
-    const std::uint64_t restarted = kFirstHosts - cycles_ % 2;
-    hosts_.erase(restarted);
-    write();
-    start(restarted);
-    call("remove_host", [&](std::string* why) { return placement().remove_host({guest}, options(), why); });
-    if (!hosts_.at(guest)->set_aside().empty()) throw std::runtime_error("a removed host has set a replica aside");
-    hosts_.erase(guest);
-    std::filesystem::remove_all(folder_ / std::to_string(guest));
-    write();
-    call("delete_groups", [&](std::string* why) { return placement().delete_groups(passing, options(), why); });
-    for (const GroupId group : passing) counts_.erase(group);
+    for (std::uint64_t round = 0; round < kRoundsOfCycle; ++round) {
+      const Steady::time_point next = Steady::now() + kRoundMin;
+      const std::vector<GroupId> passing = create(kPassingGroups);
+      write();
+      const std::uint64_t restarted = kFirstHosts - round % 2;
+      hosts_.erase(restarted);
+      write();
+      start(restarted);
+      if (round == kRoundsOfCycle / 2) remove(guest);
+      write();
+      call("delete_groups", [&](std::string* why) { return placement().delete_groups(passing, options(), why); });
+      for (const GroupId group : passing) counts_.erase(group);
+      std::this_thread::sleep_until(next);
+    }
   }
 
   [[nodiscard]] Sample sample() {
@@ -136,6 +140,13 @@ class Soak {
     auto host = start_host(std::move(setup), &reason);
     if (!host) throw std::runtime_error("start_host: " + reason);
     hosts_[id] = *std::move(host);
+  }
+
+  void remove(std::uint64_t id) {
+    call("remove_host", [&](std::string* why) { return placement().remove_host({id}, options(), why); });
+    if (!hosts_.at(id)->set_aside().empty()) throw std::runtime_error("a removed host has set a replica aside");
+    hosts_.erase(id);
+    std::filesystem::remove_all(folder_ / std::to_string(id));
   }
 
   std::vector<GroupId> create(std::uint64_t count) {
@@ -192,9 +203,7 @@ int main(int argc, char** argv) try {
   Soak soak;
   std::vector<Sample> samples;
   while (Steady::now() < end || samples.size() < 3) {
-    const Steady::time_point next = Steady::now() + kCycleMin;
     soak.cycle();
-    std::this_thread::sleep_until(next);
     samples.push_back(soak.sample());
   }
   bool is_flat = true;
