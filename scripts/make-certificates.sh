@@ -99,7 +99,7 @@ for argument in "$@"; do
   [[ $name =~ ^[A-Za-z0-9_-][A-Za-z0-9._-]*$ ]] || die "'$name' is not a DNS name"
   subject=/CN=$name holder="node $name"
   extensions=("subjectAltName=$names" "extendedKeyUsage=serverAuth,clientAuth")
-  [ "$mode" != administrator ] || subject=/OU=administrator$subject
+  [ "$mode" != administrator ] || subject=/OU=administrator$subject holder="$name, administrator"
   if [ "$mode" = read-only ]; then
     subject=/OU=read-only$subject holder="$name, read-only" extensions=("extendedKeyUsage=clientAuth")
   fi

@@ -1,4 +1,4 @@
-// The settings of a node, read from environment variables. docs/operating/kvserver.md describes them.
+// The settings of a node, read from environment variables. `kvserver --help` describes them.
 #pragma once
 
 #include <libraft/configuration.hpp>
@@ -27,7 +27,7 @@ using libraft::readable::node_id_of;
 using libraft::readable::NodeNames;
 using Member = libraft::readable::NamedMember;
 
-// Exit codes. docs/operating/kvserver.md lists all of them.
+// Exit codes. docs/reference/kvserver_details.md lists all of them.
 inline constexpr int kExitConfig = 2;
 inline constexpr int kExitData = 3;
 inline constexpr int kExitFull = 4;
@@ -51,7 +51,7 @@ struct Variable {
   std::string_view default_value;  ///< described in words if it depends on other variables
   std::string_view meaning;
 };
-/// All variables, in the order of docs/operating/kvserver.md.
+/// All variables, in the order of `kvserver --help`.
 [[nodiscard]] std::span<const Variable> variables();
 /// Returns a sentence for each variable of this process that looks like a setting, but is none.
 [[nodiscard]] std::vector<std::string> unknown_variables();

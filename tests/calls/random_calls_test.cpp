@@ -1,4 +1,5 @@
-// The promises of docs/using/calls.md, for all ways to call, on real threads. A seed draws the calls and the faults.
+// The promises of docs/reference/calls.md, for all ways to call, on real threads. A seed draws the calls and the
+// faults.
 #include "calls/caller.hpp"
 #include "calls/ledger.hpp"
 #include "calls/members.hpp"

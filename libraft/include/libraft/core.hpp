@@ -52,13 +52,13 @@ struct CoreStart {
   bool cluster_exists = false;
   /// The last CoreStatus::founder that the driver has stored; zero if there is none.
   Incarnation founder = {};
-  /// The newest cluster version with which this node founds a cluster; see NodeOptions::founds_with_newest_versions.
+  /// The newest cluster version with which this node bootstraps; see NodeOptions::founds_with_newest_versions.
   /// Above kBaseClusterVersion, a leader with an empty log asks the members for their versions before it appends the
   /// first entry, and refuses proposals with `errc::overloaded` meanwhile.
   std::uint32_t founding_version_max = kBaseClusterVersion;
   /// The members get these attributes if this node raises the cluster to kAttributesClusterVersion.
   std::vector<MemberAttributes> first_attributes = {};
-  /// A first member that does not answer at the founding is presumed to support this cluster version.
+  /// A first member that does not answer at the bootstrap is presumed to support this cluster version.
   std::uint32_t presumed_version = kComparisonsClusterVersion;
 };
 
@@ -103,7 +103,7 @@ struct CoreStatus {
   Incarnation founder = {};
   /// The entries that this log may still lack; see RecoveredState::loss. The node votes as if it had them.
   LogLoss loss = {};
-  /// True if the log is empty and the cluster is known to exist. The node then takes no part in founding another one.
+  /// True if the log is empty and the cluster is known to exist. The node then helps to bootstrap no other one.
   bool awaits_cluster = false;
   /// True if this node leads and refuses commands, because it or a majority has no space.
   bool lacks_space = false;

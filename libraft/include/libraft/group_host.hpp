@@ -133,7 +133,7 @@ struct HostSetup {
 
 /// The options of GroupHost::create.
 struct CreateOptions {
-  /// Says that the groups run on other hosts already. This host then never founds them, but waits for their leaders.
+  /// Says that the groups run on other hosts already. This host then never bootstraps them, but waits for leaders.
   bool groups_exist = false;
 };
 
@@ -247,7 +247,7 @@ class GroupHost;
 /// auto done = host->submit({2}, libraft::Bytes("transfer alice bob 5"));
 /// ```
 ///
-/// The Placement chooses the hosts of each group. To choose them yourself, call create() and remove() on each host.
+/// The Placement chooses the hosts of each group. The advanced way is to call create() and remove() on each host.
 /// Either way, each member is an ordinary RaftNode.
 ///
 /// **Thread safety.** Any thread may call any function. Those that return an error block, except the asynchronous ones.
@@ -257,7 +257,7 @@ class GroupHost;
 /// **Ownership.** A node that you hold stays valid after its group is removed and after the host is destroyed. Its
 /// requests then end with `errc::stopped`. It keeps its state machine, the lock of the folder and the port.
 ///
-/// The guide is docs/using/groups.md.
+/// The guide is docs/using/placement.md.
 class LIBRAFT_EXPORT GroupHost {
  public:
   /// Stops all groups immediately, as the destructor of RaftNode does. Call stop() first to stop them gracefully.
@@ -349,7 +349,7 @@ class LIBRAFT_EXPORT GroupHost {
 
   /// Creates groups durably on this host, and waits until they run. It skips those that run already, and restarts those
   /// that have failed or stopped. It does not wait for their leaders. Many groups in one call are faster than many
-  /// calls.
+  /// calls. This is the advanced way; most services call Placement::create_groups.
   ///
   /// An id is not zero, and is never reused for another group. If this host has removed the group before, it waits for
   /// the leader of the old group, as after a lost disk.
@@ -362,6 +362,7 @@ class LIBRAFT_EXPORT GroupHost {
                                        std::string* reason = nullptr);
 
   /// Stops groups gracefully, and deletes their logs and snapshots on this host, durably. It skips unknown groups.
+  /// This is the advanced way; most services call Placement::delete_groups.
   ///
   /// After an error, such as `errc::timeout` for a state machine that does not return, call it again. `reason`, if
   /// given, receives a sentence about the error.
@@ -396,7 +397,8 @@ class LIBRAFT_EXPORT GroupHost {
   /// Returns `errc::timeout` if a group is still busy. Later calls of create() and remove() return `errc::stopped`.
   [[nodiscard]] std::error_code stop(StopOptions options = StopOptions());
 
-  /// Returns the node of a group, or null if this host has no such group.
+  /// Returns the node of a group, or null if this host has no such group. This is the advanced way to call a group;
+  /// submit() and query() work on every host.
   [[nodiscard]] std::shared_ptr<RaftNode> group(GroupId id) const;
   /// Returns the ids of all groups, in ascending order.
   [[nodiscard]] std::vector<GroupId> groups() const;

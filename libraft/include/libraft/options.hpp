@@ -198,7 +198,7 @@ struct NodeOptions {
   /// try a release: each node can then return to the old one.
   bool hold_versions = false;
 
-  /// Says that the cluster exists already. With an empty storage, the node then never founds one, but waits for a
+  /// Says that the cluster exists already. With an empty storage, the node then never bootstraps one, but waits for a
   /// leader. Set it once the cluster has started, and always when you replace a disk.
   bool cluster_exists = false;
   /// The speed in bytes per second at which the node verifies its stored data in the background. Zero disables this.
@@ -226,11 +226,11 @@ struct NodeOptions {
   /// The size in bytes of the replies that this node keeps for repeated requests. They are part of its snapshots. 32
   /// MiB hold a few small replies for each session.
   ///
-  /// Commands wait while the replies in flight would take more than a quarter of it. See docs/using/sessions.md.
+  /// Commands wait while the replies in flight would take more than a quarter of it. See docs/reference/rare_cases.md.
   std::size_t session_replies_bytes_max = 32u << 20;
   /// If the log is empty, the node asks this member to have it added as a voter. Leave out `bootstrap` then.
   std::optional<Joining> join;
-  /// Founds a new cluster with the newest versions that all members support. RaftNode::submit then works at once, also
+  /// Bootstraps a cluster with the newest versions that all members support. RaftNode::submit then works at once, also
   /// with `hold_versions` and before all members have started. A member that starts late needs release 0.6.0 or newer.
   /// See docs/operating/upgrading.md.
   bool founds_with_newest_versions = false;

@@ -123,8 +123,9 @@ struct PlacementStatus {
 /// if (auto error = placement.rebalance()) return error;
 /// ```
 ///
-/// The hosts replicate the placement in a Raft group of their own. The first call founds it, among HostSetup::members,
-/// and it adopts the groups that exist. All calls need a majority of it. The other groups serve without it.
+/// The hosts replicate the placement in a Raft group of their own. The first call bootstraps it, among
+/// HostSetup::members, and it adopts the groups that exist. All calls need a majority of it. The other groups serve
+/// without it.
 ///
 /// **Errors.** Each call waits until its operation is complete, and may be repeated, also on another host. An operation
 /// goes on after a timeout and after the crash of any host. `reason`, if given, receives a sentence about an error;
@@ -200,7 +201,7 @@ class LIBRAFT_EXPORT Placement {
   /// the room or the snapshots for a recovery.
   ///
   /// Returns `errc::no_majority` if a recovery is needed, but a host that runs does not answer this one. Ask another
-  /// host then. It needs no placement, and founds none.
+  /// host then. It needs no placement, and bootstraps none.
   [[nodiscard]] Result<RecoveryPlan> plan_recovery(RecoveryOptions options = {}, std::string* reason = nullptr);
   /// Carries a plan out: makes each survivor the only voter of its group. The cluster then adds voters on the hosts
   /// that are up, and sets the other replicas aside. The other groups serve meanwhile.

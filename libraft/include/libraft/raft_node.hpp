@@ -98,7 +98,7 @@ class LIBRAFT_EXPORT RaftNode {
   /// The type of the protocol lane's executor.
   using executor_type = asio::any_io_executor;
 
-  /// Creates a node. Call start() next.
+  /// Creates a node. Call start() next. This is the advanced way; most services call start_node().
   ///
   /// Returns `errc::invalid_options` if `validate(options)` reports a problem or a required component is missing;
   /// `reason`, if given, then receives a sentence that names the problem. Returns an error of the system if the node
@@ -199,7 +199,8 @@ class LIBRAFT_EXPORT RaftNode {
   /// Returns a new client whose commands run in the order of its calls. Each of its calls ends within `timeout`.
   [[nodiscard]] OrderedClient ordered_client(Duration timeout = SubmitOptions().timeout);
 
-  /// Replicates `command` and completes when it is applied on this node.
+  /// Replicates `command` and completes when it is applied on this node. This is the advanced way; most services call
+  /// async_submit().
   ///
   /// On success, the command is durable on a majority of the voters, and `Applied` holds its place in the log and the
   /// reply of the state machine. Only the leader accepts proposals. Other nodes return `errc::not_leader`; ask leader()

@@ -164,7 +164,7 @@ struct Status {
   std::string repair = {};
   /// A sentence about why this node withholds votes or does not count for a majority; empty if it takes part fully.
   std::string abstention = {};
-  /// A sentence that warns that the options would found a second cluster if the storage were lost; mostly empty.
+  /// A sentence that warns that the options would bootstrap a second cluster if the storage were lost; mostly empty.
   std::string founding_risk = {};
   Impairment impairment = Impairment::none;  ///< why this node cannot do its job
   std::optional<DiskSpace> space = {};       ///< nullopt if the free space is unknown

@@ -14,7 +14,7 @@ namespace libraft {
 /// @{
 
 /// The files that identify a node, in PEM format. Certificates and revocation lists may also be in DER.
-/// `scripts/make-certificates.sh` creates the files for tests.
+/// `raft-make-certificates` creates the files for tests.
 ///
 /// New connections use changed files, so you can renew a certificate without a restart. All ports of a process that
 /// name the same `certificate` and `key` switch together. If one of them cannot use the new files, the log says why,

@@ -1,5 +1,5 @@
 // The meaning of each error: the request was certainly not done, its outcome is unknown, or there was no request.
-// docs/using/errors.md is compared with the sources by a test of the documents.
+// docs/reference/errors.md is compared with the sources by a test of the documents.
 #include <libraft/error.hpp>
 #include <libraft/result.hpp>
 

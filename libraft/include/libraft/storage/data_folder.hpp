@@ -34,7 +34,8 @@ struct FolderProblem {
   std::string sentence = {};  ///< what happened, where, and what to do
 };
 
-/// The folder of a wal_storage() or a json_storage(), while its node does not run.
+/// The folder of a wal_storage() or a json_storage(), while its node does not run. This is the advanced way; most
+/// services leave the folder to start_node().
 ///
 /// Call open(), check state(), and pass take_storage() to the node. In between, format(), recover(), restore() and
 /// give_way() can replace the data. They work within the folder, so it may be a mount point, and files of other types
@@ -74,7 +75,7 @@ class LIBRAFT_EXPORT DataFolder {
   [[nodiscard]] std::unique_ptr<Storage> take_storage();
 
   /// Makes an open, empty folder that of `node` in `cluster`. The data list no first members, so the node can never
-  /// found a cluster with them. Call open() again afterwards.
+  /// bootstrap a cluster with them. Call open() again afterwards.
   [[nodiscard]] std::error_code format(ClusterId cluster, NodeId node);
   /// Returns what recover() would keep and lose of an open folder. See inspect_survivor().
   [[nodiscard]] Result<Survivor> inspect();

@@ -101,7 +101,7 @@ void VersionCheck::judge_rise(NodeId leader, Term term, const Configuration& bef
   allowed_ = std::max(allowed_, now.cluster);
 }
 
-/// The rules are those of docs/operating/upgrading.md, "A new cluster or group".
+/// The rules are those of docs/reference/old_releases.md, "A new cluster or group".
 void VersionCheck::judge_founding(NodeId leader, Term term, const Configuration& first) {
   const Versions& now = first.versions;
   std::map<NodeId, std::vector<MemberVersions>> founders;

@@ -79,7 +79,7 @@ struct AdminOptions {
 /// | `/raft/forget-clients` | clears the filter of expired clients |
 /// | `/raft/backup` | makes a backup and hands it out; protected like a change |
 ///
-/// docs/operating/admin_pages.md describes them.
+/// docs/reference/admin_endpoints.md describes them.
 ///
 /// @warning The pages have no login. Before you set AdminOptions::changes, make sure that only administrators can reach
 /// them, for example with HttpServerOptions::tls. A read-only certificate then allows only GET.

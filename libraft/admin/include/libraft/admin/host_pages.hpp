@@ -31,7 +31,7 @@ namespace libraft {
 /// | `/readyz` | 200 unless a log hangs, the host lacks its groups or is contradicted, or no group has a leader |
 /// | any page of AdminPages, with `?group=7` | the same as for a single node |
 ///
-/// docs/operating/admin_pages.md describes them.
+/// docs/reference/admin_endpoints.md describes them.
 ///
 /// @warning The pages have no login. Before you set AdminOptions::changes, make sure that only administrators can reach
 /// them.

@@ -264,7 +264,7 @@ class LIBRAFT_EXPORT Simulation {
   /// Replaces the disk of a node by an empty one. The node must not be up. Later, the leader must send all data again.
   ///
   /// Returns false and does nothing if the node is up. The cluster can lose committed entries if it has not recorded
-  /// the old disk yet, or if a majority of the voters lose their disks (docs/using/guarantees.md).
+  /// the old disk yet, or if a majority of the voters lose their disks (docs/reference/limits.md).
   bool replace_disk(NodeId id);
   /// Exchanges the disk of a node with its spare one, which is empty at first. So two incarnations of the node can take
   /// turns. Returns false and does nothing if the node is up.

@@ -1,4 +1,4 @@
-// FaultLimits: decides whether a fault that destroys data stays within the promises (docs/using/guarantees.md).
+// FaultLimits: decides whether a fault that destroys data stays within the promises (docs/reference/limits.md).
 //
 // It knows one whole group, and tries damage on a copy of the disk first. See docs/internals/simulated_faults.md.
 #pragma once
