@@ -269,6 +269,11 @@ class Agent::Round {
     if (hand_over_for_maintenance(status, entry.leader)) return;
     if (is_of_entry && entry.target) return move(group, status, entry);
     if (members.goal) return cancel_if_forgotten(group, status, entry);
+    // An empty replica waits until the map names the founder, and the next configuration may wait for that replica.
+    if (entry.state == State::founding && !is_settled(status) && status.commit != LogIndex{} &&
+        replica_set_of(members.voters, members.learners) == entry.members && members.outgoing_voters.empty()) {
+      steps_.commands.emplace_back(report_of(status, status.commit));
+    }
     if (!is_settled(status)) return;
     // A placement that was recovered from an older copy may have missed a recovery of the group.
     if (base::supersedes(members.founder, entry.founder)) {

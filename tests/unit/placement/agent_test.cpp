@@ -184,6 +184,15 @@ TEST_CASE_METHOD(OneReplica, "a recovered map learns of a host that leads one of
   CHECK(round().commands.empty());
 }
 
+TEST_CASE_METHOD(OneReplica, "the map learns the founder of a new group whose next configuration waits for a replica") {
+  replica.role = Role::leader;
+  replica.commit = {1};
+  replica.configuration_at = {{2}, {2}};
+  entry = {.state = GroupEntry::State::founding, .factor = 3, .members = entry.members};
+  for (const Command& command : round().commands) map.apply(command, {2});
+  CHECK(map.find(GroupId{1})->founder == replica.configuration.founder);
+}
+
 TEST_CASE_METHOD(OneReplica, "the map adopts a group that runs elsewhere than it has placed it") {
   replica.role = Role::leader;
   replica.configuration_at = {{4}, {2}};
