@@ -180,8 +180,12 @@ TEST_CASE("deleted groups leave one file on a host, which never bootstraps them 
   hosts.simulated.kill({1});
   hosts.simulated.start({1});
   REQUIRE(hosts.simulated.run_until([&hosts] { return hosts.simulated.cluster({1}) != nullptr; }, 10s));
-  for (const std::uint64_t id : {1u, 2u, 3u, 4u, 5u, 101u})
-    CHECK(hosts.first().local().records.is_founded({id}).value() == (id <= 100));
+  for (const std::uint64_t id : {1u, 2u, 3u, 4u, 5u, 101u}) {
+    const hosting::ReplicaRecords& records = hosts.first().local().records;
+    CHECK(records.is_founded({id}).value() == (id <= 100));
+    // An old copy of the placement may bring the group back, and an empty replica must then elect no old log.
+    CHECK((records.tombstone_of({id}).last > LogId{{1000}, {1000}}) == (id <= 100));
+  }
 }
 
 TEST_CASE("a router forgets unused groups, and executes each command once if it calls one of them again") {

@@ -1,5 +1,7 @@
 #include "host/data/replica_records.hpp"
 
+#include <cstdint>
+#include <limits>
 #include <utility>
 
 namespace libraft::hosting {
@@ -32,6 +34,14 @@ Result<bool> ReplicaRecords::is_founded(GroupId group) const {
   Result<bool> is_noted = founded_->contains(group);
   if (!is_noted || *is_noted) return is_noted;
   return deleted_.contains(group);
+}
+
+/// A placement that is recovered from an old copy can bring a deleted group back. This host no longer knows what it has
+/// promised there, so it votes for no log until a leader has recorded its new replica.
+core::Tombstone ReplicaRecords::tombstone_of(GroupId group) const {
+  constexpr std::uint64_t kHighest = std::numeric_limits<std::uint64_t>::max();
+  const core::Tombstone known = tombstones_.find(group);
+  return known == core::Tombstone() && deleted_.contains(group) ? core::Tombstone{{}, {{kHighest}, {kHighest}}} : known;
 }
 
 std::vector<GroupId> ReplicaRecords::founded_groups() const {

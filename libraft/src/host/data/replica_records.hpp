@@ -46,7 +46,7 @@ class LIBRAFT_EXPORT ReplicaRecords {
   /// Leaves out the deleted ones, and all after an error.
   [[nodiscard]] std::vector<GroupId> founded_groups() const;
   [[nodiscard]] Result<bool> is_declined(GroupId group) const { return declined_->contains(group); }
-  [[nodiscard]] core::Tombstone tombstone_of(GroupId group) const { return tombstones_.find(group); }
+  [[nodiscard]] core::Tombstone tombstone_of(GroupId group) const;
   [[nodiscard]] const ForeignMarks& foreign() const { return foreign_; }
   [[nodiscard]] const SetAside& set_aside() const { return set_aside_; }
 
@@ -75,7 +75,7 @@ class LIBRAFT_EXPORT ReplicaRecords {
   /// Completes or undoes what a crash or an error has interrupted. Call it before a node starts in that place.
   [[nodiscard]] Outcome settle(GroupId group);
 
-  /// No host has a replica of these groups, so none needs a promise. Keeps only their ids. What an error leaves does no
+  /// No host has a replica of these groups, so their ids replace their records. What an error leaves does no
   /// harm, and goes after the next start.
   void forget(std::vector<GroupId> groups, const placement::GroupRanges& all_forgotten);
 
