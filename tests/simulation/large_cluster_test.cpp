@@ -32,7 +32,8 @@ struct Zoned {
     REQUIRE(simulated.run_until([this] { return simulated.cluster({1}) != nullptr; }, 10s));
     for (std::uint64_t id = 1; id <= 25 * hosts; ++id) groups.push_back({id});
     std::optional<hosting::Outcome> created;
-    observer().placer().run(placement::Create{groups}, 2min, [&created](hosting::Outcome end) { created = end; });
+    observer().placer().run(placement::Create{groups}, 2min,
+                            [&created](const hosting::Outcome& end) { created = end; });
     REQUIRE(simulated.run_until([&created] { return created.has_value(); }, 3min));
     REQUIRE(created->value_or(Failure()).reason.empty());
   }

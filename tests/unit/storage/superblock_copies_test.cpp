@@ -1,5 +1,6 @@
 // On a full disk too, a node acts on a vote only when no intact copy of the superblock lacks it.
 #include <libraft/storage/data_folder.hpp>
+#include <libraft/storage/posix_file_system.hpp>
 #include <libraft/storage/shared_log.hpp>
 
 #include "base/to_size.hpp"
