@@ -89,6 +89,12 @@ void Node::allow_history(Incarnation founder) {
   inbox_.put(PlacementRequest{{}, detail::make_completion<std::error_code>([](std::error_code) {}), false, founder});
 }
 
+void Node::give_address(Peer member) {
+  PlacementRequest request{{}, detail::make_completion<std::error_code>([](std::error_code) {})};
+  request.moved = std::make_unique<Peer>(std::move(member));
+  inbox_.put(std::move(request));
+}
+
 void Node::submit(Bytes command, SubmitOptions options, Completion<Applied> done) {
   submit_call({std::move(command), std::move(options.client), options.sequence, options.since, {}}, options.timeout,
               std::move(done));
@@ -397,6 +403,7 @@ void Node::on_placement(const PlacementRequest& request) {
     provenance_.allowed_history = {request.allowed_history};
     if (driver_) driver_->deliver(provenance_.allowed_history);
   }
+  if (request.moved && driver_) driver_->deliver(protocol::AddressGiven{*request.moved});
   if (!request.preferred_leader) return;
   {
     const std::lock_guard lock(options_mutex_);

@@ -100,6 +100,8 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   void end_quarantine();
   /// Replaces Provenance::allowed_history.
   void allow_history(Incarnation founder);
+  /// Replaces the address that NodeOptions::bootstrap has for a member, until the node restarts or repairs its storage.
+  void give_address(Peer member);
 
   void submit(Bytes command, SubmitOptions options, Completion<Applied> done);
   /// For the sessions that the library names. `call` gets its deadline here.

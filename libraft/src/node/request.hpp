@@ -44,6 +44,7 @@ struct PlacementRequest {
   Completion<> done;
   bool ends_quarantine = false;
   std::optional<Incarnation> allowed_history = {};
+  std::unique_ptr<Peer> moved = {};  ///< apart, like the change of an OptionsRequest
 };
 struct OptionsRequest {
   std::unique_ptr<LiveOptions> change;  ///< apart, because each request is as large as the largest kind

@@ -210,10 +210,19 @@ class Agent::Round {
       steps_.commands.emplace_back(ReleaseLeavers{group, entry->revision});
     if (entry->state != State::running || entry->target || must_leave(*entry, self_)) steps_.is_waiting = true;
     if (status.role == Role::leader) return lead(group, status, *entry);
+    if (!knows_leader(status)) give_addresses(group, status.configuration);
     // A placement that was recovered from an older copy may lack the host of the leader, which then cannot read it.
     const Peer* const leader = knows_leader(status) ? core::find(status.configuration, *status.leader) : nullptr;
     if (leader != nullptr && map_.lineage != Lineage{} && map_.find(leader->id) == nullptr)
       steps_.commands.emplace_back(ReportHost{leader->id, leader->address});
+  }
+
+  /// Only a leader stores the new address of a host, and the election may need the vote of that host.
+  void give_addresses(GroupId group, const Configuration& members) {
+    for (Peer& peer : peers_of(core::members(members), members)) {
+      if (peer.id != self_ && peer.address != core::find(members, peer.id)->address)
+        steps_.addresses.emplace_back(group, std::move(peer));
+    }
   }
 
   /// Returns true if each round has called it for the group, for as long as the patience lasts.

@@ -60,6 +60,7 @@ struct Steps {
   std::vector<GroupId> confirmations;                   ///< get a read index, and then call Agent::on_confirmed()
   std::vector<NodeId> in_maintenance;                   ///< no node prefers these hosts
   std::vector<std::pair<GroupId, LogIndex>> holds;      ///< see Node::hold_log()
+  std::vector<std::pair<GroupId, Peer>> addresses;      ///< see Node::give_address()
   std::vector<Change> changes;
   std::vector<std::pair<GroupId, NodeId>> transfers;
   std::vector<Command> commands;

@@ -37,9 +37,8 @@ struct Host : routing::Replicas {
   [[nodiscard]] virtual std::vector<GroupId> recorded() = 0;
   /// It may block.
   [[nodiscard]] virtual Measurement measure() = 0;
-  /// Carries out the removals, recoveries, admissions, histories, creations, preferences and holds, and
-  /// forgets groups. Keeps the removals
-  /// that are complete, and drops the creations if any has failed.
+  /// Carries out the removals, recoveries, admissions, histories, creations, preferences, holds and addresses, and
+  /// forgets groups. Keeps the removals that are complete, and drops the creations if any has failed.
   [[nodiscard]] virtual task::Task<Outcome> change_replicas(Steps& steps) = 0;
   /// Ends the node of the placement group, if there is one, and starts another. Unless `step` only opens it, the groups
   /// that stop_groups() has stopped start again.

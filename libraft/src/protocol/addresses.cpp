@@ -45,6 +45,17 @@ void Addresses::take(const Context& context, const PeerLost& lost) {
   context.out.actions.emplace_back(PeersChanged{});
 }
 
+void Addresses::take(const Context& context, const AddressGiven& given) {
+  const Peer& member = given.member;
+  const Peer* const before = core::find(given_, member.id);
+  if (before != nullptr && before->address == member.address) return;
+  for (auto* group : {&given_.voters, &given_.outgoing_voters, &given_.learners})
+    std::erase_if(*group, [&member](const Peer& each) { return each.id == member.id; });
+  given_.voters.push_back(member);
+  choose();
+  context.out.actions.emplace_back(PeersChanged{});
+}
+
 bool Addresses::is_certain(NodeId id) const {
   if (core::find(trial_.addresses, id) != nullptr) return false;
   const Peer* const stored = core::find(stored_, id);

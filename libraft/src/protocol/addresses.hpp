@@ -7,7 +7,8 @@
 //     moved        the stored address, and the given one in turns if the member does not answer
 //     not listed   the given address, and the stored one in turns if the member does not answer
 //
-// Under a placement, no member counts as unmoved, because its host may have moved before the group had it.
+// Under a placement, no member counts as unmoved, because its host may have moved before the group had it. The
+// address of a host that has moved also becomes the given one, because a group without a leader cannot store it.
 //
 // A leader changes stored addresses in two ways (address_changes.cpp):
 // - A trial comes before a requested change. A stored address holds at once, so a wrong one would leave no majority
@@ -46,6 +47,7 @@ class Addresses {
   [[nodiscard]] std::vector<Peer> listed() const;
 
   void take(const Context& context, const PeerLost& lost);
+  void take(const Context& context, const AddressGiven& given);
   void take(const Context& context, ChangeWanted&& change);
   void on_rpc(const Context& context, const rpc::Rpc& rpc);
   void on_time(const Context& context);

@@ -88,6 +88,10 @@ struct PeerLost {
   NodeId peer;
   bool is_placed = false;  ///< see Node::follow_placement()
 };
+/// See Node::give_address().
+struct AddressGiven {
+  Peer member;
+};
 /// A user wants to change the members. ChangeJudged or ChangeHandedOver repeats the number.
 struct ChangeWanted {
   std::uint64_t number = 0;
@@ -135,7 +139,7 @@ struct Supplied {
 };
 
 using Input = std::variant<core::Input, Tick, Flush, Submitted, BatchAppended, CommitRead, CommandsSettled,
-                           StateRestored, PeerLost, ChangeWanted, VerifyWanted, CheckpointTaken, PlainSnapshotSaved,
-                           AllowedHistory, SnapshotFound, Supplied>;
+                           StateRestored, PeerLost, AddressGiven, ChangeWanted, VerifyWanted, CheckpointTaken,
+                           PlainSnapshotSaved, AllowedHistory, SnapshotFound, Supplied>;
 
 }  // namespace libraft::protocol

@@ -75,6 +75,7 @@ const Event* Protocol::step(TimePoint now, Input& input, Effects& effects, Outpu
                  [&](CommandsSettled& settled) { forwarding_.take(context, std::move(settled)); },
                  [&](StateRestored& restored) { forwarding_.take(context, restored); },
                  [&](PeerLost& lost) { addresses_.take(context, lost); },
+                 [&](AddressGiven& given) { addresses_.take(context, given); },
                  [&](ChangeWanted& change) { addresses_.take(context, std::move(change)); },
                  [&](VerifyWanted& request) { comparison_.take(context, request); },
                  [&](CheckpointTaken& taken) { comparison_.take(context, std::move(taken)); },

@@ -94,4 +94,17 @@ TEST_CASE("a member that a change has moved is looked for at its stored address,
   CHECK(world[1].logger->count("trying node 3") == 0);
 }
 
+TEST_CASE("a node tries the address that the placement gives it in turns with the stored one") {
+  NodeWorld world = world_with_addresses();
+  world.create_and_start_all();
+  world.elect();
+  world[2].crash();
+  world[3].crash();
+  world[1].node->give_address({{2}, "new-2"});
+  world.run();
+  CHECK(world[1].status().moved == std::vector<Peer>{{{2}, "new-2"}});
+  CHECK(world.run_until([&] { return world[1].logger->count("trying node 2 at old-2") > 0; }));
+  CHECK(world.run_until([&] { return world[1].logger->count("trying node 2 at new-2") > 0; }));
+}
+
 }  // namespace libraft::test

@@ -184,6 +184,16 @@ TEST_CASE_METHOD(OneReplica, "a recovered map learns of a host that leads one of
   CHECK(round().commands.empty());
 }
 
+TEST_CASE_METHOD(OneReplica, "a replica without a leader gets the address of a host that has moved") {
+  map.hosts[{2}] = {.address = "behind a proxy"};
+  map.hosts[{3}] = {.address = "elsewhere", .has_moved = true};
+  const Steps steps = round();
+  REQUIRE(steps.addresses.size() == 1);
+  CHECK(steps.addresses.front().second == Peer{{3}, "elsewhere"});
+  replica.leader = NodeId{2};
+  CHECK(round().addresses.empty());
+}
+
 TEST_CASE_METHOD(OneReplica, "the map learns the founder of a new group whose next configuration waits for a replica") {
   replica.role = Role::leader;
   replica.commit = {1};

@@ -77,6 +77,8 @@ Task<Outcome> PlacementHost::change_replicas(placement::Steps& steps) {
   for (const auto& [group, leader] : steps.preferences) local_.prefer(group, leader, steps.in_maintenance);
   for (const std::pair<GroupId, LogIndex>& hold : steps.holds)
     visit(hold.first, [&hold](node::Node& node) { node.hold_log(hold.second); });
+  for (const std::pair<GroupId, Peer>& moved : steps.addresses)
+    visit(moved.first, [&moved](node::Node& node) { node.give_address(moved.second); });
   Outcome outcome = co_await local_.remove_placed(steps.removals);
   keep_first(outcome, local_.records.admit(steps.admissions));
   local_.records.forget(steps.forgotten, steps.all_forgotten);
