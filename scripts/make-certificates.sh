@@ -97,7 +97,7 @@ for argument in "$@"; do
     if [[ $host =~ ^[0-9.]+$ || $host == *:* ]]; then names+=,IP:$host; else names+=,DNS:$host; fi
   done
   [[ $name =~ ^[A-Za-z0-9_-][A-Za-z0-9._-]*$ ]] || die "'$name' is not a DNS name"
-  subject=/CN=$name holder="node $name"
+  subject=/CN=$name holder="$name, node or client"
   extensions=("subjectAltName=$names" "extendedKeyUsage=serverAuth,clientAuth")
   [ "$mode" != administrator ] || subject=/OU=administrator$subject holder="$name, administrator"
   if [ "$mode" = read-only ]; then

@@ -65,8 +65,7 @@ run 'cmake --preset release && cmake --build build/release' # the guides leave o
 run_document internals/testing.md 's/ -L unit / -L conformance /; s/--minutes 5/--minutes 0.1/; s/--rounds 30/--rounds 2/
   /^scripts.fuzz.sh/d; /^scripts.mutants.sh/d; /^scripts.platforms.sh/d'
 run_document operating/performance.md "s,results.jsonl,$scratch/results.jsonl,; s,picture.svg,$scratch/picture.svg,
-  s,--rounds [35] --seconds 2,--rounds 1 --seconds 1,; s,--rounds 20,--rounds 2,; s,--seconds [26]0,--seconds 2,
-  s,^scripts/bench-\(latency\|ratios\|snapshots\).sh,& --rounds 1,"
+  s,--rounds 3,--rounds 1,; s,--rounds 10,--rounds 2,; s,--seconds 60,--seconds 2,"
 
 # make_project NAME DOCUMENT PATTERN: creates a project with the program of the README and this block for CMake.
 make_project() {
