@@ -32,7 +32,8 @@ platform_packages=(llvm g++-aarch64-linux-gnu qemu-user wine wine64)
 
 # `packages` are those of Debian. On other systems, the script looks for `programs` and `headers`. After the colon stands
 # their package, as Homebrew calls it.
-packages=(g++ cmake ninja-build libasio-dev libfmt-dev libxxhash-dev libssl-dev)
+# make is for the user's own project, because CMake chooses it by default.
+packages=(g++ cmake make ninja-build libasio-dev libfmt-dev libxxhash-dev libssl-dev)
 programs=(c++:llvm cmake:cmake ninja:ninja)
 headers=(asio.hpp:asio fmt/format.h:fmt xxhash.h:xxhash openssl/ssl.h:openssl)
 
