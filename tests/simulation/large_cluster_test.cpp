@@ -126,7 +126,7 @@ TEST_CASE_METHOD(Zoned, "hosts whose placement has no quorum greet only a few ot
   for (const Peer& voter : voters) simulated.kill(voter.id);
   simulated.run_for(10s);
   // Twice a second, each greets five, and answers as many.
-  CHECK(busiest_second(5) <= 80);
+  CHECK(busiest_second(5) <= 30);
   for (const Peer& voter : voters) simulated.start(voter.id);
   REQUIRE(simulated.run_until([this] { return simulated.cluster({1}) != nullptr; }, 1min));
   CHECK(count_up() == std::set<std::string>{"1"});

@@ -37,7 +37,8 @@ Placer::Placer(Setup setup, Runtime& runtime, task::TaskGroup& tasks, Host& host
       postbox_(std::make_shared<routing::Postbox<Input>>(runtime, posted_job_)),
       map_(std::make_shared<SharedMap>([postbox = postbox_] { postbox->put(MapChanged{}); })),
       agent_(setup_.self, kDownTimeouts * timeout_, setup_.replace_after),
-      watch_({timeout_, kDownTimeouts * timeout_, setup_.replace_after}) {}
+      watch_({timeout_, kDownTimeouts * timeout_, setup_.replace_after}),
+      greeted_(setup_.self.host) {}  // otherwise, all hosts would greet the same ones at the same time
 
 // Any thread.
 
