@@ -152,8 +152,14 @@ bool Handshake::on_message(const Context& context, const Message& message) {
   // committed version proves that the leader answers a handshake.
   const Configuration& committed = context.core.committed_configuration().value;
   const std::uint32_t version = std::max(metadata_.members.value.versions.cluster, committed.versions.cluster);
-  return version < kNotesClusterVersion || !has_rpcs(context) || !core::is_member(context.members(), peer) ||
-         core::is_of_other_cluster(message.route, context.status.founder);
+  if (version < kNotesClusterVersion || !has_rpcs(context) || !core::is_member(context.members(), peer) ||
+      core::is_of_other_cluster(message.route, context.status.founder)) {
+    return true;
+  }
+  // Its reply may have been to another RPC, and a leader that falls asleep sends no handshake itself.
+  if (replied_.erase(peer) != 0)
+    next_round_at_ = std::min(next_round_at_, context.now + context.options.core.heartbeat_interval);
+  return false;
 }
 
 bool Handshake::is_allowed(const Context& context, const Message& message) const {

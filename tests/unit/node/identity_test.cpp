@@ -1,4 +1,5 @@
 // Whole nodes that start with empty storages, or with old copies of their data.
+#include "filtered_transport.hpp"
 #include "wal_world.hpp"
 
 namespace libraft::test {
@@ -253,6 +254,38 @@ TEST_CASE("after a restart, a node takes no entries from a leader that has not s
   world.write({"first"});
   CHECK(follower.status().log_last == before);
   world.network.drop_if({});
+  CHECK(world.all_reach({"first"}));
+}
+
+TEST_CASE("a node asks its leader for the handshake again, also after the reply to another RPC") {
+  WalWorld world(3);
+  std::map<NodeId, Transport*> transports;
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    world[id].wrap_transport = [&transports, id](std::unique_ptr<Transport> transport) {
+      transports[{id}] = transport.get();
+      return transport;
+    };
+  }
+  Member& leader = world.start();
+  Member& follower = world.follower_of(leader);
+  std::vector<Message> declined;
+  bool answers = false;
+  // The leader's own handshakes never arrive, as if it slept.
+  world.network.drop_if([&](const Message& message) {
+    if (carries<rpc::Relayed>(message)) return true;
+    if (message.route.from != leader.id || message.route.to != follower.id) return false;
+    if (!carries<rpc::Handshake>(message)) return false;
+    if (is_request(message.body)) return true;
+    declined = {codec::pack({message.route, rpc::Declined{}, false})};
+    return !answers;
+  });
+  follower.options.core.election_timeout *= 100;  // a campaign would carry a handshake
+  world.restart(follower);
+  REQUIRE(world.run_until([&] { return !declined.empty(); }));
+  std::vector<Message> reply = declined;
+  transports.at(leader.id)->send(reply);
+  world.write({"first"});
+  answers = true;
   CHECK(world.all_reach({"first"}));
 }
 
