@@ -2,6 +2,7 @@
 
 #include "core/announcement.hpp"
 #include "core/members.hpp"
+#include "core/strangers.hpp"
 #include "protocol/handshake.hpp"
 
 #include <algorithm>
