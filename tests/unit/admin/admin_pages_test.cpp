@@ -49,6 +49,9 @@ struct Nodes {
       leader = found->value;
     }
     REQUIRE(node(leader).propose(Bytes("x")));
+    // That commit needs only a majority, and the third node may still be joining.
+    for (const auto& node : nodes)
+      REQUIRE(test::hosts::comes_true([&node] { return AdminPages(*node).respond("GET", "/readyz").status == 200; }));
   }
   RaftNode& node(std::uint64_t id) { return *nodes[id - 1]; }
   [[nodiscard]] std::uint64_t follower() const { return leader % 3 + 1; }
