@@ -42,7 +42,7 @@ struct Routed : hosts::HostCluster {
       return may_fail(status) == 1 && status.versions.cluster == kNewestClusterVersion;
     }));
     patient.timeout = 60s;
-    REQUIRE(home().submit({1}, Bytes("1"), patient));
+    first_index = home().submit({1}, Bytes("1"), patient).value().index.value;
   }
   void start_replier(std::uint64_t id, Duration election_timeout = 1s) {
     HostSetup setup = setup_of(id);
@@ -75,6 +75,8 @@ struct Routed : hosts::HostCluster {
 
   const std::shared_ptr<std::atomic<bool>> is_leader_paused = std::make_shared<std::atomic<bool>>();
   SubmitOptions patient;
+  /// Of the constructor's command. A follower may answer before commit() shows it.
+  std::uint64_t first_index = 0;
 };
 
 struct RoutedWithDefaultTimeout : Routed {
@@ -104,7 +106,6 @@ TEST_CASE_METHOD(Routed, "a routed command enters the log once, however long it 
 
 TEST_CASE_METHOD(RoutedWithDefaultTimeout,
                  "a routed command enters the log once, while the worker of its leader is busy") {
-  const std::uint64_t before = commit();
   const auto is_busy = std::make_shared<std::promise<void>>();
   running[1]->async_submit({1}, Bytes("1"), patient, [is_busy](std::error_code, const Applied&) {
     is_busy->set_value();
@@ -113,7 +114,7 @@ TEST_CASE_METHOD(RoutedWithDefaultTimeout,
   is_busy->get_future().wait();
   REQUIRE(home().submit({1}, Bytes("1"), patient));
   // Host 3 would have passed a copy on before this command.
-  CHECK(running[3]->group({1})->submit(Bytes("1"), patient).value().index.value == before + 3);
+  CHECK(running[3]->group({1})->submit(Bytes("1"), patient).value().index.value == first_index + 3);
 }
 
 TEST_CASE_METHOD(RoutedWithDefaultTimeout, "a routed command enters the log once, while it waits at a follower") {
