@@ -39,6 +39,16 @@ bool has_old_data(const Member& member) {
   return member.machine->commands == std::vector<std::string>{"old"} && member.status().abstention.empty();
 }
 
+/// Keeps `transports` at those of the three members, so that a test can send in their names.
+void collect_transports(WalWorld& world, std::map<NodeId, Transport*>& transports) {
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    world[id].wrap_transport = [&transports, id](std::unique_ptr<Transport> transport) {
+      transports[{id}] = transport.get();
+      return transport;
+    };
+  }
+}
+
 }  // namespace
 
 TEST_CASE("a node warns if its options would found a cluster without the present majority") {
@@ -260,12 +270,7 @@ TEST_CASE("after a restart, a node takes no entries from a leader that has not s
 TEST_CASE("a node asks its leader for the handshake again, also after the reply to another RPC") {
   WalWorld world(3);
   std::map<NodeId, Transport*> transports;
-  for (std::uint64_t id = 1; id <= 3; ++id) {
-    world[id].wrap_transport = [&transports, id](std::unique_ptr<Transport> transport) {
-      transports[{id}] = transport.get();
-      return transport;
-    };
-  }
+  collect_transports(world, transports);
   Member& leader = world.start();
   Member& follower = world.follower_of(leader);
   std::vector<Message> declined;
@@ -293,12 +298,7 @@ TEST_CASE("an old copy neither votes nor wins by a message that is older than th
   const bool copy_campaigns = GENERATE(false, true);
   WalWorld world(3, [](NodeOptions& options) { options.core.pre_vote = false; });
   std::map<NodeId, Transport*> transports;
-  for (std::uint64_t id = 1; id <= 3; ++id) {
-    world[id].wrap_transport = [&transports, id](std::unique_ptr<Transport> transport) {
-      transports[{id}] = transport.get();
-      return transport;
-    };
-  }
+  collect_transports(world, transports);
   Member& leader = world.start();
   Member& copied = world[leader.id.value % 3 + 1];
   Member& peer = world[copied.id.value % 3 + 1];
