@@ -58,12 +58,13 @@ class Chooser {
                              failed->host.value, failed->replica->problem));
     }
     std::erase_if(shown_, [](const Shown& each) { return each.replica->last == LogId{}; });
+    const std::vector<Shown> copies = shown_;
     if (!keep_newest_history())
       return end(Kind::refused,
                  "The hosts have several histories of it, and none descends from the others. Stop the "
                  "hosts of those that you do not want");
     if (shown_.empty()) return end(Kind::no_data, "No host that answers has data of it");
-    return choose_newest_log();
+    return choose_newest_log(copies);
   }
 
  private:
@@ -110,7 +111,7 @@ class Chooser {
     return newest.size() <= 1;
   }
 
-  [[nodiscard]] Choice choose_newest_log() {
+  [[nodiscard]] Choice choose_newest_log(const std::vector<Shown>& copies) {
     const auto rank_of = [](const Shown& each) {
       return std::tuple(!each.is(Condition::forked), each.replica->last, !each.is(Condition::damaged),
                         each.replica->problem.empty());
@@ -147,7 +148,18 @@ class Chooser {
                                    ? "It has the newest log, which is damaged. The intact beginning counts"
                                : best.is_set_aside() ? "It has the newest log, in a replica that is set aside"
                                                      : "It has the newest log";
-    return end(Choice::Kind::survivor, reason, best.host);
+    return end(Choice::Kind::survivor, reason + warning_of_others(best, copies), best.host);
+  }
+
+  /// Only the logs of one history can be compared, so another copy may be the one that the operator wants.
+  [[nodiscard]] static std::string warning_of_others(const Shown& best, const std::vector<Shown>& copies) {
+    const auto other = std::find_if(copies.begin(), copies.end(), [&best](const Shown& each) {
+      return each.replica != best.replica &&
+             (each.replica->founder != best.replica->founder || each.is(Condition::forked));
+    });
+    if (other == copies.end()) return {};
+    return fmt::format(". Host {} has a diverged copy, which may have writes that the survivor lacks",
+                       other->host.value);
   }
 
   [[nodiscard]] Choice end(Choice::Kind kind, const std::string& reason, NodeId survivor = {}) {

@@ -132,6 +132,23 @@ TEST_CASE_METHOD(MappedGroup,
   }
 }
 
+TEST_CASE_METHOD(MappedGroup, "a plan names a copy that it cannot compare with the survivor") {
+  using Condition = Shown::Condition;
+  show(1, 5);
+  show(2, 4, Condition::set_aside);
+  CHECK(choices().at(0).reason == "It has the newest log.");
+  if (GENERATE(false, true)) findings.map = nullptr;
+  SECTION("of another history") {
+    show(3, 9, Condition::set_aside).founder = {5};
+  }
+  SECTION("that has forked") {
+    show(3, 9, Condition::forked);
+  }
+  CHECK(choices().at(0).survivor == NodeId{1});
+  CHECK(choices().at(0).reason ==
+        "It has the newest log. Host 3 has a diverged copy, which may have writes that the survivor lacks.");
+}
+
 TEST_CASE_METHOD(MappedGroup, "a recovery is under way only while its host can end it") {
   const Incarnation first = recovery_of(kFirstHistory, 1);
   map.apply(ReplaceGroup{{1}, kFirstHistory, first, {1}}, {20});
