@@ -339,7 +339,8 @@ class Advance {
   }
   /// That host may have groups that the map lacks.
   [[nodiscard]] Progress for_silent() const {
-    return {fmt::format("waiting for host {}, which is down or has an older release", silent_.value)};
+    return {fmt::format("waiting for host {}, which is down, has an older release, or is of another cluster",
+                        silent_.value)};
   }
 
   /// The map takes the groups one by one, so the first one must fit too.
