@@ -129,6 +129,9 @@ def test_lost_hosts_that_return_after_their_removal_offer_their_writes(shell):
         assert "You may delete" not in host.process.output()
     lost[0].raftctl("save-set-aside", 2, "all", "saved")
     assert {"color": "only-there"} in [values_in(file.read_bytes()) for file in (shell.cwd / "saved").iterdir()]
+    raftctl([first, *lost], "save-set-aside", "all", "all", "together")
+    together = [values_in(file.read_bytes()) for file in (shell.cwd / "together").glob("host-[23]-*")]
+    assert {"color": "only-there"} in together
 
 
 def test_one_backup_that_is_restored_on_each_node_gives_one_cluster(cluster, shell):

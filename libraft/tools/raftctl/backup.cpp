@@ -301,7 +301,7 @@ Report save_all_set_aside(const Cluster& cluster, const Arguments& given) {
     }
   }
   if (!problems.empty()) throw Failure(kNotDone, text + problems.substr(0, problems.size() - 1));
-  if (text.empty()) text = "No replica that is set aside has writes which the cluster lacks.\n";
+  if (text.empty()) text = "No host that was asked has set writes aside which the cluster lacks.\n";
   return {std::move(text), out.end_array().end_object().take().value_or("{}")};
 }
 
