@@ -201,7 +201,7 @@ def test_sharded_outlasts_slow_and_waiting_clients(shell, container, size, recov
     check_recovered()
 
     for peer in peers:
-        peer.send_signal(signal.SIGSTOP)
+        peer.pause()
     try:
         waiting = [request_of(method, f"/values?key=c{number}") for number in range(100) for method in ("PUT", "GET")]
         waiting += [request_of("PUT", f"/values?key=c{number}", large) for number in range(10)]

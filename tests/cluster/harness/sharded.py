@@ -33,7 +33,7 @@ class Host:
         self.process.wait_printed("runs. See its groups")
 
     def pause(self) -> None:
-        self.process.send_signal(signal.SIGSTOP)
+        self.process.pause()
 
     def resume(self) -> None:
         self.process.send_signal(signal.SIGCONT)

@@ -4,6 +4,7 @@ import os
 import re
 import shlex
 import shutil
+import signal
 import subprocess
 from pathlib import Path
 from typing import NoReturn
@@ -42,6 +43,11 @@ class Background(subprocess.Popen[bytes]):
             return match
 
         return wait_until(found, f"{self.name} prints {pattern}")
+
+    def pause(self) -> None:
+        """Sends SIGSTOP and waits until all threads have stopped. On a busy machine, some go on for a while."""
+        self.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def stop(self) -> int:
         """Sends SIGTERM and returns the exit status."""
