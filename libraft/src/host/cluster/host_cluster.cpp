@@ -85,8 +85,12 @@ Outcome HostCluster::join(bool has_placement_data, Incarnation founder) {
   placement::Life::Start start{.has_data = has_placement_data, .may_found = !is_on_lost_disk_ || has_groups};
   for (const SetAside::Item& item : local_.records.set_aside().items_of(routing::kPlacementGroup)) {
     start.has_left = true;
-    if (item.record.is_forked) start.given_up = item.record.founder;
-    start.left = item.record.is_forked ? Incarnation{} : item.record.founder;
+    if (item.record.is_forked) {
+      start.given_up = item.record.founder;
+      start.left = {};
+    } else if (item.record.founder != Incarnation{}) {
+      start.left = item.record.founder;
+    }
   }
   placer_ = std::make_unique<placement::Placer>(
       placement::Placer::Setup{

@@ -136,6 +136,8 @@ Outcome PlacementHost::prepare_data(const LifeStep& step, Incarnation founder) {
     return {};
   }
   if (step.kind == LifeStep::Kind::follow) {
+    // An empty replica has only waited for its history. That must not bind the host after a restart.
+    if (step.needs_empty_log) record.founder = {};
     record.reason = fmt::format("a recovery has replaced it by the placement of host {}", step.host.value);
     return records.set_aside(std::move(record));
   }
