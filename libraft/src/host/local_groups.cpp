@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <set>
 #include <utility>
 
 namespace libraft::hosting {
@@ -227,7 +228,13 @@ Outcome LocalGroups::reserve(Groups groups) {
 Task<Outcome> LocalGroups::start_new(Groups groups, std::span<const placement::NewReplica> placed) {
   if (Outcome failure = records.end_decline(groups)) co_return failure;
   std::vector<Replica> ended = replicas_of(groups);
-  std::erase_if(ended, [](const Replica& each) { return each.node->status().state <= NodeState::running; });
+  std::set<GroupId> restarted;
+  for (const placement::NewReplica& replica : placed) {
+    if (replica.is_restart) restarted.insert(replica.group);
+  }
+  std::erase_if(ended, [&restarted](const Replica& each) {
+    return each.node->status().state <= NodeState::running && !restarted.contains(each.group);
+  });
   Outcome outcome = co_await drop(std::move(ended), stop_at_once());
   const Batch batch = window_->begin_batch();
   for (std::size_t i = 0; i < groups.size(); ++i) {

@@ -141,6 +141,7 @@ class LIBRAFT_EXPORT Node final : public Driver::Host, public Recovery::Listener
   [[nodiscard]] std::optional<NodeId> leader() const;
   /// Returns the founder that the node knows to be committed, or zero.
   [[nodiscard]] Incarnation founder() const { return board_.founder(); }
+  [[nodiscard]] bool awaits_cluster() const { return board_.awaits_cluster(); }
   [[nodiscard]] bool lacks_snapshots() const { return board_.lacks_snapshots(); }
   [[nodiscard]] bool is_quarantined() const { return is_quarantined_; }
 

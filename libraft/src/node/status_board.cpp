@@ -133,6 +133,11 @@ Incarnation StatusBoard::founder() const {
   return core_.founder;
 }
 
+bool StatusBoard::awaits_cluster() const {
+  const std::lock_guard lock(mutex_);
+  return core_.awaits_cluster;
+}
+
 bool StatusBoard::takes_part() const {
   return life_.state == NodeState::running || life_.state == NodeState::stopping;
 }

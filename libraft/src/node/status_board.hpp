@@ -50,6 +50,7 @@ class StatusBoard {
   [[nodiscard]] Metrics metrics() const;
   [[nodiscard]] std::optional<NodeId> leader() const;
   [[nodiscard]] Incarnation founder() const;
+  [[nodiscard]] bool awaits_cluster() const;
   [[nodiscard]] bool lacks_snapshots() const;
 
  private:

@@ -148,7 +148,7 @@ class Agent::Round {
     return is_pending;
   }
 
-  void look_at_absent(GroupId group, const GroupEntry& entry) {
+  void look_at_absent(GroupId group, const GroupEntry& entry, bool is_restart = false) {
     if (must_leave(entry, self_)) {
       return steps_.removals.push_back({group,
                                         Removal::Fate::set_aside,
@@ -166,8 +166,8 @@ class Agent::Round {
     }
     // Only a group that has never had a leader is founded. An empty disk must wait for the leader (§3.8).
     const bool founds = entry.state == State::founding;
-    steps_.creations.push_back(
-        {group, founds ? peers_of(entry.members.voters, {}) : std::vector<Peer>(), entry.leader, entry.founder});
+    steps_.creations.push_back({group, founds ? peers_of(entry.members.voters, {}) : std::vector<Peer>(), entry.leader,
+                                entry.founder, is_restart});
   }
 
   void look_at_present(GroupId group, const Seen& seen) {
@@ -204,6 +204,10 @@ class Agent::Round {
       return look_at_absent(group, *entry);
     }
     if (status.state != NodeState::running || !status.repair.empty()) return;
+    if (may_have_heard_stranger(seen, *entry) && has_waited_in_vain(group)) {
+      agent_.orphaned_since_.erase(group);
+      return look_at_absent(group, *entry, true);
+    }
     tell(group, status, *entry);
     if (!entry->target && entry->members.has(self_) && status.applied >= entry->seen_at &&
         is_held_for_reader(status, *entry, map_))
@@ -215,6 +219,14 @@ class Agent::Round {
     const Peer* const leader = knows_leader(status) ? core::find(status.configuration, *status.leader) : nullptr;
     if (leader != nullptr && map_.lineage != Lineage{} && map_.find(leader->id) == nullptr)
       steps_.commands.emplace_back(ReportHost{leader->id, leader->address});
+  }
+
+  /// An empty replica that hears of a history founds no other (§3.8), but a message does not say whether its sender is
+  /// a stranger. After a restart, the replica asks its voters anew, so each must be able to answer.
+  [[nodiscard]] bool may_have_heard_stranger(const Seen& seen, const GroupEntry& entry) const {
+    const std::vector<NodeId>& voters = entry.members.voters;
+    return seen.awaits_cluster && entry.state == State::founding &&
+           std::none_of(voters.begin(), voters.end(), [this](NodeId id) { return local_.unreachable.contains(id); });
   }
 
   /// Only a leader stores the new address of a host, and the election may need the vote of that host.

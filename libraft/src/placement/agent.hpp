@@ -15,6 +15,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -27,6 +28,7 @@ struct NewReplica {
   std::vector<Peer> founders;  ///< empty if the group exists
   NodeId leader;               ///< the preferred one, or zero
   Incarnation founder = {};    ///< see node::Provenance
+  bool is_restart = false;     ///< it runs already, and stops first
 };
 
 /// A replica that must stop.
@@ -79,6 +81,7 @@ class LIBRAFT_EXPORT Agent {
     Incarnation founder = {};     ///< if the node knows it to be committed
     bool is_quarantined = false;  ///< see node::Provenance
     bool is_foreign = false;      ///< the host has had it under another placement, which it has left
+    bool awaits_cluster = false;  ///< see CoreStatus
   };
   /// What a round knows about the host.
   struct Local {
@@ -89,6 +92,7 @@ class LIBRAFT_EXPORT Agent {
     TimePoint now;
     const Status* placement = nullptr;  ///< of the node of the placement group
     bool is_sweep = true;
+    std::set<NodeId> unreachable = {};
   };
 
   /// A replica that the map does not list is set aside when it has heard of no leader for `patience`. One that has

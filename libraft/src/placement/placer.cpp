@@ -261,7 +261,9 @@ task::Task<Outcome> Placer::work() {
 
 std::optional<Agent::Seen> Placer::look_at(GroupId group) const {
   std::optional<Agent::Seen> seen;
-  host_.visit(group, [&seen](node::Node& node) { seen = {node.status(), node.founder(), node.is_quarantined()}; });
+  host_.visit(group, [&seen](node::Node& node) {
+    seen = {node.status(), node.founder(), node.is_quarantined(), false, node.awaits_cluster()};
+  });
   if (seen) seen->is_foreign = host_.is_foreign(group);
   return seen;
 }
@@ -276,9 +278,9 @@ Steps Placer::decide(const ClusterMap& map) {
     groups.insert(groups.end(), recorded.begin(), recorded.end());
   }
   const Status own = status_of(routing::kPlacementGroup).value_or(Status());
-  return agent_.decide(
-      map, {groups, [this](GroupId group) { return look_at(group); },
-            [this](GroupId group) { return host_.is_declined(group); }, round_->begun_at, &own, round_->has_swept});
+  return agent_.decide(map, {groups, [this](GroupId group) { return look_at(group); },
+                             [this](GroupId group) { return host_.is_declined(group); }, round_->begun_at, &own,
+                             round_->has_swept, round_->unreachable});
 }
 
 task::Task<Outcome> Placer::reconcile() {

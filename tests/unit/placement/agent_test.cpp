@@ -7,6 +7,7 @@
 
 #include <array>
 #include <chrono>
+#include <set>
 
 namespace libraft::placement {
 namespace {
@@ -33,14 +34,18 @@ struct OneReplica {
     now += later;
     map.groups.put({1}, entry);
     const std::array groups{GroupId{1}};
-    const auto look_at = [this](GroupId) { return Agent::Seen{replica, replica.configuration.founder}; };
-    return agent.decide(map, {groups, look_at, [](GroupId) { return false; }, now});
+    const auto look_at = [this](GroupId) {
+      return Agent::Seen{replica, replica.configuration.founder, false, false, awaits_cluster};
+    };
+    return agent.decide(map, {groups, look_at, [](GroupId) { return false; }, now, nullptr, true, unreachable});
   }
 
   Agent agent{JoinHost{{1}, {}, 10}, kAgentPatience};
   ClusterMap map;
   GroupEntry entry;  // each round puts it into the map
   Status replica;
+  bool awaits_cluster = false;
+  std::set<NodeId> unreachable;
   TimePoint now;
 };
 
@@ -60,6 +65,26 @@ TEST_CASE_METHOD(OneReplica, "a leader confirms its term for each target before 
   CHECK(confirms_first());
   replica.term = {4};
   CHECK(confirms_first());
+}
+
+TEST_CASE_METHOD(OneReplica,
+                 "a replica that waits for a history which the map lacks asks again if all voters can answer") {
+  entry.state = GroupEntry::State::founding;
+  entry.founder = replica.configuration.founder = {};
+  replica.log_last = {};
+  awaits_cluster = true;
+  unreachable = {{3}};
+  CHECK(round().creations.empty());
+  CHECK(round(kAgentPatience).creations.empty());
+  unreachable.clear();
+  CHECK(round().creations.empty());
+  const Steps steps = round(kAgentPatience);
+  REQUIRE(steps.creations.size() == 1);
+  CHECK(steps.creations.front().is_restart);
+  CHECK(steps.creations.front().founders.size() == 3);
+  CHECK(round().creations.empty());
+  entry.state = GroupEntry::State::running;
+  CHECK(round(kAgentPatience).creations.empty());
 }
 
 TEST_CASE_METHOD(OneReplica, "an old replica stays if it has the held entry, or may continue an earlier one") {

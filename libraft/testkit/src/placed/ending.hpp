@@ -39,8 +39,8 @@ class LIBRAFT_EXPORT Ending {
   [[nodiscard]] bool has_stopped_host() const;
   /// Tells the hosts of other placements to give way, and restarts those of this one that a stranger has stopped.
   void end_meetings(Incarnation placement);
-  /// Returns true if the voters of a new group wait for a history that they have met on a host of another cluster. They
-  /// cannot tell it from a history of their own group, so only the operator may give it up.
+  /// Returns true if the voters of a new group wait for a history that one of them has had. Only the operator may give
+  /// it up.
   [[nodiscard]] bool is_bootstrap_blocked(const std::vector<GroupId>& groups);
   void recover_groups();
   [[nodiscard]] hosting::Planned recover_on(SimulatedHost& host);
