@@ -57,7 +57,11 @@ class DiskReader {
     if (!old) return;
     const RecoveredState& state = old->found.state;
     replica.incarnation = state.identity.incarnation;
-    if (!state.configurations.empty()) replica.founder = state.configurations.back().value.founder;
+    if (!state.configurations.empty()) {
+      const Configuration& members = state.configurations.back().value;
+      replica.founder = members.founder;
+      replica.has_one_voter = members.voters.size() == 1 && members.outgoing_voters.empty();
+    }
     LogIndex index = state.start.index;
     if (state.snapshot) {
       const auto reader = old->salvage != nullptr ? old->salvage->snapshot() : storage.newest_snapshot();

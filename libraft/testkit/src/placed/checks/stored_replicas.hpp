@@ -23,6 +23,7 @@ struct StoredReplica {
   StateId snapshot = 0;
   std::map<LogId, std::uint64_t> writes = {};  ///< in its log
   bool is_in_second_folder = false;
+  bool has_one_voter = false;
 };
 
 /// Leaves the placement group out.

@@ -10,6 +10,7 @@
 #include <array>
 #include <chrono>
 #include <memory>
+#include <set>
 #include <utility>
 
 namespace libraft::testkit::placed {
@@ -270,8 +271,14 @@ bool Incident::roll_back() {
   fleet_.run_for(random_.between(0ms, 500ms));
   take_disk();
   fleet_.expect_histories_everywhere();
-  for (const GroupId group : calls_.single_voters) fleet_.site.ledger.expect_fork(group, victim_);
-  fleet_.destroy_data([this] { host().machine.disk.restore(image_.value_or(HostImage())); });
+  const HostImage image = image_.value_or(HostImage());
+  std::set<GroupId> single_voters = calls_.single_voters;
+  // A recovered group has one voter too, until it has grown back.
+  for (const StoredReplica& replica : replicas_in(image, victim_)) {
+    if (replica.has_one_voter && replica.set_aside_as.empty()) single_voters.insert(replica.group);
+  }
+  for (const GroupId group : single_voters) fleet_.site.ledger.expect_fork(group, victim_);
+  fleet_.destroy_data([&] { host().machine.disk.restore(image); });
   for (GroupWatch& watch : fleet_.site.groups) watch.on(victim_).on_rolled_back();
   if (random_.below(2) == 0) faults_.split({victim_}, random_.between(1s, 4s));
   faults_.start(victim_);
