@@ -289,6 +289,12 @@ class Agent::Round {
     if (is_of_entry) agent_.voters_.look(map_, entry, status, steps_.commands);
     if (hand_over_for_maintenance(status, entry.leader)) return;
     if (is_of_entry && entry.target) return move(group, status, entry);
+    // A placement that has replaced the one of this recovery knows only the survivor. It must learn of the other
+    // members although their change is open, or it could remove a host that the quorum needs.
+    if (entry.state == State::recovering && members.founder == entry.founder && members.goal &&
+        members.outgoing_voters.empty() && status.configuration_at.index <= status.commit) {
+      steps_.commands.emplace_back(report_of(status, status.commit));
+    }
     if (members.goal) return cancel_if_forgotten(group, status, entry);
     // An empty replica waits until the map names the founder, and the next configuration may wait for that replica.
     if (entry.state == State::founding && !is_settled(status) && status.commit != LogIndex{} &&

@@ -87,6 +87,24 @@ TEST_CASE_METHOD(OneReplica,
   CHECK(round(kAgentPatience).creations.empty());
 }
 
+TEST_CASE_METHOD(OneReplica, "a recovered group that has grown behind the map reports its members during a change") {
+  entry.state = GroupEntry::State::recovering;
+  entry.members = {{{1}}};
+  entry.seen_at = {};
+  replica.role = Role::leader;
+  Configuration& members = replica.configuration;
+  members.goal = Membership{members.voters, {}};
+  members.learners = {members.voters.back()};
+  members.voters.pop_back();
+  replica.configuration_at = {{6}, {2}};
+  CHECK(round().commands.empty());
+  replica.commit = {6};
+  const Steps steps = round();
+  map.apply(steps.commands, {2}, kPlacementVersion);
+  CHECK(map.find(GroupId{1})->state == GroupEntry::State::running);
+  CHECK(map.find(GroupId{1})->members == ReplicaSet{{{1}, {2}}, {{3}}});
+}
+
 TEST_CASE_METHOD(OneReplica, "an old replica stays if it has the held entry, or may continue an earlier one") {
   for (const std::uint64_t id : {1u, 5u}) map.hosts[{id}] = {};
   entry.members = {{{2}, {3}, {4}}};
