@@ -66,6 +66,8 @@ class LIBRAFT_EXPORT Fleet {
   std::set<std::pair<NodeId, std::string>> discarded;  ///< replicas that were set aside
   /// Those of them that a full volume has kept in their place.
   std::set<std::tuple<NodeId, GroupId, Incarnation>> discarded_in_place;
+  /// Replicas with writes of their own that the operator has asked a host to discard. The host may still refuse.
+  std::set<std::pair<NodeId, std::string>> given_up;
 
  private:
   const std::uint64_t founders_;

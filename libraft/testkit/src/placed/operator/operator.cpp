@@ -105,10 +105,14 @@ task::Task<task::Done> discard_replica(Fleet& fleet, SimulatedHost& host, hostin
   const bool was_wanted = wanted.contains(replica.group);
   const bool was_served = is_served();
   if (!is_safe) {
-    fleet.destroy_data([&] { fleet.discarded.emplace(host.id(), replica.id); });
-    fleet.discarded.erase({host.id(), replica.id});
+    // Calls on several hosts may be open, and together take all copies of a write.
+    fleet.given_up.emplace(host.id(), replica.id);
+    const auto before = fleet.discarded;
+    fleet.destroy_data([&] { fleet.discarded.insert(fleet.given_up.begin(), fleet.given_up.end()); });
+    fleet.discarded = before;
   }
   const Outcome failure = co_await hosting::discard_unless_last(cluster, replica.id);
+  fleet.given_up.erase({host.id(), replica.id});
   fleet.stage.trace(
       fmt::format("discard of {} on host {}: {}", replica.id, host.id().value, failure ? failure->reason : "done"));
   ++fleet.stage.marks[failure   ? "placed_discard_refused"
