@@ -106,8 +106,10 @@ Facts facts_within_history(const Agent::Seen& seen, const GroupEntry& entry) {
   if (status.is_removed) return kRemoved;
   if (is_leaver) return could_go_on_alone(status, entry) ? kForked : kRemoved;
   // An older copy of a disk brings back replicas that have left, and no leader tells them. One that an operator adds
-  // by hand has a leader, or no log.
-  return only_if(!status.leader && status.log_last != LogId{} && status.log_last.index < entry.seen_at, kDoubtful);
+  // by hand has a leader, or no log. The copy may have the entry that removes the replica, but not its commit.
+  const bool has_left = status.configuration_at.index <= entry.seen_at && !core::is_member(status.configuration, self);
+  const bool is_outdated = has_left || status.log_last.index < entry.seen_at;
+  return only_if(!status.leader && status.log_last != LogId{} && is_outdated, kDoubtful);
 }
 
 Facts facts_of_other_history(const Agent::Seen& seen, const GroupEntry& entry) {

@@ -154,6 +154,12 @@ TEST_CASE_METHOD(OneReplica, "a host sets a replica from an older disk aside whe
   CHECK(round(kAgentPatience).removals.size() == 1);
   replica.log_last.index = entry.seen_at;  // it may know more than the map
   CHECK(round(kAgentPatience).removals.empty());
+  replica.configuration.voters.front().id = {4};  // it has the entry that removes it, and never learns of the commit
+  replica.configuration_at = replica.log_last;
+  CHECK(round().removals.empty());
+  const Steps steps = round(kAgentPatience);
+  REQUIRE(steps.removals.size() == 1);
+  CHECK(steps.removals.front().fate == Removal::Fate::set_aside);
 }
 
 TEST_CASE_METHOD(OneReplica, "a host removes a replica that waits for a repair only if it has left its group") {
