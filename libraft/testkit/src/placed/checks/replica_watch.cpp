@@ -1,6 +1,7 @@
 #include "placed/checks/replica_watch.hpp"
 
 #include "core/members.hpp"
+#include "core/queries.hpp"
 #include "node/inspection.hpp"
 #include "placed/checks/group_watch.hpp"
 
@@ -20,7 +21,7 @@ const Message* followed_in(const node::CoreStep& step) {
   const Message& message = received->message;
   const bool is_of_leader =
       std::holds_alternative<AppendEntries>(message.body) || std::holds_alternative<InstallSnapshot>(message.body);
-  const bool is_of_stranger = step.before.founder != Incarnation{} && message.route.founder != step.before.founder;
+  const bool is_of_stranger = step.before.founder != Incarnation{} && core::founder_in(message) != step.before.founder;
   const bool follows = step.after.leader == message.route.from && step.after.term == term_of(message.body);
   return is_of_leader && follows && !is_of_stranger ? &message : nullptr;
 }
