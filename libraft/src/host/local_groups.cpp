@@ -296,7 +296,8 @@ Task<Outcome> LocalGroups::start(GroupId group, Batch batch, const placement::Ne
   base::overlay(changed_options_, parts.options);
   const Duration leader_patience = parts.options.core.election_timeout / 2;
   const NodeId first_leader = parts.options.preferred_leader.value_or(NodeId{});
-  node::Provenance provenance{placed != nullptr ? placed->founder : Incarnation{}, is_opening_ && is_placed_,
+  const bool is_unverified = (is_opening_ && is_placed_) || (placed != nullptr && placed->is_unverified);
+  node::Provenance provenance{placed != nullptr ? placed->founder : Incarnation{}, is_unverified,
                               is_placed_ ? protocol::Judging::proofs : protocol::Judging::all};
   if (placed != nullptr || (is_opening_ && is_placed_)) provenance.allowed_history.founder.reset();
   // An operator who has deleted the file of the group in `founded` wants to bootstrap it anew.

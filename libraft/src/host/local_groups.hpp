@@ -81,8 +81,9 @@ class LIBRAFT_EXPORT LocalGroups {
   /// Keeps in `removals` those that are complete. Also settles what earlier ones have left.
   [[nodiscard]] Task<Outcome> remove_placed(std::vector<placement::Removal>& removals);
   /// Makes this host the only voter of a history with this founder, unless it has that already. Otherwise
-  /// `branch` receives where that history begins.
-  [[nodiscard]] Task<Outcome> recover(GroupId group, Incarnation founder, placement::Branch& branch);
+  /// `branch` receives where that history begins. See node::Provenance for `is_unverified`.
+  [[nodiscard]] Task<Outcome> recover(GroupId group, Incarnation founder, placement::Branch& branch,
+                                      bool is_unverified = false);
   /// Unless `is_restored` accepts the founder of the stored replica, sets that aside and lets `write` fill the storage.
   /// Then starts the group.
   [[nodiscard]] Task<Outcome> restore(GroupId group, const std::function<bool(Incarnation)>& is_restored,
@@ -125,7 +126,7 @@ class LIBRAFT_EXPORT LocalGroups {
   /// Stops the node of a claimed group, and settles its data.
   [[nodiscard]] Task<Outcome> clear_for_rewrite(GroupId group);
   /// Starts a claimed group whose only voter is this host.
-  [[nodiscard]] Task<Outcome> start_alone(GroupId group);
+  [[nodiscard]] Task<Outcome> start_alone(GroupId group, bool is_unverified = false);
 
   const std::shared_ptr<GroupLog> lines_ = std::make_shared<GroupLog>(setup.logger);
   const std::shared_ptr<StartWindow> window_ = std::make_shared<StartWindow>(setup.budget);

@@ -203,15 +203,16 @@ Task<Outcome> LocalGroups::clear_for_rewrite(GroupId group) {
 }
 
 /// A preferred leader campaigns at once.
-Task<Outcome> LocalGroups::start_alone(GroupId group) {
-  const placement::NewReplica replica{group, {}, setup.id};
+Task<Outcome> LocalGroups::start_alone(GroupId group, bool is_unverified) {
+  const placement::NewReplica replica{
+      .group = group, .founders = {}, .leader = setup.id, .is_unverified = is_unverified};
   const Groups one(&group, 1);
   const std::span<const placement::NewReplica> placed(&replica, 1);
   Outcome failure = co_await start_new(one, placed);
   co_return failure;
 }
 
-Task<Outcome> LocalGroups::recover(GroupId group, Incarnation founder, placement::Branch& branch) {
+Task<Outcome> LocalGroups::recover(GroupId group, Incarnation founder, placement::Branch& branch, bool is_unverified) {
   const Result<GroupTable::Claim> claim = co_await table->claim(group);
   if (!claim) co_return stop_failure();
   const auto is_recovered = [&] { return placement::contains(store.replicas_of(group), founder); };
@@ -227,7 +228,7 @@ Task<Outcome> LocalGroups::recover(GroupId group, Incarnation founder, placement
   }
   if (!failure) failure = records.admit({group});
   if (failure) co_return failure_of(failure->error, name_of(group) + " could not be recovered", failure->reason);
-  failure = co_await start_alone(group);
+  failure = co_await start_alone(group, is_unverified);
   co_return failure;
 }
 

@@ -63,6 +63,21 @@ bool is_held_for_reader(const Status& status, const GroupEntry& entry, const Clu
          (self != entry.leavers.end() && std::any_of(entry.leavers.begin(), self, lives));
 }
 
+/// The only voter of the placement group confirms its own reads (§6.4), also on an old image of its disk. Another host
+/// would depose or expose such a leader, and not acknowledge its entries.
+bool may_be_outdated(const ClusterMap& map, const Agent::Local& local) {
+  const Status* const placement = local.placement;
+  if (placement == nullptr || local.is_placement_new) return false;
+  const NodeId self = placement->identity.node;
+  const auto is_other = [self](const auto& host) {
+    return host.first != self && host.second.state != HostEntry::State::removed;
+  };
+  const auto has_acknowledged = [](const PeerProgress& each) { return each.match != LogIndex{}; };
+  return replica_set_of(placement->configuration.voters, {}).voters == std::vector{self} &&
+         std::any_of(map.hosts.begin(), map.hosts.end(), is_other) &&
+         std::none_of(placement->progress.begin(), placement->progress.end(), has_acknowledged);
+}
+
 /// Counts the steps that may fail, or that the map must confirm.
 std::size_t count_of(const Steps& steps) {
   return steps.removals.size() + steps.recoveries.size() + steps.admissions.size() + steps.histories.size() +
@@ -89,6 +104,7 @@ class Agent::Round {
         moves_before_(agent.moves_) {}
 
   Steps run() {
+    steps_.may_be_outdated = may_be_outdated(map_, local_);
     for (const auto& [id, host] : map_.hosts) {
       if (host.is_in_maintenance) steps_.in_maintenance.push_back(id);
     }
@@ -194,7 +210,11 @@ class Agent::Round {
       return steps_.removals.push_back(
           {group, verdict->fate, std::move(verdict->reason), status.identity.incarnation, revision});
     }
-    if (seen.is_quarantined || seen.is_foreign) steps_.admissions.push_back(group);
+    if (seen.is_quarantined && !seen.is_foreign && steps_.may_be_outdated) {
+      steps_.is_waiting = true;
+    } else if (seen.is_quarantined || seen.is_foreign) {
+      steps_.admissions.push_back(group);
+    }
     if (seen.founder == Incarnation{} && (entry == nullptr || entry->founder != Incarnation{})) {
       steps_.histories.emplace_back(group, entry != nullptr ? entry->founder : Incarnation{});
     }

@@ -29,6 +29,7 @@ struct NewReplica {
   NodeId leader;               ///< the preferred one, or zero
   Incarnation founder = {};    ///< see node::Provenance
   bool is_restart = false;     ///< it runs already, and stops first
+  bool is_unverified = false;  ///< see node::Provenance
 };
 
 /// A replica that must stop.
@@ -68,9 +69,10 @@ struct Steps {
   std::vector<Command> commands;
   std::vector<GroupId> forgotten;  ///< by the map, so the host needs only their ids
   GroupRanges all_forgotten;
-  std::vector<GroupId> led;     ///< by this host, among those that the round has looked at
-  bool must_hand_over = false;  ///< this host is in maintenance, and leads a group that another one may lead
-  bool is_waiting = false;      ///< for a replica, so the next round should follow soon
+  std::vector<GroupId> led;      ///< by this host, among those that the round has looked at
+  bool must_hand_over = false;   ///< this host is in maintenance, and leads a group that another one may lead
+  bool may_be_outdated = false;  ///< the map may be from an old image, so each recovered replica begins in quarantine
+  bool is_waiting = false;       ///< for a replica, so the next round should follow soon
 };
 
 class LIBRAFT_EXPORT Agent {
@@ -93,6 +95,7 @@ class LIBRAFT_EXPORT Agent {
     const Status* placement = nullptr;  ///< of the node of the placement group
     bool is_sweep = true;
     std::set<NodeId> unreachable = {};
+    bool is_placement_new = false;  ///< the host has recovered or joined its placement since its start
   };
 
   /// A replica that the map does not list is set aside when it has heard of no leader for `patience`. One that has

@@ -280,7 +280,7 @@ Steps Placer::decide(const ClusterMap& map) {
   const Status own = status_of(routing::kPlacementGroup).value_or(Status());
   return agent_.decide(map, {groups, [this](GroupId group) { return look_at(group); },
                              [this](GroupId group) { return host_.is_declined(group); }, round_->begun_at, &own,
-                             round_->has_swept, round_->unreachable});
+                             round_->has_swept, round_->unreachable, is_placement_new_});
 }
 
 task::Task<Outcome> Placer::reconcile() {

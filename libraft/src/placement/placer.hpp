@@ -226,6 +226,7 @@ class LIBRAFT_EXPORT Placer {
   TimePoint open_at_ = TimePoint::min();  // a node that has failed starts again no earlier
   TimePoint read_at_ = TimePoint::min();  // the last success
   std::string last_problem_;              // so that it is logged once
+  bool is_placement_new_ = false;         // see Agent::Local
   bool has_decided_ = false;
   bool is_closed_ = false;
 };

@@ -48,6 +48,7 @@ void Placer::on_step_ended(const LifeStep& step, const Outcome& failure) {
   if (step.kind == Kind::stop_groups || step.kind == Kind::retire) return refuse_calls();
   open_at_ = runtime_.now() + kReopenTimeouts * timeout_;
   if (step.kind != Kind::open && !failure) {
+    is_placement_new_ = true;
     channel_.set_founder(step.founder);
     const std::lock_guard lock(strangers_mutex_);
     strangers_.clear();

@@ -35,15 +35,19 @@ struct OneReplica {
     map.groups.put({1}, entry);
     const std::array groups{GroupId{1}};
     const auto look_at = [this](GroupId) {
-      return Agent::Seen{replica, replica.configuration.founder, false, false, awaits_cluster};
+      return Agent::Seen{replica, replica.configuration.founder, is_quarantined, false, awaits_cluster};
     };
-    return agent.decide(map, {groups, look_at, [](GroupId) { return false; }, now, nullptr, true, unreachable});
+    return agent.decide(
+        map, {groups, look_at, [](GroupId) { return false; }, now, &placement, true, unreachable, is_placement_new});
   }
 
   Agent agent{JoinHost{{1}, {}, 10}, kAgentPatience};
   ClusterMap map;
   GroupEntry entry;  // each round puts it into the map
   Status replica;
+  Status placement;
+  bool is_placement_new = false;
+  bool is_quarantined = false;
   bool awaits_cluster = false;
   std::set<NodeId> unreachable;
   TimePoint now;
@@ -103,6 +107,37 @@ TEST_CASE_METHOD(OneReplica, "a recovered group that has grown behind the map re
   map.apply(steps.commands, {2}, kPlacementVersion);
   CHECK(map.find(GroupId{1})->state == GroupEntry::State::running);
   CHECK(map.find(GroupId{1})->members == ReplicaSet{{{1}, {2}}, {{3}}});
+}
+
+TEST_CASE_METHOD(OneReplica, "the only voter of the placement group ends a quarantine when another host follows it") {
+  entry.members = {{{1}}};
+  replica.configuration.voters.resize(1);
+  is_quarantined = true;
+  placement.identity.node = {1};
+  placement.role = Role::leader;
+  placement.configuration.voters = {{{1}, "host"}};
+  placement.progress.emplace_back().id = {2};
+  for (const std::uint64_t id : {1u, 2u}) map.hosts[{id}] = {};
+  const Steps alone = round();
+  CHECK(alone.admissions.empty());
+  CHECK(alone.removals.empty());
+  CHECK(alone.is_waiting);
+  CHECK(alone.may_be_outdated);
+  SECTION("the other host acknowledges an entry") {
+    placement.progress.front().match = {3};
+  }
+  SECTION("the other host is removed") {
+    map.hosts[{2}].state = HostEntry::State::removed;
+  }
+  SECTION("the placement group has other voters") {
+    placement.configuration.voters.push_back({{2}, "host"});
+  }
+  SECTION("the operator has just recovered the placement group") {
+    is_placement_new = true;
+  }
+  const Steps confirmed = round();
+  CHECK(confirmed.admissions == std::vector{GroupId{1}});
+  CHECK_FALSE(confirmed.may_be_outdated);
 }
 
 TEST_CASE_METHOD(OneReplica, "an old replica stays if it has the held entry, or may continue an earlier one") {

@@ -84,7 +84,7 @@ Task<Outcome> PlacementHost::change_replicas(placement::Steps& steps) {
   local_.records.forget(steps.forgotten, steps.all_forgotten);
   for (const std::pair<GroupId, Incarnation>& recovery : steps.recoveries) {
     placement::Branch branch;
-    const Outcome failure = co_await local_.recover(recovery.first, recovery.second, branch);
+    const Outcome failure = co_await local_.recover(recovery.first, recovery.second, branch, steps.may_be_outdated);
     keep_first(outcome, failure);
     // If this report gets lost, the old replicas only fail to count as redundant.
     if (branch != placement::Branch{})

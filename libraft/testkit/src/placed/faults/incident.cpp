@@ -102,9 +102,7 @@ bool Incident::begin() {
       return swap_disk();
     case Kind::old_image:
       if (!choose_only_voter()) return false;
-      host().crash();
-      image_ = host().machine.disk.image();
-      faults_.start(victim_);
+      take_image();
       return true;
     case Kind::second_founding:
       if (host().status({}).commit == LogIndex{} || !may_lose_disk()) return false;
@@ -126,8 +124,43 @@ bool Incident::choose_only_voter() {
   return false;
 }
 
+bool Incident::choose_survivor() {
+  for (const SimulatedHost& each : fleet_.hosts) {
+    const auto leads_alone = [&each](GroupId group) {
+      const Status status = each.status(group);
+      return status.role == Role::leader && status.configuration.voters.size() == 1;
+    };
+    if (!leads_alone({})) continue;
+    for (GroupId group{1}; group.value <= kGroups; ++group.value) {
+      if (!leads_alone(group) || calls_.single_voters.contains(group)) continue;
+      victim_ = each.id();
+      group_ = group;
+      return true;
+    }
+  }
+  return false;
+}
+
+void Incident::take_image() {
+  recovering_in_image_.clear();
+  if (host().cluster() != nullptr && host().status({}).configuration.voters.size() == 1) {
+    const std::shared_ptr<const placement::ClusterMap> map = host().cluster()->placer().map().copy();
+    for (const auto& [group, entry] : map->groups) {
+      if (entry.state == placement::GroupEntry::State::recovering && entry.needs(victim_))
+        recovering_in_image_.insert(group);
+    }
+  }
+  host().crash();
+  image_ = host().machine.disk.image();
+  faults_.start(victim_);
+}
+
 void Incident::prepare() {
   if (kind == Kind::second_founding) note_own_placement();
+  if (kind == Kind::old_image && !has_image_of_survivor_ && choose_survivor()) {
+    has_image_of_survivor_ = true;
+    take_image();
+  }
   if (kind != Kind::old_image || random_.below(4) != 0) return;
   const GroupId group = random_.below(2) == 0 ? group_ : GroupId{1 + random_.below(kGroups)};
   const NodeId to = fleet_.any_host(random_).id();
@@ -273,14 +306,15 @@ bool Incident::roll_back() {
   fleet_.expect_histories_everywhere();
   const HostImage image = image_.value_or(HostImage());
   std::set<GroupId> single_voters = calls_.single_voters;
-  // A recovered group has one voter too, until it has grown back.
+  // A recovered group has one voter too, until it has grown back. An outdated map repeats an open recovery.
+  single_voters.insert(recovering_in_image_.begin(), recovering_in_image_.end());
   for (const StoredReplica& replica : replicas_in(image, victim_)) {
     if (replica.has_one_voter && replica.set_aside_as.empty()) single_voters.insert(replica.group);
   }
   for (const GroupId group : single_voters) fleet_.site.ledger.expect_fork(group, victim_);
   fleet_.destroy_data([&] { host().machine.disk.restore(image); });
   for (GroupWatch& watch : fleet_.site.groups) watch.on(victim_).on_rolled_back();
-  if (random_.below(2) == 0) faults_.split({victim_}, random_.between(1s, 4s));
+  if (has_image_of_survivor_ || random_.below(2) == 0) faults_.split({victim_}, random_.between(1s, 4s));
   faults_.start(victim_);
   // Its clients have waited for it.
   for (std::uint64_t requests = random_.below(300); requests > 0; --requests) {

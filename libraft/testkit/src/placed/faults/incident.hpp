@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -79,6 +80,9 @@ class Incident {
   [[nodiscard]] bool swap_disk();
   /// Makes the host of a group with one voter the victim.
   [[nodiscard]] bool choose_only_voter();
+  /// Makes a host the victim that a recovery has left as the only voter of the placement group and of another one.
+  [[nodiscard]] bool choose_survivor();
+  void take_image();
   [[nodiscard]] bool roll_back();
   [[nodiscard]] bool restore_group();
   [[nodiscard]] bool begin_drill();
@@ -99,6 +103,8 @@ class Incident {
   NodeId victim_;
   GroupId group_{1};  // of a backup, or with one voter
   std::optional<HostImage> image_;
+  std::set<GroupId> recovering_in_image_;  // by a map that the victim alone confirms
+  bool has_image_of_survivor_ = false;
   bool is_away_ = false;  // the victim runs without its own disk, or in another cluster
   std::vector<GroupId> foreign_groups_;
   bool needs_recovery_ = false;
