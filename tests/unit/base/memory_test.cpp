@@ -76,6 +76,28 @@ TEST_CASE("a thread keeps no more vectors than it has asked for") {
   CHECK(borrow(foreign).capacity() == 0);
 }
 
+TEST_CASE("rare bursts do not make all spare vectors large") {
+  struct Item {
+    char byte = 0;
+  };
+  constexpr std::size_t kBurst = 1000;
+  std::vector<std::vector<Item>> buffers(50);
+  for (std::size_t round = 0; round < 10'000; ++round) {
+    for (std::vector<Item>& buffer : buffers) borrow(buffer).resize(1);
+    // The bursts come to each of the buffers in turn, twice.
+    if (round % 100 == 0) buffers[round / 100 % buffers.size()].resize(kBurst);
+    for (std::vector<Item>& buffer : buffers) recycle(buffer);
+  }
+  std::size_t kept = 0;
+  std::size_t large = 0;
+  for (std::vector<Item>& buffer : buffers) {
+    kept += borrow(buffer).capacity() != 0 ? 1u : 0u;
+    large += buffer.capacity() >= kBurst ? 1u : 0u;
+  }
+  CHECK(kept >= buffers.size() - 1);
+  CHECK(large <= 2);
+}
+
 TEST_CASE("leases that overlap get objects of their own, and later ones find them cleared") {
   {
     const Lease<std::string> outer;

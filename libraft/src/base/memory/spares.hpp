@@ -4,6 +4,7 @@
 // in the cache, cost no allocation, and take no memory in an idle node.
 //
 // A thread keeps no more vectors than it has asked for. Otherwise those that other threads fill would pile up unused.
+// It also frees one now and then. Otherwise each would grow, in the course of time, to the size of the largest burst.
 #pragma once
 
 #include "platform/compiler.hpp"
@@ -35,6 +36,7 @@ class Spares {
   void keep(std::vector<T>& vector) noexcept {
     if (wanted_ == 0) return;
     --wanted_;
+    if (++returns_ % kUses == 0 && !vectors_.empty()) drop(vectors_[returns_ / kUses % vectors_.size()]);
     if (bytes_ + bytes_of(vector) > kBytesMax) return;
 #if defined(__cpp_exceptions)
     try {
@@ -50,6 +52,8 @@ class Spares {
  private:
   /// Enough for a few elements in each of a thousand nodes.
   static constexpr std::size_t kBytesMax = 2u << 20;
+  /// How often a vector is used on average.
+  static constexpr std::size_t kUses = 64;
 
   [[nodiscard]] static bool& has_ended() {
     thread_local bool value = false;
@@ -58,10 +62,16 @@ class Spares {
   [[nodiscard]] static std::size_t bytes_of(const std::vector<T>& vector) {
     return sizeof vector + vector.capacity() * sizeof(T);
   }
+  void drop(std::vector<T>& spare) noexcept {
+    bytes_ -= bytes_of(spare);
+    spare.swap(vectors_.back());
+    vectors_.pop_back();
+  }
 
   std::vector<std::vector<T>> vectors_;
   std::size_t bytes_ = 0;
   std::size_t wanted_ = 0;  // calls of lend() for which no vector has come back
+  std::size_t returns_ = 0;
 };
 
 /// Gives `vector` spare memory if it has none, and returns it.
