@@ -287,7 +287,9 @@ stage_rocksdb() {
     build/release/bin/rocksdb_test build/rocksdb-data 5120
 }
 
-stage_soak() { configure release && build release soak && build/release/bin/soak; }
+stage_soak() {
+  configure release && build release soak && GLIBC_TUNABLES=glibc.malloc.tcache_count=0 build/release/bin/soak
+}
 
 stage_build_old() { bash scripts/old-release.sh servers; }
 

@@ -1,6 +1,9 @@
 // A soak test: hosts with real threads, files and sockets, whose groups, clients and hosts come and go.
 //
-//   soak [SECONDS]   the default is 1800
+//   GLIBC_TUNABLES=glibc.malloc.tcache_count=0 soak [SECONDS]   the default is 1800
+//
+// Without that variable, glibc caches up to 240 KB of freed blocks for each thread, and mallinfo2() counts them as
+// used. These caches fill so slowly that they look like a leak.
 //
 // Each cycle does the same work, and ends with as many groups and hosts as it began with. So the last third of the run
 // must need no more memory, files, disk space or processor time than the second one, and each group must have counted
