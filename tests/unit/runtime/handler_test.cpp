@@ -52,14 +52,15 @@ TEST_CASE("a future gets the value or throws the error") {
 }
 
 TEST_CASE("a handler bound to a strand is called on it") {
+  asio::thread_pool pool(2);  // first, because the runtime may still use it after the handler has run
   AsioRuntime runtime({}, nullptr);
-  asio::thread_pool pool(2);
   auto strand = asio::make_strand(pool.get_executor());
   std::promise<bool> called;
   async_answer(runtime, {}, "", asio::bind_executor(strand, [&](std::error_code, const std::string&) {
                  called.set_value(strand.running_in_this_thread() && !runtime.is_needed_here());
                }));
   CHECK(called.get_future().get());
+  pool.join();
 }
 
 TEST_CASE("a waiting handler is work for its executor") {

@@ -146,9 +146,9 @@ TEST_CASE("a handler may own a move-only value") {
 }
 
 TEST_CASE("a handler on its own strand may block on the node") {
+  asio::thread_pool pool(1);  // first, because the node may still use it after the handler has run
   Single parts;
   const auto node = parts.lead();
-  asio::thread_pool pool(1);
   const auto strand = asio::make_strand(pool.get_executor());
   std::promise<std::pair<bool, std::string>> called;
   node->async_propose(Bytes("x"), asio::bind_executor(strand, [&](std::error_code, const Applied&) {
@@ -156,6 +156,7 @@ TEST_CASE("a handler on its own strand may block on the node") {
                         called.set_value({on_strand, std::string(node->propose(Bytes("y")).value().reply.view())});
                       }));
   CHECK(called.get_future().get() == std::pair(true, std::string("xy")));
+  pool.join();
 }
 
 TEST_CASE("a node runs on a thread pool of its user") {
