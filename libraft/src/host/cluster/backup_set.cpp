@@ -70,7 +70,8 @@ class SetReader {
     if (*magic != kSetMagic) {
       FileRange whole(file_, {}, *magic);
       const Result<BackupInfo> info = verify_backup(whole, &reason_);
-      return info ? Result<BackupContents>(BackupContents{{{*info, 0}}, false, info->size}) : info.error();
+      if (!info) return info.error();
+      return BackupContents{{{*info, 0}}, false, info->size};
     }
     const Result<std::string> head = read(3 * kFieldBytes);
     if (!head) return head.error();
