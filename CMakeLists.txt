@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 3.22...4.4)
 # Inside another project, libraft sets no global property, no global target, and no variable of CMake in the cache.
 if(NOT CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
   foreach(part IN ITEMS "" _MAJOR _MINOR _PATCH _TWEAK)  # project() would give a parent without a version this one

@@ -1,5 +1,6 @@
 # Unity builds, precompiled headers and levels of optimisation. See docs/decisions/0012-sanitizer-builds-join-files.md.
 # These variables belong to libraft's folder, so the targets of a parent project do not see them.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # libraft has no modules, and CMake does not join sources that it scans
 if(LIBRAFT_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON)
   set(CMAKE_UNITY_BUILD_BATCH_SIZE 64)
