@@ -16,7 +16,7 @@
 #   --packages      build the Debian packages
 #   --containers    test in a bare Debian system
 #   (no purpose)    all of the above
-#   --cross         compile for libc++, 32 bits and Windows; needs apt-get
+#   --cross         compile with g++ 12, and for libc++, 32 bits and Windows; needs apt-get
 #   --platforms     run scripts/platforms.sh, with qemu, Wine and zig; needs apt-get and micromamba
 #   --check         install nothing; list what is missing and exit with 1
 #
@@ -27,7 +27,7 @@ set -euo pipefail
 # shellcheck source=scripts/lib/debian.sh
 . "$project_root/scripts/lib/debian.sh"
 
-cross_packages=(g++-arm-linux-gnueabihf g++-mingw-w64-x86-64-posix)
+cross_packages=(g++-12 g++-arm-linux-gnueabihf g++-mingw-w64-x86-64-posix)
 platform_packages=(llvm g++-aarch64-linux-gnu qemu-user wine wine64)
 
 # `packages` are those of Debian. On other systems, the script looks for `programs` and `headers`. After the colon stands

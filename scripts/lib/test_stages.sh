@@ -4,7 +4,7 @@
 # In the order in which they run.
 all_stages=(setup build test seeds failover build-release test-release combinations rocksdb soak simulate explore
   build-tsan test-tsan build-asan test-asan process-sanitized calls lint docs build-old upgrade old-programs
-  portability compile-alone mutants simulate-asan fuzz packages package-managers platforms other-release)
+  portability oldest-compiler compile-alone mutants simulate-asan fuzz packages package-managers platforms other-release)
 
 # stages_of MODE: prints its stages. No mode has the last four, which build libraft again with other toolchains.
 stages_of() {
@@ -43,7 +43,7 @@ install_for() {
       test-release | upgrade) purposes+=(--all-tests) ;;
       *-asan | *-tsan | process-sanitized | calls | fuzz | compile-alone) purposes+=(--sanitizers) ;;
       docs | rocksdb) purposes+=("--$name") ;;
-      portability) purposes+=(--cross --cache) ;;
+      portability | oldest-compiler) purposes+=(--cross --cache) ;;
       lint) purposes+=(--lint --cross --rocksdb) ;; # for the headers of Windows and of RocksDB
       build-old | old-programs) purposes+=(--old-releases) ;;
       packages | other-release) purposes+=(--containers) ;;
@@ -143,6 +143,13 @@ stage_build_tsan() { build_programs tsan "$tsan_programs"; }
 stage_docs() { bash scripts/docs.sh; }
 
 stage_portability() { use_huge_pages && bash scripts/platforms.sh headers; }
+
+# Each version of g++ has warnings and bugs of its own, and the other stages use the default one.
+stage_oldest_compiler() {
+  configure release -B build/g++-12 -DCMAKE_CXX_COMPILER=g++-12 && build g++-12 || return 1
+  unset LIBRAFT_FULL_RUN
+  run_ctest oldest-compiler g++-12 -R "$first_tests"
+}
 
 stage_compile_alone() {
   use_huge_pages
