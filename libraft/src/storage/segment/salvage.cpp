@@ -121,6 +121,11 @@ Result<std::shared_ptr<SnapshotReader>> SegmentSalvage::snapshot() {
   return *newest;
 }
 
+// Not inline: g++ 16 would copy it into the testkit, which cannot reach Snapshots in a shared library.
+Result<std::unique_ptr<SnapshotWriter>> SegmentSalvage::create_snapshot(const SnapshotMeta&) {
+  return snapshots_.create();
+}
+
 std::error_code SegmentSalvage::rebuild(Rebuild contents) {
   return explain_(check_and_replace(contents));
 }

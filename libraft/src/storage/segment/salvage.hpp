@@ -43,7 +43,7 @@ class SegmentSalvage : public Salvage {
   [[nodiscard]] const Damage& damage() const final { return damage_; }
   Result<std::vector<Entry>> read(LogIndex first, LogIndex last, std::size_t bytes_max) final;
   Result<std::shared_ptr<SnapshotReader>> snapshot() final;
-  Result<std::unique_ptr<SnapshotWriter>> create_snapshot(const SnapshotMeta&) final { return snapshots_.create(); }
+  Result<std::unique_ptr<SnapshotWriter>> create_snapshot(const SnapshotMeta& meta) final;
   std::error_code rebuild(Rebuild contents) final;
 
  protected:
