@@ -6,6 +6,7 @@
 
 #include <asio/use_future.hpp>
 
+#include <algorithm>
 #include <atomic>
 #include <future>
 #include <memory>
@@ -37,9 +38,12 @@ struct Routed : hosts::HostCluster {
   explicit Routed(Duration election_timeout = 1s) {
     for (const Peer& peer : peers) start_replier(peer.id.value, election_timeout);
     create_on_all({{1}});
+    // The tests count entries, so the leader must have written those for the versions and for the disks of the voters.
     REQUIRE(comes_true([this] {
       const Status status = running[1]->group({1})->status();
-      return may_fail(status) == 1 && status.versions.cluster == kNewestClusterVersion;
+      const auto has_disk = [](const Peer& voter) { return voter.incarnation != Incarnation{}; };
+      return may_fail(status) == 1 && status.versions.cluster == kNewestClusterVersion &&
+             std::ranges::all_of(status.configuration.voters, has_disk);
     }));
     patient.timeout = 60s;
     first_index = home().submit({1}, Bytes("1"), patient).value().index.value;
