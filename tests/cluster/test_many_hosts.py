@@ -8,7 +8,7 @@ import pytest
 
 from harness.sharded import start_hosts
 
-pytestmark = [pytest.mark.usefixtures("sandbox"), pytest.mark.full, pytest.mark.serial]
+pytestmark = [pytest.mark.usefixtures("sandbox"), pytest.mark.full, pytest.mark.alone]
 
 STARVATION_S = 60
 BUSY_LOOPS = 100

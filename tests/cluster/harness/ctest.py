@@ -46,6 +46,8 @@ def _declaration(item: pytest.Item) -> str:
     timeout_s = FULL_TIMEOUT_S if "full" in labels else SERIAL_TIMEOUT_S if is_serial else TIMEOUT_S
     # The cost lets the serial tests begin first, so that the others run beside them.
     order = " RESOURCE_LOCK serial COST 100" if is_serial else ""
+    if item.get_closest_marker("alone"):
+        order += " RUN_SERIAL TRUE"
     return (f"add_test({name} ${{pytest}} --ctest [==[{item.nodeid}]==])\n"
             f'set_tests_properties({name} PROPERTIES LABELS "{";".join(labels)}" TIMEOUT {timeout_s}{order}\n'
             f'  SKIP_RETURN_CODE {SKIP_STATUS} WORKING_DIRECTORY "${{folder}}" ENVIRONMENT "KVSERVER=${{kvserver}}")\n')
