@@ -123,10 +123,7 @@ void SimulatedNetwork::send(NodeId from, const Message& message) {
   if (!is_member(to)) return;
   if (is_request(message.body) && !is_at(to, link(from, to).address)) return note("network.wrong_address", from, to);
   if (link(from, to).loses_large && is_large(relayed ? *relayed : message)) return note("network.large_loss", from, to);
-  std::string encoded;
-  encode(message, encoded);
-  Frame frame{Bytes(std::move(encoded)), 0, from, to};
-  frame.checksum = base::digest64(frame.bytes.view());
+  Frame frame = frame_of(from, message);
   Link& way = link(from, to);
   const bool is_sent_twice = way.duplication.chance(way.faults.duplication_ppm);
   if (is_sent_twice) {
@@ -134,6 +131,19 @@ void SimulatedNetwork::send(NodeId from, const Message& message) {
     transmit(way, frame);
   }
   transmit(way, std::move(frame));
+}
+
+void SimulatedNetwork::duplicate(const Message& message) {
+  const Routing& route = message.route;
+  note("network.duplication", route.from, route.to);
+  transmit(link(route.from, route.to), frame_of(route.from, message));
+}
+
+SimulatedNetwork::Frame SimulatedNetwork::frame_of(NodeId from, const Message& message) {
+  std::string encoded;
+  encode(message, encoded);
+  const std::uint64_t checksum = base::digest64(encoded);
+  return {Bytes(std::move(encoded)), checksum, from, message.route.to};
 }
 
 void SimulatedNetwork::transmit(Link& link, Frame frame) {

@@ -40,6 +40,8 @@ class SimulatedNetwork final : private EventTarget {
   void close_connections(NodeId node);
   /// Sends a message from the node `from`.
   void send(NodeId from, const Message& message);
+  /// Puts a copy of a message that was sent earlier on its link. Its sender need not run any more.
+  void duplicate(const Message& message);
   /// Reports the messages of `group` to these watchers instead.
   void watch_group(GroupId group, const Watchers& watchers) { group_watchers_[group] = &watchers; }
   /// Returns whether the link is neither down nor clogged.
@@ -100,6 +102,7 @@ class SimulatedNetwork final : private EventTarget {
   };
 
   void on_event(std::uint64_t what) override;
+  [[nodiscard]] static Frame frame_of(NodeId from, const Message& message);
   [[nodiscard]] Link& link(NodeId from, NodeId to) { return links_[(from.value - 1) * sinks_.size() + to.value - 1]; }
   [[nodiscard]] bool is_member(NodeId id) const { return id.value >= 1 && id.value <= sinks_.size(); }
   /// Tells `from` whether it finds `to`, as a transport does that connects to each of its peers.

@@ -1,5 +1,5 @@
 // OrderWorkload: an ordered client sends bursts of commands and queries to one node. Now and then it is closed, and a
-// new one begins.
+// new one begins. If the network repeats messages, the first command of a closed client arrives once more.
 #pragma once
 
 #include "checks/checked_sequencer.hpp"
@@ -17,16 +17,19 @@ class OrderWorkload final : public Workload {
   OrderWorkload(Parts parts, Clients& clients) : Workload(std::move(parts), Purpose::order), clients_(clients) {}
 
   void begin() override;
+  void on_delivered(const Message& message) override;
 
  private:
   /// Returns false if there is no client now.
   [[nodiscard]] bool renew_client();
+  void close_client();
   void send(std::uint64_t count);
 
   Clients& clients_;
   std::optional<CheckedSequencer> client_;
   NodeId node_;
-  std::uint64_t life_ = 0;  // of that node
+  std::uint64_t life_ = 0;                // of that node
+  std::optional<Message> first_command_;  // of a client, on its way to the leader
 };
 
 }  // namespace libraft::testkit
