@@ -157,10 +157,12 @@ void WriteLedger::on_replica_gone(GroupId group, NodeId host) {
 void WriteLedger::expect_fork(GroupId group, NodeId host) {
   expect_histories(group);
   Group& known = groups_[group];
-  const bool votes = std::any_of(known.histories.begin(), known.histories.end(), [&](const auto& each) {
-    return each.first != Incarnation{} && is_voter(group, each.first, host);
-  });
-  known.forks.push_back({known.newest, votes ? NodeId{} : host});
+  Fork& fork = known.forks.emplace_back(Fork{known.newest, host});
+  for (const auto& [founder, history] : known.histories) {
+    if (founder == Incarnation{} || !is_voter(group, founder, host)) continue;
+    fork.is_voter = true;
+    if (history.members.voters.size() == 1 && history.members.outgoing_voters.empty()) fork.host = {};
+  }
 }
 
 // The disks.
@@ -226,7 +228,8 @@ bool WriteLedger::is_of_old_copy(StateId state, const Group& group) const {
     // The copy had all writes, so only the host tells the two branches apart.
     StateId first = state;
     while (states_[first].parent != fork.newest) first = states_[first].parent;
-    return states_[first].origin.host == fork.outsider;
+    const Origin& origin = states_[first].origin;
+    return origin.host == fork.host && (!fork.is_voter || origin.is_only_voter);
   });
 }
 

@@ -13,6 +13,7 @@
 #include "placed/stage.hpp"
 
 #include <libraft/configuration.hpp>
+#include <libraft/export.hpp>
 
 #include <cstddef>
 #include <cstdint>
@@ -28,10 +29,11 @@ namespace libraft::testkit::placed {
 
 /// Where a write is applied.
 struct Origin {
-  NodeId host;              ///< the number of its machine
-  Incarnation founder;      ///< of the history of its group
-  Incarnation placement;    ///< the founder of the placement group on that host
-  bool is_foreign = false;  ///< the host has left the placement of this replica
+  NodeId host;                 ///< the number of its machine
+  Incarnation founder;         ///< of the history of its group
+  Incarnation placement;       ///< the founder of the placement group on that host
+  bool is_foreign = false;     ///< the host has left the placement of this replica
+  bool is_only_voter = false;  ///< by the configuration of this replica
 };
 
 /// The host that a write is sent to.
@@ -48,7 +50,7 @@ struct Replacement {
   TimePoint ended_at = kNever;
 };
 
-class WriteLedger {
+class LIBRAFT_EXPORT WriteLedger {
  public:
   using Replicas = std::span<const StoredReplica>;
 
@@ -122,8 +124,9 @@ class WriteLedger {
     Configuration members;  ///< at `commit`
   };
   struct Fork {
-    StateId newest = 0;  ///< when the disk was rolled back
-    NodeId outsider;     ///< its host, or zero if that was still a voter
+    StateId newest = 0;     ///< when the disk was rolled back
+    NodeId host;            ///< of that disk, or zero if that was still the only voter
+    bool is_voter = false;  ///< so the host may also be the first to execute a write of the real group
   };
   struct Group {
     std::map<Incarnation, History> histories;

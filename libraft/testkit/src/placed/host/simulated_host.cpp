@@ -154,13 +154,19 @@ void SimulatedHost::crash(Unsynced unsynced) {
 std::unique_ptr<StateMachine> SimulatedHost::make_machine(GroupId group) {
   const Service& service = stage_.service;
   StateDisk* const disk = service.durable_machine ? &machine.disk.state_of(group) : nullptr;
-  return std::make_unique<RecordedMachine>(
-      disk != nullptr ? service.durable_machine(disk->files) : service.machine(), disk,
-      [this, group](StateId before, std::uint64_t write, LogId at) {
-        const Incarnation under = life_->placement_at_stop.value_or(placement());
-        return machine.site.ledger.advance(
-            before, write, at, {id(), founder_of(group), under, life_->local.records.foreign().contains(group)});
-      });
+  return std::make_unique<RecordedMachine>(disk != nullptr ? service.durable_machine(disk->files) : service.machine(),
+                                           disk, [this, group](StateId before, std::uint64_t write, LogId at) {
+                                             return machine.site.ledger.advance(before, write, at, origin_of(group));
+                                           });
+}
+
+Origin SimulatedHost::origin_of(GroupId group) const {
+  Origin origin{id(), founder_of(group), life_->placement_at_stop.value_or(placement()),
+                life_->local.records.foreign().contains(group)};
+  visit(group, [&origin](const node::Node& node) {
+    origin.is_only_voter = node.core() != nullptr && node.core()->configuration().value.voters.size() == 1;
+  });
+  return origin;
 }
 
 bool SimulatedHost::notice_if_gone(GroupId group) {

@@ -87,6 +87,7 @@ class LIBRAFT_EXPORT SimulatedHost {
 
   void visit(GroupId group, const std::function<void(node::Node&)>& use) const;
   [[nodiscard]] Incarnation founder_of(GroupId group) const;
+  [[nodiscard]] Origin origin_of(GroupId group) const;
   [[nodiscard]] std::unique_ptr<StateMachine> make_machine(GroupId group);
   void on_started(const hosting::Outcome& failure);
   void on_thrown();
