@@ -239,6 +239,7 @@ stage_simulate() {
   simulate release 10 rare-faults --faults disk.lost_entries || failed=1
   simulate release 20 rare-faults --faults members.address,request.membership,process.crash --seconds 5 || failed=1
   simulate release 10 rare-faults --faults network.large_loss,request.priorities --nodes 7 --seconds 2 || failed=1
+  simulate release 10 rare-faults --placement --faults disk.image_of_survivor || failed=1
   simulate release 200 hosts --hosts || failed=1
   return "$failed"
 }

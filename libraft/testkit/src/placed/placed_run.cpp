@@ -31,6 +31,8 @@ constexpr std::array kMarks{"placed_obstacle_named",       "placed_group_recover
                             "placed_history_begun",        "placed_host_stopped",
                             "placed_discard_refused",      "placed_redundant_discarded"};
 constexpr std::string_view kMistakes = "operator.recover";
+/// Strikes only if the options name it, because the manual forbids such an image.
+constexpr std::string_view kImageOfSurvivor = "disk.image_of_survivor";
 
 /// What the seed decides about a run as a whole.
 struct Draw {
@@ -39,6 +41,8 @@ struct Draw {
     kind = random.below(3) == 0 ? Kind::none : static_cast<Kind>(1 + random.below(Incident::kKinds - 1));
     if (kind == Kind::wiped_founder && random.below(2) == 0) kind = Kind::old_image;
     if (!stage.allows(name_of(kind))) kind = named_kind(stage);
+    follows_recovery = stage.only_faults && stage.allows(kImageOfSurvivor);
+    if (follows_recovery) kind = Kind::old_image;
     const Stamps stamps = stage.service.stamps_commands;
     if (kind == Kind::upgrade && stamps == Stamps::always) kind = Kind::none;  // the old release has no stamps
     const bool draws_stamps = kind != Kind::upgrade && stage.stream(Draws::order, 1).below(3) == 0;
@@ -65,6 +69,7 @@ struct Draw {
   RandomStream random;
   Kind kind = Kind::none;
   std::uint64_t founders = 0;
+  bool follows_recovery = false;  ///< see Incident::follow_recovery
   bool has_mistakes = false;
   bool moves_back = false;
   bool is_durable = false;
@@ -107,6 +112,7 @@ class Run {
       if (has_zones) host.setup.zone = std::to_string(host.id().value % 3);
     }
     incident_.set_up();
+    if (draw_.follows_recovery) incident_.follow_recovery();
     faults_.draw_background();
     const bool is_old = incident_.kind == Kind::upgrade;
     for (NodeId id{1}; id.value <= draw_.founders; ++id.value) is_old ? faults_.start_old(id) : faults_.start(id);
@@ -184,6 +190,7 @@ class Run {
 std::vector<std::string> fault_names() {
   std::vector<std::string> names = PassingFaults::kinds();
   for (std::uint64_t each = 1; each < Incident::kKinds; ++each) names.emplace_back(name_of(static_cast<Kind>(each)));
+  names.emplace_back(kImageOfSurvivor);
   names.emplace_back(kMistakes);
   return names;
 }
@@ -209,6 +216,7 @@ RunResult run_seed(const Service& service, const SimulateOptions& options, std::
   result.faults = PassingFaults::kinds();
   std::erase_if(result.faults, [&stage](const std::string& name) { return !stage.allows(name); });
   if (draw.kind != Kind::none) result.faults.emplace_back(name_of(draw.kind));
+  if (draw.follows_recovery) result.faults.emplace_back(kImageOfSurvivor);
   if (draw.has_mistakes) result.faults.emplace_back(kMistakes);
   try {
     Run run(stage, draw, options, result.events);

@@ -103,6 +103,7 @@ bool Incident::begin() {
     case Kind::old_image:
       if (!choose_only_voter()) return false;
       take_image();
+      if (follows_recovery_) recover_alone();
       return true;
     case Kind::second_founding:
       if (host().status({}).commit == LogIndex{} || !may_lose_disk()) return false;
@@ -155,12 +156,34 @@ void Incident::take_image() {
   faults_.start(victim_);
 }
 
+void Incident::take_image_of_survivor() {
+  if (has_image_of_survivor_ || !choose_survivor()) return;
+  has_image_of_survivor_ = true;
+  take_image();
+}
+
+/// All hosts but one voter of the placement group are down, and return when that one has recovered their groups.
+void Incident::recover_alone() {
+  constexpr Duration kOutage = 10s;
+  const std::vector<Peer> voters = host().status({}).configuration.voters;
+  const NodeId survivor = voters.empty() ? victim_ : voters.at(random_.below(voters.size())).id;
+  for (const NodeId id : fleet_.started) {
+    if (id == survivor) continue;
+    fleet_.stage.strike("process.outage", id);
+    faults_.hold_down(id, kOutage);
+  }
+  fleet_.run_for(1s);
+  const auto has_ended = std::make_shared<bool>();
+  recoveries_.begin(fleet_.host(survivor), {.done = [has_ended](const hosting::Planned&) { *has_ended = true; }});
+  fleet_.run_until([&] { return *has_ended; }, kOutage);
+  take_image_of_survivor();
+  faults_.release();
+  for (const NodeId id : fleet_.started) faults_.start(id);
+}
+
 void Incident::prepare() {
   if (kind == Kind::second_founding) note_own_placement();
-  if (kind == Kind::old_image && !has_image_of_survivor_ && choose_survivor()) {
-    has_image_of_survivor_ = true;
-    take_image();
-  }
+  if (kind == Kind::old_image) take_image_of_survivor();
   if (kind != Kind::old_image || random_.below(4) != 0) return;
   const GroupId group = random_.below(2) == 0 ? group_ : GroupId{1 + random_.below(kGroups)};
   const NodeId to = fleet_.any_host(random_).id();

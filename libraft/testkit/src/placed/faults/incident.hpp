@@ -53,6 +53,8 @@ class Incident {
 
   /// Call it before the first host starts.
   void set_up();
+  /// An old image is then taken just after a recovery on its host.
+  void follow_recovery() { follows_recovery_ = true; }
   /// Each returns false if it must not happen now.
   [[nodiscard]] bool begin();
   [[nodiscard]] bool strike();
@@ -83,6 +85,8 @@ class Incident {
   /// Makes a host the victim that a recovery has left as the only voter of the placement group and of another one.
   [[nodiscard]] bool choose_survivor();
   void take_image();
+  void take_image_of_survivor();
+  void recover_alone();
   [[nodiscard]] bool roll_back();
   [[nodiscard]] bool restore_group();
   [[nodiscard]] bool begin_drill();
@@ -104,6 +108,7 @@ class Incident {
   GroupId group_{1};  // of a backup, or with one voter
   std::optional<HostImage> image_;
   std::set<GroupId> recovering_in_image_;  // by a map that the victim alone confirms
+  bool follows_recovery_ = false;
   bool has_image_of_survivor_ = false;
   bool is_away_ = false;  // the victim runs without its own disk, or in another cluster
   std::vector<GroupId> foreign_groups_;
