@@ -22,36 +22,55 @@ AAAAAAARAAAAAAAAAAAAAAAAAABfY9Oyn9sc9RP3AdgKkKllBQAAAAIAusUBAAAAAAAAAAIAAAAAAAAA
 """)
 
 
-@pytest.mark.label("simulation")
-def test_raft_sim_reports_its_runs_and_repeats_them(shell):
+@pytest.fixture
+def raft_sim(shell):
+    """With a sanitizer, one simulated run can take a minute. So each test has only a few."""
     def run(arguments, status=0):
         done = shell.attempt("raft_sim", *arguments.split())
         assert done.returncode == status, (arguments, done.stdout, done.stderr)
         return done.stderr if status else done.stdout
 
     shell.need("raft_sim")
-    assert "Exit status" in run("--help")
-    assert re.search(r"(?m)^network\.partition +[a-z]", run("--faults list"))
+    return run
+
+
+def test_raft_sim_refuses_wrong_usage_with_status_2(raft_sim):
+    assert "Exit status" in raft_sim("--help")
+    assert re.search(r"(?m)^network\.partition +[a-z]", raft_sim("--faults list"))
     for wrong in ("--no-such-option", "--seeds x", "--nodes 0", "--nodes 10", "--faults network.gremlins",
                   "--profile slow", "--seeds 0", "--seeds -1", f"--seeds {2**64}", "--first -1", "--seed -1",
                   "--jobs -1", "--trace", "--html x.html", "--events 1", "--seed 1 --seeds 2", "--seed 1 --events x",
                   "--seed 1 --seconds 2 --html none/page.html"):
-        run(wrong, 2)
-    assert "A cluster has 1 to 9 nodes" in run("--seed 1 --nodes 10", 2)
-    assert f'"{2**64}" is not a whole number from 0 to {2**64 - 1}' in run(f"--first {2**64}", 2)
-    assert "At most 1024 runs can be parallel" in run("--jobs 100000", 2)
+        raft_sim(wrong, 2)
+    assert "A cluster has 1 to 9 nodes" in raft_sim("--seed 1 --nodes 10", 2)
+    assert f'"{2**64}" is not a whole number from 0 to {2**64 - 1}' in raft_sim(f"--first {2**64}", 2)
+    assert "At most 1024 runs can be parallel" in raft_sim("--jobs 100000", 2)
 
-    output = run("--seeds 3 --first 7 --jobs 1 --seconds 10")
+
+@pytest.mark.label("simulation")
+def test_raft_sim_reports_its_runs(raft_sim):
+    output = raft_sim("--seeds 3 --first 7 --jobs 1 --seconds 10")
     assert re.fullmatch(r'\{"seeds":3,"first_seed":7,"simulated_hours":[\d.]+,"real_seconds":[\d.]+,"jobs":1,'
                         r'"events":[1-9]\d*,"violations":0,"marks_hit":[1-9]\d*,"marks_total":[1-9]\d*,'
                         r'"requests":[1-9]\d*,"crashes":\d+,"waivers":\{("\w+":[1-3],?)*\}\}',
                         output.splitlines()[-1])
     assert re.search(r"(?m)^3 runs \(seeds 7 to 9\): no violation", output)
-    assert re.search(r"(?m)^ +\d+  commit_announced$", run("--seeds 2 --seconds 5 --counts"))
-    assert '"seeds":1,' in run("--minutes 0 --jobs 1 --seconds 5")
-    assert '"crashes":0,' in run("--seed 3 --seconds 5 --faults none")
 
-    first, second = ("\n".join(re.findall(r"(?m)^ +\d+\.\d{6} .*", run(f"--seed 3 --seconds 5 --trace {more}")))
+
+@pytest.mark.label("simulation")
+def test_raft_sim_counts_rare_situations(raft_sim):
+    assert re.search(r"(?m)^ +\d+  commit_announced$", raft_sim("--seeds 2 --seconds 5 --counts"))
+
+
+@pytest.mark.label("simulation")
+def test_raft_sim_keeps_to_its_time_and_its_faults(raft_sim):
+    assert '"seeds":1,' in raft_sim("--minutes 0 --jobs 1 --seconds 5")
+    assert '"crashes":0,' in raft_sim("--seed 3 --seconds 5 --faults none")
+
+
+@pytest.mark.label("simulation")
+def test_raft_sim_repeats_a_run_and_draws_it(shell, raft_sim):
+    first, second = ("\n".join(re.findall(r"(?m)^ +\d+\.\d{6} .*", raft_sim(f"--seed 3 --seconds 5 --trace {more}")))
                      for more in ("--html page.html", ""))
     assert first == second and "AppendEntries term" in first and "is leader in term" in first
     page = (shell.cwd / "page.html").read_text()
