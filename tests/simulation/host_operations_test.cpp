@@ -1,4 +1,5 @@
 // Operations of the placement in situations that few seeds reach, or whose effect no invariant bounds.
+#include "core/members.hpp"
 #include "host_scene.hpp"
 #include "routing/serve.hpp"
 #include "support/catch.hpp"
@@ -36,6 +37,32 @@ TEST_CASE("a host reports its full volume, and gets no replica") {
   CAPTURE(reason);
   CHECK(reason.find("space") != std::string::npos);
   CHECK(scene.fleet.host(spare).status(kCutGroup).log_last == LogId{});
+}
+
+TEST_CASE("the removal of a host waits for a group that has moved to it unreported") {
+  Scene scene(5);
+  Fleet& fleet = scene.fleet;
+  const NodeId target = *std::find_if(fleet.started.begin(), fleet.started.end(),
+                                      [&scene](NodeId id) { return !placement::contains(scene.voters, id); });
+  const auto leads = [&fleet](NodeId id) { return fleet.host(id).status(kCutGroup).role == Role::leader; };
+  SimulatedHost& leader = fleet.host(*std::find_if(scene.voters.begin(), scene.voters.end(), leads));
+  SimulatedHost& source = fleet.host(*std::find_if_not(scene.voters.begin(), scene.voters.end(), leads));
+  scene.calls.ask(source, placement::Move{kCutGroup, source.id(), target});
+  const auto has_moved = [&] {
+    const Status status = leader.status(kCutGroup);
+    return !core::is_member(status.configuration, source.id()) && status.configuration_at.index <= status.commit;
+  };
+  REQUIRE(fleet.run_until(has_moved, kPatience));
+  for (const NodeId id : {leader.id(), target}) scene.faults.hold_down(id, kLongOutage);
+  scene.calls.removed = {target};
+  scene.calls.ask(source, placement::Remove{target});
+  fleet.run_for(30s);
+  CHECK_FALSE(has_removed(source, target));
+
+  // The group has a quorum again only with the replica of that host.
+  fleet.host(target).start();
+  CHECK(fleet.run_until([&] { return has_removed(source, target); }, kPatience));
+  CHECK(fleet.run_until([&] { return source.status(kCutGroup).leader.has_value(); }, kPatience));
 }
 
 TEST_CASE("a removed host that only others reach does not block the recovery of the placement") {

@@ -161,6 +161,22 @@ TEST_CASE_METHOD(Planned, "a group that grows keeps a draining host in its targe
   CHECK(map.find(GroupId{1})->future().voters == std::vector<NodeId>{{1}, {2}});
 }
 
+TEST_CASE_METHOD(Planned, "a host that is down is removed only after the end of a move that has had it as a target") {
+  for (std::uint64_t id = 1; id <= 3; ++id) add_host(id);
+  create(1);
+  add_host(4);
+  apply(MoveGroup{{1}, first().revision, {{{2}, {3}, {4}}}, {2}});
+  apply(DrainHost{{4}});
+  hosts = {{{1}, {2}, {3}}, {{4}}};
+  apply(plan(map, hosts, {}).at(0));
+  REQUIRE_FALSE(first().needs({4}));
+  CHECK(plan(map, hosts, {}).empty());
+
+  apply(ReportGroup{{1}, {{{1}, "host:1"}, {{2}, "host:2"}, {{3}, "host:3"}}, {}, {7}, {at}, first().revision});
+  apply(plan(map, hosts, {}).at(0));
+  CHECK(map.find(NodeId{4})->state == HostEntry::State::removed);
+}
+
 TEST_CASE_METHOD(Planned, "a creation that has raced with the removal of a host says that hosts are missing") {
   for (std::uint64_t id = 1; id <= 3; ++id) add_host(id);
   apply(DrainHost{{2}});

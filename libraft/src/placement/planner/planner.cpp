@@ -89,8 +89,16 @@ class Planner {
     }
     for (const auto& [id, host] : map_.hosts) {
       if (host.state != HostEntry::State::draining || core::find(own.voters, id) != nullptr) continue;
-      if (is_down(id) ? !is_needed(map_, id) : hosts_[id].use.stored == 0) commands_.emplace_back(ForgetHost{id});
+      if (is_down(id) ? !may_be_member(id) : hosts_[id].use.stored == 0) commands_.emplace_back(ForgetHost{id});
     }
+  }
+
+  /// A group may have reached an earlier target unreported. So its leavers count until the move ends.
+  [[nodiscard]] bool may_be_member(NodeId host) const {
+    return is_needed(map_, host) || std::any_of(unsettled_.begin(), unsettled_.end(), [&](GroupId id) {
+             const GroupEntry& group = *map_.find(id);
+             return group.target && contains(group.leavers, host);
+           });
   }
 
   /// Returns true if groups that are settled may need a move.
