@@ -143,8 +143,8 @@ def test_the_log_says_who_the_node_is_and_what_it_found(cluster):
     [node] = cluster.start(1, env=QUICK | {"KV_CLUSTER": "orders"})
     cluster.wait_converged()
     state = json.loads((node.folder / "raft_state.json").read_text())
-    host = node.address.host
-    for line in ("info n1 the leader is n1 in term 1",
+    host, term = node.address.host, node.status()["term"]
+    for line in (f"info n1 the leader is n1 in term {term}",
                  f"info n1 kvserver [0-9.]+: node n1, known to its peers as node-{node.address.client_port}, "
                  f"id {state['nodeId']}, cluster {state['cluster']}",
                  f"info n1 listening on {host}, .*; clients use {node.url}, peers use {node.raft_url}",
@@ -158,7 +158,7 @@ def test_the_log_says_who_the_node_is_and_what_it_found(cluster):
     last = node.status()["lastLogIndex"]
     node.kill()
     node.start()
-    node.wait_logged(f" info n1 data folder {node.folder}: term 1, log entries 1 to {last}, no snapshot$")
+    node.wait_logged(f" info n1 data folder {node.folder}: term {term}, log entries 1 to {last}, no snapshot$")
     node.kill()
     node.env["KV_LOG_LEVEL"] = "warning"
     cluster.start_nodes([node])

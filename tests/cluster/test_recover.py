@@ -44,7 +44,8 @@ def test_the_lost_entries_are_named_before_the_confirmation(cluster, damage):
     values = cluster.write_keys("early", 3)
     node.take_snapshot()
     values |= cluster.write_keys("kept", 3)
-    last_kept = node.status()["lastLogIndex"]
+    kept = node.status()
+    last_kept, term = kept["lastLogIndex"], kept["lastLogTerm"]
     lost = cluster.write_keys("lost", 4)
     node.stop()
     if damage == "entry":
@@ -58,6 +59,6 @@ def test_the_lost_entries_are_named_before_the_confirmation(cluster, damage):
         question = done.stdout.partition("Type 'recover'")[0]
         assert done.returncode == status, done.stderr
         assert f"Entries {last_kept + 1} to {last_kept + 4} are lost." in question
-        assert f"ends with entry {last_kept} of term 1" in question
+        assert f"ends with entry {last_kept} of term {term}" in question
     start_alone(cluster, node)
     cluster.check_keys(values | dict.fromkeys(lost))
