@@ -4,8 +4,10 @@
 //
 // The new node is a second process of this program, so that its memory can be measured.
 #include "rocks_store.hpp"
+#include "support/counted_reads.hpp"
 
 #include <libraft/libraft.hpp>
+#include <libraft/storage/wal_storage.hpp>
 
 #include <malloc.h>
 
@@ -33,6 +35,9 @@ constexpr std::uint64_t kValueBytes = 4096;
 constexpr std::uint64_t kSmallStateMib = 100;
 constexpr std::uint64_t kMemoryMax = 64 * kMib;
 constexpr std::uint64_t kStorageMax = 1024 * kMib;
+/// The newest file of the log, wherever the log ends in it, and a little of the others.
+constexpr std::uint64_t kRestartReadsMax = libraft::WalOptions{}.segment_bytes + 2 * kMib;
+constexpr std::uint64_t kRestartedId = 2;
 constexpr auto kPatience = 10min;
 
 void require(bool is_true, const std::string& what) {
@@ -61,15 +66,19 @@ libraft::Peer peer(std::uint64_t id) {
 }
 
 std::unique_ptr<libraft::RaftNode> start_member(std::uint64_t id, const std::string& folder,
-                                                std::unique_ptr<RocksStore> store) {
-  libraft::NodeSetup setup{.id = {id}, .folder = folder + "/raft", .members = {peer(1), peer(2)}};
+                                                std::unique_ptr<RocksStore> store,
+                                                libraft::FileSystem* files = nullptr) {
+  libraft::NodeSetup setup{.id = {id}, .members = {peer(1), peer(2)}};
+  setup.make_storage = [&] { return libraft::wal_storage(folder + "/raft", {.files = files}); };
   if (id == 3) {
     setup.members = {peer(3)};
     setup.join = peer(1);
   }
   setup.logger = libraft::stderr_logger(libraft::LogLevel::warning);
-  // The query of this test reads the whole state.
-  setup.adjust = [](libraft::NodeOptions& options) { options.apply_stall_max = libraft::Duration::max(); };
+  setup.adjust = [id](libraft::NodeOptions& options) {
+    options.apply_stall_max = libraft::Duration::max();  // the query of this test reads the whole state
+    if (id == kRestartedId) options.scrub_pause = 1h;    // the scrub would add to the reads of a restart
+  };
   return libraft::start_node(setup, std::move(store)).value();
 }
 
@@ -115,15 +124,12 @@ class Trial {
     start(1);
     start(2);
     fill_to(kSmallStateMib);
-    const Seconds small = restart_time();
+    check_restarts();
     fill_to(mib);
-    const Seconds large = restart_time();
-    std::cout << "restart: " << small.count() << " s with " << kSmallStateMib << " MiB, " << large.count() << " s with "
-              << mib << " MiB" << std::endl;
+    check_restarts();
     add_node();
     std::cout << "largest storage of a node: " << storage_bytes_max_ / kMib << " MiB" << std::endl;
     require(storage_bytes_max_ < kStorageMax, "the storage of each node stays below 1 GiB");
-    require(large <= 1.5 * small, "a restart takes at most 1.5 times as long as with the small state");
   }
 
  private:
@@ -132,7 +138,7 @@ class Trial {
   void start(std::uint64_t id) {
     auto store = std::make_unique<RocksStore>(folder_of(id));
     stores_[id] = store.get();
-    nodes_[id] = start_member(id, folder_of(id), std::move(store));
+    nodes_[id] = start_member(id, folder_of(id), std::move(store), id == kRestartedId ? &reads_ : nullptr);
   }
 
   /// Writes this many new pairs at once, and waits for them.
@@ -159,19 +165,25 @@ class Trial {
     while (pairs_ * kValueBytes < mib * kMib) write(1024);
   }
 
-  /// Returns the shortest of some restarts, including that of RocksDB. The length of the log varies between two
-  /// compactions whatever the size of the state, so each measurement follows one.
-  Seconds restart_time() {
-    require(nodes_.at(2)->read_index() && nodes_.at(2)->snapshot(1min), "the node compacts its log");
+  /// The length of the log varies between two compactions whatever the size of the state, so the restarts follow one.
+  /// Their time includes that of RocksDB.
+  void check_restarts() {
+    require(nodes_.at(kRestartedId)->read_index() && nodes_.at(kRestartedId)->snapshot(1min),
+            "the node compacts its log");
     Seconds shortest = Seconds::max();
+    std::uint64_t read_max = 0;
     for (int round = 0; round < 7; ++round) {
-      nodes_.erase(2);
+      nodes_.erase(kRestartedId);
+      reads_.take();
       const Clock::time_point begin = Clock::now();
-      start(2);
+      start(kRestartedId);
       shortest = std::min<Seconds>(shortest, Clock::now() - begin);
+      read_max = std::max(read_max, reads_.take());
     }
+    std::cout << "restart with " << pairs_ * kValueBytes / kMib << " MiB: " << shortest.count() << " s at best, "
+              << read_max / 1024 << " KiB read at most" << std::endl;
+    require(read_max <= kRestartReadsMax, "a restart reads little more than one file of the log");
     write(1);
-    return shortest;
   }
 
   /// Leaves out the memtables, which the load fills.
@@ -208,6 +220,8 @@ class Trial {
   }
 
   const std::string folder_;
+  const std::shared_ptr<libraft::FileSystem> files_ = libraft::posix_file_system();
+  libraft::test::CountedReads reads_{*files_};
   std::map<std::uint64_t, std::unique_ptr<libraft::RaftNode>> nodes_;
   std::map<std::uint64_t, const RocksStore*> stores_;
   std::uint64_t pairs_ = 0;

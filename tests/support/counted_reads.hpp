@@ -3,6 +3,7 @@
 
 #include "storage/forwarding_files.hpp"
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -11,17 +12,17 @@
 
 namespace libraft::test {
 
-/// For one thread.
 class CountedReads final : public storage::ForwardingFileSystem {
  public:
   using ForwardingFileSystem::ForwardingFileSystem;
 
   /// Returns the bytes since the last call.
-  std::uint64_t take() { return std::exchange(bytes_, 0); }
+  std::uint64_t take() { return bytes_.exchange(0); }
 
  private:
   struct CountedFile final : storage::ForwardingFile {
-    CountedFile(std::unique_ptr<File> file, std::uint64_t& sum) : ForwardingFile(std::move(file)), bytes(sum) {}
+    CountedFile(std::unique_ptr<File> file, std::atomic<std::uint64_t>& sum)
+        : ForwardingFile(std::move(file)), bytes(sum) {}
     Result<std::size_t> read_at(std::uint64_t at, std::span<char> into) override {
       const auto got = ForwardingFile::read_at(at, into);
       if (got) bytes += *got;
@@ -29,14 +30,14 @@ class CountedReads final : public storage::ForwardingFileSystem {
     }
     Result<std::size_t> read_from_device(std::uint64_t at, std::span<char> into) override { return read_at(at, into); }
 
-    std::uint64_t& bytes;
+    std::atomic<std::uint64_t>& bytes;
   };
 
   std::unique_ptr<File> wrap(const std::string&, std::unique_ptr<File> file) override {
     return std::make_unique<CountedFile>(std::move(file), bytes_);
   }
 
-  std::uint64_t bytes_ = 0;
+  std::atomic<std::uint64_t> bytes_{0};
 };
 
 }  // namespace libraft::test
