@@ -14,14 +14,15 @@ namespace {
 constexpr std::chrono::milliseconds kRetryGapMax{1100};
 
 /// Returns true if the entries behind the snapshot take a large part of the space, and nothing holds a compaction up.
-/// The space is that of the node's own data, and at least `bytes_min`.
-bool can_compact(const core::State& state, std::uint64_t bytes_min = 0) {
+/// The space is that of the node's own data, and at least `bytes_min`. The storage has no entries up to `removed`.
+bool can_compact(const core::State& state, LogIndex removed, std::uint64_t bytes_min = 0) {
   const core::Snapshots& snapshots = state.snapshots;
   if (!snapshots.newest || snapshots.is_taking || snapshots.incoming || snapshots.is_installing()) return false;
   const LogIndex covered = snapshots.newest->last.index;
   if (state.applying.applied < covered || (snapshots.publishing && !snapshots.publishing->compact_to)) return false;
-  const std::uint64_t used = state.log.sizes().total() + snapshots.newest->size;
-  return state.log.sizes().between(state.log.start().index, covered) > std::max(used, bytes_min) / 8;
+  const LogIndex start = std::max(state.log.start().index, removed);
+  const std::uint64_t used = state.log.sizes().between(start, state.log.last().index) + snapshots.newest->size;
+  return state.log.sizes().between(start, covered) > std::max(used, bytes_min) / 8;
 }
 
 }  // namespace
@@ -39,6 +40,7 @@ bool has_not_waited_for_space(const Failure& failure) {
 
 void SpaceCheck::on_written(NodeId node, const WriteBatch& batch, std::error_code error) {
   const TimePoint now = ledger_.verdicts.now();
+  if (!error && batch.new_start) removed_[node] = batch.new_start->index;
   if (error != errc::no_space && !batch.new_start) {
     shortages_.erase(node);
   } else if (error == errc::no_space || shortages_.contains(node)) {
@@ -53,9 +55,9 @@ void SpaceCheck::on_stepped(NodeId node, const Core& core) {
   const auto shortage = shortages_.find(node);
   if (shortage == shortages_.end() || shortage->second.has_tried || !measuring_.contains(node)) return;
   const core::State& state = core::state_of(core);
-  if (!can_compact(state)) shortage->second.wasted = {};
+  if (!can_compact(state, removed_[node])) shortage->second.wasted = {};
   if (shortage->second.wasted <= 2 * kRetryGapMax + 3 * state.options.election_timeout) return;
-  if (!can_compact(state, mean_bytes_[node])) {
+  if (!can_compact(state, removed_[node], mean_bytes_[node])) {
     has_excused_ = true;
   } else {
     ledger_.verdicts.report("iL15", node, "the node waits for space, but keeps the entries that its snapshot covers");

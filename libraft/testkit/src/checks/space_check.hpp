@@ -31,6 +31,7 @@ class SpaceCheck final : public Watcher {
   void on_stepped(NodeId node, const Core& core) override;
   void on_core_started(NodeId node, const CoreOptions&, const CoreStart&, const CoreStatus&) override {
     shortages_.erase(node);
+    removed_.erase(node);
   }
 
   /// Returns whether iL15 was waived for a small group. The groups of a host may keep equal amounts of covered entries.
@@ -45,6 +46,9 @@ class SpaceCheck final : public Watcher {
 
   Ledger& ledger_;
   std::map<NodeId, Shortage> shortages_;
+  /// The start of the stored log. A compaction can overtake writes that wait for space, and the core learns of it only
+  /// after those.
+  std::map<NodeId, LogIndex> removed_;
   std::map<NodeId, std::uint64_t> mean_bytes_;
   std::set<NodeId> measuring_;  // their storages report free space; any other one only waits
   bool has_excused_ = false;
