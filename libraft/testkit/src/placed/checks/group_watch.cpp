@@ -74,13 +74,10 @@ History& GroupWatch::begin_history(const RecoveredState& state) {
 /// A first voter that starts after the first commit gets a history of its own, until the leader reaches it. So does an
 /// only voter that has led with an earlier disk, because nobody remembers its term.
 History& GroupWatch::history_to_found(const std::vector<Peer>& voters) {
-  const auto is_same = [](const Peer& a, const Peer& b) { return a.id == b.id; };
   for (History& each : histories_) {
     const auto has_it = [&each](const ReplicaWatch& replica) { return replica.history() == &each; };
     if (each.checks.ledger().history.committed() == LogIndex{} &&
-        (voters.size() > 1 || each.checks.ledger().leaderships.empty()) &&
-        std::is_permutation(voters.begin(), voters.end(), each.first_voters.begin(), each.first_voters.end(),
-                            is_same) &&
+        (voters.size() > 1 || each.checks.ledger().leaderships.empty()) && each.has_first_voters(voters) &&
         std::any_of(replicas_.begin(), replicas_.end(), has_it)) {
       return each;
     }

@@ -164,7 +164,7 @@ void ReplicaWatch::on_written(NodeId /*host*/, const WriteBatch& batch, std::err
 void ReplicaWatch::on_core_step(NodeId /*host*/, const node::CoreStep& step) {
   if (const auto objection = specification_ ? specification_->judge(step) : std::nullopt)
     group_.fail("iS11", host_, *objection);
-  if (founds_alone(step)) return follow(group_.history_to_found(stored_.configurations.back().value.voters));
+  if (founds_other_cluster(step)) return follow(group_.history_to_found(stored_.configurations.back().value.voters));
   const Message* const message = group_.has_one_history() ? nullptr : followed_in(step);
   History* const other = message != nullptr ? group_.history_of(message->route.from_incarnation) : history_;
   if (other == history_) return;
@@ -175,11 +175,14 @@ void ReplicaWatch::on_core_step(NodeId /*host*/, const node::CoreStep& step) {
   }
 }
 
-/// A leader that has sent no entry yet does not keep an only voter from founding a cluster of its own.
-bool ReplicaWatch::founds_alone(const node::CoreStep& step) const {
-  return !group_.has_one_history() && history_ != nullptr && step.before.log_last == LogId{} &&
-         step.before.role == Role::follower && step.after.role != Role::follower && is_only_voter(stored_) &&
-         history_->checks.ledger().history.committed() != LogIndex{};
+/// A leader whose entries a replica has not taken does not keep it from founding a cluster of its own: alone, or with
+/// other first voters than that leader had.
+bool ReplicaWatch::founds_other_cluster(const node::CoreStep& step) const {
+  const bool campaigns = step.before.role == Role::follower && step.after.role != Role::follower;
+  if (group_.has_one_history() || history_ == nullptr || step.before.log_last != LogId{} || !campaigns) return false;
+  if (history_->checks.ledger().history.committed() == LogIndex{} || stored_.configurations.empty()) return false;
+  return is_only_voter(stored_) ||
+         (!history_->first_voters.empty() && !history_->has_first_voters(stored_.configurations.back().value.voters));
 }
 
 void ReplicaWatch::follow(History& other) {

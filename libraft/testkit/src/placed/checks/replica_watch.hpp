@@ -3,7 +3,7 @@
 // While the group can have only one history, that is always the first one. Later, a replica belongs
 // - to the history that it had before, if its storage is known;
 // - to a new one, if it is the only voter and has data that no check has seen, or has lost some;
-// - to that of the first leader that it follows, if it is empty, unless it then founds a cluster alone.
+// - to that of the first leader that it follows, if it is empty, unless it then founds another cluster.
 #pragma once
 
 #include "placed/checks/history.hpp"
@@ -64,7 +64,7 @@ class ReplicaWatch final : private Watcher {
   void on_disk_lost(NodeId /*host*/) override;
 
   void find_history(const RecoveredState& state);
-  [[nodiscard]] bool founds_alone(const node::CoreStep& step) const;
+  [[nodiscard]] bool founds_other_cluster(const node::CoreStep& step) const;
   void follow(History& other);
   void join(History& history);
   void leave();
