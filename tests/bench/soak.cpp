@@ -27,6 +27,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <cstdlib>
 #include <ctime>
 #include <exception>
 #include <filesystem>
@@ -91,6 +92,11 @@ class Soak {
       for (const GroupId group : passing) counts_.erase(group);
       std::this_thread::sleep_until(next);
     }
+    // The hosts remove these files after the call has returned. A sample must not depend on how far they are.
+    for (const Steady::time_point end = Steady::now() + kCallTimeout; has_files_of_deleted_groups();) {
+      if (Steady::now() >= end) throw std::runtime_error("a host keeps files of deleted groups");
+      std::this_thread::sleep_for(100ms);
+    }
   }
 
   [[nodiscard]] Sample sample() {
@@ -123,6 +129,17 @@ class Soak {
   static void call(const std::string& name, const Call& work) {
     std::string reason;
     if (work(&reason)) throw std::runtime_error(name + ": " + reason);
+  }
+
+  /// In the folder "founded", the name of a group's file begins with its id; see docs/internals/formats.md.
+  [[nodiscard]] bool has_files_of_deleted_groups() const {
+    for (const auto& [id, host] : hosts_) {
+      for (const auto& file : std::filesystem::directory_iterator(folder_ / (std::to_string(id) + "/founded"))) {
+        const GroupId group{std::strtoull(file.path().filename().c_str(), nullptr, 10)};
+        if (group.value != 0 && !counts_.contains(group)) return true;
+      }
+    }
+    return false;
   }
 
   void start(std::uint64_t id) {
