@@ -1,9 +1,12 @@
 // A stranger that has gone leaves nothing behind that holds the real cluster up.
+#include "core/members.hpp"
 #include "host_scene.hpp"
 #include "placed/faults/neighbours.hpp"
 #include "support/catch.hpp"
 
 #include <algorithm>
+#include <cstdint>
+#include <utility>
 
 namespace libraft::testkit::placed {
 
@@ -78,6 +81,67 @@ TEST_CASE("an empty host that has waited for a stranger joins, although it resta
     CHECK_FALSE(scene.stage.verdicts.has_violation());
   }
   CHECK(has_been_interrupted);
+}
+
+TEST_CASE("a first voter takes no entries from a stranger's group with its id, and later bootstraps its own") {
+  bool has_been_first_leader = false;
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    CAPTURE(seed);
+    Stage stage{counted_service(), seed};
+    Fleet fleet(stage, 4);
+    PassingFaults faults{fleet};
+    Operator calls{fleet, faults};
+    Recoveries recoveries{fleet};
+    RoutedClients clients{fleet};
+    for (NodeId id{1}; id.value <= 4; ++id.value) faults.start(id);
+    REQUIRE(calls.complete(placement::Refresh{}));
+    fleet.run_for(2s);
+
+    // An operator recovers both sides of a partition. Each side creates the group before it misses the other's hosts,
+    // and so takes one of them as the third voter.
+    for (SimulatedHost& each : fleet.hosts) each.crash();
+    faults.split({{1}, {3}}, kLongOutage);
+    const auto recover = [&](SimulatedHost& survivor, SimulatedHost& other) {
+      faults.start(survivor.id());
+      fleet.run_for(1s);
+      bool is_recovered = false;
+      Recoveries::Call call;
+      call.done = [&is_recovered](const hosting::Planned& planned) { is_recovered = !planned.failure; };
+      recoveries.begin(survivor, std::move(call));
+      REQUIRE(fleet.run_until([&] { return is_recovered; }, kPatience));
+      calls.ask(survivor, placement::Create{{kCutGroup}, kFactor});
+      faults.start(other.id());
+    };
+    SimulatedHost& stranger = fleet.host({2});
+    recover(stranger, fleet.host({4}));
+    REQUIRE(fleet.run_until([&] { return stranger.status(kCutGroup).commit != LogIndex{}; }, kPatience));
+    recover(fleet.host({1}), fleet.host({3}));
+    REQUIRE(fleet.run_until([&] { return fleet.host({3}).placement() == fleet.host({1}).placement(); }, kPatience));
+    fleet.network.heal();
+
+    const Configuration other_group = stranger.status(kCutGroup).configuration;
+    SimulatedHost& voter = fleet.host(core::is_member(other_group, {1}) ? NodeId{1} : NodeId{3});
+    REQUIRE(fleet.run_until([&] { return voter.status(kCutGroup).state == NodeState::running; }, kPatience));
+    // An empty voter listens only to its first members, so one of them must lead the other group.
+    const bool lists_host_2 = core::is_member(voter.status(kCutGroup).configuration, {2});
+    const NodeId leader{lists_host_2 ? 2u : 4u};
+    calls.ask(stranger, placement::SetMaintenance{{lists_host_2 ? 4u : 2u}, true});
+    REQUIRE(clients.write(stranger, kCutGroup).has_value());
+    REQUIRE(fleet.run_until([&] { return voter.status(kCutGroup).leader == leader; }, kPatience));
+    fleet.run_for(2s);
+    CHECK(voter.status(kCutGroup).log_last == LogId{});
+
+    for (const NodeId id : {NodeId{2}, NodeId{4}}) fleet.host(id).give_way(voter.placement());
+    CHECK(fleet.run_until([&] { return voter.status(kCutGroup).commit != LogIndex{}; }, kPatience));
+    // Behind any other leader, the checks would know its history from that leader's messages.
+    has_been_first_leader = has_been_first_leader || voter.status(kCutGroup).role == Role::leader;
+    CHECK(voter.status(kCutGroup).configuration.founder != other_group.founder);
+    CHECK(clients.write(voter, kCutGroup).has_value());
+    CHECK_FALSE(stage.verdicts.has_violation());
+    CHECK(stage.waivers.empty());
+    fleet.end();
+  }
+  CHECK(has_been_first_leader);
 }
 
 }  // namespace libraft::testkit::placed
