@@ -21,7 +21,7 @@ function(libraft_compiled name)
   endif()
   # Without this option, g++ never inlines an exported function, because a program could replace it.
   target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
-  target_compile_features(${name} PUBLIC cxx_std_20)
+  target_compile_features(${name} PUBLIC cxx_std_23)
   target_include_directories(${name}
     PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>
     PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/libraft/src)
@@ -105,7 +105,7 @@ libraft_join(libraft node protocol)
 libraft_join(libraft host placement routing task)
 libraft_join(libraft storage)
 libraft_join(libraft runtime host/threads platform setup threads tls transport)
-libraft_precompile(libraft <algorithm> <functional> <map> <vector> <libraft/raft_node.hpp> <libraft/runtime.hpp> <fmt/format.h>)
+libraft_precompile(libraft <algorithm> <functional> <map> <vector> <libraft/raft_node.hpp> <fmt/format.h>)
 
 if(LIBRAFT_BUILD_HTTP OR LIBRAFT_BUILD_READABLE)
   add_subdirectory(http)

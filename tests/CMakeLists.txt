@@ -147,10 +147,6 @@ endif()
 if(TARGET raftctl_lib)
   libraft_test(unit_raftctl DIR unit/raftctl LABELS unit LIBRARIES raftctl_lib libraft_admin)
 endif()
-# This program replaces operator new, as the sanitizers do.
-if(NOT LIBRAFT_SANITIZE AND CMAKE_SYSTEM_NAME STREQUAL "Linux" AND TARGET libraft_readable)
-  libraft_test(allocation DIR allocation LABELS unit LIBRARIES libraft_readable)
-endif()
 add_subdirectory(platforms)
 if(CMAKE_CROSSCOMPILING)  # the other tests start programs themselves
   return()

@@ -5,9 +5,7 @@
 #include <libraft/components.hpp>
 #include <libraft/configuration.hpp>
 #include <libraft/core.hpp>
-#include <libraft/effects.hpp>
 #include <libraft/entry.hpp>
-#include <libraft/event.hpp>
 #include <libraft/file_system.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/message.hpp>
@@ -18,7 +16,6 @@
 #include <libraft/readable/json.hpp>
 #include <libraft/readable/node_names.hpp>
 #include <libraft/readable/url.hpp>
-#include <libraft/runtime.hpp>
 #include <libraft/state_machine.hpp>
 #include <libraft/status.hpp>
 #include <libraft/storage.hpp>
@@ -40,6 +37,7 @@
 #include <type_traits>
 #include <variant>
 
+#include "base/runtime.hpp"
 #include "released_checks.hpp"
 
 namespace libraft::released {

@@ -11,7 +11,6 @@
 #include "protocol/recovery/repair.hpp"
 
 #include <libraft/core.hpp>
-#include <libraft/effects.hpp>
 #include <libraft/message.hpp>
 #include <libraft/types.hpp>
 

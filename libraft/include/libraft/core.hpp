@@ -1,20 +1,25 @@
 // Core: the Raft protocol without threads, clocks, disks or sockets. Most users want raft_node.hpp instead.
 #pragma once
 
+#include <libraft/bytes.hpp>
 #include <libraft/configuration.hpp>
-#include <libraft/effects.hpp>
+#include <libraft/entry.hpp>
 #include <libraft/error.hpp>
-#include <libraft/event.hpp>
 #include <libraft/export.hpp>
+#include <libraft/message.hpp>
 #include <libraft/options.hpp>
 #include <libraft/status.hpp>
 #include <libraft/storage.hpp>
+#include <libraft/transport.hpp>
 #include <libraft/types.hpp>
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <span>
+#include <system_error>
+#include <variant>
 #include <vector>
 
 namespace libraft {
@@ -29,6 +34,312 @@ const State& state_of(const Core& core);
 
 /// @addtogroup drive_the_core
 /// @{
+
+// Events: the inputs of a core.
+
+/// Time has passed. Pass this event at the time that Core::next_deadline() returns. At any other time, it does no harm.
+struct TimeAdvanced {};
+
+/// A message has arrived for this node.
+///
+/// The driver has already checked that the cluster, the group and the receiver in its route are those of this node.
+struct MessageReceived {
+  Message message;  ///< the message
+};
+
+/// Writes are durable. Answers PersistBatch.
+struct Persisted {
+  PersistId upto;  ///< this write and all writes before it are durable
+  /// The padding that the storage has written since the last Persisted. It counts toward the size of the log.
+  std::uint64_t padding_bytes = 0;
+};
+
+/// Entries were read from the log. Answers ReadLog.
+struct LogRead {
+  RequestId id;           ///< the id of the ReadLog
+  std::error_code error;  ///< the reason why there are no entries; zero on success
+  Entries entries;        ///< at least one entry, starting at `ReadLog::first`; it may be only a part of the range
+};
+
+/// The state machine has applied entries, or restored a snapshot.
+struct EntriesApplied {
+  LogIndex upto;  ///< the last entry that is applied
+};
+
+/// A client proposes commands. The core appends all of them or none. The result is in `Effects::proposal`.
+struct Propose {
+  std::vector<Bytes> commands;       ///< the commands, each of which becomes one entry
+  std::optional<Term> only_in_term;  ///< if set, any other term results in `errc::wrong_term`
+};
+
+/// The leader is asked to change the members (thesis §4). The result appears later in `Effects::changes`.
+struct ChangeRequested {
+  RequestId id;     ///< an id for the ChangeOutcome
+  Membership goal;  ///< the members after the change; their incarnations are ignored
+  /// If set, the change is refused unless the newest configuration is the one of this log entry.
+  std::optional<LogId> only_after;
+  /// Accepts a goal even if half or more of its voters are members that do not answer now.
+  bool allow_silent_majority = false;
+  /// If set, the leader makes this change instead, and ignores `goal`.
+  std::optional<MemberUpdate> update = {};
+
+  friend bool operator==(const ChangeRequested&, const ChangeRequested&) = default;
+};
+
+/// A client wants a linearizable read (Ongaro's thesis, §6.4). The result appears later in `Effects::reads`.
+struct ReadIndexRequested {
+  RequestId id;  ///< an id for the ReadOutcome
+};
+
+/// The leader is asked to hand over its leadership (thesis §3.10). The result appears later in `Effects::transfers`.
+struct TransferRequested {
+  RequestId id;                  ///< an id for the TransferOutcome
+  std::optional<NodeId> target;  ///< the new leader; nullopt selects the most up-to-date follower
+  /// The transfer fails after this time. During the transfer, the leader refuses proposals, so a long timeout costs
+  /// availability. Zero stands for one election timeout (§3.10).
+  Duration timeout = Duration::zero();
+};
+
+/// The user asks for a snapshot now, whatever the options say.
+struct SnapshotRequested {};
+
+/// A snapshot was written, or could not be written. Answers TakeSnapshot.
+///
+/// `errc::no_snapshot` says that the state machine has no snapshots. The core then keeps its log, and the size of the
+/// log causes no further TakeSnapshot. A SnapshotRequested still does.
+struct SnapshotSaved {
+  std::error_code error;  ///< zero if the snapshot is durable; it is not the newest one until it is published
+  SnapshotMeta meta;      ///< the snapshot, with its size and digest
+};
+
+/// A received chunk of a snapshot was stored, or could not be stored. Answers StoreSnapshotChunk.
+///
+/// After an error, the leader sends the snapshot again from the beginning.
+struct SnapshotChunkStored {
+  std::error_code error;          ///< zero if the chunk is stored
+  LogId last;                     ///< the last entry of the snapshot
+  std::uint64_t next_offset = 0;  ///< the number of bytes stored; equal to `meta.size` if complete and verified
+};
+
+/// A chunk of a snapshot could not be read and sent. Answers SendSnapshotChunk; success needs no answer.
+struct SnapshotSendFailed {
+  NodeId to;   ///< the follower
+  LogId last;  ///< the last entry of the snapshot
+};
+
+/// The transport reported a change of the connection to a peer.
+struct PeerChanged {
+  NodeId peer;      ///< the peer
+  PeerEvent event;  ///< the change
+};
+
+/// This node must not lead any more, for example because its disk has stalled. If it is the leader, it steps down.
+struct StepDownRequested {};
+
+/// One event for Core::step.
+using Event = std::variant<TimeAdvanced, MessageReceived, Persisted, LogRead, EntriesApplied, Propose, ChangeRequested,
+                           ReadIndexRequested, TransferRequested, SnapshotRequested, SnapshotSaved, SnapshotChunkStored,
+                           SnapshotSendFailed, PeerChanged, StepDownRequested>;
+
+// Effects: the outputs of a core.
+
+/// Write this to the storage, then pass Persisted.
+///
+/// Write the batches in the order of their ids. You may merge several into one write. `Persisted` with the id of a
+/// batch covers all batches before it too.
+struct PersistBatch {
+  PersistId id;  ///< the id, one higher than that of the batch before
+  /// If set, first make this snapshot the newest one with Storage::publish. It was saved or received before.
+  std::optional<SnapshotMeta> publish;
+  std::optional<HardState> hard_state;    ///< see WriteBatch::hard_state
+  std::optional<LogIndex> truncate_from;  ///< see WriteBatch::truncate_from
+  std::optional<LogId> new_start;         ///< see WriteBatch::new_start
+  Entries entries;                        ///< see WriteBatch::entries
+
+  friend bool operator==(const PersistBatch&, const PersistBatch&) = default;
+};
+
+/// Send this message, but not before the write `after` is durable.
+///
+/// If a later batch contains a hard state with a higher term than the message, drop the message before you write that
+/// batch. The message is outdated then, and the node must not speak for two terms.
+struct Outgoing {
+  Message message;  ///< the message; add the cluster, the group and the incarnation of this node to its route
+  PersistId after;  ///< the write that must be durable first; zero if there is none
+
+  friend bool operator==(const Outgoing&, const Outgoing&) = default;
+};
+
+/// Read entries from the storage, then pass LogRead. The entries are durable.
+struct ReadLog {
+  RequestId id;               ///< the id for the LogRead
+  LogIndex first;             ///< the first entry
+  LogIndex last;              ///< the last entry
+  std::size_t bytes_max = 0;  ///< the limit in bytes (see charged_bytes()); return at least one entry
+
+  friend bool operator==(const ReadLog&, const ReadLog&) = default;
+};
+
+/// Take a snapshot of the state machine, then pass SnapshotSaved.
+///
+/// Capture the state when the state machine has applied `last` and nothing after it.
+struct TakeSnapshot {
+  LogId last;                     ///< the last entry that the snapshot covers
+  ConfigurationAt configuration;  ///< the members at `last`
+
+  friend bool operator==(const TakeSnapshot&, const TakeSnapshot&) = default;
+};
+
+/// Read a part of a snapshot and send it in an InstallSnapshot. If that fails, pass SnapshotSendFailed.
+struct SendSnapshotChunk {
+  NodeId to;                  ///< the follower
+  Term term;                  ///< the term for the InstallSnapshot
+  SnapshotMeta meta;          ///< the snapshot
+  std::uint64_t offset = 0;   ///< the position of the part in bytes
+  std::size_t bytes_max = 0;  ///< the maximum length of the part in bytes
+  PersistId after;            ///< the write that must be durable first; see Outgoing::after
+
+  friend bool operator==(const SendSnapshotChunk&, const SendSnapshotChunk&) = default;
+};
+
+/// Store a part of a snapshot that the leader sent, then pass SnapshotChunkStored.
+///
+/// More parts can follow before the first one is stored. Store them in order. A part at offset zero begins a new
+/// snapshot; give up any other unfinished one. After the last part, check the size and the digest and make the snapshot
+/// durable.
+///
+/// If the storage still has the beginning of the same snapshot from an earlier transfer, skip the first part, and
+/// report the number of bytes that are there. The leader then continues after them.
+struct StoreSnapshotChunk {
+  InstallSnapshot chunk;  ///< the message with the part
+
+  friend bool operator==(const StoreSnapshotChunk&, const StoreSnapshotChunk&) = default;
+};
+
+/// Replace the state of the state machine with the newest snapshot, then pass EntriesApplied.
+struct RestoreSnapshot {
+  SnapshotMeta meta;  ///< the snapshot
+
+  friend bool operator==(const RestoreSnapshot&, const RestoreSnapshot&) = default;
+};
+
+/// The result of a Propose event.
+///
+/// On success, the commands became the entries `first`, `first` + 1 and so on, all in the current term. They are not
+/// committed yet. If `apply` later contains an entry with the same LogId, the command succeeded.
+struct ProposalOutcome {
+  std::error_code error;  ///< the reason why nothing was appended; zero on success
+  LogId first;            ///< the entry of the first command
+  std::size_t count = 0;  ///< the number of commands
+
+  friend bool operator==(const ProposalOutcome&, const ProposalOutcome&) = default;
+};
+
+/// The result of a ChangeRequested event.
+///
+/// On success, the log contains a configuration with the goal. The leader, and each later leader, works towards it. The
+/// change is complete when a configuration without a goal is committed. Another request can replace the goal before.
+struct ChangeOutcome {
+  RequestId id;           ///< the id of the request
+  std::error_code error;  ///< the reason why nothing was changed; zero on success
+
+  friend bool operator==(const ChangeOutcome&, const ChangeOutcome&) = default;
+};
+
+/// The result of a ReadIndexRequested event.
+///
+/// When the state machine has applied `index`, it reflects every write that was acknowledged before the request.
+struct ReadOutcome {
+  RequestId id;           ///< the id of the request
+  std::error_code error;  ///< the reason why the read cannot be confirmed; zero on success
+  LogIndex index;         ///< read after this entry is applied
+
+  friend bool operator==(const ReadOutcome&, const ReadOutcome&) = default;
+};
+
+/// The result of a TransferRequested event.
+struct TransferOutcome {
+  RequestId id;  ///< the id of the request
+  /// Zero if another node took over, or if this node was the target itself. The id of the new leader may not be known
+  /// yet.
+  std::error_code error;
+
+  friend bool operator==(const TransferOutcome&, const TransferOutcome&) = default;
+};
+
+/// Reports that a node has lost log entries that it had acknowledged, because its disk was replaced or did not keep
+/// them.
+///
+/// There is nothing to do: the leader sends the entries again. But write a warning to your log, because Raft relies on
+/// disks that keep what they have written. The leader reports every loss that it notices. The node that lost entries
+/// can report this itself if the leader says that they were committed. It does so once after each start.
+struct EntriesLost {
+  NodeId node;            ///< the node that lost entries
+  LogIndex acknowledged;  ///< the last entry that the node had acknowledged
+  LogIndex kept;          ///< the last entry that the node may still have
+
+  friend bool operator==(const EntriesLost&, const EntriesLost&) = default;
+};
+
+/// Reports that the core refused a message of another node. There is nothing to do but to warn the operator.
+struct PeerRefused {
+  /// Why the message was refused.
+  enum class Reason {
+    second_disk,      ///< two running nodes have the same id, and the cluster has recorded the disk of the other one
+    another_cluster,  ///< the sender belongs to a cluster that started anew with the same id
+  };
+  NodeId node;                          ///< the sender
+  Incarnation incarnation;              ///< the incarnation of its storage
+  Reason reason = Reason::second_disk;  ///< why
+
+  friend bool operator==(const PeerRefused&, const PeerRefused&) = default;
+};
+
+/// Everything that a driver must do after one call of Core::step.
+///
+/// Use one object for all steps, because it keeps its memory. The page docs/internals/driving_the_core.md lists the
+/// duties of a driver.
+struct Effects {
+  std::optional<PersistBatch> persist;               ///< what to write
+  std::vector<Outgoing> messages;                    ///< the messages to send, in this order
+  std::vector<ReadLog> log_reads;                    ///< the entries to read from the storage
+  std::optional<RestoreSnapshot> restore;            ///< the snapshot to restore; do it before `apply`
+  std::vector<Entries> apply;                        ///< the committed entries to apply, in this order
+  std::optional<TakeSnapshot> take_snapshot;         ///< the snapshot to take; do it after `apply`
+  std::vector<SendSnapshotChunk> snapshot_sends;     ///< the parts of snapshots to read and send
+  std::optional<StoreSnapshotChunk> snapshot_store;  ///< the part of a snapshot to store
+  std::optional<ProposalOutcome> proposal;           ///< the result of the Propose event of this step
+  std::vector<ChangeOutcome> changes;                ///< the changes of members that were accepted or refused
+  std::vector<ReadOutcome> reads;                    ///< the reads that completed in this step
+  std::vector<TransferOutcome> transfers;            ///< the transfers of leadership that completed in this step
+  std::optional<EntriesLost> entries_lost;           ///< a loss of entries to warn about
+  std::optional<PeerRefused> refused;                ///< a refused node to warn about
+  /// After a torn write, the node no longer waits for these voters. Log an error: a write is lost if only they have it.
+  std::vector<NodeId> voters_given_up = {};
+
+  /// Removes all effects and keeps the memory of the vectors.
+  void clear() {
+    persist.reset();
+    messages.clear();
+    log_reads.clear();
+    restore.reset();
+    apply.clear();
+    take_snapshot.reset();
+    snapshot_sends.clear();
+    snapshot_store.reset();
+    proposal.reset();
+    changes.clear();
+    reads.clear();
+    transfers.clear();
+    entries_lost.reset();
+    refused.reset();
+    voters_given_up.clear();
+  }
+
+  friend bool operator==(const Effects&, const Effects&) = default;
+};
+
+// The core.
 
 /// The state from which a core starts.
 struct CoreStart {

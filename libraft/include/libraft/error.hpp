@@ -4,6 +4,7 @@
 #include <libraft/export.hpp>
 
 #include <stdexcept>
+#include <string>
 #include <system_error>
 
 namespace libraft {
@@ -104,6 +105,13 @@ enum class condition {
 [[nodiscard]] LIBRAFT_EXPORT std::error_code make_error_code(errc) noexcept;
 /// Converts a `condition` to std::error_condition. The compiler calls it for you.
 [[nodiscard]] LIBRAFT_EXPORT std::error_condition make_error_condition(condition) noexcept;
+
+/// An error with its reason, such as why a node has failed.
+/// @ingroup run_a_node
+struct Failure {
+  std::error_code error;    ///< the error of the step that failed
+  std::string reason = {};  ///< a sentence for the operator
+};
 
 /// Thrown by Core::step, which runs the protocol, if its state breaks an invariant. The cause is a bug or damaged
 /// memory.

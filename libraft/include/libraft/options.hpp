@@ -50,8 +50,6 @@ struct CoreOptions {
   std::size_t append_entries_max = 4096;
   /// The maximum size in bytes of the entries in flight to one follower. It protects slow followers.
   std::size_t in_flight_bytes_max = 16u << 20;
-  /// The maximum number of messages with entries in flight to one follower.
-  std::size_t in_flight_messages_max = 64;
 
   /// The maximum size of a command in bytes. The transport must be able to carry it in one message.
   std::size_t command_bytes_max = 1u << 20;
@@ -62,13 +60,6 @@ struct CoreOptions {
   /// older entries from the storage. Entries that are applied and that no follower needs use at most a
   /// sixteenth of this size.
   std::size_t entry_cache_bytes = 16u << 20;
-  /// The maximum number of entries in one ApplyBatch. With larger batches, the first commands wait longer for their
-  /// replies, and the disks are idle in the meantime.
-  std::size_t apply_entries_max = 512;
-  /// The maximum size in bytes of the commands in one ApplyBatch. A single command is applied even if it is larger.
-  std::size_t apply_bytes_max = 4u << 20;
-  /// The maximum number of linearizable reads in progress. Beyond it, reads end with `errc::overloaded`.
-  std::size_t reads_waiting_max = 65536;
 
   /// Takes a snapshot when the log has grown by this many entries since the last one. Zero disables this trigger.
   std::uint64_t snapshot_after_entries = 0;
@@ -93,8 +84,6 @@ struct CoreOptions {
   ///
   /// With 256 MiB, large commands cannot fill the disk. A follower that is further behind gets a snapshot.
   std::uint64_t trailing_bytes_max = 256u << 20;
-  /// The maximum size in bytes of the snapshot data in one message. On a slow link, the leader sends less.
-  std::size_t snapshot_chunk_bytes = 256u << 10;
   /// The maximum number of messages with snapshot data in flight to one follower. The follower keeps at most this many
   /// in memory until they are stored.
   ///
@@ -166,8 +155,6 @@ struct NodeOptions {
 
   CoreOptions core;  ///< the options of the protocol
 
-  /// The maximum size in bytes of one write to the storage. It limits the time that one sync takes.
-  std::size_t write_bytes_max = 4u << 20;
   /// The maximum number of messages that the node has received but not handled yet. Beyond it, the node drops messages.
   ///
   /// The same number limits the unfinished calls of your program, such as RaftNode::propose. Further calls end with
@@ -178,16 +165,12 @@ struct NodeOptions {
   /// If one write to its disk or one read takes longer than this, a leader gives way, and the node does not campaign
   /// until the call returns. After half of the time, `Status::impairment` reports it.
   Duration disk_stall_max = std::chrono::seconds(10);
-  /// How often the node retries a write, a restore, a repair or its start when the disk is full.
-  Duration no_space_retry_interval = std::chrono::milliseconds(500);
   /// How long the disk may stay full before the node fails with `errc::no_space`.
   ///
   /// By default, the node never fails for this reason. It keeps room for its next snapshot, refuses commands with
   /// `errc::no_space` when nothing else is left, and resumes by itself. With a limit, it accepts commands until the
   /// disk is full, and then steps down.
   Duration no_space_max = Duration::max();
-  /// The seed of the random election timeouts. Without it, the node takes a seed from the system. Set it in tests only.
-  std::optional<std::uint64_t> random_seed;
 
   /// The newest version of your commands and snapshots that the state machine understands.
   ///
@@ -207,9 +190,6 @@ struct NodeOptions {
   std::uint64_t scrub_bytes_per_second = 2u << 20;
   /// The pause before each pass over the stored data. It keeps a small storage from being read all the time.
   Duration scrub_pause = std::chrono::seconds(10);
-  /// The maximum size in bytes of the damaged entries that a node fetches from its peers, because it holds them in
-  /// memory. If it needs more, it waits until a leader sends them.
-  std::size_t repair_bytes_max = 256u << 20;
 
   /// If one call of the state machine takes longer than this, a leader hands over to a voter that is not stalled too,
   /// and the node does not campaign until the call returns. After half of the time, `Status::impairment` reports it.
@@ -230,12 +210,6 @@ struct NodeOptions {
   std::size_t session_replies_bytes_max = 32u << 20;
   /// If the log is empty, the node asks this member to have it added as a voter. Leave out `bootstrap` then.
   std::optional<Joining> join;
-  /// Bootstraps a cluster with the newest versions that all members support. RaftNode::submit then works at once, also
-  /// with `hold_versions` and before all members have started. A member that starts late needs release 0.6.0 or newer.
-  /// See docs/operating/upgrading.md.
-  bool founds_with_newest_versions = false;
-  /// Ends a linearizable read without a leader with `errc::no_leader` instead of `errc::not_leader`.
-  bool reports_no_leader = false;
 
   /// The pause between two comparisons of the replicas while this node leads; see docs/using/divergence.md. An idle
   /// cluster makes none. Each costs a few KiB for each member, so a second is cheap. `Duration::max()` leaves only
@@ -260,10 +234,7 @@ struct NodeOptions {
   std::optional<NodeId> preferred_leader;
 
   /// The leader stamps each command for AppliedCommand::time(), with a time that the wall clocks of a majority of the
-  /// voters confirm. Use the same value on all members; see Status::option_differences.
-  ///
-  /// Before kCommandTimeClusterVersion, commands then end with `errc::cluster_too_old`. A new cluster begins with that
-  /// version. See docs/using/time.md.
+  /// voters confirm. Use the same value on all members; see Status::option_differences and docs/using/time.md.
   bool stamps_commands = false;
 };
 

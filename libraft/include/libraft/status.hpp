@@ -3,6 +3,7 @@
 
 #include <libraft/configuration.hpp>
 #include <libraft/divergence.hpp>
+#include <libraft/error.hpp>
 #include <libraft/export.hpp>
 #include <libraft/options.hpp>
 #include <libraft/transport.hpp>
@@ -125,12 +126,6 @@ struct OptionDifference {
 };
 /// Returns the end of a sentence about the follower: "has pre_vote = false, but its leader has true".
 [[nodiscard]] LIBRAFT_EXPORT std::string to_string(const OptionDifference& difference);
-
-/// The reason why a node failed.
-struct Failure {
-  std::error_code error;  ///< the error of the step that failed
-  std::string reason;     ///< a sentence for the operator
-};
 
 /// The state of a node at one moment, as RaftNode::status returns it. All values are from the same moment.
 struct Status {

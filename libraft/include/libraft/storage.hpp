@@ -242,7 +242,7 @@ struct Storage {
   ///
   /// If you store configurations and SnapshotMeta with encode(), return kNewestClusterVersion. If you store their
   /// fields one by one, return the number of the version that you wrote the code for.
-  [[nodiscard]] virtual std::uint32_t newest_cluster_version() const { return kBaseClusterVersion; }
+  [[nodiscard]] virtual std::uint32_t newest_cluster_version() const = 0;
 
   // The functions below are optional. They protect against damaged, deleted and outdated data.
 

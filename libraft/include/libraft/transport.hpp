@@ -110,7 +110,7 @@ struct Transport {
   ///
   /// If you send messages with encode(), return kNewestClusterVersion. If you send their fields one by one, return the
   /// number of the version that you wrote the code for.
-  [[nodiscard]] virtual std::uint32_t newest_cluster_version() const { return kBaseClusterVersion; }
+  [[nodiscard]] virtual std::uint32_t newest_cluster_version() const = 0;
 
   /// Returns when the first of the certificates in use expires, or nullopt if there are none. The node asks several
   /// times a second while the transport runs, so it must be cheap.

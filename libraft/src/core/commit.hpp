@@ -3,7 +3,7 @@
 
 #include "core/context.hpp"
 
-#include <libraft/event.hpp>
+#include <libraft/core.hpp>
 
 namespace libraft::core {
 

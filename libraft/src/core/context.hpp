@@ -4,7 +4,7 @@
 
 #include "core/state.hpp"
 
-#include <libraft/effects.hpp>
+#include <libraft/core.hpp>
 #include <libraft/types.hpp>
 
 #include <vector>

@@ -14,7 +14,7 @@
 
 #include "core/context.hpp"
 
-#include <libraft/event.hpp>
+#include <libraft/core.hpp>
 
 namespace libraft::core {
 

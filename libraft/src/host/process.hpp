@@ -1,6 +1,7 @@
 // Process: the clock, the threads and the network of a host. All else in host/ runs unchanged in the simulator.
 #pragma once
 
+#include "base/runtime.hpp"
 #include "host/group_table.hpp"
 #include "host/outcome.hpp"
 #include "node/budget/shared_budget.hpp"
@@ -9,7 +10,6 @@
 
 #include <libraft/components.hpp>
 #include <libraft/options.hpp>
-#include <libraft/runtime.hpp>
 
 #include <chrono>
 #include <cstddef>

@@ -2,13 +2,13 @@
 #pragma once
 
 #include "base/mailbox.hpp"
+#include "base/runtime.hpp"
 #include "node/budget/request_share.hpp"
 #include "node/inspection.hpp"
 #include "node/request.hpp"
 
 #include <libraft/logger.hpp>
 #include <libraft/message.hpp>
-#include <libraft/runtime.hpp>
 #include <libraft/transport.hpp>
 
 #include <atomic>

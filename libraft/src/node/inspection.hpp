@@ -5,8 +5,6 @@
 #include "protocol/marks.hpp"
 
 #include <libraft/core.hpp>
-#include <libraft/effects.hpp>
-#include <libraft/event.hpp>
 #include <libraft/options.hpp>
 
 #include <cstddef>

@@ -15,6 +15,7 @@
 #pragma once
 
 #include "base/memory/boxed.hpp"
+#include "base/runtime.hpp"
 #include "node/budget/shared_budget.hpp"
 #include "node/client/busy_clients.hpp"
 #include "node/client/parked_requests.hpp"
@@ -34,7 +35,6 @@
 #include <libraft/core.hpp>
 #include <libraft/export.hpp>
 #include <libraft/options.hpp>
-#include <libraft/runtime.hpp>
 #include <libraft/status.hpp>
 #include <libraft/types.hpp>
 

@@ -4,7 +4,7 @@
 #include "node/state/transfer_area.hpp"
 #include "protocol/input.hpp"
 
-#include <libraft/effects.hpp>
+#include <libraft/core.hpp>
 #include <libraft/result.hpp>
 #include <libraft/state_machine.hpp>
 #include <libraft/storage.hpp>

@@ -5,8 +5,6 @@
 #include "node/inspection.hpp"
 
 #include <libraft/core.hpp>
-#include <libraft/effects.hpp>
-#include <libraft/event.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/observer.hpp>
 #include <libraft/status.hpp>

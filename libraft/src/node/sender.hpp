@@ -2,7 +2,7 @@
 #pragma once
 
 #include <libraft/configuration.hpp>
-#include <libraft/effects.hpp>
+#include <libraft/core.hpp>
 #include <libraft/status.hpp>
 #include <libraft/transport.hpp>
 

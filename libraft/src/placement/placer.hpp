@@ -5,6 +5,7 @@
 // also one that is new or has lost its disk. Until then, a host has no such node, and sends nothing.
 #pragma once
 
+#include "base/runtime.hpp"
 #include "placement/agent.hpp"
 #include "placement/host.hpp"
 #include "placement/life.hpp"
@@ -18,7 +19,6 @@
 #include "task/task_group.hpp"
 
 #include <libraft/export.hpp>
-#include <libraft/runtime.hpp>
 
 #include <atomic>
 #include <cstddef>

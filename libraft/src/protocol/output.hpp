@@ -7,9 +7,8 @@
 #include "protocol/marks.hpp"
 #include "protocol/recovery/actions.hpp"
 
+#include <libraft/core.hpp>
 #include <libraft/divergence.hpp>
-#include <libraft/effects.hpp>
-#include <libraft/event.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/status.hpp>
 

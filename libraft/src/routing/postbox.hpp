@@ -2,8 +2,7 @@
 #pragma once
 
 #include "base/memory/retry.hpp"
-
-#include <libraft/runtime.hpp>
+#include "base/runtime.hpp"
 
 #include <cstddef>
 #include <mutex>

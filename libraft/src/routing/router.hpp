@@ -8,6 +8,7 @@
 #pragma once
 
 #include "base/deadlines.hpp"
+#include "base/runtime.hpp"
 #include "node/client/own_sessions.hpp"
 #include "routing/channel.hpp"
 #include "routing/command_queue.hpp"
@@ -21,7 +22,6 @@
 
 #include <libraft/export.hpp>
 #include <libraft/options.hpp>
-#include <libraft/runtime.hpp>
 
 #include <atomic>
 #include <cstddef>

@@ -1,6 +1,7 @@
 // AsioRuntime: the runtime of a node outside a host. Its lanes run on the shared pool or on executors of the user.
 #pragma once
 
+#include "base/runtime.hpp"
 #include "runtime/lane_queue.hpp"
 #include "runtime/lane_timer.hpp"
 #include "runtime/node_runtime.hpp"
@@ -9,7 +10,6 @@
 
 #include <libraft/logger.hpp>
 #include <libraft/raft_node.hpp>
-#include <libraft/runtime.hpp>
 
 #include <array>
 #include <memory>

@@ -5,11 +5,11 @@
 #pragma once
 
 #include "base/memory/retry.hpp"
+#include "base/runtime.hpp"
 #include "threads/relief_policy.hpp"
 #include "threads/thread_pool.hpp"
 
 #include <libraft/detail/handler_operation.hpp>
-#include <libraft/runtime.hpp>
 
 #include <asio/any_io_executor.hpp>
 #include <asio/strand.hpp>

@@ -4,7 +4,7 @@
 // extends it when it ends, so moving the deadline costs only an assignment.
 #pragma once
 
-#include <libraft/runtime.hpp>
+#include "base/runtime.hpp"
 
 #include <asio/any_io_executor.hpp>
 #include <asio/steady_timer.hpp>

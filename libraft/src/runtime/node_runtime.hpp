@@ -1,11 +1,11 @@
 // NodeRuntime: what RaftNode needs of its threads, beyond the Runtime of its node.
 #pragma once
 
+#include "base/runtime.hpp"
 #include "platform/clock.hpp"
 
 #include <libraft/detail/handler_operation.hpp>
 #include <libraft/logger.hpp>
-#include <libraft/runtime.hpp>
 
 #include <memory>
 

@@ -2,10 +2,10 @@
 #pragma once
 
 #include "base/memory/retry.hpp"
+#include "base/runtime.hpp"
 #include "task/task.hpp"
 
 #include <libraft/export.hpp>
-#include <libraft/runtime.hpp>
 
 #include <coroutine>
 #include <exception>

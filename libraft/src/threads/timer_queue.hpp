@@ -3,8 +3,9 @@
 // A deadline that moves into the future wakes no thread at its old time, and timers that end together share a wake-up.
 #pragma once
 
+#include "base/runtime.hpp"
+
 #include <libraft/export.hpp>
-#include <libraft/runtime.hpp>
 
 #include <asio/any_io_executor.hpp>
 #include <asio/steady_timer.hpp>

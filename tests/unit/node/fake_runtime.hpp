@@ -1,7 +1,7 @@
 // FakeRuntime: virtual time, and lanes that run only when the test says so.
 #pragma once
 
-#include <libraft/runtime.hpp>
+#include "base/runtime.hpp"
 
 #include <algorithm>
 #include <array>

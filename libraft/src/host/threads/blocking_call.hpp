@@ -1,10 +1,9 @@
 // Runs a task in the calling thread. Each blocking call of a host is such a wrapper.
 #pragma once
 
+#include "base/runtime.hpp"
 #include "task/runner.hpp"
 #include "threads/thread_pool.hpp"
-
-#include <libraft/runtime.hpp>
 
 #include <condition_variable>
 #include <deque>

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/memory/queue.hpp"
+#include "base/runtime.hpp"
 #include "node/budget/shared_budget.hpp"
 #include "node/event_sink.hpp"
 #include "node/inspection.hpp"
@@ -12,9 +13,8 @@
 #include "node/state/session_machine.hpp"
 #include "protocol/output.hpp"
 
-#include <libraft/effects.hpp>
+#include <libraft/core.hpp>
 #include <libraft/options.hpp>
-#include <libraft/runtime.hpp>
 #include <libraft/state_machine.hpp>
 #include <libraft/storage.hpp>
 

@@ -1,10 +1,9 @@
 // SharedBudget: the part of a HostBudget that the nodes of a host draw on while they run.
 #pragma once
 
+#include "base/runtime.hpp"
 #include "node/budget/permit.hpp"
 #include "node/space/shared_space.hpp"
-
-#include <libraft/runtime.hpp>
 
 #include <algorithm>
 #include <atomic>

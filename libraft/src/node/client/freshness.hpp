@@ -1,7 +1,7 @@
 // Freshness: knows how recently the state of this node was current, for reads of bounded age.
 #pragma once
 
-#include <libraft/effects.hpp>
+#include <libraft/core.hpp>
 #include <libraft/types.hpp>
 
 #include <map>

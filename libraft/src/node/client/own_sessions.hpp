@@ -1,11 +1,10 @@
 // OwnSessions: names the sessions that one start of a node or a router has in one group, and releases them.
 #pragma once
 
+#include "base/runtime.hpp"
 #include "node/client/busy_clients.hpp"
 #include "node/request.hpp"
 #include "protocol/sessions/owner.hpp"
-
-#include <libraft/runtime.hpp>
 
 #include <atomic>
 #include <cstddef>

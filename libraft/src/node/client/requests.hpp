@@ -9,8 +9,6 @@
 #include "protocol/output.hpp"
 
 #include <libraft/core.hpp>
-#include <libraft/effects.hpp>
-#include <libraft/event.hpp>
 #include <libraft/options.hpp>
 
 #include <cstddef>

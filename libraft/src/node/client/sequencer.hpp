@@ -5,11 +5,11 @@
 #pragma once
 
 #include "base/memory/retry.hpp"
+#include "base/runtime.hpp"
 #include "node/client/own_sessions.hpp"
 #include "node/request.hpp"
 
 #include <libraft/export.hpp>
-#include <libraft/runtime.hpp>
 
 #include <cstddef>
 #include <cstdint>

@@ -2,13 +2,13 @@
 // free space, and scrubs the files.
 #pragma once
 
+#include "base/runtime.hpp"
 #include "node/event_sink.hpp"
 #include "node/lanes/errands.hpp"
 #include "node/reporter.hpp"
 
 #include <libraft/bytes.hpp>
 #include <libraft/options.hpp>
-#include <libraft/runtime.hpp>
 #include <libraft/storage.hpp>
 
 #include <cstdint>

@@ -2,10 +2,10 @@
 #pragma once
 
 #include "base/memory/boxed.hpp"
+#include "base/runtime.hpp"
 #include "node/event_sink.hpp"
 #include "node/lanes/storage_lane.hpp"
 
-#include <libraft/runtime.hpp>
 #include <libraft/status.hpp>
 
 #include <cstddef>

@@ -1,9 +1,9 @@
 // StorageLane: keeps the calls of the storage in order, although some of them end without a thread that waits.
 #pragma once
 
+#include "base/runtime.hpp"
 #include "platform/compiler.hpp"
 
-#include <libraft/runtime.hpp>
 #include <libraft/storage.hpp>
 
 #include <condition_variable>

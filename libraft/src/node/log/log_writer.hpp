@@ -3,15 +3,15 @@
 
 #include "base/memory/boxed.hpp"
 #include "base/memory/queue.hpp"
+#include "base/runtime.hpp"
 #include "node/event_sink.hpp"
 #include "node/inspection.hpp"
 #include "node/lanes/storage_lane.hpp"
 #include "node/reporter.hpp"
 #include "node/sender.hpp"
 
-#include <libraft/effects.hpp>
+#include <libraft/core.hpp>
 #include <libraft/options.hpp>
-#include <libraft/runtime.hpp>
 #include <libraft/storage.hpp>
 
 #include <cstddef>

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/memory/boxed.hpp"
+#include "base/runtime.hpp"
 #include "node/event_sink.hpp"
 #include "node/inspection.hpp"
 #include "node/reporter.hpp"
@@ -9,9 +10,6 @@
 #include "node/state/outgoing_snapshot.hpp"
 
 #include <libraft/core.hpp>
-#include <libraft/effects.hpp>
-#include <libraft/event.hpp>
-#include <libraft/runtime.hpp>
 #include <libraft/storage.hpp>
 
 #include <algorithm>

@@ -9,6 +9,7 @@
 // A step that finds no space is repeated after a pause. The storage is then opened anew, as after a restart.
 #pragma once
 
+#include "base/runtime.hpp"
 #include "core/tombstone.hpp"
 #include "node/budget/shared_budget.hpp"
 #include "node/inspection.hpp"
@@ -21,7 +22,6 @@
 #include "protocol/recovery/actions.hpp"
 
 #include <libraft/configuration.hpp>
-#include <libraft/runtime.hpp>
 #include <libraft/salvage.hpp>
 #include <libraft/state_machine.hpp>
 #include <libraft/status.hpp>

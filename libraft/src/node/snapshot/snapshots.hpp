@@ -3,15 +3,14 @@
 
 #include "base/digest.hpp"
 #include "base/memory/boxed.hpp"
+#include "base/runtime.hpp"
 #include "node/event_sink.hpp"
 #include "node/inspection.hpp"
 #include "node/reporter.hpp"
 #include "node/snapshot/pacing.hpp"
 #include "node/state/transfer_area.hpp"
 
-#include <libraft/effects.hpp>
-#include <libraft/event.hpp>
-#include <libraft/runtime.hpp>
+#include <libraft/core.hpp>
 #include <libraft/state_machine.hpp>
 #include <libraft/storage.hpp>
 

@@ -1,7 +1,8 @@
 // Gives any storage the writes that do not block, on the simulated disk's own time.
 #pragma once
 
-#include <libraft/runtime.hpp>
+#include "base/runtime.hpp"
+
 #include <libraft/storage.hpp>
 
 #include <memory>

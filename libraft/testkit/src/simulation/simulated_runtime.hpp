@@ -5,10 +5,10 @@
 // passes and messages arrive.
 #pragma once
 
+#include "base/runtime.hpp"
 #include "simulation/simulated_clock.hpp"
 #include "simulation/simulated_events.hpp"
 
-#include <libraft/runtime.hpp>
 #include <libraft/types.hpp>
 
 #include <array>

@@ -12,8 +12,6 @@
 #include "specification/specified_members.hpp"
 
 #include <libraft/core.hpp>
-#include <libraft/effects.hpp>
-#include <libraft/event.hpp>
 #include <libraft/options.hpp>
 #include <libraft/storage.hpp>
 

@@ -1,7 +1,7 @@
 // SpecifiedLog and SpecifiedDisk: the terms of a log, and how much of it is on disk. Both belong to Specification.
 #pragma once
 
-#include <libraft/effects.hpp>
+#include <libraft/core.hpp>
 #include <libraft/storage.hpp>
 #include <libraft/types.hpp>
 

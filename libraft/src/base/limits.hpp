@@ -1,0 +1,32 @@
+// The bounds of a node for which no user needs another value. Tests and the simulator lower them to reach rare paths.
+#pragma once
+
+#include <libraft/types.hpp>
+
+#include <chrono>
+#include <cstddef>
+
+namespace libraft::base {
+
+struct Limits {
+  /// The messages with entries in flight to one follower. The transport may allow fewer.
+  std::size_t in_flight_messages_max = 64;
+  /// The entries in one ApplyBatch. With more, the first commands wait longer for their replies, and the disks idle.
+  std::size_t apply_entries_max = 512;
+  /// The bytes of the commands in one ApplyBatch. A single command is applied even if it is larger.
+  std::size_t apply_bytes_max = 4u << 20;
+  /// The linearizable reads in progress. Further ones end with errc::overloaded.
+  std::size_t reads_waiting_max = 65536;
+  /// The snapshot data in one message. On a slow link, the leader sends less.
+  std::size_t snapshot_chunk_bytes = 256u << 10;
+  /// One write to the storage. It bounds the time of one sync.
+  std::size_t write_bytes_max = 4u << 20;
+  /// The damaged entries that a node fetches from its peers and holds in memory. For more, it waits for a leader.
+  std::size_t repair_bytes_max = 256u << 20;
+  /// How often the node retries a write, a restore, a repair or its start while the disk is full.
+  Duration no_space_retry_interval = std::chrono::milliseconds(500);
+
+  friend bool operator==(const Limits&, const Limits&) = default;
+};
+
+}  // namespace libraft::base
