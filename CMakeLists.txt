@@ -1,12 +1,16 @@
-cmake_minimum_required(VERSION 3.22...4.4)
+if(CMAKE_VERSION VERSION_LESS 4.4)
+  message(FATAL_ERROR "libraft needs CMake 4.4 or newer, and this is ${CMAKE_VERSION}. Get it from "
+                      "https://cmake.org/download, or from conda-forge with scripts/setup.sh --tools.")
+endif()
+cmake_minimum_required(VERSION 4.4)
 # Inside another project, libraft sets no global property, no global target, and no variable of CMake in the cache.
 if(NOT CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
   foreach(part IN ITEMS "" _MAJOR _MINOR _PATCH _TWEAK)  # project() would give a parent without a version this one
     set(CMAKE_PROJECT_VERSION${part} "${CMAKE_PROJECT_VERSION${part}}")
   endforeach()
 endif()
-project(libraft VERSION 0.13.0 LANGUAGES CXX
-        DESCRIPTION "Raft consensus for C++20: embeddable, durable, tested by simulation")
+project(libraft VERSION 0.14.0 LANGUAGES CXX
+        DESCRIPTION "Raft consensus for C++23: embeddable, durable, tested by simulation")
 
 # These options add parts to the library. They are off if libraft is part of another project.
 option(LIBRAFT_BUILD_HTTP "Build libraft::http and libraft::admin also without LIBRAFT_BUILD_READABLE (needs RapidJSON)" OFF)
@@ -44,6 +48,9 @@ list(PREPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)  # a parent ma
 if(PROJECT_IS_TOP_LEVEL OR LIBRAFT_INSTALL)
   include(GNUInstallDirs)
 endif()
+include(compiler)
+libraft_check_compiler()
+set(CMAKE_CXX_EXTENSIONS OFF)
 include(platform)
 include(warnings)
 include(sanitizers)

@@ -64,10 +64,10 @@ endif()
 if(PC_HTTPLIB_FOUND)  # Debian's is compiled; otherwise it is only a header
   set(pc_httplib cpp-httplib)
 endif()
-libraft_install(libraft_core "The Raft protocol of libraft, without I/O")
+libraft_install(libraft_core "The Raft protocol of libraft, without I/O" CFLAGS -std=c++23)
 libraft_install(libraft "${PROJECT_DESCRIPTION}"
   REQUIRES libraft-cpp-core STATIC_REQUIRES ${pc_packages} LIBS ${pc_libs} CFLAGS -DASIO_STANDALONE -pthread)
-# http has no component of its own: both admin and readable need it, and scripts from before 0.4.0 do not know it.
+# http has no component of its own, because both admin and readable need it.
 libraft_install(libraft_http "The HTTP server and JSON of libraft" REQUIRES libraft-cpp)
 libraft_install(libraft_admin "The admin endpoints of libraft" COMPONENT admin REQUIRES libraft-cpp-http)
 libraft_install(libraft_readable "The JSON storage and HTTP transport of libraft"
@@ -89,7 +89,7 @@ endif()
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/libraftConfig.cmake.in
   ${CMAKE_CURRENT_BINARY_DIR}/libraftConfig.cmake INSTALL_DESTINATION ${config_dir})
 configure_file(${PROJECT_SOURCE_DIR}/cmake/libraft-libraries.cmake.in libraft-libraries.cmake @ONLY)
-# A program that was written against a release compiles against each later one.
+# A program that follows the manual compiles against later releases, unless the changelog names a step.
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/libraftConfigVersion.cmake
   COMPATIBILITY AnyNewerVersion)
 install(FILES
@@ -97,4 +97,6 @@ install(FILES
   ${CMAKE_CURRENT_BINARY_DIR}/libraftConfigVersion.cmake
   ${CMAKE_CURRENT_BINARY_DIR}/libraft-libraries.cmake
   ${PROJECT_SOURCE_DIR}/cmake/FindAsio.cmake
+  ${PROJECT_SOURCE_DIR}/cmake/compiler.cmake
+  ${PROJECT_SOURCE_DIR}/cmake/compiler_check.cpp
   DESTINATION ${config_dir} COMPONENT dev)

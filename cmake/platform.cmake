@@ -32,8 +32,7 @@ endif()
 # libraft_program(target): lets an installed program find the shared libraries. On Windows, its arguments and
 # environment variables become UTF-8.
 function(libraft_program name)
-  set_target_properties(${name} PROPERTIES
-    CXX_EXTENSIONS OFF INSTALL_RPATH ${LIBRAFT_ORIGIN}/../${CMAKE_INSTALL_LIBDIR})
+  set_target_properties(${name} PROPERTIES INSTALL_RPATH ${LIBRAFT_ORIGIN}/../${CMAKE_INSTALL_LIBDIR})
   set(manifest ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/utf8.manifest)
   if(MSVC)
     target_sources(${name} PRIVATE ${manifest})

@@ -23,7 +23,7 @@ if(LIBRAFT_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   include(CheckLinkerFlag)
   check_linker_flag(CXX -fuse-ld=lld LIBRAFT_HAS_LLD)
   if(LIBRAFT_HAS_LLD)
-    add_link_options(-fuse-ld=lld)
+    set(CMAKE_LINKER_TYPE LLD)
   endif()
 endif()
 

@@ -15,7 +15,7 @@ endfunction()
 
 # libraft_compiled(target): sets the compile options that all libraries share.
 function(libraft_compiled name)
-  set_target_properties(${name} PROPERTIES CXX_EXTENSIONS OFF POSITION_INDEPENDENT_CODE ON)
+  set_target_properties(${name} PROPERTIES POSITION_INDEPENDENT_CODE ON)
   if(NOT (BUILD_SHARED_LIBS AND LIBRAFT_BUILD_TESTS))  # the tests use internal functions
     set_target_properties(${name} PROPERTIES CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
   endif()

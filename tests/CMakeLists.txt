@@ -16,7 +16,6 @@ function(libraft_test_options name)
     ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/libraft/src ${PROJECT_SOURCE_DIR}/libraft/testkit/src)
   target_link_libraries(${name} PRIVATE libraft_xxhash fmt::fmt Catch2::Catch2WithMain
                                         Asio::Asio)  # whose macros must match the precompiled header
-  set_target_properties(${name} PROPERTIES CXX_EXTENSIONS OFF)
   libraft_warnings(${name})
   libraft_has_small_numbers(${name})
   if(NOT MSVC)
@@ -80,7 +79,6 @@ endfunction()
 add_library(protocol_digest STATIC support/protocol_digest.cpp)
 target_include_directories(protocol_digest PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/libraft/src)
 target_link_libraries(protocol_digest PUBLIC libraft_core)
-set_target_properties(protocol_digest PROPERTIES CXX_EXTENSIONS OFF)
 libraft_warnings(protocol_digest)
 libraft_has_small_numbers(protocol_digest)
 
@@ -90,7 +88,6 @@ add_library(core_cluster STATIC
 target_include_directories(core_cluster PRIVATE
   ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/libraft/src ${PROJECT_SOURCE_DIR}/libraft/testkit/src)
 target_link_libraries(core_cluster PUBLIC libraft_core)
-set_target_properties(core_cluster PROPERTIES CXX_EXTENSIONS OFF)
 libraft_warnings(core_cluster)
 libraft_has_small_numbers(core_cluster)
 

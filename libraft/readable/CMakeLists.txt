@@ -6,6 +6,3 @@ libraft_library(libraft_readable OUTPUT_NAME raft-cpp-readable EXPORT_NAME reada
   DIRS schema json_storage http_transport)
 target_include_directories(libraft_readable PRIVATE ${PROJECT_SOURCE_DIR}/libraft/http/src)
 target_link_libraries(libraft_readable PUBLIC libraft_http PRIVATE httplib::httplib fmt::fmt)
-
-# Programs from before 0.4.0 got these adapters with libraft::admin. libraftConfig.cmake.in does the same.
-target_link_libraries(libraft_admin INTERFACE $<BUILD_INTERFACE:libraft_readable>)

@@ -1,7 +1,6 @@
 # Benchmarks: programs, not tests. Figures are compared within one run.
 function(libraft_bench name)
   add_executable(${name} ${name}.cpp)
-  set_target_properties(${name} PROPERTIES CXX_EXTENSIONS OFF)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(${name} PRIVATE ${ARGN})
   libraft_warnings(${name})

@@ -3,13 +3,11 @@
 add_executable(storage_crash storage_crash.cpp)
 target_include_directories(storage_crash PRIVATE ${PROJECT_SOURCE_DIR}/libraft/src ${PROJECT_SOURCE_DIR}/libraft/testkit/src)
 target_link_libraries(storage_crash PRIVATE libraft_testkit)
-set_target_properties(storage_crash PROPERTIES CXX_EXTENSIONS OFF)
 libraft_warnings(storage_crash)
 
 foreach(program ordered_node scrubbing_node)
   add_executable(${program} ${program}.cpp)
   target_link_libraries(${program} PRIVATE libraft::libraft)
-  set_target_properties(${program} PROPERTIES CXX_EXTENSIONS OFF)
   libraft_warnings(${program})
   target_compile_options(${program} PRIVATE -O0)  # the library does the work
 endforeach()

@@ -6,12 +6,10 @@ add_library(explorer STATIC ${sources})
 target_include_directories(explorer PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/libraft/src
   ${PROJECT_SOURCE_DIR}/libraft/testkit/src)
 target_link_libraries(explorer PUBLIC protocol_digest libraft fmt::fmt PRIVATE libraft_xxhash)
-set_target_properties(explorer PROPERTIES CXX_EXTENSIONS OFF)
 libraft_warnings(explorer)
 
 if(TARGET raft_command_line)
   add_executable(raft_explore main.cpp)
-  set_target_properties(raft_explore PROPERTIES CXX_EXTENSIONS OFF)
   target_link_libraries(raft_explore PRIVATE explorer raft_command_line fmt::fmt)
   libraft_warnings(raft_explore)
 endif()

@@ -11,7 +11,6 @@ function(libraft_fuzzer name)
   target_include_directories(${program} PRIVATE
     ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/libraft/src ${PROJECT_SOURCE_DIR}/libraft/testkit/src)
   target_link_libraries(${program} PRIVATE ${ARG_LIBRARIES})
-  set_target_properties(${program} PROPERTIES CXX_EXTENSIONS OFF)
   libraft_warnings(${program})
   if(ARG_PARSER AND CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT LIBRAFT_SANITIZE)
     set_target_properties(${program} PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -9,7 +9,6 @@ add_executable(rocksdb_test EXCLUDE_FROM_ALL rocksdb_test.cpp)
 target_include_directories(rocksdb_test SYSTEM PRIVATE ${ROCKSDB_INCLUDE_DIR})
 target_include_directories(rocksdb_test PRIVATE ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/libraft/src)
 target_link_libraries(rocksdb_test PRIVATE libraft ${ROCKSDB_LIBRARY})
-set_target_properties(rocksdb_test PROPERTIES CXX_EXTENSIONS OFF)
 libraft_warnings(rocksdb_test)
 
 add_executable(shared_store_test EXCLUDE_FROM_ALL shared_store_test.cpp)

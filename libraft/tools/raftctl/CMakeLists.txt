@@ -5,7 +5,6 @@ add_library(raftctl_lib STATIC attributes.cpp backup.cpp backup_source.cpp chang
 target_include_directories(raftctl_lib PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/libraft/src)
 target_include_directories(raftctl_lib PRIVATE ${PROJECT_SOURCE_DIR}/libraft/http/src)
 target_link_libraries(raftctl_lib PUBLIC libraft::http PRIVATE fmt::fmt httplib::httplib)
-set_target_properties(raftctl_lib PROPERTIES CXX_EXTENSIONS OFF)
 libraft_warnings(raftctl_lib)
 
 libraft_tool(raftctl main.cpp LIBRARIES raftctl_lib)

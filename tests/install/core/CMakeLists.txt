@@ -1,5 +1,5 @@
 # A project that uses only libraft::core, on a system without Asio and fmt.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(libraft_user LANGUAGES CXX)
 set(CMAKE_DISABLE_FIND_PACKAGE_Asio ON)
 set(CMAKE_DISABLE_FIND_PACKAGE_fmt ON)

@@ -1,5 +1,5 @@
 # A project that uses an installed libraft.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(libraft_user LANGUAGES CXX)
 
 find_package(libraft 0.99 CONFIG QUIET)

@@ -1,5 +1,5 @@
 # A project without a version, which makes its own global settings after it has added libraft. It is only configured.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(libraft_parent LANGUAGES CXX)
 
 # Sets the variable to the settings that concern all folders of a build.
@@ -16,7 +16,7 @@ function(global_state variable)
   set(${variable} ${state} PARENT_SCOPE)
 endfunction()
 
-foreach(module IN ITEMS platform warnings sanitizers compile_time dependencies FindAsio Findhttplib)
+foreach(module IN ITEMS compiler platform warnings sanitizers compile_time dependencies FindAsio Findhttplib)
   file(WRITE ${PROJECT_BINARY_DIR}/modules/${module}.cmake "message(FATAL_ERROR \"libraft takes our ${module}\")")
 endforeach()
 set(CMAKE_MODULE_PATH ${PROJECT_BINARY_DIR}/modules)

@@ -1,5 +1,5 @@
 # A project that contains libraft as a folder. By default this builds only the library.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(libraft_user LANGUAGES CXX)
 if(REUSE_OBJECTS_OF)
   set(CMAKE_CXX_COMPILER_LAUNCHER bash ${PROJECT_SOURCE_DIR}/../reuse_object.sh ${REUSE_OBJECTS_OF} ${PROJECT_BINARY_DIR}/libraft)
