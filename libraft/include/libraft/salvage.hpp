@@ -45,13 +45,13 @@ struct Damage {
 struct Rebuild {
   /// A finished writer of Salvage::create_snapshot, which replaces the snapshot even if that covers more. If it is
   /// null, an intact snapshot stays, and a damaged one is removed.
-  std::unique_ptr<SnapshotWriter> snapshot;
+  std::unique_ptr<SnapshotWriter> snapshot = {};
   /// The log starts after this entry. The snapshot covers it; without a snapshot, it is zero.
-  LogId start;
+  LogId start = {};
   /// Returns the next entries of the log, and none at its end. It may call Salvage::read.
-  std::function<Result<std::vector<Entry>>()> next_entries;
+  std::function<Result<std::vector<Entry>>()> next_entries = {};
   /// Replaces RecoveredState::loss.
-  LogLoss loss;
+  LogLoss loss = {};
 };
 
 /// A damaged storage, as Storage::salvage opened it. Nothing changes before rebuild().

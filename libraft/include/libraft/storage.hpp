@@ -9,11 +9,7 @@
 #include <libraft/message.hpp>
 #include <libraft/result.hpp>
 #include <libraft/types.hpp>
-
-// Nothing here needs transport.hpp, but programs from before 0.4.0 may rely on getting it with this header.
-#ifndef LIBRAFT_NO_TRANSITIVE_INCLUDES
-#include <libraft/transport.hpp>
-#endif
+#include <libraft/versions.hpp>
 
 #include <cstddef>
 #include <cstdint>
@@ -43,25 +39,25 @@ struct HardState {
 /// The changes take effect in the order in which the fields are declared. If a crash interrupts a write, the last
 /// changes may be missing. But if a change or an entry is there, everything before it is there too.
 struct WriteBatch {
-  std::optional<HardState> hard_state;  ///< replaces the hard state
+  std::optional<HardState> hard_state = {};  ///< replaces the hard state
   /// Removes this entry and all entries after it. The index may be one higher than that of the last entry. Then there
   /// is nothing to remove.
-  std::optional<LogIndex> truncate_from;
+  std::optional<LogIndex> truncate_from = {};
   /// Makes the log start after this entry. Removes this entry and all entries before it, which the newest snapshot
   /// covers.
   ///
   /// If the snapshot came from the leader, this entry may lie beyond the end of the log. Then remove all entries. The
   /// next entry of the log will be the one after `new_start`.
-  std::optional<LogId> new_start;
+  std::optional<LogId> new_start = {};
   /// Appends these entries to the log, after the changes above. Their indexes continue those of the log without a gap.
-  EntryRange entries;
+  EntryRange entries = {};
 };
 
 /// Says which acknowledged entries a log may lack. The node then helps to elect no leader that lacks them too.
 struct LogLoss {
   /// The log once ended with this entry, and now ends before it. Zero if no loss is certain. The storage reports it at
   /// each start, until the end of its log is at least as new (see the order of LogId).
-  LogId last;
+  LogId last = {};
   /// True if the log ended in damaged bytes. A power failure leaves those, but they may have destroyed the acknowledged
   /// entries before them. The storage reports it at each start, until it has appended another entry.
   bool is_suspected = false;
@@ -238,10 +234,12 @@ struct Storage {
   /// After `open` has removed an incomplete write, the sentence says what was removed, and the node logs it.
   [[nodiscard]] virtual std::string error_detail() const { return {}; }
 
-  /// Returns the newest cluster version whose data this storage keeps whole. The cluster does not rise above it.
+  /// Returns the newest cluster version whose data this storage keeps whole. The cluster does not rise above it. If it
+  /// is below kOldestClusterVersion, the node does not start.
   ///
   /// If you store configurations and SnapshotMeta with encode(), return kNewestClusterVersion. If you store their
-  /// fields one by one, return the number of the version that you wrote the code for.
+  /// fields one by one, return the number of the version that you wrote the code for, because a later version may add
+  /// fields. A wrapper returns the version of the storage that it wraps.
   [[nodiscard]] virtual std::uint32_t newest_cluster_version() const = 0;
 
   // The functions below are optional. They protect against damaged, deleted and outdated data.

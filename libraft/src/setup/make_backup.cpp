@@ -7,6 +7,7 @@
 #include "node/state/transfer_area.hpp"
 #include "platform/paths.hpp"
 #include "storage/backup.hpp"
+#include "storage/failures.hpp"
 
 #include <libraft/durable_state.hpp>
 #include <libraft/error.hpp>
@@ -24,8 +25,6 @@
 namespace libraft {
 namespace {
 
-/// The lowest version with sessions, comparisons and hosts. The leader raises it as far as the members allow.
-constexpr std::uint32_t kImportedClusterVersion = kComparisonsClusterVersion;
 constexpr std::size_t kImportBlockBytes = 256u << 10;
 
 /// Writes the data of a backup, and then the head before them.
@@ -95,23 +94,22 @@ class CapturedFilesTask final : public SnapshotTask {
   const std::shared_ptr<node::CaptureSlot> slot_;
 };
 
-/// One call of make_backup(). Each error sets the reason.
+/// One call of make_backup().
 class BackupMaker {
  public:
-  BackupMaker(StateMachine& machine, const MakeBackupOptions& options, std::string& reason)
-      : machine_(machine), options_(options), reason_(reason) {}
+  BackupMaker(StateMachine& machine, const MakeBackupOptions& options) : machine_(machine), options_(options) {}
 
-  Result<BackupInfo> make(FileSystem& files, const std::string& path) {
-    if (path.empty()) return fail(errc::invalid_argument, "the path of the backup is empty");
+  Expected<BackupInfo> make(FileSystem& files, const std::string& path) {
+    if (path.empty()) return failed(errc::invalid_argument, "the path of the backup is empty");
     const Result<bool> exists = files.exists(path);
     if (!exists) return cannot_write(path, exists.error());
-    if (*exists) return fail(std::make_error_code(std::errc::file_exists), path + " exists. Choose another path");
+    if (*exists) return failed(std::make_error_code(std::errc::file_exists), path + " exists. Choose another path");
     // The draft is durable before it gets its name, so a crash cannot leave that name on a part of the data.
     const std::string draft = path + ".tmp";
-    Result<BackupInfo> info = write_draft(files, draft);
-    if (const auto error = info ? files.rename(draft, path) : info.error()) {
+    Expected<BackupInfo> info = write_draft(files, draft);
+    if (const auto error = info ? files.rename(draft, path) : info.error().error) {
       static_cast<void>(files.remove(draft));  // if this fails, the next attempt overwrites the file
-      return info ? cannot_write(path, error) : error;
+      return info ? cannot_write(path, error) : info;
     }
     const std::string folder = platform::text_of(platform::path_of(path).parent_path());
     if (const auto error = files.sync_directory(folder.empty() ? "." : folder)) {
@@ -122,22 +120,22 @@ class BackupMaker {
   }
 
  private:
-  Result<BackupInfo> write_draft(FileSystem& files, const std::string& path) try {
+  Expected<BackupInfo> write_draft(FileSystem& files, const std::string& path) try {
     const auto file = files.open(path, OpenMode::create_or_truncate);
     if (!file) return cannot_write(path, file.error());
     BackupInfo info = describe();
     auto state = capture();
-    if (!state) return state.error();
-    if (!*state) return fail(errc::no_snapshot, "the state machine has no snapshot to make a backup from");
+    LIBRAFT_TRY(state);
+    if (!*state) return failed(errc::no_snapshot, "the state machine has no snapshot to make a backup from");
     // A state that ends like a trailer gets an empty one.
     const std::unique_ptr<SnapshotTask> task = node::with_trailer(*std::move(state), {});
     NewBackupWriter writer(**file, info);
     const node::SaveErrors errors = node::save_state(*task, StopFlag(), writer, info.snapshot);
     if (errors.storage) return cannot_write(path, errors.storage);
-    if (errors.machine) return fail(errors.machine, "the state could not be saved: " + errors.machine.message());
+    if (errors.machine) return failed(errors.machine, "the state could not be saved: " + errors.machine.message());
     return writer.info();
   } catch (...) {
-    return fail(errc::state_machine_failed, base::exception_text("an exception has ended the backup: "));
+    return failed(errc::state_machine_failed, base::exception_text("an exception has ended the backup: "));
   }
 
   [[nodiscard]] BackupInfo describe() const {
@@ -148,47 +146,40 @@ class BackupMaker {
     ConfigurationAt& members = info.snapshot.configuration;
     members.at = info.snapshot.last;  // without an entry, a node would expect neither sessions nor a trailer
     members.value.voters.push_back({NodeId{1}, {}});
-    members.value.versions = {kImportedClusterVersion, options_.state_machine_version};
+    members.value.versions = {kOldestClusterVersion, options_.state_machine_version};
     return info;
   }
 
-  Result<std::unique_ptr<SnapshotTask>> capture() {
+  Expected<std::unique_ptr<SnapshotTask>> capture() {
     DurableState* const state = machine_.durable_state();
     if (state == nullptr) return machine_.begin_snapshot();
     const TransferFolder folder = state->transfer_folder();
     if (!folder.files || folder.path.empty()) {
-      return fail(errc::invalid_argument, "DurableState::transfer_folder() names no folder");
+      return failed(errc::invalid_argument, "DurableState::transfer_folder() names no folder");
     }
     const std::error_code missing = folder.files->create_directories(folder.path);
     auto slot = missing ? missing : node::TransferArea(*state, folder).claim_slot();
     if (!slot) return cannot_write(folder.path, slot.error());
     const std::error_code error = state->capture_files((*slot)->folder().path);
     if (error == std::errc::not_supported) return machine_.begin_snapshot();
-    if (error) return fail(error, "the state machine could not capture its files: " + error.message());
+    if (error) return failed(error, "the state machine could not capture its files: " + error.message());
     return std::make_unique<CapturedFilesTask>(*std::move(slot));
   }
 
-  std::error_code cannot_write(const std::string& path, std::error_code error) {
-    return fail(error, fmt::format("{} could not be written: {}", path, error.message()));
-  }
-  std::error_code fail(std::error_code error, std::string reason) {
-    reason_ = std::move(reason);
-    return error;
+  static std::unexpected<Failure> cannot_write(const std::string& path, std::error_code error) {
+    return failed(error, fmt::format("{} could not be written: {}", path, error.message()));
   }
 
   StateMachine& machine_;
   const MakeBackupOptions& options_;
-  std::string& reason_;
 };
 
 }  // namespace
 
 Result<BackupInfo> make_backup(StateMachine& filled, const std::string& path, const MakeBackupOptions& options,
                                std::string* reason) {
-  std::string unused;
-  std::string& why = reason == nullptr ? unused : *reason;
-  why.clear();
-  return BackupMaker(filled, options, why).make(options.files != nullptr ? *options.files : *posix_file_system(), path);
+  auto made = BackupMaker(filled, options).make(options.files != nullptr ? *options.files : *posix_file_system(), path);
+  return storage::with_reason(std::move(made), reason);
 }
 
 }  // namespace libraft

@@ -2,6 +2,7 @@
 
 #include "base/host_folder.hpp"
 #include "base/peer_address.hpp"
+#include "platform/condition.hpp"
 #include "setup/stop_signals.hpp"
 
 #include <libraft/storage/posix_file_system.hpp>
@@ -34,7 +35,7 @@ class SpaceWaitBreaker {
   explicit SpaceWaitBreaker(RaftNode& node) {
     if (setup::stop_signal_state() == setup::SignalState::unwatched) return;
     thread_ = std::thread([this, &node, ended = ended_.get_future()] {
-      while (!has_stopped_ && ended.wait_for(std::chrono::milliseconds(50)) == std::future_status::timeout) {
+      while (!has_stopped_ && !platform::is_ready_within(ended, std::chrono::milliseconds(50))) {
         if (setup::stop_signal_state() != setup::SignalState::taken) continue;
         const Status status = node.status();
         has_stopped_ = status.state == NodeState::starting && status.impairment == Impairment::no_space;
@@ -80,8 +81,6 @@ StartedNode start_node(NodeSetup setup, std::unique_ptr<StateMachine> state_mach
   NodeOptions options;
   options.id = setup.id;
   options.cluster_exists = setup.cluster_exists;
-  options.founds_with_newest_versions = true;
-  options.reports_no_leader = true;
   if (setup.join) {
     options.join = Joining{*setup.join, self->address};
   } else {

@@ -91,7 +91,7 @@ bool StderrQueue::flush() {
   for (const std::uint64_t last = state.added; state.finished < last;) {
     const auto deadline = state.advanced_at + kReaderPatience;
     if (std::chrono::steady_clock::now() >= deadline) return false;
-    state.has_written.wait_until(lock, deadline);
+    state.has_written.timed_wait(lock, deadline);
   }
   return true;
 }

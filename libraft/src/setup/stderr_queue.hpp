@@ -1,6 +1,8 @@
 // StderrQueue: writes log lines to the standard error in a thread of its own.
 #pragma once
 
+#include "platform/condition.hpp"
+
 #include <libraft/logger.hpp>
 
 #include <atomic>
@@ -53,7 +55,7 @@ class StderrQueue {
     std::atomic<std::uint64_t> dropped{0};
     std::mutex mutex;  // guards the members below
     std::condition_variable has_work;
-    std::condition_variable has_written;
+    platform::Condition has_written;
     std::deque<Waiting> waiting;
     std::uint64_t added = 0;
     std::uint64_t finished = 0;                         // written or dropped

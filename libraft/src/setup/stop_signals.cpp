@@ -1,14 +1,13 @@
 #include "setup/stop_signals.hpp"
 
+#include "platform/condition.hpp"
 #include "platform/fork.hpp"
 #include "platform/signals.hpp"
 
 #include <libraft/start_node.hpp>
 
-#include <algorithm>
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <csignal>
 #include <cstdlib>
 #include <mutex>
@@ -16,11 +15,6 @@
 
 namespace libraft {
 namespace {
-
-/// A condition variable adds the time to its clock, which must not overflow.
-Duration within_a_century(Duration time) {
-  return std::min<Duration>(time, std::chrono::years(100));
-}
 
 std::atomic<setup::SignalState>& signal_state() {
   static std::atomic state{setup::SignalState::unwatched};
@@ -40,13 +34,13 @@ struct StopSignals::State {
     has_come = true;
     if (!is_ending) signal_state() = setup::SignalState::taken;
     changed.notify_all();
-    if (!on_overdue || changed.wait_for(lock, within_a_century(stop_max), [this] { return is_ending; })) return;
+    if (!on_overdue || changed.timed_wait(lock, stop_max, [this] { return is_ending; })) return;
     lock.unlock();
     on_overdue();
   }
 
   std::mutex mutex;
-  std::condition_variable changed;
+  platform::Condition changed;
   bool has_come = false;   // guarded by mutex
   bool is_ending = false;  // guarded by mutex
   std::thread thread;
@@ -90,7 +84,7 @@ void StopSignals::wait() const {
 
 bool StopSignals::wait_for(Duration timeout) const {
   std::unique_lock lock(state_->mutex);
-  return state_->changed.wait_for(lock, within_a_century(timeout), [this] { return state_->has_come; });
+  return state_->changed.timed_wait(lock, timeout, [this] { return state_->has_come; });
 }
 
 }  // namespace libraft

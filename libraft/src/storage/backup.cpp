@@ -5,11 +5,12 @@
 #include "base/digest.hpp"
 #include "base/index_bump.hpp"
 #include "base/little_endian.hpp"
-#include "base/memory/retry.hpp"
 #include "base/to_size.hpp"
 #include "platform/errors.hpp"
 #include "platform/files.hpp"
 #include "platform/paths.hpp"
+#include "storage/failures.hpp"
+#include "storage/survivor.hpp"
 
 #include <libraft/codec.hpp>
 #include <libraft/error.hpp>
@@ -57,41 +58,41 @@ std::string why_no_backup(std::string_view begin) {
   return begin.empty() ? "the file is empty" : "the file is not a backup of libraft";
 }
 
-/// Reads and checks a backup. Each error sets the reason.
+/// Reads and checks a backup.
 class BackupFile {
  public:
   using Sink = std::function<std::error_code(std::string_view)>;
 
-  BackupFile(File& file, std::string& reason) : file_(file), reason_(reason) {}
+  explicit BackupFile(File& file) : file_(file) {}
 
-  Result<BackupInfo> read_head() {
+  Expected<BackupInfo> read_head() {
     const auto size = file_.size();
     if (!size && size.error() != std::errc::invalid_seek) return cannot_read(size.error());
     is_stream_ = !size;
     const auto fixed = read_at_most(0, kFixedBytes);
-    if (!fixed) return fixed.error();
-    if (!fixed->starts_with(kMagic)) return fail(errc::malformed, why_no_backup(*fixed));
+    LIBRAFT_TRY(fixed);
+    if (!fixed->starts_with(kMagic)) return failed(errc::malformed, why_no_backup(*fixed));
     if (fixed->size() < kFixedBytes) return ends_early();
     const auto field = [&fixed](Field which) { return base::get_number(*fixed, offset_of(which)); };
     const std::uint64_t meta_bytes = field(Field::meta_bytes);
-    if (meta_bytes > kMetaBytesMax) return fail(errc::corrupt_data, "the head of the backup is damaged");
+    if (meta_bytes > kMetaBytesMax) return failed(errc::corrupt_data, "the head of the backup is damaged");
     const auto rest = read(kFixedBytes, base::to_size(meta_bytes + kNumberBytes));
-    if (!rest) return rest.error();
+    LIBRAFT_TRY(rest);
     const std::string head = *fixed + *rest;
     const std::string_view checked = std::string_view(head).substr(0, base::to_size(kFixedBytes + meta_bytes));
     if (base::digest64(checked) != base::get_number(head, checked.size())) {
-      return fail(errc::corrupt_data, "the head of the backup is damaged");
+      return failed(errc::corrupt_data, "the head of the backup is damaged");
     }
     const auto meta = decode_snapshot_meta(Bytes(checked.substr(kFixedBytes)));
     if (field(Field::format) != kFormat || meta.error() == errc::unsupported_version) {
-      return fail(errc::unsupported_version, "a newer release made the backup. Use that release");
+      return failed(errc::unsupported_version, "a newer release made the backup. Use that release");
     }
-    if (!meta) return fail(errc::corrupt_data, "the head of the backup is damaged");
+    if (!meta) return failed(errc::corrupt_data, "the head of the backup is damaged");
     const std::uint64_t data_bytes = is_stream_ ? meta->size : *size - head.size();
     if (data_bytes != meta->size) {
-      return fail(errc::corrupt_data,
-                  fmt::format("the backup is {}: it has {} bytes of data instead of {}",
-                              data_bytes < meta->size ? "incomplete" : "too long", data_bytes, meta->size));
+      return failed(errc::corrupt_data,
+                    fmt::format("the backup is {}: it has {} bytes of data instead of {}",
+                                data_bytes < meta->size ? "incomplete" : "too long", data_bytes, meta->size));
     }
     BackupInfo info;
     info.source = {{field(Field::cluster)}, {field(Field::group)}, {field(Field::node)}, {field(Field::incarnation)}};
@@ -100,51 +101,46 @@ class BackupFile {
     return info;
   }
 
-  /// Passes the data to `sink`, and compares them with their digest at the end.
-  std::error_code read_data(const BackupInfo& info, const Sink& sink) {
+  /// Passes the data to `sink`, and compares them with their digest at the end. An error of `sink` has no reason.
+  Expected<> read_data(const BackupInfo& info, const Sink& sink) {
     base::Digest digest;
     for (std::uint64_t at = info.size - info.snapshot.size; at < info.size; at += kBlockBytes) {
       const auto block = read(at, base::to_size(std::min<std::uint64_t>(kBlockBytes, info.size - at)));
-      if (!block) return block.error();
+      LIBRAFT_TRY(block);
       digest.update(*block);
-      if (const auto error = sink(*block)) return error;
+      if (const auto error = sink(*block)) return failed(error);
     }
     if (digest.value() != info.snapshot.digest) {
-      return fail(errc::corrupt_data, "the data of the backup do not match their checksum");
+      return failed(errc::corrupt_data, "the data of the backup do not match their checksum");
     }
     if (!is_stream_) return {};
     const auto more = read_at_most(info.size, 1);
-    if (!more) return more.error();
-    return more->empty() ? std::error_code{} : fail(errc::corrupt_data, "the backup is too long");
+    LIBRAFT_TRY(more);
+    return more->empty() ? Expected<>{} : failed(errc::corrupt_data, "the backup is too long");
   }
 
   /// Returns true if read_head() has found that each byte can be read only once.
   [[nodiscard]] bool is_stream() const { return is_stream_; }
 
  private:
-  Result<std::string> read_at_most(std::uint64_t offset, std::size_t count) {
+  Expected<std::string> read_at_most(std::uint64_t offset, std::size_t count) {
     std::string bytes(count, '\0');
     const auto got = file_.read_at(offset, bytes);
     if (!got) return cannot_read(got.error());
     bytes.resize(*got);
     return bytes;
   }
-  Result<std::string> read(std::uint64_t offset, std::size_t count) {
+  Expected<std::string> read(std::uint64_t offset, std::size_t count) {
     auto bytes = read_at_most(offset, count);
     if (bytes && bytes->size() != count) return ends_early();
     return bytes;
   }
-  std::error_code cannot_read(std::error_code error) {
-    return fail(error, "the backup could not be read: " + error.message());
+  static std::unexpected<Failure> cannot_read(std::error_code error) {
+    return failed(error, "the backup could not be read: " + error.message());
   }
-  std::error_code ends_early() { return fail(errc::corrupt_data, "the backup is incomplete"); }
-  std::error_code fail(std::error_code error, std::string reason) {
-    reason_ = std::move(reason);
-    return error;
-  }
+  static std::unexpected<Failure> ends_early() { return failed(errc::corrupt_data, "the backup is incomplete"); }
 
   File& file_;
-  std::string& reason_;
   bool is_stream_ = false;
 };
 
@@ -179,12 +175,13 @@ class InputStream final : public File {
   std::uint64_t position_ = 0;
 };
 
-/// The storage has no voters until the snapshot is published, so a node cannot lead with a part of the data.
-std::error_code write_cluster(BackupFile& file, const BackupInfo& info, Storage& to, const RestoredNode& node) {
+/// The storage has no voters until the snapshot is published, so a node cannot lead with a part of the data. An
+/// error of the storage has no reason.
+Expected<> write_cluster(BackupFile& file, const BackupInfo& info, Storage& to, const RestoredNode& node) {
   const auto opened = to.open();
-  if (!opened) return opened.error();
-  if (*opened) return errc::already_formatted;
-  if (const auto error = to.format(node.identity, {})) return error;
+  if (!opened) return failed(opened.error());
+  if (*opened) return failed(errc::already_formatted, "the storage is not empty");
+  if (const auto error = to.format(node.identity, {})) return failed(error);
 
   Configuration members;
   members.voters.push_back({node.identity.node, node.address, node.identity.incarnation});
@@ -195,15 +192,12 @@ std::error_code write_cluster(BackupFile& file, const BackupInfo& info, Storage&
   meta.last = base::bumped_start(meta.last, node.now);
   meta.configuration.value = members;
   auto writer = to.create_snapshot(meta);
-  if (!writer) return writer.error();
-  if (const auto error = file.read_data(info, [&writer](std::string_view block) { return (*writer)->write(block); })) {
-    return error;
-  }
-  if (const auto error = (*writer)->finish(meta)) return error;
-  WriteBatch batch;
-  batch.hard_state = HardState{meta.last.term, std::nullopt};
-  batch.new_start = meta.last;
-  return to.publish(*std::move(writer), batch);
+  if (!writer) return failed(writer.error());
+  LIBRAFT_TRY(file.read_data(info, [&writer](std::string_view block) { return (*writer)->write(block); }));
+  if (const auto error = (*writer)->finish(meta)) return failed(error);
+  const auto error =
+      to.publish(*std::move(writer), {.hard_state = HardState{meta.last.term, {}}, .new_start = meta.last});
+  return error ? failed(error) : Expected<>{};
 }
 
 }  // namespace
@@ -230,8 +224,7 @@ struct Backup::State {
   std::error_code error;  // final
 };
 
-/// A request that fails for lack of memory ends with such a backup.
-Backup::Backup() : state_(base::with_retries([] { return std::make_unique<State>(); })) {}
+Backup::Backup() : state_(std::make_unique<State>()) {}
 
 Backup::Backup(const Identity& source, std::shared_ptr<SnapshotReader> snapshot) : Backup() {
   state_->head = storage::head_of_backup(source, snapshot->meta());
@@ -282,44 +275,36 @@ Result<std::unique_ptr<File>> open_backup(const std::string& path) {
 }
 
 Result<BackupInfo> verify_backup(File& backup, std::string* reason) {
-  std::string unused;
-  BackupFile file(backup, reason == nullptr ? unused : *reason);
-  auto info = file.read_head();
-  if (!info) return info;
-  if (const auto error = file.read_data(*info, ignore_block)) return error;
-  return info;
+  BackupFile file(backup);
+  const auto verify = [&file](const BackupInfo& info) {
+    return file.read_data(info, ignore_block).transform([&] { return info; });
+  };
+  return storage::with_reason(file.read_head().and_then(verify), reason);
 }
 
 Result<BackupInfo> restore_backup(File& backup, Storage& to, const RestoredNode& node, std::string* reason) {
-  return storage::restore_as(backup, to, node, {}, reason);
+  return storage::with_reason(storage::restore_as(backup, to, node, {}), reason);
 }
 
-Result<BackupInfo> storage::restore_as(File& backup, Storage& to, RestoredNode node, ClusterId bits_of_backup,
-                                       std::string* reason) {
-  std::string unused;
-  std::string& why = reason == nullptr ? unused : *reason;
-  why.clear();
+Expected<BackupInfo> storage::restore_as(File& backup, Storage& to, RestoredNode node, ClusterId bits_of_backup) {
   if (node.identity.node == NodeId{} || node.identity.incarnation == Incarnation{}) {
-    why = "the id and the incarnation of the node must not be zero";
-    return errc::invalid_argument;
+    return failed(errc::invalid_argument, "the id and the incarnation of the node must not be zero");
   }
-  BackupFile file(backup, why);
+  BackupFile file(backup);
   auto info = file.read_head();
-  if (!info) return info;
+  LIBRAFT_TRY(info);
   std::string head;
   encode(info->snapshot, head);
   // The lowest bit keeps the id from staying the same.
   node.identity.cluster.value ^= (base::digest64(head) | 1) & bits_of_backup.value;
   // A stream is verified while it is written, which is still before the snapshot is published.
-  if (const auto damage = file.is_stream() ? std::error_code{} : file.read_data(*info, ignore_block)) return damage;
-  const std::error_code error = write_cluster(file, *info, to, node);
-  if (error == errc::already_formatted) why = "the storage is not empty";
-  if (error && why.empty()) {
-    const std::string detail = to.error_detail();
-    why = "the storage could not be written: " + (detail.empty() ? error.message() : detail);
+  if (!file.is_stream()) LIBRAFT_TRY(file.read_data(*info, ignore_block));
+  auto written = write_cluster(file, *info, to, node);
+  if (!written.has_value() && written.error().reason.empty()) {
+    written = failed_in(to, error_of(written), "the storage could not be written");
   }
   to.close();
-  if (error) return error;
+  LIBRAFT_TRY(written);
   return info;
 }
 

@@ -1,6 +1,8 @@
 // The file of a backup, for those who write one without a Backup.
 #pragma once
 
+#include "base/expected.hpp"
+
 #include <libraft/backup.hpp>
 
 #include <string>
@@ -12,7 +14,6 @@ namespace libraft::storage {
 
 /// Works like restore_backup(), but derives the `bits_of_backup` of the cluster id from the backup. Nodes that restore
 /// the same file thus can talk to each other, and notice that mistake.
-[[nodiscard]] Result<BackupInfo> restore_as(File& backup, Storage& to, RestoredNode node, ClusterId bits_of_backup,
-                                            std::string* reason);
+[[nodiscard]] Expected<BackupInfo> restore_as(File& backup, Storage& to, RestoredNode node, ClusterId bits_of_backup);
 
 }  // namespace libraft::storage

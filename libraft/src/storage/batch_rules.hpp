@@ -3,11 +3,9 @@
 
 #include <libraft/codec.hpp>
 #include <libraft/storage.hpp>
-#include <libraft/versions.hpp>
 
 #include <algorithm>
 #include <string_view>
-#include <vector>
 
 namespace libraft::storage {
 
@@ -42,25 +40,6 @@ inline bool changes_voters(const WriteBatch& batch) {
     const auto configuration = decode_configuration(entry.data);
     return configuration && !configuration->outgoing_voters.empty();
   });
-}
-
-/// Returns true if a log with this configuration must align its writes. No older release can read the configuration.
-inline bool needs_alignment(const Configuration& configuration) {
-  return configuration.versions.cluster >= kAlignedWritesClusterVersion;
-}
-
-inline bool needs_alignment(const std::vector<ConfigurationAt>& configurations) {
-  return std::any_of(configurations.begin(), configurations.end(),
-                     [](const ConfigurationAt& each) { return needs_alignment(each.value); });
-}
-
-inline bool needs_alignment(const WriteBatch& batch) {
-  for (const Entry& entry : batch.entries) {
-    if (entry.kind != EntryKind::configuration) continue;
-    const auto configuration = decode_configuration(entry.data);
-    if (configuration && needs_alignment(*configuration)) return true;
-  }
-  return false;
 }
 
 }  // namespace libraft::storage

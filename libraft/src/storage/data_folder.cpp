@@ -167,11 +167,10 @@ Result<BackupInfo> DataFolder::restore(const std::string& backup, ClusterId clus
   const auto file = open_backup(backup);
   if (!file) return fail(file.error(), data_problem(fmt::format("{}: {}.", backup, file.error().message())));
   const RestoredNode node{{cluster, {}, self.id, {random_id()}}, self.address};
-  std::string reason;
-  auto restored = storage::restore_as(**file, *make_draft(), node, {kRenewedIdBits}, &reason);
-  if (!restored) return discard_draft(restored.error(), fmt::format("{}: {}", backup, reason));
+  auto restored = storage::restore_as(**file, *make_draft(), node, {kRenewedIdBits});
+  if (!restored) return discard_draft(restored.error().error, fmt::format("{}: {}", backup, restored.error().reason));
   if (const std::error_code error = replace_empty_data()) return error;
-  return restored;
+  return *std::move(restored);
 }
 
 Result<std::filesystem::path> DataFolder::give_way() {

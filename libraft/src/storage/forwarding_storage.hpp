@@ -12,7 +12,7 @@
 namespace libraft::storage {
 
 /// Passes on the calls for the log and the snapshots. It lacks the optional features, like a minimal storage of a user:
-/// it has the first cluster version, and no memo, scrub or salvage.
+/// it has no memo, scrub or salvage.
 class ForwardingStorage : public Storage {
  public:
   explicit ForwardingStorage(std::unique_ptr<Storage> below) : below_(std::move(below)) {}
@@ -37,6 +37,7 @@ class ForwardingStorage : public Storage {
   Result<std::shared_ptr<SnapshotReader>> newest_snapshot() override { return below_->newest_snapshot(); }
   void close() noexcept override { below_->close(); }
   [[nodiscard]] std::string error_detail() const override { return below_->error_detail(); }
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return below_->newest_cluster_version(); }
 
  protected:
   [[nodiscard]] Storage& wrapped() const { return *below_; }
@@ -52,7 +53,6 @@ class TransparentStorage : public ForwardingStorage {
   using ForwardingStorage::ForwardingStorage;
 
   Result<std::optional<RecoveredState>> open_lazily() override { return wrapped().open_lazily(); }
-  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return wrapped().newest_cluster_version(); }
   std::error_code write_memo(std::string_view memo) override { return wrapped().write_memo(memo); }
   std::error_code tend() override { return wrapped().tend(); }
   Result<Scrubbed> scrub(std::size_t bytes) override { return wrapped().scrub(bytes); }

@@ -29,26 +29,22 @@ LogId id_in(const RecoveredState& state, LogIndex index) {
 
 }  // namespace
 
-std::string reason_of(std::error_code error, const char* what, const Storage& where) {
+std::unexpected<Failure> failed_in(const Storage& where, std::error_code error, const char* what) {
   const std::string detail = where.error_detail();
-  return std::string(what) + ": " + (detail.empty() ? error.message() : detail);
+  return failed(error, std::string(what) + ": " + (detail.empty() ? error.message() : detail));
 }
 
-Result<OldData> open_old_data(Storage& storage, bool accepts_damage, std::string& reason) {
-  const auto fail = [&](std::error_code error, const char* what) {
-    reason = reason_of(error, what, storage);
-    return error;
-  };
+Expected<OldData> open_old_data(Storage& storage, bool accepts_damage) {
   auto opened = storage.open();
-  if (opened && !*opened) return fail(errc::not_formatted, "there is no old data");
+  if (opened && !*opened) return failed_in(storage, errc::not_formatted, "there is no old data");
   // open() need not read every byte, so its success does not rule out damage. It may need space, unlike a salvage.
   const bool is_readable = opened || opened.error() == errc::corrupt_data || opened.error() == errc::no_space;
   if (accepts_damage && storage.can_salvage() && is_readable) {
     const auto salvage = storage.salvage();
-    if (!salvage) return fail(salvage.error(), "the old data could not be opened");
+    if (!salvage) return failed_in(storage, salvage.error(), "the old data could not be opened");
     return OldData{(*salvage)->damage(), *salvage};
   }
-  if (!opened) return fail(opened.error(), "the old data could not be opened");
+  if (!opened) return failed_in(storage, opened.error(), "the old data could not be opened");
   return OldData{{**std::move(opened), {}, {}}};
 }
 
@@ -68,10 +64,9 @@ Survivor survivor_of(const Damage& found) {
   return survivor;
 }
 
-std::error_code copy_snapshot(SnapshotReader& reader, const SnapshotMeta& meta, FromTo storages, std::string& reason) {
+Expected<> copy_snapshot(SnapshotReader& reader, const SnapshotMeta& meta, FromTo storages) {
   const auto unwritten = [&](std::error_code error) {
-    if (error) reason = reason_of(error, "the new snapshot could not be written", storages.to);
-    return error;
+    return error ? failed_in(storages.to, error, "the new snapshot could not be written") : Expected<>{};
   };
   auto writer = storages.to.create_snapshot(meta);
   if (!writer) return unwritten(writer.error());
@@ -80,16 +75,13 @@ std::error_code copy_snapshot(SnapshotReader& reader, const SnapshotMeta& meta, 
     const auto count = reader.read_at(at, block);
     if (!count || *count == 0) {
       const std::error_code error = count ? make_error_code(errc::corrupt_data) : count.error();
-      reason = reason_of(error, "the old snapshot ends too early", storages.from);
-      return error;
+      return failed_in(storages.from, error, "the old snapshot ends too early");
     }
     if (const auto error = (*writer)->write({block.data(), *count})) return unwritten(error);
     at += *count;
   }
   if (const auto error = (*writer)->finish(meta)) return unwritten(error);
-  WriteBatch batch;
-  batch.new_start = meta.last;
-  return unwritten(storages.to.publish(*std::move(writer), batch));
+  return unwritten(storages.to.publish(*std::move(writer), {.new_start = meta.last}));
 }
 
 }  // namespace libraft::storage

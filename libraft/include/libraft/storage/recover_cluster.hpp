@@ -19,9 +19,9 @@ namespace libraft {
 
 /// Describes the new cluster for recover_cluster(). Fill in the first three fields.
 struct RecoveredCluster {
-  ClusterId cluster;        ///< choose a new id, so that nodes of the old cluster are refused when they return
-  Incarnation incarnation;  ///< choose a random number other than zero; it identifies the new storage
-  std::string address;      ///< the address of the node, in the form of its transport
+  ClusterId cluster = {};        ///< choose a new id, so that nodes of the old cluster are refused when they return
+  Incarnation incarnation = {};  ///< choose a random number other than zero; it identifies the new storage
+  std::string address = {};      ///< the address of the node, in the form of its transport
   /// Lets recover_cluster() copy the intact beginning of a damaged log, if the storage can salvage it. Call
   /// inspect_survivor() first: it names the entries that this loses.
   bool accepts_damage = false;

@@ -24,8 +24,7 @@ struct SharedLogOptions {
   /// The file system that contains the folder, or null for that of the operating system. An object that you pass here
   /// must outlive the log, its storages and their snapshot readers.
   FileSystem* files = nullptr;
-  /// The size in bytes of a log file. The minimum is 4 KiB, and 8 blocks from cluster version 7 on. The maximum is
-  /// 1 GiB.
+  /// The size in bytes of a log file. The minimum is 8 blocks (see FileSystem::block_bytes), and the maximum is 1 GiB.
   /// If the volume is short of space, the log makes smaller files.
   std::uint64_t segment_bytes = 64u << 20;
   /// Names a group whose entries keep an old file alive, so that you can ask it for a snapshot. It runs on a thread of
@@ -36,20 +35,14 @@ struct SharedLogOptions {
   ///
   /// The size of the log decides how long `open` takes and how much memory its index needs. 1 GiB is read in seconds.
   std::uint64_t log_bytes_goal = 1u << 30;
-  /// If false, the log starts no thread. The blocking calls then write themselves, and Storage::begin_write returns
-  /// false. The same calls give the same files, as a deterministic simulation needs.
-  bool has_thread = true;
   /// If true, Storage::write_memo ends LogLoss::is_suspected, as a new entry does. Set it if only RaftNodes use the
   /// log, because they keep the suspicion in their memo. Otherwise, an idle group suspects a torn write again at each
   /// start.
   bool memo_keeps_suspicion = false;
   /// Returns how long the log may collect writes before its next sync, counted from the beginning of the last one; at
-  /// most 400 ms count. It runs on the thread of the log and must neither block nor throw. A GroupHost collects while
-  /// its process is busy.
+  /// most 400 ms count. It runs on the thread of the log and must not block. If it throws, the log fails. A GroupHost
+  /// collects while its process is busy.
   std::function<Duration()> collect_for = {};
-  /// If true, the log writes a summary of each full file once a group has called Storage::open_lazily, as a node with a
-  /// durable state does. `open` reads the summary instead of the file. If false, each start verifies all data.
-  bool may_open_lazily = true;
 };
 
 /// A write-ahead log that hands out a Storage for each group. All writes that wait share one sync.

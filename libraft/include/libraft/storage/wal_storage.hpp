@@ -27,7 +27,7 @@ struct WalOptions {
   /// needs any entry of a file, the storage uses the file again. It keeps up to four files for this purpose.
   ///
   /// With 16 MiB, the storage begins a new file so rarely that the cost is hardly noticeable. If many nodes share a
-  /// disk, choose a smaller size. The minimum is 4 KiB, and 8 blocks from cluster version 7 on. If the volume is short
+  /// disk, choose a smaller size. The minimum is 8 blocks (see FileSystem::block_bytes). If the volume is short
   /// of space, the storage makes smaller files and keeps none for reuse.
   std::uint64_t segment_bytes = 16u << 20;
   /// The maximum size in bytes of the damaged data that a repair keeps for inspection. It removes the oldest first.
@@ -43,8 +43,8 @@ struct WalOptions {
 /// ```
 ///
 /// - **Speed.** Each write appends to a log file whose space is reserved, and needs one sync.
-/// - **Padding.** From cluster version 7 on, each write is padded to a multiple of FileSystem::block_bytes, mostly
-///   4 KiB. So no later write shares a block with it, and a power failure cannot damage it.
+/// - **Padding.** Each write is padded to a multiple of FileSystem::block_bytes, mostly 4 KiB. So no later write
+///   shares a block with it, and a power failure cannot damage it.
 /// - **Crashes.** If a crash interrupted the last write, `open` removes the incomplete write, and the node logs a
 ///   warning. If anything else is damaged, `open` returns `errc::corrupt_data`, and Storage::error_detail names the
 ///   file and the position. The node then repairs the storage from its peers (see Storage::salvage).

@@ -21,9 +21,9 @@
 
 namespace libraft::readable::storage {
 
-/// The format of the state, the log and the snapshot in a cluster of the base version. Later, raft_state.json and
-/// snapshot.json have the number of the cluster version, so that an older release refuses the folder.
-inline constexpr std::uint64_t kFormatVersion = kBaseClusterVersion;
+/// The format of the state, the log and the snapshot before a configuration has set a cluster version. Later,
+/// raft_state.json and snapshot.json have that number, so that an older release refuses the folder.
+inline constexpr std::uint64_t kFormatVersion = 2;
 /// The format that a start migrates. See migration.hpp.
 inline constexpr std::uint64_t kFormat1 = 1;
 

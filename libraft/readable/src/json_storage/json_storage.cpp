@@ -61,8 +61,7 @@ std::error_code JsonStorage::check(const WriteBatch& batch, LogIndex snapshot) {
 std::error_code JsonStorage::write(const WriteBatch& batch) {
   if (const auto error = usable()) return error;
   if (const auto error = check(batch, snapshot_index())) return error;
-  const auto guard = ending_on_throw();
-  return apply(batch);
+  return run_write([&] { return apply(batch); });
 }
 
 std::error_code JsonStorage::apply(const WriteBatch& batch) {
@@ -155,15 +154,13 @@ std::error_code JsonStorage::write_state(const StateRecord& state) {
 std::error_code JsonStorage::write_memo(std::string_view memo) {
   if (const auto error = usable()) return error;
   if (const auto error = check_folder()) return error;
-  const auto guard = ending_on_throw();
-  if (const auto error = superblock_->record_memo(memo)) return failed_write(error, kSuperblockNames[0]);
-  return check_folder();
+  const auto error = run_write([&] { return superblock_->record_memo(memo); });
+  return error ? failed_write(error, kSuperblockNames[0]) : check_folder();
 }
 
 std::error_code JsonStorage::tend() {
   if (const auto error = usable()) return error == errc::not_formatted ? std::error_code{} : error;
-  const auto guard = ending_on_throw();
-  return superblock_->was_idle() ? record_superblock() : check_folder();
+  return run_write([this] { return superblock_->was_idle() ? record_superblock() : check_folder(); });
 }
 
 std::error_code JsonStorage::record_superblock() {
@@ -201,15 +198,17 @@ std::error_code JsonStorage::publish(std::unique_ptr<SnapshotWriter> snapshot, c
     return fail(errc::snapshot_stale, kSnapshotName, "the newest snapshot covers the same entries");
   if (const auto error = check(with, reached)) return error;
   if (const auto error = check_folder()) return error;
+  return run_write([&] { return install(*draft, with); });
+}
 
-  const auto guard = ending_on_throw();
-  if (const auto error = draft->rename_into_place()) return failed_write(error, kSnapshotName);
+std::error_code JsonStorage::install(SnapshotDraft& draft, const WriteBatch& with) {
+  if (const auto error = draft.rename_into_place()) return failed_write(error, kSnapshotName);
   if (const auto error = files_->sync_directory(folder_)) {
     return fail_for_good(error == errc::no_space ? errc::io_error : error, kSnapshotName, "");
   }
   {
     const std::lock_guard lock(mutex_);
-    snapshot_ = std::make_shared<const Snapshot>(draft->take());
+    snapshot_ = std::make_shared<const Snapshot>(draft.take());
   }
   return apply(with);
 }
@@ -237,7 +236,7 @@ std::unique_ptr<Storage> json_storage(std::string folder, JsonOptions options) {
   // Does not own the caller's file system.
   auto files = options.files == nullptr ? posix_file_system()
                                         : std::shared_ptr<FileSystem>(std::shared_ptr<void>(), options.files);
-  auto names = options.names ? std::move(options.names) : std::make_shared<readable::NodeNames>();
+  auto names = options.names ? std::move(options.names) : std::make_shared<http::NodeNames>();
   return std::make_unique<readable::storage::JsonStorage>(std::move(folder), std::move(files), std::move(names));
 }
 

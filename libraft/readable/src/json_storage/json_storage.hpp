@@ -53,12 +53,14 @@ class JsonStorage final : public Storage {
   };
 
   [[nodiscard]] std::string path(std::string_view name) const { return folder_ + "/" + std::string(name); }
-  /// Makes an exception final. The state in memory may then differ from the files, and no superblock may record it.
-  [[nodiscard]] auto ending_on_throw() {
-    return libraft::base::OnThrow([this] {
-      libraft::base::with_retries(
-          [this] { (void)fail_for_good(errc::io_error, "", libraft::base::kInterruptedWrite); });
-    });
+  /// Returns the result of `write`. An exception is final: the state in memory may then differ from the files, and no
+  /// superblock may record it.
+  template <class Write>
+  std::error_code run_write(Write write) try {
+    return write();
+  } catch (...) {
+    (void)fail_for_good(errc::io_error, "", base::exception_text("an exception has ended a write: "));
+    throw;
   }
   std::error_code fail(std::error_code error, std::string_view file, std::string_view what);
   std::error_code fail_for_good(std::error_code error, std::string_view file, std::string_view what);
@@ -81,6 +83,7 @@ class JsonStorage final : public Storage {
   // Writing.
   std::error_code check(const WriteBatch& batch, LogIndex snapshot);
   std::error_code apply(const WriteBatch& batch);
+  std::error_code install(SnapshotDraft& draft, const WriteBatch& with);
   std::error_code change(const WriteBatch& batch);
   std::error_code append(const WriteBatch& batch);
   std::error_code compact(const WriteBatch& batch);

@@ -268,8 +268,7 @@ void JsonStorage::close() noexcept {
   if (drafts_) ++drafts_->newest;  // cancels the last snapshot writer
   try {
     if (!usable()) (void)record_superblock();
-  } catch (const std::exception&) {  // NOLINT(bugprone-empty-catch)
-    // Out of memory. As after an error, the older superblock stays valid.
+  } catch (...) {  // NOLINT(bugprone-empty-catch): the older superblock stays, as after a crash
   }
   superblock_.reset();
   log_.reset();

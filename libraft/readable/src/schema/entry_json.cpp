@@ -1,5 +1,6 @@
 #include "schema/entry_json.hpp"
 
+#include "codec/old_versions.hpp"
 #include "json/hex.hpp"
 
 #include <libraft/codec.hpp>
@@ -98,7 +99,7 @@ std::vector<MemberAttributes> read_attributes(json::Fields& from) {
 Versions read_versions(json::Fields& from) {
   const std::uint64_t cluster = from.u64("clusterVersion");
   const std::uint64_t state_machine = from.u64("stateMachineVersion");
-  if (cluster <= kBaseClusterVersion || cluster > kNewestClusterVersion) from.fail("clusterVersion", "is unknown");
+  if (cluster <= kUnsetClusterVersion || cluster > kNewestClusterVersion) from.fail("clusterVersion", "is unknown");
   if (state_machine > std::numeric_limits<std::uint32_t>::max()) from.fail("stateMachineVersion", "is too large");
   if (!from.ok()) return {};
   return {static_cast<std::uint32_t>(cluster), static_cast<std::uint32_t>(state_machine)};
@@ -115,7 +116,7 @@ void write_members(json::Writer& to, const Configuration& configuration, const N
     to.end_object();
   }
   to.member("founder", to_hex(configuration.founder.value));
-  if (configuration.versions.cluster == kBaseClusterVersion) return;
+  if (configuration.versions.cluster == kUnsetClusterVersion) return;
   to.member("clusterVersion", std::uint64_t{configuration.versions.cluster});
   to.member("stateMachineVersion", std::uint64_t{configuration.versions.state_machine});
   write_ids(to, "unmoved", configuration.addresses.unmoved);
@@ -139,9 +140,9 @@ Configuration read_members(json::Fields& from, NodeNames* names) {
   if (!from.has("clusterVersion")) return configuration;
   configuration.versions = read_versions(from);
   configuration.addresses = {read_ids(from, "unmoved"), read_ids(from, "moved")};
-  const bool can_have_joiners = configuration.goal && configuration.versions.cluster >= kJoinersClusterVersion;
+  const bool can_have_joiners = configuration.goal && configuration.versions.cluster >= codec::kAttributesVersion;
   if (can_have_joiners && from.has("joiners")) configuration.joiners = read_ids(from, "joiners");
-  if (configuration.versions.cluster >= kAttributesClusterVersion && from.has("attributes")) {
+  if (configuration.versions.cluster >= codec::kAttributesVersion && from.has("attributes")) {
     configuration.attributes = read_attributes(from);
   }
   return configuration;
@@ -150,9 +151,9 @@ Configuration read_members(json::Fields& from, NodeNames* names) {
 }  // namespace
 
 std::uint32_t version_of(const Entry& entry) {
-  if (entry.kind != EntryKind::configuration) return kBaseClusterVersion;
+  if (entry.kind != EntryKind::configuration) return kUnsetClusterVersion;
   const auto configuration = decode_configuration(entry.data);
-  return configuration ? configuration->versions.cluster : kBaseClusterVersion;
+  return configuration ? configuration->versions.cluster : kUnsetClusterVersion;
 }
 
 void write_content(json::Writer& to, const Entry& entry, const NodeNames& names) {

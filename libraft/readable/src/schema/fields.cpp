@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-namespace libraft::readable::json {
+namespace libraft::http::json {
 
 Fields::Fields(const Value& value, std::string& error, std::string path)
     : value_(&value), error_(&error), path_(std::move(path)) {
@@ -99,4 +99,4 @@ std::string Fields::bytes(std::string_view name) {
   return decoded ? std::move(*decoded) : std::string{};
 }
 
-}  // namespace libraft::readable::json
+}  // namespace libraft::http::json

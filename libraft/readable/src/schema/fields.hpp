@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-namespace libraft::readable::json {
+namespace libraft::http::json {
 
 /// Reads the members of an object with a known structure. The first mistake is stored in `error`, and all later calls
 /// return default values. So read all members first, and then check ok().
@@ -56,4 +56,4 @@ class Fields {
   std::string path_;
 };
 
-}  // namespace libraft::readable::json
+}  // namespace libraft::http::json

@@ -67,15 +67,15 @@ std::uint64_t Directory::page_bytes() const {
   return std::bit_ceil(std::clamp(files_->block_bytes(path_), kPageBytesMin, kPageBytesMax));
 }
 
-Outcome<std::vector<std::string>> Directory::list() const {
+Expected<std::vector<std::string>> Directory::list() const {
   auto names = files_->list(path_);
-  if (!names) return fault_in(path_, names.error());
+  if (!names) return failed_in(path_, names.error());
   return *std::move(names);
 }
 
-Outcome<std::vector<std::uint64_t>> Directory::segments() const {
+Expected<std::vector<std::uint64_t>> Directory::segments() const {
   const auto names = list();
-  if (!names) return names.fault();
+  LIBRAFT_TRY(names);
   std::vector<std::uint64_t> numbers;
   for (const std::string& name : *names) {
     std::uint64_t number = 0;
@@ -86,7 +86,7 @@ Outcome<std::vector<std::uint64_t>> Directory::segments() const {
   return numbers;
 }
 
-Outcome<std::vector<std::string>> Directory::temporary_files(std::string_view also) const {
+Expected<std::vector<std::string>> Directory::temporary_files(std::string_view also) const {
   auto names = list();
   if (!names) return names;
   std::erase_if(*names, [also](std::string_view name) {
@@ -104,49 +104,50 @@ Result<InputFile> Directory::open(std::string_view name, Access access) const {
   return InputFile{*std::move(file), *size, access};
 }
 
-Outcome<InputFile> Directory::open_segment(std::uint64_t number, Access access) const {
+Expected<InputFile> Directory::open_segment(std::uint64_t number, Access access) const {
   auto file = open(segment_name(number), access);
-  if (!file) return read_fault(segment_path(number), file.error());
+  if (!file) return failed_read(segment_path(number), file.error());
   return *std::move(file);
 }
 
-Fault Directory::remove(const std::vector<std::string>& names) const {
+Expected<> Directory::remove(const std::vector<std::string>& names) const {
   for (const std::string& name : names) {
-    if (Fault fault = fault_in(path(name), files_->remove(path(name)))) return fault;
+    LIBRAFT_TRY(with_path(path(name), files_->remove(path(name))));
   }
   return {};
 }
 
-Fault Directory::at(const Place& place, const Fault& fault) const {
-  if (!fault) return {};
-  return {fault.error, fmt::format("{}: byte {}: {}", segment_path(place.segment), place.offset, fault.detail)};
+std::unexpected<Failure> Directory::at(const Place& place, const Failure& failure) const {
+  return failed(failure.error,
+                fmt::format("{}: byte {}: {}", segment_path(place.segment), place.offset, failure.reason));
 }
 
-Fault Directory::unreadable(const Place& place, std::error_code error) const {
+std::unexpected<Failure> Directory::unreadable(const Place& place, std::error_code error) const {
   return at(place, {as_damage(error), error == errc::corrupt_data ? "the record is damaged" : error.message()});
 }
 
 // --- DirectoryLock -------------------------------------------------------------------------------------------------
 
-Fault DirectoryLock::take(std::string_view if_locked) {
+Expected<> DirectoryLock::take(std::string_view if_locked) {
   const std::string path = directory_.path("lock");
   auto lock = directory_.files().lock(path);
-  if (lock.error() == errc::locked) return {errc::locked, fmt::format("{}: {}", path, if_locked)};
-  if (!lock) return fault_in(path, lock.error());
+  if (lock.error() == errc::locked) return failed(errc::locked, fmt::format("{}: {}", path, if_locked));
+  if (!lock) return failed_in(path, lock.error());
   lock_ = *std::move(lock);
   return {};
 }
 
-Fault DirectoryLock::check() const {
+Expected<> DirectoryLock::check() const {
   if (!lock_->is_lost()) return {};
-  return {errc::io_error, directory_.path() +
-                              ": the folder or its file 'lock' was deleted, moved or unmounted while the log was open. "
-                              "Nothing can be stored any more"};
+  return failed(errc::io_error,
+                directory_.path() +
+                    ": the folder or its file 'lock' was deleted, moved or unmounted while the log was open. "
+                    "Nothing can be stored any more");
 }
 
-Fault DirectoryLock::explain(Fault fault) const {
-  if (Fault lost = fault ? check() : Fault{}) return lost;
-  return fault;
+Expected<> DirectoryLock::explain(Expected<> result) const {
+  if (!result.has_value()) LIBRAFT_TRY(check());
+  return result;
 }
 
 }  // namespace libraft::storage

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/segment/fault.hpp"
+#include "storage/failures.hpp"
 #include "storage/segment/record.hpp"
 
 namespace libraft::storage {
@@ -54,26 +54,26 @@ class LIBRAFT_EXPORT Directory {
   /// Returns the size to which aligned writes are padded on this volume. The directory must exist.
   [[nodiscard]] std::uint64_t page_bytes() const;
 
-  [[nodiscard]] Outcome<std::vector<std::string>> list() const;
+  [[nodiscard]] Expected<std::vector<std::string>> list() const;
   /// Returns the numbers of all segments, ascending.
-  [[nodiscard]] Outcome<std::vector<std::uint64_t>> segments() const;
+  [[nodiscard]] Expected<std::vector<std::uint64_t>> segments() const;
   /// Returns the names of the temporary files of segments, of the superblock, and with the prefix `also`.
-  [[nodiscard]] Outcome<std::vector<std::string>> temporary_files(std::string_view also = kSuperblockPrefix) const;
+  [[nodiscard]] Expected<std::vector<std::string>> temporary_files(std::string_view also = kSuperblockPrefix) const;
 
   [[nodiscard]] Result<InputFile> open(std::string_view name, Access access = Access::cached) const;
   /// Returns errc::corrupt_data if the file is missing.
-  [[nodiscard]] Outcome<InputFile> open_segment(std::uint64_t number, Access access = Access::cached) const;
+  [[nodiscard]] Expected<InputFile> open_segment(std::uint64_t number, Access access = Access::cached) const;
   /// Ends with the first error.
-  [[nodiscard]] Fault remove(const std::vector<std::string>& names) const;
+  [[nodiscard]] Expected<> remove(const std::vector<std::string>& names) const;
   /// Removes a file whose loss or return costs only space.
   void discard(std::string_view name) const { static_cast<void>(files_->remove(path(name))); }
   /// The names may be durable or not after an error, so the error is never errc::no_space.
   [[nodiscard]] std::error_code sync() const { return final_error(files_->sync_directory(path_)); }
 
-  /// Puts the file and the position before the sentence of `fault`.
-  [[nodiscard]] Fault at(const Place& place, const Fault& fault) const;
+  /// Puts the file and the position before the reason.
+  [[nodiscard]] std::unexpected<Failure> at(const Place& place, const Failure& failure) const;
   /// Explains an error of SegmentReader::next.
-  [[nodiscard]] Fault unreadable(const Place& place, std::error_code error) const;
+  [[nodiscard]] std::unexpected<Failure> unreadable(const Place& place, std::error_code error) const;
 
  private:
   std::shared_ptr<FileSystem> files_;
@@ -86,13 +86,13 @@ class DirectoryLock {
   explicit DirectoryLock(const Directory& directory) : directory_(directory) {}
 
   /// `if_locked` is the sentence for a directory that is in use.
-  [[nodiscard]] Fault take(std::string_view if_locked);
+  [[nodiscard]] Expected<> take(std::string_view if_locked);
   void release() { lock_.reset(); }
   [[nodiscard]] bool is_taken() const { return lock_ != nullptr; }
   /// Returns an error if the directory was deleted, moved or unmounted.
-  [[nodiscard]] Fault check() const;
-  /// Returns the error of check() instead of `fault`, if there are both, because it is the cause.
-  [[nodiscard]] Fault explain(Fault fault) const;
+  [[nodiscard]] Expected<> check() const;
+  /// Returns the error of check() instead of that of `result`, if there are both, because it is the cause.
+  [[nodiscard]] Expected<> explain(Expected<> result) const;
 
  private:
   const Directory& directory_;

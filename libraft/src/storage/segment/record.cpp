@@ -102,10 +102,10 @@ bool is_end_marker(std::string_view bytes, const Place& place) {
          parse_record(bytes.substr(0, kHeaderBytes), place).has_value();
 }
 
-void fill_unused(std::string& buffer, const Place& place, std::uint64_t size, Layout layout) {
+void fill_unused(std::string& buffer, const Place& place, std::uint64_t size) {
   std::size_t at = buffer.size();
   buffer.resize(base::to_size(size), '\0');
-  for (; layout == Layout::aligned && at + kHeaderBytes <= size; at += kMarkerDistanceBytes) {
+  for (; at + kHeaderBytes <= size; at += kMarkerDistanceBytes) {
     const std::string_view marker(buffer.data() + at, kHeaderBytes);
     const Place here{place.segment, place.offset + at};
     const std::uint64_t fields = field(kTypeAt, static_cast<std::uint8_t>(kEndMarker));
@@ -115,10 +115,9 @@ void fill_unused(std::string& buffer, const Place& place, std::uint64_t size, La
   }
 }
 
-std::optional<std::string_view> WriteEncoder::finish(Layout layout, std::uint64_t page_bytes) {
-  if (layout == Layout::packed) return std::nullopt;
+std::string_view WriteEncoder::finish(std::uint64_t page_bytes) {
   static constexpr std::array<char, kPageBytesMax> kZeros{};
-  const std::uint64_t bytes = padded_end(end().offset, layout, page_bytes) - end().offset - kHeaderBytes;
+  const std::uint64_t bytes = padded_end(end().offset, page_bytes) - end().offset - kHeaderBytes;
   const std::string_view data(kZeros.data(), base::to_size(bytes));
   add(kPaddingRecord, {}, data);
   return data;

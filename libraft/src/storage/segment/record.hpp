@@ -13,8 +13,8 @@
 
 namespace libraft::storage {
 
-/// The version of the log files and of the snapshot file. The configurations in them have versions of their
-/// own.
+/// The version of the snapshot file, and of a log file with Layout::packed. The configurations in them have versions of
+/// their own.
 inline constexpr std::uint64_t kFormatVersion = 2;
 /// The version of a log file with Layout::aligned. Version 7 is that of the shared log.
 inline constexpr std::uint64_t kAlignedFormatVersion = 8;
@@ -24,7 +24,7 @@ inline constexpr std::uint64_t kAlignedFormatVersion = 8;
 /// An entry has the number of its EntryKind.
 using RecordType = WalRecord::Kind;
 
-/// How the writes of a segment follow each other.
+/// How the writes of a segment follow each other. Only older releases wrote packed segments.
 enum class Layout {
   packed,   ///< each begins where the one before it ends, and zeros follow the last one
   aligned,  ///< each ends with a padding record at the end of a page, and an end marker follows the last one
@@ -53,8 +53,8 @@ constexpr std::uint64_t record_bytes(std::uint64_t data_bytes) {
 }
 
 /// Returns where a write ends whose other records end at `end`.
-constexpr std::uint64_t padded_end(std::uint64_t end, Layout layout, std::uint64_t page_bytes) {
-  return layout == Layout::packed ? end : (end + kHeaderBytes + page_bytes - 1) / page_bytes * page_bytes;
+constexpr std::uint64_t padded_end(std::uint64_t end, std::uint64_t page_bytes) {
+  return (end + kHeaderBytes + page_bytes - 1) / page_bytes * page_bytes;
 }
 
 /// A place in the log.
@@ -89,12 +89,9 @@ struct Record {
 
 /// Returns true if `bytes` begin with the end marker for `place`.
 [[nodiscard]] bool is_end_marker(std::string_view bytes, const Place& place);
-/// Extends `buffer`, which will be written at `place`, to `size` bytes with what follows the last write of a segment.
-void fill_unused(std::string& buffer, const Place& place, std::uint64_t size, Layout layout);
-/// The least that follows the last write of a segment. A part of a page would make the system read the rest first.
-constexpr std::uint64_t unused_bytes_min(Layout layout, std::uint64_t page_bytes) {
-  return layout == Layout::packed ? kHeaderBytes : page_bytes;
-}
+/// Extends `buffer`, which will be written at `place`, to `size` bytes with end markers. A whole page of them follows
+/// each write, because a part of a page would make the system read the rest first.
+void fill_unused(std::string& buffer, const Place& place, std::uint64_t size);
 
 /// Encodes the records of one write.
 class WriteEncoder {
@@ -108,8 +105,8 @@ class WriteEncoder {
   void add(RecordType type, const LogId& id, std::string_view data);
   /// Adds the first record of a segment.
   void add_head(std::string_view data) { add(RecordType::segment, {LogIndex{place_.segment}, {}}, data); }
-  /// Ends the write. Returns the data of its padding record, if the layout has one.
-  std::optional<std::string_view> finish(Layout layout, std::uint64_t page_bytes);
+  /// Ends the write. Returns the data of its padding record.
+  std::string_view finish(std::uint64_t page_bytes);
 
   [[nodiscard]] Place end() const { return {place_.segment, place_.offset + bytes_.size()}; }
   // Of the last record.

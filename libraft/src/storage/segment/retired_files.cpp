@@ -42,7 +42,7 @@ void RetiredFiles::add_snapshot(std::unique_ptr<File> file, bool is_private) {
   if (is_attended_) unnamed_.push_back({std::move(file), is_private});
 }
 
-Outcome<bool> RetiredFiles::reclaim() {
+Expected<bool> RetiredFiles::reclaim() {
   {
     const std::lock_guard lock(mutex_);
     is_attended_ = true;
@@ -74,7 +74,7 @@ bool RetiredFiles::shrink_unnamed() {
   return true;
 }
 
-Outcome<bool> RetiredFiles::unname_segment() {
+Expected<bool> RetiredFiles::unname_segment() {
   std::unique_lock lock(mutex_);
   if (segments_.size() <= kSparesMax) return false;
   const std::string path = std::move(segments_.back());
@@ -85,7 +85,7 @@ Outcome<bool> RetiredFiles::unname_segment() {
   const auto size = (*file)->size();
   if (!size || *size <= kShrinkBytes) return true;
   // A crash could give the file its old name back, unless the directory is synced. So its content must stay until then.
-  if (Fault fault = fault_in(directory_.path(), directory_.sync())) return fault;
+  LIBRAFT_TRY(with_path(directory_.path(), directory_.sync()));
   lock.lock();
   unnamed_.push_back({*std::move(file), true});
   return true;

@@ -11,7 +11,6 @@
 #include <string>
 #include <vector>
 
-#include "base/memory/retry.hpp"
 #include "storage/segment/directory.hpp"
 
 namespace libraft::storage {
@@ -36,7 +35,7 @@ class RetiredFiles {
 
   /// Frees a little space. Returns false if there was nothing to free, and an error if the directory could not be
   /// synced.
-  [[nodiscard]] Outcome<bool> reclaim();
+  [[nodiscard]] Expected<bool> reclaim();
   /// Frees at once the replaced snapshots, so that the volume needs no room for a third one.
   void close_unnamed();
   /// Frees at once everything except the spare segments.
@@ -52,14 +51,14 @@ class RetiredFiles {
   };
 
   [[nodiscard]] bool shrink_unnamed();
-  [[nodiscard]] Outcome<bool> unname_segment();
+  [[nodiscard]] Expected<bool> unname_segment();
 
   const Directory directory_;
 
   std::mutex mutex_;  // guards the members below; never held during input or output
   bool is_attended_ = false;
   std::vector<std::string> segments_;
-  base::Retrying<std::deque, Unnamed> unnamed_;
+  std::deque<Unnamed> unnamed_;
 };
 
 }  // namespace libraft::storage

@@ -46,18 +46,18 @@ std::error_code copy_part(const Directory& directory, const FilePart& part, cons
 
 // --- Damaged files -------------------------------------------------------------------------------------------------
 
-Fault visit_intact_records(const Directory& directory, std::uint64_t segment, const IntactVisitor& visit) {
+Expected<> visit_intact_records(const Directory& directory, std::uint64_t segment, const IntactVisitor& visit) {
   auto file = directory.open_segment(segment, Access::damaged);
-  if (!file) return unless_damage(file.fault());
+  if (!file) return unless_damage(file);
   for (SegmentReader reader(*file, {segment, 0});;) {
     const Place place = reader.place();
     const auto record = reader.next();
     if (record) {
-      if (Fault fault = visit(place, *record)) return directory.at(place, fault);
+      if (const auto seen = visit(place, *record); !seen.has_value()) return directory.at(place, seen.error());
       continue;
     }
     const auto has_more = record.error() == errc::corrupt_data ? reader.skip_damage() : record.error();
-    if (!has_more || !*has_more) return fault_in(directory.segment_path(segment), has_more.error());
+    if (!has_more || !*has_more) return with_path(directory.segment_path(segment), has_more.error());
   }
 }
 
@@ -66,10 +66,10 @@ bool shows_alignment(const Record& record) {
          (record.type == RecordType::segment && layout_in_head(record.data) == Layout::aligned);
 }
 
-Outcome<bool> ends_cleanly(const Directory& directory, const Place& end, Layout layout) {
+Expected<bool> ends_cleanly(const Directory& directory, const Place& end, Layout layout) {
   auto file = directory.open(segment_name(end.segment), Access::damaged);
   const auto is_clean = file ? is_clean_end(*file, end, layout) : file.error();
-  if (!is_clean) return fault_in(directory.segment_path(end.segment), is_clean.error());
+  if (!is_clean) return failed_in(directory.segment_path(end.segment), is_clean.error());
   return *is_clean;
 }
 
@@ -95,7 +95,7 @@ void keep_aside(const Directory& directory, const std::vector<DamagedFile>& dama
     total += bytes;
   }
   for (auto copy = kept.begin(); copy != kept.end() && total > bytes_max; total -= copy++->bytes) {
-    if (directory.remove({copy->name})) return;
+    if (!directory.remove({copy->name}).has_value()) return;
   }
   for (const FilePart& part : parts) {
     const std::string name = fmt::format("{}{}.{}.{}", kDamagedPrefix, part.repair, part.name, part.offset);
@@ -111,13 +111,13 @@ Result<std::vector<Entry>> SegmentSalvage::read(LogIndex first, LogIndex last, s
   if (const IndexRange* const hole = hole_from(first)) last = std::min(last, previous(hole->first));
   if (last < first) return explain_(refuse(errc::corrupt_data, fmt::format("entry {} is unreadable", first.value)));
   auto entries = read_intact(first, last, bytes_max);
-  if (!entries) return explain_(entries.fault());
+  if (!entries) return explain_(std::unexpected(entries.error()));
   return *std::move(entries);
 }
 
 Result<std::shared_ptr<SnapshotReader>> SegmentSalvage::snapshot() {
   const auto newest = snapshots_.newest();
-  if (!newest) return explain_(newest.fault());
+  if (!newest) return explain_(std::unexpected(newest.error()));
   return *newest;
 }
 
@@ -130,12 +130,12 @@ std::error_code SegmentSalvage::rebuild(Rebuild contents) {
   return explain_(check_and_replace(contents));
 }
 
-Fault SegmentSalvage::check_and_replace(const Rebuild& contents) {
+Expected<> SegmentSalvage::check_and_replace(const Rebuild& contents) {
   if (std::exchange(is_used_up_, true)) return refuse(errc::invalid_argument, "a repair was already tried");
   std::optional<SnapshotMeta> newest = damage_.state.snapshot;
   if (contents.snapshot) {
     auto meta = snapshots_.finished(contents.snapshot.get());
-    if (!meta) return refuse(meta.error(), meta.fault().detail);
+    if (!meta) return refuse(error_of(meta), reason_of(meta));
     is_older_ = newest && meta->last.index < newest->last.index;
     newest = *std::move(meta);
   }
@@ -145,12 +145,12 @@ Fault SegmentSalvage::check_and_replace(const Rebuild& contents) {
 
 /// The new log needs the new snapshot, so that comes first. But if it is older than an intact one, the old log needs
 /// the old snapshot, which serves the new log too. Then the log comes first.
-Fault SegmentSalvage::install(const Rebuild& contents, const std::function<Fault()>& commit) {
+Expected<> SegmentSalvage::install(const Rebuild& contents, const std::function<Expected<>()>& commit) {
   const auto install_snapshot = [&] {
     if (contents.snapshot) return snapshots_.publish(*contents.snapshot);
-    return damage_.state.snapshot ? Fault{} : snapshots_.remove_damaged();
+    return damage_.state.snapshot ? Expected<>{} : snapshots_.remove_damaged();
   };
-  if (Fault fault = is_older_ ? commit() : install_snapshot()) return fault;
+  LIBRAFT_TRY(is_older_ ? commit() : install_snapshot());
   return is_older_ ? install_snapshot() : commit();
 }
 
@@ -160,8 +160,8 @@ const IndexRange* SegmentSalvage::hole_from(LogIndex index) const {
   return hole == damage_.unreadable.end() ? nullptr : &*hole;
 }
 
-Fault SegmentSalvage::refuse(std::error_code error, std::string_view what) const {
-  return {error, fmt::format("{}: {}", subject_, what)};
+std::unexpected<Failure> SegmentSalvage::refuse(std::error_code error, std::string_view what) const {
+  return failed(error, fmt::format("{}: {}", subject_, what));
 }
 
 }  // namespace libraft::storage

@@ -40,26 +40,26 @@ class Scan {
       : directory_(directory), superblock_(superblock), scanned_(result) {}
 
   /// Reads from `from` to the end of the segment `last`. Within a segment, `result` must describe the log up to `from`.
-  [[nodiscard]] Fault scan_segments(Place from, std::uint64_t last);
+  [[nodiscard]] Expected<> scan_segments(Place from, std::uint64_t last);
 
   /// Interprets the next record. The scan adds the file and the position to the sentence of an error.
-  [[nodiscard]] virtual Fault apply(const Place& place, const Record& record) = 0;
+  [[nodiscard]] virtual Expected<> apply(const Place& place, const Record& record) = 0;
   /// May take a segment that is not the last one from elsewhere, after its first record. Returns true if it has.
-  [[nodiscard]] virtual Outcome<bool> skip(InputFile& /*segment*/, std::uint64_t /*end_checksum*/) { return false; }
+  [[nodiscard]] virtual Expected<bool> skip(InputFile& /*segment*/, std::uint64_t /*end_checksum*/) { return false; }
 
   const Directory& directory_;
   const Superblock* const superblock_;
 
  private:
-  [[nodiscard]] Outcome<std::uint64_t> checksum_before(std::uint64_t segment) const;
-  [[nodiscard]] Fault scan_full_segment(InputFile& file);
-  [[nodiscard]] Fault scan_last_segment(InputFile& file, const Place& from);
-  [[nodiscard]] Fault take(const Place& place, const Result<Record>& record);
+  [[nodiscard]] Expected<std::uint64_t> checksum_before(std::uint64_t segment) const;
+  [[nodiscard]] Expected<> scan_full_segment(InputFile& file);
+  [[nodiscard]] Expected<> scan_last_segment(InputFile& file, const Place& from);
+  [[nodiscard]] Expected<> take(const Place& place, const Result<Record>& record);
 
   ScannedLog& scanned_;
 };
 
 /// Refuses an intact record whose type this release does not know.
-[[nodiscard]] Fault unknown_type(const Record& record);
+[[nodiscard]] std::unexpected<Failure> unknown_type(const Record& record);
 
 }  // namespace libraft::storage

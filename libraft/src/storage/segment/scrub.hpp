@@ -17,7 +17,7 @@ struct ScrubBudget {
   explicit ScrubBudget(std::uint64_t bytes) : limit(std::max<std::uint64_t>(bytes, 1)) {}
   [[nodiscard]] std::uint64_t left() const { return limit - std::min(used, limit); }
   /// Calls SnapshotFile::verify, and counts the bytes.
-  [[nodiscard]] Fault verify(SnapshotFile& file, std::uint64_t bytes) {
+  [[nodiscard]] Expected<> verify(SnapshotFile& file, std::uint64_t bytes) {
     used += std::min(bytes, file.meta.size - file.verified);
     return file.verify(bytes);
   }
@@ -39,13 +39,13 @@ class SegmentScrub {
   explicit SegmentScrub(Chain chain) : chain_(chain) {}
 
   /// Returns true if the pass is complete. After an error, the next step continues with the next segment.
-  [[nodiscard]] Outcome<bool> step(const Directory& directory, const Ends& ends, ScrubBudget& budget);
+  [[nodiscard]] Expected<bool> step(const Directory& directory, const Ends& ends, ScrubBudget& budget);
   /// The segment of the last error.
   [[nodiscard]] std::uint64_t failed_segment() const { return next_.segment - 1; }
   void restart() { *this = SegmentScrub(chain_); }
 
  private:
-  [[nodiscard]] Fault verify(const Directory& directory, std::uint64_t end, ScrubBudget& budget);
+  [[nodiscard]] Expected<> verify(const Directory& directory, std::uint64_t end, ScrubBudget& budget);
 
   Chain chain_;
   Place next_;                             // the next record
@@ -54,7 +54,7 @@ class SegmentScrub {
 };
 
 /// Opens a snapshot for SnapshotFile::verify. The log has accepted it before, so any refusal is damage.
-[[nodiscard]] Outcome<SnapshotFile> open_to_scrub(const Directory& directory, std::string_view name,
-                                                  const Identity& identity);
+[[nodiscard]] Expected<SnapshotFile> open_to_scrub(const Directory& directory, std::string_view name,
+                                                   const Identity& identity);
 
 }  // namespace libraft::storage

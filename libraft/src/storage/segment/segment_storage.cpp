@@ -2,7 +2,7 @@
 
 namespace libraft::storage {
 
-Result<std::optional<RecoveredState>> SegmentStorage::opened(Outcome<std::optional<RecoveredState>> found) {
+Result<std::optional<RecoveredState>> SegmentStorage::opened(Expected<std::optional<RecoveredState>> found) {
   covered_.reset();
   if (!found) close();
   if (found && *found && (*found)->snapshot) covered_ = (*found)->snapshot->last.index;
@@ -24,15 +24,17 @@ Result<std::unique_ptr<SnapshotWriter>> SegmentStorage::receive_snapshot(const S
 std::error_code SegmentStorage::publish(std::unique_ptr<SnapshotWriter> snapshot, const WriteBatch& batch) {
   if (const auto error = usable()) return error;
   const auto meta = snapshots().finished(snapshot.get());
-  if (!meta) return fail(meta.fault());
+  if (!meta) return fail(meta.error());
   if (covered_ >= meta->last.index) return fail({errc::snapshot_stale, "the newest snapshot already covers as much"});
   const std::string_view rule = rule_broken_by(batch, meta->last.index);
-  if (!rule.empty()) return end_write({errc::invalid_argument, std::string(rule)});
-  const auto guard = ending_on_throw();
-  if (const auto error = end_write(snapshots().publish(*snapshot))) return error;
-  covered_ = meta->last.index;
-  on_published(*meta);
-  return write(batch);
+  if (!rule.empty()) return end_write(failed(errc::invalid_argument, std::string(rule)));
+  const auto error = run_write([&]() -> Expected<> {
+    LIBRAFT_TRY(snapshots().publish(*snapshot));
+    covered_ = meta->last.index;
+    on_published(*meta);
+    return {};
+  });
+  return error ? error : write(batch);
 }
 
 Result<std::shared_ptr<SnapshotReader>> SegmentStorage::newest_snapshot() {
@@ -43,23 +45,23 @@ Result<std::shared_ptr<SnapshotReader>> SegmentStorage::newest_snapshot() {
 // --- Errors --------------------------------------------------------------------------------------------------------
 
 std::error_code SegmentStorage::usable() {
-  if (Fault fault = obstacle()) return fail(std::move(fault));
+  if (const auto error = report(obstacle())) return error;
   const std::lock_guard lock(mutex_);
   return final_error_;
 }
 
-std::error_code SegmentStorage::fail(Fault fault) {
+std::error_code SegmentStorage::fail(Failure failure) {
   const std::lock_guard lock(mutex_);
-  if (!final_error_ && !fault.detail.empty()) detail_ = std::move(fault.detail);
-  return fault.error;
+  if (!final_error_ && !failure.reason.empty()) detail_ = std::move(failure.reason);
+  return failure.error;
 }
 
-std::error_code SegmentStorage::end_write(Fault result) {
-  if (!result) return {};
+std::error_code SegmentStorage::end_write(Expected<> result) {
+  if (result.has_value()) return {};
   const std::lock_guard lock(mutex_);
-  detail_ = std::move(result.detail);
-  if (result.error != errc::no_space) final_error_ = result.error;
-  return result.error;
+  detail_ = std::move(result.error().reason);
+  if (error_of(result) != errc::no_space) final_error_ = error_of(result);
+  return error_of(result);
 }
 
 void SegmentStorage::clear_errors() {

@@ -29,31 +29,37 @@ class SegmentStorage : public Storage {
  protected:
   [[nodiscard]] virtual Snapshots& snapshots() = 0;
   /// Returns why the log cannot be used now.
-  [[nodiscard]] virtual Fault obstacle() const = 0;
+  [[nodiscard]] virtual Expected<> obstacle() const = 0;
   /// Applies storage::broken_rule() to the log.
   [[nodiscard]] virtual std::string_view rule_broken_by(const WriteBatch& batch, LogIndex snapshot) const = 0;
-  virtual void on_published(const SnapshotMeta& meta) = 0;
+  virtual void on_published(const SnapshotMeta& /*meta*/) {}
 
   /// Ends an opening. After an error, the storage is closed.
-  [[nodiscard]] Result<std::optional<RecoveredState>> opened(Outcome<std::optional<RecoveredState>> found);
+  [[nodiscard]] Result<std::optional<RecoveredState>> opened(Expected<std::optional<RecoveredState>> found);
   /// The last entry of the newest snapshot. Only for the call that writes.
   [[nodiscard]] LogIndex covered() const { return covered_.value_or(LogIndex{}); }
 
   [[nodiscard]] std::error_code usable();
-  // Each keeps the sentence for error_detail(), and returns the rest.
-  std::error_code fail(Fault fault);
-  /// Any error but errc::no_space is final.
-  std::error_code end_write(Fault result);
-  /// Makes an exception final too. The state in memory may then differ from the files, and no superblock may record it.
-  [[nodiscard]] auto ending_on_throw() {
-    return base::OnThrow([this] {
-      base::with_retries([this] { static_cast<void>(end_write({errc::io_error, base::kInterruptedWrite})); });
-    });
+  // Each keeps the reason for error_detail(), and returns the rest.
+  std::error_code fail(Failure failure);
+  std::error_code report(Expected<> result) {
+    return result.has_value() ? std::error_code{} : fail(std::move(result).error());
   }
   template <class T>
-  Result<T> report(Outcome<T> outcome) {
-    if (!outcome) return fail(outcome.fault());
-    return *std::move(outcome);
+  Result<T> report(Expected<T> result) {
+    if (!result) return fail(std::move(result).error());
+    return *std::move(result);
+  }
+  /// Any error but errc::no_space is final.
+  std::error_code end_write(Expected<> result);
+  /// Passes the result of `write` to end_write(). An exception is final too: the state in memory may then differ from
+  /// the files, and no superblock may record it.
+  template <class Write>
+  std::error_code run_write(Write write) try {
+    return end_write(write());
+  } catch (...) {
+    end_write(failed(errc::io_error, base::exception_text("an exception has ended a write: ")));
+    throw;
   }
   void clear_errors();
 

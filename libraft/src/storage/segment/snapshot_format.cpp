@@ -16,26 +16,26 @@ namespace {
 constexpr std::size_t kTrailerNumbersBytes = 40;
 constexpr std::size_t kDescriptionBytesMax = 16u << 20;
 
-Outcome<SnapshotMeta> read_trailer(InputFile& file, const Identity& identity) {
-  const Fault damaged{errc::corrupt_data, "the description at the end is damaged"};
+Expected<SnapshotMeta> read_trailer(InputFile& file, const Identity& identity) {
+  const auto damaged = failed(errc::corrupt_data, "the description at the end is damaged");
   if (file.size < kTrailerNumbersBytes) return damaged;
   const std::uint64_t numbers_at = file.size - kTrailerNumbersBytes;
   std::string numbers(kTrailerNumbersBytes, '\0');
-  if (const auto got = file.read_at(numbers_at, numbers); !got) return Fault{got.error(), got.error().message()};
+  if (const auto got = file.read_at(numbers_at, numbers); !got) return failed(got.error(), got.error().message());
   const std::uint64_t bytes = base::get_number(numbers, 24);
   if (bytes > kDescriptionBytesMax || bytes > numbers_at) return damaged;
   std::string description(base::to_size(bytes), '\0');
   const std::uint64_t data_bytes = numbers_at - bytes;
-  if (const auto got = file.read_at(data_bytes, description); !got) return Fault{got.error(), got.error().message()};
+  if (const auto got = file.read_at(data_bytes, description); !got) return failed(got.error(), got.error().message());
   if (base::digest64(description + numbers.substr(0, 32)) != base::get_number(numbers, 32)) return damaged;
   if (const std::uint64_t version = base::get_number(numbers, 0); version != kFormatVersion) {
-    return Fault{errc::unsupported_version, explain_version(version)};
+    return failed(errc::unsupported_version, explain_version(version));
   }
   if (base::get_number(numbers, 8) != identity.cluster.value || base::get_number(numbers, 16) != identity.group.value) {
-    return Fault{errc::identity_mismatch, "the snapshot belongs to another cluster or group than the log"};
+    return failed(errc::identity_mismatch, "the snapshot belongs to another cluster or group than the log");
   }
   auto meta = decode_snapshot_meta(Bytes(std::move(description)));
-  if (!meta || meta->size != data_bytes) return decoding_fault(meta.error(), damaged.detail);
+  if (!meta || meta->size != data_bytes) return failed_decoding(meta.error(), damaged.error().reason);
   return *std::move(meta);
 }
 
@@ -49,24 +49,24 @@ std::string encode_trailer(const Identity& identity, const SnapshotMeta& meta) {
   return out;
 }
 
-Outcome<SnapshotFile> open_snapshot(const Directory& directory, std::string_view name, const Identity& identity,
-                                    Access access) {
+Expected<SnapshotFile> open_snapshot(const Directory& directory, std::string_view name, const Identity& identity,
+                                     Access access) {
   auto input = directory.open(name, access);
-  if (!input) return read_fault(directory.path(name), input.error());
+  if (!input) return failed_read(directory.path(name), input.error());
   auto meta = read_trailer(*input, identity);
-  if (!meta) return Fault{as_damage(meta.error()), directory.path(name) + ": " + meta.fault().detail};
+  if (!meta) return failed(as_damage(error_of(meta)), directory.path(name) + ": " + reason_of(meta));
   return SnapshotFile{directory.path(name), *std::move(input), *std::move(meta)};
 }
 
-Outcome<SnapshotFile> load_snapshot(const Directory& directory, std::string_view name, const Identity& identity,
-                                    Opening opening) {
+Expected<SnapshotFile> load_snapshot(const Directory& directory, std::string_view name, const Identity& identity,
+                                     Opening opening) {
   const Access access = opening == Opening::whole_on_device ? Access::device : Access::cached;
   auto file = open_snapshot(directory, name, identity, access);
-  if (Fault fault = file && opening != Opening::lazy ? file->verify(file->meta.size) : Fault{}) return fault;
+  if (file && opening != Opening::lazy) LIBRAFT_TRY(file->verify(file->meta.size));
   return file;
 }
 
-Fault SnapshotFile::verify(std::uint64_t bytes) {
+Expected<> SnapshotFile::verify(std::uint64_t bytes) {
   std::string block;
   std::error_code error;
   for (const std::uint64_t end = verified + std::min(bytes, meta.size - verified); verified < end && !error;) {
@@ -75,9 +75,9 @@ Fault SnapshotFile::verify(std::uint64_t bytes) {
     digest.update(block);
     verified += block.size();
   }
-  if (error && error != errc::corrupt_data) return read_fault(path, error);
+  if (error && error != errc::corrupt_data) return failed_read(path, error);
   if (!error && (verified < meta.size || digest.value() == meta.digest)) return {};
-  return {errc::corrupt_data, path + ": the data does not match its digest"};
+  return failed(errc::corrupt_data, path + ": the data does not match its digest");
 }
 
 Result<std::size_t> read_snapshot(InputFile& input, const SnapshotMeta& meta, std::uint64_t offset,

@@ -35,16 +35,16 @@ struct SnapshotFile {
   base::Digest digest = {};
 
   /// Reads at most `bytes` more of the data. At their end, compares them with their digest.
-  [[nodiscard]] Fault verify(std::uint64_t bytes);
+  [[nodiscard]] Expected<> verify(std::uint64_t bytes);
 };
 
 [[nodiscard]] std::string encode_trailer(const Identity& identity, const SnapshotMeta& meta);
 /// Reads the description. Refuses a snapshot of another cluster or group, and one of a newer release.
-[[nodiscard]] Outcome<SnapshotFile> open_snapshot(const Directory& directory, std::string_view name,
-                                                  const Identity& identity, Access access = Access::cached);
+[[nodiscard]] Expected<SnapshotFile> open_snapshot(const Directory& directory, std::string_view name,
+                                                   const Identity& identity, Access access = Access::cached);
 /// Also verifies the data, unless `opening` is lazy.
-[[nodiscard]] Outcome<SnapshotFile> load_snapshot(const Directory& directory, std::string_view name,
-                                                  const Identity& identity, Opening opening);
+[[nodiscard]] Expected<SnapshotFile> load_snapshot(const Directory& directory, std::string_view name,
+                                                   const Identity& identity, Opening opening);
 /// See SnapshotReader::read_at.
 [[nodiscard]] Result<std::size_t> read_snapshot(InputFile& input, const SnapshotMeta& meta, std::uint64_t offset,
                                                 std::span<char> into);

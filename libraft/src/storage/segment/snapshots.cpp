@@ -1,6 +1,5 @@
 #include "storage/segment/snapshots.hpp"
 
-#include "base/memory/retry.hpp"
 #include "base/to_size.hpp"
 
 #include <libraft/codec.hpp>
@@ -33,7 +32,7 @@ class Snapshots::Writer final : public SnapshotWriter {
   Writer(const Writer&) = delete;
   Writer& operator=(const Writer&) = delete;
   ~Writer() override {
-    if (file_ && !is_lasting_) base::with_retries([this] { directory_.discard(name_); });
+    if (file_ && !is_lasting_) directory_.discard(name_);
   }
 
   /// Opens the file of a snapshot from a leader, and computes the digest of what it has.
@@ -172,26 +171,26 @@ void Snapshots::remove_parts(LogIndex covered, std::string_view kept) {
   }
 }
 
-Outcome<SnapshotMeta> Snapshots::finished(const SnapshotWriter* writer) const {
+Expected<SnapshotMeta> Snapshots::finished(const SnapshotWriter* writer) const {
   const auto* const own = dynamic_cast<const Writer*>(writer);
   const std::lock_guard lock(writer_mutex_);
   if (own != nullptr && own->is_finished_ && own->is_cancelled_ == is_cancelled_) return own->meta_;
-  return Fault{errc::invalid_argument, "the snapshot is not finished, or a newer one was begun"};
+  return failed(errc::invalid_argument, "the snapshot is not finished, or a newer one was begun");
 }
 
-Outcome<SnapshotFile> Snapshots::install(SnapshotWriter& writer) {
+Expected<SnapshotFile> Snapshots::install(SnapshotWriter& writer) {
   auto& own = dynamic_cast<Writer&>(writer);
-  if (Fault fault = fault_in(path(), directory_.files().rename(directory_.path(own.name_), path()))) return fault;
+  LIBRAFT_TRY(with_path(path(), directory_.files().rename(directory_.path(own.name_), path())));
   InputFile input{std::move(own.file_)};
   SnapshotFile installed{path(), std::move(input), own.meta_};
-  if (Fault fault = fault_in(path(), directory_.sync())) return fault;
+  LIBRAFT_TRY(with_path(path(), directory_.sync()));
   remove_parts(own.meta_.last.index, own.name_);
   return installed;
 }
 
-Fault Snapshots::remove_damaged() {
-  if (Fault fault = directory_.remove({name()})) return fault;
-  return fault_in(path(), directory_.sync());
+Expected<> Snapshots::remove_damaged() {
+  LIBRAFT_TRY(directory_.remove({name()}));
+  return with_path(path(), directory_.sync());
 }
 
 }  // namespace libraft::storage

@@ -26,11 +26,11 @@ class Snapshots {
   virtual ~Snapshots() = default;
 
   /// Returns errc::no_snapshot if there is none.
-  [[nodiscard]] virtual Outcome<std::shared_ptr<SnapshotReader>> newest() = 0;
+  [[nodiscard]] virtual Expected<std::shared_ptr<SnapshotReader>> newest() = 0;
   /// Makes a finished() snapshot the newest one, durably.
-  [[nodiscard]] virtual Fault publish(SnapshotWriter& writer) = 0;
+  [[nodiscard]] virtual Expected<> publish(SnapshotWriter& writer) = 0;
   /// Removes the newest snapshot, which is damaged, durably.
-  [[nodiscard]] virtual Fault remove_damaged();
+  [[nodiscard]] virtual Expected<> remove_damaged();
   /// The name of the newest snapshot. The names of all other files begin with it.
   [[nodiscard]] virtual std::string name() const = 0;
   [[nodiscard]] std::string path() const { return directory_.path(name()); }
@@ -39,7 +39,7 @@ class Snapshots {
   /// Continues the snapshot `meta` of a leader, or begins it. Removes all other parts.
   [[nodiscard]] Result<std::unique_ptr<SnapshotWriter>> receive(const SnapshotMeta& meta);
   /// Returns errc::invalid_argument if the snapshot was given up or is not finished.
-  [[nodiscard]] Outcome<SnapshotMeta> finished(const SnapshotWriter* writer) const;
+  [[nodiscard]] Expected<SnapshotMeta> finished(const SnapshotWriter* writer) const;
   /// Removes the parts that cover no more than `covered`, except for the file `kept`.
   void remove_parts(LogIndex covered, std::string_view kept = {});
 
@@ -53,7 +53,7 @@ class Snapshots {
   virtual void note_part(const std::string& /*part*/) {}
 
   /// Gives the file of a finished() snapshot the name of the newest one, durably.
-  [[nodiscard]] Outcome<SnapshotFile> install(SnapshotWriter& writer);
+  [[nodiscard]] Expected<SnapshotFile> install(SnapshotWriter& writer);
   /// Gives up the snapshot that is being written.
   void cancel_writer();
 

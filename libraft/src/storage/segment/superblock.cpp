@@ -20,7 +20,7 @@ void put_superblock(FixedWriter& out, const std::optional<Superblock>& superbloc
   out.put(superblock.has_value());
   if (!superblock) return;
   out.put(superblock->begin.segment, superblock->begin.offset, superblock->end.segment, superblock->end.offset);
-  out.put(superblock->checksum, encode_head(superblock->head), superblock->term_runs.size());
+  out.put(superblock->checksum, encode_head(superblock->head, kFormatVersion), superblock->term_runs.size());
   for (const LogId& run : superblock->term_runs) out.put(run);
   out.put(superblock->configurations.size());
   for (const ConfigurationAt& each : superblock->configurations) out.put(each.at, encoded_configuration(each.value));
@@ -28,17 +28,19 @@ void put_superblock(FixedWriter& out, const std::optional<Superblock>& superbloc
 }
 
 std::optional<Superblock> take_superblock(FixedReader& in) {
-  const auto checked = [&in]<class Value>(Result<Value>&& decoded) {
+  const auto configuration = [&in] {
+    auto decoded = decode_configuration(Bytes(in.text()));
     if (!decoded) in.fail(decoded.error());
-    return decoded ? *std::move(decoded) : Value{};
+    return decoded ? *std::move(decoded) : Configuration{};
   };
-  const auto configuration = [&] { return checked(decode_configuration(Bytes(in.text()))); };
   if (in.number() == 0) return std::nullopt;
   Superblock superblock;
   superblock.begin = {in.number(), in.number()};
   superblock.end = {in.number(), in.number()};
   superblock.checksum = in.number();
-  superblock.head = checked(decode_head(in.text()));
+  const auto head = decode_head(in.text());
+  if (!head) in.fail(head.error().error);
+  superblock.head = head.value_or(SegmentHead{});
   LogIndex last = superblock.head.start.index;
   in.list([&] {
     const LogId run = superblock.term_runs.emplace_back(in.id());
@@ -52,20 +54,19 @@ std::optional<Superblock> take_superblock(FixedReader& in) {
 
 }  // namespace
 
-std::string encode_head(const SegmentHead& head, Layout layout) {
+std::string encode_head(const SegmentHead& head, std::uint64_t version) {
   const std::optional<NodeId>& vote = head.hard_state.vote;
-  std::string data = fixed_fields(layout == Layout::aligned ? kAlignedFormatVersion : kFormatVersion, head.identity,
-                                  head.hard_state.term.value, vote.has_value(), vote.value_or(NodeId{}).value,
-                                  head.start, head.last, head.configuration.at);
+  std::string data = fixed_fields(version, head.identity, head.hard_state.term.value, vote.has_value(),
+                                  vote.value_or(NodeId{}).value, head.start, head.last, head.configuration.at);
   encode(head.configuration.value, data);
   return data;
 }
 
-Outcome<SegmentHead> decode_head(std::string_view data) {
+Expected<SegmentHead> decode_head(std::string_view data) {
   FixedReader in(data);
   const std::uint64_t version = in.number();
   if (in.is_valid() && version != kFormatVersion && version != kAlignedFormatVersion) {
-    return Fault{errc::unsupported_version, explain_version(version)};
+    return failed(errc::unsupported_version, explain_version(version));
   }
   const Identity identity = in.identity();
   const Term term{in.number()};
@@ -73,7 +74,8 @@ Outcome<SegmentHead> decode_head(std::string_view data) {
   const NodeId vote{in.number()};
   SegmentHead head{identity, {term, has_vote ? std::optional(vote) : std::nullopt}, in.id(), in.id(), {in.id(), {}}};
   auto configuration = in.is_valid() ? decode_configuration(Bytes(in.rest())) : in.error();
-  if (!configuration) return decoding_fault(configuration.error(), "the state at the beginning of the file is invalid");
+  if (!configuration)
+    return failed_decoding(configuration.error(), "the state at the beginning of the file is invalid");
   head.configuration.value = *std::move(configuration);
   return head;
 }
@@ -102,7 +104,7 @@ Result<SuperblockFile> decode_superblock_file(std::string_view bytes) {
   FixedReader in(covered.substr(8));
   if (in.number() != kSuperblockVersion) return errc::unsupported_version;
   SuperblockFile file{in.number(), take_superblock(in), take_superblock(in)};
-  if (!in.is_valid()) return decoding_fault(in.error(), {}).error;
+  if (!in.is_valid()) return failed_decoding(in.error(), {}).error().error;
   if (file.current) file.current->appendix = in.rest();
   return file;
 }

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/segment/fault.hpp"
+#include "storage/failures.hpp"
 #include "storage/segment/record.hpp"
 
 namespace libraft::storage {
@@ -24,9 +24,10 @@ struct SegmentHead {
   ConfigurationAt configuration;
 };
 
-[[nodiscard]] std::string encode_head(const SegmentHead& head, Layout layout = Layout::packed);
+/// A superblock has the head with kFormatVersion.
+[[nodiscard]] std::string encode_head(const SegmentHead& head, std::uint64_t version = kAlignedFormatVersion);
 /// Returns errc::corrupt_data or errc::unsupported_version if `data` is not what encode_head() returned.
-[[nodiscard]] Outcome<SegmentHead> decode_head(std::string_view data);
+[[nodiscard]] Expected<SegmentHead> decode_head(std::string_view data);
 
 /// The facts of a storage that no record of the log contains.
 struct SideState {

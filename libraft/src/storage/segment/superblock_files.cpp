@@ -27,7 +27,7 @@ SuperblockFiles::SuperblockFiles(const Directory& directory) : directory_(direct
 
 // --- Reading -------------------------------------------------------------------------------------------------------
 
-Outcome<FoundSuperblock> SuperblockFiles::read() {
+Expected<FoundSuperblock> SuperblockFiles::read() {
   close();
   const std::lock_guard lock(mutex_);
   FoundSuperblock found;
@@ -50,15 +50,15 @@ Outcome<FoundSuperblock> SuperblockFiles::read() {
       missing += is_missing ? 1 : 0;
       add_text(found.problem, "; ", path + (is_missing ? ": the file is missing" : ": the file is damaged"));
     } else if (contents.error() == errc::unsupported_version) {
-      return Fault{contents.error(), path + ": a newer release of libraft wrote this file. Use that release again"};
+      return failed(contents.error(), path + ": a newer release of libraft wrote this file. Use that release again");
     } else {
-      return fault_in(path, contents.error());
+      return failed_in(path, contents.error());
     }
   }
   if (missing == copies_.size()) return FoundSuperblock{};  // a new directory, or one of an older release
   if (newest && newest->rebuilt) {
     const auto segments = directory_.segments();
-    if (!segments) return segments.fault();
+    LIBRAFT_TRY(segments);
     if (!segments->empty() && segments->back() >= newest->rebuilt->end.segment) newest->current = newest->rebuilt;
   }
   if (newest) found.superblock = std::move(newest->current);
@@ -94,12 +94,12 @@ std::uint64_t SuperblockFiles::verify() {
   return verified;
 }
 
-Fault SuperblockFiles::check_files() {
+Expected<> SuperblockFiles::check_files() {
   const std::lock_guard lock(mutex_);
   for (Copy& copy : copies_) {
     if (!copy.file) continue;
     const Result<std::uint64_t> size = copy.file->size();
-    if (!size) return fault(size.error());
+    if (!size) return explained(size.error());
     if (*size >= std::max(copy.size, kSuperblockStepBytes) && !copy.file->is_removed()) continue;
     copy.bytes.clear();
     copy.file.reset();
@@ -170,23 +170,24 @@ void SuperblockFiles::close() {
   end_in_each_copy_ = {};
 }
 
-Fault SuperblockFiles::write(Purpose purpose, std::optional<Superblock> current, std::optional<Superblock> rebuilt) {
+Expected<> SuperblockFiles::write(Purpose purpose, std::optional<Superblock> current,
+                                  std::optional<Superblock> rebuilt) {
   const std::lock_guard lock(mutex_);
   const Place end = current ? current->end : Place{};
-  if (const auto error = update({0, std::move(current), std::move(rebuilt)})) return fault(error);
-  return purpose == Purpose::promise && end_in_each_copy_ != end ? fault(errc::no_space) : Fault{};
+  if (const auto error = update({0, std::move(current), std::move(rebuilt)})) return explained(error);
+  return purpose == Purpose::promise && end_in_each_copy_ != end ? explained(errc::no_space) : Expected<>{};
 }
 
-Fault SuperblockFiles::reserve(Superblock current, std::uint64_t more_bytes) {
-  if (Fault unknown = check_files()) return unknown;
+Expected<> SuperblockFiles::reserve(Superblock current, std::uint64_t more_bytes) {
+  LIBRAFT_TRY(check_files());
   const std::lock_guard lock(mutex_);
   SuperblockFile contents{0, std::move(current), std::nullopt};
   const std::uint64_t bytes = encode_superblock_file(contents).size() + more_bytes;
   if (!copies_[0].file || !copies_[1].file) {
-    if (const auto error = update(std::move(contents))) return fault(error);
+    if (const auto error = update(std::move(contents))) return explained(error);
   }
   for (Copy& copy : copies_) {
-    if (const auto error = copy.file ? grow(copy, bytes) : make_error_code(errc::no_space)) return fault(error);
+    if (const auto error = copy.file ? grow(copy, bytes) : make_error_code(errc::no_space)) return explained(error);
   }
   return {};
 }

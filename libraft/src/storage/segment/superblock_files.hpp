@@ -40,18 +40,18 @@ class SuperblockFiles {
   explicit SuperblockFiles(const Directory& directory);
 
   /// Returns the newest intact superblock, and changes nothing.
-  [[nodiscard]] Outcome<FoundSuperblock> read();
+  [[nodiscard]] Expected<FoundSuperblock> read();
   /// Opens the copies that read() found, and makes them durable. Call it before the first write().
   void resume();
   void close();
 
   /// Stores a superblock. After errc::no_space, the old one still counts. With Purpose::promise, either may.
-  [[nodiscard]] Fault write(Purpose purpose, std::optional<Superblock> current,
-                            std::optional<Superblock> rebuilt = std::nullopt);
+  [[nodiscard]] Expected<> write(Purpose purpose, std::optional<Superblock> current,
+                                 std::optional<Superblock> rebuilt = std::nullopt);
   /// Reserves the space for a superblock that has `more_bytes` more than `current`.
-  [[nodiscard]] Fault reserve(Superblock current, std::uint64_t more_bytes);
+  [[nodiscard]] Expected<> reserve(Superblock current, std::uint64_t more_bytes);
   /// Gives up each copy whose file was deleted or cut, because it has lost its reserved space. write() restores it.
-  [[nodiscard]] Fault check_files();
+  [[nodiscard]] Expected<> check_files();
   /// Returns true if both copies have a file.
   [[nodiscard]] bool has_files() const;
   /// Returns true if a copy is missing, damaged or old. write() restores it.
@@ -68,7 +68,9 @@ class SuperblockFiles {
   };
 
   [[nodiscard]] Result<std::string> load(const Copy& copy) const;
-  [[nodiscard]] Fault fault(std::error_code error) const { return fault_in(directory_.path("mark.*"), error); }
+  [[nodiscard]] Expected<> explained(std::error_code error) const {
+    return with_path(directory_.path("mark.*"), error);
+  }
   [[nodiscard]] std::error_code open(Copy& copy) const;
   [[nodiscard]] std::error_code restore(Copy& copy);
   [[nodiscard]] std::error_code update(SuperblockFile contents);

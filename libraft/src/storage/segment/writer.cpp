@@ -13,9 +13,8 @@ constexpr std::size_t kBufferBytesKept = 8u << 20;
 constexpr std::uint64_t kPreparedWrites = 16;
 /// Writes of at least this many pages take less time without preparation.
 constexpr std::uint64_t kLargeWritePages = 8;
-constexpr std::uint64_t kShortFileBytesMin = 4u << 10;
-/// An aligned file has room for a few writes.
-constexpr std::uint64_t kAlignedFilePagesMin = 8;
+/// A file has room for a few writes.
+constexpr std::uint64_t kFilePagesMin = 8;
 
 std::error_code read_exactly(File& file, std::uint64_t offset, std::uint64_t bytes, std::string& into) {
   into.resize(base::to_size(bytes));
@@ -26,32 +25,32 @@ std::error_code read_exactly(File& file, std::uint64_t offset, std::uint64_t byt
 
 }  // namespace
 
-Fault SegmentWriter::fault(std::error_code error) const {
+Expected<> SegmentWriter::explained(std::error_code error) const {
   if (!error) return {};
   const std::string path = directory_.segment_path(end_.segment);
-  if (error == errc::corrupt_data) return {error, path + ": the file was deleted while the log was open"};
-  return fault_in(path, error);
+  if (error == errc::corrupt_data) return failed(error, path + ": the file was deleted while the log was open");
+  return with_path(path, error);
 }
 
 // --- Opening -------------------------------------------------------------------------------------------------------
 
-Fault SegmentWriter::resume(const ScannedLog& log) {
+Expected<> SegmentWriter::resume(const ScannedLog& log) {
   end_ = log.end;
   checksum_ = log.checksum;
   last_record_ = log.last_record;
-  layout_ = log.layout;
+  is_packed_ = log.layout == Layout::packed;
   page_bytes_ = directory_.page_bytes();
   file_size_ = log.file_size;
-  return fault(reopen(log));
+  return explained(reopen(log));
 }
 
-Fault SegmentWriter::remove_remains(const ScannedLog& log) {
+Expected<> SegmentWriter::remove_remains(const ScannedLog& log) {
   if (log.tail.bytes != 0) {
-    if (const auto error = remove_tail(end_.offset)) return fault(error);
+    if (const auto error = remove_tail(end_.offset)) return explained(error);
   }
   if (log.leftovers.empty()) return {};
-  if (Fault failure = directory_.remove(log.leftovers)) return failure;
-  return fault_in(directory_.path(), files_.sync_directory(directory_.path()));
+  LIBRAFT_TRY(directory_.remove(log.leftovers));
+  return with_path(directory_.path(), files_.sync_directory(directory_.path()));
 }
 
 /// If a sync of an earlier process failed, its last write may be readable but not on the disk. Another sync alone would
@@ -64,14 +63,14 @@ std::error_code SegmentWriter::reopen(const ScannedLog& last) {
   file_ = *std::move(file);
   const std::uint64_t from = last.unsure_from;
   const std::uint64_t to = last.end.offset;
-  if (layout_ == Layout::packed) {
+  if (is_packed_) {
     if (const auto error = write_again(from, to)) return error;
   }
   if (const auto error = file_->sync()) {
     static_cast<void>(write_again(from, to));
     return error;
   }
-  if (layout_ == Layout::aligned && from < to) {
+  if (!is_packed_ && from < to) {
     if (const auto error = restore_unwritten(from, to)) return error;
   }
   return files_.sync_directory(directory_.path());
@@ -93,9 +92,9 @@ std::error_code SegmentWriter::remove_tail(std::uint64_t end) {
 std::error_code SegmentWriter::cut(std::uint64_t end) {
   file_size_ = end;
   filled_ = 0;
-  if (layout_ == Layout::aligned) {
+  if (!is_packed_) {
     buffer_.clear();
-    fill_unused(buffer_, {end_.segment, end}, page_bytes_, layout_);
+    fill_unused(buffer_, {end_.segment, end}, page_bytes_);
     const auto error = file_->write_at(end, buffer_);
     if (error && error != errc::no_space) return error;
     if (const auto failure = file_->sync()) return final_error(failure);
@@ -126,12 +125,12 @@ std::error_code SegmentWriter::restore_unwritten(std::uint64_t from, std::uint64
 
 // --- Writing -------------------------------------------------------------------------------------------------------
 
-Fault SegmentWriter::append(const AddRecords& add_records) {
+Expected<> SegmentWriter::append(const AddRecords& add_records) {
   WriteEncoder encoder(end_, checksum_, buffer_);
   add_records(encoder);
-  padding_ = encoder.finish(layout_, page_bytes_);
+  padding_ = encoder.finish(page_bytes_);
   const Place end = encoder.end();
-  if (const auto error = write_buffer(end_.offset)) return fault(error);
+  if (const auto error = write_buffer(end_.offset)) return explained(error);
   advance(end, encoder);
   return {};
 }
@@ -145,26 +144,27 @@ std::error_code SegmentWriter::write_buffer(std::uint64_t offset) {
     return errc::no_space;
   }
   if (const auto error = file_->sync()) {
-    if (layout_ == Layout::aligned) static_cast<void>(file_->write_at(offset, buffer_));  // see reopen()
+    static_cast<void>(file_->write_at(offset, buffer_));  // see reopen()
     return final_error(error);
   }
   if (file_->is_removed()) return errc::corrupt_data;
   return {};
 }
 
-Fault SegmentWriter::create(std::uint64_t segment, std::string_view head, Layout layout,
-                            const AddRecords& add_records) {
+/// The first write to a packed log comes here too. Until the new file has its name, a crash leaves the old log and a
+/// temporary file. Afterwards, the first record of the new file says where the old one ends.
+Expected<> SegmentWriter::create(std::uint64_t segment, std::string_view head, const AddRecords& add_records) {
   if (!file_) page_bytes_ = directory_.page_bytes();
   WriteEncoder encoder({segment, 0}, checksum_, buffer_);
   encoder.add_head(head);
   add_records(encoder);
-  padding_ = encoder.finish(layout, page_bytes_);
+  padding_ = encoder.finish(page_bytes_);
   const Place end = encoder.end();
-  fill_unused(buffer_, {segment, 0}, buffer_.size() + unused_bytes_min(layout, page_bytes_), layout);
-  auto created = create_file(directory_.segment_path(segment), layout);
-  if (!created) return fault_in(directory_.segment_path(segment), created.error());
+  fill_unused(buffer_, {segment, 0}, buffer_.size() + page_bytes_);
+  auto created = create_file(directory_.segment_path(segment));
+  if (!created) return failed_in(directory_.segment_path(segment), created.error());
   file_ = std::move(created->file);
-  layout_ = layout;
+  is_packed_ = false;
   file_size_ = created->size;
   prepared_ = created->is_reused ? file_size_ : 0;
   filled_ = 0;
@@ -179,13 +179,13 @@ void SegmentWriter::advance(const Place& end, const WriteEncoder& written) {
   if (buffer_.capacity() > kBufferBytesKept) std::string().swap(buffer_);
 }
 
-/// Zeros or end markers follow each write. So the next start sees whether another write had begun, although the file
+/// End markers follow each write. So the next start sees whether another write had begun, although the file
 /// may have been used before.
 ///
 /// A sync takes longer if the file system must note that reserved space is in use now. So a small write that reaches
 /// such space fills the next part of the file as well. To fill a whole file at once would stop all writes for too long.
 void SegmentWriter::end_write(std::uint64_t write_at) {
-  std::uint64_t end = write_at + buffer_.size() + unused_bytes_min(layout_, page_bytes_);
+  std::uint64_t end = write_at + buffer_.size() + page_bytes_;
   const bool is_small = end - write_at < kLargeWritePages * page_bytes_;
   small_writes_ = is_small ? small_writes_ + 1 : 0;
   if (end <= filled_) return;
@@ -194,27 +194,27 @@ void SegmentWriter::end_write(std::uint64_t write_at) {
     if (is_small) end = std::min(end + ahead, file_size_);
     prepared_ = end;
   }
-  if (layout_ == Layout::aligned) filled_ = end;
-  fill_unused(buffer_, {end_.segment, write_at}, end - write_at, layout_);
+  filled_ = end;
+  fill_unused(buffer_, {end_.segment, write_at}, end - write_at);
 }
 
 /// It begins behind the end markers of the last write, so a torn page looks like the remains of an older segment.
-Fault SegmentWriter::prepare_ahead() {
+Expected<> SegmentWriter::prepare_ahead() {
   constexpr std::uint64_t kAheadBytesMax = 4u << 20;
-  if (layout_ != Layout::aligned || small_writes_ < 2 * kPreparedWrites || filled_ != prepared_) return {};
+  if (small_writes_ < 2 * kPreparedWrites || filled_ != prepared_) return {};
   const std::uint64_t ahead = std::min(4 * small_writes_ * page_bytes_, kAheadBytesMax);
   if (filled_ <= end_.offset || filled_ >= std::min(end_.offset + ahead / 2, file_size_)) return {};
   const std::uint64_t end = std::min(filled_ + ahead, file_size_);
   // Linux caches a large write in a large folio, and walks through all of it for each page that is written later.
   for (std::uint64_t at = filled_; at < end; at += buffer_.size()) {
     buffer_.clear();
-    fill_unused(buffer_, {end_.segment, at}, std::min(kPreparedWrites * page_bytes_, end - at), layout_);
+    fill_unused(buffer_, {end_.segment, at}, std::min(kPreparedWrites * page_bytes_, end - at));
     if (const auto error = file_->write_at(at, buffer_)) {
       small_writes_ = 0;
-      return unless_full(fault(error));
+      return unless_full(explained(error));
     }
   }
-  if (const auto error = file_->sync()) return fault(final_error(error));
+  if (const auto error = file_->sync()) return explained(final_error(error));
   filled_ = prepared_ = end;
   return {};
 }
@@ -239,20 +239,15 @@ Result<SegmentWriter::NewFile> SegmentWriter::open_file(std::string& path) {
   return NewFile{*std::move(file), 0, false};
 }
 
-std::uint64_t SegmentWriter::next_file_bytes(Layout layout, const Result<std::uint64_t>& free) const {
-  const std::uint64_t bytes =
-      free ? std::min(segment_bytes_, std::max(*free / kFilesInFreeSpace, kShortFileBytesMin)) : segment_bytes_;
-  return layout == Layout::aligned ? std::max(bytes, kAlignedFilePagesMin * page_bytes_) : bytes;
-}
-
 /// Creates a file that contains the buffer, durably. Until it is complete, it has a temporary name.
-Result<SegmentWriter::NewFile> SegmentWriter::create_file(const std::string& path, Layout layout) {
+Result<SegmentWriter::NewFile> SegmentWriter::create_file(const std::string& path) {
   std::string temporary = path + std::string(kTemporarySuffix);
   auto opened = open_file(temporary);
   if (!opened) return as_no_space(opened.error());
   NewFile created = *std::move(opened);
   const auto free = files_.free_bytes(directory_.path());
-  created.size = std::max<std::uint64_t>(next_file_bytes(layout, free), buffer_.size());
+  const std::uint64_t wanted = free ? std::min(segment_bytes_, *free / kFilesInFreeSpace) : segment_bytes_;
+  created.size = std::max<std::uint64_t>({wanted, kFilePagesMin * page_bytes_, buffer_.size()});
   File& file = *created.file;
   auto error = file.truncate(created.size);
   // If the free space was wrong, the node must learn that while there is still room to write a compaction.

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -18,8 +17,8 @@ namespace libraft::storage {
 inline constexpr std::uint64_t kFilesInFreeSpace = 32;
 
 /// Invariant: a write that finds no space leaves no trace. After any other error, the object must not be used any more.
-/// In an aligned segment, no call writes to a page of a write that has succeeded, unless a sync has failed, or a torn
-/// write must be removed from a segment that was written with smaller pages.
+/// No call writes to a page of a write that has succeeded, unless a sync has failed, or a torn write must be removed
+/// from a segment that was written with smaller pages. A packed segment is made durable and cut, but never continued.
 class SegmentWriter {
  public:
   using AddRecords = std::function<void(WriteEncoder&)>;
@@ -28,33 +27,31 @@ class SegmentWriter {
       : directory_(directory), files_(directory.files()), retired_(retired), segment_bytes_(segment_bytes) {}
 
   /// Continues a log, and makes its last write durable.
-  [[nodiscard]] Fault resume(const ScannedLog& log);
+  [[nodiscard]] Expected<> resume(const ScannedLog& log);
   /// Removes a torn write and the leftovers. They are evidence, so the superblock must have recorded them before.
-  [[nodiscard]] Fault remove_remains(const ScannedLog& log);
+  [[nodiscard]] Expected<> remove_remains(const ScannedLog& log);
 
-  /// Returns true if the file has room for this many bytes of records, and for their padding. A segment that was
-  /// written with smaller pages may end within a page, and then has no room.
+  /// Returns true if the file has room for this many bytes of records, for their padding and for the end markers. A
+  /// packed segment has no room. Nor has one that ends within a page, because it was written with smaller pages.
   [[nodiscard]] bool fits(std::uint64_t bytes) const {
-    if (layout_ == Layout::aligned && end_.offset % page_bytes_ != 0) return false;
-    return padded_end(end_.offset + bytes, layout_, page_bytes_) + unused_bytes_min(layout_, page_bytes_) <= file_size_;
+    if (is_packed_ || end_.offset % page_bytes_ != 0) return false;
+    return padded_end(end_.offset + bytes, page_bytes_) + page_bytes_ <= file_size_;
   }
-  /// Makes the records durable in the last segment. Returns errc::corrupt_data if the file was deleted.
-  [[nodiscard]] Fault append(const AddRecords& add_records);
+  /// Makes records that fit durable in the last segment. Returns errc::corrupt_data if the file was deleted.
+  [[nodiscard]] Expected<> append(const AddRecords& add_records);
   /// Makes the records durable in a new segment, behind a first record with the data `head`.
-  [[nodiscard]] Fault create(std::uint64_t segment, std::string_view head, Layout layout,
-                             const AddRecords& add_records);
+  [[nodiscard]] Expected<> create(std::uint64_t segment, std::string_view head, const AddRecords& add_records);
   /// Returns errc::corrupt_data if the last segment was deleted.
-  [[nodiscard]] Fault check_file() { return file_->is_removed() ? fault(errc::corrupt_data) : Fault{}; }
+  [[nodiscard]] Expected<> check_file() { return file_->is_removed() ? explained(errc::corrupt_data) : Expected<>{}; }
   /// After many small writes to a new file, prepares the space for the next ones, so that none of them has to.
-  [[nodiscard]] Fault prepare_ahead();
+  [[nodiscard]] Expected<> prepare_ahead();
 
   [[nodiscard]] const Place& end() const { return end_; }
-  [[nodiscard]] Layout layout() const { return layout_; }                   ///< of the last segment
   [[nodiscard]] std::uint64_t checksum() const { return checksum_; }        ///< of the last record
   [[nodiscard]] std::uint64_t last_record() const { return last_record_; }  ///< its position in the last segment
   [[nodiscard]] std::uint64_t page_bytes() const { return page_bytes_; }
   /// The data of the record that has padded the last write.
-  [[nodiscard]] std::optional<std::string_view> padding() const { return padding_; }
+  [[nodiscard]] std::string_view padding() const { return padding_; }
   /// Lets the system drop the beginning of the file from its cache.
   void forget_cache(std::uint64_t bytes) { file_->forget_cache(0, bytes); }
 
@@ -65,7 +62,7 @@ class SegmentWriter {
     bool is_reused = false;
   };
 
-  [[nodiscard]] Fault fault(std::error_code error) const;
+  [[nodiscard]] Expected<> explained(std::error_code error) const;
   [[nodiscard]] std::error_code reopen(const ScannedLog& last);
   [[nodiscard]] std::error_code remove_tail(std::uint64_t end);
   [[nodiscard]] std::error_code write_buffer(std::uint64_t offset);
@@ -75,8 +72,7 @@ class SegmentWriter {
   void advance(const Place& end, const WriteEncoder& written);
   void end_write(std::uint64_t write_at);
   [[nodiscard]] Result<NewFile> open_file(std::string& path);
-  [[nodiscard]] std::uint64_t next_file_bytes(Layout layout, const Result<std::uint64_t>& free) const;
-  [[nodiscard]] Result<NewFile> create_file(const std::string& path, Layout layout);
+  [[nodiscard]] Result<NewFile> create_file(const std::string& path);
 
   const Directory& directory_;
   FileSystem& files_;
@@ -87,8 +83,8 @@ class SegmentWriter {
   Place end_;
   std::uint64_t checksum_ = 0;
   std::uint64_t last_record_ = 0;
-  std::optional<std::string_view> padding_;
-  Layout layout_ = Layout::packed;
+  std::string_view padding_;
+  bool is_packed_ = false;
   std::uint64_t page_bytes_ = kPageBytesMin;
   std::uint64_t file_size_ = 0;
   std::uint64_t prepared_ = 0;      // up to here, the file needs no new space on the disk

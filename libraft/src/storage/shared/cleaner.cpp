@@ -31,7 +31,7 @@ bool Cleaner::has_work() const {
   std::uint64_t live = 0;
   std::uint64_t garbage = 0;
   // The copies get padding too. If that counted as garbage, rewriting might never end.
-  const std::uint64_t padding = journal_.layout() == Layout::aligned ? journal_.page_bytes() : 0;
+  const std::uint64_t padding = journal_.page_bytes();
   for (auto segment = segments.begin(); segment + 1 != segments.end(); ++segment) {
     live += segment->live;
     garbage += segment->end - std::min(segment->end, segment->live + padding);
@@ -80,7 +80,7 @@ bool Cleaner::copy_group(GroupId id, ExtentReader& reader, Draft& draft, std::ui
     if (draft.bytes() >= bytes) return false;
     const auto entries = reader.read(id, extent);
     if (!entries) {
-      if (entries.error() == errc::corrupt_data) faults_.report_damage(owner, entries.fault().detail);
+      if (error_of(entries) == errc::corrupt_data) faults_.report_damage(owner, reason_of(entries));
       is_blocked_ = true;
       return true;
     }

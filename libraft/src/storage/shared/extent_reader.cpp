@@ -10,14 +10,14 @@
 
 namespace libraft::storage::shared {
 
-Outcome<std::span<const EntryView>> ExtentReader::read(GroupId group, const Extent& extent) {
+Expected<std::span<const EntryView>> ExtentReader::read(GroupId group, const Extent& extent) {
   const Directory& directory = journal_.directory();
   const auto fail = [&](std::error_code error) {
     const std::string what = error == errc::corrupt_data ? "is damaged" : "cannot be read: " + error.message();
     return directory.at(extent.place(), {as_damage(error), fmt::format("entry {} of group {} {}", extent.first.value,
                                                                        group.value, what)});
   };
-  if (extent.is_lost()) return Fault{errc::corrupt_data, directory.path() + ": " + describe_lost(group, extent)};
+  if (extent.is_lost()) return failed(errc::corrupt_data, directory.path() + ": " + describe_lost(group, extent));
   if (!file_ || segment_ != extent.segment) {
     file_.reset();
     auto file = directory.files().open(directory.segment_path(extent.segment), OpenMode::read);
@@ -54,9 +54,9 @@ bool ExtentReader::is_outdated(GroupId group, const Extent& extent, const LogId&
   });
 }
 
-Outcome<std::vector<Entry>> ExtentReader::read(GroupId group, LogIndex first, LogIndex last, std::size_t bytes_max) {
+Expected<std::vector<Entry>> ExtentReader::read(GroupId group, LogIndex first, LogIndex last, std::size_t bytes_max) {
   auto extents = locate(group, first, last, bytes_max);
-  if (!extents) return extents.error();
+  if (!extents) return failed(extents.error());
   std::vector<Entry> entries;
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < extents->size();) {
@@ -66,8 +66,8 @@ Outcome<std::vector<Entry>> ExtentReader::read(GroupId group, LogIndex first, Lo
       // Since we looked, the entries may have been copied or compacted, and their file deleted or used again.
       extents = locate(group, first, last, bytes_max);
       const auto is_same = [&extent](const Extent& each) { return each.place() == extent.place(); };
-      if (extents && std::any_of(extents->begin(), extents->end(), is_same)) return found.fault();
-      if (!extents) return extents.error();
+      if (extents && std::any_of(extents->begin(), extents->end(), is_same)) return std::unexpected(found.error());
+      if (!extents) return failed(extents.error());
       entries.clear();
       bytes = i = 0;
       continue;
@@ -82,7 +82,7 @@ Outcome<std::vector<Entry>> ExtentReader::read(GroupId group, LogIndex first, Lo
   return entries;
 }
 
-Fault ExtentReader::verify_skipped(GroupId group) {
+Expected<> ExtentReader::verify_skipped(GroupId group) {
   std::vector<std::pair<LogIndex, LogIndex>> skipped;
   journal_.inspect([&](const GroupIndex& index) {
     const Group* const found = index.find(group);
@@ -93,9 +93,7 @@ Fault ExtentReader::verify_skipped(GroupId group) {
         skipped.emplace_back(first, previous(extent.end()));
     }
   });
-  for (const auto& [first, last] : skipped) {
-    if (const auto entries = read(group, first, last, SIZE_MAX); !entries) return entries.fault();
-  }
+  for (const auto& [first, last] : skipped) LIBRAFT_TRY(read(group, first, last, SIZE_MAX));
   return {};
 }
 

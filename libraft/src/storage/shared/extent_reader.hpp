@@ -20,11 +20,11 @@ class ExtentReader {
   explicit ExtentReader(const Journal& journal) : journal_(journal) {}
 
   /// Returns the entries of `extent`. They are valid until the next call.
-  [[nodiscard]] Outcome<std::span<const EntryView>> read(GroupId group, const Extent& extent);
+  [[nodiscard]] Expected<std::span<const EntryView>> read(GroupId group, const Extent& extent);
   /// See Storage::read(). It may run beside the writes of the log.
-  [[nodiscard]] Outcome<std::vector<Entry>> read(GroupId group, LogIndex first, LogIndex last, std::size_t bytes_max);
+  [[nodiscard]] Expected<std::vector<Entry>> read(GroupId group, LogIndex first, LogIndex last, std::size_t bytes_max);
   /// Verifies the entries of a claimed group in the segments of which the start has read only the hint files.
-  [[nodiscard]] Fault verify_skipped(GroupId group);
+  [[nodiscard]] Expected<> verify_skipped(GroupId group);
 
  private:
   [[nodiscard]] bool is_outdated(GroupId group, const Extent& extent, const LogId& last) const;

@@ -6,7 +6,6 @@
 #include <string>
 #include <utility>
 
-#include "base/exception_text.hpp"
 #include "platform/compiler.hpp"
 #include "storage/batch_rules.hpp"
 
@@ -37,30 +36,26 @@ void prefetch_for(const Request& request, const GroupIndex& index) {
   if (!group->extents.empty()) platform::prefetch_whole(group->extents.back());
 }
 
-/// The writer has no caller to whom it could pass an exception of the file system or of a callback.
-template <class Work>
-Fault without_exception(Work work) {
-  try {
-    return work();
-  } catch (...) {
-    return {errc::io_error, base::exception_text("the shared log failed with an exception: ")};
-  }
-}
-
 }  // namespace
 
 void GroupCommit::turn(std::vector<Request*>& waiting, std::vector<Request*>& done) noexcept {
   for (const Request* const request : waiting) platform::prefetch_whole(*request);
-  const std::uint64_t bytes = select(waiting, done);
-  Fault fault = faults_.of_log();
-  if (!fault) fault = without_exception([&] { return carry_out(done, bytes); });
-  if (!fault) return;
-  faults_.fail(fault);
-  for (Request* const request : done) base::with_retries([&] { request->result = fault; });
+  const auto work = [&]() -> Expected<> {
+    const std::uint64_t bytes = select(waiting, done);
+    LIBRAFT_TRY(faults_.of_log());
+    return carry_out(done, bytes);
+  };
+  fail_log_unless(work, done);
+}
+
+void GroupCommit::fail(const Failure& failure, const std::vector<Request*>& requests) {
+  faults_.fail(failure);
+  for (Request* const request : requests) request->result = std::unexpected(failure);
 }
 
 /// A request that does not fit stays ahead of all later ones, so large requests take turns, and small ones pass them.
 std::uint64_t GroupCommit::select(std::vector<Request*>& waiting, std::vector<Request*>& taken) {
+  taken.reserve(waiting.size());  // an exception in the loop would leave a request in both lists
   std::uint64_t bytes = 0;
   std::uint64_t room = kTurnBytes;
   std::size_t left = 0;
@@ -70,25 +65,25 @@ std::uint64_t GroupCommit::select(std::vector<Request*>& waiting, std::vector<Re
       waiting[left++] = request;
       continue;
     }
-    if (weight > kRequestBytesMax) {
-      request->result = {errc::message_too_large, "a write has more than 1 GiB"};
-    } else {
+    if (weight <= kRequestBytesMax) {
       bytes += weight;
       room -= taken.empty() ? std::min(weight, kTurnBytes / 2) : weight;
     }
     taken.push_back(request);
   }
   waiting.resize(left);
+  // Only the first request can be so large.
+  if (!taken.empty() && weight_of(*taken.front()) > kRequestBytesMax) {
+    taken.front()->result = failed(errc::message_too_large, "a write has more than 1 GiB");
+  }
   return bytes;
 }
 
 /// Returns only errors that are final for the log. The others go to their requests.
-Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_t bytes) {
+Expected<> GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_t bytes) {
   needs_superblock_ = wants_superblock_ = false;
   const auto is_tend = [](const Request* request) { return request->kind == Request::Kind::tend; };
-  if (std::any_of(requests.begin(), requests.end(), is_tend)) {
-    if (Fault fault = tend()) return fault;
-  }
+  if (std::any_of(requests.begin(), requests.end(), is_tend)) LIBRAFT_TRY(tend());
   for (const Request* const request : requests) prefetch_for(*request, journal_.index());
   draft_.clear();
   // The cleaner must be faster than the groups, or the log would grow without a bound.
@@ -97,33 +92,28 @@ Fault GroupCommit::carry_out(const std::vector<Request*>& requests, std::uint64_
   for (Request* const request : requests) add(*request);
 
   const std::uint64_t segment = journal_.index().end().segment;
-  // One group decides for all, because the writes of the others would share its pages.
-  const auto needs_alignment = [](const Request* request) { return request->needs_alignment && !request->result; };
-  const Layout layout =
-      std::any_of(requests.begin(), requests.end(), needs_alignment) ? Layout::aligned : journal_.layout();
-  Fault fault = needs_superblock_ ? journal_.reserve_superblock(draft_) : Fault{};
-  if (!fault && (cleaner_.needs_new_segment() || layout != journal_.layout())) {
-    fault = journal_.begin_segment(draft_, layout);
-  } else if (!fault && !draft_.records().empty()) {
-    fault = journal_.append(draft_);
+  auto written = needs_superblock_ ? journal_.reserve_superblock(draft_) : Expected<>{};
+  if (written.has_value() && cleaner_.needs_new_segment()) {
+    written = journal_.begin_segment(draft_);
+  } else if (written.has_value() && !draft_.records().empty()) {
+    written = journal_.append(draft_);
   }
-  if (fault.error == errc::no_space) fault = write_what_fits(requests, fault);
-  if (fault) return fault;
+  LIBRAFT_TRY(error_of(written) == errc::no_space ? write_what_fits(requests, written) : written);
 
   wants_superblock_ |=
       journal_.index().end().segment != segment || (journal_.has_unused_segment() && !is_superblock_stuck_);
   if (needs_superblock_ || wants_superblock_) {
-    fault = journal_.write_superblock(needs_superblock_ ? Purpose::promise : Purpose::upkeep);
-    is_superblock_stuck_ = static_cast<bool>(fault);
+    written = journal_.write_superblock(needs_superblock_ ? Purpose::promise : Purpose::upkeep);
+    is_superblock_stuck_ = !written.has_value();
     // Once a vote or a truncation is in the log, it is too late for errc::no_space.
-    if (fault && (needs_superblock_ || fault.error != errc::no_space)) return {final_error(fault.error), fault.detail};
+    LIBRAFT_TRY(needs_superblock_ ? as_final(written) : unless_full(written));
   }
   cleaner_.ask_for_snapshots();
   return {};
 }
 
 /// A large write that finds the disk full must not keep votes and compactions from the space that is reserved.
-Fault GroupCommit::write_what_fits(const std::vector<Request*>& requests, const Fault& no_space) {
+Expected<> GroupCommit::write_what_fits(const std::vector<Request*>& requests, const Expected<>& no_space) {
   cleaner_.pause();
   draft_.clear();
   needs_superblock_ = false;
@@ -131,32 +121,30 @@ Fault GroupCommit::write_what_fits(const std::vector<Request*>& requests, const 
     const std::size_t records = draft_.records().size();
     const bool needs_superblock = needs_superblock_;
     add(*request);
-    const bool has_layout = !request->needs_alignment || journal_.layout() == Layout::aligned;
     if (draft_.records().size() == records) continue;
-    if (has_layout && journal_.fits(draft_.bytes()) && (!needs_superblock_ || journal_.fits_superblock(draft_)))
-      continue;
+    if (journal_.fits(draft_.bytes()) && (!needs_superblock_ || journal_.fits_superblock(draft_))) continue;
     draft_.keep_first(records);
     needs_superblock_ = needs_superblock;
     request->result = no_space;
   }
-  Fault fault = draft_.records().empty() ? Fault{} : journal_.append(draft_);
-  if (fault.error != errc::no_space) return fault;
+  auto written = draft_.records().empty() ? Expected<>{} : journal_.append(draft_);
+  if (error_of(written) != errc::no_space) return written;
   needs_superblock_ = false;
   for (Request* const request : requests) {
-    if (!request->result) request->result = no_space;
+    if (request->result.has_value()) request->result = no_space;
   }
   return {};
 }
 
 void GroupCommit::add(Request& request) {
-  if (request.result || request.kind == Request::Kind::tend) return;
+  if (!request.result.has_value() || request.kind == Request::Kind::tend) return;
   const Group* const group = journal_.index().find(request.group);
   if (request.kind == Request::Kind::format) {
-    if (group != nullptr) request.result = {errc::already_formatted, "the log already contains this group"};
+    if (group != nullptr) request.result = failed(errc::already_formatted, "the log already contains this group");
     if (group == nullptr) draft_.add_state({request.group, journal_.take_generation()}, *request.state);
     has_new_state_ = true;
   } else if (group == nullptr) {
-    request.result = {errc::not_formatted, "the log does not contain this group"};
+    request.result = failed(errc::not_formatted, "the log does not contain this group");
   } else if (request.kind == Request::Kind::write) {
     add_write(request, *group);
   } else if (request.kind == Request::Kind::rebuild) {
@@ -169,7 +157,7 @@ void GroupCommit::add(Request& request) {
     draft_.add_removal({request.group, group->generation});
     wants_superblock_ = true;
   } else if (request.memo.size() > kGroupMemoBytesMax) {
-    request.result = {errc::invalid_argument, "the node metadata has more than 16 KiB"};
+    request.result = failed(errc::invalid_argument, "the node metadata has more than 16 KiB");
   } else {
     GroupState state = group->state;
     state.memo = request.memo;
@@ -187,7 +175,7 @@ void GroupCommit::add_write(Request& request, const Group& group) {
   WriteBatch batch = request.batch;
   const std::string_view rule = broken_rule(batch, state.start.index, last, request.covered);
   if (!rule.empty()) {
-    request.result = {errc::invalid_argument, std::string(rule)};
+    request.result = failed(errc::invalid_argument, std::string(rule));
     return;
   }
   if (batch.hard_state == state.hard_state) batch.hard_state.reset();
@@ -200,27 +188,26 @@ void GroupCommit::add_write(Request& request, const Group& group) {
   draft_.add_change({request.group, group.generation}, batch);
 }
 
-Fault GroupCommit::tend() {
+Expected<> GroupCommit::tend() {
   cleaner_.resume();
   is_superblock_stuck_ = false;
   const Place end = journal_.index().end();
   const bool is_idle = std::exchange(tended_, end) == end;
   wants_superblock_ = (is_idle && journal_.superblock_is_behind()) || journal_.superblock_needs_repair();
   wants_superblock_ |= std::exchange(has_new_state_, false) && journal_.superblock_is_behind();
-  if (Fault fault = journal_.check_files()) return fault;
+  LIBRAFT_TRY(journal_.check_files());
   return journal_.prepare_ahead();
 }
 
 bool GroupCommit::has_chores() const {
-  if (!journal_.is_resumed() || faults_.of_log()) return false;
+  if (!journal_.is_resumed() || faults_.has_failed()) return false;
   if (cleaner_.needs_new_segment()) return true;
   return journal_.has_unused_segment() ? !is_superblock_stuck_ : cleaner_.is_due();
 }
 
 void GroupCommit::settle() noexcept {
   if (!superblock_is_behind()) return;
-  if (Fault fault = unless_full(without_exception([this] { return journal_.write_superblock(Purpose::upkeep); })))
-    faults_.fail(fault);
+  fail_log_unless([this] { return unless_full(journal_.write_superblock(Purpose::upkeep)); });
 }
 
 }  // namespace libraft::storage::shared

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/exception_text.hpp"
 #include "storage/shared/cleaner.hpp"
 #include "storage/shared/journal.hpp"
 
@@ -24,9 +25,8 @@ struct Request {
   std::string_view memo = {};
   const GroupState* state = nullptr;  ///< for a format or a rebuild
   WriteListener* listener = nullptr;  ///< null if a thread waits for the request
-  bool needs_alignment = false;       ///< the cluster version of the group allows and demands Layout::aligned
 
-  Fault result = {};
+  Expected<> result = {};
   bool is_done = false;  ///< only without a listener
 };
 
@@ -45,16 +45,27 @@ class GroupCommit {
   /// Returns true if a turn without requests would bring the deletion of a segment nearer.
   [[nodiscard]] bool has_chores() const;
   [[nodiscard]] bool superblock_is_behind() const {
-    return journal_.is_resumed() && journal_.superblock_is_behind() && !faults_.of_log();
+    return journal_.is_resumed() && journal_.superblock_is_behind() && !faults_.has_failed();
   }
   /// Records the end of an idle log.
   void settle() noexcept;
+  /// Runs `work`, which returns an error that is final for the log, and gives that error to `requests` too. The writer
+  /// has no caller to whom it could pass an exception, so that is such an error.
+  template <class Work>
+  void fail_log_unless(Work work, const std::vector<Request*>& requests = {}) noexcept {
+    try {
+      if (const Expected<> result = work(); !result.has_value()) fail(result.error(), requests);
+    } catch (...) {
+      fail({errc::io_error, base::exception_text("the shared log failed with an exception: ")}, requests);
+    }
+  }
 
  private:
   [[nodiscard]] static std::uint64_t select(std::vector<Request*>& waiting, std::vector<Request*>& taken);
-  [[nodiscard]] Fault carry_out(const std::vector<Request*>& requests, std::uint64_t bytes);
-  [[nodiscard]] Fault write_what_fits(const std::vector<Request*>& requests, const Fault& no_space);
-  [[nodiscard]] Fault tend();
+  [[nodiscard]] Expected<> carry_out(const std::vector<Request*>& requests, std::uint64_t bytes);
+  [[nodiscard]] Expected<> write_what_fits(const std::vector<Request*>& requests, const Expected<>& no_space);
+  [[nodiscard]] Expected<> tend();
+  void fail(const Failure& failure, const std::vector<Request*>& requests);
   void add(Request& request);
   void add_write(Request& request, const Group& group);
 

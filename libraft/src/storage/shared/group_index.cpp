@@ -242,7 +242,7 @@ std::uint64_t entry_bytes(const Group& group) {
   return bytes;
 }
 
-Outcome<RecoveredState> recovered_state(GroupId id, const Group& group, const std::optional<SnapshotMeta>& snapshot) {
+Expected<RecoveredState> recovered_state(GroupId id, const Group& group, const std::optional<SnapshotMeta>& snapshot) {
   const GroupState& state = group.state;
   auto genesis = decode_configuration(Bytes(state.genesis));
   std::error_code error = genesis.error();
@@ -250,7 +250,7 @@ Outcome<RecoveredState> recovered_state(GroupId id, const Group& group, const st
   for (const StoredConfiguration& each : state.configurations) {
     if (!error) error = configurations.add(each.at, Bytes(each.encoded));
   }
-  if (error) return fault_in(fmt::format("a configuration of group {} cannot be read", id.value), error);
+  if (error) return failed_in(fmt::format("a configuration of group {} cannot be read", id.value), error);
   RecoveredState found;
   found.identity = state.identity;
   found.hard_state = state.hard_state;

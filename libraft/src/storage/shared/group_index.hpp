@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/to_size.hpp"
-#include "storage/segment/fault.hpp"
+#include "storage/failures.hpp"
 #include "storage/shared/records.hpp"
 
 namespace libraft::storage::shared {
@@ -107,7 +107,7 @@ class GroupIndex {
 /// Returns about how many bytes the entries of the group take in the log.
 [[nodiscard]] std::uint64_t entry_bytes(const Group& group);
 /// Returns what a storage reports of the group after open() or salvage().
-[[nodiscard]] Outcome<RecoveredState> recovered_state(GroupId id, const Group& group,
-                                                      const std::optional<SnapshotMeta>& snapshot);
+[[nodiscard]] Expected<RecoveredState> recovered_state(GroupId id, const Group& group,
+                                                       const std::optional<SnapshotMeta>& snapshot);
 
 }  // namespace libraft::storage::shared

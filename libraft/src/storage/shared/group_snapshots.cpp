@@ -27,10 +27,10 @@ std::string snapshot_name(const Owner& owner) {
 
 // --- All groups ----------------------------------------------------------------------------------------------------
 
-Fault SnapshotDirectory::survey(Replayed& log) {
+Expected<> SnapshotDirectory::survey(Replayed& log) {
   const auto names = directory_.list();
-  if (names.error() == std::errc::no_such_file_or_directory) return {};
-  if (!names) return names.fault();
+  if (error_of(names) == std::errc::no_such_file_or_directory) return {};
+  LIBRAFT_TRY(names);
   const std::lock_guard lock(mutex_);
   for (const std::string& whole : *names) {
     std::string_view name = whole;
@@ -43,8 +43,8 @@ Fault SnapshotDirectory::survey(Replayed& log) {
     }
     if (log.is_salvaged) log.next_generation = std::max(log.next_generation, owner.generation + 1);
     if (owner.generation >= log.next_generation) {
-      return {errc::corrupt_data,
-              directory_.path(whole) + ": the log has never had this group, so log files are missing or old"};
+      return failed(errc::corrupt_data,
+                    directory_.path(whole) + ": the log has never had this group, so log files are missing or old");
     }
     const Group* const group = log.index.find(owner.group);
     const bool is_alive = group != nullptr && group->generation == owner.generation;
@@ -59,11 +59,11 @@ Fault SnapshotDirectory::survey(Replayed& log) {
   return {};
 }
 
-Fault SnapshotDirectory::resume() {
-  if (Fault fault = fault_in(directory_.path(), directory_.files().create_directories(directory_.path()))) return fault;
-  if (Fault fault = directory_.remove(std::exchange(leftovers_, {}))) return fault;
+Expected<> SnapshotDirectory::resume() {
+  LIBRAFT_TRY(with_path(directory_.path(), directory_.files().create_directories(directory_.path())));
+  LIBRAFT_TRY(directory_.remove(std::exchange(leftovers_, {})));
   // The last process may have ended between a rename and its sync.
-  return fault_in(directory_.path(), directory_.files().sync_directory(directory_.path()));
+  return with_path(directory_.path(), directory_.files().sync_directory(directory_.path()));
 }
 
 SnapshotDirectory::Files SnapshotDirectory::files_of(const Owner& owner) const {
@@ -80,11 +80,11 @@ std::optional<Owner> SnapshotDirectory::next_with_snapshot(const Owner& owner) c
   return std::nullopt;
 }
 
-Outcome<std::optional<SnapshotMeta>> SnapshotDirectory::verify(const Owner& owner, const Identity& identity,
-                                                               Opening opening) const {
+Expected<std::optional<SnapshotMeta>> SnapshotDirectory::verify(const Owner& owner, const Identity& identity,
+                                                                Opening opening) const {
   if (files_of(owner).version == 0) return std::nullopt;
   auto file = load_snapshot(directory_, snapshot_name(owner), identity, opening);
-  if (!file) return file.fault();
+  LIBRAFT_TRY(file);
   return std::move(file->meta);
 }
 
@@ -130,8 +130,8 @@ class GroupSnapshots::Reader final : public SnapshotReader {
   std::optional<Result<InputFile>> kept_;
 };
 
-Outcome<std::optional<SnapshotMeta>> GroupSnapshots::open(const Owner& owner, const Identity& identity,
-                                                          Opening opening) {
+Expected<std::optional<SnapshotMeta>> GroupSnapshots::open(const Owner& owner, const Identity& identity,
+                                                           Opening opening) {
   owner_ = owner;
   identity_ = identity;
   auto meta = all_.verify(owner, identity, opening);
@@ -149,25 +149,25 @@ void GroupSnapshots::close() {
   if (const auto reader = std::exchange(reader_, {}).lock()) reader->keep(reader->open());
 }
 
-Outcome<std::shared_ptr<SnapshotReader>> GroupSnapshots::newest() {
+Expected<std::shared_ptr<SnapshotReader>> GroupSnapshots::newest() {
   const std::lock_guard lock(mutex_);
-  if (!newest_) return errc::no_snapshot;
+  if (!newest_) return failed(errc::no_snapshot);
   if (auto reader = reader_.lock()) return reader;
   auto file = open_snapshot(directory_, name(), identity_);
-  if (!file) return file.fault();
+  LIBRAFT_TRY(file);
   if (file->meta.last != *newest_)
-    return Fault{errc::corrupt_data, path() + ": another snapshot has replaced the file"};
+    return failed(errc::corrupt_data, path() + ": another snapshot has replaced the file");
   // Not make_shared, whose memory reader_ would keep.
   std::shared_ptr<Reader> reader = std::make_unique<Reader>(directory_, name(), std::move(file->meta));
   reader_ = reader;
   return reader;
 }
 
-Fault GroupSnapshots::publish(SnapshotWriter& writer) {
+Expected<> GroupSnapshots::publish(SnapshotWriter& writer) {
   const std::lock_guard lock(mutex_);
   if (const auto reader = reader_.lock()) {
     auto file = reader->open();
-    if (is_too_many_files(file.error())) return fault_in(path(), as_no_space(file.error()));
+    if (is_too_many_files(file.error())) return failed_in(path(), as_no_space(file.error()));
     reader->keep(std::move(file));
   }
   reader_.reset();
@@ -176,18 +176,19 @@ Fault GroupSnapshots::publish(SnapshotWriter& writer) {
     newest_ = file->meta.last;
     note_bytes(file->meta.size);
   }
-  return note_version(++all_.numbers_, file.fault());
+  return note_version(++all_.numbers_, file.transform([](const SnapshotFile&) {}));
 }
 
-Fault GroupSnapshots::remove_damaged() {
-  return all_.files_of(owner_).version == 0 ? Fault{} : note_version(0, Snapshots::remove_damaged());
+Expected<> GroupSnapshots::remove_damaged() {
+  return all_.files_of(owner_).version == 0 ? Expected<>{} : note_version(0, Snapshots::remove_damaged());
 }
 
 /// Takes the result of a change of the directory. A failed one leaves the names of all groups in doubt.
-Fault GroupSnapshots::note_version(std::uint64_t version, Fault change) {
-  if (unless_full(change) && change.error != std::errc::no_such_file_or_directory) faults_.fail(change);
+Expected<> GroupSnapshots::note_version(std::uint64_t version, Expected<> change) {
+  const std::error_code error = error_of(change);
+  if (error && error != errc::no_space && error != std::errc::no_such_file_or_directory) faults_.fail(change.error());
   const std::lock_guard lock(all_.mutex_);
-  if (!change) all_.groups_[owner_].version = version;
+  if (!error) all_.groups_[owner_].version = version;
   return change;
 }
 

@@ -31,9 +31,9 @@ class SnapshotDirectory {
   explicit SnapshotDirectory(const Directory& of_log) : directory_(of_log.child("snapshots")) {}
 
   /// Finds the files of the groups in `log`, and changes none. A salvaged log learns the generations that it has lost.
-  [[nodiscard]] Fault survey(Replayed& log);
+  [[nodiscard]] Expected<> survey(Replayed& log);
   /// Creates the directory, makes its names durable, and removes the files that belong to no group.
-  [[nodiscard]] Fault resume();
+  [[nodiscard]] Expected<> resume();
 
   [[nodiscard]] Files files_of(const Owner& owner) const;
   /// Returns the sum of Files::bytes.
@@ -41,8 +41,8 @@ class SnapshotDirectory {
   /// Returns the next group after `owner` that has a snapshot.
   [[nodiscard]] std::optional<Owner> next_with_snapshot(const Owner& owner) const;
   /// Returns the description of the group's snapshot, if it has one. Changes nothing.
-  [[nodiscard]] Outcome<std::optional<SnapshotMeta>> verify(const Owner& owner, const Identity& identity,
-                                                            Opening opening) const;
+  [[nodiscard]] Expected<std::optional<SnapshotMeta>> verify(const Owner& owner, const Identity& identity,
+                                                             Opening opening) const;
   /// Removes the files of a group whose tombstone is durable. If that fails, the next start removes them.
   void remove(const Owner& owner);
   [[nodiscard]] const Directory& directory() const { return directory_; }
@@ -68,14 +68,14 @@ class GroupSnapshots final : public Snapshots {
   GroupSnapshots(SnapshotDirectory& all, Faults& faults) : Snapshots(all.directory()), all_(all), faults_(faults) {}
 
   /// Returns the description of the newest snapshot, if there is one.
-  [[nodiscard]] Outcome<std::optional<SnapshotMeta>> open(const Owner& owner, const Identity& identity,
-                                                          Opening opening);
+  [[nodiscard]] Expected<std::optional<SnapshotMeta>> open(const Owner& owner, const Identity& identity,
+                                                           Opening opening);
   /// Gives up the snapshot that is being written. Readers stay valid.
   void close();
 
-  Outcome<std::shared_ptr<SnapshotReader>> newest() override;
-  Fault publish(SnapshotWriter& writer) override;
-  Fault remove_damaged() override;
+  Expected<std::shared_ptr<SnapshotReader>> newest() override;
+  Expected<> publish(SnapshotWriter& writer) override;
+  Expected<> remove_damaged() override;
   [[nodiscard]] std::string name() const override { return snapshot_name(owner_); }
 
  private:
@@ -85,7 +85,7 @@ class GroupSnapshots final : public Snapshots {
   [[nodiscard]] std::vector<std::string> list_parts() const override { return {all_.files_of(owner_).part}; }
   void note_part(const std::string& part) override;
   void note_bytes(std::uint64_t bytes);
-  [[nodiscard]] Fault note_version(std::uint64_t version, Fault change);
+  [[nodiscard]] Expected<> note_version(std::uint64_t version, Expected<> change);
 
   SnapshotDirectory& all_;
   Faults& faults_;

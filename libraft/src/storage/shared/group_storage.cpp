@@ -29,37 +29,37 @@ class GroupSalvage final : public SegmentSalvage {
   GroupSalvage(OpenLog& log, GroupSnapshots& snapshots, GroupId id, Explain explain)
       : SegmentSalvage(fmt::format("group {}", id.value), snapshots, std::move(explain)), log_(log), owner_{id, 0} {}
 
-  Fault examine(GroupSnapshots& snapshots);
+  Expected<> examine(GroupSnapshots& snapshots);
 
  private:
-  Fault examine_entries();
-  Outcome<std::vector<Entry>> read_intact(LogIndex first, LogIndex last, std::size_t bytes_max) override {
+  Expected<> examine_entries();
+  Expected<std::vector<Entry>> read_intact(LogIndex first, LogIndex last, std::size_t bytes_max) override {
     return ExtentReader(log_.journal()).read(owner_.group, first, last, bytes_max);
   }
-  Fault replace(const Rebuild& contents, const std::optional<SnapshotMeta>& snapshot) override;
-  Fault collect(const Rebuild& contents, GroupState& state, std::vector<Entry>& copies) const;
+  Expected<> replace(const Rebuild& contents, const std::optional<SnapshotMeta>& snapshot) override;
+  Expected<> collect(const Rebuild& contents, GroupState& state, std::vector<Entry>& copies) const;
 
   OpenLog& log_;
   Owner owner_;
   GroupState old_;
 };
 
-Fault GroupSalvage::examine(GroupSnapshots& snapshots) {
+Expected<> GroupSalvage::examine(GroupSnapshots& snapshots) {
   const Group group = stored_group(log_.journal(), owner_.group);
-  if (Fault fault = log_.faults().of_log()) return fault;
-  if (group.generation == 0) return {errc::corrupt_data, "the log does not contain this group"};
+  LIBRAFT_TRY(log_.faults().of_log());
+  if (group.generation == 0) return failed(errc::corrupt_data, "the log does not contain this group");
   owner_.generation = group.generation;
   old_ = group.state;
   const auto snapshot = snapshots.open(owner_, old_.identity, Opening::whole_on_device);
-  if (Fault fault = unless_damage(snapshot.fault())) return fault;
-  describe(snapshot ? snapshot_problem(snapshots.path(), *snapshot, old_.start) : snapshot.fault().detail);
+  LIBRAFT_TRY(unless_damage(snapshot));
+  describe(snapshot ? snapshot_problem(snapshots.path(), *snapshot, old_.start) : reason_of(snapshot));
   auto state = recovered_state(owner_.group, group, snapshot ? *snapshot : std::nullopt);
-  if (!state) return state.fault();
+  LIBRAFT_TRY(state);
   damage_.state = *std::move(state);
   return examine_entries();
 }
 
-Fault GroupSalvage::examine_entries() {
+Expected<> GroupSalvage::examine_entries() {
   const GroupId id = owner_.group;
   const auto locate = [this, id](LogIndex entry) {
     return log_.journal().inspect([id, entry](const GroupIndex& index) {
@@ -71,11 +71,11 @@ Fault GroupSalvage::examine_entries() {
   std::vector<IndexRange>& holes = damage_.unreadable;
   for (LogIndex index = next(damage_.state.start.index); index <= damage_.state.last.index;) {
     const Extent extent = locate(index);
-    const Fault fault = reader.read(id, extent).fault();
-    if (fault && locate(index).place() != extent.place()) continue;  // the cleaner has moved it meanwhile
-    if (Fault other = unless_damage(fault)) return other;
-    if (fault) {
-      if (holes.empty()) describe(fault.detail);
+    const auto entries = reader.read(id, extent);
+    if (!entries && locate(index).place() != extent.place()) continue;  // the cleaner has moved it meanwhile
+    LIBRAFT_TRY(unless_damage(entries));
+    if (!entries) {
+      if (holes.empty()) describe(reason_of(entries));
       if (holes.empty() || next(holes.back().last) != index) holes.push_back({index, index});
       holes.back().last = previous(extent.end());
       log_.cleaner().evacuate(extent.segment);
@@ -86,27 +86,26 @@ Fault GroupSalvage::examine_entries() {
 }
 
 /// The new state record replaces the log.
-Fault GroupSalvage::replace(const Rebuild& contents, const std::optional<SnapshotMeta>&) {
+Expected<> GroupSalvage::replace(const Rebuild& contents, const std::optional<SnapshotMeta>&) {
   GroupState state = old_;
   std::vector<Entry> copies;
-  if (Fault fault = collect(contents, state, copies)) return fault;
+  LIBRAFT_TRY(collect(contents, state, copies));
   Request request{.kind = Request::Kind::rebuild, .group = owner_.group, .state = &state};
   request.batch.entries = copies;
-  request.needs_alignment = needs_alignment(damage_.state.configurations);
-  Fault fault = install(contents, [&] { return log_.queue().run(request); });
-  if (!fault) log_.faults().forget(owner_);
-  return fault;
+  LIBRAFT_TRY(install(contents, [&] { return log_.queue().run(request); }));
+  log_.faults().forget(owner_);
+  return {};
 }
 
 /// Makes the state of the new log, and finds the entries that the old one cannot supply. A copy must not change the old
 /// log, because a crash may keep it without the state.
-Fault GroupSalvage::collect(const Rebuild& contents, GroupState& state, std::vector<Entry>& copies) const {
+Expected<> GroupSalvage::collect(const Rebuild& contents, GroupState& state, std::vector<Entry>& copies) const {
   state.start = contents.start;
   state.term_runs.clear();
   state.configurations.clear();
   while (contents.next_entries) {
     auto entries = contents.next_entries();
-    if (!entries) return {entries.error()};
+    if (!entries) return failed(entries.error());
     if (entries->empty()) break;
     for (Entry& entry : *entries) {
       const bool was_compacted = entry.id.index <= old_.start.index;
@@ -160,28 +159,20 @@ class GroupStorage final : public SegmentStorage, private WriteListener {
 
  private:
   Snapshots& snapshots() override { return snapshots_; }
-  [[nodiscard]] Fault obstacle() const override {
-    return owner_.generation == 0 ? Fault{errc::not_formatted} : log_->faults().of(owner_);
+  [[nodiscard]] Expected<> obstacle() const override {
+    return owner_.generation == 0 ? failed(errc::not_formatted) : log_->faults().of(owner_);
   }
   [[nodiscard]] std::string_view rule_broken_by(const WriteBatch& batch, LogIndex snapshot) const override;
-  void on_published(const SnapshotMeta& meta) override {
-    needs_alignment_ = needs_alignment_ || needs_alignment(meta.configuration.value);
-  }
 
   [[nodiscard]] Result<std::optional<RecoveredState>> open_as(Opening opening);
-  [[nodiscard]] Outcome<std::optional<RecoveredState>> load(Opening opening);
+  [[nodiscard]] Expected<std::optional<RecoveredState>> load(Opening opening);
   [[nodiscard]] std::error_code claim();
 
-  [[nodiscard]] Request write_request(const WriteBatch& batch) {
-    needs_alignment_ = needs_alignment_ || needs_alignment(batch);
-    return {.kind = Request::Kind::write,
-            .group = owner_.group,
-            .batch = batch,
-            .covered = covered(),
-            .needs_alignment = needs_alignment_};
+  [[nodiscard]] Request write_request(const WriteBatch& batch) const {
+    return {.kind = Request::Kind::write, .group = owner_.group, .batch = batch, .covered = covered()};
   }
   [[nodiscard]] Request memo_request(std::string_view memo) const {
-    return {.kind = Request::Kind::memo, .group = owner_.group, .memo = memo, .needs_alignment = needs_alignment_};
+    return {.kind = Request::Kind::memo, .group = owner_.group, .memo = memo};
   }
   std::error_code run(Request request);
   bool begin(Request request, WriteListener& listener);
@@ -196,7 +187,6 @@ class GroupStorage final : public SegmentStorage, private WriteListener {
 
   // Used by the one call that writes.
   bool was_tended_ = false;  // since it was opened
-  bool needs_alignment_ = false;
   Request begun_;
   WriteListener* listener_ = nullptr;
 };
@@ -211,36 +201,34 @@ std::error_code GroupStorage::claim() {
 
 Result<std::optional<RecoveredState>> GroupStorage::open_as(Opening opening) {
   if (const auto error = claim()) return error;
-  if (Fault fault = log_->finish_opening(seen_)) return opened(std::move(fault));
-  return opened(load(opening));
+  return opened(log_->finish_opening(seen_).and_then([&] { return load(opening); }));
 }
 
-Outcome<std::optional<RecoveredState>> GroupStorage::load(Opening opening) {
+Expected<std::optional<RecoveredState>> GroupStorage::load(Opening opening) {
   const Group group = stored_group(log_->journal(), owner_.group);
   const Owner owner{owner_.group, group.generation};
-  if (Fault fault = log_->faults().of(owner)) return fault;
+  LIBRAFT_TRY(log_->faults().of(owner));
   if (owner.generation == 0) return std::nullopt;
   if (opening == Opening::whole) {
-    if (Fault fault = ExtentReader(log_->journal()).verify_skipped(owner.group)) return fault;
+    LIBRAFT_TRY(ExtentReader(log_->journal()).verify_skipped(owner.group));
   }
   const auto snapshot = snapshots_.open(owner, group.state.identity, opening);
-  if (!snapshot) return snapshot.fault();
+  LIBRAFT_TRY(snapshot);
   const std::string problem = snapshot_problem(snapshots_.path(), *snapshot, group.state.start);
-  if (!problem.empty()) return Fault{errc::corrupt_data, problem};
+  if (!problem.empty()) return failed(errc::corrupt_data, problem);
   auto found = recovered_state(owner.group, group, *snapshot);
-  if (!found) return found.fault();
+  LIBRAFT_TRY(found);
   owner_ = owner;
   was_tended_ = false;
-  needs_alignment_ = needs_alignment(found->configurations);
   return std::optional(*std::move(found));
 }
 
 Result<Salvage*> GroupStorage::salvage() {
   if (const auto error = claim()) return error;
-  if (Fault fault = log_->finish_opening(seen_)) return fail(std::move(fault));
-  const auto explain = [this](Fault fault) { return fail(std::move(fault)); };
+  if (const auto error = report(log_->finish_opening(seen_))) return error;
+  const auto explain = [this](Expected<> result) { return report(std::move(result)); };
   auto salvage = std::make_unique<GroupSalvage>(*log_, snapshots_, owner_.group, explain);
-  if (Fault fault = salvage->examine(snapshots_)) return fail(fault);
+  if (const auto error = report(salvage->examine(snapshots_))) return error;
   salvage_ = std::move(salvage);
   return salvage_.get();
 }
@@ -250,10 +238,10 @@ std::error_code GroupStorage::format(const Identity& identity, const Configurati
   GroupState first;
   first.identity = identity;
   encode(genesis, first.genesis);
-  Request request{.kind = Request::Kind::format, .group = owner_.group, .state = &first};
-  request.needs_alignment = needs_alignment(genesis);
-  if (Fault fault = log_->queue().run(std::move(request))) return fail(std::move(fault));
-  return fail(load(Opening::whole).fault());
+  if (const auto error =
+          report(log_->queue().run({.kind = Request::Kind::format, .group = owner_.group, .state = &first})))
+    return error;
+  return report(load(Opening::whole)).error();
 }
 
 void GroupStorage::close() noexcept {
@@ -315,7 +303,7 @@ Result<Scrubbed> GroupStorage::scrub(std::size_t bytes) {
   const auto scrubbed = log_->scrub(seen_, bytes);
   if (scrubbed) return *scrubbed;
   if (const auto error = usable()) return error;  // the damage is that of this group
-  return fail(scrubbed.fault());
+  return fail(scrubbed.error());
 }
 
 Result<std::uint64_t> GroupStorage::free_bytes() {
@@ -333,20 +321,21 @@ Result<bool> GroupStorage::reclaim() {
 class RefusingStorage final : public Storage {
  public:
   /// A node would wait in vain for space, because nobody opens the log again.
-  explicit RefusingStorage(Fault fault) : fault_{final_error(fault.error), std::move(fault.detail)} {}
+  explicit RefusingStorage(Failure failure) : failure_{final_error(failure.error), std::move(failure.reason)} {}
 
-  Result<std::optional<RecoveredState>> open() override { return fault_.error; }
-  std::error_code format(const Identity&, const Configuration&) override { return fault_.error; }
-  std::error_code write(const WriteBatch&) override { return fault_.error; }
-  Result<std::vector<Entry>> read(LogIndex, LogIndex, std::size_t) override { return fault_.error; }
-  Result<std::unique_ptr<SnapshotWriter>> create_snapshot(const SnapshotMeta&) override { return fault_.error; }
-  std::error_code publish(std::unique_ptr<SnapshotWriter>, const WriteBatch&) override { return fault_.error; }
-  Result<std::shared_ptr<SnapshotReader>> newest_snapshot() override { return fault_.error; }
+  Result<std::optional<RecoveredState>> open() override { return failure_.error; }
+  std::error_code format(const Identity&, const Configuration&) override { return failure_.error; }
+  std::error_code write(const WriteBatch&) override { return failure_.error; }
+  Result<std::vector<Entry>> read(LogIndex, LogIndex, std::size_t) override { return failure_.error; }
+  Result<std::unique_ptr<SnapshotWriter>> create_snapshot(const SnapshotMeta&) override { return failure_.error; }
+  std::error_code publish(std::unique_ptr<SnapshotWriter>, const WriteBatch&) override { return failure_.error; }
+  Result<std::shared_ptr<SnapshotReader>> newest_snapshot() override { return failure_.error; }
   void close() noexcept override {}
-  [[nodiscard]] std::string error_detail() const override { return fault_.detail; }
+  [[nodiscard]] std::string error_detail() const override { return failure_.reason; }
+  [[nodiscard]] std::uint32_t newest_cluster_version() const override { return kNewestClusterVersion; }
 
  private:
-  const Fault fault_;
+  const Failure failure_;
 };
 
 }  // namespace
@@ -355,8 +344,8 @@ std::unique_ptr<Storage> group_storage(std::shared_ptr<OpenLog> log, GroupId gro
   return std::make_unique<GroupStorage>(std::move(log), group);
 }
 
-std::unique_ptr<Storage> refusing_storage(Fault fault) {
-  return std::make_unique<RefusingStorage>(std::move(fault));
+std::unique_ptr<Storage> refusing_storage(Failure failure) {
+  return std::make_unique<RefusingStorage>(std::move(failure));
 }
 
 }  // namespace libraft::storage::shared

@@ -30,17 +30,16 @@ SegmentWriter::AddRecords records_of(const Draft& draft) {
 
 // --- Opening -------------------------------------------------------------------------------------------------------
 
-Outcome<Replayed> Journal::replay() {
-  if (Fault fault = fault_in(directory_.path(), directory_.files().create_directories(directory_.path()))) return fault;
-  if (Fault fault = lock_.take("another log uses this folder. Stop its process, or choose another folder"))
-    return fault;
+Expected<Replayed> Journal::replay() {
+  LIBRAFT_TRY(with_path(directory_.path(), directory_.files().create_directories(directory_.path())));
+  LIBRAFT_TRY(lock_.take("another log uses this folder. Stop its process, or choose another folder"));
   hint_files_.survey();
   const auto found = superblock_.read();
-  if (!found) return found.fault();
+  LIBRAFT_TRY(found);
   return replay_or_salvage(directory_, *found, hint_files_.are_in_use() ? &hint_files_ : nullptr);
 }
 
-Fault Journal::resume(Replayed log) {
+Expected<> Journal::resume(Replayed log) {
   {
     const std::lock_guard lock(mutex_);
     index_ = std::move(log.index);
@@ -51,35 +50,35 @@ Fault Journal::resume(Replayed log) {
   hints_ = std::move(log.hints);
   last_skipped_ = log.last_skipped;
   // After a crash or a failed sync, the last write may be only in the cache. The nodes promise what they find.
-  if (Fault fault = log.scanned.end != Place{} ? writer_.resume(log.scanned) : Fault{}) return lock_.explain(fault);
-  if (Fault fault = groups_.survey()) return lock_.explain(fault);
+  if (log.scanned.end != Place{}) LIBRAFT_TRY(lock_.explain(writer_.resume(log.scanned)));
+  LIBRAFT_TRY(lock_.explain(groups_.survey()));
   superblock_.resume();
   replayed_ = std::move(log);
   return {};
 }
 
-Fault Journal::finish_resume() {
+Expected<> Journal::finish_resume() {
   if (is_resumed_) return {};
-  if (Fault lost = lock_.check()) return lost;
+  LIBRAFT_TRY(lock_.check());
   const Replayed& log = *replayed_;
-  if (Fault fault = is_taken_over_ ? Fault{} : lock_.explain(take_over(log))) return fault;
+  if (!is_taken_over_) LIBRAFT_TRY(lock_.explain(take_over(log)));
   is_taken_over_ = true;
   if (bounds_.end.offset == 0) {
-    if (Fault fault = begin_segment({}, log.scanned.layout)) return fault;
+    LIBRAFT_TRY(begin_segment({}));
     has_new_segment_ = true;
     if (log.is_salvaged) keep_aside(directory_, log.damaged_files, kKeptDamageBytesMax);
   }
-  if (Fault fault = has_new_segment_ ? write_superblock(Purpose::upkeep) : Fault{}) return fault;
+  if (has_new_segment_) LIBRAFT_TRY(write_superblock(Purpose::upkeep));
   replayed_.reset();
   is_resumed_ = true;
   return {};
 }
 
-Fault Journal::take_over(const Replayed& log) {
+Expected<> Journal::take_over(const Replayed& log) {
   // After a salvage, the superblock must have the states of the groups before a new write hides where the log ended.
   // And the nodes act on each vote that they find (§3.8).
-  if (Fault fault = store_superblock(Purpose::promise, bounds_, log.is_salvaged)) return fault;
-  if (Fault fault = writer_.remove_remains(log.scanned)) return fault;
+  LIBRAFT_TRY(store_superblock(Purpose::promise, bounds_, log.is_salvaged));
+  LIBRAFT_TRY(writer_.remove_remains(log.scanned));
   hint_files_.keep_only(bounds_.first, bounds_.end.segment);
   for (const Hints& hints : log.missing_hints) hint_files_.write(hints);
   return {};
@@ -87,12 +86,12 @@ Fault Journal::take_over(const Replayed& log) {
 
 // --- Writing -------------------------------------------------------------------------------------------------------
 
-Fault Journal::reserve_superblock(const Draft& draft) {
-  if (Fault fault = superblock_.check_files()) return fault;
-  if (Fault fault = superblock_.has_files() ? Fault{} : write_superblock(Purpose::upkeep)) return fault;
-  if (!superblock_.has_files()) return fault_in(directory_.path("mark.*"), errc::no_space);
-  return fits_superblock(draft) ? Fault{}
-                                : fault_in(directory_.path("roster.*"), groups_.reserve(index_, draft.bytes()));
+Expected<> Journal::reserve_superblock(const Draft& draft) {
+  LIBRAFT_TRY(superblock_.check_files());
+  if (!superblock_.has_files()) LIBRAFT_TRY(write_superblock(Purpose::upkeep));
+  if (!superblock_.has_files()) return failed_in(directory_.path("mark.*"), errc::no_space);
+  return fits_superblock(draft) ? Expected<>{}
+                                : with_path(directory_.path("roster.*"), groups_.reserve(index_, draft.bytes()));
 }
 
 /// No record adds more than its own size to the state of its group.
@@ -103,20 +102,20 @@ bool Journal::fits_superblock(const Draft& draft) {
   return groups_.has_room(index_, draft.bytes());
 }
 
-Fault Journal::append(const Draft& draft) {
-  if (!fits(draft.bytes())) return begin_segment(draft, layout());
-  if (Fault fault = lock_.explain(writer_.append(records_of(draft)))) return fault;
+Expected<> Journal::append(const Draft& draft) {
+  if (!fits(draft.bytes())) return begin_segment(draft);
+  LIBRAFT_TRY(lock_.explain(writer_.append(records_of(draft))));
   const std::uint64_t steps = writer_.end().offset / kCacheStepBytes;
   if (steps > 1 && steps != bounds_.end.offset / kCacheStepBytes) writer_.forget_cache((steps - 1) * kCacheStepBytes);
   const std::lock_guard lock(mutex_);
   return commit(draft);
 }
 
-Fault Journal::begin_segment(const Draft& draft, Layout layout) {
+Expected<> Journal::begin_segment(const Draft& draft) {
   const std::uint64_t number = index_.segments().empty() ? 1 : index_.end().segment + 1;
-  if (Fault fault = bounds_.end.offset != 0 ? check_files() : Fault{}) return fault;
-  const std::string head = encode_segment_head(next_generation_, layout);
-  if (Fault fault = lock_.explain(writer_.create(number, head, layout, records_of(draft)))) return fault;
+  if (bounds_.end.offset != 0) LIBRAFT_TRY(check_files());
+  const std::string head = encode_segment_head(next_generation_);
+  LIBRAFT_TRY(lock_.explain(writer_.create(number, head, records_of(draft))));
   begin_hints(number);
   const std::lock_guard lock(mutex_);
   index_.add_segment(number, record_bytes(head.size()));
@@ -130,7 +129,7 @@ void Journal::begin_hints(std::uint64_t segment) {
   if (bounds_.end.offset == 0 || hint_files_.are_wanted()) hints_ = Hints{segment};
 }
 
-Fault Journal::commit(const Draft& draft) {
+Expected<> Journal::commit(const Draft& draft) {
   if (!draft.records().empty() && !hint_files_.are_wanted() && !hint_files_.are_in_use()) hints_.reset();
   if (hints_) hints_->checksum = writer_.checksum();
   const auto apply = [this](RecordType type, const Owner& owner, std::string_view data) {
@@ -140,13 +139,13 @@ Fault Journal::commit(const Draft& draft) {
   for (const Draft::Record& record : draft.records()) {
     const std::string_view problem = apply(record.type, record.owner, draft.data(record));
     if (!problem.empty()) {
-      return {errc::invariant_violated, fmt::format("a write of group {}: {}", record.owner.group.value, problem)};
+      return failed(errc::invariant_violated,
+                    fmt::format("a write of group {}: {}", record.owner.group.value, problem));
     }
     if (record.type != kCopyRecord) groups_.note(record.owner.group);
   }
-  const auto padding = writer_.padding();
-  if (const std::string_view problem = padding ? apply(kPaddingRecord, {}, *padding) : ""; !problem.empty()) {
-    return {errc::invariant_violated, std::string(problem)};
+  if (const std::string_view problem = apply(kPaddingRecord, {}, writer_.padding()); !problem.empty()) {
+    return failed(errc::invariant_violated, std::string(problem));
   }
   bounds_.end = index_.end();
   bounds_.checksum = writer_.checksum();
@@ -155,14 +154,14 @@ Fault Journal::commit(const Draft& draft) {
 
 /// A crash can bring back any of the deleted files. The superblock says that they are leftovers, so the log always
 /// loses its oldest segments first, and a tombstone never goes before the records that it cancels.
-Fault Journal::write_superblock(Purpose purpose) {
-  if (Fault fault = check_files()) return fault;
+Expected<> Journal::write_superblock(Purpose purpose) {
+  LIBRAFT_TRY(check_files());
   const std::deque<SegmentUse>& segments = index_.segments();
   std::size_t unused = 0;
   while (unused < kDroppedSegmentsMax && unused + 1 < segments.size() && segments[unused].live == 0) ++unused;
   Bounds wanted = bounds_;
   wanted.first += unused;
-  if (Fault fault = lock_.explain(store_superblock(purpose, wanted, needs_salvage(wanted)))) return fault;
+  LIBRAFT_TRY(lock_.explain(store_superblock(purpose, wanted, needs_salvage(wanted))));
   for (; bounds_.first < wanted.first; ++bounds_.first) {
     {
       const std::lock_guard lock(mutex_);
@@ -176,20 +175,19 @@ Fault Journal::write_superblock(Purpose purpose) {
 
 /// A full disk must not stop the votes. An outdated manifest would hide them, so the superblock then has none. The
 /// files of the old manifest mostly make room for a new one. With `needs_groups`, the old superblock stays instead.
-Fault Journal::store_superblock(Purpose purpose, const Bounds& bounds, bool needs_groups) {
+Expected<> Journal::store_superblock(Purpose purpose, const Bounds& bounds, bool needs_groups) {
   auto appendix = groups_.prepare(index_, next_generation_);
   if (!appendix && (needs_groups || appendix.error() != errc::no_space)) {
-    return fault_in(directory_.path("roster.*"), appendix.error());
+    return failed_in(directory_.path("roster.*"), appendix.error());
   }
-  if (Fault fault = superblock_.write(purpose, superblock_of(bounds, appendix ? *appendix : std::string())))
-    return fault;
+  LIBRAFT_TRY(superblock_.write(purpose, superblock_of(bounds, appendix ? *appendix : std::string())));
   recorded_ = bounds;
   const bool has_freed = !superblock_.needs_repair() && groups_.remove_replaced();
-  return appendix || !has_freed ? Fault{} : unless_full(store_superblock(Purpose::upkeep, bounds, true));
+  return appendix || !has_freed ? Expected<>{} : unless_full(store_superblock(Purpose::upkeep, bounds, true));
 }
 
-Fault Journal::check_files() {
-  if (Fault lost = lock_.check()) return lost;
+Expected<> Journal::check_files() {
+  LIBRAFT_TRY(lock_.check());
   return writer_.check_file();
 }
 

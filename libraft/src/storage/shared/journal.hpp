@@ -7,8 +7,8 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <utility>
 
-#include "base/memory/retry.hpp"
 #include "storage/segment/writer.hpp"
 #include "storage/shared/log_replay.hpp"
 #include "storage/shared/manifest.hpp"
@@ -21,10 +21,11 @@ namespace libraft::storage::shared {
 class Faults {
  public:
   /// Ends the log for all groups.
-  void fail(const Fault& fault) {
+  void fail(Failure failure) {
     const std::lock_guard lock(mutex_);
-    if (!final_) base::with_retries([&] { final_ = fault; });
-    has_any_ = true;
+    if (!has_failed_) final_ = std::move(failure);
+    has_any_ = true;  // first, so that of() agrees with has_failed()
+    has_failed_ = true;
   }
   /// Stops one group, whose data cannot be read, until forget().
   void report_damage(const Owner& owner, const std::string& detail) {
@@ -35,24 +36,25 @@ class Faults {
   void forget(const Owner& owner) {
     const std::lock_guard lock(mutex_);
     damage_.erase(owner);
-    has_any_ = final_ || !damage_.empty();
+    has_any_ = has_failed_ || !damage_.empty();
   }
 
   /// Returns the final error of the log, or else the damage of `owner`.
-  [[nodiscard]] Fault of(const Owner& owner) const {
+  [[nodiscard]] Expected<> of(const Owner& owner) const {
     if (!has_any_) return {};
     const std::lock_guard lock(mutex_);
+    if (has_failed_) return std::unexpected(final_);
     const auto damaged = damage_.find(owner);
-    return base::with_retries([&] {
-      return final_ || damaged == damage_.end() ? final_ : Fault{errc::corrupt_data, damaged->second};
-    });
+    return damaged == damage_.end() ? Expected<>{} : failed(errc::corrupt_data, damaged->second);
   }
-  [[nodiscard]] Fault of_log() const { return of({}); }
+  [[nodiscard]] Expected<> of_log() const { return of({}); }
+  [[nodiscard]] bool has_failed() const { return has_failed_; }
 
  private:
   std::atomic<bool> has_any_{false};
-  mutable std::mutex mutex_;  // guards the members below
-  Fault final_;
+  std::atomic<bool> has_failed_{false};
+  mutable std::mutex mutex_;  // guards the members below, and changes of those above
+  Failure final_;
   std::map<Owner, std::string> damage_;
 };
 
@@ -66,12 +68,12 @@ class Journal {
       : directory_(directory), segment_bytes_(segment_bytes), hint_files_(directory, may_open_lazily) {}
 
   /// Locks the directory and reads the log, or salvages a damaged one. Changes nothing in a directory that has a log.
-  [[nodiscard]] Outcome<Replayed> replay();
+  [[nodiscard]] Expected<Replayed> replay();
   /// Takes the replayed log over, and makes its last write durable. This needs no new space.
-  [[nodiscard]] Fault resume(Replayed log);
+  [[nodiscard]] Expected<> resume(Replayed log);
   /// Records what resume() has found, or creates a new log. Removes what a crash has left behind. After errc::no_space,
   /// call it again. Nothing else may be written before it has succeeded.
-  [[nodiscard]] Fault finish_resume();
+  [[nodiscard]] Expected<> finish_resume();
 
   [[nodiscard]] const GroupIndex& index() const { return index_; }
   [[nodiscard]] std::uint64_t take_generation() { return next_generation_++; }
@@ -79,17 +81,15 @@ class Journal {
   [[nodiscard]] bool fits(std::uint64_t bytes) const { return writer_.fits(bytes); }
   /// Before the log writes records that need a superblock, both files of that must exist. A salvaged log opens only
   /// with a manifest, so it also needs room for one. The first function makes that room, and the second only looks.
-  [[nodiscard]] Fault reserve_superblock(const Draft& draft);
+  [[nodiscard]] Expected<> reserve_superblock(const Draft& draft);
   [[nodiscard]] bool fits_superblock(const Draft& draft);
   /// Makes the records durable in the last segment, or in a new one if they do not fit.
-  [[nodiscard]] Fault append(const Draft& draft);
+  [[nodiscard]] Expected<> append(const Draft& draft);
   /// Makes the records durable in a new segment.
-  [[nodiscard]] Fault begin_segment(const Draft& draft, Layout layout);
-  /// The layout of the last segment.
-  [[nodiscard]] Layout layout() const { return writer_.layout(); }
+  [[nodiscard]] Expected<> begin_segment(const Draft& draft);
   [[nodiscard]] std::uint64_t page_bytes() const { return writer_.page_bytes(); }
   /// Records the end of the log in the superblock. Then deletes a few of the oldest segments, if no group needs them.
-  [[nodiscard]] Fault write_superblock(Purpose purpose);
+  [[nodiscard]] Expected<> write_superblock(Purpose purpose);
   [[nodiscard]] bool superblock_is_behind() const { return recorded_ != bounds_; }
   /// Returns true if a copy of the superblock or the manifest is damaged or missing. write_superblock() restores it.
   [[nodiscard]] bool superblock_needs_repair() const { return superblock_.needs_repair() || groups_.needs_repair(); }
@@ -97,8 +97,8 @@ class Journal {
     return index_.segments().size() > 1 && index_.segments().front().live == 0;
   }
   /// Returns an error if the directory or the last segment was deleted.
-  [[nodiscard]] Fault check_files();
-  [[nodiscard]] Fault prepare_ahead() { return writer_.prepare_ahead(); }
+  [[nodiscard]] Expected<> check_files();
+  [[nodiscard]] Expected<> prepare_ahead() { return writer_.prepare_ahead(); }
 
   /// Calls `visit` with the index, which no write changes meanwhile, and returns its result.
   template <class Visit>
@@ -118,10 +118,10 @@ class Journal {
   std::uint64_t verify_superblock() { return superblock_.verify() + groups_.verify(); }
 
  private:
-  [[nodiscard]] Fault take_over(const Replayed& log);
+  [[nodiscard]] Expected<> take_over(const Replayed& log);
   void begin_hints(std::uint64_t segment);
-  [[nodiscard]] Fault commit(const Draft& draft);
-  [[nodiscard]] Fault store_superblock(Purpose purpose, const Bounds& bounds, bool needs_groups);
+  [[nodiscard]] Expected<> commit(const Draft& draft);
+  [[nodiscard]] Expected<> store_superblock(Purpose purpose, const Bounds& bounds, bool needs_groups);
   [[nodiscard]] bool needs_salvage(const Bounds& bounds) const { return bounds.first < first_after_salvage_; }
 
   const Directory& directory_;

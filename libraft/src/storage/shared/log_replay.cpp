@@ -24,24 +24,24 @@ class Replay final : public Scan {
   Replay(const Directory& directory, const Superblock& superblock, const HintFiles* hint_files, Replayed& result)
       : Scan(directory, &superblock, result.scanned), hint_files_(hint_files), log_(result) {}
 
-  Fault run(const Bounds& recorded, const std::vector<std::uint64_t>& segments);
+  Expected<> run(const Bounds& recorded, const std::vector<std::uint64_t>& segments);
 
  private:
-  Fault apply(const Place& place, const Record& record) override;
-  Outcome<bool> skip(InputFile& segment, std::uint64_t end_checksum) override;
+  Expected<> apply(const Place& place, const Record& record) override;
+  Expected<bool> skip(InputFile& segment, std::uint64_t end_checksum) override;
   void pass(const Place& place);
-  Fault check_groups();
+  Expected<> check_groups();
 
   const HintFiles* const hint_files_;
   Replayed& log_;
   bool has_passed_tear_ = false;
 };
 
-Fault Replay::run(const Bounds& recorded, const std::vector<std::uint64_t>& segments) {
+Expected<> Replay::run(const Bounds& recorded, const std::vector<std::uint64_t>& segments) {
   log_.bounds = recorded;
   const std::uint64_t last = std::max(segments.empty() ? 0 : segments.back(), recorded.end.segment);
   if (last == 0) return {};
-  if (Fault fault = scan_segments({recorded.first, 0}, last)) return fault;
+  LIBRAFT_TRY(scan_segments({recorded.first, 0}, last));
   const ScannedLog& scanned = log_.scanned;
   if (!scanned.meets_superblock && recorded.end != Place{}) {
     const std::string what = fmt::format("records are damaged or missing. The log had reached byte {} of {}",
@@ -60,9 +60,9 @@ Fault Replay::run(const Bounds& recorded, const std::vector<std::uint64_t>& segm
   return check_groups();
 }
 
-Fault Replay::apply(const Place& place, const Record& record) {
-  if (place.offset == 0 && !is_head(record)) return {errc::corrupt_data, "the first record is damaged"};
-  if (Fault fault = check_version(place, record)) return fault;
+Expected<> Replay::apply(const Place& place, const Record& record) {
+  if (place.offset == 0 && !is_head(record)) return failed(errc::corrupt_data, "the first record is damaged");
+  LIBRAFT_TRY(check_version(place, record));
   pass(place);
   log_.next_generation = std::max(log_.next_generation, unused_generation(place, record));
   std::string_view problem;
@@ -77,12 +77,12 @@ Fault Replay::apply(const Place& place, const Record& record) {
     log_.hints->last_record = place.offset;
     log_.hints->checksum = record.checksum;
   }
-  return problem.empty() ? Fault{} : Fault{errc::corrupt_data, std::string(problem)};
+  return problem.empty() ? Expected<>{} : failed(errc::corrupt_data, std::string(problem));
 }
 
 /// A hint file counts if the next segment continues after its last record, and the segment has that record. The records
 /// from the segment of the superblock on are always read, because only they can show that the log has lost its end.
-Outcome<bool> Replay::skip(InputFile& segment, std::uint64_t end_checksum) {
+Expected<bool> Replay::skip(InputFile& segment, std::uint64_t end_checksum) {
   const std::uint64_t number = log_.index.end().segment;
   const auto hints =
       hint_files_ != nullptr && number < superblock_->end.segment ? hint_files_->read(number) : std::nullopt;
@@ -94,10 +94,10 @@ Outcome<bool> Replay::skip(InputFile& segment, std::uint64_t end_checksum) {
   for (std::string_view items = hints->items; !items.empty();) {
     pass(log_.index.end());
     Owner owner;
-    if (!log_.index.apply_hint(items, owner).empty()) return errc::corrupt_data;
+    if (!log_.index.apply_hint(items, owner).empty()) return failed(errc::corrupt_data);
     log_.next_generation = std::max(log_.next_generation, owner.generation + 1);
   }
-  if (log_.index.end() != reader.place()) return errc::corrupt_data;
+  if (log_.index.end() != reader.place()) return failed(errc::corrupt_data);
   return true;
 }
 
@@ -108,36 +108,39 @@ void Replay::pass(const Place& place) {
   log_.index.suspect_all();
 }
 
-Fault Replay::check_groups() {
+Expected<> Replay::check_groups() {
   for (const auto& [id, group] : log_.index.groups()) {
     LogIndex expected = next(group.state.start.index);
     bool is_whole = group.state_segment != 0;
     for (const Extent& extent : group.extents) is_whole &= std::exchange(expected, extent.end()) == extent.first;
     if (is_whole && expected == next(group.state.last().index)) continue;
-    return {errc::corrupt_data, fmt::format("{}: records of group {} are missing. They were in a file before this one",
-                                            directory_.segment_path(log_.bounds.first), id.value)};
+    return failed(errc::corrupt_data,
+                  fmt::format("{}: records of group {} are missing. They were in a file before this one",
+                              directory_.segment_path(log_.bounds.first), id.value));
   }
   return {};
 }
 
 /// Accepts only a new log. That gets its superblock before its first segment, so segments without one have lost it.
-Fault without_superblock(const Directory& directory, const FoundSuperblock& found,
-                         const std::vector<std::uint64_t>& segments) {
+Expected<> without_superblock(const Directory& directory, const FoundSuperblock& found,
+                              const std::vector<std::uint64_t>& segments) {
   if (!found.superblock && !found.is_lost && segments.empty()) {
     const auto had_groups = has_manifest(directory);
-    if (!had_groups || !*had_groups) return had_groups.fault();
+    LIBRAFT_TRY(had_groups);
+    if (!*had_groups) return {};
   }
-  if (auto file = segments.empty() ? errc::corrupt_data : directory.open_segment(segments.back())) {
+  if (auto file = segments.empty() ? failed(errc::corrupt_data) : directory.open_segment(segments.back())) {
     // The version tells whether the files are those of another storage.
     const Place last{segments.back(), 0};
     SegmentReader reader(*file, last, 0);
     const auto head = reader.next();
-    if (Fault fault = head && is_head(*head) ? check_version(last, *head) : Fault{}) return directory.at(last, fault);
+    const auto known = head && is_head(*head) ? check_version(last, *head) : Expected<>{};
+    if (!known.has_value()) return directory.at(last, known.error());
   }
   const std::string path = directory.path(kSuperblockPrefix) + "*";
-  if (found.superblock) return {errc::identity_mismatch, path + ": the superblock belongs to another storage"};
-  return {errc::corrupt_data,
-          path + ": both copies are damaged or missing, so nothing confirms that the log is complete"};
+  if (found.superblock) return failed(errc::identity_mismatch, path + ": the superblock belongs to another storage");
+  return failed(errc::corrupt_data,
+                path + ": both copies are damaged or missing, so nothing confirms that the log is complete");
 }
 
 }  // namespace
@@ -156,25 +159,26 @@ std::optional<Bounds> bounds_of(const FoundSuperblock& found) {
   return Bounds{known->begin.segment, known->end, known->checksum, {torn_at.number(), torn_at.number()}};
 }
 
-std::string encode_segment_head(std::uint64_t next_generation, Layout layout) {
-  return fixed_fields(layout == Layout::aligned ? kAlignedSharedLogVersion : kSharedLogVersion, next_generation);
+std::string encode_segment_head(std::uint64_t next_generation) {
+  return fixed_fields(kAlignedSharedLogVersion, next_generation);
 }
 
-Fault check_version(const Place& place, const Record& record) {
+Expected<> check_version(const Place& place, const Record& record) {
   if (place.offset != 0 && follows_head(record.type)) return {};
   if (place.offset != 0 || !is_head(record)) return unknown_type(record);
   const std::uint64_t version = base::get_number(record.data, 0);
   if (version == kSharedLogVersion || version == kAlignedSharedLogVersion) return {};
-  if (version > kAlignedSharedLogVersion) return {errc::unsupported_version, explain_version(version)};
-  return {errc::unsupported_version, "the file belongs to a wal_storage. Choose another folder for the shared log"};
+  if (version > kAlignedSharedLogVersion) return failed(errc::unsupported_version, explain_version(version));
+  return failed(errc::unsupported_version,
+                "the file belongs to a wal_storage. Choose another folder for the shared log");
 }
 
 std::uint64_t unused_generation(const Place& place, const Record& record) {
   return place.offset == 0 ? base::get_number(record.data, 8) : owner_of(record).generation + 1;
 }
 
-Outcome<std::vector<std::string>> find_leftovers(const Directory& directory, const std::vector<std::uint64_t>& segments,
-                                                 std::uint64_t first) {
+Expected<std::vector<std::string>> find_leftovers(const Directory& directory,
+                                                  const std::vector<std::uint64_t>& segments, std::uint64_t first) {
   auto names = directory.temporary_files();
   for (const std::uint64_t number : segments) {
     if (names && number < first) names->push_back(segment_name(number));
@@ -182,18 +186,18 @@ Outcome<std::vector<std::string>> find_leftovers(const Directory& directory, con
   return names;
 }
 
-Outcome<Replayed> replay_log(const Directory& directory, const FoundSuperblock& found, const HintFiles* hint_files) {
+Expected<Replayed> replay_log(const Directory& directory, const FoundSuperblock& found, const HintFiles* hint_files) {
   const auto segments = directory.segments();
-  if (!segments) return segments.fault();
+  LIBRAFT_TRY(segments);
   const std::optional<Bounds> recorded = bounds_of(found);
   Replayed log;
-  const Fault fault = recorded ? Replay(directory, *found.superblock, hint_files, log).run(*recorded, *segments)
-                               : without_superblock(directory, found, *segments);
+  const auto replayed = recorded ? Replay(directory, *found.superblock, hint_files, log).run(*recorded, *segments)
+                                 : without_superblock(directory, found, *segments);
   // Only the records themselves prove damage, and name its first place.
-  if (fault.error == errc::corrupt_data && log.last_skipped != 0) return replay_log(directory, found, nullptr);
-  if (fault) return fault;
+  if (error_of(replayed) == errc::corrupt_data && log.last_skipped != 0) return replay_log(directory, found, nullptr);
+  LIBRAFT_TRY(replayed);
   auto leftovers = find_leftovers(directory, *segments, log.bounds.first);
-  if (!leftovers) return leftovers.fault();
+  LIBRAFT_TRY(leftovers);
   log.scanned.leftovers = *std::move(leftovers);
   add_text(log.scanned.remarks, " ", found.remark());
   return log;

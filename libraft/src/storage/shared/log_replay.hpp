@@ -28,15 +28,15 @@ struct Bounds {
 /// Returns nullopt without a superblock, and for that of another storage.
 [[nodiscard]] std::optional<Bounds> bounds_of(const FoundSuperblock& found);
 /// Returns the data of the first record of a segment.
-[[nodiscard]] std::string encode_segment_head(std::uint64_t next_generation, Layout layout);
+[[nodiscard]] std::string encode_segment_head(std::uint64_t next_generation);
 /// Refuses an intact record that is not one of this version of the shared log.
-[[nodiscard]] Fault check_version(const Place& place, const Record& record);
+[[nodiscard]] Expected<> check_version(const Place& place, const Record& record);
 /// Returns the lowest generation that was unused when this record was written.
 [[nodiscard]] std::uint64_t unused_generation(const Place& place, const Record& record);
 /// Returns the names of the temporary files, and of those `segments` that are before `first`.
-[[nodiscard]] Outcome<std::vector<std::string>> find_leftovers(const Directory& directory,
-                                                               const std::vector<std::uint64_t>& segments,
-                                                               std::uint64_t first);
+[[nodiscard]] Expected<std::vector<std::string>> find_leftovers(const Directory& directory,
+                                                                const std::vector<std::uint64_t>& segments,
+                                                                std::uint64_t first);
 
 struct Replayed {
   ScannedLog scanned;  ///< after a salvage, it ends with the intact beginning of the last write
@@ -57,7 +57,7 @@ struct Replayed {
 };
 
 /// Skips the segments that have a hint file, unless `hint_files` is null.
-[[nodiscard]] Outcome<Replayed> replay_log(const Directory& directory, const FoundSuperblock& found,
-                                           const HintFiles* hint_files);
+[[nodiscard]] Expected<Replayed> replay_log(const Directory& directory, const FoundSuperblock& found,
+                                            const HintFiles* hint_files);
 
 }  // namespace libraft::storage::shared

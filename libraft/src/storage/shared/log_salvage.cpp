@@ -124,16 +124,16 @@ class LogSalvage {
   LogSalvage(const Directory& directory, const Bounds& recorded) : directory_(directory), recorded_(recorded) {}
 
   /// `appendix` is that of the superblock.
-  Outcome<Replayed> run(std::string_view appendix);
+  Expected<Replayed> run(std::string_view appendix);
 
  private:
-  Fault find_damage();
-  Fault examine(const Place& place, const Record& record);
+  Expected<> find_damage();
+  Expected<> examine(const Place& place, const Record& record);
   void note_damage(const Place& from);
-  Outcome<ListedGroups> follow_states(ListedGroups at_superblock);
-  Fault locate_entries(ListedGroups& groups);
+  Expected<ListedGroups> follow_states(ListedGroups at_superblock);
+  Expected<> locate_entries(ListedGroups& groups);
   /// Visits the intact records from `from` up to a torn write.
-  Fault walk_log(const Place& from, const IntactVisitor& visit);
+  Expected<> walk_log(const Place& from, const IntactVisitor& visit);
 
   const Directory& directory_;
   const Bounds recorded_;
@@ -147,20 +147,21 @@ class LogSalvage {
   std::optional<Place> torn_from_;         // the first record behind damage in the last write
 };
 
-Outcome<Replayed> LogSalvage::run(std::string_view appendix) {
+Expected<Replayed> LogSalvage::run(std::string_view appendix) {
   auto listed = read_manifest(directory_, appendix);
-  if (!listed) return listed.fault();
+  LIBRAFT_TRY(listed);
   log_.next_generation = listed->next_generation;
   auto segments = directory_.segments();
-  auto leftovers = segments ? find_leftovers(directory_, *segments, recorded_.first) : segments.fault();
-  if (!leftovers) return leftovers.fault();
+  LIBRAFT_TRY(segments);
+  auto leftovers = find_leftovers(directory_, *segments, recorded_.first);
+  LIBRAFT_TRY(leftovers);
   log_.scanned.leftovers = *std::move(leftovers);
   segments_ = *std::move(segments);
 
-  if (Fault fault = find_damage()) return fault;
+  LIBRAFT_TRY(find_damage());
   auto groups = follow_states(std::move(listed->groups));
-  if (!groups) return groups.fault();
-  if (Fault fault = locate_entries(*groups)) return fault;
+  LIBRAFT_TRY(groups);
+  LIBRAFT_TRY(locate_entries(*groups));
   log_.scanned.file_size = log_.scanned.end.offset;
   // No record has the checksum zero. So each start comes here again until the old segments are gone, even if the
   // damage has vanished, and never takes the records of a torn write for valid ones.
@@ -169,7 +170,7 @@ Outcome<Replayed> LogSalvage::run(std::string_view appendix) {
   return std::move(log_);
 }
 
-Fault LogSalvage::find_damage() {
+Expected<> LogSalvage::find_damage() {
   last_segment_ = std::max({recorded_.first, recorded_.end.segment, segments_.empty() ? 0 : segments_.back()});
   if (last_segment_ - recorded_.first >= kSalvagedSegmentsMax) {
     return directory_.at({last_segment_, 0}, {errc::corrupt_data, "the log cannot have reached this file"});
@@ -177,18 +178,18 @@ Fault LogSalvage::find_damage() {
   const auto visit = [this](const Place& place, const Record& record) { return examine(place, record); };
   for (std::uint64_t number = recorded_.first; number <= last_segment_; ++number) {
     const bool exists = std::binary_search(segments_.begin(), segments_.end(), number);
-    if (Fault fault = exists ? visit_intact_records(directory_, number, visit) : Fault{}) return fault;
+    if (exists) LIBRAFT_TRY(visit_intact_records(directory_, number, visit));
     log_.index.add_segment(number, end_.segment == number ? end_.offset : 0);
   }
   return {};
 }
 
-Fault LogSalvage::examine(const Place& place, const Record& record) {
+Expected<> LogSalvage::examine(const Place& place, const Record& record) {
   const Place end{place.segment, place.offset + record.bytes};
-  if (Fault fault = check_version(place, record)) return fault;
+  LIBRAFT_TRY(check_version(place, record));
   if (place < recorded_.end && end >= recorded_.end &&
       (end != recorded_.end || record.checksum != recorded_.checksum)) {
-    return {errc::corrupt_data, "the record belongs to another log than the superblock"};
+    return failed(errc::corrupt_data, "the record belongs to another log than the superblock");
   }
   log_.next_generation = std::max(log_.next_generation, unused_generation(place, record));
 
@@ -214,19 +215,19 @@ void LogSalvage::note_damage(const Place& from) {
   if (damaged.empty() || damaged.back().name != name) damaged.push_back({std::move(name), from.offset});
 }
 
-Outcome<ListedGroups> LogSalvage::follow_states(ListedGroups at_superblock) {
+Expected<ListedGroups> LogSalvage::follow_states(ListedGroups at_superblock) {
   LateStates states(std::move(at_superblock));
   std::uint64_t checksum = recorded_.checksum;
-  const Fault fault = walk_log(recorded_.end, [&](const Place& place, const Record& record) {
+  const auto visit = [&](const Place& place, const Record& record) {
     if (record.previous != std::exchange(checksum, record.checksum)) states.add_gap();
-    if (place.offset == 0 || record.type == kPaddingRecord) return Fault{};
+    if (place.offset == 0 || record.type == kPaddingRecord) return Expected<>{};
     const std::string_view problem = states.apply(record.type, owner_of(record), record.data);
-    return problem.empty() ? Fault{} : Fault{errc::corrupt_data, std::string(problem)};
-  });
-  if (fault) return fault;
+    return problem.empty() ? Expected<>{} : failed(errc::corrupt_data, std::string(problem));
+  };
+  LIBRAFT_TRY(walk_log(recorded_.end, visit));
   const bool lacks_end = torn_from_ || end_ < recorded_.end || end_.segment != last_segment_;
   const auto is_clean = lacks_end ? false : ends_cleanly(directory_, end_, log_.scanned.layout);
-  if (!is_clean) return is_clean.fault();
+  LIBRAFT_TRY(is_clean);
   if (!*is_clean) {
     note_damage(end_);
     states.add_gap();
@@ -234,38 +235,39 @@ Outcome<ListedGroups> LogSalvage::follow_states(ListedGroups at_superblock) {
   return std::move(states).finish();
 }
 
-Fault LogSalvage::locate_entries(ListedGroups& groups) {
+Expected<> LogSalvage::locate_entries(ListedGroups& groups) {
   for (auto& [id, group] : groups) log_.index.restore({id, group.generation}, std::move(group.state));
-  Fault fault = walk_log({recorded_.first, 0}, [this](const Place& place, const Record& record) {
+  const auto visit = [this](const Place& place, const Record& record) {
     if (record.type == kChangeRecord || record.type == kCopyRecord) log_.index.locate(place, record);
-    return Fault{};
-  });
-  if (!fault) log_.damaged_groups = log_.index.fill_holes();
-  return fault;
+    return Expected<>{};
+  };
+  LIBRAFT_TRY(walk_log({recorded_.first, 0}, visit));
+  log_.damaged_groups = log_.index.fill_holes();
+  return {};
 }
 
-Fault LogSalvage::walk_log(const Place& from, const IntactVisitor& visit) {
+Expected<> LogSalvage::walk_log(const Place& from, const IntactVisitor& visit) {
   const Place to = torn_from_.value_or(end_);
   const auto visit_between = [&](const Place& place, const Record& record) {
-    return place >= from && place < to ? visit(place, record) : Fault{};
+    return place >= from && place < to ? visit(place, record) : Expected<>{};
   };
   for (const std::uint64_t number : segments_) {
     if (number < std::max(from.segment, recorded_.first) || number > to.segment) continue;
-    if (Fault fault = visit_intact_records(directory_, number, visit_between)) return fault;
+    LIBRAFT_TRY(visit_intact_records(directory_, number, visit_between));
   }
   return {};
 }
 
 }  // namespace
 
-Outcome<Replayed> replay_or_salvage(const Directory& directory, const FoundSuperblock& found,
-                                    const HintFiles* hint_files) {
+Expected<Replayed> replay_or_salvage(const Directory& directory, const FoundSuperblock& found,
+                                     const HintFiles* hint_files) {
   auto log = replay_log(directory, found, hint_files);
   const std::optional<Bounds> recorded = bounds_of(found);
-  if (log.error() != errc::corrupt_data || !recorded) return log;
-  const std::string damage = log.fault().detail;
+  if (error_of(log) != errc::corrupt_data || !recorded) return log;
+  const std::string damage = reason_of(log);
   log = LogSalvage(directory, *recorded).run(found.superblock->appendix);
-  if (!log) return Fault{log.error(), damage + ". The log cannot be salvaged. " + log.fault().detail};
+  if (!log) return failed(error_of(log), damage + ". The log cannot be salvaged. " + reason_of(log));
   const auto& groups = log->index.groups();
   const auto unsure =
       std::count_if(groups.begin(), groups.end(), [](const auto& each) { return each.second.state.loss != LogLoss{}; });

@@ -7,7 +7,7 @@ namespace libraft::storage::shared {
 
 /// Calls replay_log(). If that finds damage, returns a log that continues with a new segment. Its index has the state
 /// of each group, and a lost extent for the entries without an intact record.
-[[nodiscard]] Outcome<Replayed> replay_or_salvage(const Directory& directory, const FoundSuperblock& found,
-                                                  const HintFiles* hint_files = nullptr);
+[[nodiscard]] Expected<Replayed> replay_or_salvage(const Directory& directory, const FoundSuperblock& found,
+                                                   const HintFiles* hint_files = nullptr);
 
 }  // namespace libraft::storage::shared

@@ -49,9 +49,9 @@ Result<std::string> load_part(const Directory& directory, const CountedPart& par
 
 // --- Writing -------------------------------------------------------------------------------------------------------
 
-Fault Manifest::survey() {
+Expected<> Manifest::survey() {
   const auto names = directory_.list();
-  if (!names) return names.fault();
+  LIBRAFT_TRY(names);
   for (const std::string& name : *names) {
     if (!name.starts_with(kManifestPrefix)) continue;
     std::uint64_t number = 0;
@@ -210,10 +210,10 @@ std::uint64_t Manifest::verify() {
   return kCopies.size() * part.bytes;
 }
 
-Outcome<ListedLog> read_manifest(const Directory& directory, std::string_view appendix) {
+Expected<ListedLog> read_manifest(const Directory& directory, std::string_view appendix) {
   if (appendix.size() < kAppendixHeadBytes) {
-    return Fault{errc::corrupt_data,
-                 "The superblock has no manifest, because an older release wrote it or the disk was full"};
+    return failed(errc::corrupt_data,
+                  "The superblock has no manifest, because an older release wrote it or the disk was full");
   }
   const CountedPart part = part_in(appendix);
   Result<std::string> items = std::string();
@@ -227,8 +227,8 @@ Outcome<ListedLog> read_manifest(const Directory& directory, std::string_view ap
     return contents;
   }
   const std::string path = fmt::format("{}{}.*", directory.path(kManifestPrefix), part.number);
-  if (!items && items.error() != errc::corrupt_data) return fault_in(path, items.error());
-  return Fault{errc::corrupt_data, path + ": both copies are damaged or missing"};
+  if (!items && items.error() != errc::corrupt_data) return failed_in(path, items.error());
+  return failed(errc::corrupt_data, path + ": both copies are damaged or missing");
 }
 
 std::string manifest_problems(const Directory& directory, std::string_view appendix) {
@@ -242,9 +242,9 @@ std::string manifest_problems(const Directory& directory, std::string_view appen
   return problems;
 }
 
-Outcome<bool> has_manifest(const Directory& directory) {
+Expected<bool> has_manifest(const Directory& directory) {
   const auto names = directory.list();
-  if (!names) return names.fault();
+  LIBRAFT_TRY(names);
   return std::any_of(names->begin(), names->end(),
                      [](const std::string& name) { return name.starts_with(kManifestPrefix); });
 }

@@ -34,7 +34,7 @@ class Manifest {
   explicit Manifest(const Directory& directory) : directory_(directory) {}
 
   /// Finds the files of earlier starts. The first prepare() replaces them, because they may not be durable.
-  [[nodiscard]] Fault survey();
+  [[nodiscard]] Expected<> survey();
   /// Notes that the state of a group has changed, or that the group is gone.
   void note(GroupId group) { changed_.insert(group); }
   /// Returns the appendix for a superblock at the end of `index`, after it has made the files durable that the appendix
@@ -81,10 +81,10 @@ struct ListedLog {
 };
 
 /// `appendix` is that of the superblock.
-[[nodiscard]] Outcome<ListedLog> read_manifest(const Directory& directory, std::string_view appendix);
+[[nodiscard]] Expected<ListedLog> read_manifest(const Directory& directory, std::string_view appendix);
 /// Returns a sentence for each damaged copy.
 [[nodiscard]] std::string manifest_problems(const Directory& directory, std::string_view appendix);
 /// Returns true if any of its files exists.
-[[nodiscard]] Outcome<bool> has_manifest(const Directory& directory);
+[[nodiscard]] Expected<bool> has_manifest(const Directory& directory);
 
 }  // namespace libraft::storage::shared

@@ -13,59 +13,59 @@ constexpr std::uint64_t kOpeningBytes = 16u << 10;
 
 }  // namespace
 
-OpenLog::OpenLog(const std::string& folder, const SharedLogOptions& options)
+OpenLog::OpenLog(const std::string& folder, const SharedLogOptions& options, const LogSettings& settings)
     : directory_(options.files, folder),
-      journal_(directory_, std::clamp(options.segment_bytes, kFileBytesMin, kFileBytesMax), options.may_open_lazily),
+      journal_(directory_, std::clamp(options.segment_bytes, kFileBytesMin, kFileBytesMax), settings.may_open_lazily),
       snapshots_(directory_),
       cleaner_(journal_, snapshots_, faults_, options),
       commit_(journal_, cleaner_, faults_, options),
-      queue_(commit_, options),
+      queue_(commit_, options, settings),
       scrub_(journal_, snapshots_, cleaner_, faults_) {}
 
 OpenLog::~OpenLog() {
   if (is_open_) commit_.settle();
 }
 
-Fault OpenLog::open() {
+Expected<std::string> OpenLog::open() {
   shortage_ = advance_opening();
-  if (!shortage_) return {{}, remarks_};
-  if (shortage_.error != errc::no_space) return shortage_;
+  if (shortage_.has_value()) return remarks_;
+  LIBRAFT_TRY(unless_full(shortage_));
   if (!is_replayed_) {
     // Only a folder without files is known to have no groups.
     const auto names = directory_.list();
-    if (names ? !names->empty() : names.error() != std::errc::no_such_file_or_directory) return shortage_;
+    if (names ? !names->empty() : error_of(names) != std::errc::no_such_file_or_directory) LIBRAFT_TRY(shortage_);
   }
-  add_text(remarks_, " ", shortage_.detail + ". The groups of this log wait for space.");
-  return {{}, remarks_};
+  add_text(remarks_, " ", reason_of(shortage_) + ". The groups of this log wait for space.");
+  return remarks_;
 }
 
-Fault OpenLog::finish_opening(Seen& seen) {
+Expected<> OpenLog::finish_opening(Seen& seen) {
   if (is_open_) return {};
   const std::lock_guard lock(opening_mutex_);
   if (is_open_) return {};
-  if (Fault fault = faults_.of_log()) return fault;
+  LIBRAFT_TRY(faults_.of_log());
   // Thousands of nodes may wait, and each attempt writes the states of all of them.
   const bool is_first = !std::exchange(seen.has_waited, true);
   if (opening_rounds_.is_due(seen.opening) || is_first) shortage_ = advance_opening();
-  if (shortage_ && shortage_.error != errc::no_space) faults_.fail(shortage_);
+  if (!unless_full(shortage_).has_value()) faults_.fail(shortage_.error());
   return shortage_;
 }
 
-Fault OpenLog::advance_opening() {
-  if (Fault fault = is_replayed_ ? Fault{} : replay()) return fault;
+Expected<> OpenLog::advance_opening() {
+  if (!is_replayed_) LIBRAFT_TRY(replay());
   is_replayed_ = true;
   // A tombstone must be durable before the files of its group are removed.
-  if (Fault fault = journal_.finish_resume()) return fault;
-  if (Fault fault = snapshots_.resume()) return fault;
+  LIBRAFT_TRY(journal_.finish_resume());
+  LIBRAFT_TRY(snapshots_.resume());
   static_cast<void>(measure());
   is_open_ = true;
   return {};
 }
 
-Fault OpenLog::replay() {
+Expected<> OpenLog::replay() {
   auto log = journal_.replay();
-  if (!log) return log.fault();
-  if (Fault fault = snapshots_.survey(*log)) return fault;
+  LIBRAFT_TRY(log);
+  LIBRAFT_TRY(snapshots_.survey(*log));
   remarks_ = log->scanned.remarks;
   was_salvaged_ = log->is_salvaged;
   // The log can be replayed again only when all groups have left the old segments.
@@ -87,26 +87,26 @@ void OpenLog::release(GroupId group) {
   claims_ = claimed_.size();
 }
 
-Fault OpenLog::remove(GroupId group) {
+Expected<> OpenLog::remove(GroupId group) {
   const Owner owner{group, journal_.inspect([group](const GroupIndex& index) {
                       const Group* const found = index.find(group);
                       return found != nullptr ? found->generation : 0;
                     })};
   if (owner.generation == 0) return faults_.of_log();
   Seen seen;
-  if (Fault fault = finish_opening(seen)) return fault;
-  if (Fault fault = queue_.run({.kind = Request::Kind::removal, .group = group})) return fault;
+  LIBRAFT_TRY(finish_opening(seen));
+  LIBRAFT_TRY(queue_.run({.kind = Request::Kind::removal, .group = group}));
   snapshots_.remove(owner);
   faults_.forget(owner);
   return {};
 }
 
-Fault OpenLog::tend(Seen& seen) {
-  return is_due(tend_rounds_, seen.tend) ? queue_.tend() : Fault{};
+Expected<> OpenLog::tend(Seen& seen) {
+  return is_due(tend_rounds_, seen.tend) ? queue_.tend() : Expected<>{};
 }
 
 /// The storages that do not scrub report a complete pass, so that their nodes pause.
-Outcome<Scrubbed> OpenLog::scrub(Seen& seen, std::size_t bytes) {
+Expected<Scrubbed> OpenLog::scrub(Seen& seen, std::size_t bytes) {
   // A storage whose turn it is not must not take the lock, or the one in the middle of a pass would pause too.
   if (!is_due(scrub_rounds_, seen.scrub)) return Scrubbed{};
   const std::unique_lock lock(scrub_mutex_, std::try_to_lock);
@@ -145,19 +145,19 @@ Result<bool> OpenLog::reclaim(Seen& seen) {
   if (!lock) return false;
   const auto has_freed = journal_.retired().reclaim();
   if (has_freed) return *has_freed;
-  faults_.fail(has_freed.fault());
-  return has_freed.error();
+  faults_.fail(has_freed.error());
+  return error_of(has_freed);
 }
 
 // --- The scrub -----------------------------------------------------------------------------------------------------
 
-Outcome<Scrubbed> LogScrub::step(std::size_t bytes) {
+Expected<Scrubbed> LogScrub::step(std::size_t bytes) {
   ScrubBudget budget(bytes);
   const auto has_segments = verify_segments(budget);
-  Fault fault = has_segments.fault();
-  while (!fault && *has_segments && budget.left() > 0) {
+  auto verified = has_segments.transform([](bool) {});
+  while (verified.has_value() && *has_segments && budget.left() > 0) {
     if (version_) {
-      fault = verify_snapshot(budget);
+      verified = verify_snapshot(budget);
     } else if (const auto owner = snapshots_.next_with_snapshot(owner_)) {
       owner_ = *owner;
       version_ = snapshots_.files_of(owner_).version;
@@ -167,13 +167,14 @@ Outcome<Scrubbed> LogScrub::step(std::size_t bytes) {
       return Scrubbed{budget.used + journal_.verify_superblock(), true};
     }
   }
-  if (!fault || is_too_many_files(fault.error)) return Scrubbed{budget.used, false};
+  const std::error_code error = error_of(verified);
+  if (!error || is_too_many_files(error)) return Scrubbed{budget.used, false};
   // The damage may be that of another group than the one which scrubs.
-  if (fault.error == errc::corrupt_data) fault.error = std::make_error_code(std::errc::bad_message);
-  return fault;
+  return failed(error == errc::corrupt_data ? std::make_error_code(std::errc::bad_message) : error,
+                reason_of(verified));
 }
 
-Outcome<bool> LogScrub::verify_segments(ScrubBudget& budget) {
+Expected<bool> LogScrub::verify_segments(ScrubBudget& budget) {
   const auto ends = [this] {
     return journal_.inspect([](const GroupIndex& index) {
       std::vector<Place> places;
@@ -182,13 +183,13 @@ Outcome<bool> LogScrub::verify_segments(ScrubBudget& budget) {
     });
   };
   auto is_complete = segments_.step(journal_.directory(), ends, budget);
-  if (is_complete.error() != errc::corrupt_data) return is_complete;
+  if (error_of(is_complete) != errc::corrupt_data) return is_complete;
   cleaner_.evacuate(segments_.failed_segment());
-  return Fault{errc::corrupt_data, is_complete.fault().detail + ". The log moves the intact records out of this file"};
+  return failed(errc::corrupt_data, reason_of(is_complete) + ". The log moves the intact records out of this file");
 }
 
-Fault LogScrub::verify_snapshot(ScrubBudget& budget) {
-  Fault fault;
+Expected<> LogScrub::verify_snapshot(ScrubBudget& budget) {
+  Expected<> verified;
   if (!snapshot_) {
     budget.used += kOpeningBytes;
     const auto identity = journal_.inspect([this](const GroupIndex& index) {
@@ -201,18 +202,17 @@ Fault LogScrub::verify_snapshot(ScrubBudget& budget) {
       return {};
     }
     auto file = open_to_scrub(snapshots_.directory(), snapshot_name(owner_), *identity);
-    fault = file.fault();
-    if (is_too_many_files(fault.error)) return fault;
-    if (file) snapshot_ = *std::move(file);
+    verified = std::move(file).transform([this](SnapshotFile opened) { snapshot_ = std::move(opened); });
+    if (is_too_many_files(error_of(verified))) return verified;
   }
-  if (!fault) fault = budget.verify(*snapshot_, std::min(kBlockBytes, budget.limit));
-  if (!fault && snapshot_->verified < snapshot_->meta.size) return {};
+  if (verified.has_value()) verified = budget.verify(*snapshot_, std::min(kBlockBytes, budget.limit));
+  if (verified.has_value() && snapshot_->verified < snapshot_->meta.size) return {};
   snapshot_.reset();
   // The damage of a snapshot that was replaced or removed meanwhile does no harm.
   const std::uint64_t version = *std::exchange(version_, std::nullopt);
   if (version == 0 || version != snapshots_.files_of(owner_).version) return {};
-  if (fault.error == errc::corrupt_data) faults_.report_damage(owner_, fault.detail);
-  return fault;
+  if (error_of(verified) == errc::corrupt_data) faults_.report_damage(owner_, reason_of(verified));
+  return verified;
 }
 
 }  // namespace libraft::storage::shared

@@ -44,11 +44,11 @@ class LogScrub {
       : journal_(journal), snapshots_(snapshots), cleaner_(cleaner), faults_(faults) {}
 
   /// See Storage::scrub(). After an error, the next step continues with the next file.
-  [[nodiscard]] Outcome<Scrubbed> step(std::size_t bytes);
+  [[nodiscard]] Expected<Scrubbed> step(std::size_t bytes);
 
  private:
-  [[nodiscard]] Outcome<bool> verify_segments(ScrubBudget& budget);
-  [[nodiscard]] Fault verify_snapshot(ScrubBudget& budget);
+  [[nodiscard]] Expected<bool> verify_segments(ScrubBudget& budget);
+  [[nodiscard]] Expected<> verify_snapshot(ScrubBudget& budget);
 
   Journal& journal_;
   SnapshotDirectory& snapshots_;
@@ -73,15 +73,15 @@ class OpenLog {
     bool has_waited = false;  ///< finish_opening() has found no space for it before
   };
 
-  OpenLog(const std::string& folder, const SharedLogOptions& options);
+  OpenLog(const std::string& folder, const SharedLogOptions& options, const LogSettings& settings);
   OpenLog(const OpenLog&) = delete;
   OpenLog& operator=(const OpenLog&) = delete;
   ~OpenLog();
 
-  /// Without an error, the detail says what was repaired. If the disk is full, it may only learn which groups exist.
-  [[nodiscard]] Fault open();
+  /// Returns sentences about what was repaired. If the disk is full, it may only learn which groups exist.
+  [[nodiscard]] Expected<std::string> open();
   /// Does what open() had no space for. No group may use the log before this has succeeded.
-  [[nodiscard]] Fault finish_opening(Seen& seen);
+  [[nodiscard]] Expected<> finish_opening(Seen& seen);
   [[nodiscard]] bool is_open() const { return is_open_; }
   [[nodiscard]] bool was_salvaged() const { return was_salvaged_; }
 
@@ -91,11 +91,11 @@ class OpenLog {
   [[nodiscard]] bool claim(GroupId group);
   void release(GroupId group);
   /// Deletes a group that the caller has claimed.
-  [[nodiscard]] Fault remove(GroupId group);
+  [[nodiscard]] Expected<> remove(GroupId group);
 
   // See Storage.
-  [[nodiscard]] Fault tend(Seen& seen);
-  [[nodiscard]] Outcome<Scrubbed> scrub(Seen& seen, std::size_t bytes);
+  [[nodiscard]] Expected<> tend(Seen& seen);
+  [[nodiscard]] Expected<Scrubbed> scrub(Seen& seen, std::size_t bytes);
   [[nodiscard]] Result<std::uint64_t> free_bytes(Seen& seen);
   [[nodiscard]] Result<bool> reclaim(Seen& seen);
 
@@ -107,8 +107,8 @@ class OpenLog {
 
  private:
   [[nodiscard]] bool is_due(Rounds& rounds, std::uint64_t& seen) { return rounds.is_due(seen) || claims_ == 1; }
-  [[nodiscard]] Fault replay();
-  [[nodiscard]] Fault advance_opening();
+  [[nodiscard]] Expected<> replay();
+  [[nodiscard]] Expected<> advance_opening();
   Result<std::uint64_t> measure();
   [[nodiscard]] std::uint64_t newest_segment() const;
 
@@ -125,7 +125,7 @@ class OpenLog {
   std::mutex opening_mutex_;  // guards the three members below
   bool is_replayed_ = false;
   std::string remarks_;
-  Fault shortage_;  // of the last attempt to open
+  Expected<> shortage_;  // of the last attempt to open
 
   Rounds opening_rounds_;
   Rounds tend_rounds_;

@@ -19,7 +19,8 @@
 
 namespace libraft::storage::shared {
 
-/// It is at the place of kFormatVersion, so that each of the two storages refuses the files of the other.
+/// The version of a segment with Layout::packed. It is at the place of kFormatVersion, so that each of the two storages
+/// refuses the files of the other.
 inline constexpr std::uint64_t kSharedLogVersion = 7;
 /// The version of a segment with Layout::aligned.
 inline constexpr std::uint64_t kAlignedSharedLogVersion = 9;

@@ -39,23 +39,23 @@ class WriterThread {
 /// Invariant: `log_` exists after a successful open(). Until then, `refusal_` says why it does not.
 class SharedLogOnFiles final : public DrivenLog {
  public:
-  SharedLogOnFiles(std::string folder, SharedLogOptions options)
-      : folder_(std::move(folder)), options_(std::move(options)) {}
+  SharedLogOnFiles(std::string folder, SharedLogOptions options, LogSettings settings)
+      : folder_(std::move(folder)), options_(std::move(options)), settings_(settings) {}
 
   std::error_code open() override {
     if (opened()) return report({errc::invalid_argument, folder_ + ": the shared log is already open"});
-    auto log = std::make_shared<OpenLog>(folder_, options_);
+    auto log = std::make_shared<OpenLog>(folder_, options_, settings_);
     if (is_driven_) log->queue().expect_turns();
-    const Fault result = log->open();
-    if (!result && options_.has_thread) log = std::shared_ptr<OpenLog>(std::make_shared<WriterThread>(log), log.get());
+    const Expected<std::string> remarks = log->open();
+    if (remarks && settings_.has_thread) log = std::shared_ptr<OpenLog>(std::make_shared<WriterThread>(log), log.get());
     const std::lock_guard lock(mutex_);
-    detail_ = result.detail;
-    if (result) {
-      refusal_ = result;
-    } else {
+    detail_ = remarks ? *remarks : reason_of(remarks);
+    if (remarks) {
       log_ = std::move(log);
+    } else {
+      refusal_ = remarks.error();
     }
-    return result.error;
+    return error_of(remarks);
   }
 
   [[nodiscard]] std::vector<GroupId> groups() const override {
@@ -80,9 +80,9 @@ class SharedLogOnFiles final : public DrivenLog {
     if (!log->claim(group)) {
       return report({errc::locked, fmt::format("the storage of group {} is open. Stop its node first", group.value)});
     }
-    const Fault result = log->remove(group);
+    const Expected<> removed = log->remove(group);
     log->release(group);
-    return result ? report(result) : std::error_code{};
+    return removed.has_value() ? std::error_code{} : report(removed.error());
   }
 
   [[nodiscard]] std::string error_detail() const override {
@@ -125,7 +125,7 @@ class SharedLogOnFiles final : public DrivenLog {
   }
   [[nodiscard]] bool has_failed() const override {
     const auto log = opened();
-    return log && log->faults().of_log();
+    return log && log->faults().has_failed();
   }
 
   [[nodiscard]] bool has_work() const override { return log_ && log_->queue().has_work(); }
@@ -134,7 +134,7 @@ class SharedLogOnFiles final : public DrivenLog {
     if (log_) log_->queue().take_turn();
   }
   [[nodiscard]] bool was_salvaged() const override { return log_ && log_->was_salvaged(); }
-  [[nodiscard]] bool is_usable() const override { return log_ && log_->is_open() && !log_->faults().of_log(); }
+  [[nodiscard]] bool is_usable() const override { return log_ && log_->is_open() && !log_->faults().has_failed(); }
   [[nodiscard]] bool is_marked() const override {
     return is_usable() && !log_->journal().superblock_is_behind() && !log_->journal().superblock_needs_repair();
   }
@@ -145,23 +145,24 @@ class SharedLogOnFiles final : public DrivenLog {
     const std::lock_guard lock(mutex_);
     return log_;
   }
-  [[nodiscard]] Fault refusal() const {
+  [[nodiscard]] Failure refusal() const {
     const std::lock_guard lock(mutex_);
     return refusal_;
   }
-  std::error_code report(const Fault& fault) {
+  std::error_code report(const Failure& failure) {
     const std::lock_guard lock(mutex_);
-    detail_ = fault.detail;
-    return fault.error;
+    detail_ = failure.reason;
+    return failure.error;
   }
 
   const std::string folder_;
   const SharedLogOptions options_;
+  const LogSettings settings_;
   bool is_driven_ = false;
 
   mutable std::mutex mutex_;  // guards the members below
   std::shared_ptr<OpenLog> log_;
-  Fault refusal_{errc::invalid_argument, "the shared log is not open. Call SharedLog::open first"};
+  Failure refusal_{errc::invalid_argument, "the shared log is not open. Call SharedLog::open first"};
   std::string detail_;
 };
 
@@ -171,10 +172,9 @@ InspectedGroup inspect_group(const SnapshotDirectory& snapshots, GroupId id, con
   const Owner owner{id, group.generation};
   const auto snapshot = snapshots.verify(owner, group.state.identity, Opening::whole);
   const std::string path = snapshots.directory().path(snapshot_name(owner));
-  InspectedGroup found{
-      id, {}, snapshot ? snapshot_problem(path, *snapshot, group.state.start) : snapshot.fault().detail};
+  InspectedGroup found{id, {}, snapshot ? snapshot_problem(path, *snapshot, group.state.start) : reason_of(snapshot)};
   auto state = recovered_state(id, group, snapshot ? *snapshot : std::nullopt);
-  add_text(found.damage, "; ", state.fault().detail);
+  add_text(found.damage, "; ", reason_of(state));
   if (state) found.state = *std::move(state);
   const auto lost = std::find_if(group.extents.begin(), group.extents.end(), std::mem_fn(&Extent::is_lost));
   if (lost != group.extents.end()) add_text(found.damage, "; ", describe_lost(id, *lost));
@@ -182,13 +182,14 @@ InspectedGroup inspect_group(const SnapshotDirectory& snapshots, GroupId id, con
 }
 
 /// Reads a log as a start does, and changes nothing.
-Outcome<InspectedLog> inspect_log(const Directory& directory) {
+Expected<InspectedLog> inspect_log(const Directory& directory) {
   const auto superblock = SuperblockFiles(directory).read();
-  auto log = superblock ? replay_or_salvage(directory, *superblock) : superblock.fault();
-  if (!log) return log.fault();
+  LIBRAFT_TRY(superblock);
+  auto log = replay_or_salvage(directory, *superblock);
+  LIBRAFT_TRY(log);
   SnapshotDirectory snapshots(directory);
-  if (Fault fault = snapshots.survey(*log)) return fault;
-  if (log->index.segments().empty()) return Fault{errc::not_formatted, directory.path() + ": there is no log"};
+  LIBRAFT_TRY(snapshots.survey(*log));
+  if (log->index.segments().empty()) return failed(errc::not_formatted, directory.path() + ": there is no log");
   InspectedLog found{{}, log->is_salvaged, log->scanned.remarks};
   add_text(found.remarks, " ", manifest_problems(directory, superblock->superblock->appendix));
   for (const auto& [id, group] : log->index.groups()) found.groups.push_back(inspect_group(snapshots, id, group));
@@ -198,13 +199,13 @@ Outcome<InspectedLog> inspect_log(const Directory& directory) {
 
 }  // namespace
 
-std::unique_ptr<HostedLog> hosted_log(std::string folder, SharedLogOptions options) {
-  return std::make_unique<SharedLogOnFiles>(std::move(folder), std::move(options));
+std::unique_ptr<HostedLog> hosted_log(std::string folder, SharedLogOptions options, LogSettings settings) {
+  return std::make_unique<SharedLogOnFiles>(std::move(folder), std::move(options), settings);
 }
 
 std::unique_ptr<DrivenLog> driven_log(std::string folder, SharedLogOptions options) {
-  options.has_thread = false;
-  auto log = std::make_unique<SharedLogOnFiles>(std::move(folder), std::move(options));
+  auto log =
+      std::make_unique<SharedLogOnFiles>(std::move(folder), std::move(options), LogSettings{.has_thread = false});
   log->expect_turns();
   return log;
 }
@@ -218,10 +219,7 @@ std::unique_ptr<SharedLog> shared_log(std::string folder, SharedLogOptions optio
 }
 
 Result<InspectedLog> inspect_shared_log(FileSystem& files, const std::string& folder, std::string& reason) {
-  auto log = storage::shared::inspect_log(storage::Directory(&files, folder));
-  reason = log.fault().detail;
-  if (!log) return log.error();
-  return *std::move(log);
+  return storage::with_reason(storage::shared::inspect_log(storage::Directory(&files, folder)), &reason);
 }
 
 }  // namespace libraft

@@ -33,7 +33,19 @@ struct HostedLog : SharedLog {
   [[nodiscard]] virtual bool has_failed() const = 0;
 };
 
-[[nodiscard]] std::unique_ptr<HostedLog> hosted_log(std::string folder, SharedLogOptions options);
+/// Only the testkit and the tests change these.
+struct LogSettings {
+  /// If false, the log starts no thread. The blocking calls then write themselves, and Storage::begin_write returns
+  /// false. The same calls give the same files, as a deterministic simulation needs.
+  bool has_thread = true;
+  /// If true, the log writes a summary of each full file once a group has called Storage::open_lazily, as a node with a
+  /// durable state does. `open` reads the summary instead of the file. If false, each start verifies all data.
+  bool may_open_lazily = true;
+};
+
+/// Exported for the testkit.
+[[nodiscard]] LIBRAFT_EXPORT std::unique_ptr<HostedLog> hosted_log(std::string folder, SharedLogOptions options,
+                                                                   LogSettings settings = {});
 
 /// The owner takes the turns of the writer thread, as the simulator does in virtual time. Storage::begin_write queues a
 /// write until the next turn. A blocking call takes a turn itself. Use it from one thread.
@@ -51,7 +63,7 @@ struct DrivenLog : HostedLog {
   [[nodiscard]] virtual bool is_marked() const = 0;
 };
 
-/// Ignores SharedLogOptions::has_thread. Exported for the testkit.
+/// Exported for the testkit.
 [[nodiscard]] LIBRAFT_EXPORT std::unique_ptr<DrivenLog> driven_log(std::string folder, SharedLogOptions options);
 
 }  // namespace libraft::storage::shared

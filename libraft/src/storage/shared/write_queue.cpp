@@ -1,7 +1,5 @@
 #include "storage/shared/write_queue.hpp"
 
-#include "base/memory/retry.hpp"
-
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -15,7 +13,7 @@ constexpr std::chrono::milliseconds kGatheringMax(2);
 
 }  // namespace
 
-Fault WriteQueue::run(Request request) {
+Expected<> WriteQueue::run(Request request) {
   std::unique_lock lock(mutex_);
   add(request);
   const bool is_first = !std::exchange(is_awaited_, true);
@@ -37,17 +35,17 @@ bool WriteQueue::begin(Request& request) {
   return true;
 }
 
-Fault WriteQueue::tend() {
+Expected<> WriteQueue::tend() {
   if (!has_thread_) return run({.kind = Request::Kind::tend});
   const std::lock_guard lock(mutex_);
   if (!tend_.is_done) return {};
-  tend_ = {.kind = Request::Kind::tend};
   add(tend_);
+  tend_ = {.kind = Request::Kind::tend};
   return {};  // an error is final, so each storage reports it with its next call
 }
 
 void WriteQueue::add(Request& request) {
-  base::with_retries([&] { arrivals_.push_back(&request); });
+  arrivals_.push_back(&request);
   if (std::exchange(is_asleep_, false)) arrived_.notify_one();
 }
 
@@ -62,13 +60,13 @@ void WriteQueue::serve() {
       turn(lock);
       // Threads that start many groups would otherwise form two halves, which take turns and need twice the syncs.
       const auto patience = std::min<Duration>((std::chrono::steady_clock::now() - begun) / 4, kGatheringMax);
-      if (returning_ != 0) arrived_.wait_for(lock, patience, [this] { return returning_ == 0; });
+      if (returning_ != 0) arrived_.timed_wait(lock, patience, [this] { return returning_ == 0; });
       continue;
     }
     is_asleep_ = true;
     if (!commit_.superblock_is_behind()) {
       arrived_.wait(lock, is_woken);
-    } else if (!arrived_.wait_for(lock, kIdleAfter, is_woken)) {
+    } else if (!arrived_.timed_wait(lock, kIdleAfter, is_woken)) {
       is_asleep_ = false;
       in_turn_since_ = std::chrono::steady_clock::now();
       lock.unlock();
@@ -81,9 +79,13 @@ void WriteQueue::serve() {
 
 void WriteQueue::collect(std::unique_lock<std::mutex>& lock, std::chrono::steady_clock::time_point last_turn) {
   if (!collect_for_ || is_awaited_ || !waiting_.empty() || commit_.has_chores()) return;
-  const Duration time = std::min<Duration>(collect_for_(), kIdleAfter);
+  Duration time{};
+  commit_.fail_log_unless([&] {
+    time = std::min<Duration>(collect_for_(), kIdleAfter);
+    return Expected<>{};
+  });
   if (time > Duration::zero())
-    arrived_.wait_until(lock, last_turn + time, [this] { return is_awaited_ || is_stopping_; });
+    arrived_.timed_wait(lock, last_turn + time, [this] { return is_awaited_ || is_stopping_; });
 }
 
 void WriteQueue::stop() {
@@ -105,9 +107,11 @@ void WriteQueue::take_turn() {
 
 void WriteQueue::turn(std::unique_lock<std::mutex>& lock) {
   in_turn_since_ = std::chrono::steady_clock::now();
-  base::with_retries([this] { done_.reserve(waiting_.size() + arrivals_.size()); });  // the turn must not throw
-  base::with_retries([this] { waiting_.insert(waiting_.end(), arrivals_.begin(), arrivals_.end()); });
-  arrivals_.clear();
+  commit_.fail_log_unless([this] {
+    waiting_.insert(waiting_.end(), arrivals_.begin(), arrivals_.end());
+    arrivals_.clear();
+    return Expected<>{};
+  });
   is_awaited_ = false;
   lock.unlock();
 
@@ -117,7 +121,7 @@ void WriteQueue::turn(std::unique_lock<std::mutex>& lock) {
   for (Request* const request : done_) {
     // As soon as its listener knows the result, a request may be used again or destroyed.
     if (request->listener != nullptr) {
-      request->listener->on_written(request->result.error);
+      request->listener->on_written(error_of(request->result));
     } else {
       done_[blocking++] = request;
     }

@@ -9,7 +9,9 @@
 #include <optional>
 #include <vector>
 
+#include "platform/condition.hpp"
 #include "storage/shared/group_commit.hpp"
+#include "storage/shared/shared_log.hpp"
 
 namespace libraft::storage::shared {
 
@@ -18,16 +20,16 @@ namespace libraft::storage::shared {
 /// Thread-safe.
 class WriteQueue {
  public:
-  /// With SharedLogOptions::has_thread, a thread must call serve(). Without it, the callers of run() take the turns.
-  WriteQueue(GroupCommit& commit, const SharedLogOptions& options)
-      : commit_(commit), has_thread_(options.has_thread), collect_for_(options.collect_for) {}
+  /// With LogSettings::has_thread, a thread must call serve(). Without it, the callers of run() take the turns.
+  WriteQueue(GroupCommit& commit, const SharedLogOptions& options, const LogSettings& settings)
+      : commit_(commit), has_thread_(settings.has_thread), collect_for_(options.collect_for) {}
 
   /// Carries out a request that has no listener, and returns its result.
-  [[nodiscard]] Fault run(Request request);
+  [[nodiscard]] Expected<> run(Request request);
   /// Queues a request that has a listener. Returns false if there is no thread for it.
   [[nodiscard]] bool begin(Request& request);
   /// Has the next turn tend the log. It waits for that only if there is no thread.
-  [[nodiscard]] Fault tend();
+  [[nodiscard]] Expected<> tend();
 
   /// Takes turns until stop() was called and no request is left.
   void serve();
@@ -58,7 +60,7 @@ class WriteQueue {
   std::vector<Request*> done_;
 
   std::mutex mutex_;  // guards the members below, and Request::is_done
-  std::condition_variable arrived_;
+  platform::Condition arrived_;
   std::condition_variable turned_;
   std::vector<Request*> arrivals_;
   Request tend_{.is_done = true};

@@ -35,6 +35,6 @@ struct IntactRecords {
 };
 
 /// Refuses files of different nodes and of unknown versions.
-[[nodiscard]] Outcome<IntactRecords> find_intact_records(const Directory& directory);
+[[nodiscard]] Expected<IntactRecords> find_intact_records(const Directory& directory);
 
 }  // namespace libraft::storage::wal

@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "storage/batch_rules.hpp"
-
 namespace libraft::storage::wal {
 namespace {
 
@@ -26,13 +24,13 @@ Term term_in(const std::vector<LogId>& term_runs, LogIndex index) {
 
 // --- Opening -------------------------------------------------------------------------------------------------------
 
-Fault Log::create(const SegmentHead& head) {
+Expected<> Log::create(const SegmentHead& head) {
   state_ = {};
   state_.head = head;
   return append({}, true);
 }
 
-Fault Log::resume(LogScan& scan) {
+Expected<> Log::resume(LogScan& scan) {
   state_ = std::move(scan.state);
   segments_ = std::move(scan.segments);
   return writer_.resume(scan.log);
@@ -56,37 +54,28 @@ void Log::for_each_record(const WriteBatch& batch, Visit visit) const {
   }
 }
 
-Fault Log::write(const WriteBatch& batch) {
+Expected<> Log::write(const WriteBatch& batch) {
   padding_bytes_ = 0;
   std::uint64_t needed = 0;
   for_each_record(batch,
                   [&needed](RecordType, const LogId&, std::string_view data) { needed += record_bytes(data.size()); });
   if (needed == 0) return {};
-  if (needed > kWriteBytesMax) return {errc::message_too_large, "a write has more than 2 GiB"};
-  if (Fault fault = append(batch, layout_for(batch) != writer_.layout() || !writer_.fits(needed))) return fault;
+  if (needed > kWriteBytesMax) return failed(errc::message_too_large, "a write has more than 2 GiB");
+  LIBRAFT_TRY(append(batch, !writer_.fits(needed)));
   return remove_compacted_segments(kRemovalsMax);
 }
 
-/// The write that raises the cluster version is the first aligned one, and the log never returns to packed writes.
-Layout Log::layout_for(const WriteBatch& batch) const {
-  const bool is_aligned = writer_.layout() == Layout::aligned || needs_alignment(state_.head.configuration.value) ||
-                          needs_alignment(state_.configurations.all()) || needs_alignment(batch);
-  return is_aligned ? Layout::aligned : Layout::packed;
-}
-
-Fault Log::append(const WriteBatch& batch, bool begins_segment) {
+Expected<> Log::append(const WriteBatch& batch, bool begins_segment) {
   Place at;
   const auto add_records = [&](WriteEncoder& encoder) {
     at = encoder.end();
     for_each_record(batch,
                     [&](RecordType type, const LogId& id, std::string_view data) { encoder.add(type, id, data); });
   };
-  const Layout layout = begins_segment ? layout_for(batch) : writer_.layout();
-  const std::uint64_t number = writer_.end().segment + 1;
-  Fault fault = begins_segment ? writer_.create(number, encode_head(state_.head, layout), layout, add_records)
-                               : writer_.append(std::cref(add_records));  // a copy would allocate
-  if (!fault) commit(batch, at);
-  return fault;
+  LIBRAFT_TRY(begins_segment ? writer_.create(writer_.end().segment + 1, encode_head(state_.head), add_records)
+                             : writer_.append(std::cref(add_records)));  // a copy would allocate
+  commit(batch, at);
+  return {};
 }
 
 /// The node keeps room for its next snapshot. Files that wait for their removal must not make it refuse commands.
@@ -94,7 +83,7 @@ Result<std::uint64_t> Log::free_bytes(std::uint64_t snapshot_bytes) {
   const auto free = directory_.files().free_bytes(directory_.path());
   if (!free || (*free - std::min(*free, 2 * snapshot_bytes)) / kFilesInFreeSpace >= segment_bytes_) return free;
   // No further write may come that would do it.
-  if (const Fault fault = remove_compacted_segments(static_cast<int>(segments_.size()))) return fault.error;
+  if (const auto error = error_of(remove_compacted_segments(static_cast<int>(segments_.size())))) return error;
   retired_.remove_surplus();
   if (*free / kFilesInFreeSpace < segment_bytes_) retired_.remove_spares();
   return directory_.files().free_bytes(directory_.path());
@@ -137,7 +126,7 @@ void Log::commit(const WriteBatch& batch, Place at) {
 
 /// The scrub does not read a removed segment, so a power failure must not bring it back: it may have damage that a lazy
 /// start has skipped. If a removal fails, the next start finds the file, and its first write removes it.
-Fault Log::remove_compacted_segments(int count_max) {
+Expected<> Log::remove_compacted_segments(int count_max) {
   int count = 0;
   for (; count < count_max && segments_.size() > 1; ++count) {
     if (segments_.front().last_entry > state_.head.start.index) break;
@@ -148,7 +137,7 @@ Fault Log::remove_compacted_segments(int count_max) {
     }
     retired_.add_segment(old);
   }
-  return count == 0 ? Fault{} : fault_in(directory_.path(), directory_.sync());
+  return count == 0 ? Expected<>{} : with_path(directory_.path(), directory_.sync());
 }
 
 // --- Reading -------------------------------------------------------------------------------------------------------
@@ -198,14 +187,14 @@ void Log::refine(const Located& located, const EntryMarks::Mark& entry) {
   if (located.removals == removals_) state_.marks.refine(entry);
 }
 
-Outcome<std::vector<Entry>> Log::read(LogIndex first, LogIndex last, std::size_t bytes_max) {
+Expected<std::vector<Entry>> Log::read(LogIndex first, LogIndex last, std::size_t bytes_max) {
   const auto located = locate(first, last);
-  if (!located) return located.error();
+  if (!located) return failed(located.error());
   const std::vector<EntryMarks::Mark>& marks = located->marks;
   // A compaction may have removed the segment since we looked, and the file may be in use again.
-  const auto unless_gone = [&](const Fault& fault) {
+  const auto unless_gone = [&](const std::unexpected<Failure>& failure) {
     const std::error_code gone = locate(first, last).error();
-    return gone ? Fault{gone} : fault;
+    return gone ? failed(gone) : failure;
   };
 
   std::vector<Entry> entries;
@@ -219,7 +208,7 @@ Outcome<std::vector<Entry>> Log::read(LogIndex first, LogIndex last, std::size_t
       reader->skip_to(from.offset);
     } else {
       auto opened = directory_.open_segment(from.segment);
-      if (!opened) return unless_gone(opened.fault());
+      if (!opened) return unless_gone(std::unexpected(opened.error()));
       file = *std::move(opened);
       reader.emplace(file, from);
     }
@@ -235,8 +224,8 @@ Outcome<std::vector<Entry>> Log::read(LogIndex first, LogIndex last, std::size_t
         return id.index == index && (index < first || id.term == term_in(located->term_runs, index));
       };
       if (!record || (record->is_entry() && !is_expected(record->id))) {
-        const Fault fault = directory_.at(place, {errc::corrupt_data, fmt::format("entry {} is damaged", index.value)});
-        return record ? fault : unless_gone(fault);
+        const auto damage = directory_.at(place, {errc::corrupt_data, fmt::format("entry {} is damaged", index.value)});
+        return record ? damage : unless_gone(damage);
       }
       if (!record->is_entry()) continue;
       if (place.offset - marked >= EntryMarks::kBytesMax) {

@@ -25,20 +25,20 @@ class Log {
       : directory_(directory), retired_(retired), segment_bytes_(segment_bytes) {}
 
   /// Creates the first file. The directory has no log.
-  [[nodiscard]] Fault create(const SegmentHead& head);
+  [[nodiscard]] Expected<> create(const SegmentHead& head);
   /// Takes the state and the segments out of `scan`, and makes them durable.
-  [[nodiscard]] Fault resume(LogScan& scan);
+  [[nodiscard]] Expected<> resume(LogScan& scan);
 
   /// The batch must follow the rules of WriteBatch. If the last segment was deleted, returns errc::corrupt_data, and
   /// the state stays as it was.
-  [[nodiscard]] Fault write(const WriteBatch& batch);
+  [[nodiscard]] Expected<> write(const WriteBatch& batch);
   /// Returns the free space of the volume. If it is short, first removes all files that the log does not need.
   [[nodiscard]] Result<std::uint64_t> free_bytes(std::uint64_t snapshot_bytes);
   /// The next file begins with this configuration.
   void set_configuration(const ConfigurationAt& configuration) { state_.head.configuration = configuration; }
 
   /// See Storage::read().
-  [[nodiscard]] Outcome<std::vector<Entry>> read(LogIndex first, LogIndex last, std::size_t bytes_max);
+  [[nodiscard]] Expected<std::vector<Entry>> read(LogIndex first, LogIndex last, std::size_t bytes_max);
   /// See SegmentScrub::Ends.
   [[nodiscard]] std::vector<Place> segment_ends() const;
 
@@ -63,10 +63,9 @@ class Log {
   void refine(const Located& located, const EntryMarks::Mark& entry);
   template <class Visit>
   void for_each_record(const WriteBatch& batch, Visit visit) const;
-  [[nodiscard]] Layout layout_for(const WriteBatch& batch) const;
-  [[nodiscard]] Fault append(const WriteBatch& batch, bool begins_segment);
+  [[nodiscard]] Expected<> append(const WriteBatch& batch, bool begins_segment);
   void commit(const WriteBatch& batch, Place at);
-  [[nodiscard]] Fault remove_compacted_segments(int count_max);
+  [[nodiscard]] Expected<> remove_compacted_segments(int count_max);
 
   const Directory& directory_;
   RetiredFiles& retired_;

@@ -10,8 +10,8 @@
 namespace libraft::storage::wal {
 namespace {
 
-Fault damage(std::string what) {
-  return {errc::corrupt_data, std::move(what)};
+std::unexpected<Failure> damage(std::string what) {
+  return failed(errc::corrupt_data, std::move(what));
 }
 
 class Scanner final : public Scan {
@@ -21,7 +21,9 @@ class Scanner final : public Scan {
       : Scan(directory, manifest, result.log), visit_(visit), scan_(result) {}
 
   /// `numbers` are those of all segments; at least one.
-  Fault scan_all(const std::vector<std::uint64_t>& numbers) { return finish({oldest(numbers), 0}, numbers.back()); }
+  Expected<> scan_all(const std::vector<std::uint64_t>& numbers) {
+    return finish({oldest(numbers), 0}, numbers.back());
+  }
   /// Gives the same result from the SegmentIndex. Returns false if anything is missing or does not match.
   bool scan_behind_manifest(const std::vector<std::uint64_t>& numbers);
 
@@ -29,12 +31,12 @@ class Scanner final : public Scan {
   std::uint64_t oldest(const std::vector<std::uint64_t>& numbers);
   bool take_segments(const SegmentIndex& index, std::uint64_t oldest);
   bool matches(const Segment& segment, std::uint64_t last_record);
-  Fault finish(const Place& from, std::uint64_t last);
+  Expected<> finish(const Place& from, std::uint64_t last);
 
-  Fault apply(const Place& place, const Record& record) override;
-  Fault interpret(const Place& place, const Record& record);
-  Fault begin_segment(const Place& place, const Record& record);
-  Fault append(const Place& place, const Record& record);
+  Expected<> apply(const Place& place, const Record& record) override;
+  Expected<> interpret(const Place& place, const Record& record);
+  Expected<> begin_segment(const Place& place, const Record& record);
+  Expected<> append(const Place& place, const Record& record);
   /// False after a truncation within segments that were removed.
   [[nodiscard]] bool knows_last_term() const { return scan_.state.head.last.index > missing_; }
 
@@ -51,22 +53,22 @@ std::uint64_t Scanner::oldest(const std::vector<std::uint64_t>& numbers) {
   return *first;
 }
 
-Fault Scanner::finish(const Place& from, std::uint64_t last) {
-  if (Fault fault = scan_segments(from, last)) return fault;
+Expected<> Scanner::finish(const Place& from, std::uint64_t last) {
+  LIBRAFT_TRY(scan_segments(from, last));
   if (missing_ <= scan_.state.head.start.index) return {};
   return damage(fmt::format("{}: the file is missing. It contained entries up to {}",
                             directory_.segment_path(scan_.segments.front().number - 1), missing_.value));
 }
 
-Fault Scanner::apply(const Place& place, const Record& record) {
+Expected<> Scanner::apply(const Place& place, const Record& record) {
   if ((record.type == RecordType::segment) != (place.offset == 0)) return damage("a record is at the wrong place");
-  if (Fault fault = record.type == kPaddingRecord ? Fault{} : interpret(place, record)) return fault;
+  if (record.type != kPaddingRecord) LIBRAFT_TRY(interpret(place, record));
   if (visit_) visit_(place, record);
   scan_.segments.back().end = place.offset + record.bytes;
   return {};
 }
 
-Fault Scanner::interpret(const Place& place, const Record& record) {
+Expected<> Scanner::interpret(const Place& place, const Record& record) {
   SegmentHead& head = scan_.state.head;
   switch (record.type) {
     case RecordType::segment:
@@ -95,9 +97,9 @@ Fault Scanner::interpret(const Place& place, const Record& record) {
   return unknown_type(record);
 }
 
-Fault Scanner::begin_segment(const Place& place, const Record& record) {
+Expected<> Scanner::begin_segment(const Place& place, const Record& record) {
   auto head = decode_head(record.data);
-  if (!head) return head.fault();
+  LIBRAFT_TRY(head);
   SegmentHead& known = scan_.state.head;
   if (scan_.segments.empty()) {
     missing_ = head->last.index;
@@ -114,7 +116,7 @@ Fault Scanner::begin_segment(const Place& place, const Record& record) {
   return {};
 }
 
-Fault Scanner::append(const Place& place, const Record& record) {
+Expected<> Scanner::append(const Place& place, const Record& record) {
   const LogId last = scan_.state.head.last;
   if (record.id.index != next(last.index) || (knows_last_term() && record.id.term < last.term)) {
     return damage(fmt::format("entry {} of term {} does not follow entry {} of term {}", record.id.index.value,
@@ -129,7 +131,7 @@ Fault Scanner::append(const Place& place, const Record& record) {
   }
   if (record.type != RecordType::configuration) return {};
   const auto error = scan_.state.configurations.add(record.id, Bytes(record.data));
-  return error ? decoding_fault(error, "the configuration is invalid") : Fault{};
+  return error ? failed_decoding(error, "the configuration is invalid") : Expected<>{};
 }
 
 bool Scanner::scan_behind_manifest(const std::vector<std::uint64_t>& numbers) {
@@ -147,7 +149,7 @@ bool Scanner::scan_behind_manifest(const std::vector<std::uint64_t>& numbers) {
   scan_.log.last_record = index->last_record;
   scan_.log.unsure_from = known.end.offset;
   scan_.log.meets_superblock = true;
-  return !finish(known.end, numbers.back());
+  return finish(known.end, numbers.back()).has_value();
 }
 
 /// The files before `oldest` are gone. A compaction behind the manifest explains that, as finish() verifies.
@@ -185,7 +187,7 @@ bool Scanner::matches(const Segment& segment, std::uint64_t last_record) {
 
 /// Returns an error if the log has lost records that the manifest knows. The place decides, not the last entry: a
 /// later truncation may have shortened the log.
-Fault compare(const Directory& directory, const Superblock& manifest, const LogScan& scan) {
+Expected<> compare(const Directory& directory, const Superblock& manifest, const LogScan& scan) {
   const Place& end = manifest.end;
   if (scan.log.meets_superblock || end.segment < scan.segments.front().number) return {};
   std::string what = fmt::format("byte {}: the file had other records before this byte", end.offset);
@@ -206,9 +208,9 @@ bool lacks_promise(const std::optional<Superblock>& copy, const LogState& log) {
   return copy->head.hard_state != log.head.hard_state || std::any_of(all.begin(), all.end(), is_unrecorded);
 }
 
-Outcome<std::optional<LogScan>> without_segments(const Directory& directory, const FoundSuperblock& found) {
+Expected<std::optional<LogScan>> without_segments(const Directory& directory, const FoundSuperblock& found) {
   const auto has_snapshot = directory.files().exists(directory.path(kSnapshotName));
-  if (!has_snapshot) return fault_in(directory.path(kSnapshotName), has_snapshot.error());
+  if (!has_snapshot) return failed_in(directory.path(kSnapshotName), has_snapshot.error());
   if (!*has_snapshot && !found.superblock && !found.is_lost) return std::nullopt;
   return damage(directory.path() + ": the log files are missing, but there is a " +
                 (*has_snapshot ? "snapshot" : "superblock"));
@@ -216,12 +218,12 @@ Outcome<std::optional<LogScan>> without_segments(const Directory& directory, con
 
 }  // namespace
 
-Outcome<std::optional<LogScan>> scan_log(WalFiles& files, Opening opening, const RecordVisitor& visit) {
+Expected<std::optional<LogScan>> scan_log(WalFiles& files, Opening opening, const RecordVisitor& visit) {
   const Directory& directory = files.directory;
   auto found = files.superblock.read();
-  if (!found) return found.fault();
+  LIBRAFT_TRY(found);
   const auto numbers = directory.segments();
-  if (!numbers) return numbers.fault();
+  LIBRAFT_TRY(numbers);
   if (numbers->empty()) return without_segments(directory, *found);
   const Superblock* const manifest = found->superblock ? &*found->superblock : nullptr;
   LogScan scan;
@@ -231,14 +233,14 @@ Outcome<std::optional<LogScan>> scan_log(WalFiles& files, Opening opening, const
     return Scanner(directory, manifest, visit, scan);
   };
   if (opening != Opening::lazy || manifest == nullptr || !scanner().scan_behind_manifest(*numbers)) {
-    if (Fault fault = scanner().scan_all(*numbers)) return fault;
+    LIBRAFT_TRY(scanner().scan_all(*numbers));
   }
 
   const SegmentHead& head = scan.state.head;
-  if (Fault fault = match_identity(directory, head.identity, *found)) return fault;
-  if (Fault fault = found->superblock ? compare(directory, *found->superblock, scan) : Fault{}) return fault;
+  LIBRAFT_TRY(match_identity(directory, head.identity, *found));
+  if (found->superblock) LIBRAFT_TRY(compare(directory, *found->superblock, scan));
   auto snapshot = files.snapshots.open(head.identity, opening);
-  if (!snapshot) return snapshot.fault();
+  LIBRAFT_TRY(snapshot);
   const std::string problem = snapshot_problem(files.snapshots.path(), *snapshot, head.start);
   if (!problem.empty()) return damage(problem);
   scan.snapshot = *std::move(snapshot);
@@ -250,12 +252,13 @@ Outcome<std::optional<LogScan>> scan_log(WalFiles& files, Opening opening, const
   return std::optional(std::move(scan));
 }
 
-Fault match_identity(const Directory& directory, const Identity& of_log, FoundSuperblock& found) {
+Expected<> match_identity(const Directory& directory, const Identity& of_log, FoundSuperblock& found) {
   if (!found.superblock || found.superblock->head.identity == of_log) return {};
   const Identity& other = found.superblock->head.identity;
   if (other.cluster != of_log.cluster || other.group != of_log.group || other.node != of_log.node) {
-    return {errc::identity_mismatch, directory.path(kSuperblockPrefix) +
-                                         "*: the superblock belongs to another node, group or cluster than the log"};
+    return failed(
+        errc::identity_mismatch,
+        directory.path(kSuperblockPrefix) + "*: the superblock belongs to another node, group or cluster than the log");
   }
   found = {};
   return {};

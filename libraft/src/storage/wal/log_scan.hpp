@@ -25,10 +25,10 @@ using RecordVisitor = std::function<void(const Place&, const Record&)>;
 
 /// Returns nullopt if the directory was never formatted. A lazy opening skips the records before the end of a manifest
 /// that has a SegmentIndex. It verifies only the first one of each segment and the last one.
-[[nodiscard]] Outcome<std::optional<LogScan>> scan_log(WalFiles& files, Opening opening, const RecordVisitor& visit);
+[[nodiscard]] Expected<std::optional<LogScan>> scan_log(WalFiles& files, Opening opening, const RecordVisitor& visit);
 
 /// Forgets the manifest if an older release has formatted the directory again. Returns errc::identity_mismatch if it
 /// belongs to another node than the log.
-[[nodiscard]] Fault match_identity(const Directory& directory, const Identity& of_log, FoundSuperblock& found);
+[[nodiscard]] Expected<> match_identity(const Directory& directory, const Identity& of_log, FoundSuperblock& found);
 
 }  // namespace libraft::storage::wal

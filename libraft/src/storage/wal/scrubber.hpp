@@ -17,12 +17,12 @@ class Scrubber {
   Scrubber(WalFiles& files, const Log& log) : files_(files), log_(log), identity_(log.state().head.identity) {}
 
   /// See Storage::scrub(). After an error, the next step begins a new pass.
-  [[nodiscard]] Outcome<Scrubbed> step(std::size_t bytes);
+  [[nodiscard]] Expected<Scrubbed> step(std::size_t bytes);
 
  private:
   /// Returns true if this part of the pass is complete.
-  [[nodiscard]] Outcome<bool> verify_snapshot(ScrubBudget& budget);
-  [[nodiscard]] Fault open_snapshot(const std::shared_ptr<SnapshotReader>& newest);
+  [[nodiscard]] Expected<bool> verify_snapshot(ScrubBudget& budget);
+  [[nodiscard]] Expected<> open_snapshot(const std::shared_ptr<SnapshotReader>& newest);
 
   WalFiles& files_;
   const Log& log_;

@@ -30,13 +30,13 @@ class WalSnapshots::Reader final : public SnapshotReader {
   InputFile input_;
 };
 
-Outcome<std::optional<SnapshotMeta>> WalSnapshots::open(const Identity& identity, Opening opening) {
+Expected<std::optional<SnapshotMeta>> WalSnapshots::open(const Identity& identity, Opening opening) {
   identity_ = identity;
   const auto exists = directory_.files().exists(path());
-  if (!exists) return read_fault(path(), exists.error());
+  if (!exists) return failed_read(path(), exists.error());
   if (!*exists) return std::nullopt;
   auto file = load_snapshot(directory_, kSnapshotName, identity, opening);
-  if (!file) return file.fault();
+  LIBRAFT_TRY(file);
   const std::lock_guard lock(mutex_);
   newest_ = std::make_shared<Reader>(*std::move(file), Reader::Origin::found);
   return newest_->meta();
@@ -48,15 +48,15 @@ void WalSnapshots::close() {
   newest_.reset();
 }
 
-Outcome<std::shared_ptr<SnapshotReader>> WalSnapshots::newest() {
+Expected<std::shared_ptr<SnapshotReader>> WalSnapshots::newest() {
   const std::lock_guard lock(mutex_);
-  if (!newest_) return errc::no_snapshot;
+  if (!newest_) return failed(errc::no_snapshot);
   return newest_;
 }
 
-Fault WalSnapshots::publish(SnapshotWriter& writer) {
+Expected<> WalSnapshots::publish(SnapshotWriter& writer) {
   auto file = install(writer);
-  if (!file) return file.fault();
+  LIBRAFT_TRY(file);
   auto reader = std::make_shared<Reader>(*std::move(file), Reader::Origin::written);
   const std::lock_guard lock(mutex_);
   newest_.swap(reader);  // the older snapshot, which may be large, is closed without the lock

@@ -19,9 +19,9 @@ class WalSnapshots final : public Snapshots {
       : Snapshots(directory), retired_(std::move(retired)) {}
 
   /// Returns the description of the newest snapshot, if there is one.
-  Outcome<std::optional<SnapshotMeta>> open(const Identity& identity, Opening opening);
-  Outcome<std::shared_ptr<SnapshotReader>> newest() override;
-  Fault publish(SnapshotWriter& writer) override;
+  Expected<std::optional<SnapshotMeta>> open(const Identity& identity, Opening opening);
+  Expected<std::shared_ptr<SnapshotReader>> newest() override;
+  Expected<> publish(SnapshotWriter& writer) override;
   [[nodiscard]] std::string name() const override { return std::string(kSnapshotName); }
 
   /// Takes the place of open() in a new storage.

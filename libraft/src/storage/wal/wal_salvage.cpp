@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "storage/batch_rules.hpp"
 #include "storage/wal/log_scan.hpp"
 #include "storage/wal/reconstruction.hpp"
 
@@ -66,14 +65,14 @@ class WalSalvage final : public SegmentSalvage {
         directory_(files.directory),
         damaged_bytes_max_(damaged_bytes_max) {}
 
-  Fault examine();
+  Expected<> examine();
 
  private:
-  Outcome<std::vector<Entry>> read_intact(LogIndex first, LogIndex last, std::size_t bytes_max) override;
-  Outcome<Entry> read_entry(const IntactRecord& entry);
-  Fault replace(const Rebuild& contents, const std::optional<SnapshotMeta>& snapshot) override;
-  Outcome<Superblock> write_segment(const std::string& path, const SegmentHead& head, const Rebuild& contents);
-  Fault switch_to(const std::string& temporary, const Superblock& superblock, const Rebuild& contents);
+  Expected<std::vector<Entry>> read_intact(LogIndex first, LogIndex last, std::size_t bytes_max) override;
+  Expected<Entry> read_entry(const IntactRecord& entry);
+  Expected<> replace(const Rebuild& contents, const std::optional<SnapshotMeta>& snapshot) override;
+  Expected<Superblock> write_segment(const std::string& path, const SegmentHead& head, const Rebuild& contents);
+  Expected<> switch_to(const std::string& temporary, const Superblock& superblock, const Rebuild& contents);
 
   WalFiles& files_;
   const Directory& directory_;
@@ -91,26 +90,26 @@ class WalSalvage final : public SegmentSalvage {
 
 // --- Reading -------------------------------------------------------------------------------------------------------
 
-Fault WalSalvage::examine() {
+Expected<> WalSalvage::examine() {
   auto found = files_.superblock.read();
-  if (!found) return found.fault();
+  LIBRAFT_TRY(found);
   const auto intact = find_intact_records(directory_);
-  if (!intact) return intact.fault();
+  LIBRAFT_TRY(intact);
   if (!found->superblock && intact->heads.empty()) {
     return refuse(errc::corrupt_data,
                   "no superblock and no beginning of a log file is intact, so the term and the vote are unknown");
   }
   const Identity identity = (intact->heads.empty() ? found->superblock->head : intact->heads.begin()->second).identity;
-  if (Fault fault = match_identity(directory_, identity, *found)) return fault;
+  LIBRAFT_TRY(match_identity(directory_, identity, *found));
   const auto snapshot = files_.snapshots.open(identity, Opening::whole_on_device);
-  if (Fault fault = unless_damage(snapshot.fault())) return fault;
+  LIBRAFT_TRY(unless_damage(snapshot));
   if (!snapshot) damaged_files_.push_back({std::string(kSnapshotName), 0});
-  describe(snapshot.fault().detail);
+  describe(reason_of(snapshot));
   Reconstruction log = reconstruct(*intact, *found, snapshot ? *snapshot : std::nullopt);
 
   for (const Place& place : damaged_places(*intact, found->superblock)) {
     damaged_files_.push_back({segment_name(place.segment), place.offset});
-    describe(directory_.at(place, {errc::corrupt_data, "records are damaged or missing"}).detail);
+    describe(directory_.at(place, {errc::corrupt_data, "records are damaged or missing"}).error().reason);
   }
   // A compaction after the superblock removes files too.
   const bool lacks_entries = !log.unreadable.empty() || log.state.loss != LogLoss{};
@@ -131,13 +130,13 @@ Fault WalSalvage::examine() {
   return {};
 }
 
-Outcome<std::vector<Entry>> WalSalvage::read_intact(LogIndex first, LogIndex last, std::size_t bytes_max) {
+Expected<std::vector<Entry>> WalSalvage::read_intact(LogIndex first, LogIndex last, std::size_t bytes_max) {
   auto record = std::partition_point(entries_.begin(), entries_.end(),
                                      [first](const IntactRecord& entry) { return entry.id.index < first; });
   std::vector<Entry> entries;
   for (std::size_t bytes = 0; record != entries_.end() && record->id.index <= last; ++record) {
     auto entry = read_entry(*record);
-    if (!entry && entries.empty()) return entry.fault();
+    if (entries.empty()) LIBRAFT_TRY(entry);
     if (!entry) break;
     bytes += charged_bytes(*entry);
     if (bytes > bytes_max && !entries.empty()) break;
@@ -146,11 +145,11 @@ Outcome<std::vector<Entry>> WalSalvage::read_intact(LogIndex first, LogIndex las
   return entries;
 }
 
-Outcome<Entry> WalSalvage::read_entry(const IntactRecord& entry) {
+Expected<Entry> WalSalvage::read_entry(const IntactRecord& entry) {
   if (!reader_ || reader_->place().segment != entry.place.segment || reader_->place() > entry.place) {
     reader_.reset();
     auto file = directory_.open_segment(entry.place.segment, Access::damaged);
-    if (!file) return file.fault();
+    LIBRAFT_TRY(file);
     file_ = *std::move(file);
     reader_.emplace(file_, entry.place);
   }
@@ -165,7 +164,7 @@ Outcome<Entry> WalSalvage::read_entry(const IntactRecord& entry) {
 
 // --- Rebuilding ----------------------------------------------------------------------------------------------------
 
-Fault WalSalvage::replace(const Rebuild& contents, const std::optional<SnapshotMeta>& snapshot) {
+Expected<> WalSalvage::replace(const Rebuild& contents, const std::optional<SnapshotMeta>& snapshot) {
   const SegmentHead head{damage_.state.identity, damage_.state.hard_state, contents.start, contents.start,
                          snapshot ? snapshot->configuration : ConfigurationAt{{}, genesis_}};
   const std::string suffix = std::string(kSegmentSuffix) + std::string(kTemporarySuffix);
@@ -175,31 +174,31 @@ Fault WalSalvage::replace(const Rebuild& contents, const std::optional<SnapshotM
     }
   }
   const std::string temporary = segment_name(new_segment_) + std::string(kTemporarySuffix);
-  const auto superblock = write_segment(directory_.path(temporary), head, contents);
-  Fault fault = superblock ? switch_to(directory_.path(temporary), *superblock, contents) : superblock.fault();
-  if (fault) directory_.discard(temporary);
-  return fault;
+  const std::string path = directory_.path(temporary);
+  auto switched = write_segment(path, head, contents).and_then([&](const Superblock& made) {
+    return switch_to(path, made, contents);
+  });
+  if (!switched.has_value()) directory_.discard(temporary);
+  return switched;
 }
 
 /// Writes the whole new log to one file, durably, and returns its superblock.
-Outcome<Superblock> WalSalvage::write_segment(const std::string& path, const SegmentHead& head,
-                                              const Rebuild& contents) {
+Expected<Superblock> WalSalvage::write_segment(const std::string& path, const SegmentHead& head,
+                                               const Rebuild& contents) {
   const auto file = directory_.files().open(path, OpenMode::create_or_truncate);
-  if (!file) return fault_in(path, file.error());
+  if (!file) return failed_in(path, file.error());
   LogState log;
   log.head = head;
   Place end{new_segment_, 0};
   std::uint64_t checksum = 0;
   std::string buffer;
-  const bool is_aligned = needs_alignment(head.configuration.value) || needs_alignment(damage_.state.configurations);
-  const Layout layout = is_aligned ? Layout::aligned : Layout::packed;
   const std::uint64_t page_bytes = directory_.page_bytes();
   for (bool has_more = true; has_more;) {
     const auto entries = contents.next_entries ? contents.next_entries() : std::vector<Entry>{};
-    if (!entries) return entries.error();
+    if (!entries) return failed(entries.error());
     has_more = !entries->empty();
     WriteEncoder encoder(end, checksum, buffer);
-    if (end.offset == 0) encoder.add_head(encode_head(head, layout));
+    if (end.offset == 0) encoder.add_head(encode_head(head));
     for (const Entry& entry : *entries) {
       if (entry.id.index != next(log.head.last.index) || entry.id.term < log.head.last.term ||
           (entry.kind == EntryKind::configuration && log.configurations.add(entry.id, entry.data))) {
@@ -208,57 +207,56 @@ Outcome<Superblock> WalSalvage::write_segment(const std::string& path, const Seg
       log.append(entry.id, encoder.end());
       encoder.add(static_cast<RecordType>(entry.kind), entry.id, entry.data.view());
     }
-    if (!buffer.empty()) encoder.finish(layout, page_bytes);
+    if (!buffer.empty()) encoder.finish(page_bytes);
     const std::uint64_t at = std::exchange(end, encoder.end()).offset;
     checksum = encoder.checksum();
-    if (!has_more)
-      fill_unused(buffer, {new_segment_, at}, buffer.size() + unused_bytes_min(layout, page_bytes), layout);
-    if (const auto error = (*file)->write_at(at, buffer)) return fault_in(path, error);
+    if (!has_more) fill_unused(buffer, {new_segment_, at}, buffer.size() + page_bytes);
+    if (const auto error = (*file)->write_at(at, buffer)) return failed_in(path, error);
   }
-  if (const auto error = (*file)->sync()) return fault_in(path, error);
+  if (const auto error = (*file)->sync()) return failed_in(path, error);
   return log.manifest(end, checksum, {genesis_, contents.loss, damage_.state.memo});
 }
 
 /// The rename of the new segment replaces the log. Up to then, a crash leaves the old log with its old superblock: the
 /// files get the new superblock beside the old one, and it counts only if the new segment exists. So the log and its
 /// LogLoss change in one step.
-Fault WalSalvage::switch_to(const std::string& temporary, const Superblock& superblock, const Rebuild& contents) {
+Expected<> WalSalvage::switch_to(const std::string& temporary, const Superblock& superblock, const Rebuild& contents) {
   // The process of an earlier repair may have been killed before its names were durable.
-  if (Fault fault = fault_in(directory_.path(), directory_.files().sync_directory(directory_.path()))) return fault;
+  LIBRAFT_TRY(with_path(directory_.path(), directory_.files().sync_directory(directory_.path())));
   files_.superblock.resume();
-  if (Fault fault = files_.superblock.write(Purpose::upkeep, old_superblock_, superblock)) return fault;
+  LIBRAFT_TRY(files_.superblock.write(Purpose::upkeep, old_superblock_, superblock));
   keep_aside(directory_, damaged_files_, damaged_bytes_max_);
   const auto rename = [&] {
     const auto error = directory_.files().rename(temporary, directory_.segment_path(new_segment_));
-    return fault_in(temporary, error ? error : directory_.sync());
+    return with_path(temporary, error ? error : directory_.sync());
   };
-  if (Fault fault = install(contents, rename)) return fault;
+  LIBRAFT_TRY(install(contents, rename));
   // If one of the last steps fails, the next open() repeats it.
-  if (files_.superblock.write(Purpose::upkeep, superblock)) return {};
+  if (!files_.superblock.write(Purpose::upkeep, superblock).has_value()) return {};
   for (const std::uint64_t number : old_segments_) directory_.discard(segment_name(number));
   return {};
 }
 
 /// After a crash of the process, its last write or the name of its last file may be only in the cache. The node tells
 /// its peers what it finds.
-Fault sync_log_and_superblock(const Directory& directory) {
+Expected<> sync_log_and_superblock(const Directory& directory) {
   const auto names = directory.list();
-  if (!names) return names.fault();
+  LIBRAFT_TRY(names);
   for (const std::string& name : *names) {
     if (!name.ends_with(kSegmentSuffix) && !name.starts_with(kSuperblockPrefix)) continue;
     const auto file = directory.files().open(directory.path(name), OpenMode::write);
-    if (Fault fault = file ? fault_in(directory.path(name), final_error((*file)->sync())) : Fault{}) return fault;
+    if (file) LIBRAFT_TRY(with_path(directory.path(name), final_error((*file)->sync())));
   }
-  return fault_in(directory.path(), directory.sync());
+  return with_path(directory.path(), directory.sync());
 }
 
 }  // namespace
 
-Outcome<std::unique_ptr<Salvage>> salvage_files(WalFiles& files, std::uint64_t damaged_bytes_max,
-                                                SegmentSalvage::Explain explain) {
-  if (Fault fault = sync_log_and_superblock(files.directory)) return fault;
+Expected<std::unique_ptr<Salvage>> salvage_files(WalFiles& files, std::uint64_t damaged_bytes_max,
+                                                 SegmentSalvage::Explain explain) {
+  LIBRAFT_TRY(sync_log_and_superblock(files.directory));
   auto salvage = std::make_unique<WalSalvage>(files, damaged_bytes_max, std::move(explain));
-  if (Fault fault = salvage->examine()) return fault;
+  LIBRAFT_TRY(salvage->examine());
   return std::unique_ptr<Salvage>(std::move(salvage));
 }
 

@@ -11,7 +11,7 @@ namespace libraft::storage::wal {
 
 /// Finds the intact parts of a locked directory, and changes nothing. `files` must outlive the result. See WalOptions
 /// for `damaged_bytes_max`.
-[[nodiscard]] Outcome<std::unique_ptr<Salvage>> salvage_files(WalFiles& files, std::uint64_t damaged_bytes_max,
-                                                              SegmentSalvage::Explain explain);
+[[nodiscard]] Expected<std::unique_ptr<Salvage>> salvage_files(WalFiles& files, std::uint64_t damaged_bytes_max,
+                                                               SegmentSalvage::Explain explain);
 
 }  // namespace libraft::storage::wal

@@ -60,23 +60,24 @@ class WalStorage final : public SegmentStorage {
 
  private:
   Snapshots& snapshots() override { return files_.snapshots; }
-  [[nodiscard]] Fault obstacle() const override { return log_ ? Fault{} : Fault{errc::not_formatted}; }
+  [[nodiscard]] Expected<> obstacle() const override { return log_ ? Expected<>{} : failed(errc::not_formatted); }
   [[nodiscard]] std::string_view rule_broken_by(const WriteBatch& batch, LogIndex snapshot) const override {
     return broken_rule(batch, log_->state().head.start.index, log_->state().head.last.index, snapshot);
   }
   void on_published(const SnapshotMeta& meta) override { log_->set_configuration(meta.configuration); }
 
-  Fault take_lock() {
+  Expected<> take_lock() {
     return lock_.take("another node uses this folder. Stop it, or choose another folder for this node");
   }
-  Outcome<std::optional<RecoveredState>> load(Opening opening);
-  Fault resume(LogScan& scan);
+  Expected<std::optional<RecoveredState>> load(Opening opening);
+  Expected<> resume(LogScan& scan);
   void adopt(std::unique_ptr<Log> log);
   void close_files() noexcept;
 
-  Fault append(const WriteBatch& batch);
-  Fault after_log(Fault result);
-  Fault write_superblock(Log& log, Purpose purpose);
+  Expected<> append(const WriteBatch& batch);
+  Expected<> after_log(Expected<> result);
+  Expected<> tend_files();
+  Expected<> write_superblock(Log& log, Purpose purpose);
   [[nodiscard]] bool superblock_is_behind() const {
     return recorded_ != log_->writer().end() || files_.superblock.needs_repair();
   }
@@ -102,16 +103,16 @@ class WalStorage final : public SegmentStorage {
 
 // --- Opening -------------------------------------------------------------------------------------------------------
 
-Outcome<std::optional<RecoveredState>> WalStorage::load(Opening opening) {
+Expected<std::optional<RecoveredState>> WalStorage::load(Opening opening) {
   close();
   opening_ = opening;
-  if (Fault fault = fault_in(directory_.path(), directory_.files().create_directories(directory_.path()))) return fault;
-  if (Fault fault = take_lock()) return fault;
+  LIBRAFT_TRY(with_path(directory_.path(), directory_.files().create_directories(directory_.path())));
+  LIBRAFT_TRY(take_lock());
   auto scanned = scan_log(files_, opening_, {});
-  if (!scanned) return scanned.fault();
+  LIBRAFT_TRY(scanned);
   if (!*scanned) return std::nullopt;
   LogScan& scan = **scanned;
-  if (Fault fault = resume(scan)) return lock_.explain(fault);
+  LIBRAFT_TRY(lock_.explain(resume(scan)));
   static_cast<void>(fail({{}, scan.log.remarks}));  // the node logs them
 
   const LogState& log = log_->state();
@@ -130,21 +131,21 @@ Outcome<std::optional<RecoveredState>> WalStorage::load(Opening opening) {
   return std::optional(std::move(state));
 }
 
-Fault WalStorage::resume(LogScan& scan) {
+Expected<> WalStorage::resume(LogScan& scan) {
   side_ = std::move(scan.side);
   const auto temporary = directory_.temporary_files(kSnapshotName);
-  if (Fault fault = temporary ? directory_.remove(*temporary) : temporary.fault()) return fault;
+  LIBRAFT_TRY(temporary);
+  LIBRAFT_TRY(directory_.remove(*temporary));
   if (scan.snapshot) files_.snapshots.remove_parts(scan.snapshot->last.index);
   auto log = std::make_unique<Log>(directory_, *files_.retired, segment_bytes_);
-  if (Fault fault = log->resume(scan)) return fault;
+  LIBRAFT_TRY(log->resume(scan));
   if (log->state().head.configuration.at != LogId{}) log->set_configuration({{}, side_.genesis});
   if (scan.snapshot) log->set_configuration(scan.snapshot->configuration);
   files_.superblock.resume();
   // The node acts on all that it finds, also on a write that a crash has kept from reaching the superblock (§3.8).
-  if (Fault fault = scan.has_unrecorded_promise ? write_superblock(*log, Purpose::promise)
-                                                : unless_full(write_superblock(*log, Purpose::upkeep)))
-    return fault;
-  if (Fault fault = log->writer().remove_remains(scan.log)) return fault;
+  LIBRAFT_TRY(scan.has_unrecorded_promise ? write_superblock(*log, Purpose::promise)
+                                          : unless_full(write_superblock(*log, Purpose::upkeep)));
+  LIBRAFT_TRY(log->writer().remove_remains(scan.log));
   adopt(std::move(log));
   return {};
 }
@@ -161,24 +162,24 @@ std::error_code WalStorage::format(const Identity& identity, const Configuration
   if (log_ || salvage_)
     return fail({errc::already_formatted, directory_.path() + ": the folder already contains a log"});
   auto log = std::make_unique<Log>(directory_, *files_.retired, segment_bytes_);
-  if (const Fault fault = log->create({identity, {}, {}, {}, {{}, genesis}})) {
-    return fail(fault_in(directory_.path(), fault.error));
+  if (const auto error = error_of(log->create({identity, {}, {}, {}, {{}, genesis}}))) {
+    return report(with_path(directory_.path(), error));
   }
-  const auto guard = ending_on_throw();
   side_ = {genesis, {}, {}};
   files_.snapshots.format(identity);
   adopt(std::move(log));
-  return end_write(lock_.explain(unless_full(write_superblock(*log_, Purpose::upkeep))));
+  return run_write([this] { return lock_.explain(unless_full(write_superblock(*log_, Purpose::upkeep))); });
 }
 
 Result<Salvage*> WalStorage::salvage() {
   // The lock stays. A new one could be in another directory, for example under a mount point.
   close_files();
-  if (Fault fault = lock_.is_taken() ? lock_.check() : take_lock()) return fail(fault);
-  auto salvage = salvage_files(files_, damaged_bytes_max_, [this](Fault fault) { return fail(std::move(fault)); });
+  if (const auto error = report(lock_.is_taken() ? lock_.check() : take_lock())) return error;
+  auto salvage =
+      salvage_files(files_, damaged_bytes_max_, [this](Expected<> result) { return report(std::move(result)); });
   if (!salvage) {
     close();
-    return fail(salvage.fault());
+    return fail(salvage.error());
   }
   salvage_ = *std::move(salvage);
   return salvage_.get();
@@ -191,7 +192,7 @@ void WalStorage::close() noexcept {
 
 void WalStorage::close_files() noexcept {
   try {
-    if (!usable() && superblock_is_behind() && !lock_.check())
+    if (!usable() && superblock_is_behind() && lock_.check().has_value())
       static_cast<void>(write_superblock(*log_, Purpose::upkeep));
   } catch (...) {  // NOLINT(bugprone-empty-catch): the older superblock stays, as after a crash
   }
@@ -209,14 +210,14 @@ void WalStorage::close_files() noexcept {
 
 std::error_code WalStorage::write(const WriteBatch& batch) {
   if (const auto error = usable()) return error;
-  const auto guard = ending_on_throw();
   const std::string_view rule = rule_broken_by(batch, covered());
-  return end_write(rule.empty() ? lock_.explain(append(batch)) : Fault{errc::invalid_argument, std::string(rule)});
+  if (!rule.empty()) return end_write(failed(errc::invalid_argument, std::string(rule)));
+  return run_write([&] { return lock_.explain(append(batch)); });
 }
 
 /// Most writes need no superblock. It is needed where damage could otherwise hide a vote, a change of the voters, a
 /// whole segment, or the removal of entries from the end of the log.
-Fault WalStorage::append(const WriteBatch& batch) {
+Expected<> WalStorage::append(const WriteBatch& batch) {
   const SegmentHead& head = log_->state().head;
   const bool votes = batch.hard_state && *batch.hard_state != head.hard_state;
   const bool cuts = (batch.truncate_from && *batch.truncate_from <= head.last.index) ||
@@ -225,23 +226,23 @@ Fault WalStorage::append(const WriteBatch& batch) {
   const bool is_promise = votes || changes_voters(batch);
   if (is_promise) {
     // Once the batch is in the log, it is too late for errc::no_space.
-    if (Fault fault = files_.superblock.reserve(log_->manifest(side_), superblock_growth(batch))) return fault;
+    LIBRAFT_TRY(files_.superblock.reserve(log_->manifest(side_), superblock_growth(batch)));
   }
-  if (Fault fault = after_log(log_->write(batch))) return fault;
+  LIBRAFT_TRY(after_log(log_->write(batch)));
   padding_bytes_ = log_->last_padding_bytes();
   if (!batch.entries.empty()) side_.loss.is_suspected = false;
   if (head.last >= side_.loss.last) side_.loss.last = {};
   if (!is_promise && !cuts && log_->writer().end().segment == segment) return {};
-  if (Fault lost = lock_.check()) return lost;
+  LIBRAFT_TRY(lock_.check());
   if (!is_promise) return unless_full(write_superblock(*log_, Purpose::upkeep));  // tend() tries again
-  const Fault fault = write_superblock(*log_, Purpose::promise);
-  return {final_error(fault.error), fault.detail};
+  return as_final(write_superblock(*log_, Purpose::promise));
 }
 
 /// The superblock gets all acknowledged entries of a deleted segment, so that a repair knows which ones to fetch.
 /// Without it, a repair suspects a loss.
-Fault WalStorage::after_log(Fault result) {
-  if (result.error == errc::corrupt_data && !lock_.check()) static_cast<void>(write_superblock(*log_, Purpose::upkeep));
+Expected<> WalStorage::after_log(Expected<> result) {
+  if (error_of(result) == errc::corrupt_data && lock_.check().has_value())
+    static_cast<void>(write_superblock(*log_, Purpose::upkeep));
   return result;
 }
 
@@ -259,46 +260,51 @@ Result<std::uint64_t> WalStorage::free_bytes() {
 Result<bool> WalStorage::reclaim() {
   if (usable()) return false;  // the call that has failed reports it
   const auto has_freed = files_.retired->reclaim();
-  if (!has_freed) return end_write(has_freed.fault());
+  if (!has_freed) return end_write(std::unexpected(has_freed.error()));
   return *has_freed;
 }
 
 // --- The superblock and the scrub ------------------------------------------------------------------------------------
 
 /// No space is reserved for the segment index, so a superblock does without it if either copy has no room.
-Fault WalStorage::write_superblock(Log& log, Purpose purpose) {
+Expected<> WalStorage::write_superblock(Log& log, Purpose purpose) {
   const bool has_index = opening_ == Opening::lazy;
   Superblock superblock = log.manifest(side_);
   if (has_index) superblock.appendix = encode_index(log.index());
-  Fault fault = files_.superblock.write(purpose, std::move(superblock));
-  const bool lacks_room = fault ? fault.error == errc::no_space : files_.superblock.needs_repair();
-  if (has_index && lacks_room) fault = files_.superblock.write(purpose, log.manifest(side_));
-  recorded_ = fault ? Place{} : log.writer().end();
-  return fault;
+  auto written = files_.superblock.write(purpose, std::move(superblock));
+  const bool lacks_room = written.has_value() ? files_.superblock.needs_repair() : error_of(written) == errc::no_space;
+  if (has_index && lacks_room) written = files_.superblock.write(purpose, log.manifest(side_));
+  recorded_ = written.has_value() ? log.writer().end() : Place{};
+  return written;
 }
 
 std::error_code WalStorage::write_memo(std::string_view memo) {
   if (const auto error = usable()) return error;
-  if (memo.size() > kMemoBytesMax) return end_write({errc::invalid_argument, "the node metadata has more than 16 KiB"});
-  if (const auto lost = end_write(lock_.check())) return lost;
-  const auto guard = ending_on_throw();
-  std::string old = std::exchange(side_.memo, std::string(memo));
-  const Fault fault = write_superblock(*log_, Purpose::upkeep);
-  if (fault) side_.memo = std::move(old);
-  return end_write(lock_.explain(fault));
+  if (memo.size() > kMemoBytesMax)
+    return end_write(failed(errc::invalid_argument, "the node metadata has more than 16 KiB"));
+  return run_write([&]() -> Expected<> {
+    LIBRAFT_TRY(lock_.check());
+    std::string old = std::exchange(side_.memo, std::string(memo));
+    const auto written = write_superblock(*log_, Purpose::upkeep);
+    if (!written.has_value()) side_.memo = std::move(old);
+    return lock_.explain(written);
+  });
 }
 
 std::error_code WalStorage::tend() {
   if (const auto error = usable()) return error;
-  if (const auto lost = end_write(lock_.check())) return lost;
-  if (const auto deleted = end_write(after_log(log_->writer().check_file()))) return deleted;
-  const auto guard = ending_on_throw();
-  if (const auto error = end_write(after_log(log_->writer().prepare_ahead()))) return error;
+  return run_write([this] { return tend_files(); });
+}
+
+Expected<> WalStorage::tend_files() {
+  LIBRAFT_TRY(lock_.check());
+  LIBRAFT_TRY(after_log(log_->writer().check_file()));
+  LIBRAFT_TRY(after_log(log_->writer().prepare_ahead()));
   const bool is_idle = std::exchange(tended_, log_->writer().end()) == log_->writer().end();
   if (superblock_pause_left_ > 0) {
     --superblock_pause_left_;
   } else if (is_idle ? superblock_is_behind() : files_.superblock.needs_repair()) {
-    const bool has_failed = write_superblock(*log_, Purpose::upkeep) || files_.superblock.needs_repair();
+    const bool has_failed = !write_superblock(*log_, Purpose::upkeep).has_value() || files_.superblock.needs_repair();
     superblock_pause_ = superblock_pause_left_ =
         has_failed ? std::min(2 * superblock_pause_ + 1, kSuperblockPauseMax) : 0;
   }
@@ -332,12 +338,11 @@ Result<std::string> inspect_wal(FileSystem& files, const std::string& folder,
     visit({file, place.offset, record.bytes, record.type, record.id, record.begins_write, record.data});
   };
   storage::wal::WalFiles parts{storage::Directory(&files, folder)};
-  const auto scan = scan_log(parts, storage::Opening::whole, report);
-  storage::Fault fault = scan.fault();
-  if (scan && !*scan) fault = {errc::not_formatted, folder + ": there is no log"};
-  if (scan && *scan && (*scan)->is_manifest_lost) fault = {errc::corrupt_data, (*scan)->log.remarks};
-  reason = fault.detail;
-  if (fault) return fault.error;
+  auto scan = scan_log(parts, storage::Opening::whole, report);
+  if (scan && !*scan) scan = failed(errc::not_formatted, folder + ": there is no log");
+  if (scan && (*scan)->is_manifest_lost) scan = failed(errc::corrupt_data, (*scan)->log.remarks);
+  reason = storage::reason_of(scan);
+  if (!scan) return scan.error().error;
   return (*scan)->log.remarks;
 }
 

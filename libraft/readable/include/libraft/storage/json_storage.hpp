@@ -20,7 +20,7 @@ struct JsonOptions {
   FileSystem* files = nullptr;
   /// The names of the nodes, which the files show beside the ids. Without names, they show ids only. The storage adds
   /// the nodes that it finds in the files.
-  std::shared_ptr<readable::NodeNames> names = nullptr;
+  std::shared_ptr<http::NodeNames> names = nullptr;
 };
 
 /// Creates a storage that keeps the data of a node in text files in `folder`:
