@@ -32,6 +32,7 @@
 #include <iostream>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -53,6 +54,7 @@ struct MyStorage : libraft::Storage {
   std::error_code publish(std::unique_ptr<libraft::SnapshotWriter> snapshot, const libraft::WriteBatch& batch) override;
   libraft::Result<std::shared_ptr<libraft::SnapshotReader>> newest_snapshot() override;
   void close() noexcept override;
+  std::uint32_t newest_cluster_version() const override;
 };
 struct MyStateMachine : libraft::StateMachine {
   void apply(libraft::ApplyBatch& batch) override;
@@ -112,8 +114,8 @@ bool run_node(libraft::NodeId id, const std::string& folder, const std::vector<l
   using Bank = MyStateMachine;
   // sample: raft_node.hpp
   auto node = libraft::start_node({.id = id, .folder = folder, .members = members}, std::make_unique<Bank>()).value();
-  libraft::Result<libraft::Applied> done = node->submit(libraft::Bytes("transfer alice bob 5"));
-  libraft::Result<libraft::Applied> balance = node->query("bob");
+  libraft::Result<libraft::Applied> done = node->submit("transfer alice bob 5");
+  libraft::Result<libraft::Applied> balance = node->query("bob", {.timeout = std::chrono::seconds(1)});
   // end of sample
   return done && balance;
 }
@@ -134,8 +136,8 @@ void pipeline(libraft::RaftNode& node) {
   const auto on_result = [](std::error_code, const libraft::Applied&) {};
   // sample: ordered_client.hpp
   libraft::OrderedClient client = node.ordered_client();
-  client.async_submit(libraft::Bytes("open alice"), on_result);
-  client.async_submit(libraft::Bytes("pay alice 5"), on_result);
+  client.async_submit("open alice", on_result);
+  client.async_submit("pay alice 5", on_result);
   client.async_query("alice", on_result);
   // end of sample
 }
@@ -153,7 +155,7 @@ void transfer(libraft::NodeId id, const std::string& folder, const std::vector<l
   using Bank = MyStateMachine;
   // sample: start_node.hpp
   auto node = libraft::start_node({.id = id, .folder = folder, .members = members}, std::make_unique<Bank>()).value();
-  auto done = node->submit(libraft::Bytes("transfer alice bob 5"));
+  auto done = node->submit("transfer alice bob 5");
   // end of sample
 }
 
@@ -163,7 +165,7 @@ std::error_code shard(libraft::NodeId id, const std::string& folder, const std::
   const auto make_bank = [](libraft::GroupId) { return std::make_unique<Bank>(); };
   auto host = libraft::start_host({id, folder, members, make_bank}).value();
   if (auto error = host->placement().create_groups({{1}, {2}, {3}})) return error;
-  auto done = host->submit({2}, libraft::Bytes("transfer alice bob 5"));
+  auto done = host->submit({2}, "transfer alice bob 5");
   // end of sample
   // sample: placement.hpp
   libraft::Placement& placement = host->placement();
@@ -179,9 +181,7 @@ std::error_code add_member(libraft::RaftNode& node) {
   const libraft::Status seen = node.status();
   libraft::Membership goal{seen.configuration.voters, seen.configuration.learners};
   goal.voters.push_back({{4}, "node-4:9081"});
-  libraft::ChangeOptions options;
-  options.only_after = seen.configuration_at;
-  if (auto error = node.change_membership(goal, options)) return error;
+  if (auto error = node.change_membership(goal, {.only_after = seen.configuration_at})) return error;
   // end of sample
   return {};
 }
@@ -193,6 +193,13 @@ std::error_code submit(libraft::RaftNode& node, const libraft::Bytes& command) {
   use(done->index);
   // end of sample
   return {};
+}
+
+void use(std::string_view key, std::string_view value);
+void scan(const libraft::CopyOnWriteMap& map) {
+  // sample: copy_on_write_map.hpp
+  for (const auto& [key, value] : std::ranges::subrange(map.lower_bound("a"), map.lower_bound("b"))) use(key, value);
+  // end of sample
 }
 
 // sample: state_machine.hpp
@@ -275,12 +282,12 @@ int answer(libraft::RaftNode& node, std::string_view method, std::string_view pa
   // sample: admin_pages.hpp
   libraft::AdminPages pages(node);
   // In a handler of your server:
-  const libraft::readable::HttpReply reply = pages.respond(method, path, query, body);
+  const libraft::http::HttpReply reply = pages.respond(method, path, query, body);
   // end of sample
   return reply.status;
 }
 
-using namespace libraft::readable;
+using namespace libraft::http;
 
 std::error_code serve() {
   // sample: http_server.hpp
@@ -307,7 +314,7 @@ std::error_code read_and_write(const std::string& text) {
 
 void name_nodes() {
   // sample: node_names.hpp
-  auto names = std::make_shared<libraft::readable::NodeNames>();
+  auto names = std::make_shared<libraft::http::NodeNames>();
   for (const char* name : {"orders-1", "orders-2", "orders-3"}) names->add(node_id_of(name), name);
   // end of sample
 }

@@ -69,8 +69,8 @@ class LIBRAFT_EXPORT Backup {
 /// Describes the first node of the cluster that restore_backup() prepares.
 struct RestoredNode {
   /// Choose a new cluster id, so that nodes of the old cluster are refused, and a random incarnation other than zero.
-  Identity identity;
-  std::string address;  ///< the address of the node, in the form of its transport
+  Identity identity = {};
+  std::string address = {};  ///< the address of the node, in the form of its transport
   /// Decides the first index and term of the new cluster. The default is the system clock. Set it to repeat a result.
   std::optional<std::chrono::system_clock::time_point> now = {};
 };

@@ -20,11 +20,11 @@ namespace libraft {
 ///
 /// The transport, the storage and the state machine are required.
 struct Components {
-  std::unique_ptr<Transport> transport;         ///< carries messages to the other members
-  std::unique_ptr<Storage> storage;             ///< keeps the term, the vote, the log and the snapshots
-  std::unique_ptr<StateMachine> state_machine;  ///< applies the commands
-  std::shared_ptr<Observer> observer;           ///< receives events; may be null
-  std::shared_ptr<Logger> logger;               ///< receives log lines; may be null
+  std::unique_ptr<Transport> transport = {};         ///< carries messages to the other members
+  std::unique_ptr<Storage> storage = {};             ///< keeps the term, the vote, the log and the snapshots
+  std::unique_ptr<StateMachine> state_machine = {};  ///< applies the commands
+  std::shared_ptr<Observer> observer = {};           ///< receives events; may be null
+  std::shared_ptr<Logger> logger = {};               ///< receives log lines; may be null
 };
 
 /// The result of RaftNode::submit, RaftNode::propose and RaftNode::query.

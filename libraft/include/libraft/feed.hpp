@@ -33,10 +33,7 @@ struct CommandBatch {
 };
 
 /// The options of RaftNode::read_commands.
-class FeedOptions {
- public:
-  FeedOptions() {}
-
+struct FeedOptions {
   /// No batch is larger, whatever `bytes_max` says. So a reader delays the reads for followers only briefly.
   static constexpr std::size_t kBytesMax = 16u << 20;
 

@@ -45,12 +45,6 @@ struct HostBudget {
   ///
   /// With 2, one slow snapshot does not hold up the others.
   std::size_t snapshots_max = 2;
-  /// The number of further threads for calls of the log that block, such as reads. Ordinary writes need none.
-  std::size_t disk_threads = 4;
-  /// The maximum number of groups that open their storage and restore their state at the same time.
-  ///
-  /// With 128, many of their writes and votes share a sync. Lower it if restores need much memory or many threads.
-  std::size_t starts_max = 128;
   /// The maximum number of groups that campaign at the same time. The others wait, but still vote and follow a leader.
   /// A campaign counts for at most an eighth of an election timeout. Transfers of leadership do not count.
   ///
@@ -244,7 +238,7 @@ class GroupHost;
 /// const auto make_bank = [](libraft::GroupId) { return std::make_unique<Bank>(); };
 /// auto host = libraft::start_host({id, folder, members, make_bank}).value();
 /// if (auto error = host->placement().create_groups({{1}, {2}, {3}})) return error;
-/// auto done = host->submit({2}, libraft::Bytes("transfer alice bob 5"));
+/// auto done = host->submit({2}, "transfer alice bob 5");
 /// ```
 ///
 /// The Placement chooses the hosts of each group. The advanced way is to call create() and remove() on each host.
@@ -276,19 +270,20 @@ class LIBRAFT_EXPORT GroupHost {
   ///
   /// Handler: `void(std::error_code, Applied)`
   template <class Token = detail::DefaultToken>
-  auto async_submit(GroupId group, Bytes command, SubmitOptions options, Token&& token = {}) const {
-    auto begin = [command = std::move(command), options = std::move(options), this, group](Completion done) mutable {
+  auto async_submit(GroupId group, TextOrBytes command, SubmitOptions options, Token&& token = {}) const {
+    auto begin = [command = std::move(command).to_bytes(), options = std::move(options), this,
+                  group](Completion done) mutable {
       begin_submit(group, std::move(command), std::move(options), std::move(done));
     };
     return initiate(group, std::move(begin), std::forward<Token>(token));
   }
   /// Submits `command`, with default options.
   template <detail::TokenInPlaceOf<SubmitOptions> Token = detail::DefaultToken>
-  auto async_submit(GroupId group, Bytes command, Token&& token = {}) const {
+  auto async_submit(GroupId group, TextOrBytes command, Token&& token = {}) const {
     return async_submit(group, std::move(command), SubmitOptions(), std::forward<Token>(token));
   }
   /// Submits `command` and waits for the result. See async_submit().
-  [[nodiscard]] Result<Applied> submit(GroupId group, Bytes command, SubmitOptions options = SubmitOptions()) const;
+  [[nodiscard]] Result<Applied> submit(GroupId group, TextOrBytes command, SubmitOptions options = {}) const;
 
   /// Returns a new client of `group` whose commands run in the order of its calls. It works on every host, as
   /// async_submit() does. Each of its calls ends within `timeout`.
@@ -302,19 +297,19 @@ class LIBRAFT_EXPORT GroupHost {
   ///
   /// Handler: `void(std::error_code, Applied)`
   template <class Token = detail::DefaultToken>
-  auto async_query(GroupId group, std::string request, ReadOptions options, Token&& token = {}) const {
-    auto begin = [request = std::move(request), options, this, group](Completion done) mutable {
+  auto async_query(GroupId group, TextOrBytes request, ReadOptions options, Token&& token = {}) const {
+    auto begin = [request = std::move(request).to_string(), options, this, group](Completion done) mutable {
       begin_query(group, std::move(request), options, std::move(done));
     };
     return initiate(group, std::move(begin), std::forward<Token>(token));
   }
   /// Queries `group`, with default options.
   template <detail::TokenInPlaceOf<ReadOptions> Token = detail::DefaultToken>
-  auto async_query(GroupId group, std::string request, Token&& token = {}) const {
+  auto async_query(GroupId group, TextOrBytes request, Token&& token = {}) const {
     return async_query(group, std::move(request), ReadOptions(), std::forward<Token>(token));
   }
   /// Queries `group` and waits for the answer. See async_query().
-  [[nodiscard]] Result<Applied> query(GroupId group, std::string request, ReadOptions options = ReadOptions()) const;
+  [[nodiscard]] Result<Applied> query(GroupId group, TextOrBytes request, ReadOptions options = {}) const;
 
   /// Reads the feed of `group` from any replica on any host, as RaftNode::async_read_commands() does from one. A reader
   /// that continues at CommandBatch::next misses and repeats nothing while the group moves or hosts fail.
@@ -336,8 +331,7 @@ class LIBRAFT_EXPORT GroupHost {
     return async_read_commands(group, from, FeedOptions(), std::forward<Token>(token));
   }
   /// Reads the feed of `group` and waits for the batch. See async_read_commands().
-  [[nodiscard]] Result<CommandBatch> read_commands(GroupId group, LogIndex from,
-                                                   FeedOptions options = FeedOptions()) const;
+  [[nodiscard]] Result<CommandBatch> read_commands(GroupId group, LogIndex from, FeedOptions options = {}) const;
   /// Keeps the entries of `group` from `from` on, as RaftNode::hold_log does, but on all replicas and across moves.
   ///
   /// It returns at once, and the Placement records the position within a few seconds. Without a placement, only the
@@ -395,7 +389,7 @@ class LIBRAFT_EXPORT GroupHost {
   /// groups at the same time, as RaftNode::stop does, and releases them. Their data stay.
   ///
   /// Returns `errc::timeout` if a group is still busy. Later calls of create() and remove() return `errc::stopped`.
-  [[nodiscard]] std::error_code stop(StopOptions options = StopOptions());
+  [[nodiscard]] std::error_code stop(StopOptions options = {});
 
   /// Returns the node of a group, or null if this host has no such group. This is the advanced way to call a group;
   /// submit() and query() work on every host.

@@ -1,4 +1,4 @@
-// libraft: Raft consensus for C++20.
+// libraft: Raft consensus for C++23.
 //
 // This header includes everything that a service needs to run a node. The storages, the transports and the testkit have
 // headers of their own.
@@ -10,6 +10,7 @@
 #include <libraft/durable_state.hpp>
 #include <libraft/error.hpp>
 #include <libraft/feed.hpp>
+#include <libraft/format.hpp>
 #include <libraft/logger.hpp>
 #include <libraft/observer.hpp>
 #include <libraft/options.hpp>

@@ -127,20 +127,17 @@ struct CoreOptions {
 
 /// Tells a new node how to ask a running cluster to add it; see NodeOptions::join.
 struct Joining {
-  Peer through;             ///< any member of the cluster
-  std::string own_address;  ///< the address at which the members reach the new node
+  Peer through = {};             ///< any member of the cluster
+  std::string own_address = {};  ///< the address at which the members reach the new node
 };
 
 /// The options of a node. Set at least `id`, and `bootstrap` on the first members of a cluster.
 struct NodeOptions {
-  // This constructor avoids a bug of g++ 12, which destroys temporary aggregates in co_await expressions twice.
-  NodeOptions() {}
-
   /// The id of the cluster, the same on all nodes. If you run several clusters, give each its own id: a node refuses
   /// messages and data of other clusters.
-  ClusterId cluster;
-  GroupId group;  ///< the Raft group: one of several independent logs in a cluster; zero if there is only one
-  NodeId id;      ///< this node; not zero, and never reused for another node
+  ClusterId cluster = {};
+  GroupId group = {};  ///< the Raft group: one of several independent logs in a cluster; zero if there is only one
+  NodeId id = {};      ///< this node; not zero, and never reused for another node
   /// The members of a new cluster, with their addresses. List the same members on each node.
   ///
   /// Leave it out for a new node that joins a running cluster. The node learns the members from the leader when it has
@@ -151,9 +148,9 @@ struct NodeOptions {
   ///
   /// The node reaches each peer at the address given here, so the addresses may differ between nodes, as with NAT or
   /// proxies. The stored address wins for a member that is not listed here, and for one that a change has moved.
-  std::optional<Configuration> bootstrap;
+  std::optional<Configuration> bootstrap = {};
 
-  CoreOptions core;  ///< the options of the protocol
+  CoreOptions core = {};  ///< the options of the protocol
 
   /// The maximum number of messages that the node has received but not handled yet. Beyond it, the node drops messages.
   ///
@@ -209,7 +206,7 @@ struct NodeOptions {
   /// Commands wait while the replies in flight would take more than a quarter of it. See docs/reference/rare_cases.md.
   std::size_t session_replies_bytes_max = 32u << 20;
   /// If the log is empty, the node asks this member to have it added as a voter. Leave out `bootstrap` then.
-  std::optional<Joining> join;
+  std::optional<Joining> join = {};
 
   /// The pause between two comparisons of the replicas while this node leads; see docs/using/divergence.md. An idle
   /// cluster makes none. Each costs a few KiB for each member, so a second is cheap. `Duration::max()` leaves only
@@ -231,7 +228,7 @@ struct NodeOptions {
   /// only among voters of equal priority (MemberAttributes::priority).
   ///
   /// Another leader hands over to it, also after RaftNode::transfer_leadership. See docs/using/leadership.md.
-  std::optional<NodeId> preferred_leader;
+  std::optional<NodeId> preferred_leader = {};
 
   /// The leader stamps each command for AppliedCommand::time(), with a time that the wall clocks of a majority of the
   /// voters confirm. Use the same value on all members; see Status::option_differences and docs/using/time.md.
@@ -261,21 +258,15 @@ struct LiveOptions {
 [[nodiscard]] LIBRAFT_EXPORT std::string validate(const NodeOptions& options);
 
 /// The options of one RaftNode::propose.
-class ProposeOptions {
- public:
-  ProposeOptions() {}
-
+struct ProposeOptions {
   /// After this time, the proposal ends with `errc::timeout`, and its outcome is unknown.
   Duration timeout = std::chrono::seconds(3);
   /// Appends the command only in this term. In any other term, the proposal ends with `errc::wrong_term`.
-  std::optional<Term> only_in_term;
+  std::optional<Term> only_in_term = {};
 };
 
 /// The options of one RaftNode::submit.
-class SubmitOptions {
- public:
-  SubmitOptions() {}
-
+struct SubmitOptions {
   /// The maximum size of `client` in bytes.
   static constexpr std::size_t kClientBytesMax = 256;
   /// A command with its `client` must be this many bytes below CoreOptions::command_bytes_max.
@@ -284,25 +275,22 @@ class SubmitOptions {
   /// How long the node retries. 10 s outlast several elections with default options.
   Duration timeout = std::chrono::seconds(10);
   /// Names the caller, with any bytes. Together with `sequence`, it lets you repeat the call on any node.
-  std::string client;
+  std::string client = {};
   /// The number of this request among those of `client`, from 1 on. Leave it zero without a `client`.
   std::uint64_t sequence = 0;
   /// Optional: a log index that was committed before the first attempt of this request, such as Applied::index of any
   /// earlier result. Pass the same one with each repeat. It lets the cluster accept a client whose session has expired.
-  LogIndex since;
+  LogIndex since = {};
 };
 
 /// The options of RaftNode::change_membership.
-class ChangeOptions {
- public:
-  ChangeOptions() {}
-
+struct ChangeOptions {
   /// After this time, the call ends with `errc::timeout`. The cluster continues with the change.
   Duration timeout = std::chrono::seconds(60);
   /// If you derived the new members from a Status, set this to its `configuration_at`. If the members have changed
   /// since then, the leader refuses the change with `errc::membership_changed`. Leave it out when you repeat a call
   /// that timed out, because that call may already have changed the members.
-  std::optional<LogId> only_after;
+  std::optional<LogId> only_after = {};
   /// The leader refuses a change with `errc::no_majority` if half or more of the future voters do not answer, or if the
   /// change would make the cluster depend on a voter that is impaired, stopping, or relayed by a member that leaves.
   /// Set this to true to make such a change anyway.
@@ -316,10 +304,7 @@ enum class Consistency {
 };
 
 /// The options of one read, such as RaftNode::query.
-class ReadOptions {
- public:
-  ReadOptions() {}
-
+struct ReadOptions {
   Consistency consistency = Consistency::linearizable;  ///< which writes the read must see
   Duration timeout = std::chrono::seconds(3);           ///< after this time, the read ends with `errc::not_caught_up`
   /// Unless it is zero, this replaces `consistency`: the read sees every write that was acknowledged at least this long
@@ -329,10 +314,7 @@ class ReadOptions {
 };
 
 /// The options of RaftNode::backup.
-class BackupOptions {
- public:
-  BackupOptions() {}
-
+struct BackupOptions {
   /// Which writes the backup must contain. A local one needs no leader, so it works after the loss of a majority.
   Consistency consistency = Consistency::linearizable;
   /// How long the node may take to catch up and to save a snapshot. Reading the backup has no limit.
@@ -340,10 +322,7 @@ class BackupOptions {
 };
 
 /// The options of RaftNode::stop.
-class StopOptions {
- public:
-  StopOptions() {}
-
+struct StopOptions {
   /// How long a leader may take to hand leadership to another member. Zero skips this step.
   Duration transfer_timeout = std::chrono::milliseconds(1000);
   /// How long the requests in flight may then take to complete. After it, they end with `errc::interrupted`.

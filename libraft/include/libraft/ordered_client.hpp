@@ -29,8 +29,8 @@ class ClientGate;
 ///
 /// ```cpp
 /// libraft::OrderedClient client = node.ordered_client();
-/// client.async_submit(libraft::Bytes("open alice"), on_result);
-/// client.async_submit(libraft::Bytes("pay alice 5"), on_result);
+/// client.async_submit("open alice", on_result);
+/// client.async_submit("pay alice 5", on_result);
 /// client.async_query("alice", on_result);
 /// ```
 ///
@@ -54,12 +54,12 @@ class LIBRAFT_EXPORT OrderedClient {
   ~OrderedClient() = default;
 
   /// Has the cluster execute `command` after all earlier requests of this client. It has the results of
-  /// RaftNode::async_submit(), and `errc::cluster_too_old` before kOrderClusterVersion.
+  /// RaftNode::async_submit().
   ///
   /// Handler: `void(std::error_code, Applied)`
   template <class Token = detail::DefaultToken>
-  auto async_submit(Bytes command, Token&& token = {}) const {
-    auto begin = [command = std::move(command), client = impl_.get()](Completion done) mutable {
+  auto async_submit(TextOrBytes command, Token&& token = {}) const {
+    auto begin = [command = std::move(command).to_bytes(), client = impl_.get()](Completion done) mutable {
       begin_submit(*client, std::move(command), std::move(done));
     };
     return initiate(std::move(begin), std::forward<Token>(token));
@@ -73,15 +73,15 @@ class LIBRAFT_EXPORT OrderedClient {
   ///
   /// Handler: `void(std::error_code, Applied)`
   template <class Token = detail::DefaultToken>
-  auto async_query(std::string request, ReadOptions options, Token&& token = {}) const {
-    auto begin = [request = std::move(request), options, client = impl_.get()](Completion done) mutable {
+  auto async_query(TextOrBytes request, ReadOptions options, Token&& token = {}) const {
+    auto begin = [request = std::move(request).to_string(), options, client = impl_.get()](Completion done) mutable {
       begin_query(*client, std::move(request), options, std::move(done));
     };
     return initiate(std::move(begin), std::forward<Token>(token));
   }
   /// Queries the state machine, with default options.
   template <detail::TokenInPlaceOf<ReadOptions> Token = detail::DefaultToken>
-  auto async_query(std::string request, Token&& token = {}) const {
+  auto async_query(TextOrBytes request, Token&& token = {}) const {
     return async_query(std::move(request), ReadOptions(), std::forward<Token>(token));
   }
 

@@ -66,8 +66,8 @@ struct Executors {
 ///
 /// ```cpp
 /// auto node = libraft::start_node({.id = id, .folder = folder, .members = members}, std::make_unique<Bank>()).value();
-/// libraft::Result<libraft::Applied> done = node->submit(libraft::Bytes("transfer alice bob 5"));
-/// libraft::Result<libraft::Applied> balance = node->query("bob");
+/// libraft::Result<libraft::Applied> done = node->submit("transfer alice bob 5");
+/// libraft::Result<libraft::Applied> balance = node->query("bob", {.timeout = std::chrono::seconds(1)});
 /// ```
 ///
 /// **Blocking and asynchronous calls.** Each request has two forms. `submit(...)` waits in the calling thread.
@@ -164,7 +164,7 @@ class LIBRAFT_EXPORT RaftNode {
     return async_stop(StopOptions(), std::forward<Token>(token));
   }
   /// Stops the node gracefully and waits. See async_stop().
-  [[nodiscard]] std::error_code stop(StopOptions options = StopOptions());
+  [[nodiscard]] std::error_code stop(StopOptions options = {});
 
   /// @}
   /// @name Writing and reading
@@ -181,20 +181,21 @@ class LIBRAFT_EXPORT RaftNode {
   ///
   /// Handler: `void(std::error_code, Applied)`
   template <class Token = detail::DefaultToken>
-  auto async_submit(Bytes command, SubmitOptions options, Token&& token = {}) {
+  auto async_submit(TextOrBytes command, SubmitOptions options, Token&& token = {}) {
     return initiate<Applied>(
-        [command = std::move(command), options = std::move(options)](RaftNode& node, Completion<Applied> done) mutable {
+        [command = std::move(command).to_bytes(), options = std::move(options)](RaftNode& node,
+                                                                                Completion<Applied> done) mutable {
           node.begin_submit(std::move(command), std::move(options), std::move(done));
         },
         std::forward<Token>(token));
   }
   /// Submits `command`, with default options.
   template <detail::TokenInPlaceOf<SubmitOptions> Token = detail::DefaultToken>
-  auto async_submit(Bytes command, Token&& token = {}) {
+  auto async_submit(TextOrBytes command, Token&& token = {}) {
     return async_submit(std::move(command), SubmitOptions(), std::forward<Token>(token));
   }
   /// Submits `command` and waits until it is applied on this node. See async_submit().
-  [[nodiscard]] Result<Applied> submit(Bytes command, SubmitOptions options = SubmitOptions());
+  [[nodiscard]] Result<Applied> submit(TextOrBytes command, SubmitOptions options = {});
 
   /// Returns a new client whose commands run in the order of its calls. Each of its calls ends within `timeout`.
   [[nodiscard]] OrderedClient ordered_client(Duration timeout = SubmitOptions().timeout);
@@ -208,20 +209,20 @@ class LIBRAFT_EXPORT RaftNode {
   ///
   /// Handler: `void(std::error_code, Applied)`
   template <class Token = detail::DefaultToken>
-  auto async_propose(Bytes command, ProposeOptions options, Token&& token = {}) {
+  auto async_propose(TextOrBytes command, ProposeOptions options, Token&& token = {}) {
     return initiate<Applied>(
-        [command = std::move(command), options](RaftNode& node, Completion<Applied> done) mutable {
+        [command = std::move(command).to_bytes(), options](RaftNode& node, Completion<Applied> done) mutable {
           node.begin_propose(std::move(command), options, std::move(done));
         },
         std::forward<Token>(token));
   }
   /// Replicates `command`, with default options.
   template <detail::TokenInPlaceOf<ProposeOptions> Token = detail::DefaultToken>
-  auto async_propose(Bytes command, Token&& token = {}) {
+  auto async_propose(TextOrBytes command, Token&& token = {}) {
     return async_propose(std::move(command), ProposeOptions(), std::forward<Token>(token));
   }
   /// Replicates `command` and waits until it is applied on this node. See async_propose().
-  [[nodiscard]] Result<Applied> propose(Bytes command, ProposeOptions options = ProposeOptions());
+  [[nodiscard]] Result<Applied> propose(TextOrBytes command, ProposeOptions options = {});
 
   /// Prepares a linearizable read for programs that read their data directly, without StateMachine::query() (§6.4).
   ///
@@ -243,7 +244,7 @@ class LIBRAFT_EXPORT RaftNode {
     return async_read_index(ReadOptions(), std::forward<Token>(token));
   }
   /// Prepares a linearizable read and waits. See async_read_index().
-  [[nodiscard]] Result<LogIndex> read_index(ReadOptions options = ReadOptions());
+  [[nodiscard]] Result<LogIndex> read_index(ReadOptions options = {});
 
   /// Passes `request` to StateMachine::query() and returns the answer.
   ///
@@ -253,20 +254,20 @@ class LIBRAFT_EXPORT RaftNode {
   ///
   /// Handler: `void(std::error_code, Applied)`
   template <class Token = detail::DefaultToken>
-  auto async_query(std::string request, ReadOptions options, Token&& token = {}) {
+  auto async_query(TextOrBytes request, ReadOptions options, Token&& token = {}) {
     return initiate<Applied>(
-        [request = std::move(request), options](RaftNode& node, Completion<Applied> done) mutable {
+        [request = std::move(request).to_string(), options](RaftNode& node, Completion<Applied> done) mutable {
           node.begin_query(std::move(request), options, std::move(done));
         },
         std::forward<Token>(token));
   }
   /// Queries the state machine, with default options.
   template <detail::TokenInPlaceOf<ReadOptions> Token = detail::DefaultToken>
-  auto async_query(std::string request, Token&& token = {}) {
+  auto async_query(TextOrBytes request, Token&& token = {}) {
     return async_query(std::move(request), ReadOptions(), std::forward<Token>(token));
   }
   /// Queries the state machine and waits for the answer. See async_query().
-  [[nodiscard]] Result<Applied> query(std::string request, ReadOptions options = ReadOptions());
+  [[nodiscard]] Result<Applied> query(TextOrBytes request, ReadOptions options = {});
 
   /// @}
   /// @name The feed of commands
@@ -289,7 +290,7 @@ class LIBRAFT_EXPORT RaftNode {
         std::forward<Token>(token));
   }
   /// Reads commands and waits for the result. See async_read_commands().
-  [[nodiscard]] Result<CommandBatch> read_commands(LogIndex from, FeedOptions options = FeedOptions());
+  [[nodiscard]] Result<CommandBatch> read_commands(LogIndex from, FeedOptions options = {});
 
   /// Keeps the entries from `from` on in the log of this node, up to CoreOptions::held_bytes_max, and releases the
   /// earlier ones. It returns immediately. After each start, the node holds its whole log until the first call.
@@ -381,9 +382,7 @@ class LIBRAFT_EXPORT RaftNode {
   /// const libraft::Status seen = node.status();
   /// libraft::Membership goal{seen.configuration.voters, seen.configuration.learners};
   /// goal.voters.push_back({{4}, "node-4:9081"});
-  /// libraft::ChangeOptions options;
-  /// options.only_after = seen.configuration_at;
-  /// if (auto error = node.change_membership(goal, options)) return error;
+  /// if (auto error = node.change_membership(goal, {.only_after = seen.configuration_at})) return error;
   /// ```
   ///
   /// The change goes on if the leader fails, or if the call times out. To wait for it again, call the function with the
@@ -400,7 +399,7 @@ class LIBRAFT_EXPORT RaftNode {
         std::forward<Token>(token));
   }
   /// Changes the members of the cluster and waits. See async_change_membership().
-  [[nodiscard]] std::error_code change_membership(Membership goal, ChangeOptions options = ChangeOptions());
+  [[nodiscard]] std::error_code change_membership(Membership goal, ChangeOptions options = {});
 
   /// Cancels the change of members that is in progress, and completes when the members no longer change. Call it on
   /// the leader.
@@ -420,12 +419,12 @@ class LIBRAFT_EXPORT RaftNode {
         std::forward<Token>(token));
   }
   /// Cancels the change of members and waits. See async_cancel_membership_change().
-  [[nodiscard]] std::error_code cancel_membership_change(ChangeOptions options = ChangeOptions());
+  [[nodiscard]] std::error_code cancel_membership_change(ChangeOptions options = {});
 
   /// Changes the priority or the metadata of a member, and completes when that is committed. Call it on the leader.
   ///
-  /// Returns `errc::invalid_argument` if the node is no member or the metadata is too long, and `errc::cluster_too_old`
-  /// before kAttributesClusterVersion. After `errc::timeout` or `errc::leadership_lost`, repeat the call.
+  /// Returns `errc::invalid_argument` if the node is no member or the metadata is too long. After `errc::timeout` or
+  /// `errc::leadership_lost`, repeat the call.
   ///
   /// Handler: `void(std::error_code)`
   template <class Token = detail::DefaultToken>
@@ -485,13 +484,13 @@ class LIBRAFT_EXPORT RaftNode {
         std::forward<Token>(token));
   }
   /// Makes a backup and waits until it can be read. See async_backup().
-  [[nodiscard]] Result<Backup> backup(BackupOptions options = BackupOptions());
+  [[nodiscard]] Result<Backup> backup(BackupOptions options = {});
 
   /// Compares the replicas of all members now, after every write that was acknowledged before the call. Call it on the
   /// leader. The members act on a difference as they do after a periodic comparison; see docs/using/divergence.md.
   ///
   /// A difference is a result, not an error, and so is a member that does not answer. Returns `errc::not_leader`,
-  /// `errc::cluster_too_old`, or `errc::timeout` after `timeout`.
+  /// or `errc::timeout` after `timeout`.
   ///
   /// Handler: `void(std::error_code, Verification)`
   template <class Token = detail::DefaultToken>
@@ -507,8 +506,7 @@ class LIBRAFT_EXPORT RaftNode {
   /// on every member. The result names the entry that has cleared the filter.
   ///
   /// **If a client whose session expired before that entry repeats an old request, the cluster executes it again.**
-  /// Live sessions are not affected. Returns the errors of async_submit(), and `errc::cluster_too_old` before cluster
-  /// version 7. The guide is docs/using/sessions.md.
+  /// Live sessions are not affected. Returns the errors of async_submit(). The guide is docs/using/sessions.md.
   ///
   /// Handler: `void(std::error_code, Applied)`
   template <class Token = detail::DefaultToken>

@@ -49,40 +49,24 @@ struct NodeSetup {
 };
 
 /// The result of start_node(): a running node, or an error with its reason.
-class [[nodiscard]] StartedNode {
+class [[nodiscard]] StartedNode : public Result<std::unique_ptr<RaftNode>> {
  public:
   /// Holds a running node.
-  explicit StartedNode(std::unique_ptr<RaftNode> node) : node_(std::move(node)) {}
+  explicit StartedNode(std::unique_ptr<RaftNode> node) : Result(std::move(node)) {}
   /// Holds a failure.
-  explicit StartedNode(Failure failure) : failure_(std::move(failure)) {}
+  explicit StartedNode(Failure failure) : Result(failure.error, std::move(failure.reason)) {}
 
-  /// Returns true if the node runs.
-  [[nodiscard]] explicit operator bool() const noexcept { return node_ != nullptr; }
-  /// Returns the error, or an empty error code if the node runs.
-  [[nodiscard]] std::error_code error() const noexcept { return failure_.error; }
-  /// Returns a sentence that says what is wrong and what to do, or an empty string if the node runs.
-  [[nodiscard]] const std::string& reason() const noexcept { return failure_.reason; }
   /// Accesses the node, which must run.
-  [[nodiscard]] RaftNode* operator->() const noexcept { return node_.get(); }
-  /// Returns the node, or throws std::system_error with the reason.
-  [[nodiscard]] std::unique_ptr<RaftNode> value() && {
-    if (!node_) detail::throw_exception(std::system_error(failure_.error, failure_.reason));
-    return std::move(node_);
-  }
-
- private:
-  std::unique_ptr<RaftNode> node_;
-  Failure failure_;
+  [[nodiscard]] RaftNode* operator->() const { return (**this).get(); }
 };
 
 /// Creates a node with wal_storage() and tcp_transport(), and starts it. It does not wait for the other members.
 ///
 /// ```cpp
 /// auto node = libraft::start_node({.id = id, .folder = folder, .members = members}, std::make_unique<Bank>()).value();
-/// auto done = node->submit(libraft::Bytes("transfer alice bob 5"));
+/// auto done = node->submit("transfer alice bob 5");
 /// ```
 ///
-/// It sets NodeOptions::founds_with_newest_versions and NodeOptions::reports_no_leader, unless `adjust` clears them.
 /// For executors of your own, use RaftNode::create.
 LIBRAFT_EXPORT StartedNode start_node(NodeSetup setup, std::unique_ptr<StateMachine> state_machine);
 

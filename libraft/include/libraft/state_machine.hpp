@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -42,9 +43,7 @@ class AppliedCommand {
   [[nodiscard]] WallTime time() const { return time_; }
 
   /// Sets the reply to the client. The node that took the request returns it; see also docs/using/sessions.md.
-  void reply(Bytes answer) { reply_ = std::move(answer); }
-  /// Sets the reply to the client.
-  void reply(std::string answer) { reply_ = Bytes(std::move(answer)); }
+  void reply(TextOrBytes answer) { reply_ = std::move(answer).to_bytes(); }
 
   /// Moves the reply out; it is empty if none was set. The node calls this after `StateMachine::apply`.
   [[nodiscard]] Bytes take_reply() { return std::move(reply_); }
@@ -96,10 +95,20 @@ class StopFlag {
   /// Returns true once the task should give up.
   [[nodiscard]] bool requested() const noexcept { return requested_.load(std::memory_order_relaxed); }
   /// Asks the task to give up.
-  void request() noexcept { requested_.store(true, std::memory_order_relaxed); }
+  void request() noexcept {
+    requested_ = true;
+    if (const auto stop_tokens = stop_tokens_.load()) stop_tokens(source_);
+  }
+  /// Returns a token that is stopped with this flag, and may outlive it. Link `libraft::libraft` to use it.
+  ///
+  /// Its callbacks run on a thread of their own, so they may block, and may call the node.
+  [[nodiscard]] LIBRAFT_EXPORT std::stop_token stop_token() const;
 
  private:
   std::atomic<bool> requested_{false};
+  std::stop_source source_;
+  /// Null until a token exists. The core calls request() through this pointer, because it cannot start a thread.
+  mutable std::atomic<void (*)(const std::stop_source&) noexcept> stop_tokens_{nullptr};
 };
 
 /// Receives the bytes of a snapshot that a SnapshotTask writes.

@@ -59,8 +59,7 @@ class Deadlines {
   struct Item {
     TimePoint at;
     Key key;
-    // libc++ 16 has no <=> for time points.
-    friend bool operator>(const Item& a, const Item& b) { return a.at != b.at ? a.at > b.at : b.key < a.key; }
+    friend auto operator<=>(const Item&, const Item&) = default;
   };
 
   void pop() {

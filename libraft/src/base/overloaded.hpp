@@ -7,7 +7,5 @@ template <class... Functions>
 struct Overloaded : Functions... {
   using Functions::operator()...;
 };
-template <class... Functions>
-Overloaded(Functions...) -> Overloaded<Functions...>;
 
 }  // namespace libraft::base

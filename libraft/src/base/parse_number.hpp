@@ -3,12 +3,8 @@
 
 #include <algorithm>
 #include <charconv>
-#include <locale>
 #include <optional>
-#include <sstream>
-#include <string>
 #include <string_view>
-#include <type_traits>
 
 namespace libraft::base {
 
@@ -19,17 +15,11 @@ std::optional<Number> parse_number(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
   text = text.substr(0, text.find_last_not_of(kBlanks) + 1);
   Number number{};
-  bool is_whole_text = false;
-  if constexpr (std::is_floating_point_v<Number>) {  // which from_chars() of libc++ reads only since version 20
-    std::istringstream input{std::string(text)};
-    input.imbue(std::locale::classic());
-    is_whole_text = text.find_first_not_of("0123456789.eE+-") == text.npos && input >> number && input.eof();
-  } else {
-    const char* const end = text.data() + text.size();
-    const auto [rest, error] = std::from_chars(text.data(), end, number);
-    is_whole_text = error == std::errc() && rest == end;
-  }
-  return is_whole_text ? std::optional(number) : std::nullopt;
+  const char* const end = text.data() + text.size();
+  const auto [rest, error] = std::from_chars(text.data(), end, number);
+  // from_chars() also reads "inf" and "nan".
+  const bool is_decimal = text.find_first_not_of("0123456789.eE+-") == std::string_view::npos;
+  return is_decimal && error == std::errc() && rest == end ? std::optional(number) : std::nullopt;
 }
 
 }  // namespace libraft::base

@@ -3,8 +3,11 @@
 #include <libraft/copy_on_write_map.hpp>
 #include <libraft/error.hpp>
 
+#include <algorithm>
+#include <iterator>
 #include <map>
 #include <random>
+#include <ranges>
 #include <string>
 #include <thread>
 #include <utility>
@@ -23,6 +26,31 @@ PairList pairs_of(const CopyOnWriteMap::View& view) {
     return std::error_code{};
   }));
   return pairs;
+}
+
+PairList listed(const std::ranges::range auto& range) {
+  PairList pairs;
+  for (const auto& [key, value] : range) pairs.emplace_back(key, value);
+  return pairs;
+}
+
+using Model = std::map<std::string, std::string>;
+
+/// Compares the pairs at two positions, and those before them.
+bool is_same_place(const auto& map, CopyOnWriteMap::Iterator at, const Model& model, Model::const_iterator expected) {
+  if ((at == map.end()) != (expected == model.end()) || (at == map.begin()) != (expected == model.begin()))
+    return false;
+  if (at != map.end() && (at->key() != expected->first || at->value() != expected->second)) return false;
+  return at == map.begin() || std::prev(at)->key() == std::prev(expected)->first;
+}
+
+bool has_same_bounds(const auto& map, const Model& model, const std::string& key) {
+  return is_same_place(map, map.lower_bound(key), model, model.lower_bound(key)) &&
+         is_same_place(map, map.upper_bound(key), model, model.upper_bound(key));
+}
+
+bool has_same_order(const auto& map, const Model& model) {
+  return listed(map) == listed(model) && listed(std::views::reverse(map)) == listed(std::views::reverse(model));
 }
 
 CopyOnWriteMap numbered_map(int count) {
@@ -104,6 +132,58 @@ TEST_CASE("a CopyOnWriteMap behaves like std::map while it grows and shrinks, an
     for (unsigned key = 0; key < kKeys; ++key) change(seed == 1 ? key : kKeys - 1 - key, false);
     CHECK(pairs_of(maps.map.capture()).empty());
     for (const auto& [view, expected] : views) CHECK((view.size() == expected.size() && pairs_of(view) == expected));
+  }
+}
+
+TEST_CASE("a CopyOnWriteMap and its views are sized, bidirectional ranges of constant pairs") {
+  const auto check = []<class Range>(const Range& range) {
+    static_assert(std::ranges::bidirectional_range<Range> && std::ranges::sized_range<Range>);
+    static_assert(std::ranges::common_range<Range> && !std::ranges::view<Range>);
+    static_assert(std::same_as<std::ranges::range_reference_t<Range>, const CopyOnWriteMap::Pair&>);
+    CHECK(listed(std::ranges::subrange(range.lower_bound("1"), range.upper_bound("2"))) ==
+          PairList{{"1", "old"}, {"10", "old"}, {"2", "old"}});
+    auto at = std::ranges::find(range, "9", &CopyOnWriteMap::Pair::key);
+    CHECK((at--)->key() == "9");
+    CHECK((at++)->key() == "8");
+    CHECK((++at == range.end()));
+  };
+  CopyOnWriteMap map = numbered_map(11);
+  check(map);
+  check(map.capture());
+  CHECK(map.contains("10"));
+  CHECK_FALSE(map.contains("11"));
+}
+
+TEST_CASE("the iterators and bounds of a CopyOnWriteMap and its views are those of std::map") {
+  constexpr unsigned kKeys = 3000;  // enough for three levels
+  std::mt19937 random(1);
+  MapAndModel maps;
+  std::vector<std::pair<CopyOnWriteMap::View, Model>> views;
+  const auto any_key = [&] { return std::to_string(random() % kKeys); };
+  const auto compare = [&](const auto& map, const Model& model) {
+    const std::string key = any_key();
+    for (const std::string& probe : {key, key + '\0', std::string(), std::string("\xff")}) {
+      if (!has_same_bounds(map, model, probe)) FAIL("the bounds of " << probe << " differ");
+    }
+  };
+  compare(maps.map, maps.model);
+  for (const unsigned put_percent : {90u, 5u, 60u}) {
+    for (unsigned step = 0; step < 2 * kKeys; ++step) {
+      const std::string key = any_key();
+      if (!maps.change(key, random() % 100 < put_percent ? std::optional(any_key()) : std::nullopt)) FAIL(key);
+      compare(maps.map, maps.model);
+      if (step % 1000 == 0) views.emplace_back(maps.map.capture(), maps.model);
+    }
+    CHECK(has_same_order(maps.map, maps.model));
+  }
+  for (const auto& [key, value] : maps.map.capture()) {
+    if (!maps.change(std::string(key), std::nullopt)) FAIL(key);
+    compare(maps.map, maps.model);
+  }
+  CHECK(maps.map.empty());
+  for (const auto& [view, model] : views) {
+    CHECK(has_same_order(view, model));
+    for (int probe = 0; probe < 100; ++probe) compare(view, model);
   }
 }
 

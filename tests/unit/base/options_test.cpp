@@ -1,10 +1,14 @@
 // validate(): each bound from both sides, and the sentence that names it.
+#include <libraft/feed.hpp>
+#include <libraft/group_host.hpp>
 #include <libraft/options.hpp>
+#include <libraft/start_node.hpp>
 
 #include "support/catch.hpp"
 
 #include <cstddef>
 #include <string>
+#include <type_traits>
 
 using namespace libraft;
 using namespace std::chrono_literals;
@@ -13,11 +17,7 @@ using Catch::Matchers::StartsWith;
 namespace {
 
 NodeOptions options_of_three() {
-  NodeOptions options;
-  options.id = {1};
-  options.bootstrap.emplace();
-  options.bootstrap->voters = {{{1}, "a"}, {{2}, "b"}, {{3}, "c"}};
-  return options;
+  return {.id = {1}, .bootstrap = Configuration{.voters = {{{1}, "a"}, {{2}, "b"}, {{3}, "c"}}}};
 }
 
 template <class Change>
@@ -45,22 +45,38 @@ TEST_CASE("the defaults are those that the header promises, and they are valid")
   CHECK(core.append_bytes_max == 1u << 20);
   CHECK(core.append_entries_max == 4096);
   CHECK(core.in_flight_bytes_max == 16u << 20);
-  CHECK(core.in_flight_messages_max == 64);
   CHECK(core.command_bytes_max == 1u << 20);
   CHECK(core.uncommitted_bytes_max == 64u << 20);
-  CHECK(core.apply_entries_max == 512);
   CHECK(core.snapshot_after_bytes == 64u << 20);
   CHECK(core.trailing_entries == 10000);
-  CHECK(core.snapshot_chunk_bytes == 256u << 10);
   CHECK(core.snapshot_chunks_in_flight_max == 64);
   CHECK(core.snapshot_bytes_per_second_max == 0);
   CHECK(validate(core).empty());
   const NodeOptions node = options_of_three();
-  CHECK(node.write_bytes_max == 4u << 20);
   CHECK(node.disk_stall_max == 10s);
-  CHECK(node.no_space_retry_interval == 500ms);
   CHECK(node.no_space_max == Duration::max());
   CHECK(validate(node).empty());
+}
+
+TEST_CASE("each struct of options takes designated initializers, and the other fields keep their defaults") {
+  const auto are_aggregates = []<class... Options>() { return (std::is_aggregate_v<Options> && ...); };
+  CHECK(
+      are_aggregates.operator()<CoreOptions, NodeOptions, LiveOptions, ProposeOptions, SubmitOptions, ChangeOptions,
+                                ReadOptions, BackupOptions, StopOptions, FeedOptions, NodeSetup, HostSetup, HostBudget,
+                                CreateOptions, PlacementOptions, RecoveryOptions, Components, Executors>());
+  // Warnings are errors, so each line also shows that no field lacks a default.
+  CHECK(NodeOptions{.hold_versions = true}.core == CoreOptions());
+  CHECK(CoreOptions{.pre_vote = false}.election_timeout == 1s);
+  CHECK_FALSE(ProposeOptions{.timeout = 1s}.only_in_term);
+  CHECK(SubmitOptions{.sequence = 1}.timeout == 10s);
+  CHECK(ChangeOptions{.allow_silent_majority = true}.timeout == 60s);
+  CHECK(ReadOptions{.consistency = Consistency::local}.timeout == 3s);
+  CHECK(BackupOptions{.timeout = 1s}.consistency == Consistency::linearizable);
+  CHECK(StopOptions{.drain_timeout = 0s}.transfer_timeout == 1s);
+  CHECK(FeedOptions{.wait = 0s}.bytes_max == 1u << 20);
+  CHECK(HostSetup{.budget = {.workers = 1}}.budget.groups_max == 1024);
+  CHECK_FALSE(NodeSetup{.cluster_exists = true}.tls);
+  CHECK_FALSE(Components{.storage = nullptr}.logger);
 }
 
 TEST_CASE("an election timeout is at least two heartbeats and at most a day") {
@@ -88,12 +104,7 @@ TEST_CASE("no bound of the core may be zero, and one is enough") {
   };
   bound(&CoreOptions::append_bytes_max, "append_bytes_max");
   bound(&CoreOptions::append_entries_max, "append_entries_max");
-  bound(&CoreOptions::in_flight_messages_max, "in_flight_messages_max");
   bound(&CoreOptions::command_bytes_max, "command_bytes_max");
-  bound(&CoreOptions::apply_entries_max, "apply_entries_max");
-  bound(&CoreOptions::apply_bytes_max, "apply_bytes_max");
-  bound(&CoreOptions::reads_waiting_max, "reads_waiting_max");
-  bound(&CoreOptions::snapshot_chunk_bytes, "snapshot_chunk_bytes");
   bound(&CoreOptions::snapshot_chunks_in_flight_max, "snapshot_chunks_in_flight_max");
   CHECK_THAT(core_objection([](CoreOptions& options) { options.snapshot_growth_factor = 0; }),
              StartsWith("snapshot_growth_factor must be positive"));
@@ -131,20 +142,12 @@ TEST_CASE("a count of entries stays far below what indexes can hold") {
   CHECK(core_objection([](CoreOptions& options) { options.append_entries_max = kMost; }).empty());
   CHECK(core_objection([](CoreOptions& options) { options.append_entries_max = kMost + 1; }) ==
         "append_entries_max must be at most 2^32.");
-  CHECK(core_objection([](CoreOptions& options) { options.apply_entries_max = kMost; }).empty());
-  CHECK(core_objection([](CoreOptions& options) { options.apply_entries_max = kMost + 1; }) ==
-        "apply_entries_max must be at most 2^32.");
 }
 
 TEST_CASE("the limits and intervals of a node are positive, and the options of its core are valid") {
-  CHECK(node_objection([](NodeOptions& options) { options.write_bytes_max = 0; }) ==
-        "write_bytes_max must be positive.");
-  CHECK(node_objection([](NodeOptions& options) { options.write_bytes_max = 1; }).empty());
   CHECK(node_objection([](NodeOptions& options) { options.inbox_messages_max = 0; }) ==
         "inbox_messages_max must be positive.");
   CHECK(node_objection([](NodeOptions& options) { options.inbox_messages_max = 1; }).empty());
-  CHECK(node_objection([](NodeOptions& options) { options.no_space_retry_interval = 0ms; }) ==
-        "no_space_retry_interval must be positive.");
   CHECK(node_objection([](NodeOptions& options) { options.no_space_max = 0ms; }) == "no_space_max must be positive.");
   CHECK(node_objection([](NodeOptions& options) { options.disk_stall_max = 0ms; }) ==
         "disk_stall_max must be positive.");

@@ -139,6 +139,44 @@ CopyOnWriteMap::Pair::Pair(std::string_view key, std::string_view value)
   bytes_ = {bytes, bytes.get()};
 }
 
+CopyOnWriteMap::Iterator CopyOnWriteMap::Iterator::seek(std::string_view key, Bound bound) const {
+  if (root_ == nullptr) return {};
+  const Page* page = root_;
+  const Page* after = nullptr;  // the subtree that follows `page`
+  while (!page->is_leaf()) {
+    const auto child = page->children.begin() + page->child_for(key);
+    if (child + 1 != page->children.end()) after = child[1].page.get();
+    page = child->page.get();
+  }
+  auto at = page->pairs.begin() + page->pair_for(key);
+  if (bound == Bound::upper && at != page->pairs.end() && at->key() == key) ++at;
+  if (at != page->pairs.end()) return Iterator(root_, page, &*at);
+  if (after == nullptr) return Iterator(root_);
+  while (!after->is_leaf()) after = after->children.front().page.get();
+  return Iterator(root_, after, &after->pairs.front());
+}
+
+CopyOnWriteMap::Iterator& CopyOnWriteMap::Iterator::operator++() {
+  if (pair_ == &leaf_->pairs.back()) return *this = seek(pair_->key(), Bound::upper);
+  ++pair_;
+  return *this;
+}
+
+CopyOnWriteMap::Iterator& CopyOnWriteMap::Iterator::operator--() {
+  if (pair_ != nullptr && pair_ != &leaf_->pairs.front()) {
+    --pair_;
+    return *this;
+  }
+  const Page* before = root_;  // the subtree that precedes the leaf, or the end
+  for (const Page* page = root_; pair_ != nullptr && !page->is_leaf();) {
+    const auto child = page->children.begin() + page->child_for(pair_->key());
+    if (child != page->children.begin()) before = child[-1].page.get();
+    page = child->page.get();
+  }
+  while (!before->is_leaf()) before = before->children.back().page.get();
+  return *this = Iterator(root_, before, &before->pairs.back());
+}
+
 std::error_code CopyOnWriteMap::View::for_each(const std::function<std::error_code(const Pair&)>& visit) const {
   return root_ ? root_->for_each(visit) : std::error_code{};
 }

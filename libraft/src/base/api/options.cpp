@@ -45,7 +45,6 @@ std::string validate(const CoreOptions& options) {
   if (options.election_timeout > std::chrono::hours(24)) return "election_timeout must be at most a day.";
   if (options.append_bytes_max == 0) return "append_bytes_max must be positive.";
   if (options.append_entries_max == 0) return "append_entries_max must be positive.";
-  if (options.in_flight_messages_max == 0) return "in_flight_messages_max must be positive.";
   if (options.in_flight_bytes_max < options.append_bytes_max) {
     return "in_flight_bytes_max must be at least append_bytes_max: no full message could be sent.";
   }
@@ -53,17 +52,12 @@ std::string validate(const CoreOptions& options) {
   if (options.uncommitted_bytes_max < options.command_bytes_max) {
     return "uncommitted_bytes_max must be at least command_bytes_max: the longest command could never be proposed.";
   }
-  if (options.apply_entries_max == 0) return "apply_entries_max must be positive.";
   if (options.append_entries_max > kEntriesMax) return "append_entries_max must be at most 2^32.";
-  if (options.apply_entries_max > kEntriesMax) return "apply_entries_max must be at most 2^32.";
   if (options.trailing_bytes_max < options.append_bytes_max) {
     return "trailing_bytes_max must be at least append_bytes_max: a follower that misses one message would need a "
            "snapshot.";
   }
   if (options.snapshot_growth_factor == 0) return "snapshot_growth_factor must be positive; 1 is the least.";
-  if (options.apply_bytes_max == 0) return "apply_bytes_max must be positive.";
-  if (options.reads_waiting_max == 0) return "reads_waiting_max must be positive.";
-  if (options.snapshot_chunk_bytes == 0) return "snapshot_chunk_bytes must be positive.";
   if (options.snapshot_chunks_in_flight_max == 0) return "snapshot_chunks_in_flight_max must be positive.";
   if (options.commit_stall_max <= Duration::zero()) return "commit_stall_max must be positive.";
   return {};
@@ -71,12 +65,10 @@ std::string validate(const CoreOptions& options) {
 
 std::string validate(const NodeOptions& options) {
   if (options.id == NodeId{}) return "id must not be 0, which stands for nobody.";
-  if (options.write_bytes_max == 0) return "write_bytes_max must be positive.";
   if (options.inbox_messages_max == 0) return "inbox_messages_max must be positive.";
   if (options.inbox_bytes_max < options.core.command_bytes_max) {
     return "inbox_bytes_max must be at least command_bytes_max: the longest command could never be proposed.";
   }
-  if (options.no_space_retry_interval <= Duration::zero()) return "no_space_retry_interval must be positive.";
   if (options.no_space_max <= Duration::zero()) return "no_space_max must be positive.";
   if (options.disk_stall_max <= Duration::zero()) return "disk_stall_max must be positive.";
   if (options.apply_stall_max <= Duration::zero()) return "apply_stall_max must be positive.";
