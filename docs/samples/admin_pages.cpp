@@ -23,13 +23,11 @@ struct NoState final : libraft::StateMachine {
 };
 
 std::unique_ptr<libraft::RaftNode> start_node(const libraft::LocalNetwork& network) {
-  libraft::NodeOptions options;
-  options.id = {1};
-  options.bootstrap.emplace().voters = {{{1}, "127.0.0.1:7000"}};
-  libraft::Components components;
-  components.transport = network.endpoint({1});
-  components.storage = libraft::memory_storage();
-  components.state_machine = std::make_unique<NoState>();
+  const libraft::NodeOptions options{.id = {1},
+                                     .bootstrap = libraft::Configuration{.voters = {{{1}, "127.0.0.1:7000"}}}};
+  libraft::Components components{.transport = network.endpoint({1}),
+                                 .storage = libraft::memory_storage(),
+                                 .state_machine = std::make_unique<NoState>()};
   auto node = libraft::RaftNode::create(options, std::move(components)).value();
   if (const auto error = node->start()) throw std::system_error(error);
   return node;
@@ -53,7 +51,7 @@ void add_pages(httplib::Server& server, const libraft::AdminPages& pages) {
   // sample: changes
   const auto change = [&pages](const httplib::Request& request, httplib::Response& response) {
     const std::string origin = request.get_header_value("Origin");
-    if (libraft::readable::may_be_forged(origin, request.get_header_value("Host"))) {
+    if (libraft::http::may_be_forged(origin, request.get_header_value("Host"))) {
       response.status = 403;
     } else {
       answer(pages, request, response);

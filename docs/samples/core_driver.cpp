@@ -11,9 +11,7 @@
 using Network = std::deque<libraft::Message>;
 
 libraft::CoreOptions core_options() {
-  libraft::CoreOptions options;
-  options.snapshot_after_bytes = 0;  // this driver takes no snapshots
-  return options;
+  return {.snapshot_after_bytes = 0};  // this driver takes no snapshots
 }
 
 // sample: driver

@@ -35,8 +35,8 @@ struct Count final : libraft::StateMachine {
 // sample: coroutine
 asio::awaitable<std::string> write_and_read(libraft::RaftNode& node) {
   co_await node.async_wait_leader(10s, asio::use_awaitable);
-  for (int i = 0; i < 3; ++i) co_await node.async_submit(libraft::Bytes("again"), asio::use_awaitable);
-  const libraft::Applied answer = co_await node.async_query("", asio::use_awaitable);
+  for (int i = 0; i < 3; ++i) co_await node.async_submit("again", asio::use_awaitable);
+  const libraft::Applied answer = co_await node.async_query("", {.timeout = 10s}, asio::use_awaitable);
   co_await node.async_stop(asio::use_awaitable);
   co_return std::string(answer.reply.view());
 }

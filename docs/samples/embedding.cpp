@@ -11,11 +11,13 @@
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
+#include <format>
 #include <future>
 #include <iostream>
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -77,8 +79,8 @@ class ConsoleObserver final : public libraft::Observer {
  public:
   void on_event(const libraft::NodeEvent& event) noexcept override {
     if (const auto* changed = std::get_if<libraft::LeaderChanged>(&event)) {
-      const std::string leader = changed->leader ? "node " + std::to_string(changed->leader->value) : "nobody";
-      std::cout << "term " << changed->term.value << ": " << leader << " leads\n";
+      const std::string leader = changed->leader ? std::format("node {}", *changed->leader) : "nobody";
+      std::cout << std::format("term {}: {} leads\n", changed->term, leader);
     }
   }
 };
@@ -88,7 +90,7 @@ class ConsoleObserver final : public libraft::Observer {
 enum class Outcome { done, not_done, unknown };
 
 Outcome set_address(libraft::RaftNode& node, const std::string& name, const std::string& address) {
-  const libraft::Result<libraft::Applied> applied = node.submit(libraft::Bytes(name + '=' + address));
+  const libraft::Result<libraft::Applied> applied = node.submit(name + '=' + address);
   if (applied) return Outcome::done;  // applied->reply is the reply of the state machine
   return applied.error() == libraft::condition::outcome_unknown ? Outcome::unknown : Outcome::not_done;
 }
@@ -96,47 +98,44 @@ Outcome set_address(libraft::RaftNode& node, const std::string& name, const std:
 
 bool propose(libraft::RaftNode& node) {
   // sample: propose
-  const libraft::Result<libraft::Applied> applied = node.propose(libraft::Bytes("bob=b:1"));
+  const libraft::Result<libraft::Applied> applied = node.propose("bob=b:1");
   if (!applied && applied.error() == libraft::condition::redirect) {
-    const auto leader = node.leader();
-    std::cerr << "Send this command to node " << (leader ? std::to_string(leader->value) : "?") << '\n';
+    if (const auto leader = node.leader()) std::cerr << std::format("Send this command to node {}\n", *leader);
   }
   // end of sample
-  return static_cast<bool>(applied);
+  return applied.has_value();
 }
 
 // sample: read
-std::string address_of(libraft::RaftNode& node, const std::string& name) {
+std::string address_of(libraft::RaftNode& node, std::string_view name) {
   const auto answer = node.query(name);  // linearizable
-  return answer ? std::string(answer->reply.view()) : "error: " + answer.error().message();
+  return answer ? std::string(answer->reply.view()) : std::format("error: {}", answer.failure());
 }
 
-std::string local_address_of(libraft::RaftNode& node, const std::string& name) {
-  libraft::ReadOptions options;
-  options.consistency = libraft::Consistency::local;
-  const auto answer = node.query(name, options);
-  return answer ? std::string(answer->reply.view()) : "error: " + answer.error().message();
+std::string local_address_of(libraft::RaftNode& node, std::string_view name) {
+  return node.query(name, {.consistency = libraft::Consistency::local})
+      .transform([](const libraft::Applied& answer) { return std::string(answer.reply.view()); })
+      .value_or("unknown");
 }
 // end of sample
 
 // sample: read your own write
 bool is_seen_here(libraft::RaftNode& here, const libraft::Applied& written_elsewhere) {
-  return static_cast<bool>(here.wait_applied(written_elsewhere.index, 3s));
+  return here.wait_applied(written_elsewhere.index, 3s).has_value();
 }
 // end of sample
 
 void asynchronous(libraft::RaftNode& node, asio::thread_pool& pool) {
   // sample: future
-  std::future<libraft::Applied> later = node.async_submit(libraft::Bytes("carol=c:1"), asio::use_future);
-  std::cout << "entry " << later.get().index.value << '\n';  // get() throws std::system_error on an error
+  std::future<libraft::Applied> later = node.async_submit("carol=c:1", asio::use_future);
+  std::cout << std::format("entry {}\n", later.get().index);  // get() throws std::system_error on an error
   // end of sample
 
   // sample: callback
   auto strand = asio::make_strand(pool.get_executor());
-  node.async_submit(libraft::Bytes("dave=d:1"),
-                    asio::bind_executor(strand, [](std::error_code error, const libraft::Applied& applied) {
+  node.async_submit("dave=d:1", asio::bind_executor(strand, [](std::error_code error, const libraft::Applied& applied) {
                       if (error) std::cout << "no confirmation: " << error.message() << '\n';
-                      if (!error) std::cout << "entry " << applied.index.value << '\n';
+                      if (!error) std::cout << std::format("entry {}\n", applied.index);
                     }));
   pool.join();  // waits until the handler has run
   // end of sample
@@ -145,24 +144,26 @@ void asynchronous(libraft::RaftNode& node, asio::thread_pool& pool) {
 // sample: status
 void print_status(const libraft::RaftNode& node) {
   const libraft::Status status = node.status();
-  std::cout << to_string(status.state) << ", " << to_string(status.role) << " in term " << status.term.value
-            << ", committed " << status.commit.value << ", applied " << status.applied.value << '\n';
-  if (status.failure) std::cout << "failed: " << status.failure->reason << '\n';
+  std::cout << std::format("{}, {} in term {}, committed {}, applied {}\n", status.state, status.role, status.term,
+                           status.commit, status.applied);
+  if (status.failure) std::cout << std::format("failed: {}\n", *status.failure);
 }
 // end of sample
 
 bool use_own_components() {
   // sample: create
-  libraft::NodeOptions options;
-  options.cluster = {42};  // the node ignores messages from other clusters
-  options.id = {1};
-  options.bootstrap.emplace().voters = {{{1}, "node-1:7000"}};  // the first members with their addresses
+  libraft::NodeOptions options{
+      .cluster = {42},  // the node ignores messages from other clusters
+      .id = {1},
+      .bootstrap = libraft::Configuration{.voters = {{{1}, "node-1:7000"}}},  // the first members
+  };
 
   const libraft::LocalNetwork network;
-  libraft::Components components;
-  components.transport = network.endpoint(options.id);
-  components.storage = libraft::memory_storage();
-  components.state_machine = std::make_unique<AddressBook>();
+  libraft::Components components{
+      .transport = network.endpoint(options.id),
+      .storage = libraft::memory_storage(),
+      .state_machine = std::make_unique<AddressBook>(),
+  };
 
   asio::thread_pool pool(4);
   const auto executors = libraft::Executors::all_on(pool.get_executor());
@@ -193,15 +194,16 @@ int serve(const std::string& folder) {
   is_right = is_right && address_of(*node, "alice") == "a:1" && local_address_of(*node, "alice") == "a:1";
   asynchronous(*node, pool);
   is_right = is_right && address_of(*node, "dave") == "d:1";
-  const auto written = node->submit(libraft::Bytes("erin=e:1"));
+  const auto written = node->submit("erin=e:1");
   is_right = is_right && written && is_seen_here(*node, *written);
   print_status(*node);
 
   // sample: stop
-  libraft::StopOptions options;
-  options.transfer_timeout = 500ms;  // for handing leadership over
-  options.drain_timeout = 500ms;     // for completing requests in flight
-  if (const std::error_code error = node->stop(options)) std::cerr << error.message() << '\n';
+  const std::error_code error = node->stop({
+      .transfer_timeout = 500ms,  // for handing leadership over
+      .drain_timeout = 500ms,     // for completing requests in flight
+  });
+  if (error) std::cerr << error.message() << '\n';
   // end of sample
   return is_right ? EXIT_SUCCESS : EXIT_FAILURE;
 }

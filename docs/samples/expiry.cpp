@@ -63,12 +63,8 @@ bool passes_simulation() {
   service.stamps_commands = libraft::testkit::Stamps::always;
   // end of sample
   service.memory = libraft::memory_storages;
-  libraft::testkit::SimulateOptions options;
-  options.seeds = 5;
-  options.jobs = 1;
-  options.seconds = 20;
-  options.faults = {"clock.wall", "process.crash", "request.transfer"};
-  const libraft::testkit::SimulateReport report = libraft::testkit::simulate(service, options);
+  const std::vector<std::string> faults{"clock.wall", "process.crash", "request.transfer"};
+  const auto report = libraft::testkit::simulate(service, {.seeds = 5, .jobs = 1, .faults = faults, .seconds = 20});
   for (const auto& run : report.violations) std::cerr << run.invariant << ": " << run.sentence << '\n';
   return report.violations.empty() && report.requests > 0;
 }
@@ -80,16 +76,14 @@ bool expires_while_idle(const std::string& folder) {
 
   // sample: tick
   const libraft::LeaderJob job = node->while_leading([&node](const libraft::Leadership& leadership) {
-    libraft::ReadOptions local;
-    local.consistency = libraft::Consistency::local;
     while (leadership.wait(500ms)) {
-      const auto holder = node->query("", local);
-      if (holder && !holder->reply.empty()) static_cast<void>(node->submit(libraft::Bytes("tick")));
+      const auto holder = node->query("", {.consistency = libraft::Consistency::local});
+      if (holder && !holder->reply.empty()) static_cast<void>(node->submit("tick"));
     }
   });
   // end of sample
 
-  libraft::Applied seen = node->submit(libraft::Bytes("acquire ada")).value();
+  libraft::Applied seen = node->submit("acquire ada").value();
   if (seen.reply.view() != "ada") return false;
   for (int ticks = 0; ticks < 20 && !seen.reply.empty(); ++ticks) {
     if (!node->wait_applied({seen.index.value + 1}, 10s)) return false;

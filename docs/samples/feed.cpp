@@ -48,7 +48,7 @@ Copy copy_by_query(libraft::RaftNode& node) {
 
 // sample: backup
 Copy copy_from_backup(const std::string& path) {
-  const libraft::Identity scratch{.cluster = {99}, .group = {}, .node = {1}, .incarnation = {1}};
+  const libraft::Identity scratch{.cluster = {99}, .node = {1}, .incarnation = {1}};
   auto storage = libraft::memory_storage();
   const auto info =
       libraft::restore_backup(*libraft::open_backup(path).value(), *storage, {scratch, "scratch"}).value();
@@ -57,9 +57,8 @@ Copy copy_from_backup(const std::string& path) {
   setup.make_storage = [&] { return std::move(storage); };
   setup.make_transport = [&] { return libraft::LocalNetwork().endpoint(scratch.node); };
   const auto node = libraft::start_node(setup, std::make_unique<Journal>()).value();
-  libraft::ReadOptions local;
-  local.consistency = libraft::Consistency::local;
-  return {std::string(node->query("everything", local).value().reply.view()), next(info.snapshot.last.index)};
+  const auto state = node->query("everything", {.consistency = libraft::Consistency::local});
+  return {std::string(state.value().reply.view()), next(info.snapshot.last.index)};
 }
 // end of sample
 
@@ -74,14 +73,14 @@ bool serve(const std::string& folder) {
   libraft::NodeSetup setup{.id = {1}, .folder = folder + "/node", .members = {{{1}, "127.0.0.1:0"}}};
   setup.adjust = [](libraft::NodeOptions& options) { options.core.trailing_entries = 0; };
   const auto node = libraft::start_node(setup, std::make_unique<Journal>()).value();
-  if (!node->submit(libraft::Bytes("a"))) return false;
+  if (!node->submit("a")) return false;
   save_backup(*node, folder + "/backup");
   Copy late;
   if (follow(*node, late) != libraft::errc::compacted) return false;
 
   Copy restored = copy_from_backup(folder + "/backup");
   Copy queried = copy_by_query(*node);
-  if (!node->submit(libraft::Bytes("b")) || follow(*node, restored) || follow(*node, queried)) return false;
+  if (!node->submit("b") || follow(*node, restored) || follow(*node, queried)) return false;
   return restored.text == "ab" && queried.text == "ab";
 }
 

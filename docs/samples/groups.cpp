@@ -1,8 +1,10 @@
 // A host that is the only member of its groups.
+#include <libraft/format.hpp>
 #include <libraft/group_host.hpp>
 
 #include <cstdlib>
 #include <filesystem>
+#include <format>
 #include <iostream>
 
 struct Shard final : libraft::StateMachine {
@@ -30,7 +32,7 @@ int serve(const std::string& folder) {
     return EXIT_FAILURE;
   }
   const std::shared_ptr<libraft::RaftNode> node = host->group({2});
-  const libraft::Result<libraft::Applied> done = node->submit(libraft::Bytes("add"));
+  const libraft::Result<libraft::Applied> done = node->submit("add");
   // end of sample
   return done && !host->remove({{3}}) && !host->stop() ? EXIT_SUCCESS : EXIT_FAILURE;
 }
@@ -46,13 +48,13 @@ int place(const std::string& folder) {
     std::cerr << reason << '\n';
     return EXIT_FAILURE;
   }
-  const libraft::Result<libraft::Applied> done = host->submit({2}, libraft::Bytes("add"));
+  const libraft::Result<libraft::Applied> done = host->submit({2}, "add");
   // end of sample
 
   // sample: recovery
   const libraft::RecoveryPlan plan = host->placement().plan_recovery().value();
   for (const libraft::GroupRecovery& each : plan.groups) {
-    std::cout << "group " << each.group.value << ", host " << each.survivor.value << ": " << each.reason << '\n';
+    std::cout << std::format("group {}, host {}: {}\n", each.group, each.survivor, each.reason);
   }
   const libraft::Result<libraft::RecoveryPlan> recovered = host->placement().recover(plan);
   // end of sample

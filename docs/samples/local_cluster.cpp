@@ -4,6 +4,7 @@
 #include <libraft/transport/local_transport.hpp>
 
 #include <chrono>
+#include <format>
 #include <iostream>
 
 using namespace std::chrono_literals;
@@ -49,16 +50,15 @@ int main() {
   if (!nodes[0]->wait_leader(10s)) return 1;
   libraft::LogIndex last;
   for (const char* command : {"up", "up", "down", "up"}) {
-    const libraft::Applied applied = nodes[0]->submit(libraft::Bytes(command)).value();  // on any node
-    std::cout << command << ": " << applied.reply.view() << '\n';
+    const libraft::Applied applied = nodes[0]->submit(command).value();  // on any node
+    std::cout << std::format("{}: {}\n", command, applied.reply);
     last = applied.index;
   }
 
-  libraft::ReadOptions local;
-  local.consistency = libraft::Consistency::local;  // read the state of each node
   for (const auto& node : nodes) {
     if (!node->wait_applied(last, 10s)) return 1;
-    std::cout << "a node holds " << node->query("", local).value().reply.view() << '\n';
+    const auto held = node->query("", {.consistency = libraft::Consistency::local});  // the state of this node
+    std::cout << std::format("a node holds {}\n", held.value().reply);
   }
   return 0;
 }

@@ -38,9 +38,8 @@ std::error_code add_voter(libraft::RaftNode& leader, const libraft::Peer& newcom
   std::erase_if(goal.voters, is_newcomer);  // so that the call can be repeated
   std::erase_if(goal.learners, is_newcomer);
   goal.voters.push_back(newcomer);
-  libraft::ChangeOptions options;
-  options.only_after = now.configuration_at;  // refuse if somebody else has changed the members
-  return leader.change_membership(goal, options);
+  // Refuse the change if somebody else has changed the members.
+  return leader.change_membership(goal, {.only_after = now.configuration_at});
 }
 // end of sample
 
@@ -49,9 +48,7 @@ std::error_code remove_voter(libraft::RaftNode& leader, libraft::NodeId id) {
   const libraft::Status now = leader.status();
   libraft::Membership goal{now.configuration.voters, now.configuration.learners};
   std::erase_if(goal.voters, [id](const libraft::Peer& peer) { return peer.id == id; });
-  libraft::ChangeOptions options;
-  options.only_after = now.configuration_at;
-  return leader.change_membership(goal, options);
+  return leader.change_membership(goal, {.only_after = now.configuration_at});
 }
 // end of sample
 
@@ -67,7 +64,7 @@ std::unique_ptr<libraft::RaftNode> start(libraft::NodeSetup setup, const libraft
 int main() {
   const libraft::LocalNetwork network;
   const auto one = start({.id = {1}, .members = {{{1}, "10.0.0.1:7000"}}}, network);
-  if (!one->wait_leader(10s) || !one->submit(libraft::Bytes("a"))) return 1;
+  if (!one->wait_leader(10s) || !one->submit("a")) return 1;
 
   // sample: newcomer
   libraft::NodeSetup waiting{.id = {2}, .folder = "data", .members = {{{2}, "10.0.0.2:7000"}}};
@@ -76,7 +73,7 @@ int main() {
   const auto two = start(waiting, network);
   if (const auto error = add_voter(*one, waiting.members.front())) throw std::system_error(error);
   if (const auto error = remove_voter(*one, {1})) throw std::system_error(error);
-  const libraft::Applied written = two->submit(libraft::Bytes("b")).value();
+  const libraft::Applied written = two->submit("b").value();
 
   // sample: join
   libraft::NodeSetup joining{.id = {3}, .folder = "data", .members = {{{3}, "10.0.0.3:7000"}}};

@@ -45,28 +45,27 @@ int serve(const std::string& folder) {
       libraft::start_node({.id = id, .folder = folder, .members = members}, std::make_unique<Sum>()).value();
 
   // sample: named
-  libraft::SubmitOptions options;
-  options.client = "billing-7";  // any text; it needs no registration
-  options.sequence = 1;          // counts the requests of this client
-  const auto first = node->submit(libraft::Bytes("add"), options).value();
-  const auto again = node->submit(libraft::Bytes("add"), options).value();  // on any node, after any restart
+  const libraft::SubmitOptions options{
+      .client = "billing-7",  // any text; it needs no registration
+      .sequence = 1,          // counts the requests of this client
+  };
+  const auto first = node->submit("add", options).value();
+  const auto again = node->submit("add", options).value();  // on any node, after any restart
   // end of sample
 
   // sample: ordered
   const libraft::OrderedClient client = node->ordered_client();  // or host->ordered_client(group)
-  auto added = client.async_submit(libraft::Bytes("add"), asio::use_future);
-  auto shown = client.async_submit(libraft::Bytes("show"), asio::use_future);  // runs after "add"
+  auto added = client.async_submit("add", asio::use_future);
+  auto shown = client.async_submit("show", asio::use_future);  // runs after "add"
   // end of sample
   if (added.get().reply != shown.get().reply) return EXIT_FAILURE;
 
   // sample: leader
   const libraft::LeaderJob job = node->while_leading([&node](const libraft::Leadership& leadership) {
-    libraft::ProposeOptions fenced;
-    fenced.only_in_term = leadership.term();
-    while (leadership.wait(100ms)) static_cast<void>(node->propose(libraft::Bytes("tick"), fenced));
+    while (leadership.wait(100ms)) static_cast<void>(node->propose("tick", {.only_in_term = leadership.term()}));
   });
   // end of sample
-  const bool has_ticked = static_cast<bool>(node->wait_applied({again.index.value + 4}, 10s));
+  const bool has_ticked = node->wait_applied({again.index.value + 4}, 10s).has_value();
   return has_ticked && first.reply == again.reply ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 

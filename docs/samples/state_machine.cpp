@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <span>
 #include <string>
 #include <string_view>
@@ -76,6 +77,17 @@ class PairsSnapshot final : public libraft::SnapshotTask {
  private:
   libraft::CopyOnWriteMap::View pairs_;
 };
+// end of sample
+
+// sample: scan
+std::vector<std::string> keys_with_prefix(const libraft::CopyOnWriteMap& map, std::string_view prefix) {
+  std::vector<std::string> keys;
+  for (const auto& [key, value] : std::ranges::subrange(map.lower_bound(prefix), map.end())) {
+    if (!key.starts_with(prefix)) break;
+    keys.emplace_back(key);
+  }
+  return keys;
+}
 // end of sample
 
 class NoteKeeper final : public libraft::StateMachine {
@@ -348,6 +360,10 @@ int main() {
   is_good &= check("an empty query is refused", keeper.query("").error() == libraft::errc::bad_query);
   is_good &= check("a snapshot holds what it was captured with", survives_a_snapshot(keeper));
   is_good &= check("so does that of a CopyOnWriteMap", saves_the_captured_pairs());
+  libraft::CopyOnWriteMap map;
+  for (const char* key : {"a", "b1", "b2", "c"}) map.put({key, ""});
+  is_good &= check("a scan finds the keys with its prefix",
+                   keys_with_prefix(map, "b") == std::vector<std::string>{"b1", "b2"});
   for (std::uint64_t seed = 1; seed <= 5; ++seed) is_good &= check("the nodes end equal", ends_equal(seed));
   is_good &= check("a durable machine gets each event once", writes_each_event_once());
   return is_good ? EXIT_SUCCESS : EXIT_FAILURE;

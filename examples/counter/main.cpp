@@ -1,6 +1,7 @@
 // A replicated counter. Start it in three terminals: counter 1, counter 2 and counter 3. Press Enter in any of them.
 #include <libraft/libraft.hpp>
 
+#include <format>
 #include <iostream>
 
 // The state that the cluster replicates. Every node executes the same commands in the same order.
@@ -31,9 +32,9 @@ int main(int argc, char** argv) try {
   const auto node = libraft::start_node(setup, std::make_unique<Counter>()).value();
   std::cout << "Node " << id << " runs. Press Enter to count." << std::endl;
   for (std::string line; std::getline(std::cin, line);) {
-    const auto counted = node->submit(libraft::Bytes("up"));  // on any node, exactly once
-    if (counted) std::cout << "The cluster counted to " << counted->reply.view() << "." << std::endl;
-    if (!counted) std::cout << "No confirmation: " << counted.error().message() << std::endl;
+    const auto counted = node->submit("up", {.timeout = std::chrono::seconds(10)});  // on any node, exactly once
+    if (counted) std::cout << std::format("The cluster counted to {}.", counted->reply) << std::endl;
+    if (!counted) std::cout << std::format("No confirmation: {}", counted.failure()) << std::endl;
   }
 } catch (const std::exception& error) {
   std::cerr << error.what() << '\n';

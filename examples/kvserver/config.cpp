@@ -52,7 +52,7 @@ constexpr std::array kVariables{
 }  // namespace
 
 int report(const StartRefused& refused) {
-  fmt::print(stderr, "kvserver: {}\n", libraft::readable::printable(refused.sentence));
+  fmt::print(stderr, "kvserver: {}\n", libraft::http::printable(refused.sentence));
   return refused.exit_code;
 }
 
@@ -63,7 +63,7 @@ std::span<const Variable> variables() {
 std::vector<std::string> unknown_variables() {
   std::vector<std::string_view> known;
   for (const Variable& variable : kVariables) known.push_back(variable.name);
-  return libraft::readable::unknown_variables(known, {"KV_", "RAFT_", "KVSTORE_"});
+  return libraft::http::unknown_variables(known, {"KV_", "RAFT_", "KVSTORE_"});
 }
 
 std::string with_variable_names(std::string_view sentence) {
@@ -93,7 +93,7 @@ std::vector<Member> Config::everyone() const {
   return nodes;
 }
 
-libraft::readable::MemberAddresses Config::addresses() const {
+libraft::http::MemberAddresses Config::addresses() const {
   return {is_tcp ? std::optional(kTcpPortOffset) : std::nullopt, raft_scheme()};
 }
 

@@ -12,20 +12,20 @@
 
 #include <chrono>
 #include <cstdint>
+#include <expected>
 #include <filesystem>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
 namespace kvserver {
 
-using libraft::readable::cluster_id_of;
-using libraft::readable::node_id_of;
-using libraft::readable::NodeNames;
-using Member = libraft::readable::NamedMember;
+using libraft::http::cluster_id_of;
+using libraft::http::node_id_of;
+using libraft::http::NodeNames;
+using Member = libraft::http::NamedMember;
 
 // Exit codes. docs/reference/kvserver_details.md lists all of them.
 inline constexpr int kExitConfig = 2;
@@ -90,12 +90,12 @@ struct Config {
   std::chrono::milliseconds election_timeout{1000};
   std::chrono::milliseconds heartbeat{100};
   libraft::LogLevel log_level = libraft::LogLevel::info;
-  std::vector<libraft::readable::NodeUrl> allowed_origins;  ///< KV_ALLOWED_ORIGINS
-  bool hold_version = false;                                ///< KV_HOLD_VERSION is 1
-  bool forward_writes = false;                              ///< KV_FORWARD_WRITES is 1
-  std::optional<libraft::TlsFiles> admin_tls;               ///< KV_HTTPS covers the Raft port
-  std::optional<libraft::TlsFiles> client_tls;  ///< KV_HTTPS covers the client port; without `ca`, for everyone
-  bool anonymous_probes = false;                ///< KV_ANONYMOUS_PROBES is 1
+  std::vector<libraft::http::NodeUrl> allowed_origins;  ///< KV_ALLOWED_ORIGINS
+  bool hold_version = false;                            ///< KV_HOLD_VERSION is 1
+  bool forward_writes = false;                          ///< KV_FORWARD_WRITES is 1
+  std::optional<libraft::TlsFiles> admin_tls;           ///< KV_HTTPS covers the Raft port
+  std::optional<libraft::TlsFiles> client_tls;          ///< KV_HTTPS covers the client port; without `ca`, for everyone
+  bool anonymous_probes = false;                        ///< KV_ANONYMOUS_PROBES is 1
   bool is_folder_literal = false;  ///< the folder has the quotes or white space of its settings in its name
 
   /// RAFT_DATA_DIR/<NODE_ID>.
@@ -112,7 +112,7 @@ struct Config {
   [[nodiscard]] bool is_hint_misleading() const { return is_bound_elsewhere() && !is_advertise_given; }
   /// This node and its peers.
   [[nodiscard]] std::vector<Member> everyone() const;
-  [[nodiscard]] libraft::readable::MemberAddresses addresses() const;
+  [[nodiscard]] libraft::http::MemberAddresses addresses() const;
   /// The ids that KV_CLUSTER may stand for. Empty if it is not set.
   [[nodiscard]] std::vector<libraft::ClusterId> named_clusters() const;
   /// All members with their addresses.
@@ -121,7 +121,7 @@ struct Config {
 };
 
 /// Reads and checks the settings. Changes no file and opens no port.
-[[nodiscard]] std::variant<Config, StartRefused> load_config(const libraft::readable::Settings::Source& environment);
+[[nodiscard]] std::expected<Config, StartRefused> load_config(const libraft::http::Settings::Source& environment);
 
 [[nodiscard]] std::string peers_text(const Config& config);
 [[nodiscard]] std::vector<std::string> warnings_of(const Config& config);

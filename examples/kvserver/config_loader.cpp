@@ -12,13 +12,13 @@
 namespace kvserver {
 namespace {
 
-using libraft::readable::in_lower_case;
-using libraft::readable::in_quotes;
-using libraft::readable::is_wildcard_address;
-using libraft::readable::node_name_problem;
-using libraft::readable::NodeUrl;
-using libraft::readable::Settings;
-using libraft::readable::split_list;
+using libraft::http::in_lower_case;
+using libraft::http::in_quotes;
+using libraft::http::is_wildcard_address;
+using libraft::http::node_name_problem;
+using libraft::http::NodeUrl;
+using libraft::http::Settings;
+using libraft::http::split_list;
 
 constexpr std::size_t kPeersMax = 64;
 
@@ -37,7 +37,7 @@ class Loader : private Settings {
  public:
   explicit Loader(const Source& environment) : Settings(environment), literal_(environment) {}
 
-  std::variant<Config, StartRefused> load() {
+  std::expected<Config, StartRefused> load() {
     load_ports();
     load_folder();
     config_.bind = ip_address("KV_BIND", config_.bind);
@@ -46,7 +46,7 @@ class Loader : private Settings {
     load_members();
     load_cluster();
     load_rest();
-    if (!problem().empty()) return StartRefused{kExitConfig, problem()};
+    if (!problem().empty()) return std::unexpected(StartRefused{kExitConfig, problem()});
     return std::move(config_);
   }
 
@@ -184,7 +184,7 @@ void Loader::load_advertise() {
 }
 
 void Loader::load_members() {
-  libraft::readable::TypedMembers typed;
+  libraft::http::TypedMembers typed;
   typed.urls_setting = !text("PEERS") && text("RAFT_NODES") ? "RAFT_NODES" : "PEERS";
   typed.urls = peer_urls(typed.urls_setting.c_str());
   if (text("PEERS") && text("RAFT_NODES") && typed.urls != peer_urls("RAFT_NODES")) {
@@ -200,7 +200,7 @@ void Loader::load_members() {
   typed.listen = {config_.raft_scheme(), config_.bind, config_.raft_port};
   typed.public_host = advertised_host_;
   std::string why;
-  const auto members = libraft::readable::resolve_members(typed, why);
+  const auto members = libraft::http::resolve_members(typed, why);
   if (!members) return fail(why);
   config_.self = members->self;
   config_.peers = members->peers;
@@ -279,7 +279,7 @@ void Loader::load_rest() {
 
 }  // namespace
 
-std::variant<Config, StartRefused> load_config(const Settings::Source& environment) {
+std::expected<Config, StartRefused> load_config(const Settings::Source& environment) {
   return Loader(environment).load();
 }
 

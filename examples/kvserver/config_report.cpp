@@ -18,7 +18,7 @@ std::string tls_problem(const Config& config) {
 
 template <class... Args>
 void print_line(fmt::format_string<Args...> line, Args&&... args) {
-  fmt::print("{}\n", libraft::readable::printable(fmt::format(line, std::forward<Args>(args)...)));
+  fmt::print("{}\n", libraft::http::printable(fmt::format(line, std::forward<Args>(args)...)));
 }
 
 }  // namespace
@@ -32,7 +32,7 @@ std::string peers_text(const Config& config) {
 std::vector<std::string> warnings_of(const Config& config) {
   std::vector<std::string> warnings = unknown_variables();
   const char* const source = config.is_cluster_named ? "KV_CLUSTER" : "NODE_ID or PEER_IDS";
-  if (const auto found = libraft::readable::lookalike_warning(source, config.cluster)) warnings.push_back(*found);
+  if (const auto found = libraft::http::lookalike_warning(source, config.cluster)) warnings.push_back(*found);
   if (config.is_bound_elsewhere() && !config.tls) {
     warnings.push_back(fmt::format(
         "KV_BIND is {}: anyone who can connect to the {} port {} controls the cluster. Allow only the other "
@@ -48,7 +48,7 @@ std::vector<std::string> warnings_of(const Config& config) {
   if (config.is_folder_literal) {
     warnings.push_back(
         fmt::format("the data are in {}, because an older release took RAFT_DATA_DIR and NODE_ID literally.",
-                    libraft::readable::in_quotes(config.folder().string())));
+                    libraft::http::in_quotes(config.folder().string())));
   }
   if (config.is_hint_misleading()) {
     warnings.push_back(fmt::format(

@@ -20,7 +20,6 @@
 #include <cstdlib>
 #include <exception>
 #include <string>
-#include <variant>
 
 namespace {
 
@@ -85,18 +84,16 @@ int run(int argc, char** argv) {
   if (command == 'd') return kvserver::run_demo(argv[0]);
   // A signal ends the other commands at once.
   if (command != 0) libraft::StopSignals::release();
-  const auto loaded = kvserver::load_config([](const char* name) {
+  const auto config = kvserver::load_config([](const char* name) {
     const char* const value = std::getenv(name);
     return value == nullptr ? std::nullopt : std::optional<std::string>(value);
   });
-  const auto* const wrong = std::get_if<kvserver::StartRefused>(&loaded);
-  if (wrong != nullptr || (command != 0 && command != 'c')) {  // the others show all warnings
+  if (!config || (command != 0 && command != 'c')) {  // the others show all warnings
     for (const std::string& unknown : kvserver::unknown_variables()) fmt::print(stderr, "kvserver: {}\n", unknown);
   }
-  if (wrong != nullptr) return kvserver::report(*wrong);
-  const auto& config = std::get<kvserver::Config>(loaded);
-  if (command == 'c') return kvserver::check_config(config);
-  return command != 0 ? kvserver::change_cluster(config, command, backup) : kvserver::serve(config);
+  if (!config) return kvserver::report(config.error());
+  if (command == 'c') return kvserver::check_config(*config);
+  return command != 0 ? kvserver::change_cluster(*config, command, backup) : kvserver::serve(*config);
 }
 
 }  // namespace

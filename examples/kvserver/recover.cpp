@@ -12,7 +12,7 @@
 namespace kvserver {
 namespace {
 
-using libraft::readable::printable;
+using libraft::http::printable;
 
 int refuse(const std::string& sentence) {
   return report({kExitData, sentence});

@@ -33,9 +33,9 @@ namespace kvserver {
 namespace {
 
 using libraft::LogLevel;
-using libraft::readable::ClusterSearch;
-using libraft::readable::HttpServer;
-using libraft::readable::Sighting;
+using libraft::http::ClusterSearch;
+using libraft::http::HttpServer;
+using libraft::http::Sighting;
 
 // How long a stop waits for the hand-over of leadership, then for requests in flight. After kStopMax the process exits
 // even if something still hangs.
@@ -55,9 +55,7 @@ class RaftKvNode final : public KvNode {
     node_.async_submit(std::move(command), std::move(options), std::move(done));
   }
   void propose(libraft::Bytes command, libraft::Duration timeout, Done done) override {
-    libraft::ProposeOptions options;
-    options.timeout = timeout;
-    node_.async_propose(std::move(command), options, std::move(done));
+    node_.async_propose(std::move(command), {.timeout = timeout}, std::move(done));
   }
   void query(std::string key, const libraft::ReadOptions& options, Done done) override {
     node_.async_query(std::move(key), options, std::move(done));
@@ -197,7 +195,7 @@ std::unique_ptr<libraft::Transport> Server::make_transport() const {
   if (!config_.is_tcp) return libraft::http_transport({.server = raft_server_.get(), .names = names_});
   libraft::TcpOptions options;
   options.listen =
-      libraft::readable::NodeUrl{"", config_.bind, static_cast<std::uint16_t>(config_.peer_port())}.authority();
+      libraft::http::NodeUrl{"", config_.bind, static_cast<std::uint16_t>(config_.peer_port())}.authority();
   options.tls = config_.tls;
   options.allow_insecure = config_.allow_insecure;
   options.certificate_name = [names = names_](libraft::NodeId id) { return names->name(id); };
@@ -223,15 +221,14 @@ std::optional<StartRefused> Server::start_node() {
   raft_server_ = std::make_unique<HttpServer>(std::move(raft_port));
 
   libraft::NodeSetup setup{.id = node_id_of(config_.self.name), .members = config_.members().voters};
-  setup.logger = libraft::readable::named_logger(logger_, names_, with_variable_names);
-  setup.observer = libraft::readable::event_log(logger_, names_);
+  setup.logger = libraft::http::named_logger(logger_, names_, with_variable_names);
+  setup.observer = libraft::http::event_log(logger_, names_);
   setup.make_storage = [this] { return data_.take_storage(); };
   setup.make_transport = [this] {
     auto transport = with_demo_commands(make_transport());
     transport_ = transport.get();
     return transport;
   };
-  // This also clears founds_with_newest_versions, so that a founder of an older release can take part.
   setup.adjust = [this](libraft::NodeOptions& options) {
     options = config_.node_options();
     options.cluster = cluster_;
@@ -275,7 +272,7 @@ void Server::serve_admins(libraft::RaftNode& node) {
   pages.changes = is_local_only() ? libraft::AdminChanges::local_only : libraft::AdminChanges::everyone;
   pages.timeout = config_.request_timeout;
   pages.audit_logger = logger_;
-  const libraft::readable::MemberAddresses addresses = config_.addresses();
+  const libraft::http::MemberAddresses addresses = config_.addresses();
   pages.url_of = [addresses](const libraft::Peer& member) { return addresses.member_at(member.address).raft_url; };
   pages.address_of = [addresses](const auto& name, const auto& url) { return addresses.address_of({name, url}); };
   admin_pages_ = std::make_unique<libraft::AdminPages>(node, std::move(pages));
@@ -285,7 +282,7 @@ void Server::serve_admins(libraft::RaftNode& node) {
 }
 
 void Server::serve_clients(libraft::RaftNode& node) {
-  libraft::readable::HttpServerOptions options;
+  libraft::http::HttpServerOptions options;
   options.address = config_.bind;
   options.port = config_.client_port;
   options.allowed_origins = config_.allowed_origins;
@@ -342,10 +339,7 @@ void Server::stop() {
   log(LogLevel::info, "stopping");
   is_stopping_ = true;
   api_->enter(Phase::stopping);
-  libraft::StopOptions options;
-  options.transfer_timeout = kTransferTimeout;
-  options.drain_timeout = kDrainTimeout;
-  if (const std::error_code error = node_->stop(options))
+  if (const std::error_code error = node_->stop({.transfer_timeout = kTransferTimeout, .drain_timeout = kDrainTimeout}))
     log(LogLevel::error, "the node did not stop cleanly: " + error.message());
   if (joining_.joinable()) joining_.join();
   client_server_->stop();

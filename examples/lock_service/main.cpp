@@ -13,7 +13,7 @@
 #include <stdexcept>
 #include <string>
 
-using namespace libraft::readable;
+using namespace libraft::http;
 
 // A lock that a client holds. As text, it is one line.
 struct Lock {
@@ -105,7 +105,7 @@ void end_old_locks(libraft::RaftNode& node, const libraft::Leadership& leadershi
       seen[lock.renewal] = before.contains(lock.renewal) ? before.at(lock.renewal) : now;
       if (now - seen[lock.renewal] < std::chrono::seconds(lock.seconds)) continue;
       // If this fails, the next round repeats it. That does no harm, because the command names the renewal.
-      static_cast<void>(node.propose(libraft::Bytes("expire " + lock.name + ' ' + std::to_string(lock.renewal))));
+      static_cast<void>(node.propose("expire " + lock.name + ' ' + std::to_string(lock.renewal)));
     }
   }
 }
@@ -161,7 +161,7 @@ void serve(std::uint64_t number) {
   HttpServer server({.port = static_cast<std::uint16_t>(8010 + number), .body_bytes_max = 1000});
   for (const std::string verb : {"acquire", "renew", "release"}) {
     server.route("POST", '/' + verb, [&, verb](const HttpRequest& request, const HttpAnswer& answer) {
-      node->async_submit(libraft::Bytes(verb + ' ' + std::string(request.body)), reply_through(answer));
+      node->async_submit(verb + ' ' + std::string(request.body), reply_through(answer));
     });
   }
   server.route("POST", "/wait", [&](const HttpRequest& request, const HttpAnswer& answer) {

@@ -24,7 +24,7 @@
 #include <set>
 #include <string>
 
-using namespace libraft::readable;
+using namespace libraft::http;
 using Database = std::shared_ptr<sqlite3>;  // a connection
 
 // Gives SQLite the time of the command, because the clocks of the nodes differ.
@@ -223,7 +223,7 @@ void serve(std::uint64_t number, bool joins) {
   HttpServer server({.port = static_cast<std::uint16_t>(8020 + number), .body_bytes_max = 1'000'000});
   pages.install(server);
   server.route("POST", "/execute", [&](const HttpRequest& request, const HttpAnswer& answer) {
-    node->async_submit(libraft::Bytes(request.body), [answer](std::error_code error, const libraft::Applied& executed) {
+    node->async_submit(request.body, [answer](std::error_code error, const libraft::Applied& executed) {
       answer(error ? error_reply(error) : reply_of(std::string(executed.reply.view())));
     });
   });
@@ -238,8 +238,7 @@ void serve(std::uint64_t number, bool joins) {
   std::cout << "Node " << number << " runs. Watch the cluster at " << url << "/ui" << std::endl;
   // An import has made this node the only member. Without --join, the others do not ask to be added.
   const libraft::Configuration stored = node->status().configuration;
-  libraft::ChangeOptions patient;
-  patient.allow_silent_majority = true;  // they vote only when they have caught up
+  const libraft::ChangeOptions patient{.allow_silent_majority = true};  // they vote only when they have caught up
   if (!joins && stored.voters.size() == 1 && stored.addresses.moved.empty() && node->wait_leader(patient.timeout))
     node->async_change_membership({members, {}}, patient, [](std::error_code /*the change outlasts a timeout*/) {});
   ::pause();

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-using namespace libraft::readable;
+using namespace libraft::http;
 
 // The number is part of the data: with another one, most keys would belong to another group.
 constexpr std::uint64_t kShards = 60;
@@ -80,7 +80,7 @@ void handle(const libraft::GroupHost& host, const HttpRequest& request, const Ht
   }
   std::ostringstream command;
   command << (request.method == "PUT" ? "put " : "delete ") << std::quoted(key) << std::quoted(request.body);
-  host.async_submit(shard, libraft::Bytes(command.str()), [answer, shard](std::error_code error, const auto&) {
+  host.async_submit(shard, command.str(), [answer, shard](std::error_code error, const auto&) {
     if (error) return answer(error_reply(error));
     answer({200, "done in group " + std::to_string(shard.value) + '\n', {}, "text/plain"});
   });

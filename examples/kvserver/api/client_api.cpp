@@ -17,11 +17,11 @@
 namespace kvserver {
 namespace {
 
-namespace json = libraft::readable::json;
+namespace json = libraft::http::json;
 using libraft::condition;
 using libraft::errc;
-using libraft::readable::error_reply;
-using libraft::readable::json_reply;
+using libraft::http::error_reply;
+using libraft::http::json_reply;
 
 HttpReply finished(int status, json::Writer& out) {
   auto body = out.take();
@@ -51,7 +51,7 @@ std::optional<HttpReply> key_error(std::string_view key) {
 
 }  // namespace
 
-void ClientApi::install(libraft::readable::HttpServer& server) {
+void ClientApi::install(libraft::http::HttpServer& server) {
   const auto route = [&](const char* method, const char* path, auto handler) {
     server.route(method, path, [this, handler](const HttpRequest& request, HttpAnswer answer) {
       (this->*handler)(request, std::move(answer));
@@ -104,9 +104,8 @@ void ClientApi::remove(const HttpRequest& request, HttpAnswer answer) {
 
 void ClientApi::write(const HttpRequest& request, std::string command, std::string key, std::string_view message,
                       HttpAnswer answer) {
-  libraft::SubmitOptions options;
-  options.timeout = request_timeout_;
-  if (!libraft::readable::read_session_headers(request, options)) {
+  libraft::SubmitOptions options{.timeout = request_timeout_};
+  if (!libraft::http::read_session_headers(request, options)) {
     return answer(error_reply(400, "bad_session",
                               "Send X-Client-Id with 1 to 256 bytes together with X-Request-Seq, a whole number from 1 "
                               "on. X-Request-Since is a log index. Send each of them once."));
@@ -117,7 +116,7 @@ void ClientApi::write(const HttpRequest& request, std::string command, std::stri
     return status.state == libraft::NodeState::running && status.role != libraft::Role::leader;
   };
   if (has_session && !forwards_ && follows()) return answer(not_leader());
-  // propose() also works before the cluster has the version of submit().
+  // propose() needs no session, and makes a follower name its leader.
   const bool submits = has_session || (forwards_ && follows());
   auto done = [this, key = std::move(key), message, answer = std::move(answer)](std::error_code error,
                                                                                 const libraft::Applied& applied) {
@@ -128,7 +127,7 @@ void ClientApi::write(const HttpRequest& request, std::string command, std::stri
 }
 
 HttpReply ClientApi::written(const libraft::Applied& done, std::string_view key, std::string_view message) {
-  // A snapshot from before cluster version 7 has the reply of a request, but no digest of its command.
+  // An old snapshot has the reply of a request, but no digest of its command.
   if (done.reply.view() == (message == kStoredReply ? kDeletedReply : kStoredReply)) return sequence_reused();
   if (done.reply.view() != message) {
     return error_reply(500, "internal", fmt::format("The state machine answered: {}.", done.reply.view()));
@@ -144,14 +143,12 @@ void ClientApi::get(const HttpRequest& request, HttpAnswer answer) {
   if (auto refused = not_serving()) return answer(*std::move(refused));
   const std::string key = request.parameter("key");
   if (auto wrong = key_error(key)) return answer(*std::move(wrong));
-  libraft::ReadOptions options;
-  options.consistency = libraft::Consistency::local;
-  options.timeout = request_timeout_;
-  if (auto wrong = libraft::readable::read_consistency(request, options)) return answer(*std::move(wrong));
+  libraft::ReadOptions options{.consistency = libraft::Consistency::local, .timeout = request_timeout_};
+  if (auto wrong = libraft::http::read_consistency(request, options)) return answer(*std::move(wrong));
   node_.query(key, options,
               [this, key, answer = std::move(answer)](std::error_code error, const libraft::Applied& seen) {
                 if (error) return answer(read_error(error));
-                answer(libraft::readable::lazy_reply(seen.reply.size(), [seen, key] { return found(seen, key); }));
+                answer(libraft::http::lazy_reply(seen.reply.size(), [seen, key] { return found(seen, key); }));
               });
 }
 
@@ -207,7 +204,7 @@ HttpReply ClientApi::write_error(std::error_code error) const {
 
 HttpReply ClientApi::read_error(std::error_code error) const {
   // A read changes nothing, so it is safe to send the client to the next leader.
-  if (error == errc::not_leader || error == errc::leadership_lost) return not_leader();
+  if (error == condition::redirect || error == errc::leadership_lost) return not_leader();
   if (error == errc::not_caught_up && !node_.status().repair.empty()) {
     return error_reply(503, "unavailable", "This node repairs its data. Ask another node.");
   }

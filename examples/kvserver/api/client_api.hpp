@@ -18,10 +18,10 @@
 
 namespace kvserver {
 
-using libraft::readable::HttpAnswer;
-using libraft::readable::HttpReply;
-using libraft::readable::HttpRequest;
-using libraft::readable::NodeNames;
+using libraft::http::HttpAnswer;
+using libraft::http::HttpReply;
+using libraft::http::HttpRequest;
+using libraft::http::NodeNames;
 
 /// The phases of a server. It begins as `starting`.
 enum class Phase {
@@ -37,7 +37,7 @@ class ClientApi {
       : node_(node), names_(names), request_timeout_(request_timeout), forwards_(forwards) {}
 
   /// Adds the routes to `server`, which must stop before this object is destroyed.
-  void install(libraft::readable::HttpServer& server);
+  void install(libraft::http::HttpServer& server);
 
   /// Applies to all requests from now on.
   void enter(Phase phase) { phase_ = phase; }

@@ -29,10 +29,10 @@
 namespace kvserver {
 namespace {
 
-using libraft::readable::error_reply;
-using libraft::readable::HttpReply;
-using libraft::readable::HttpRequest;
-using libraft::readable::HttpServer;
+using libraft::http::error_reply;
+using libraft::http::HttpReply;
+using libraft::http::HttpRequest;
+using libraft::http::HttpServer;
 
 constexpr int kNodes = 3;
 constexpr std::chrono::milliseconds kBetweenWrites{20};
@@ -151,11 +151,11 @@ void Demo::add_pages() {
 
 HttpReply Demo::states() {
   const std::lock_guard lock(mutex_);
-  libraft::readable::json::Writer out;
+  libraft::http::json::Writer out;
   out.begin_object();
   for (const auto& node : nodes_) out.member(node->name(), node->state());
   out.end_object();
-  return libraft::readable::json_reply(200, out.take().value_or("{}"));
+  return libraft::http::json_reply(200, out.take().value_or("{}"));
 }
 
 HttpReply Demo::act(const HttpRequest& request) {
@@ -193,6 +193,13 @@ HttpReply Demo::redirect() {
   return error_reply(503, "unavailable", "No node is running.");
 }
 
+/// Sleeps, because the timed wait of a future may follow the wall clock.
+template <class T>
+bool is_ready_after(const std::future<T>& future, std::chrono::milliseconds pause) {
+  std::this_thread::sleep_for(pause);
+  return future.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+}
+
 /// Writes a few values a second, so that there is something to see.
 void Demo::write_until_end() {
   const auto end = end_.get_future();
@@ -200,7 +207,7 @@ void Demo::write_until_end() {
   std::string target = url_of(first_port_ + 1);
   auto client = std::make_unique<httplib::Client>(target);
   bool has_written = false;
-  for (int i = 1; end.wait_for(kBetweenWrites) == std::future_status::timeout; ++i) {
+  for (int i = 1; !is_ready_after(end, kBetweenWrites); ++i) {
     client->set_read_timeout(std::chrono::seconds(1));
     client->set_keep_alive(true);
     const auto reply = client->Put("/set", fmt::format(R"({{"key":"counter","value":"{}"}})", i), "application/json");
@@ -210,7 +217,7 @@ void Demo::write_until_end() {
       continue;
     }
     std::string ignored;
-    const auto body = reply ? libraft::readable::json::parse(reply->body, ignored) : std::nullopt;
+    const auto body = reply ? libraft::http::json::parse(reply->body, ignored) : std::nullopt;
     const auto* const leader = body ? body->find("leader") : nullptr;
     const std::string* const hint = leader == nullptr ? nullptr : leader->string();
     next = (next + 1) % kNodes;
@@ -232,7 +239,7 @@ int run_demo(const char* program) {
   Demo demo(program);
   auto leader = demo.leader();
   const auto give_up = std::chrono::steady_clock::now() + kStartMax;
-  while (leader.wait_for(std::chrono::milliseconds(50)) == std::future_status::timeout) {
+  while (!is_ready_after(leader, std::chrono::milliseconds(50))) {
     if (std::chrono::steady_clock::now() > give_up) {
       fmt::print(stderr, "kvserver: the nodes of the demo accepted no write within {} s.\n", kStartMax.count());
       return 1;

@@ -94,7 +94,7 @@ void MapStateMachine::apply(libraft::ApplyBatch& batch) {
       throw std::runtime_error("entry " + std::to_string(command.id().index.value) +
                                " is not a command of this release. Upgrade this node, and keep its data");
     }
-    command.reply(std::string(reply));
+    command.reply(reply);
   }
 }
 

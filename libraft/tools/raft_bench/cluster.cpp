@@ -101,7 +101,7 @@ void Cluster::run_nodes(std::size_t first, std::size_t count, const Scenario& sc
         }
       }
       std::this_thread::sleep_for(std::chrono::milliseconds(5));
-      if (outcome.valid() && outcome.wait_for(Clock::duration::zero()) == std::future_status::ready)
+      if (outcome.valid() && outcome.wait_for(std::chrono::seconds(0)) == std::future_status::ready)
         board_.is_over = true;
     }
   } catch (...) {

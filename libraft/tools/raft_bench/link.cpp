@@ -1,10 +1,11 @@
 #include "link.hpp"
 
+#include "platform/condition.hpp"
+
 #include <libraft/codec.hpp>
 
 #include <algorithm>
 #include <chrono>
-#include <condition_variable>
 #include <map>
 #include <mutex>
 #include <string>
@@ -100,7 +101,7 @@ class LinkedTransport final : public Transport, private MessageSink {
       if (held_.empty()) {
         changed_.wait(lock);
       } else if (const Clock::time_point due = held_.begin()->first; Clock::now() < due) {
-        changed_.wait_until(lock, due);
+        changed_.timed_wait(lock, due);
       } else {
         std::vector<Message> arrived;
         const auto end = held_.upper_bound(Clock::now());
@@ -119,7 +120,7 @@ class LinkedTransport final : public Transport, private MessageSink {
   std::thread carrier_;
 
   std::mutex mutex_;
-  std::condition_variable changed_;
+  platform::Condition changed_;
   std::multimap<Clock::time_point, Message> held_;  // by arrival; the windows of the protocol bound it
   std::map<NodeId, Wire> wires_;                    // by sender
   bool is_stopped_ = false;

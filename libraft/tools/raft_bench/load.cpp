@@ -97,7 +97,7 @@ void Load::pace(double rate) {
     const double shift = settings_.groups == 0 ? 0 : static_cast<double>(draw() % 1000) / 1000;
     const std::chrono::duration<double> offset((static_cast<double>(i) + shift) / rate);
     const Clock::time_point due = start + std::chrono::duration_cast<Clock::duration>(offset);
-    std::this_thread::sleep_until(due);
+    std::this_thread::sleep_for(due - Clock::now());
     {
       const std::lock_guard lock(mutex_);
       ++in_flight_;

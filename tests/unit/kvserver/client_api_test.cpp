@@ -12,7 +12,7 @@ using kvserver::ClientApi;
 using kvserver::HttpReply;
 using kvserver::HttpRequest;
 using libraft::errc;
-using libraft::readable::node_id_of;
+using libraft::http::node_id_of;
 
 namespace {
 
@@ -245,6 +245,13 @@ TEST_CASE_METHOD(ApiFixture, "the limits of the JSON reader also apply to unknow
     CAPTURE(other.substr(0, 50));
     CHECK(refused(set_with(other)) == Refused{400, "bad_json"});
   }
+}
+
+TEST_CASE_METHOD(ApiFixture, "a read on a node that knows no leader gets 409 without a hint") {
+  node.error = errc::no_leader;
+  const HttpReply reply = get("key=a&consistency=linearizable");
+  CHECK(reply.status == 409);
+  CHECK(reply.body == R"({"ok":false,"error":"not_leader","message":"not leader","leaderId":"","leader":""})");
 }
 
 TEST_CASE_METHOD(ApiFixture, "a follower names the leader") {

@@ -18,7 +18,7 @@ namespace {
 
 using Variables = std::map<std::string, std::string>;
 
-std::variant<Config, StartRefused> load(const Variables& variables) {
+std::expected<Config, StartRefused> load(const Variables& variables) {
   return kvserver::load_config([&](const char* name) -> std::optional<std::string> {
     const auto at = variables.find(name);
     return at == variables.end() ? std::nullopt : std::optional(at->second);
@@ -27,13 +27,13 @@ std::variant<Config, StartRefused> load(const Variables& variables) {
 
 Config config_of(const Variables& variables) {
   auto loaded = load(variables);
-  if (const auto* error = std::get_if<StartRefused>(&loaded)) FAIL(error->sentence);
-  return std::get<Config>(std::move(loaded));
+  if (!loaded) FAIL(loaded.error().sentence);
+  return *std::move(loaded);
 }
 
 std::string error_of(const Variables& variables) {
   auto loaded = load(variables);
-  return std::holds_alternative<StartRefused>(loaded) ? std::get<StartRefused>(loaded).sentence : "(accepted)";
+  return loaded ? "(accepted)" : loaded.error().sentence;
 }
 
 const std::string kThree = "http://localhost:9081,http://localhost:9082,http://localhost:9083";
@@ -219,9 +219,9 @@ TEST_CASE("a node that joins a cluster needs only KV_JOIN, and is known by its N
   CHECK(config.join == "http://localhost:9081");
   CHECK(config.self.name == "n4");
   CHECK_FALSE(config.node_options().bootstrap);
-  CHECK_THAT(std::get<StartRefused>(load({{"KV_JOIN", "here"}})).sentence, Catch::Matchers::StartsWith("KV_JOIN: "));
-  const auto both = load({{"KV_JOIN", "http://localhost:9081"}, {"PEERS", "http://localhost:9082"}});
-  CHECK_THAT(std::get<StartRefused>(both).sentence, Catch::Matchers::StartsWith("KV_JOIN and PEERS are both set"));
+  CHECK_THAT(error_of({{"KV_JOIN", "here"}}), Catch::Matchers::StartsWith("KV_JOIN: "));
+  const auto both = error_of({{"KV_JOIN", "http://localhost:9081"}, {"PEERS", "http://localhost:9082"}});
+  CHECK_THAT(both, Catch::Matchers::StartsWith("KV_JOIN and PEERS are both set"));
 }
 
 TEST_CASE("the address for tcp contains the name of the node, and gives the Raft URL back") {
@@ -277,14 +277,14 @@ TEST_CASE("the cluster id depends on the members or on KV_CLUSTER") {
   CHECK(first != cluster_of({{"KVSTORE_PORT", "8081"}, {"PEERS", "http://localhost:9082"}}));
   CHECK(cluster_of({{"KV_CLUSTER", "a"}}) == cluster_of({{"KV_CLUSTER", "a"}, {"PEERS", kThree}}));
   CHECK(cluster_of({{"KV_CLUSTER", "a"}}) != cluster_of({{"KV_CLUSTER", "b"}}));
-  CHECK(cluster_of({{"KV_CLUSTER", "a"}}) == libraft::readable::cluster_id_of("a"));
+  CHECK(cluster_of({{"KV_CLUSTER", "a"}}) == libraft::http::cluster_id_of("a"));
 }
 
 TEST_CASE("the options of the node are valid and allow the largest key and value") {
   const Config config = config_of({{"KVSTORE_PORT", "8081"}, {"PEERS", kThree}, {"RAFT_SNAPSHOT_THRESHOLD", "7"}});
   const libraft::NodeOptions options = config.node_options();
   CHECK(libraft::validate(options).empty());
-  CHECK(options.id == libraft::readable::node_id_of("node-8081"));
+  CHECK(options.id == libraft::http::node_id_of("node-8081"));
   REQUIRE(options.bootstrap);
   CHECK(options.bootstrap->voters.size() == 3);
   CHECK(options.core.snapshot_after_entries == 7);
@@ -340,7 +340,7 @@ TEST_CASE("every variable is described once, with its default") {
 }
 
 TEST_CASE("KV_ALLOWED_ORIGINS is a list of origins, and a wrong one is refused by name") {
-  using libraft::readable::NodeUrl;
+  using libraft::http::NodeUrl;
   CHECK(config_of({}).allowed_origins.empty());
   CHECK(config_of({{"KV_ALLOWED_ORIGINS", "https://KV.example/, http://proxy:8000,"}}).allowed_origins ==
         std::vector<NodeUrl>{{"https", "kv.example", 443}, {"http", "proxy", 8000}});

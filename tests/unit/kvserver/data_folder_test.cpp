@@ -7,13 +7,12 @@
 #include <map>
 #include <memory>
 #include <string>
-#include <variant>
 #include <vector>
 
 using kvserver::Config;
 using libraft::errc;
-using libraft::readable::node_id_of;
-using libraft::readable::NodeNames;
+using libraft::http::node_id_of;
+using libraft::http::NodeNames;
 
 namespace {
 
@@ -25,8 +24,8 @@ Config config_with(std::map<std::string, std::string> variables) {
     const auto at = variables.find(name);
     return at == variables.end() ? std::nullopt : std::optional(at->second);
   });
-  if (const auto* error = std::get_if<kvserver::StartRefused>(&loaded)) FAIL(error->sentence);
-  return std::get<Config>(std::move(loaded));
+  if (!loaded) FAIL(loaded.error().sentence);
+  return *std::move(loaded);
 }
 
 libraft::RecoveredState state_of(const Config& config) {

@@ -1,7 +1,7 @@
 #include "api/client_api.hpp"
 #include "support/catch.hpp"
 
-using libraft::readable::node_id_of;
+using libraft::http::node_id_of;
 
 namespace {
 
@@ -16,7 +16,7 @@ struct StatusFixture {
     status.applied = {69};
   }
 
-  libraft::readable::NodeNames names;
+  libraft::http::NodeNames names;
   libraft::Status status;
 };
 
